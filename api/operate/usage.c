@@ -78,16 +78,20 @@ struct overview {
     bool more;
 };
 
-static json_t *upstream_json(struct meta_reader *r, int64_t repo_id)
+static json_t *upstream_json(struct meta_reader *r, int64_t repo_id, const json_t *repo)
 {
     static const char *const states[] = {
         [UPSTREAM_NOT_ASKED] = "unknown", [UPSTREAM_ANSWERS] = "ok", [UPSTREAM_FAILS] = "failing"
     };
     int64_t ms = 0;
-    char time[32];
+    char time[32], since[32];
     enum upstream_health health = usage_upstream(r, repo_id, &ms);
+    int64_t since_ms = health == UPSTREAM_FAILS ? usage_upstream_fails_since(r, repo_id) : 0;
 
-    return json_pack("{s:s, s:s*}", "state", states[health], "time", ms ? clock_rfc3339(ms, time) : NULL);
+    return json_pack("{s:s, s:s*, s:s*, s:O*}", "state", states[health], "time",
+                     ms ? clock_rfc3339(ms, time) : NULL, "since",
+                     since_ms ? clock_rfc3339(since_ms, since) : NULL, "offline",
+                     json_object_get(repo, "offline"));
 }
 
 static unsigned suspended_rules(struct http_request *req, const char *repo)
@@ -113,7 +117,7 @@ static json_t *item_json(struct http_request *req, const struct repository_figur
     if (json_object_get(repo, "order"))
         json_object_set(item, "order", json_object_get(repo, "order"));
     if (json_object_get(repo, "remotes"))
-        json_object_set_new(item, "upstream", upstream_json(worker_of(req)->reader, f->id));
+        json_object_set_new(item, "upstream", upstream_json(worker_of(req)->reader, f->id, repo));
     if (json_object_get(repo, "retention"))
         json_object_set_new(item, "suspended_rules", json_integer(suspended_rules(req, f->name)));
     json_decref(config);

@@ -265,8 +265,11 @@ static void on_probed(json_t *warnings, void *arg)
 
 void remotes_probe(struct http_request *req, const json_t *repo)
 {
+    if (json_flag_at(repo, "offline")) {
+        reply_done(req, 200, NULL);
+        return;
+    }
     struct probing *p = tether_new(sizeof *p);
-
     p->repo = repo;
     tether_tie(p, req, &p->req);
     upstream_probe(worker_of(req)->client, repo, on_probed, p);

@@ -84,6 +84,8 @@ struct http_request {
     /* Credentials that were in the URL, or NULL (auth_hide_keys). */
     const char *path_key, *signature;
     http_error_form *error_form;     /* of the protocol that handles the request; NULL: the listener's */
+    unsigned upstream_pause_s;       /* of an error: an upstream's rate limit lasts so long; or 0 */
+    bool has_retry_after;            /* retry_after_set has set that header */
     struct explanation *explanation; /* collects why the request is answered as it is (explain.h), or NULL */
     const struct reach *reach;       /* the caller may use only these packages (reach.h); NULL: no limit */
     struct api_call *call;           /* the checked input of a route of the management API, or NULL */

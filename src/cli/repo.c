@@ -62,6 +62,16 @@ int cli_repo_move(struct cli *cli, int argc, char **argv)
                   json_pack("{s:s}", "new_name", argv[1]));
 }
 
+int cli_repo_offline(struct cli *cli, int argc, char **argv)
+{
+    return cli_do(cli, "PATCH", path_of(cli, argv[0]), json_pack("{s:{s:b}}", "repo", "offline", true));
+}
+
+int cli_repo_online(struct cli *cli, int argc, char **argv)
+{
+    return cli_do(cli, "PATCH", path_of(cli, argv[0]), json_pack("{s:{s:n}}", "repo", "offline"));
+}
+
 int cli_search(struct cli *cli, int argc, char **argv)
 {
     int code;

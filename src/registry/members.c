@@ -41,7 +41,7 @@ bool members_may_conceal(const struct repo *repo)
     for (unsigned i = 0; i < rules->remote_count; i++)
         if (rules->remotes[i].refuses_unknown)
             return true;
-    return rules->kind == REPO_GROUP;
+    return rules->kind == REPO_GROUP || type_conceals_names(repo->type);
 }
 
 void members_explain(struct http_request *req, const struct repo *repo, const struct members *m,

@@ -16,7 +16,7 @@ struct members {
 void members_of(struct registry *r, struct arena *a, const struct repo *repo, const char *package,
                 package_owns *owns, struct members *ret);
 /* Whether `repo` takes a refusal that may conceal an unknown name (upstream_request.concealed) for
- * NOT_FOUND. Every group does, and a proxy with `refuses_unknown`. */
+ * NOT_FOUND. Every group does, and a proxy with `refuses_unknown` or of a format with `conceals_names`. */
 bool members_may_conceal(const struct repo *repo);
 /* Notes for an explained request which members are asked. */
 void members_explain(struct http_request *req, const struct repo *repo, const struct members *m,

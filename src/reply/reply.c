@@ -58,7 +58,9 @@ void reply_fail(struct http_request *req, enum err e, const struct why *why)
         http_set_header(req, "WWW-Authenticate", "Basic realm=\"pantera\"");
         http_set_header(req, "WWW-Authenticate", "Bearer realm=\"pantera\"");
     }
-    if (r.status == 503)
+    if (!req->has_retry_after && req->upstream_pause_s)
+        http_set_header(req, "Retry-After", arena_printf(&req->arena, "%u", req->upstream_pause_s));
+    else if (!req->has_retry_after && r.status == 503)
         http_set_header(req, "Retry-After", "1");
     send_error(req, &r);
 }

@@ -103,3 +103,28 @@ int64_t retry_after_parse(const char *value, int64_t wall_ms)
 {
     return client_pause_parse(value, wall_ms, RETRY_MOST_MS);
 }
+
+/* The value of `name=` in one quota of RateLimit; 0: it is missing. */
+static long long quota_parameter(const char *quota, size_t length, char name)
+{
+    for (size_t at = strcspn(quota, ";"); at < length; at += 1 + strcspn(quota + at + 1, ";")) {
+        const char *parameter = quota + at + 1 + strspn(quota + at + 1, " ");
+        if (parameter[0] == name && parameter[1] == '=')
+            return strtoll(parameter + 2, NULL, 10);
+    }
+    return 0;
+}
+
+int64_t rate_limit_parse(const char *value)
+{
+    long long seconds = 0;
+
+    while (value && *value) {
+        size_t length = strcspn(value, ",");
+        long long reset = quota_parameter(value, length, 't');
+        if (quota_parameter(value, length, 'r') == 0 && reset > seconds)
+            seconds = reset;
+        value += length + (value[length] == ',');
+    }
+    return seconds < RETRY_MOST_MS / 1000 ? seconds * 1000 : RETRY_MOST_MS;
+}

@@ -19,6 +19,8 @@ bool token_answer_parse(struct arena *a, const char *json, size_t size, const ch
                         int64_t *ret_life_ms);
 /* Retry-After, RFC 9110 §10.2.3, within bounds; 0: missing or malformed. */
 int64_t retry_after_parse(const char *value, int64_t wall_ms);
+/* The same for RateLimit, such as `"api";r=0;t=120`: the longest `t` of the quotas that are used up. */
+int64_t rate_limit_parse(const char *value);
 
 /* --- breaker.c: pure --- */
 enum breaker_state { BREAKER_CLOSED, BREAKER_HALF_OPEN, BREAKER_OPEN };

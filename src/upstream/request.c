@@ -205,6 +205,8 @@ static void answer_begins(struct upstream_private *p)
     int status = p->call.status;
     if (status == 429 || status == 503)
         p->retry_after_ms = retry_after_parse(client_header(&p->call, "retry-after"), clock_wall_ms());
+    if (status == 429 && !p->retry_after_ms)
+        p->retry_after_ms = rate_limit_parse(client_header(&p->call, "ratelimit"));
     classify(p, status);
     if (p->outcome == UPSTREAM_OK && !r->any_status)
         encoding_read(p);

@@ -73,6 +73,7 @@ static const struct watched {
     UNCACHED("user_mfa_code"), UNCACHED("trust_rule"), UNCACHED("object_mark"), UNCACHED("made_folder"),
     UNCACHED("comparison_failure"), UNCACHED("property_orphan"), UNCACHED("index_queue_cursor"),
     UNCACHED("storage_claim"), UNCACHED("absence"), UNCACHED("absence_summary"),
+    UNCACHED("evicted_file"), /* It changes only together with `artifact` or `upstream_purge`. */
     UNCACHED("webhook"), UNCACHED("webhook_delivery"), UNCACHED("rewrite"), UNCACHED("periodic_work"),
     UNCACHED("store_usage"),
     /* clang-format on */

@@ -282,7 +282,8 @@ struct document_kind { /* static const; one for each kind of index */
      * loop. */
     bool (*instead)(const struct document *d, struct arena *a, struct document *ret);
     /* For the document of one version: the path of the list from which clients learn that version. A
-     * remembered 404 for the document or its file does not outlast a change of the list. On the loop; or NULL. */
+     * remembered 404 for the document or its file does not outlast a change of the list.
+     * On the loop; or NULL. */
     const char *(*listed_in)(const struct document *d, struct arena *a);
     /* For registry_document_read, if `compose` can also ask for more facts. True: this result goes to the
      * client, and `done` is not called. On the loop; or NULL. */

@@ -175,7 +175,8 @@ int cli_repo_create(struct cli *cli, int argc, char **argv)
         if (!json_object_get(repo, "storage") && !json_object_get(repo, "members"))
             json_object_set_new(repo, "storage", json_string("default"));
     }
-    bool tested = json_is_array(json_object_get(repo, "remotes")) && !cli_option(cli, "no-test") &&
-                  remotes_test(cli, repo, stored ? argv[0] : NULL);
+    bool is_offline = json_flag_at(replaces || json_object_get(repo, "offline") ? repo : stored, "offline");
+    bool tested = !is_offline && json_is_array(json_object_get(repo, "remotes")) &&
+                  !cli_option(cli, "no-test") && remotes_test(cli, repo, stored ? argv[0] : NULL);
     return save(cli, request, repo, tested);
 }

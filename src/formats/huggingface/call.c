@@ -37,6 +37,11 @@ static const char *header_text(struct arena *a, const char *text)
 /* The message is also in a header, because every download begins with a HEAD. */
 void hub_error(struct http_request *req, struct reply_error *e)
 {
+    if (req->upstream_pause_s) { /* The client waits for this long only after a 429. */
+        e->status = 429;
+        http_set_header(req, "RateLimit",
+                        arena_printf(&req->arena, "\"upstream\";r=0;t=%u", req->upstream_pause_s));
+    }
     http_set_header(req, "X-Error-Message", header_text(&req->arena, e->text));
     reply_error_json(req, e);
 }

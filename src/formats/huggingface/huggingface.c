@@ -155,6 +155,7 @@ const struct format huggingface_format = {
     .since = V0_4,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .clients = &huggingface_clients,
+    .rules.conceals_names = true,
     .rules.identify = identify_huggingface,
     .rules.model = &huggingface_model,
     .rules.notation = &huggingface_notation,

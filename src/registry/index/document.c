@@ -193,6 +193,8 @@ static void gather_fail(struct gather *g, enum err e, const struct why *why)
     struct http_request *req = g->req;
 
     if (req) {
+        if (e == ERR_UNAVAILABLE)
+            rate_limit_pass_on(req, registry_repo(g->worker->registry, g->repo_name));
         if (g->done)
             g->done(req, e, why, NULL, 0, g->arg);
         else
@@ -308,7 +310,7 @@ static void gather_key(struct gather *g)
         (void)buf_add(&b, s->sha256, 32);
         if (s->policy)
             (void)buf_add(&b, s->policy->content, sizeof s->policy->content);
-        if (d->kind->parts) /* after a purge, the parts are gone and may come back changed */
+        if (d->kind->parts || s->policy) /* A purge removes parts, and the dates of stored files. */
             buf_u64(&b, gen_get(GEN_PURGE, (uint64_t)s->repo.id));
     }
     for (const char *const *pattern = d->reach ? d->reach->patterns : NULL; pattern && *pattern; pattern++) {

@@ -195,7 +195,7 @@ static uint64_t view_stamp(const struct policy_view *v)
     if (v->scope >= POLICY_DIGESTS)
         sum += gen_get(GEN_BLOCK, gen_block_hash(BLOCK_DIGEST, ""));
     if (v->scope == POLICY_FILES)
-        sum += gen_get(GEN_PACKAGE, v->package_hash);
+        sum += gen_get(GEN_PACKAGE, v->package_hash) + gen_get(GEN_PURGE, (uint64_t)v->repo_id);
     return sum;
 }
 

@@ -170,8 +170,12 @@ static void page_note(struct flight *f)
 {
     const struct upstream_request *r = &f->request;
 
-    f->next_page =
-        f->page + 1 < DOCUMENT_PAGES ? url_next(&f->arena, r->url, upstream_header(r, "link")) : NULL;
+    f->next_page = url_next(&f->arena, r->url, upstream_header(r, "link"));
+    if (f->next_page && f->page + 1 == DOCUMENT_PAGES) {
+        log_warn("registry", "'%s' of '%s' is cut after %d pages", f->order.path, f->repo.name,
+                 DOCUMENT_PAGES);
+        f->next_page = NULL;
+    }
     if (f->next_page)
         f->etag = f->last_modified = NULL;
 }
@@ -332,6 +336,7 @@ void flight_again(struct flight *f, enum err e, const struct why *why)
     }
     f->remote++;
     f->bodily = false;
+    f->unproven_ends = 0;
     flight_next(f);
 }
 
@@ -430,6 +435,8 @@ static void remote_assess(struct flight *f, enum ask_state was)
         r->concealed = false;
     if (r->status && r->err != ERR_UPSTREAM_TIMEOUT)
         remote_silence_note(f->repo.id, f->remote_url, false);
+    if (r->outcome == UPSTREAM_TOO_MANY && r->retry_after_ms > 0)
+        rate_limit_note(f->repo.id, clock_wall_ms() + r->retry_after_ms);
     if (was == ASK_WEB_PAGE)
         usage_upstream_failed(flight_repo(f));
     else
@@ -481,6 +488,8 @@ static void on_done(struct upstream_request *r)
     } else if (good && f->next_page) {
         f->page++;
         flight_next(f);
+    } else if (good && end_is_unproven(f)) {
+        end_confirm(f);
     } else if (good) {
         flight_enter(f, FLIGHT_RECEIVED);
         flight_pump(f);

@@ -45,7 +45,7 @@ struct flight_order {
     struct digest_values expected;
     const char *digest_header, *body_header; /* as in document_kind */
     const char *package, *version;           /* NULL: no policy */
-    bool hidden, in_folder;                  /* as in file_want */
+    bool hidden, in_folder, named_by_index;  /* as in file_want */
     size_t limit;                            /* 0: none */
     /* Of a file: the index that knows its URL. The document's strings are copied too. */
     const struct document *index;
@@ -160,12 +160,17 @@ bool index_recheck(int64_t repo_id, const char *path, int64_t request_ms);
 enum { SILENCE_MS = 2000 };
 void remote_silence_note(int64_t repo_id, const char *url, bool is_silent);
 bool remote_is_silent(int64_t repo_id, const char *url);
+/* The time until which upstream has asked for a pause (429); wall clock. */
+void rate_limit_note(int64_t repo_id, int64_t until_ms);
+int64_t rate_limit_until_ms(int64_t repo_id);
 /* Counts the paths in a row that upstream has lacked. */
 void absence_streak_note(int64_t repo_id, bool is_absent);
 bool absence_streak_is_long(int64_t repo_id);
 
 /* --- outage.c --- */
 bool err_is_outage(enum err e);
+/* Before a 503: tells the client to wait if the upstream of `repo`, or of a member, limits the rate. */
+void rate_limit_pass_on(struct http_request *req, const struct repo *repo);
 /* Says in a header and a metric that the proxy's upstream could not confirm the answer. NULL is fine. */
 void stale_answer_mark(struct http_request *req, const struct repo *proxy);
 

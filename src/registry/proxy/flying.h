@@ -146,6 +146,8 @@ struct flight {
     size_t before_size;
     /* the bytes */
     int64_t received, position; /* The position of an answer is lower while it repeats received bytes. */
+    unsigned unproven_ends;     /* answers that only the end of their connection has ended */
+    int64_t unproven_size;      /* of the last of them */
     struct stage *stage;
     bool refills; /* The stage was begun late, so it gets its bytes from the scratch file. */
     struct scratch_job *refill_job;
@@ -226,6 +228,9 @@ void reconnect_take_over(struct flight *f); /* The bytes that are here came from
 void reconnect_tick(struct flight *f, uint64_t now_ms);
 void reconnect_headers(struct flight *f, const char **headers, unsigned *count);
 enum ask_state reconnect_head(struct flight *f); /* The result is ASK_ACCEPTED, ASK_UNFIT or ASK_CHANGED. */
+/* Could the answer that has just ended be half a file? Then end_confirm reads it again. */
+bool end_is_unproven(struct flight *f);
+void end_confirm(struct flight *f);
 /* land.c */
 /* This returns the kinds of all digests that the bytes must have, but only the value of the SHA-256. */
 struct digest_values flight_wanted_digests(struct flight *f);

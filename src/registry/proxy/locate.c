@@ -10,8 +10,10 @@
 #include "pantera/base/gen.h"
 #include "pantera/base/text.h"
 #include "pantera/base/work.h"
+#include "pantera/meta/artifacts/package.h"
 #include "src/registry/index/readers.h"
 #include "src/registry/index/source.h"
+#include "src/registry/policy/identity.h"
 #include "src/registry/proxy/flying.h"
 
 static void change_until(struct flight *f, void *arg)
@@ -293,9 +295,24 @@ void index_locate(struct worker *w, const struct repo *repo, const struct file_w
 
 /* --- for flights --- */
 
+/* The same bytes keep the date that they had before their eviction, even if upstream has renewed it. */
+static void evicted_date_take(const struct package_file_facts *evicted, void *flight)
+{
+    struct flight *f = flight;
+    struct file_facts *listed = &f->facts;
+
+    if ((listed->digests.kinds & evicted->digests.kinds) &&
+        !digests_differ(&listed->digests, &evicted->digests))
+        listed->released_ms =
+            identity_date(f->order.named_by_index, listed->released_ms, evicted->released_ms);
+}
+
 static void fetch_located(struct flight *f)
 {
     struct why why = { "" };
+
+    if (f->facts.digests.kinds)
+        evicted_file_facts(f->worker->reader, f->repo.id, f->order.path, evicted_date_take, f);
     enum err e = f->facts.released_ms ? flight_judge(f, f->facts.released_ms, &why) : OK;
 
     if (f->absence == ABSENCE_UNLISTED) /* The index has the file now. */

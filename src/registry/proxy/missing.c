@@ -18,6 +18,7 @@ enum note_kind {
     NOTE_DOUBTED,
     NOTE_RECHECKED,
     NOTE_SILENT,
+    NOTE_LIMITED,
     NOTE_STREAK,
     NOTE_KINDS
 };
@@ -202,6 +203,16 @@ void remote_silence_note(int64_t repo_id, const char *url, bool is_silent)
 bool remote_is_silent(int64_t repo_id, const char *url)
 {
     return note_get(NOTE_SILENT, repo_id, url, 0) > (int64_t)clock_mono_ms();
+}
+
+void rate_limit_note(int64_t repo_id, int64_t until_ms)
+{
+    note_put(NOTE_LIMITED, repo_id, "", until_ms, 0);
+}
+
+int64_t rate_limit_until_ms(int64_t repo_id)
+{
+    return note_get(NOTE_LIMITED, repo_id, "", 0);
 }
 
 /* Workers may lose each other's counts, which does no harm. */

@@ -143,3 +143,14 @@ void stale_answer_mark(struct http_request *req, const struct repo *proxy)
     http_set_header(req, "X-Pantera-Stale", proxy->name);
     figure_add(proxy, FIGURE_STALE_ANSWERS, 1);
 }
+
+void rate_limit_pass_on(struct http_request *req, const struct repo *repo)
+{
+    const struct group *group = repo ? registry_group(repo) : NULL;
+
+    for (unsigned i = 0; group && i < group->member_count; i++) {
+        int64_t left_ms = rate_limit_until_ms(group->members[i].id) - clock_wall_ms();
+        if (left_ms > req->upstream_pause_s * 1000LL)
+            req->upstream_pause_s = (unsigned)((left_ms + 999) / 1000);
+    }
+}

@@ -16,6 +16,7 @@ enum {
     OVERLAP_BYTES = 4096,
     ATTEMPTS_MOST = 100,
     REREADS_MOST = 2,
+    UNPROVEN_ENDS_MAX = 4,
     RETRY_AFTER_MOST_MS = 60000,
 };
 
@@ -151,4 +152,32 @@ enum ask_state reconnect_head(struct flight *f)
     }
     f->position = f->fill_offset = first;
     return ASK_ACCEPTED;
+}
+
+/* --- answers without length or chunks, whose end looks like a broken connection (RFC 9112 §6.3) --- */
+
+/* Two readings of the same size count as proof. */
+bool end_is_unproven(struct flight *f)
+{
+    const struct upstream_request *r = &f->request;
+    bool is_framed = r->status == 204 || r->length >= 0 || upstream_header(r, "transfer-encoding") ||
+                     upstream_header(r, "content-encoding");
+
+    if (is_framed || f->view.length >= 0 || f->facts.size > 0 || flight_wanted_digests(f).kinds)
+        return false;
+    return f->unproven_ends == 0 || f->received != f->unproven_size;
+}
+
+/* Clients that have got bytes keep them, and the second reading is compared with those. */
+void end_confirm(struct flight *f)
+{
+    struct why why;
+    bool may_read = ++f->unproven_ends < UNPROVEN_ENDS_MAX;
+
+    f->unproven_size = f->received;
+    if (may_read && intake_forget(f))
+        flight_next(f);
+    else if (!may_read || !reconnect_later(f))
+        flight_again(f, fail(&why, ERR_UPSTREAM, "upstream sends no length, and another size each time"),
+                     &why);
 }

@@ -47,6 +47,8 @@ void serve_fail(struct serve *s)
     }
     if (s->err == ERR_FORBIDDEN)
         usage_blocked(s->req, repo_ref_get(s->worker->registry, &s->repo));
+    if (s->err == ERR_UNAVAILABLE)
+        rate_limit_pass_on(s->req, repo_ref_get(s->worker->registry, &s->repo));
     if (s->err == ERR_FORBIDDEN || s->err == ERR_UNAVAILABLE)
         retry_after_set(s->req, s->until_ms);
     if (!s->err && s->req->reach && s->want.named_by_index)

@@ -337,6 +337,7 @@ void serve_join(struct serve *s, const struct repo *repo)
         .version = s->want.version,
         .in_folder = s->want.in_folder,
         .hidden = s->want.hidden,
+        .named_by_index = s->want.named_by_index,
         .index = s->want.index,
         .locate = s->want.locate,
         .index_optional = s->want.index_optional,

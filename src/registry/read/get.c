@@ -433,6 +433,7 @@ void retry_after_set(struct http_request *req, int64_t until_ms)
 {
     int64_t left = until_ms - clock_wall_ms();
 
+    req->has_retry_after |= left > 0;
     if (left > 0)
         http_set_header(req, "Retry-After",
                         arena_printf(&req->arena, "%lld", (long long)(left + 999) / 1000));

@@ -73,7 +73,19 @@ int64_t eviction_kept_count(struct meta_reader *r, const char *repo_ids, int64_t
 
 /* --- cache.evict --- */
 
-/* Policy must not forget: the release date of a package's file stays, as do the rows of the cooldown. */
+static void digests_keep(struct txn *t, int64_t repo_id, const char *path)
+{
+    if (txn_has(t, "evicted_file"))
+        check(
+            sql_do(
+                t,
+                "INSERT OR REPLACE INTO evicted_file SELECT a.repo_id, a.path, a.name, a.version, b.sha256, "
+                "b.sha1, b.md5, b.sha512 FROM artifact a JOIN blob b ON b.id = a.blob_id "
+                "WHERE a.repo_id = ? AND a.path = ? AND a.doc IS NOT NULL AND a.version <> ''",
+                "is", repo_id, path) == OK);
+}
+
+/* The policy still needs the release date and the digests of a package's file, and its cooldown rows. */
 static bool copy_evict(struct txn *t, const json_t *copy)
 {
     int64_t repo_id = arg_int(copy, "repo_id", 0);
@@ -86,7 +98,10 @@ static bool copy_evict(struct txn *t, const json_t *copy)
     bool unused = sql_row(q) && sql_int(q, 0) <= arg_int(copy, "used_ms", 0);
     bool hidden = unused && sql_int(q, 1);
     sql_end(q);
-    if (!unused || read_only_refuses(t, repo_id, NULL) || op_artifact_delete(t, copy, NULL, NULL))
+    if (!unused || read_only_refuses(t, repo_id, NULL))
+        return false;
+    digests_keep(t, repo_id, path);
+    if (op_artifact_delete(t, copy, NULL, NULL) != OK)
         return false;
     check(!sql_do(t, "DELETE FROM upstream WHERE repo_id = ? AND path = ? AND (? OR released_ms = 0)", "isi",
                   repo_id, path, (int64_t)hidden));

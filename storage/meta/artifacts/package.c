@@ -139,11 +139,15 @@ unsigned package_files(struct meta_reader *r, struct arena *a, int64_t repo_id, 
     "a.path "                                                                                                \
     "WHERE a.repo_id = ?1 AND a.doc IS NOT NULL AND a.version <> '' AND " which " LIMIT ?3"
 
-void package_file_facts(struct meta_reader *r, int64_t repo_id, const char *name, const char *key,
-                        void (*each)(const struct package_file_facts *file, void *arg), void *arg)
-{
-    struct sql *q = sql_read(r, *name ? FACTS("a.name = ?2") : FACTS("a.name > ?2"));
+#define EVICTED_FACTS(index, which)                                                                          \
+    "SELECT e.name, e.version, u.released_ms, e.path, e.sha256, e.sha1, e.md5, e.sha512 FROM evicted_file "  \
+    "e " index " LEFT JOIN upstream u ON u.repo_id = e.repo_id AND u.path = e.path "                         \
+    "WHERE e.repo_id = ?1 AND " which " LIMIT ?3"
+#define EVICTED_BY_NAME(which) EVICTED_FACTS("INDEXED BY evicted_file_by_name", which)
 
+static void facts_read(struct sql *q, int64_t repo_id, const char *name,
+                       void (*each)(const struct package_file_facts *file, void *arg), void *arg)
+{
     sql_bind(q, "isi", repo_id, name, (int64_t)FOUND_MOST);
     while (sql_row(q)) {
         struct package_file_facts file = { .name = sql_str(q, 0, NULL),
@@ -154,6 +158,22 @@ void package_file_facts(struct meta_reader *r, int64_t repo_id, const char *name
         each(&file, arg);
     }
     sql_end(q);
+}
+
+void evicted_file_facts(struct meta_reader *r, int64_t repo_id, const char *path,
+                        void (*each)(const struct package_file_facts *file, void *arg), void *arg)
+{
+    if (reader_has(r, "evicted_file"))
+        facts_read(sql_read(r, EVICTED_FACTS("", "e.path = ?2")), repo_id, path, each, arg);
+}
+
+void package_file_facts(struct meta_reader *r, int64_t repo_id, const char *name, const char *key,
+                        void (*each)(const struct package_file_facts *file, void *arg), void *arg)
+{
+    facts_read(sql_read(r, *name ? FACTS("a.name = ?2") : FACTS("a.name > ?2")), repo_id, name, each, arg);
+    if (reader_has(r, "evicted_file"))
+        facts_read(sql_read(r, *name ? EVICTED_BY_NAME("e.name = ?2") : EVICTED_BY_NAME("e.name > ?2")),
+                   repo_id, name, each, arg);
     if (strcmp(name, key) != 0)
         package_file_facts(r, repo_id, key, key, each, arg);
 }

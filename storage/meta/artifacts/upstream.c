@@ -108,6 +108,9 @@ enum err op_artifact_cache(struct txn *t, const json_t *args, json_t **ret_resul
     if ((e = op_artifact_put(t, args, ret_result, why)))
         return e;
     claim_end(t, args);
+    if (txn_has(t, "evicted_file"))
+        check(!sql_do(t, "DELETE FROM evicted_file WHERE repo_id = ? AND path = ?", "is",
+                      arg_int(args, "repo_id", 0), arg_text(args, "path")));
     if (strncmp(arg_text(args, "path"), CACHED_SEARCHES, strlen(CACHED_SEARCHES)) == 0)
         searches_trim(t, arg_int(args, "repo_id", 0), arg_text(args, "path"));
     return row_put(t, args, why);
@@ -173,6 +176,11 @@ void claims_drop(struct txn *t, int64_t node, const char *incarnation)
 static bool rows_purge(struct txn *t, int64_t repo_id, const char *first, const char *end)
 {
     if (absences_purge(t, repo_id, first, end))
+        return true;
+    if (sql_repeat(t,
+                   "DELETE FROM evicted_file WHERE repo_id = ?1 AND path = "
+                   "(SELECT path FROM evicted_file WHERE repo_id = ?1 AND path >= ?2 AND path < ?3)",
+                   "iss", repo_id, first, end))
         return true;
     return sql_repeat(t,
                       "DELETE FROM upstream WHERE repo_id = ?1 AND path = "

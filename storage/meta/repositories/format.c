@@ -67,6 +67,13 @@ bool type_has_bare_tokens(const char *type)
     return f && f->bare_tokens;
 }
 
+bool type_conceals_names(const char *type)
+{
+    const struct meta_format *f = type_rules(type);
+
+    return f && f->conceals_names;
+}
+
 bool type_can_have_name(const char *type, const char *repo)
 {
     const struct meta_format *f = type_rules(type);

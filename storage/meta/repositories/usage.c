@@ -6,6 +6,7 @@
 #include "storage/meta/sql.h"
 
 enum { HOUR_MS = 3600000, KEEP_HOURS = 8 * 24 };
+#define FIRST_BAD_SCHEMA "evicted_file" /* The same migration adds upstream_first_bad_ms. */
 
 static void hour_add(struct txn *t, const json_t *use)
 {
@@ -24,6 +25,11 @@ static void hour_add(struct txn *t, const json_t *use)
                   "iiiiiiiii", txn_now(t) / HOUR_MS, arg_int(use, "requests", 0),
                   arg_int(use, "bytes_out", 0), arg_int(use, "hits", 0), arg_int(use, "misses", 0),
                   arg_int(use, "blocked", 0), arg_int(use, "good_ms", 0), arg_int(use, "bad_ms", 0), id));
+    if (txn_has(t, FIRST_BAD_SCHEMA))
+        check(!sql_do(t,
+                      "UPDATE repository_hour SET upstream_first_bad_ms = upstream_bad_ms WHERE repo_id = ? "
+                      "AND hour = ? AND ifnull(upstream_first_bad_ms, 0) <= upstream_good_ms",
+                      "ii", id, txn_now(t) / HOUR_MS));
     check(!sql_do(t, "DELETE FROM repository_hour WHERE repo_id = ? AND hour < ?", "ii", id,
                   txn_settled(t) / HOUR_MS - KEEP_HOURS));
 }
@@ -85,6 +91,19 @@ enum upstream_health usage_upstream(struct meta_reader *r, int64_t repo_id, int6
     }
     sql_end(q);
     return health;
+}
+
+int64_t usage_upstream_fails_since(struct meta_reader *r, int64_t repo_id)
+{
+    if (!reader_has(r, FIRST_BAD_SCHEMA))
+        return 0;
+    struct sql *q = sql_read(
+        r, "SELECT min(upstream_first_bad_ms) FROM repository_hour WHERE repo_id = ?1 AND "
+           "upstream_first_bad_ms > (SELECT max(upstream_good_ms) FROM repository_hour WHERE repo_id = ?1)");
+    sql_bind(q, "i", repo_id);
+    int64_t since_ms = sql_row(q) ? sql_int(q, 0) : 0;
+    sql_end(q);
+    return since_ms;
 }
 
 int64_t usage_packages(struct meta_reader *r, int64_t repo_id, int64_t most)

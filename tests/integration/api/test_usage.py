@@ -41,6 +41,8 @@ def test_use_of_each_repository(make_node):
     assert admin.repo("GET", "/bad/a.txt").status >= 400
 
     wait_until("the failure", lambda: overview(admin)["bad"]["upstream"]["state"] == "failing")
+    failure = overview(admin)["bad"]["upstream"]
+    assert failure["since"] <= failure["time"]
     wait_until("ann's requests", lambda: traffic(ann)["requests"] == 4)
     own = traffic(ann)
     assert own == traffic(ann, "7d") and (own["cache_misses"], own["blocked"]) == (1, 0)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A proxy keeps "not there" for outages, does not wait for a silent upstream, and hides nothing that exists."""
+"""A proxy keeps "not there" for outages, waits for no silent upstream, and hides nothing that exists."""
 import contextlib
 import json
 import sqlite3
@@ -35,7 +35,8 @@ def proxy(bench, kind, up=None, **keys):
 
 
 @pytest.mark.parametrize("unknown, outage", [
-    (404, Upstream.status(503)), (404, FIREWALL), (401, Upstream.status(429))], ids=["503", "firewall", "401"])
+    (404, Upstream.status(503)), (404, FIREWALL), (401, Upstream.status(429)),
+], ids=["503", "firewall", "401"])
 def test_a_failing_member_is_passed_over_only_for_names_that_it_lacked(bench, unknown, outage):
     with contextlib.closing(Upstream()) as vendor:
         for name in ("left", "new"):

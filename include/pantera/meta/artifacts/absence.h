@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Paths that a proxy's upstream does not have. A build needs these answers too while upstream fails.
- * Limits: a proxy has ABSENCES_REGULAR_MAX rows that only age removes, so a flood of unknown names cannot push
- *         out what builds needed before. Further rows replace each other in an overflow, oldest first.
+ * Limits: a proxy has ABSENCES_REGULAR_MAX rows that only age removes, so a flood of unknown names cannot
+ *         push out what builds needed before. Further rows replace each other in an overflow, oldest first.
  * Op:     absence.note {rows: [{repo_id, path, remotes, status, checked_ms}]} → {done}: the number of rows
  *         that the budget allowed. Storing the path, or purging it, deletes its row. */
 #ifndef PANTERA_META_ABSENCE_H

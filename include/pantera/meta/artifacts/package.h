@@ -37,13 +37,16 @@ struct package_file_row {
 unsigned package_files(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *type,
                        const char **name, const char **version, unsigned limit, struct package_file_row *ret);
 /* What the policy needs of the newest 10,000 files that are stored under `name` or its `key`; name "": of any
- * package. GEN_PACKAGE tells caches about changes. Strings are valid until `each` returns. */
+ * package. As many evicted files follow. GEN_PACKAGE tells caches about changes. Strings are valid until
+ * `each` returns. */
 struct package_file_facts {
     const char *name, *version, *path;
     int64_t released_ms; /* This is upstream's release date, or 0 if upstream gave none. */
     struct digest_values digests;
 };
 void package_file_facts(struct meta_reader *r, int64_t repo_id, const char *name, const char *key,
+                        void (*each)(const struct package_file_facts *file, void *arg), void *arg);
+void evicted_file_facts(struct meta_reader *r, int64_t repo_id, const char *path,
                         void (*each)(const struct package_file_facts *file, void *arg), void *arg);
 /* For changes. BAD_REQUEST: the files that package_files gave for `name` belong to two packages. */
 enum err package_files_unambiguous(struct arena *a, const char *type, const char *name,

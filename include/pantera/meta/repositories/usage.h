@@ -23,6 +23,8 @@ void usage_add_up(struct meta_reader *r, int64_t repo_id, int64_t first_hour, in
 enum upstream_health { UPSTREAM_NOT_ASKED, UPSTREAM_ANSWERS, UPSTREAM_FAILS };
 /* How the last request of any node to an upstream of this proxy ended, and when. */
 enum upstream_health usage_upstream(struct meta_reader *r, int64_t repo_id, int64_t *ret_ms);
+/* The first reported failure after the last answer; 0: there is none. */
+int64_t usage_upstream_fails_since(struct meta_reader *r, int64_t repo_id);
 
 /* Counts a repository's packages up to `most`. Costs one seek for each package. */
 int64_t usage_packages(struct meta_reader *r, int64_t repo_id, int64_t most);

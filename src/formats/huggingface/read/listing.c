@@ -37,16 +37,35 @@ static bool is_refused(const json_t *patterns, const struct snapshot_entry *entr
     return entry->size != SIZE_OF_FOLDER && refused_check(patterns, entry->path, NULL) != OK;
 }
 
-static void refusal_note(const struct document_request *q, struct document_answer *answer, const char *path)
+static void omission_note(const struct document_request *q, struct document_answer *answer, const char *path,
+                          const char *reason)
 {
     const char **header = answer->headers[HEADER_WARNING];
 
     if (header[0])
         return;
     header[0] = "X-HF-Warning";
-    header[1] = arena_printf(
-        q->arena, "files of %s; Files such as '%.200s' are left out, because the repository refuses them",
-        q->package, percent_encode(q->arena, path, true));
+    header[1] = arena_printf(q->arena, "files of %s; Files such as '%.200s' are left out, because %s",
+                             q->package, percent_encode(q->arena, path, true), reason);
+}
+
+static void refusal_note(const struct document_request *q, struct document_answer *answer, const char *path)
+{
+    omission_note(q, answer, path, "the repository refuses them");
+}
+
+/* Returns the facts about the model, and warns of a file that the snapshot lacks. */
+static json_t *facts_read(const struct document_request *q, const struct document_source *s,
+                          struct document_answer *answer)
+{
+    const char *end = snapshot_open(s->data, s->size).at;
+    json_t *facts = json_in(q->arena, json_read(s->data, (size_t)(end - s->data), 0, NULL));
+    const char *unserved = json_string_at(facts, SNAPSHOT_UNSERVED);
+
+    if (unserved)
+        omission_note(q, answer, unserved, "their names are unsafe or upstream gives no digest");
+    json_object_del(facts, SNAPSHOT_UNSERVED);
+    return facts;
 }
 
 /* A long list is composed off the loop. Its options travel as the document's variant. Takes `options`. */
@@ -84,7 +103,7 @@ static enum err info_compose(const struct document_request *q, const struct docu
     struct snapshot snapshot = snapshot_open(sources->data, sources->size);
     struct snapshot_entry entry;
 
-    json_object_update_new(info, json_read(sources->data, (size_t)(snapshot.at - sources->data), 0, NULL));
+    json_object_update(info, facts_read(q, sources, answer));
     json_object_update(info, json_object_get(options, "commit"));
     while (!budget_spent() && snapshot_next(&snapshot, q->arena, &entry)) {
         if (is_refused(json_object_get(options, "refused"), &entry))
@@ -125,6 +144,7 @@ static enum err tree_compose(const struct document_request *q, const struct docu
     struct snapshot_entry entry;
     json_t *page = json_array();
 
+    (void)facts_read(q, sources, answer);
     snapshot_seek(&snapshot, prefix);
     snapshot_seek(&snapshot, json_get_text(options, "cursor"));
     while (!budget_spent() && snapshot_next(&snapshot, q->arena, &entry) && hub_after(entry.path, prefix)) {

@@ -5,15 +5,19 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "src/formats/huggingface/history.h"
 #include "src/formats/huggingface/read/read.h"
 
 /* --- commits --- */
 
+enum { PAGE_COMMITS = 1000 }; /* The hub's default is 50. */
+
 struct commit_log {
     const struct policy_view *policy;
     struct document_answer *answer;
     json_t *commits;
+    size_t count; /* with the refused ones */
 };
 
 static bool log_allows(struct commit_log *log, const char *id, int64_t time_ms)
@@ -33,6 +37,7 @@ static void log_add(struct commit_log *log, const char *id, int64_t time_ms, con
 {
     char time[32];
 
+    log->count++;
     if (!hub_is_git_id(id) || !log_allows(log, id, time_ms))
         return;
     json_t *authors = *author ? json_pack("[{s:s}]", "user", author) : json_array();
@@ -57,7 +62,7 @@ static enum err log_read(struct commit_log *log, const struct document_request *
     log->policy = s->policy;
     log->commits = json_in(q->arena, json_array());
     if (s->proxied)
-        return hub_pages_read(s, upstream_commit_add, log, why);
+        return hub_pages_read(s->part_count ? s->parts : s, upstream_commit_add, log, why);
     enum err e = history_read(&h, q->arena, s->data, s->size, why);
     for (const struct hub_commit **at = history_log(&h, history_resolve(&h, hub_document_revision(q))); *at;
          at++) {
@@ -75,7 +80,20 @@ static enum err commits_compose(const struct document_request *q, const struct d
     struct commit_log log = { .answer = answer };
     enum err e = log_read(&log, q, sources, why);
 
+    if (sources->proxied && log.count >= (size_t)DOCUMENT_PAGES * PAGE_COMMITS) {
+        answer->headers[0][0] = "X-HF-Warning";
+        answer->headers[0][1] = "commits; The list is too long, so the oldest commits are left out";
+    }
     return e == OK ? document_json(json_incref(log.commits), ret, answer) : e;
+}
+
+static struct document commits_document(struct arena *a, const struct document_kind *kind,
+                                        const struct hub_model *model, const char *revision)
+{
+    struct document d = hub_document(a, kind, model, "commits", revision);
+
+    d.url_path = arena_printf(a, "%s?limit=%d", d.url_path, PAGE_COMMITS);
+    return d;
 }
 
 static void commits_send(const struct hub_found *found)
@@ -83,7 +101,7 @@ static void commits_send(const struct hub_found *found)
     static const struct document_kind kind = { HUB_DOCUMENT("huggingface-commits"),
                                                .compose = commits_compose };
     struct hub_call *call = found->call;
-    struct document d = hub_document(call->arena, &kind, &call->at.model, "commits", call->at.revision);
+    struct document d = commits_document(call->arena, &kind, &call->at.model, call->at.revision);
 
     d.paged = true;
     d.forever = false;
@@ -113,13 +131,36 @@ static enum err allowed_compose(const struct document_request *q, const struct d
     return e == OK ? buf_puts(ret, is_first ? "" : json_get_text(newest, "id")) : e;
 }
 
+static const struct document_kind all_commits_kind = { .name = "huggingface-all-commits",
+                                                       .limit = RELEASES_LIMIT };
+DOCUMENT_NAMED(all_commits_kind);
+
+/* Each page costs a request of the hub's quota, so the others are read only if the first has no allowed
+ * commit. */
+static unsigned all_commits_name(const struct document_source *s, const struct document *d, struct arena *a,
+                                 struct document *ret, unsigned room)
+{
+    struct document_answer unused = { 0 };
+    struct commit_log log = { .policy = s->policy, .answer = &unused, .commits = json_in(a, json_array()) };
+    struct why why;
+
+    if (!s->proxied || hub_pages_read(s, upstream_commit_add, &log, &why) != OK ||
+        json_array_size(log.commits))
+        return 0;
+    *ret = *d;
+    ret->kind = &all_commits_kind;
+    ret->path = text_replace(a, d->path, "/@newest-commits/", "/@commits/");
+    ret->paged = true;
+    return 1;
+}
+
 struct document hub_allowed_document(struct arena *a, const struct hub_model *model, const char *head)
 {
-    static const struct document_kind kind = { HUB_DOCUMENT("huggingface-allowed"),
+    static const struct document_kind kind = { HUB_DOCUMENT("huggingface-allowed"), .parts = all_commits_name,
                                                .compose = allowed_compose };
-    struct document d = hub_document(a, &kind, model, "commits", head);
+    struct document d = commits_document(a, &kind, model, head);
 
-    d.paged = true;
+    d.path = text_replace(a, d.path, "/@commits/", "/@newest-commits/");
     return d;
 }
 

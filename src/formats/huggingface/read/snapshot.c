@@ -118,6 +118,8 @@ static void upstream_file_add(const json_t *item, void *builder)
     else if (*file.sha256 ==
              '*') /* The hub masks the digests of a gated model that the token does not open. */
         b->is_masked = true;
+    else
+        json_object_set_new(b->facts, SNAPSHOT_UNSERVED, json_string(file.path));
 }
 
 static enum err upstream_files_add(struct snapshot_builder *b, const struct document_source *s,

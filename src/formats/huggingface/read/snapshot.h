@@ -14,6 +14,8 @@
 
 enum { SIZE_OF_FOLDER = -1 };
 
+#define SNAPSHOT_UNSERVED "unservedFile" /* This fact names a file of upstream that is left out. */
+
 struct snapshot_entry {
     const char *path;
     int64_t size;

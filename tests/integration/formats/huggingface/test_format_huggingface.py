@@ -184,3 +184,16 @@ def test_a_file_above_five_gigabytes(place, hf, tmp_path):
     for path in Path(place.folder).glob("**/blobs/**/*"):  # pytest keeps the folders of its last runs
         if path.is_file() and path.stat().st_size == size:
             path.unlink(missing_ok=True)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("version", ["2"])
+def test_the_client_waits_for_the_end_of_a_rate_limit(place, hf, hub):
+    """The pause is longer than all of the client's own retries."""
+    hub.commit({"a": b"a"})
+
+    def limit_once(request, *_):
+        del hub.send_file
+        request.answer(429, b"", {"RateLimit": '"resolvers";r=0;t=40'})
+    hub.send_file = limit_once
+    assert hf(place.proxy_of(KIND, [{"url": hub.url}])).snapshot("acme/lib") == {"a": b"a"}

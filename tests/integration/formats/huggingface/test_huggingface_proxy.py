@@ -170,3 +170,26 @@ def test_a_group_takes_a_model_from_one_member(place, hub):
     place.admin.repo("POST", f"/{hosted}/api/models/acme/lib/commit/main", commit_body({"a": b"first"}))
     assert get(place, group, "a").body == b"first"
     assert [get(place, group, "config.json", revision).status for revision in ("main", theirs)] == [404, 404]
+
+
+@pytest.mark.parametrize("young, pages", [(1, 1), (3, 4)])
+def test_the_cooldown_reads_further_pages_of_commits_only_if_needed(place, hub, young, pages):
+    hub.PAGE = 2
+    allowed = [hub.commit(FILES) for _ in range(3)][-1]
+    for _ in range(young):
+        hub.commit(FILES, days=0)
+    assert get(place, proxy_of(place, hub, cooldown=WEEK), "config.json").headers["X-Repo-Commit"] == allowed
+    assert sum("/commits/" in path for _, path, _ in hub.log) == pages
+
+
+def test_a_file_with_an_unsafe_name_gets_a_warning(place, hub):
+    hub.commit(FILES | {"a\\b": b"x"})
+    proxy = proxy_of(place, hub)
+    for path in ("revision/main", "tree/main"):
+        assert "a%5Cb" in api(place, proxy, path).headers["X-HF-Warning"]
+
+
+def test_a_401_means_an_unknown_model_only_without_a_token(place, hub):
+    hub.every = hub.status(401)
+    assert get(place, place.proxy_of(KIND, [{"url": hub.url}]), "a").status == 404
+    assert get(place, proxy_of(place, hub), "a").status == 403
