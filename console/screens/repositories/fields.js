@@ -13,7 +13,7 @@ import {retentionWidget} from './retention.js';
 
 /** The first pattern that fits a field's name decides its section. */
 const SECTIONS = Object.entries({
-  main: /^(description|remotes|members|upload_to)$/,
+  main: /^(description|remotes|offline|members|upload_to)$/,
   storage: /^(storage|quota|content-length-max)$/,
   cooldown: /^cooldown\./,
   advisories: /^advisories\./,

@@ -53,7 +53,7 @@ const HEALTH_TONES = {
 };
 
 /** @param {Json} repository */
-export const healthTag = ({upstream}) => upstream &&
+export const healthTag = ({upstream}) => upstream?.offline ? tag(t('field.offline'), 'warn') : upstream &&
     tag(t(`health.${upstream.state}`), HEALTH_TONES[upstream.state],
         upstream.time && t('health.asked', {when: when(upstream.time)}));
 
