@@ -49,8 +49,9 @@ def wanted(name):
     return not only or any(o == name or (name.endswith("_") and o.startswith(name)) for o in only.split(","))
 
 
-def wrk(port, connections, path="/", script=None, headers=(), threads=1, scheme="http", seconds=SECONDS):
-    """Requests a second, p50 and p99 in ms; anything but 2xx is an error."""
+def wrk(port, connections, path="/", script=None, headers=(), threads=1, scheme="http", seconds=SECONDS,
+        any_status=False):
+    """Requests a second, p50 and p99 in ms; anything but 2xx is an error, unless `any_status` is set."""
     command = ["wrk", f"-t{threads}", f"-c{connections}", f"-d{seconds}s", "--latency", "--timeout", "10s"]
     for h in headers:
         command += ["-H", h]
@@ -61,9 +62,8 @@ def wrk(port, connections, path="/", script=None, headers=(), threads=1, scheme=
         command += ["-s", name]
     out = subprocess.run(command + [f"{scheme}://127.0.0.1:{port}{path}"], check=True,
                          capture_output=True).stdout.decode()
-    for bad in ("Non-2xx", "Socket errors"):
-        if bad in out:
-            raise SystemExit(f"scripts/bench: {out}")
+    if "Socket errors" in out or ("Non-2xx" in out and not any_status):
+        raise SystemExit(f"scripts/bench: {out}")
 
     def ms(before):
         value, unit = re.search(rf"^\s+{before}\s+([\d.]+)(us|ms|s)", out, re.M).groups()
