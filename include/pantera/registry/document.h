@@ -225,8 +225,9 @@ struct document_kind { /* static const; one for each kind of index */
     const char *body_header;
     /* For clients that ignore ETag: the answer has a Last-Modified that stands for its content. */
     bool dated;
-    /* Upstream may send HTML. Otherwise a web page is a failure of upstream, and the cached copy stays. */
-    bool may_be_html;
+    /* NULL: a web page is a failure of upstream. Otherwise upstream may send HTML, but a page replaces an
+     * earlier answer only if it contains one of these texts. The list ends with NULL. */
+    const char *const *html_marks;
     /* `compose` signs the document, with the key of the repository in the request's URL. */
     bool is_signed;
     /* The document lists many packages, and `compose` judges each of them: policy_judge and policy_known then
@@ -277,6 +278,14 @@ struct document_kind { /* static const; one for each kind of index */
      * page is never combined with a new index. Parts can have parts. On a pool thread. */
     unsigned (*parts)(const struct document_source *s, const struct document *d, struct arena *a,
                       struct document *ret, unsigned room);
+    /* For a document that is useless without the content that it names, such as a tag. In an outage, a proxy
+     * serves the earlier copy if it has only the content of that one (index/earlier.c). The `parts` of this
+     * kind lists the content, of which clients need:
+     *     each document without `file` and `optional`, with its own parts;
+     *     one of those that are `optional`;
+     *     those with a `file`, if the proxy has the document with the same `file` of the earlier copy.
+     * All kinds that read one path must agree. Or NULL. */
+    const struct document_kind *content;
     /* For indexes that upstreams offer in different forms: writes the document to read if upstream lacks or
      * refuses `d`. Its kind can name a further one. False: there is no other form. Not for parts. On the
      * loop. */
@@ -292,6 +301,8 @@ struct document_kind { /* static const; one for each kind of index */
 
 /* Every kind that `parts` or `locate` can name needs this line, or the server refuses their result. */
 #define DOCUMENT_NAMED(kind) PARCEL_CONSTANT(document_kind, &(kind))
+
+extern const struct document_kind content_file_kind; /* for content that names nothing further */
 
 /* For upstreams that say in one document where the others are, such as NuGet's service index. */
 struct document_link {           /* static const */
@@ -323,12 +334,20 @@ struct document {
     const char *file;
     package_owns *owns; /* NULL: the default, see package_owns */
     bool composed;      /* of a part, or an index for `locate`: the reader gets the result of compose */
-    bool optional;      /* a part that the repository lacks is empty; false: it fails the whole source */
+    /* Upstream may lack this API, and say so with 400, 405 or 406. A part that the repository lacks is empty,
+     * and does not fail the whole source. */
+    bool optional;
+    bool
+        takes_any_copy; /* all members have the same bytes, so if one has stored them, no upstream is asked */
     bool per_remote;    /* as file_facts.next: it must come from the remote that gave the index before it */
     bool forever;       /* its bytes never change, so a cached copy is never revalidated */
     /* upstream splits it into pages (Link, RFC 8288); a proxy's source is all pages together, at most
      * DOCUMENT_PAGES */
     bool paged;
+    const char *digest_folder; /* a proxy also stores the bytes there, under their SHA-256 in hex; or NULL */
+    /* Of a detached signature: the path of the signed document. Upstream's signature may be that of a newer
+     * one, so a copy is revalidated only if upstream has just confirmed the signed copy. Or NULL. */
+    const char *signs;
     const struct digest_values *expected; /* digest that upstream's bytes must have, or NULL */
     const struct reach *reach;            /* set by the registry, for DOCUMENT_FILTERED */
 };

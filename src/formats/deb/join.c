@@ -179,8 +179,9 @@ bool deb_empty_get(struct http_request *req, const struct repo *repo, const char
 }
 
 const struct suite_joint deb_joint = {
-    .document = { SUITE_JOINT("deb-suite"), .undated = suite_joint_undated, .instead = deb_release_instead },
-    .table = { SUITE_TABLE("deb-table") },
+    .document = { SUITE_JOINT("deb-suite"), .undated = suite_joint_undated, .content = &deb_content,
+                  .instead = deb_release_instead },
+    .table = { SUITE_TABLE("deb-table"), .content = &deb_content },
     .blocks = { SUITE_BLOCKS("deb-blocks") },
     .empty = { SUITE_EMPTY("deb-empty"), .source = empty_source, .instead = deb_release_instead },
     .suite = &deb_suite,

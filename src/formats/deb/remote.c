@@ -8,6 +8,7 @@
 
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/packages/suite_signature.h"
 #include "pantera/reply.h"
 #include "src/formats/deb/deb.h"
 
@@ -26,9 +27,45 @@ static enum err first_compose(const struct document_request *q, const struct doc
     return buf_add(ret, sources->data, sources->size);
 }
 
-static const struct document_kind root_kind = { .name = "deb-release",
-                                                .limit = MIB(16),
-                                                .compose = first_compose };
+/* Debian's Release names about as many files as there is room for, most of which apt can do without. */
+static bool is_needed_by_apt(const char *name)
+{
+    return !strstr(name, "Contents-") && !strstr(name, ".diff/") && !strstr(name, "installer") &&
+           !text_has_suffix(name, "/Release");
+}
+
+static unsigned content_list(const struct document_source *s, const struct document *d, struct arena *a,
+                             struct document *ret, unsigned room)
+{
+    int folder_length = (int)(path_file_name(d->path) - d->path);
+    struct deb_file file;
+    unsigned count = 0;
+
+    ret[count++] = (struct document){ .kind = &content_file_kind,
+                                      .path = suite_signature_path(a, s, arena_printf(a, "%s.gpg", d->path)),
+                                      .file = "signature" };
+    for (const char *at = deb_release_files(s->data); count < room && deb_release_next(a, &at, &file);)
+        if (is_needed_by_apt(file.name))
+            ret[count++] = (struct document){ .kind = &content_file_kind,
+                                              .path = arena_printf(a, "%.*s%s", folder_length, d->path,
+                                                                   deb_by_hash(a, &file)),
+                                              .file = file.name };
+    return count;
+}
+
+const struct document_kind deb_content = { .name = "deb-content", .limit = MIB(16), .parts = content_list };
+
+static const struct document_kind root_kind = {
+    .name = "deb-release", .limit = MIB(16), .compose = first_compose, .content = &deb_content
+};
+
+static void root_get(struct http_request *req, const struct repo *repo, const char *path)
+{
+    registry_document(req, repo, &(struct document){ .kind = &root_kind, .path = path }, reply_fail);
+}
+
+static const struct suite_signature signature = { { SUITE_SIGNED("deb-signed"), .content = &deb_content },
+                                                  root_get };
 
 /* --- files --- */
 
@@ -198,9 +235,11 @@ static void on_releases(struct http_request *req, enum err e, const struct why *
 
 static void releases_ask(struct http_request *req, const struct repo *repo, const char *root)
 {
-    static const struct document_kind kind = {
-        .name = "deb-releases", .limit = MIB(16), .instead = deb_release_instead, .compose = all_compose
-    };
+    static const struct document_kind kind = { .name = "deb-releases",
+                                               .limit = MIB(16),
+                                               .instead = deb_release_instead,
+                                               .compose = all_compose,
+                                               .content = &deb_content };
 
     registry_document_read(req, repo, &(struct document){ .kind = &kind, .path = root }, on_releases, NULL);
 }
@@ -322,7 +361,11 @@ void deb_remote_get(struct http_request *req, const struct repo *repo, const cha
     if (fnmatch("*by-hash/*/*", path, 0) == 0 && !name[strspn(name, "0123456789abcdef")])
         w->digest = name;
     if (is_root(path) && !is_joined(repo, path)) {
-        registry_document(req, repo, &(struct document){ .kind = &root_kind, .path = w->path }, reply_fail);
+        const char *release = text_without_suffix(&req->arena, path, ".gpg");
+        if (release)
+            suite_signature_get(req, repo, &signature, release, w->path);
+        else
+            root_get(req, repo, w->path);
     } else if (is_root(path)) {
         folder_add(req, name);
         folder_try(req);

@@ -90,6 +90,7 @@ struct oci_manifest {
     enum oci_dated dated_by_kind;
     struct oci_digest dated_by;
 };
+extern const struct document_kind oci_content; /* needs.c: document_kind.content of a manifest */
 /* Parses a pushed manifest strictly. BAD_REQUEST: it violates the specification. `content_type`:
  * from the request, or NULL. */
 enum err oci_manifest_parse(struct arena *a, const char *data, size_t size, const char *content_type,

@@ -86,3 +86,41 @@ bool oci_needs(struct arena *a, const char *path, const char *data, size_t size,
     json_decref(root);
     return true;
 }
+
+/* --- what a pull needs --- */
+
+/* A client needs one image of an index, and all blobs of an image. */
+static unsigned content_list(const struct document_source *s, const struct document *d, struct arena *a,
+                             struct document *ret, unsigned room)
+{
+    json_t *root = json_in(a, json_read_foreign(s->data, s->size, 0, NULL));
+    bool is_index = json_object_get(root, "manifests") != NULL;
+    json_t *descriptors = json_object_get(root, is_index ? "manifests" : "layers");
+    const json_t *descriptor;
+    struct oci_digest digest;
+    unsigned count = 0;
+    size_t i;
+
+    json_t *config = json_object_get(root, "config");
+    if (json_integer_value(json_object_get(config, "size")) > (json_int_t)strlen("{}"))
+        json_array_append(descriptors, config); /* Clients of artifacts do not fetch an empty one. */
+    json_array_foreach (descriptors, i, descriptor) {
+        bool is_foreign = json_array_size(json_object_get(descriptor, "urls")) > 0;
+        if (count == room || is_foreign || !oci_digest_parse(json_get_text(descriptor, "digest"), &digest))
+            continue;
+        if (is_index)
+            ret[count++] = (struct document){ .kind = &oci_content,
+                                              .path = manifest_path(a, d->package, &digest),
+                                              .package = d->package,
+                                              .optional = true };
+        else
+            ret[count++] =
+                (struct document){ .kind = &content_file_kind, .path = blob_path(a, d->package, &digest) };
+    }
+    return count;
+}
+
+const struct document_kind oci_content = { .name = "oci-content",
+                                           .limit = MANIFEST_LIMIT,
+                                           .parts = content_list };
+DOCUMENT_NAMED(oci_content);

@@ -127,6 +127,7 @@ void oci_referrers(struct oci_call *c, const struct repo *repo)
         .accept = TYPE_OCI_INDEX,
         .owns = remote_owns,
         .paged = true,
+        .optional = true,
         .variant = type && *type ? type : NULL,
     };
     if (r->document.variant)

@@ -30,6 +30,7 @@ struct ask { /* the request's memory */
     unsigned looks;
     const char *wanted; /* the digest whose date is being read */
     const char *digest; /* the judged manifest, for ANSWER */
+    bool asks_all;      /* the members with a copy have refused the digest, but another one may allow it */
     enum err err;       /* of the first member that refused */
     struct why why;
     int64_t until_ms;
@@ -104,6 +105,7 @@ static const struct document_kind manifest_kind = {
     .digest_header = "docker-content-digest",
     .limit = MANIFEST_LIMIT,
     .compose = compose_manifest,
+    .content = &oci_content,
 };
 
 /* The known date of `digest`. -1: not read yet. */
@@ -170,6 +172,7 @@ static const struct document_kind facts_kind = {
     .digest_header = "docker-content-digest",
     .limit = MANIFEST_LIMIT,
     .compose = compose_facts,
+    .content = &oci_content,
 };
 
 /* image-spec, "Image Configuration": the creation date, in ms. */
@@ -212,10 +215,12 @@ static struct document document_of(struct ask *q, const struct document_kind *ki
 
     if (!oci_digest_parse(reference, &digest)) {
         d.path = tag_path(a, q->call->image, reference);
+        d.digest_folder = arena_printf(a, "%s/_manifests/sha256", q->call->image);
         return d;
     }
     d.path = blob ? blob_path(a, q->call->image, &digest) : manifest_path(a, q->call->image, &digest);
     d.forever = true;
+    d.takes_any_copy = !q->asks_all;
     expected = oci_digest_values(&digest);
     d.expected = arena_memdup(a, &expected, sizeof expected);
     return d;
@@ -417,7 +422,10 @@ static void on_facts(struct http_request *req, enum err e, const struct why *why
     size_t i;
 
     if (e) {
-        manifest_failed(req, e, why);
+        if (q->asks_all && q->err)
+            refuse(q);
+        else
+            manifest_failed(req, e, why);
         return;
     }
     q->err = OK;
@@ -425,8 +433,15 @@ static void on_facts(struct http_request *req, enum err e, const struct why *why
         if ((settled = judge(q, facts)))
             break;
     json_decref(list);
-    if (!settled)
+    if (settled)
+        return;
+    const struct repo *repo = repo_ref_get(worker_of(req)->registry, &q->call->repo);
+    if (!q->asks_all && by_digest(q->call->reference) && repo && repository_kind(repo) == REPO_GROUP) {
+        q->asks_all = true;
+        ask_facts(q);
+    } else {
         refuse(q);
+    }
 }
 
 static void ask_facts(struct ask *q)

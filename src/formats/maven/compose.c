@@ -135,10 +135,12 @@ static const char *checksum_listed_in(const struct document *d, struct arena *a)
     return p.home ? arena_printf(a, "%s/maven-metadata.xml", p.snapshot ? p.folder : p.home) : NULL;
 }
 
+static const char *const no_marks[] = { NULL };
+
 const struct document_kind maven_checksum_kind = {
     .name = "maven-checksum",
     .limit = KIB(16),
-    .may_be_html = true, /* some servers send a page instead of 404; the file is then not verified */
+    .html_marks = no_marks, /* some servers send a page instead of 404; the file is then not verified */
     .source = checksum_source,
     .compose = checksum_compose,
     .listed_in = checksum_listed_in,

@@ -121,7 +121,8 @@ static const struct document_kind vulnerabilities_kind = { .name = "nuget-vulner
                                                            .limit = MIB(1),
                                                            .audience = DOCUMENT_SHARED,
                                                            .compose = vulnerabilities_compose,
-                                                           .parts = index_parts };
+                                                           .parts = index_parts,
+                                                           .content = &vulnerabilities_kind };
 
 /* If no upstream has the resource, the list is empty: an error would make every restore warn. */
 static void index_fail(struct http_request *req, enum err e, const struct why *why)
@@ -144,9 +145,11 @@ static struct document upstream_document(const char *file)
 {
     static const struct document_link link = { &nuget_upstream_service, index_find };
 
-    return (struct document){
-        .kind = &vulnerabilities_kind, .path = ".index/" FOLDER "/index.json", .link = &link, .variant = file
-    };
+    return (struct document){ .kind = &vulnerabilities_kind,
+                              .path = ".index/" FOLDER "/index.json",
+                              .link = &link,
+                              .variant = file,
+                              .optional = true };
 }
 
 /* --- this server's findings --- */

@@ -28,6 +28,7 @@ static const struct document_kind metadata = {
     .compose = php_metadata_compose,
     .dated = true,
     .parts = php_parts,
+    .content = &metadata,
     .parse = php_parse,
     .render = php_render,
 };

@@ -75,8 +75,13 @@ static enum err compose(const struct document_request *q, const struct document_
     return page_compose(&request, pages, count, ret, &answer->valid_until_ms, why);
 }
 
+/* A project's page names a file, or is an empty list. A firewall's page does neither. */
+static const char *const page_marks[] = { ".whl",          ".tar.",           ".tgz",      ".zip",
+                                          ".egg",          "pypi:",           "Links for", "Index of",
+                                          "<body></body>", "<body>\n</body>", NULL };
+
 static const struct document_kind page_kind = {
-    .name = "pypi", .limit = PAGE_BYTES, .may_be_html = true, .compose = compose
+    .name = "pypi", .limit = PAGE_BYTES, .html_marks = page_marks, .compose = compose
 };
 
 static void document_of(struct arena *a, const char *project, const char *variant, struct document *ret)

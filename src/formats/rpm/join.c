@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "pantera/base/text.h"
+#include "pantera/packages/suite_signature.h"
 #include "pantera/parse/xml.h"
 #include "src/formats/rpm/rpm.h"
 
@@ -21,7 +22,9 @@ struct lister {
     const char *wanted; /* one index; "": all */
     struct suite_parts *parts;
     const char *type, *href, *base, *checksum; /* of the current element `data` */
-    const char *unreadable;                    /* an index that has no valid digest */
+    struct document *content;                  /* in the place of `parts` */
+    unsigned count, room;
+    const char *unreadable; /* an index that has no valid digest */
 };
 
 static void on_open(void *arg, const char *path, const char *const *attributes)
@@ -60,6 +63,15 @@ static bool is_listed(const struct suite_parts *parts, const char *index)
     return false;
 }
 
+static const char *cached_path(const struct lister *l)
+{
+    const char *file = path_file_name(l->href);
+
+    if (strncmp(file, l->checksum, strlen(l->checksum)) != 0) /* createrepo_c --simple-md-filenames */
+        file = arena_printf(l->arena, "%s-%s", l->checksum, file);
+    return arena_printf(l->arena, "%srepodata/%s", l->folder, file);
+}
+
 static void part_add(struct lister *l, const char *index)
 {
     struct arena *a = l->arena;
@@ -72,9 +84,7 @@ static void part_add(struct lister *l, const char *index)
         l->unreadable = index;
         return;
     }
-    if (strncmp(file, l->checksum, strlen(l->checksum)) != 0) /* createrepo_c --simple-md-filenames */
-        file = arena_printf(a, "%s-%s", l->checksum, file);
-    part.path = arena_printf(a, "%srepodata/%s", l->folder, file);
+    part.path = cached_path(l);
     l->parts->list[l->parts->count++] = part;
 }
 
@@ -114,6 +124,33 @@ static enum err joint_parts(const struct document_source *root, const char *path
     return OK;
 }
 
+static void on_content_close(void *arg, const char *path, const char *text)
+{
+    struct lister *l = arg;
+
+    if (strcmp(path, "repomd/data/checksum") == 0)
+        l->checksum = arena_strdup(l->arena, text);
+    else if (strcmp(path, "repomd/data") == 0 && *l->checksum && l->count < l->room)
+        l->content[l->count++] =
+            (struct document){ .kind = &content_file_kind, .path = cached_path(l), .file = l->type };
+}
+
+static unsigned content_list(const struct document_source *s, const struct document *d, struct arena *a,
+                             struct document *ret, unsigned room)
+{
+    struct lister l = { .arena = a, .folder = joint_name(a, d->path), .content = ret, .room = room };
+    const struct xml_reader reader = { .on_open = on_open, .on_close = on_content_close, .arg = &l };
+    struct why why;
+
+    ret[l.count++] =
+        (struct document){ .kind = &content_file_kind,
+                           .path = suite_signature_path(a, s, arena_printf(a, "%s.asc", d->path)),
+                           .file = "signature" };
+    return xml_read(s->data, s->size, &reader, &why) == OK ? l.count : 0;
+}
+
+const struct document_kind rpm_content = { .name = "rpm-content", .limit = MIB(4), .parts = content_list };
+
 /* --- repodata without packages --- */
 
 /* With `depth`, a folder exists only from its first upload on: otherwise a mistyped URL would look valid. */
@@ -142,8 +179,8 @@ void rpm_empty_get(struct http_request *req, const struct repo *repo, const char
 }
 
 const struct suite_joint rpm_joint = {
-    .document = { SUITE_JOINT("rpm-repodata") },
-    .table = { SUITE_TABLE("rpm-table") },
+    .document = { SUITE_JOINT("rpm-repodata"), .content = &rpm_content },
+    .table = { SUITE_TABLE("rpm-table"), .content = &rpm_content },
     .blocks = { SUITE_BLOCKS("rpm-blocks") },
     .empty = { SUITE_EMPTY("rpm-empty"), .source = empty_source },
     .suite = &rpm_suite,

@@ -7,6 +7,7 @@
 
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/packages/suite_signature.h"
 #include "pantera/parse/xml.h"
 #include "pantera/reply.h"
 #include "src/formats/rpm/rpm.h"
@@ -15,35 +16,25 @@
 
 /* --- repomd.xml --- */
 
-/* A folder belongs to the first member that has repodata there. With the variant "origin" the result is that
- * member's name and the digest of its repomd.xml. With "all" it is the repomd.xml of each member, ended by a
- * NUL: repodata that is written again names files of them all. */
+/* A folder belongs to the first member that has repodata there. With the variant "all" the result is the
+ * repomd.xml of each member, ended by a NUL: repodata that is written again names files of them all. */
 static enum err root_compose(const struct document_request *q, const struct document_source *sources,
                              unsigned count, struct buf *ret, struct document_answer *answer, struct why *why)
 {
-    unsigned char digest[32];
-    char hex[65];
-
     if (!q->variant)
         return document_pass(q, sources, count, ret, answer, why);
-    if (strcmp(q->variant, "all") == 0) {
-        for (unsigned i = 0; i < count; i++) {
-            (void)buf_add(ret, sources[i].data, sources[i].size);
-            buf_u8(ret, 0);
-        }
-        return buf_err(ret);
+    for (unsigned i = 0; i < count; i++) {
+        (void)buf_add(ret, sources[i].data, sources[i].size);
+        buf_u8(ret, 0);
     }
-    sha256(sources->data, sources->size, digest);
-    hex_encode(digest, 32, hex);
-    return buf_printf(ret, "%s %s", hex, sources->repo);
+    return buf_err(ret);
 }
 
-static const struct document_kind root_kind = { .name = "rpm-repomd",
-                                                .limit = MIB(4),
-                                                .compose = root_compose };
-static const struct document_kind signature_kind = { .name = "rpm-signature",
-                                                     .limit = MIB(1),
-                                                     .compose = document_pass };
+static const struct document_kind root_kind = {
+    .name = "rpm-repomd", .limit = MIB(4), .compose = root_compose, .content = &rpm_content
+};
+static const struct suite_signature signature = { { SUITE_SIGNED("rpm-signed"), .content = &rpm_content },
+                                                  rpm_hosted_get };
 
 struct wanted {         /* the request's memory */
     const char *path;   /* in the repository */
@@ -58,31 +49,6 @@ static struct document root_of(struct http_request *req, const char *variant)
     return (struct document){ .kind = &root_kind,
                               .path = arena_printf(&req->arena, "%s" RPM_ROOT, w->folder),
                               .variant = variant };
-}
-
-/* The signature and the key come from the member that has the repomd.xml. They are cached under its digest,
- * so that a new signature never meets an old repomd.xml. */
-static void on_origin(struct http_request *req, enum err e, const struct why *why, const char *data,
-                      size_t size, void *arg)
-{
-    const struct wanted *w = req->context;
-    struct arena *a = &req->arena;
-    const char *origin = e ? "" : arena_strndup(a, data, size), *name = strchr(origin, ' ');
-    const struct repo *member = name ? registry_repo(worker_of(req)->registry, name + 1) : NULL;
-
-    (void)arg;
-    if (!member) {
-        reply_fail(req, e ? e : ERR_NOT_FOUND, why);
-    } else if (repository_kind(member) == REPO_LOCAL) {
-        rpm_hosted_get(req, member, w->path);
-    } else {
-        const char *path =
-            arena_printf(a, "%srepodata/%.64s-%s", w->folder, origin, strrchr(w->path, '/') + 1);
-        struct document d = { .kind = &signature_kind,
-                              .path = path,
-                              .url_path = percent_encode(a, w->path, true) };
-        registry_document(req, member, &d, reply_fail);
-    }
 }
 
 /* --- files --- */
@@ -226,8 +192,7 @@ void rpm_remote_get(struct http_request *req, const struct repo *repo, const cha
         struct document d = root_of(req, NULL);
         registry_document(req, repo, &d, reply_fail);
     } else if (strncmp(repodata, RPM_ROOT, strlen(RPM_ROOT)) == 0) {
-        struct document d = root_of(req, "origin");
-        registry_document_read(req, repo, &d, on_origin, NULL);
+        suite_signature_get(req, repo, &signature, root_of(req, NULL).path, w->path);
     } else if (name_digest(name, &digest)) {
         data_get(req, repo, w->path, NULL);
     } else {

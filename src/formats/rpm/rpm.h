@@ -41,6 +41,7 @@ const char *rpm_index_of(const char *file);
 
 /* join.c: the repodata of proxies and groups, written again. */
 extern const struct suite_joint rpm_joint;
+extern const struct document_kind rpm_content; /* document_kind.content of repomd.xml */
 /* Answers a GET of a file of the repodata at the top of a repository that has no package yet, or with 404. */
 void rpm_empty_get(struct http_request *req, const struct repo *repo, const char *path);
 

@@ -495,6 +495,25 @@ static bool document_admitted(const struct reach *reach, const struct document *
            reach_has(reach, NULL, d->package);
 }
 
+static bool member_has_copy(struct gather *g, const struct group_member *member)
+{
+    struct warm_entry *entry;
+
+    if (entry_get(g->worker->registry, member->id, g->document.path, &entry) != OK)
+        return false;
+    warm_release(entry);
+    return true;
+}
+
+/* For document.takes_any_copy: the first member with a copy. Otherwise the number of members. */
+static unsigned copy_holder(struct gather *g, const struct members *members)
+{
+    for (unsigned i = 0; g->document.takes_any_copy && i < members->count; i++)
+        if (member_has_copy(g, &members->list[i]))
+            return i;
+    return members->count;
+}
+
 static void gather_open(struct gather *g, const struct repo *repo)
 {
     struct registry *r = g->worker->registry;
@@ -514,9 +533,10 @@ static void gather_open(struct gather *g, const struct repo *repo)
     g->strict = repository_kind(repo) == REPO_GROUP && !repo_entry_of(repo)->rules.partial;
     g->sources = arena_alloc(&g->arena, (members.count + 1) * sizeof *g->sources);
     g->pending = 1;
+    unsigned holder = copy_holder(g, &members);
     for (unsigned i = 0; i < members.count; i++) {
         const struct repo *member = member_repo(r, &members.list[i]);
-        if (!member)
+        if (!member || (holder < members.count && i != holder && !member_has_copy(g, &members.list[i])))
             continue;
         g->pending++;
         g->sources[n++] = source_open(g->worker, member, &g->document, on_opened, g);

@@ -16,13 +16,18 @@
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "src/registry/index/derived.h"
+#include "src/registry/index/earlier.h"
 #include "src/registry/index/memo.h"
 #include "src/registry/index/parts.h"
+#include "src/registry/proxy/absences.h"
 #include "src/registry/proxy/dates.h"
 #include "src/registry/proxy/unstored.h"
 #include "src/registry/write/staging.h"
 
 #define STREAMED_FROM MIB(1) /* a smaller source is loaded, which saves a descriptor */
+
+/* For so long, a confirmation shows that upstream works and has these bytes. */
+enum { JUST_NOW_MS = 5000 };
 
 struct source_chase {
     struct follower follower;
@@ -48,7 +53,7 @@ static const char *path_of(struct source *s)
 {
     const struct document *d = s->document;
 
-    return s->pub.proxied     ? s->path
+    return s->pub.proxied     ? s->opened
            : !d->kind->hosted ? d->path
                               : d->kind->hosted(&s->arena, d->path, d->package);
 }
@@ -85,6 +90,10 @@ static void source_unreachable(struct source *s, const struct why *why);
 static void on_bytes(struct source *s, enum err e, const struct why *why)
 {
     s->read = !e;
+    if (s->is_bare) {
+        source_done(s, e, why);
+        return;
+    }
     if (e == ERR_NOT_FOUND && s->pub.proxied)
         source_evicted(s);
     else if (e == ERR_STORE_DOWN && s->pub.proxied && !s->unreachable)
@@ -162,10 +171,10 @@ void source_read_stored(struct source *s, source_cb *done, void *arg)
     } else if (!s->pub.proxied && d->kind->source) {
         memo_key(&s->arena, repo, d, s->memo_key);
         d->kind->source(s->worker, repo, d->path, d->package, on_given, s);
-    } else if (may_stay_in_file(s) && !registry_stat(s->worker->registry, &s->arena, repo, s->path, &row) &&
+    } else if (may_stay_in_file(s) && !registry_stat(s->worker->registry, &s->arena, repo, s->opened, &row) &&
                row.size >= (int64_t)STREAMED_FROM) {
         memcpy(s->sha256, row.digests.sha256, 32); /* may have changed since source_open */
-        registry_fd_verified(s->worker, repo, s->path, (int64_t)d->kind->limit, on_file, s);
+        registry_fd_verified(s->worker, repo, s->opened, (int64_t)d->kind->limit, on_file, s);
     } else {
         registry_load_keep(s->worker, repo, path_of(s), d->kind->limit, on_loaded, s);
     }
@@ -270,13 +279,19 @@ static const char *default_url(struct source *s, const struct repo *repo)
 static void open_cached(struct source *s, const struct repo *repo)
 {
     struct why why = { "" };
-    enum err e = open_artifact(s, repo, &why);
 
+    s->stale = stale_known(s->repo.id, s->path);
+    s->opened = s->path;
+    enum err e = open_artifact(s, repo, &why);
+    if (e == OK && s->earlier && (s->stale || repo_entry_of(repo)->rules.is_offline)) {
+        s->stale = true;
+        s->opened = s->earlier;
+        e = open_artifact(s, repo, &why);
+    }
     if (e == ERR_NOT_FOUND) {
         source_evicted(s);
         return;
     }
-    s->stale = stale_known(s->repo.id, s->path);
     if (!e) {
         if (!s->pub.url)
             s->pub.url = default_url(s, repo);
@@ -368,6 +383,19 @@ static bool vanished_forget(struct source *s, const struct why *why)
     return key != NULL;
 }
 
+/* Not every copy is deleted when upstream removes its document. An outage must not bring it back. */
+static bool was_removed(struct source *s, const struct repo *repo)
+{
+    struct absence absence = absence_recall(s->worker, repo, s->path);
+    struct upstream_row row;
+
+    if (absence.status != ABSENCE_BY_404 ||
+        (repo_entry_of(repo)->rules.keeps_vanished && !s->document->kind->instead))
+        return false;
+    return upstream_row_get(s->worker->reader, &s->arena, repo->id, s->path, &row) == OK &&
+           row.checked_ms < absence.checked_ms;
+}
+
 static void on_wake(struct follower *f)
 {
     struct source *s = ((struct source_chase *)f)->source;
@@ -392,6 +420,9 @@ static void on_wake(struct follower *f)
         /* A 401 for an index of many packages says that the remote needs credentials. */
         s->concealed = v.concealed == CONCEALED_BY_403 || (v.concealed && s->document->package);
         open_instead(s, repo, v.err, &v.why);
+    } else if (was_removed(s, repo)) {
+        s->stale = true;
+        open_instead(s, repo, ERR_NOT_FOUND, NULL);
     } else {
         figure_add(repo, FIGURE_STALE, !s->background);
         stale_note(repo, s->path);
@@ -412,7 +443,10 @@ static void ask_document(struct source *s, const struct repo *repo)
                               .limit = d->kind->limit,
                               .digest_header = d->kind->digest_header,
                               .body_header = d->kind->body_header,
-                              .may_be_html = d->kind->may_be_html,
+                              .html_marks = d->kind->html_marks,
+                              .optional = d->optional,
+                              .keeps_earlier = d->kind->content != NULL,
+                              .digest_folder = d->digest_folder,
                               .paged = d->paged,
                               .resumed = d->kind->resumed };
 
@@ -527,7 +561,14 @@ static void source_unreachable(struct source *s, const struct why *why)
 /* Is there a copy that upstream has confirmed less than `ttl` milliseconds ago? */
 static bool is_younger(struct source *s, int64_t ttl)
 {
-    return is_cached(s) && (s->document->forever || copy_is_younger(s->worker, s->repo.id, s->path, ttl));
+    const struct document *d = s->document;
+
+    if (!is_cached(s))
+        return false;
+    if (d->signs &&
+        (stale_known(s->repo.id, d->signs) || !copy_is_younger(s->worker, s->repo.id, d->signs, JUST_NOW_MS)))
+        return true;
+    return d->forever || copy_is_younger(s->worker, s->repo.id, s->path, ttl);
 }
 
 static bool is_known_missing(struct source *s, const struct repo *repo)
@@ -592,24 +633,22 @@ static void refresh_begin(const struct source *expired, const struct repo *repo)
     open_proxy(s, repo);
 }
 
-static void open_proxy(struct source *s, const struct repo *repo)
+static void open_or_ask(struct source *s, const struct repo *repo)
 {
     const struct repo_rules *rules = &repo_entry_of(repo)->rules;
+    /* Which copy is right depends on whether upstream works now. */
+    bool must_ask = s->earlier && !stale_known(repo->id, s->path);
 
-    s->pub.proxied = true;
-    s->path = s->only_remote ? arena_printf(&s->arena, ".remotes/%016llx/%s",
-                                            (unsigned long long)hash_text(s->only_remote), s->document->path)
-                             : s->document->path;
     if (s->is_patient && stale_known(repo->id, s->path) && flight_is_running(repo->id, s->path)) {
         ask_upstream(s, repo); /* Another request has stopped waiting for this flight. */
-    } else if (is_younger(s, rules->document_ttl_ms)) {
+    } else if (is_younger(s, must_ask ? 0 : rules->document_ttl_ms)) {
         figure_add(repo, FIGURE_HIT, !s->background && !s->is_unjudged);
         open_cached(s, repo);
     } else if (is_known_missing(s, repo)) {
         figure_add(repo, FIGURE_NEGATIVE, !s->background);
         if (!open_vanished(s, repo))
             open_instead(s, repo, ERR_NOT_FOUND, NULL);
-    } else if (s->takes_expired && rules->document_grace_ms &&
+    } else if (!must_ask && s->takes_expired && rules->document_grace_ms &&
                is_younger(s, rules->document_ttl_ms + rules->document_grace_ms)) {
         figure_add(repo, FIGURE_EXPIRED, 1);
         refresh_begin(s, repo);
@@ -617,6 +656,37 @@ static void open_proxy(struct source *s, const struct repo *repo)
     } else {
         ask_upstream(s, repo);
     }
+}
+
+static void on_compared(struct source *s)
+{
+    const struct repo *repo = source_repo(s);
+
+    if (repo)
+        open_or_ask(s, repo);
+    else
+        source_done(s, ERR_NOT_FOUND, NULL);
+}
+
+static bool is_just_confirmed(struct source *s, const struct repo *repo)
+{
+    const struct repo_rules *rules = &repo_entry_of(repo)->rules;
+    int64_t ttl_ms = rules->document_ttl_ms < JUST_NOW_MS ? rules->document_ttl_ms : JUST_NOW_MS;
+
+    return !rules->is_offline && !stale_known(repo->id, s->path) && is_younger(s, ttl_ms);
+}
+
+static void open_proxy(struct source *s, const struct repo *repo)
+{
+    s->pub.proxied = true;
+    s->path = s->only_remote ? arena_printf(&s->arena, ".remotes/%016llx/%s",
+                                            (unsigned long long)hash_text(s->only_remote), s->document->path)
+                             : s->document->path;
+    s->earlier = NULL;
+    if (!s->background && earlier_exists(s) && !is_just_confirmed(s, repo))
+        earlier_compare(s, on_compared);
+    else
+        open_or_ask(s, repo);
 }
 
 static struct source *source_begin(struct source *s, const struct repo *repo)
@@ -657,6 +727,19 @@ struct source *source_open_at(struct worker *w, const struct repo *repo, const s
     if (remote && repo_entry_of(repo)->rules.remote_count > 1)
         s->only_remote = arena_strdup(&s->arena, remote);
     return source_begin(s, repo);
+}
+
+void source_read_bare(struct worker *w, const struct repo *proxy, const struct document *d, source_cb *done,
+                      void *arg)
+{
+    struct source *s = source_new(w, proxy, d, done, arg);
+    struct upstream_row row = { 0 };
+
+    (void)upstream_row_get(w->reader, &s->arena, proxy->id, d->path, &row);
+    s->pub.url = row.url ? row.url : default_url(s, proxy);
+    s->pub.proxied = s->is_bare = true;
+    s->opened = d->path;
+    source_read_stored(s, done, arg);
 }
 
 size_t source_size(const struct document_source *s)

@@ -31,8 +31,11 @@ struct source {
     struct derived *derived;    /* derived.h; or NULL */
     unsigned char memo_key[32]; /* of document_kind.generation */
     struct source_chase *chase;
-    struct parts *parts;         /* parts.h; or NULL */
-    const char *path;            /* of a proxy's copy */
+    struct parts *parts; /* parts.h; or NULL */
+    const char *path;    /* of a proxy's copy */
+    const char *earlier; /* the path of the copy that stands in for it in an outage (earlier.h); or NULL */
+    const char *opened;  /* `path` or `earlier` */
+    bool is_bare;        /* source_read_bare */
     const char *only_remote;     /* the URL of the one remote to ask; NULL: all */
     struct remote_urls *urls;    /* NULL: each remote has the document at its url_path */
     bool is_unjudged;            /* no client gets it, so it needs no view of the policy */
@@ -60,6 +63,10 @@ struct source *source_open_at(struct worker *w, const struct repo *repo, const s
 /* Loads the bytes of an open source, or opens their file. For a document that is `composed`, these are the
  * result of its `compose`. `done` runs once, maybe inside the call. */
 void source_read(struct source *s, source_cb *done, void *arg);
+/* Loads a proxy's copy at d->path, without upstream, policy or parts. `done` runs once, maybe inside the call,
+ * and owns the source. */
+void source_read_bare(struct worker *w, const struct repo *proxy, const struct document *d, source_cb *done,
+                      void *arg);
 void source_free(struct source *s); /* not while a `done` is still to run */
 /* For derived.c: the same for the bytes as they are stored, and frees them. */
 void source_read_stored(struct source *s, source_cb *done, void *arg);

@@ -66,15 +66,18 @@ static bool on_data(struct upstream_request *r, const void *data, size_t size)
 
     if (!f || !is_accepted(f->ask) || flight_bodiless(f))
         return true;
-    if (f->ask == ASK_ACCEPTED && !f->reconnect.active && web_page_is_suspected(f) &&
-        web_page_begins(f->order.path, data, size)) {
+    if (f->ask == ASK_ACCEPTED && !f->reconnect.active)
+        f->awaits_mark = web_page_is_suspected(f) && web_page_begins(f->order.path, data, size);
+    if (f->awaits_mark && !f->order.html_marks) {
         ask_cancel(f, ASK_WEB_PAGE);
         return true;
     }
-    if (f->ask == ASK_ACCEPTED) {
+    if (f->awaits_mark && web_page_has_mark(f->order.html_marks, data, size))
+        f->awaits_mark = false;
+    if (!f->awaits_mark)
         f->absence = ABSENCE_NONE;
+    if (f->ask == ASK_ACCEPTED)
         absence_streak_note(f->repo.id, false);
-    }
     flight_heard(f);
     if (f->ask != ASK_BODY)
         ask_enter(f, ASK_BODY);
@@ -443,6 +446,14 @@ static void remote_assess(struct flight *f, enum ask_state was)
         usage_upstream_done(flight_repo(f), r);
 }
 
+/* An upstream that has answered this request before has the API, and is failing now. */
+static bool lacks_api(const struct flight *f)
+{
+    int status = f->request.status;
+
+    return f->order.optional && !f->known && (status == 400 || status == 405 || status == 406);
+}
+
 static void on_done(struct upstream_request *r)
 {
     struct flight *f = r->arg;
@@ -455,6 +466,13 @@ static void on_done(struct upstream_request *r)
     if (!f) { /* the flight has ended */
         flight_unref(owner);
         return;
+    }
+    if (good && f->awaits_mark)
+        was = ASK_WEB_PAGE;
+    f->awaits_mark = false;
+    if (lacks_api(f)) {
+        r->outcome = UPSTREAM_NOT_FOUND;
+        r->err = ERR_NOT_FOUND;
     }
     if (was == ASK_PEEKED) {
         r->outcome = UPSTREAM_OK;

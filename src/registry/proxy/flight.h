@@ -35,15 +35,18 @@ struct flight_order {
     bool peek;       /* only find out whether upstream has the file and the policy allows it; store nothing */
     bool sizes;      /* The peek answers a client's HEAD, so it counts like a download for the policy. */
     bool background; /* no client waits for it, so it is not a miss of the cache */
-    bool unreachable; /* the path has a copy, but its store fails: fetch an unstored one (unstored.h) */
-    bool paged;       /* the document may have several pages */
-    bool may_be_html; /* as in document_kind */
-    bool resumed;     /* document_kind.resumed: fetch only what was added to the cached copy */
+    bool unreachable;   /* the path has a copy, but its store fails: fetch an unstored one (unstored.h) */
+    bool paged;         /* the document may have several pages */
+    bool optional;      /* as in struct document */
+    bool keeps_earlier; /* the document's kind has `content` */
+    bool resumed;       /* document_kind.resumed: fetch only what was added to the cached copy */
     const char *url_path, *accept, *content_type;
     const struct remote_urls *urls; /* instead of url_path; or NULL */
     unsigned kinds;
     struct digest_values expected;
     const char *digest_header, *body_header; /* as in document_kind */
+    const char *const *html_marks;           /* as in document_kind */
+    const char *digest_folder;               /* as in struct document */
     const char *package, *version;           /* NULL: no policy */
     bool hidden, in_folder, named_by_index;  /* as in file_want */
     size_t limit;                            /* 0: none */

@@ -136,6 +136,7 @@ struct flight {
     struct upstream_request request;
     enum ask_state ask;
     bool known;            /* the document is cached: ask conditionally */
+    bool awaits_mark;      /* the answer is a web page, so far without any of order.html_marks */
     bool bodily;           /* ask the current remote with GET, because HEAD was not enough */
     bool comparing;        /* the request is a HEAD for the digest of a cached document */
     const char *asked_url; /* if it has redirected to final_url; else NULL */
@@ -307,5 +308,6 @@ static inline bool flight_bodiless(const struct flight *f)
 /* web_page.c */
 bool web_page_is_suspected(const struct flight *f); /* by the head of upstream's answer */
 bool web_page_begins(const char *path, const char *data, size_t size);
+bool web_page_has_mark(const char *const *marks, const char *data, size_t size);
 
 #endif

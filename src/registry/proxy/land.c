@@ -241,6 +241,10 @@ void flight_land(struct flight *f)
     }
     json_object_set_new(args, "repo_id", json_integer(f->repo.id));
     json_object_set_new(args, "upstream", upstream_args(f));
+    if (f->order.keeps_earlier)
+        json_object_set_new(args, "keeps_earlier", json_true());
+    if (f->order.digest_folder)
+        json_object_set_new(args, "digest_folder", json_string(f->order.digest_folder));
     if (f->order.document || f->order.hidden)
         json_object_set_new(args, "hidden", json_true());
     else if (f->order.package && !f->order.in_folder) {
@@ -278,10 +282,12 @@ void flight_unchanged(struct flight *f)
 {
     struct upstream_row row;
     struct proposal *p;
+    const struct repo *proxy = flight_repo(f);
+    bool is_back = proxy && absence_recall(f->worker, proxy, f->order.path).status != ABSENCE_NONE;
 
     fresh_note(f->repo.id, f->order.path);
     if (!upstream_row_get(f->worker->reader, &f->arena, f->repo.id, f->order.path, &row) &&
-        clock_wall_ms() - row.checked_ms > REFRESH_MS) {
+        (is_back || clock_wall_ms() - row.checked_ms > REFRESH_MS)) {
         p = calloc(1, sizeof *p);
         check(p != NULL);
         f->etag = row.etag;
@@ -292,8 +298,9 @@ void flight_unchanged(struct flight *f)
             .op = "upstream.seen",
             .home = &f->worker->loop,
             .on_done = proposal_discard,
-            .args = json_pack("{s:I, s:s, s:o}", "repo_id", (json_int_t)f->repo.id, "path", f->order.path,
-                              "upstream", upstream_args(f)),
+            .args =
+                json_pack("{s:I, s:s, s:o, s:s*}", "repo_id", (json_int_t)f->repo.id, "path", f->order.path,
+                          "upstream", upstream_args(f), "digest_folder", f->order.digest_folder),
         };
         cluster_propose(f->worker->cluster, p);
     }

@@ -36,19 +36,43 @@ static bool is_notice(const char *data, size_t size)
            begins_with(data, data + size, "{\"");
 }
 
+static bool may_name_page(const char *name)
+{
+    return !strchr(name, '.') || strstr(name, "html") || strstr(name, ".php") || strstr(name, ".asp") ||
+           strstr(name, ".jsp");
+}
+
+static bool may_be_html(const struct flight *f)
+{
+    const struct flight_order *o = &f->order;
+
+    if (o->document)
+        return o->html_marks && !f->known && f->absence == ABSENCE_NONE;
+    if (strcasestr(path_file_name(o->path), ".htm"))
+        return true;
+    if ((o->package && o->version) || o->hidden)
+        return false;
+    return f->absence == ABSENCE_NONE || may_name_page(path_file_name(o->path));
+}
+
 bool web_page_is_suspected(const struct flight *f)
 {
     const struct flight_order *o = &f->order;
     const char *type = upstream_header(&f->request, "content-type");
-    bool may_be_html = o->document
-                           ? o->may_be_html
-                           : !o->package || !o->version || strcasestr(path_file_name(o->path), ".htm");
 
     if (o->expected.kinds || f->facts.digests.kinds)
         return false;
     if (!o->document && is_archive(o->path))
         return true;
-    return !may_be_html && type && begins_with(type, type + strlen(type), "text/html");
+    return !may_be_html(f) && type && begins_with(type, type + strlen(type), "text/html");
+}
+
+bool web_page_has_mark(const char *const *marks, const char *data, size_t size)
+{
+    for (; *marks; marks++)
+        if (memmem(data, size, *marks, strlen(*marks)))
+            return true;
+    return false;
 }
 
 /* Skips blanks, comments and XML's declaration. */

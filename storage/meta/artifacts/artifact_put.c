@@ -312,6 +312,28 @@ enum err op_artifact_put(struct txn *t, const json_t *args, json_t **ret_result,
     return artifact_put_from(t, args, (struct file_origin){ .from = NULL }, ret_result, why);
 }
 
+bool path_duplicate(struct txn *t, int64_t repo_id, const char *from, const char *to)
+{
+    struct put p = { .repo_id = repo_id, .path = to, .hidden = true };
+    int64_t blob = 0;
+
+    if (strlen(to) > LIMIT_PATH || artifact_exists(t, repo_id, to) || place_check(t, &p, NULL) != OK)
+        return false;
+    struct sql *q =
+        sql_txn(t, "SELECT blob_id, size, content_type FROM artifact WHERE repo_id = ? AND path = ?");
+    sql_bind(q, "is", repo_id, from);
+    if (sql_row(q)) {
+        blob = sql_int(q, 0);
+        p.size = sql_int(q, 1);
+        p.content_type = sql_str(q, 2, txn_arena(t));
+    }
+    sql_end(q);
+    if (!blob)
+        return false;
+    check(!sql_do(t, "UPDATE blob SET refs = refs + 1 WHERE id = ?", "i", blob));
+    return path_set(t, &p, &(struct current){ 0 }, blob, NULL) == OK;
+}
+
 /* --- artifact.delete --- */
 
 enum err path_delete(struct txn *t, int64_t repo_id, const char *path, struct why *why)

@@ -67,6 +67,8 @@ bool deleted_forget(struct txn *t, int64_t repo_id);
 json_t *cooldown_review(struct txn *t, int64_t repo_id);
 /* artifact_put.c: deletes one file, or keeps it as a deleted one. NOT_FOUND: there is no such file. */
 enum err path_delete(struct txn *t, int64_t repo_id, const char *path, struct why *why);
+/* Makes `to` a hidden file with the bytes of `from`. False: `from` is missing, or `to` is taken. */
+bool path_duplicate(struct txn *t, int64_t repo_id, const char *from, const char *to);
 /* For an operation that ends an upload session (session.c). The first call lets the operation use
  * the session's keys; the second one, at the end, turns unused keys into garbage. */
 enum err session_begin_end(struct txn *t, const char *id, struct why *why);

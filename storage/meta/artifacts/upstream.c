@@ -59,6 +59,51 @@ static void claim_end(struct txn *t, const json_t *args)
                       arg_int(args, "repo_id", 0), arg_text(args, "path"), token));
 }
 
+/* The origin goes with the bytes, because blocks of upstreams and the cooldown judge by it. */
+static void copy_duplicate(struct txn *t, int64_t repo_id, const char *from, const char *to)
+{
+    if (!path_duplicate(t, repo_id, from, to))
+        return;
+    absence_delete(t, repo_id, to);
+    check(!sql_do(t, "DELETE FROM upstream WHERE repo_id = ? AND path = ?", "is", repo_id, to));
+    check(!sql_do(t,
+                  "INSERT INTO upstream (repo_id, path, remote, url, released_ms, checked_ms) "
+                  "SELECT repo_id, ?, remote, url, released_ms, checked_ms FROM upstream "
+                  "WHERE repo_id = ? AND path = ?",
+                  "sis", to, repo_id, from));
+}
+
+/* The SHA-256 of a copy in hex. NULL: there is no copy. */
+static const char *copy_digest(struct txn *t, int64_t repo_id, const char *path)
+{
+    struct sql *q = sql_txn(t, "SELECT lower(hex(b.sha256)) FROM artifact a JOIN blob b ON b.id = a.blob_id "
+                               "WHERE a.repo_id = ? AND a.path = ?");
+
+    sql_bind(q, "is", repo_id, path);
+    const char *hex = sql_row(q) ? sql_str(q, 0, txn_arena(t)) : NULL;
+    sql_end(q);
+    return hex;
+}
+
+static void earlier_keep(struct txn *t, int64_t repo_id, const char *path, const char *new_digest)
+{
+    const char *earlier = arena_printf(txn_arena(t), EARLIER_COPIES "%s", path);
+    const char *digest = copy_digest(t, repo_id, path);
+
+    if (!digest) /* The copy was removed, so its predecessor must not come back. */
+        (void)path_delete(t, repo_id, earlier, NULL);
+    else if (strcmp(digest, new_digest) != 0)
+        copy_duplicate(t, repo_id, path, earlier);
+}
+
+static void copy_name_by_digest(struct txn *t, int64_t repo_id, const char *path, const char *folder)
+{
+    const char *digest = copy_digest(t, repo_id, path);
+
+    if (digest)
+        copy_duplicate(t, repo_id, path, arena_printf(txn_arena(t), "%s/%s", folder, digest));
+}
+
 static enum err row_put(struct txn *t, const json_t *args, struct why *why)
 {
     const json_t *u = json_object_get(args, "upstream");
@@ -79,6 +124,8 @@ static enum err row_put(struct txn *t, const json_t *args, struct why *why)
     if (arg_text(u, "asked") && txn_has(t, EVICTION_SCHEMA))
         check(!sql_do(t, "UPDATE upstream SET asked = ? WHERE repo_id = ? AND path = ?", "sis",
                       arg_text(u, "asked"), arg_int(args, "repo_id", 0), path));
+    if (arg_text(args, "digest_folder"))
+        copy_name_by_digest(t, arg_int(args, "repo_id", 0), path, arg_text(args, "digest_folder"));
     return OK;
 }
 
@@ -103,8 +150,11 @@ static void searches_trim(struct txn *t, int64_t repo_id, const char *path)
 
 enum err op_artifact_cache(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
+    const char *path = arg_text(args, "path"), *digest = arg_text(args, "sha256");
     enum err e;
 
+    if (path && digest && json_is_true(json_object_get(args, "keeps_earlier")))
+        earlier_keep(t, arg_int(args, "repo_id", 0), path, digest);
     if ((e = op_artifact_put(t, args, ret_result, why)))
         return e;
     claim_end(t, args);

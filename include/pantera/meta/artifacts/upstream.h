@@ -6,6 +6,8 @@
  *            claim `token`.
  *          upstream.seen {repo_id, path, upstream: {…}, token?, name?, version?}: updates only the row,
  *            because the file has not changed upstream. `name` and `version` correct those of the artifact.
+ *          With `digest_folder`, both also store the copy there under its SHA-256. With `keeps_earlier`,
+ *            artifact.cache keeps replaced bytes at EARLIER_COPIES + path, unless that exists.
  *          upstream.purge {repo_id, path, tree} → {deleted, more}: deletes the artifact and
  *            the row of `path`, with `tree` also everything below it ("": everything), and makes
  *            nodes forget which paths are missing upstream. Repeat it while there is more.
@@ -18,6 +20,8 @@
 
 #include "pantera/base/arena.h"
 #include "pantera/meta.h"
+
+#define EARLIER_COPIES ".earlier/"
 
 struct upstream_row {
     const char *remote, *url, *etag, *last_modified; /* all but the first may be NULL */

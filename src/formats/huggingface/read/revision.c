@@ -66,18 +66,22 @@ enum err hub_pages_read(const struct document_source *s, void (*each)(const json
     return OK;
 }
 
+static bool is_gated(const json_t *info)
+{
+    return json_flag_at(info, "gated") || *json_get_text(info, "gated"); /* It is "auto" or "manual". */
+}
+
 static enum err upstream_revision_read(const struct document_request *q, const struct document_source *s,
                                        json_t *facts, struct why *why)
 {
     json_t *info;
     enum err e = hub_info_read(q->arena, s, hub_document_revision(q), &info, why);
-    bool is_gated =
-        json_flag_at(info, "gated") || *json_get_text(info, "gated"); /* It is "auto" or "manual". */
     json_int_t released_ms = rfc3339_ms(json_string_at(info, "lastModified"));
 
-    json_object_update_new(facts, json_pack("{s:s, s:s, s:I, s:b, s:b}", "id", json_get_text(info, "id"),
-                                            "commit", json_get_text(info, "sha"), "released_ms", released_ms,
-                                            "gated", is_gated, "private", json_flag_at(info, "private")));
+    json_object_update_new(facts,
+                           json_pack("{s:s, s:s, s:I, s:b, s:b}", "id", json_get_text(info, "id"), "commit",
+                                     json_get_text(info, "sha"), "released_ms", released_ms, "gated",
+                                     is_gated(info), "private", json_flag_at(info, "private")));
     return e;
 }
 
@@ -105,5 +109,39 @@ static enum err revision_compose(const struct document_request *q, const struct 
     return e == OK ? document_json(json_incref(facts), ret, answer) : e;
 }
 
+/* Lists the commit's documents and files. Their `file` includes the model's name and terms, so that no earlier
+ * copy stands in for a model that was renamed, or has become gated or private. */
+static unsigned content_list(const struct document_source *s, const struct document *d, struct arena *a,
+                             struct document *ret, unsigned room)
+{
+    static const char *const verbs[] = { "revision", "tree" };
+    const struct hub_model model = { .package = d->package, .api = "" };
+    unsigned count = 0;
+    struct why why;
+    json_t *info;
+
+    if (hub_info_read(a, s, "", &info, &why) != OK)
+        return 0;
+    const char *commit = json_get_text(info, "sha");
+    const char *terms = arena_printf(a, "%.200s %d %d", json_get_text(info, "id"), is_gated(info),
+                                     json_flag_at(info, "private"));
+    for (; count < sizeof verbs / sizeof *verbs; count++) {
+        ret[count] = hub_document(a, &content_file_kind, &model, verbs[count], commit);
+        ret[count].file = arena_printf(a, "%s /%s", terms, verbs[count]);
+    }
+    const json_t *files = json_object_get(info, "siblings");
+    for (size_t i = 0; i < json_array_size(files) && count < room; i++) {
+        const char *name = json_get_text(json_array_get(files, i), "rfilename");
+        if (hub_path_valid(name))
+            ret[count++] = (struct document){ .kind = &content_file_kind,
+                                              .path = hub_stored_path(a, d->package, commit, name),
+                                              .file = arena_printf(a, "%s %s", terms, name) };
+    }
+    return count;
+}
+
+static const struct document_kind content_kind = { HUB_DOCUMENT("huggingface-content"),
+                                                   .parts = content_list };
+
 const struct document_kind hub_revision_kind = { HUB_DOCUMENT("huggingface-revision"),
-                                                 .compose = revision_compose };
+                                                 .compose = revision_compose, .content = &content_kind };

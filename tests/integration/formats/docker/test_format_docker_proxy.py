@@ -51,8 +51,8 @@ def test_a_proxy_asks_once_and_then_never(cluster, upstream, tmp_path):
         expect(clients[i], "HEAD", f"/v2/mirror/team/app/manifests/{sha(raw)}", 200)
         assert tags(clients[i], "mirror/team/app") == ["v1"]
         assert referrers(clients[i], "mirror/team/app", sha(raw)).json()["manifests"] == []
-    # By digest, which nobody had asked for before.
-    assert upstream.asked("(manifests/(v1|sha256:)|blobs)") == warm + 1
+    # The manifest came by tag, and is found by its digest too.
+    assert upstream.asked("(manifests/(v1|sha256:)|blobs)") == warm
     # What is not there, and what may not be done.
     assert code_of(expect(clients[0], "GET", "/v2/mirror/team/app/manifests/none", 404)) == "MANIFEST_UNKNOWN"
     assert code_of(expect(clients[0], "GET", f"/v2/mirror/team/app/blobs/{sha(b'none')}",

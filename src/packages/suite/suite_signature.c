@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Serves the detached signature that belongs to the root document which clients get. */
+#include "pantera/packages/suite_signature.h"
+
+#include <string.h>
+
+#include "pantera/base/digest.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+#include "pantera/reply.h"
+#include "pantera/worker.h"
+
+enum { HEX_LENGTH = 64 };
+
+struct signature_request { /* the request's memory */
+    const struct suite_signature *kind;
+    const char *root_path, *path;
+};
+
+static const char *root_digest(struct arena *a, const struct document_source *root)
+{
+    char *hex = arena_alloc(a, HEX_LENGTH + 1);
+    unsigned char digest[32];
+
+    sha256(root->data, root->size, digest);
+    hex_encode(digest, sizeof digest, hex);
+    return hex;
+}
+
+static const char *stored_path(struct arena *a, const char *hex, const char *path)
+{
+    const char *name = path_file_name(path);
+
+    return arena_printf(a, "%.*s%.*s-%s", (int)(name - path), path, HEX_LENGTH, hex, name);
+}
+
+const char *suite_signature_path(struct arena *a, const struct document_source *root, const char *path)
+{
+    return stored_path(a, root_digest(a, root), path);
+}
+
+/* The result is "DIGEST MEMBER". */
+enum err suite_signed_compose(const struct document_request *q, const struct document_source *sources,
+                              unsigned count, struct buf *ret, struct document_answer *answer,
+                              struct why *why)
+{
+    return buf_printf(ret, "%s %s", root_digest(q->arena, sources), sources->repo);
+}
+
+static void on_root(struct http_request *req, enum err e, const struct why *why, const char *data,
+                    size_t size, void *arg)
+{
+    static const struct document_kind kind = { .name = "suite-signature",
+                                               .limit = MIB(1),
+                                               .compose = document_pass };
+    const struct signature_request *wanted = arg;
+    struct arena *a = &req->arena;
+
+    if (e != OK) {
+        reply_fail(req, e, why);
+        return;
+    }
+    const char *origin = arena_strndup(a, data, size), *name = strchr(origin, ' ');
+    const struct repo *member = name ? registry_repo(worker_of(req)->registry, name + 1) : NULL;
+    const struct document d = { .kind = &kind,
+                                .path = stored_path(a, origin, wanted->path),
+                                .signs = wanted->root_path,
+                                .url_path = percent_encode(a, wanted->path, true) };
+    if (!member)
+        reply_fail(req, ERR_NOT_FOUND, why);
+    else if (repository_kind(member) == REPO_LOCAL)
+        wanted->kind->hosted_get(req, member, wanted->path);
+    else
+        registry_document(req, member, &d, reply_fail);
+}
+
+void suite_signature_get(struct http_request *req, const struct repo *repo,
+                         const struct suite_signature *kind, const char *root_path, const char *path)
+{
+    const struct signature_request wanted = { kind, root_path, path };
+    const struct document root = { .kind = &kind->root, .path = root_path };
+
+    registry_document_read(req, repo, &root, on_root, arena_memdup(&req->arena, &wanted, sizeof wanted));
+}
