@@ -338,7 +338,7 @@ static void file_is_where_the_index_says(void **state)
     expect("mirror/lib/3", 200, "three");
     expect("mirror/lib/4", 404, NULL);
     fx_await(&fx, "SELECT count(*) FROM artifact WHERE path LIKE 'lib/%'", 2);
-    assert_int_equal(asked, 4); /* the index, and three files */
+    assert_int_equal(asked, 5); /* the index, three files, and the index again before the 404 */
 }
 
 static void cooldown_holds_at_the_index_and_at_the_bytes(void **state)
