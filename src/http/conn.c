@@ -211,7 +211,7 @@ static void got_head(struct http_conn *c)
     exchange_dispatch(ex);
 }
 
-/* A TLS hello on a plain port: its client could not read an HTTP reply. */
+/* A TLS hello on a plain port. containerd and Docker try HTTP next only if the answer is HTTP. */
 static bool begins_tls(const struct http_conn *c)
 {
     return !c->tls && c->parser.head_bytes == 0 && *c->in == 0x16;
@@ -225,13 +225,13 @@ static bool step_head(struct http_conn *c)
     }
     if (!has_input(c))
         return fill(c);
-    if (begins_tls(c)) {
-        conn_close(c);
-        return true;
-    }
     if (!c->ex) {
         c->ex = exchange_new(c);
         c->progress = true;
+    }
+    if (begins_tls(c)) {
+        exchange_refuse(c->ex, ERR_BAD_REQUEST, "this port has no TLS: use http://");
+        return true;
     }
     enum err e = OK;
     const char *text = "";

@@ -106,7 +106,7 @@ def test_broken_request_is_refused(node, case, listener):
 
 def test_tls_to_a_plain_port(node):
     hello = b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03" + bytes(505)
-    assert statuses(raw(node.port, hello)) in ([], [400])
+    assert statuses(raw(node.port, hello)) == [400]
 
 
 def test_refusal_has_the_api_shape(node):

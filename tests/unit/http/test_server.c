@@ -655,13 +655,14 @@ static void vanishing_clients(void **state)
     peer_close(&p);
 }
 
-static void handshakes_on_a_plain_port_are_closed(void **state)
+static void handshakes_on_a_plain_port_get_http(void **state)
 {
     peer_open(&p);
     peer_send(&p, "\x16\x03\x01\x02\x00\x01", 6);
+    assert_true(peer_answer(&p, &a, false));
+    assert_int_equal(a.status, 400);
     peer_expect_end(&p);
     peer_close(&p);
-    assert_int_equal(fx.refused, 0);
 }
 
 /* Draining: idle ones end at once, running ones end well, new ones find nobody. */
@@ -742,7 +743,7 @@ int main(void)
         TEST(files_are_sent),
         TEST(slow_sides_pause_the_other),
         TEST(vanishing_clients),
-        TEST(handshakes_on_a_plain_port_are_closed),
+        TEST(handshakes_on_a_plain_port_get_http),
         cmocka_unit_test_setup(drain_lets_exchanges_end, start),
         cmocka_unit_test_setup(drain_cuts_off_after_the_grace, start),
         cmocka_unit_test_setup(free_without_drain_cuts_off, start),
