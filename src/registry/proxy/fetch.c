@@ -350,17 +350,10 @@ void flight_restart(struct flight *f)
     flight_next(f);
 }
 
-void flight_wrong(struct flight *f, const struct why *why)
-{
-    if (!intake_forget(f) && !f->view.good)
-        wrong_bytes_note(f->worker, f->repo.id, f->order.path);
-    flight_again(f, ERR_UPSTREAM, why);
-}
-
 void flight_differs(struct flight *f)
 {
     if (f->ask == ASK_IDLE) {
-        flight_wrong(f, &(struct why){ "upstream's file has changed during the download" });
+        flight_again(f, ERR_UPSTREAM, &(struct why){ "upstream's file has changed during the download" });
         return;
     }
     intake_drop(f);

@@ -28,6 +28,7 @@
 #include "pantera/meta/artifacts/upstream.h"
 #include "src/registry/index/source.h"
 #include "src/registry/proxy/relay.h"
+#include "src/registry/proxy/unverified.h"
 
 enum {
     BUCKETS = 1024,
@@ -239,17 +240,38 @@ static void release_claim(struct flight *f)
     flight_claim_ended(f);
 }
 
+static void end_announce(struct flight *f, enum err e, const struct why *why)
+{
+    flight_changed(f, change_over, &(struct ending){ e, why });
+    pending_remove(&f->pending);
+    flight_unref(f);
+}
+
+static void on_unverified_noted(void *flight)
+{
+    struct flight *f = flight;
+
+    end_announce(f, f->worst, &f->worst_why);
+}
+
 void flight_end(struct flight *f, enum err e, const struct why *why)
 {
     flight_enter(f, FLIGHT_OVER);
     flight_stop(f);
     release_claim(f);
-    flight_changed(f, change_over, &(struct ending){ e, why });
-    pending_remove(&f->pending);
     *f->mine_prev = f->mine_next;
     if (f->mine_next)
         f->mine_next->mine_prev = f->mine_prev;
-    flight_unref(f);
+    if (f->view.good || f->view.visible <= 0 || f->worker->registry->closing || intake_forget(f)) {
+        end_announce(f, e, why);
+        return;
+    }
+    /* Clients ask for the rest as soon as their downloads are cut, so the note comes first. */
+    f->worst = e;
+    f->worst_why = why ? *why : (struct why){ "" };
+    unverified_note_write(f->worker, f->repo.id,
+                          unverified_file_name(&f->arena, f->order.path, &f->order.expected), f->view.fd,
+                          f->view.visible, on_unverified_noted, f);
 }
 
 const struct repo *flight_repo(struct flight *f)

@@ -125,11 +125,6 @@ static inline bool head_is_refused(const struct upstream_request *r)
     return r->status == 400 || r->status == 403 || r->status == 405 || r->status == 501;
 }
 
-/* --- wrong_bytes.c --- */
-void wrong_bytes_note(struct worker *w, int64_t repo_id, const char *path);
-/* If clients have lately got wrong bytes of the file, this removes the request's Range header. */
-void wrong_bytes_forbid_range(struct http_request *req, int64_t repo_id, const char *path);
-
 /* --- paths that upstream does not have: missing.c; shared by the process --- */
 bool missing_known(int64_t repo_id, const char *path);
 /* `stamp`: what missing_stamp gave before the request to upstream. */

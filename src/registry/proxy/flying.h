@@ -204,8 +204,6 @@ void flight_pump(struct flight *f); /* moves the bytes on as far as possible now
 /* fetch.c */
 void flight_ask_resume(struct flight *f);
 void flight_differs(struct flight *f); /* Upstream's file is not the one whose beginning is here. */
-/* This is flight_again for bytes that are known to be wrong. */
-void flight_wrong(struct flight *f, const struct why *why);
 void flight_show_head(struct flight *f, int64_t length, const struct digest_values *wanted);
 void flight_fetch(struct flight *f); /* begins with the first remote */
 /* The remote failed with `e`, or does not have the file (OK). Tries the next one, but ends the

@@ -117,7 +117,7 @@ static void land_wrong(struct flight *f, const struct why *why)
     log_warn("registry", "upstream of '%s' gave wrong bytes for '%s': %s", f->repo.name, f->order.path,
              why->text);
     fail(&text, ERR_UPSTREAM, "upstream's bytes are not what they should be: %s", why->text);
-    flight_wrong(f, &text);
+    flight_again(f, ERR_UPSTREAM, &text);
 }
 
 /* False: the bytes are wrong or blocked, and the flight has gone on without them. */

@@ -53,9 +53,8 @@ void relay_connect(struct flight *f, uint64_t now_ms)
     peer_stream_start(stream, &f->worker->loop, on_relay_ready, f);
 }
 
-static enum err relay_differs(struct flight *f, struct why *why)
+static enum err relay_differs(struct why *why)
 {
-    wrong_bytes_note(f->worker, f->repo.id, f->order.path);
     return fail(why, ERR_UPSTREAM, "upstream's file has changed during the download");
 }
 
@@ -94,7 +93,7 @@ static enum err relay_first_head(struct flight *f, const struct relay_head *h, s
 static enum err relay_next_head(struct flight *f, const struct relay_head *h, struct why *why)
 {
     if (h->length >= 0 && f->view.length >= 0 && h->length != f->view.length)
-        return relay_differs(f, why);
+        return relay_differs(why);
     reconnect_compare_validator(f, h->validator);
     return OK;
 }
@@ -130,7 +129,7 @@ static enum err relay_verify(struct flight *f, struct why *why)
     relay_close(f);
     digester_sha256_so_far(f->scratch->digester, got.sha256);
     if (memcmp(got.sha256, f->relay.sha256, sizeof got.sha256) != 0)
-        return relay_differs(f, why);
+        return relay_differs(why);
     enum err e = digests_judge(f->worker->registry, f->repo.id, &got, why);
     if (e == OK)
         flight_release(f, got.sha256, false);

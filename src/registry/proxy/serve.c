@@ -242,8 +242,8 @@ static void on_patience_over(uv_timer_t *timer)
     struct serve *s = timer->data;
     struct why why;
 
-    if ((!s->chase && !s->question) || s->unreachable || s->refreshing || serve_flight_is_answered(s) ||
-        !has_substitute(s))
+    if ((!s->chase && !s->question) || s->unreachable || s->refreshing || s->resume.compares ||
+        serve_flight_is_answered(s) || !has_substitute(s))
         return;
     fail(&why, ERR_UPSTREAM_TIMEOUT, "the upstream of '%.100s' does not answer", s->members.list[s->at].name);
     serve_next(s, ERR_UPSTREAM_TIMEOUT, &why, 0);

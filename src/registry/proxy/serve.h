@@ -6,6 +6,7 @@
 
 #include "src/registry/members.h"
 #include "src/registry/proxy/flight.h"
+#include "src/registry/proxy/unverified.h"
 
 struct chase;
 struct serve;
@@ -34,6 +35,14 @@ enum serve_round {
     ROUND_DEFERRED,
 };
 
+struct resume_check {            /* the state of serve_resume.c */
+    struct unverified_note note; /* the one that raises the doubt */
+    unsigned member;             /* that has this note */
+    unsigned cleared_member;     /* All notes up to this member and key fit the file. */
+    const char *cleared_key;
+    bool compares, begins_again;
+};
+
 struct serve { /* the request's memory */
     struct http_request *req;
     struct worker *worker;
@@ -49,6 +58,7 @@ struct serve { /* the request's memory */
     const struct digest_values *promised;
     struct chase *chase;
     struct question *question;
+    struct resume_check resume;
     uint64_t index_stamp; /* of the current member's index, from before the question */
     uv_timer_t *patience; /* or NULL */
     int64_t begun_ms;     /* wall clock */
@@ -85,6 +95,11 @@ static inline bool wants_here(const struct file_want *want, int64_t size)
 {
     return want->here && (!want->here_most || size <= want->here_most);
 }
+
+/* --- serve_resume.c --- */
+bool resume_is_in_doubt(struct serve *s); /* The request may continue bytes that were never verified. */
+bool resume_begin_again(struct serve *s); /* Ignores the range. False: that is not safe with this client. */
+void resume_compare(struct serve *s, const struct repo *member); /* Then refuses, or calls serve_members. */
 
 /* --- serve.c --- */
 void serve_members(struct serve *s); /* goes on with the current member */

@@ -247,15 +247,18 @@ static bool worth_beginning(const struct flight_view *v, int64_t first)
 /* This begins the reply if the flight has got far enough, and says whether it did. */
 static bool serve_try_begin(struct serve *s, struct flight_view *v)
 {
+    if (s->resume.note.key && !s->resume.begins_again) /* Only the stored file can end the doubt. */
+        return false;
     struct reply_plan plan = reply_plan_of(s, v);
     bool has_body = plan_has_body(s, &plan);
 
     if (!plan.status || (has_body && !worth_beginning(v, plan.range.first)) || !judged_now(s, v))
         return false;
+    if (resume_is_in_doubt(s))
+        return resume_begin_again(s) && serve_try_begin(s, v);
     if (has_body) {
         if (!flight_commits(&s->chase->follower, v))
             return false;
-        wrong_bytes_forbid_range(s->req, s->members.list[s->at].id, s->want.path);
         plan = reply_plan_of(s, v); /* Another remote may have answered meanwhile. */
         if (!plan.status)
             return false;
@@ -350,7 +353,8 @@ void serve_join(struct serve *s, const struct repo *repo)
         .unreachable = s->unreachable,
     };
 
-    wrong_bytes_forbid_range(s->req, repo->id, s->want.path);
+    if (resume_is_in_doubt(s))
+        (void)resume_begin_again(s);
     s->chase = calloc(1, sizeof *s->chase);
     check(s->chase != NULL);
     s->chase->serve = s;

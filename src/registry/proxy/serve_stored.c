@@ -262,10 +262,12 @@ static bool stored_send(struct serve *s, const struct repo *member, int64_t size
     const struct get_otherwise otherwise = { on_lost, on_unreachable, s };
     const struct registry_as as = { s->want.content_type, NULL };
     bool proxy = repository_kind(member) == REPO_PROXY, sent;
-    struct visit *saving = proxy && !fetched ? saving_begin(s->req, member) : NULL;
 
-    if (proxy)
-        wrong_bytes_forbid_range(s->req, member->id, s->want.path);
+    if (resume_is_in_doubt(s)) {
+        resume_compare(s, member);
+        return true;
+    }
+    struct visit *saving = proxy && !fetched ? saving_begin(s->req, member) : NULL;
     if (wants_here(&s->want, size))
         sent = s->want.here(s->req, member);
     else

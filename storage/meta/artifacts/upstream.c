@@ -43,6 +43,18 @@ int fetch_claim_node(struct meta_reader *r, int64_t repo_id, const char *path, i
     return node;
 }
 
+const char *fetch_claim_next(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *prefix,
+                             const char *after, int64_t now_ms)
+{
+    struct sql *q = sql_read(r, "SELECT path FROM fetch_claim WHERE repo_id = ?1 AND path > max(?2, ?3) "
+                                "AND path < ?2 || char(127) AND until_ms > ?4 ORDER BY path LIMIT 1");
+
+    sql_bind(q, "issi", repo_id, prefix, after, now_ms);
+    const char *path = sql_row(q) ? sql_str(q, 0, a) : NULL;
+    sql_end(q);
+    return path;
+}
+
 bool upstream_rows_ready(struct meta_reader *r)
 {
     return reader_has(r, "upstream_purge");
@@ -190,6 +202,11 @@ enum err op_fetch_claim(struct txn *t, const json_t *args, json_t **ret_result, 
 
     if (!path || !token || !incarnation || ttl < 1)
         return fail(why, ERR_BAD_REQUEST, "fetch.claim: bad arguments");
+    if (arg_int(args, "node", 0) == CLAIM_OF_NO_NODE) /* Each new one replaces an expired one. */
+        check(sql_do(t,
+                     "DELETE FROM fetch_claim WHERE repo_id = ?1 AND path = "
+                     "(SELECT path FROM fetch_claim WHERE repo_id = ?1 AND node = ?2 AND until_ms < ?3)",
+                     "iii", repo_id, (int64_t)CLAIM_OF_NO_NODE, txn_settled(t)) == OK);
     q = sql_txn(t, "SELECT token <> ? AND until_ms > ? FROM fetch_claim WHERE repo_id = ? AND path = ?");
     sql_bind(q, "siis", token, txn_now(t), repo_id, path);
     taken = sql_row(q) && sql_int(q, 0);

@@ -116,10 +116,33 @@ def test_nobody_completes_wrong_bytes(admin, up):
         with pytest.raises(http.client.IncompleteRead):
             download.finish()
     file.data = DATA
-    put_proxy(admin, "later", up.url)  # This write follows the note about the wrong bytes.
-    for _ in ("cold", "stored"):
-        rest = admin.repo("GET", path, headers={"Range": f"bytes={MIB}-"})
+    for begins_again in ({"User-Agent": "hf_hub/2.8"}, {"If-Range": ETAG}):
+        rest = admin.repo("GET", path, headers={"Range": f"bytes={MIB}-"} | begins_again)
         assert (rest.status, rest.body) == (200, DATA)
+    for rest in (f"{MIB}-", f"{MIB}-{2 * MIB}", "-9", f"{len(DATA)}-"):
+        assert admin.repo("GET", path, headers={"Range": f"bytes={rest}"}).status == 409
+
+
+@pytest.mark.parametrize("sent, status", [(DATA, 206), (OTHER, 409)], ids=["same", "other"])
+def test_a_fetch_that_was_given_up_is_resumed_only_with_the_same_file(make_node, up, sent, status):
+    """The rest comes after a restart, and from another member of the group."""
+    node = make_node()
+    admin = node.admin()
+    file, path = offer(admin, up, sent, limit=2 * MIB)
+    put_proxy(admin, "second", f"{up.url}/second")
+    up.files["second/x"] = DATA
+    group = {"type": "file-group", "members": [path.split("/")[1], "second"]}
+    admin.must("PUT", "/repositories/all", {"repo": group})
+    download = Download(admin, "/all/x").read(MIB)
+    up.faults["x"] = up.status(404)
+    file.cut()
+    with pytest.raises(http.client.IncompleteRead):
+        download.finish()
+    node.kill()
+    admin = node.start().admin()
+    for _ in ("cold", "stored"):
+        rest = admin.repo("GET", "/all/x", headers={"Range": f"bytes={MIB}-"})
+        assert (rest.status, rest.body == DATA[MIB:]) == (status, sent == DATA)
 
 
 def use_date(file):

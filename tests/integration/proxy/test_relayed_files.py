@@ -61,7 +61,7 @@ def test_relayed_files_are_stored_once_and_judged_everywhere(cluster, up):
     file.allow()
     assert_all_break(downloads)
     rest = admin.at(cluster.nodes[2]).repo("GET", "/mirror/wrong", headers={"Range": f"bytes={MIB}-"})
-    assert (rest.status, rest.body) == (200, DATA)
+    assert rest.status == 409
 
     file = up.faults["blocked"] = LargeFile(DATA, 2 * MIB)
     downloads = downloads_of(admin, cluster.nodes, "/mirror/blocked")

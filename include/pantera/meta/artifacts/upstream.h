@@ -32,6 +32,10 @@ enum err upstream_row_get(struct meta_reader *r, struct arena *a, int64_t repo_i
                           struct upstream_row *ret);
 /* The result is the node whose claim lasts beyond `after_ms`, or 0. */
 int fetch_claim_node(struct meta_reader *r, int64_t repo_id, const char *path, int64_t after_ms);
+enum { CLAIM_OF_NO_NODE = -1 }; /* No restart ends such a claim. */
+/* The path of the first lasting claim that is above `after`, and is `prefix` followed by ASCII; or NULL. */
+const char *fetch_claim_next(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *prefix,
+                             const char *after, int64_t now_ms);
 /* False while a cluster is being upgraded from a version without these tables. */
 bool upstream_rows_ready(struct meta_reader *r);
 
