@@ -7,7 +7,9 @@
 #include "api/artifacts/artifacts.h"
 #include "api/internal.h"
 #include "pantera/base/text.h"
+#include "pantera/format.h"
 #include "pantera/meta/artifacts/artifact.h"
+#include "pantera/registry/document.h"
 #include "pantera/registry/reach.h"
 
 enum { TOKEN_SECONDS = 60 };
@@ -28,10 +30,19 @@ static const char *disposition(struct arena *a, const char *name)
                         percent_encode(a, name, false));
 }
 
+static void send_allowed(struct http_request *req, const struct repo *holder, const char *path)
+{
+    const struct registry_as as = { .content_type = "application/octet-stream",
+                                    .disposition = disposition(&req->arena, path_file_name(path)) };
+
+    if (!registry_get_as(req, holder, path, &as, reply_fail))
+        reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", path);
+}
+
 static void send_file(struct http_request *req, const struct repo *asked, const char *path)
 {
     const struct repo *repo = artifacts_holder(req, asked, path);
-    struct registry_as as = { .content_type = "application/octet-stream" };
+    const struct format *format = format_find(repo->format);
     struct why why = { "" };
 
     if (!reach_has_stored(req->reach, worker_of(req), repo, path)) {
@@ -42,9 +53,11 @@ static void send_file(struct http_request *req, const struct repo *asked, const 
         reply_fail(req, ERR_FORBIDDEN, &why);
         return;
     }
-    as.disposition = disposition(&req->arena, path_file_name(path));
-    if (!registry_get_as(req, repo, path, &as, reply_fail))
-        reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", path);
+    req->dates_can_go_back = repository_kind(asked) != REPO_LOCAL;
+    if (format->stored_judge)
+        format->stored_judge(req, asked, repo, path, send_allowed);
+    else
+        send_allowed(req, repo, path);
 }
 
 void artifacts_download(struct http_request *req)

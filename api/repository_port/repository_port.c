@@ -16,6 +16,7 @@
 #include "pantera/format.h"
 #include "pantera/meta/setting.h"
 #include "pantera/registry.h"
+#include "pantera/registry/document.h"
 
 static bool is_prefix(struct http_request *req, const char *segment, size_t length)
 {
@@ -66,6 +67,22 @@ static const struct repo *repo_find(struct http_request *req, const struct princ
     return repo_seen(req, p, first);
 }
 
+/* A prefix may be spelled like a format's root. It then leads only to the repositories of other formats, or to the
+ * root itself. */
+static bool prefix_yields(struct http_request *req, const char *path, size_t length)
+{
+    const struct format *owner = format_by_root(path, length);
+    const char *rest;
+
+    if (!owner)
+        return false;
+    const char *name = segment_of(req, path + length + (path[length] == '/'), &rest);
+    const struct repo *repo = req->principal ? repo_seen(req, req->principal, name) : NULL;
+    if (repo)
+        return strcmp(repo->format, owner->name) == 0;
+    return strcmp(name, "api") != 0 && strcmp(name, owner->root) != 0;
+}
+
 /* Some formats own a first path segment, such as "/v2". Returns the format that owns the path's
  * first segment after any global prefix, or NULL. *ret_base: "/v2" with the prefix; *ret_rest: the
  * rest of the path. */
@@ -73,7 +90,7 @@ static const struct format *root_of(struct http_request *req, const char *path, 
                                     const char **ret_rest)
 {
     size_t skip = *path == '/', first = strcspn(path + skip, "/"), n;
-    if (is_prefix(req, path + skip, first))
+    if (is_prefix(req, path + skip, first) && !prefix_yields(req, path + skip, first))
         skip += first + (path[skip + first] == '/');
     n = strcspn(path + skip, "/");
     const struct format *f = n ? format_by_root(path + skip, n) : NULL;
@@ -200,6 +217,7 @@ static void to_repository(struct http_request *req, const char *whole)
     }
     req->error_form = format->error;
     registry_count(req, repo);
+    req->dates_can_go_back = repository_kind(repo) != REPO_LOCAL;
     /* Never up to the slash behind the repository's name: a proxy in front of this server must see the
      * same repository. */
     if (!slash_refused(req, format->encoded_slashes ? strlen(req->base) + strlen("%2F") : SIZE_MAX))

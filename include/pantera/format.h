@@ -31,6 +31,8 @@ struct format_needs {   /* strings are the arena's */
     const char *list;       /* a hidden file that is deleted with it; or NULL */
 };
 
+typedef void stored_send_fn(struct http_request *req, const struct repo *holder, const char *path);
+
 struct format {
     const char *name;           /* "file" */
     const char *const *aliases; /* for URLs /api/<alias>/<repo>/: "storage"; NULL-terminated */
@@ -73,6 +75,10 @@ struct format {
     /* A path that no repository of this format has, and that its clients ask for without their credentials.
      * They get 404, because 401 would make them ask the user to sign in. NULL: there is no such path. */
     const char *absent_path;
+    /* Applies the format's own rules to a file that the management API is about to send. `holder` is `asked` or
+     * its member. Replies with the refusal, or calls `allowed`. NULL: the format has no such rules. */
+    void (*stored_judge)(struct http_request *req, const struct repo *asked, const struct repo *holder,
+                         const char *path, stored_send_fn *allowed);
     /* Deletes the file `path` for the management API, or with `tree` also
      * everything below it, and updates the format's indexes. NULL: package_remove does.
      * Call it through format_remove. */

@@ -83,9 +83,10 @@ struct http_request {
     bool is_public;        /* it needed no credentials, so shared caches may keep a successful answer */
     /* Credentials that were in the URL, or NULL (auth_hide_keys). */
     const char *path_key, *signature;
-    http_error_form *error_form;     /* of the protocol that handles the request; NULL: the listener's */
-    unsigned upstream_pause_s;       /* of an error: an upstream's rate limit lasts so long; or 0 */
-    bool has_retry_after;            /* retry_after_set has set that header */
+    http_error_form *error_form; /* of the protocol that handles the request; NULL: the listener's */
+    unsigned upstream_pause_s;   /* of an error: an upstream's rate limit lasts so long; or 0 */
+    bool dates_can_go_back; /* An older file may replace the one at this URL, so 304 needs the exact date. */
+    bool has_retry_after;   /* retry_after_set has set that header */
     struct explanation *explanation; /* collects why the request is answered as it is (explain.h), or NULL */
     const struct reach *reach;       /* the caller may use only these packages (reach.h); NULL: no limit */
     struct api_call *call;           /* the checked input of a route of the management API, or NULL */

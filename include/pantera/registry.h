@@ -104,6 +104,9 @@ void retry_after_set(struct http_request *req, int64_t until_ms);
  * FORBIDDEN: the file belongs to a blocked version; `why` has the reason. Check the lease
  * afterwards (registry_get does). */
 enum err registry_allowed(struct registry *r, const struct repo *repo, const char *path, struct why *why);
+/* For an answer from an index, about a file that the proxy lacks. FORBIDDEN: its digest or all remotes are blocked. */
+enum err registry_listed_allowed(struct registry *r, const struct repo *proxy, const struct digest_values *d,
+                                 struct why *why);
 
 /* Checks that the store still has the bytes of `path`. Call it before you tell a client that it
  * need not upload them. Calls `done` once, later: OK, NOT_FOUND, or the store's error. */

@@ -53,6 +53,13 @@ static bool modified_after(int64_t modified_ms, int64_t date_ms)
     return modified_ms / 1000 > date_ms / 1000;
 }
 
+static bool date_confirms(const struct http_request *req, int64_t modified_ms, int64_t date_ms)
+{
+    if (req->dates_can_go_back)
+        return modified_ms / 1000 == date_ms / 1000;
+    return !modified_after(modified_ms, date_ms);
+}
+
 int64_t http_modified(int64_t modified_ms)
 {
     enum { YOUNG_MS = 2000 }; /* more than a second, because the clocks of nodes differ */
@@ -86,7 +93,7 @@ int http_conditions(const struct http_request *req, const char *etag, int64_t mo
         if (matches(value, etag, modified_ms, false))
             return reads ? 304 : 412;
     } else if (reads && (value = http_header(req, "if-modified-since"))) {
-        if (modified_ms && clock_parse_http_date(value, &date) && !modified_after(modified_ms, date))
+        if (modified_ms && clock_parse_http_date(value, &date) && date_confirms(req, modified_ms, date))
             return 304;
     }
     if (!range_header || !*range_header)

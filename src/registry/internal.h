@@ -224,6 +224,17 @@ void entry_etag(const struct warm_entry *e, char ret[ENTRY_ETAG_BYTES]);
 size_t entry_head(const struct warm_entry *e, char ret[ENTRY_HEAD_BYTES]);
 
 /* --- blocks of artifacts, files and upstreams: block.c. FORBIDDEN, with the reason in `why` --- */
+struct judged_file { /* stored, or arriving from upstream */
+    const char *path;
+    const char *name, *version; /* may be NULL */
+    bool is_hidden;
+    bool spares_descriptor; /* A block of only the version lets its descriptor pass. */
+    const struct digest_values *digests;
+    const char *remote_url, *final_url; /* may be NULL */
+};
+/* Applies all kinds of blocks. *ret_lasts: time alone does not change the verdict; it may be NULL. */
+enum err file_judge(struct registry *r, const struct repo *repo, const struct judged_file *file,
+                    struct why *why, int64_t *ret_until_ms, bool *ret_lasts);
 /* Checked before an artifact is sent. Costs nothing while no block has changed. */
 enum err entry_judge(struct registry *r, const struct repo *repo, struct warm_entry *e, struct why *why,
                      int64_t *ret_until_ms);
@@ -237,6 +248,9 @@ void descriptor_check(struct http_request *req, const struct repo *repo, struct 
 struct policy_download;
 enum err entry_enforce(struct registry *r, const struct repo *proxy, struct warm_entry *e,
                        const struct policy_download *d, struct why *why, int64_t *ret_until_ms);
+/* The part of file_judge that needs no package. */
+enum err content_judge(struct registry *r, int64_t repo_id, const struct digest_values *d,
+                       const char *remote_url, const char *final_url, struct why *why);
 enum err digests_judge(struct registry *r, int64_t repo_id, const struct digest_values *d, struct why *why);
 enum err upstream_judge(struct registry *r, int64_t repo_id, const char *url, struct why *why);
 

@@ -54,7 +54,7 @@ pakx = Pakx("pakx", error, {
     f"GET {VERSION}": PUBLIC,
     f"PUT {VERSION}": "works: the same bytes again succeed",
     f"GET {API}whoami": "id and login are the user's name",
-    f"GET {API}tokens": TOKENS + "; `lastUsedAt` is null",
+    f"GET {API}tokens": TOKENS,
     f"POST {API}tokens": TOKENS,
     f"DELETE {API}tokens/:id": TOKENS,
     f"POST {API}me/delete": "works: an administrator undoes it by enabling the user",

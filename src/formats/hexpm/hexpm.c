@@ -482,6 +482,7 @@ const struct format hexpm_format = {
     .name = "hexpm",
     .since = V0_2,
     .clients = &hexpm_clients,
+    .rules.avoids_redirects = true,
     .rules.identify = identify_release,
     .rules.model = &hexpm_model,
     .rules.notation = &hexpm_notation,

@@ -165,6 +165,7 @@ const struct format huggingface_format = {
     .error = hub_error,
     .refused = huggingface_refused,
     .handle = huggingface_handle,
+    .stored_judge = hub_stored_judge,
     .account_routes = account_routes,
     .fields = huggingface_fields,
     .check = refused_check_config,

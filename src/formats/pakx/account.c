@@ -52,8 +52,9 @@ static json_t *tokens(struct http_request *req)
         return NULL;
     }
     json_array_foreach (list, i, t)
-        json_array_append_new(all, json_pack("{s:O, s:O?, s:n, s:O?}", "id", json_object_get(t, "id"),
-                                             "label", json_object_get(t, "label"), "lastUsedAt", "createdAt",
+        json_array_append_new(all, json_pack("{s:O, s:O?, s:O?, s:O?}", "id", json_object_get(t, "id"),
+                                             "label", json_object_get(t, "label"), "lastUsedAt",
+                                             json_object_get(t, "last_used_at"), "createdAt",
                                              json_object_get(t, "created_at")));
     json_decref(list);
     return all;

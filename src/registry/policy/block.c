@@ -65,6 +65,32 @@ enum err upstream_judge(struct registry *r, int64_t repo_id, const char *url, st
     return s.err;
 }
 
+enum err content_judge(struct registry *r, int64_t repo_id, const struct digest_values *d,
+                       const char *remote_url, const char *final_url, struct why *why)
+{
+    enum err e = digests_judge(r, repo_id, d, why);
+
+    if (e == OK)
+        e = upstream_judge(r, repo_id, remote_url, why);
+    if (e == OK)
+        e = upstream_judge(r, repo_id, final_url, why);
+    return e;
+}
+
+enum err registry_listed_allowed(struct registry *r, const struct repo *proxy, const struct digest_values *d,
+                                 struct why *why)
+{
+    const struct repo_rules *rules = &repo_entry_of(proxy)->rules;
+    enum err e = OK;
+
+    for (unsigned i = 0; i < rules->remote_count; i++) {
+        e = content_judge(r, proxy->id, d, rules->remotes[i].url, NULL, why);
+        if (e == OK)
+            break;
+    }
+    return e;
+}
+
 /* --- artifacts --- */
 
 static struct written subject_of(struct arena *a, const struct repo *repo, const struct warm_entry *e)
@@ -98,19 +124,20 @@ static bool verdicts_last(const struct policy_view *v)
     return !v->ends_ms && !v->use_hash;
 }
 
-/* `path` is as for policy_path_block_verdict. */
-static enum err judge(struct registry *r, const struct repo *repo, struct warm_entry *e, const char *path,
-                      struct why *why, int64_t *ret_until_ms, bool *ret_lasts)
+enum err file_judge(struct registry *r, const struct repo *repo, const struct judged_file *file,
+                    struct why *why, int64_t *ret_until_ms, bool *ret_lasts)
 {
     struct arena a;
 
     arena_init(&a);
-    struct written subject = subject_of(&a, repo, e);
+    struct written subject =
+        package_of_file(&a, repo->type, file->path, (struct written){ file->name, file->version });
     struct policy_view *v = policy_view_get(r, repo, subject.name);
-    struct cooldown_verdict verdict = policy_path_block_verdict(v, path, subject.versions, clock_wall_ms());
-    enum err err = digests_judge(r, repo->id, &e->row.digests, why);
+    struct cooldown_verdict verdict = policy_path_block_verdict(
+        v, file->spares_descriptor ? file->path : NULL, subject.versions, clock_wall_ms());
+    enum err err = content_judge(r, repo->id, file->digests, file->remote_url, file->final_url, why);
 
-    if (!err && !verdict.allowed && !e->row.hidden) { /* compose leaves out what an index must not name */
+    if (!err && !verdict.allowed && !file->is_hidden) { /* compose leaves out what an index must not name */
         err = policy_refuse(why, v, subject.name, subject.versions, &verdict);
         *ret_until_ms = verdict.until_ms;
     }
@@ -118,11 +145,25 @@ static enum err judge(struct registry *r, const struct repo *repo, struct warm_e
         *ret_lasts = verdicts_last(v);
     policy_view_release(v);
     arena_release(&a);
-    if (!err && repository_kind(repo) == REPO_PROXY) {
-        err = upstream_judge(r, repo->id, e->remote, why);
-        err = err ? err : upstream_judge(r, repo->id, e->url, why);
-    }
     return err;
+}
+
+/* With `path`, a descriptor is spared. */
+static enum err judge(struct registry *r, const struct repo *repo, struct warm_entry *e, const char *path,
+                      struct why *why, int64_t *ret_until_ms, bool *ret_lasts)
+{
+    struct judged_file file = { .path = e->path,
+                                .name = e->row.name,
+                                .version = e->row.version,
+                                .is_hidden = e->row.hidden,
+                                .spares_descriptor = path != NULL,
+                                .digests = &e->row.digests };
+
+    if (repository_kind(repo) == REPO_PROXY) {
+        file.remote_url = e->remote;
+        file.final_url = e->url;
+    }
+    return file_judge(r, repo, &file, why, ret_until_ms, ret_lasts);
 }
 
 enum err entry_judge(struct registry *r, const struct repo *repo, struct warm_entry *e, struct why *why,

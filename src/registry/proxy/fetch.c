@@ -156,6 +156,8 @@ static void change_head(struct flight *f, void *arg)
     f->view.has_sha256 = head->wanted->kinds & DIGEST_SHA256;
     memcpy(f->view.sha256, head->wanted->sha256, sizeof f->view.sha256);
     f->view.content_type = f->content_type;
+    f->view.remote_url = f->remote_url;
+    f->view.final_url = f->final_url;
     f->view.answered = true;
     f->view.modified_ms = 0;
     if (f->last_modified)
@@ -285,9 +287,8 @@ static void on_head(struct upstream_request *r)
         page_note(f);
         f->announced.kinds = f->next_page ? 0 : f->announced.kinds;
     }
-    e = upstream_judge(f->worker->registry, f->repo.id, r->url, &why); /* a block may be new */
-    if (!e)
-        e = digests_judge(f->worker->registry, f->repo.id, &f->announced, &why);
+    /* A block may be new. */
+    e = content_judge(f->worker->registry, f->repo.id, &f->announced, f->remote_url, r->url, &why);
     if (!e && !f->order.document && !f->facts.released_ms)
         e = flight_judge(f, f->released_ms, &why);
     if (!e && r->status == 206)

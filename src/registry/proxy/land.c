@@ -133,7 +133,7 @@ static bool land_accept(struct flight *f)
         land_wrong(f, &why);
         return false;
     }
-    e = digests_judge(f->worker->registry, f->repo.id, &digests, &why);
+    e = content_judge(f->worker->registry, f->repo.id, &digests, f->remote_url, f->final_url, &why);
     if (e) {
         flight_end(f, e, &why);
         return false;
@@ -261,7 +261,7 @@ void flight_release_early(struct flight *f)
     struct why why;
 
     if (f->scratched && digests->kinds && !land_compare(f, digests, &why) &&
-        !digests_judge(f->worker->registry, f->repo.id, digests, &why))
+        !content_judge(f->worker->registry, f->repo.id, digests, f->remote_url, f->final_url, &why))
         flight_release(f, digests->sha256, true);
 }
 

@@ -61,10 +61,8 @@ static enum err relay_differs(struct why *why)
 static enum err relay_first_head(struct flight *f, const struct relay_head *h, struct why *why)
 {
     struct registry *r = f->worker->registry;
-    enum err e = upstream_judge(r, f->repo.id, h->final_url ? h->final_url : h->remote_url, why);
+    enum err e = content_judge(r, f->repo.id, &h->wanted, h->remote_url, h->final_url, why);
 
-    if (e == OK)
-        e = digests_judge(r, f->repo.id, &h->wanted, why);
     if (e == OK)
         e = flight_judge(f, h->released_ms, why);
     if (e != OK)
@@ -130,7 +128,7 @@ static enum err relay_verify(struct flight *f, struct why *why)
     digester_sha256_so_far(f->scratch->digester, got.sha256);
     if (memcmp(got.sha256, f->relay.sha256, sizeof got.sha256) != 0)
         return relay_differs(why);
-    enum err e = digests_judge(f->worker->registry, f->repo.id, &got, why);
+    enum err e = content_judge(f->worker->registry, f->repo.id, &got, f->remote_url, f->final_url, why);
     if (e == OK)
         flight_release(f, got.sha256, false);
     return e;

@@ -3,6 +3,7 @@
  * its client. The last byte of a reply is held back until the digests are verified. */
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
@@ -287,15 +288,40 @@ static void serve_found(struct serve *s)
     http_reply(s->req, 200, NULL, "", 0);
 }
 
+/* A block may be newer than the flight. */
+static enum err arriving_judge(const struct serve *s, const struct flight_view *v, struct why *why,
+                               int64_t *ret_until_ms)
+{
+    const struct repo *proxy = serve_member(s);
+    struct digest_values digests = { .kinds = v->has_sha256 ? DIGEST_SHA256 : 0 };
+
+    if (!proxy || !v->answered || (v->over && !v->good))
+        return OK;
+    memcpy(digests.sha256, v->sha256, sizeof digests.sha256);
+    const struct judged_file file = { .path = s->want.path,
+                                      .name = s->want.package,
+                                      .version = s->want.version,
+                                      .is_hidden = s->want.hidden,
+                                      .spares_descriptor = true,
+                                      .digests = &digests,
+                                      .remote_url = v->remote_url,
+                                      .final_url = v->final_url };
+    return file_judge(s->worker->registry, proxy, &file, why, ret_until_ms, NULL);
+}
+
 static void on_wake(struct follower *f)
 {
     struct serve *s = ((struct chase *)f)->serve;
     struct flight_view v;
+    struct why why;
+    int64_t until_ms = 0;
 
     flight_look(f, &v);
     bool may_stream = !v.over || (v.err && v.good); /* also good bytes that were not stored */
     if (s->begun) {
         serve_pump(s, &v);
+    } else if (arriving_judge(s, &v, &why, &until_ms) != OK) {
+        serve_next(s, ERR_FORBIDDEN, &why, until_ms);
     } else if (s->peeks || s->sizes) {
         if (v.over && v.err)
             serve_failed(s, &v);

@@ -548,7 +548,7 @@ bool get_or_otherwise(struct http_request *req, const struct repo *repo, const c
         return false;
     if (!blocked)
         get_count(req, repo, entry);
-    bool redirects = !blocked && !(as && as->disposition) && redirect_is_wanted(req, entry);
+    bool redirects = !blocked && !(as && as->disposition) && redirect_is_wanted(req, repo, entry);
     if (!blocked && !as && !redirects && get_prepared(req, entry))
         return true;
 

@@ -33,7 +33,7 @@ static bool is_plain_content(const struct warm_entry *entry)
     return !row->hidden || text_has_suffix(entry->path, sha256);
 }
 
-bool redirect_is_wanted(struct http_request *req, const struct warm_entry *entry)
+bool redirect_is_wanted(struct http_request *req, const struct repo *repo, const struct warm_entry *entry)
 {
     struct registry *r = worker_of(req)->registry;
     struct store *store;
@@ -44,7 +44,8 @@ bool redirect_is_wanted(struct http_request *req, const struct warm_entry *entry
     bool store_redirects =
         blob_redirect_seconds(store->blobs, entry->row.size) && !blob_is_down(store->blobs);
     store_unref(r, store);
-    return store_redirects && request_can_follow(req) && is_plain_content(entry);
+    return store_redirects && !type_avoids_redirects(repo->type) && request_can_follow(req) &&
+           is_plain_content(entry);
 }
 
 bool redirect_reply(struct http_request *req, struct blob_store *store, const struct artifact_row *row)

@@ -6,7 +6,7 @@
 
 #include "src/registry/internal.h"
 
-bool redirect_is_wanted(struct http_request *req, const struct warm_entry *entry);
+bool redirect_is_wanted(struct http_request *req, const struct repo *repo, const struct warm_entry *entry);
 /* Returns false, without an answer, while the store has no credentials to sign with. */
 bool redirect_reply(struct http_request *req, struct blob_store *store, const struct artifact_row *row);
 

@@ -74,6 +74,13 @@ bool type_conceals_names(const char *type)
     return f && f->conceals_names;
 }
 
+bool type_avoids_redirects(const char *type)
+{
+    const struct meta_format *f = type_rules(type);
+
+    return f && f->avoids_redirects;
+}
+
 bool type_can_have_name(const char *type, const char *repo)
 {
     const struct meta_format *f = type_rules(type);

@@ -61,7 +61,8 @@ def test_a_link_gives_the_bytes_unless_policy_refuses(admin, repo, kind, tmp_pat
     plain = kind.download(admin, name, package, "1.0.0")
     assert plain.status == 200 and len(plain.body) > MIB
     repo(kind.name, redirect={"min-size": MIB})
-    assert follow(kind.download(admin, name, package, "1.0.0")) == plain.body
+    answer = kind.download(admin, name, package, "1.0.0")
+    assert (answer.body if kind.name == "hexpm" else follow(answer)) == plain.body  # mix cannot follow
     block = admin.must("POST", "/blocks", {"reason": "broken", **kind.blocked(package, "1.0.0")})
     assert kind.download(admin, name, package, "1.0.0").status in (403, 404)
     admin.must("DELETE", f"/blocks/{block['id']}")

@@ -127,7 +127,8 @@ class Hub(Upstream):
         elif verb == "tree":
             self.send_page(request, [self.entry(*file) for file in commit["files"].items()])
         elif verb == "commits":
-            self.send_page(request, [one | {"files": None} for one in reversed(self.commits.values())])
+            log = list(reversed(self.commits.values()))
+            self.send_page(request, [one | {"files": None} for one in log[log.index(commit):]])
         elif verb == "refs":
             branches = [{"ref": "refs/heads/main", "targetCommit": commit["id"], "url": self.url}]
             request.answer(200, json.dumps({"branches": branches}).encode())

@@ -85,6 +85,8 @@ struct meta_format {
     bool bare_tokens;
     /* The usual upstream answers 401 for an unknown name if it gets no credentials. */
     bool conceals_names;
+    /* Clients send their credentials along a redirect to any host, so they are never sent to the bucket. */
+    bool avoids_redirects;
     /* True if a descriptor with these bytes is itself the package, so that a block of its version refuses it.
      * Runs in the sandbox. NULL: no descriptor is. */
     bool (*descriptor_is_package)(const char *path, const char *data, size_t size);
@@ -105,6 +107,7 @@ const char *type_versions(const char *type);         /* or "" */
 bool type_is_its_files(const char *type);
 bool type_has_bare_tokens(const char *type);
 bool type_conceals_names(const char *type);
+bool type_avoids_redirects(const char *type);
 bool type_can_have_name(const char *type, const char *repo);
 /* An unknown type gives a zeroed identity. */
 struct file_identity file_identify(struct arena *a, const char *type, const char *path);

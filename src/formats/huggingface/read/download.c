@@ -18,13 +18,18 @@ static struct digest_values entry_digests(const struct snapshot_entry *file)
 }
 
 /* The client waits only ten seconds for a HEAD, and also sends it for files that it has already. */
-static bool snapshot_answers(const struct hub_found *found, const char *stored_path)
+static bool snapshot_answers(const struct hub_found *found, const char *stored_path,
+                             const struct digest_values *digests)
 {
     struct http_request *req = found->call->req;
+    struct registry *r = worker_of(req)->registry;
     struct registry_stat row;
+    struct why why;
 
-    return req->method == HTTP_M_HEAD && !req->explanation && repository_kind(found->member) == REPO_PROXY &&
-           registry_stat(worker_of(req)->registry, &req->arena, found->member, stored_path, &row) != OK;
+    if (req->method != HTTP_M_HEAD || req->explanation || repository_kind(found->member) != REPO_PROXY)
+        return false;
+    return registry_stat(r, &req->arena, found->member, stored_path, &row) != OK &&
+           registry_listed_allowed(r, found->member, digests, &why) == OK;
 }
 
 static void entry_send(const struct hub_found *found, const struct snapshot_entry *file,
@@ -40,7 +45,7 @@ static void entry_send(const struct hub_found *found, const struct snapshot_entr
     /* The client names its copy after this tag, so it is the hub's even where our ETag is another. */
     http_set_header(req, "X-Linked-Etag", etag);
     http_set_header(req, "X-Linked-Size", arena_printf(a, "%lld", (long long)file->size));
-    if (snapshot_answers(found, want.path)) {
+    if (snapshot_answers(found, want.path, &facts.digests)) {
         http_set_header(req, "ETag", etag);
         http_set_header(req, "Accept-Ranges", "bytes");
         http_reply_begin(req, 200, HUB_FILE_TYPE, file->size);

@@ -65,6 +65,7 @@ static json_t *facts_read(const struct document_request *q, const struct documen
     if (unserved)
         omission_note(q, answer, unserved, "their names are unsafe or upstream gives no digest");
     json_object_del(facts, SNAPSHOT_UNSERVED);
+    json_object_del(facts, SNAPSHOT_BLOCKED);
     return facts;
 }
 

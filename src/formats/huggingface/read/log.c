@@ -16,12 +16,15 @@ enum { PAGE_COMMITS = 1000 }; /* The hub's default is 50. */
 struct commit_log {
     const struct policy_view *policy;
     struct document_answer *answer;
+    const char *refused; /* This commit is left out whatever the policy says; or NULL. */
     json_t *commits;
     size_t count; /* with the refused ones */
 };
 
 static bool log_allows(struct commit_log *log, const char *id, int64_t time_ms)
 {
+    if (log->refused && strcmp(id, log->refused) == 0)
+        return false;
     if (!log->policy)
         return true;
     struct policy_verdict_of verdict = policy_judge(log->policy, id, time_ms, NULL);
@@ -122,7 +125,7 @@ static enum err allowed_compose(const struct document_request *q, const struct d
                                 unsigned count, struct buf *ret, struct document_answer *answer,
                                 struct why *why)
 {
-    struct commit_log log = { .answer = answer };
+    struct commit_log log = { .answer = answer, .refused = hub_document_revision(q) };
     enum err e = log_read(&log, q, sources, why);
     const json_t *newest = json_array_get(log.commits, 0);
     bool is_first =
@@ -141,7 +144,10 @@ static unsigned all_commits_name(const struct document_source *s, const struct d
                                  struct document *ret, unsigned room)
 {
     struct document_answer unused = { 0 };
-    struct commit_log log = { .policy = s->policy, .answer = &unused, .commits = json_in(a, json_array()) };
+    struct commit_log log = { .policy = s->policy,
+                              .answer = &unused,
+                              .refused = path_file_name(d->path),
+                              .commits = json_in(a, json_array()) };
     struct why why;
 
     if (!s->proxied || hub_pages_read(s, upstream_commit_add, &log, &why) != OK ||

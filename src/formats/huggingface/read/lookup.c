@@ -28,9 +28,13 @@ struct lookup { /* It lives in the request's memory. */
     lookup_step *step;
     struct why refusal; /* It is empty until the policy has refused a commit. */
     int64_t refused_until_ms;
+    unsigned fallbacks;
 };
 
+enum { FALLBACKS_MAX = 10 }; /* Each costs three requests of the hub's quota. */
+
 static void lookup_begin(struct lookup *l, const struct repo *repo);
+static void fall_back(struct lookup *l);
 static lookup_step on_revision;
 
 /* --- failures --- */
@@ -108,10 +112,20 @@ static struct document revision_document(const struct lookup *l, const char *rev
 
 /* --- snapshot --- */
 
+static bool has_blocked_file(struct arena *a, const char *snapshot, size_t size)
+{
+    return json_flag_at(json_in(a, json_read(snapshot, size, JSON_DISABLE_EOF_CHECK, NULL)),
+                        SNAPSHOT_BLOCKED);
+}
+
 static void on_snapshot(struct lookup *l, const char *data, size_t size)
 {
     struct hub_call *call = l->call;
 
+    if (l->fallbacks && has_blocked_file(call->arena, data, size)) {
+        fall_back(l);
+        return;
+    }
     if (*l->refusal.text)
         hub_warn(call->req, call->at.model.package,
                  arena_printf(call->arena, "You get the older commit %s for '" HUB_MAIN "', because %s",
@@ -128,6 +142,15 @@ static void on_allowed_commit(struct lookup *l, const char *data, size_t size)
     l->revision = arena_strndup(l->call->arena, data, size);
     if (hub_is_git_id(l->revision))
         lookup_read(l, revision_document(l, l->revision), on_revision);
+    else
+        lookup_refuse(l);
+}
+
+static void fall_back(struct lookup *l)
+{
+    if (l->fallbacks++ < FALLBACKS_MAX)
+        lookup_read(l, hub_allowed_document(l->call->arena, &l->call->at.model, l->found.commit),
+                    on_allowed_commit);
     else
         lookup_refuse(l);
 }
@@ -164,7 +187,7 @@ static void commit_judge(struct lookup *l)
         lookup_read(l, hub_document(call->arena, &snapshot_kind, model, "revision", commit.version),
                     on_snapshot);
     else if (strcmp(l->revision, HUB_MAIN) == 0)
-        lookup_read(l, hub_allowed_document(call->arena, model, commit.version), on_allowed_commit);
+        fall_back(l);
     else
         lookup_refuse(l);
 }

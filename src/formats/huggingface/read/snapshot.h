@@ -15,6 +15,7 @@
 enum { SIZE_OF_FOLDER = -1 };
 
 #define SNAPSHOT_UNSERVED "unservedFile" /* This fact names a file of upstream that is left out. */
+#define SNAPSHOT_BLOCKED "hasBlockedFile"
 
 struct snapshot_entry {
     const char *path;

@@ -7,6 +7,7 @@ import pytest
 
 from drivers import Huggingface
 from huggingface_kit import UPSTREAM_SECRET, commit_body, git_id, sha256
+from pantera import wait_until
 
 KIND = Huggingface()
 FILES = {"config.json": b"{}", "chunked.txt": b"no length", "weights/model.bin": b"w" * 2000}
@@ -193,3 +194,35 @@ def test_a_401_means_an_unknown_model_only_without_a_token(place, hub):
     hub.every = hub.status(401)
     assert get(place, place.proxy_of(KIND, [{"url": hub.url}]), "a").status == 404
     assert get(place, proxy_of(place, hub), "a").status == 403
+
+
+def stored(place, repo, commit, path):
+    return place.admin.api("GET", f"/repositories/{repo}/artifact/download?path=acme/lib/{commit}/{path}")
+
+
+def store(place, proxy, commit, path):
+    assert get(place, proxy, path, commit).status == 200
+    wait_until("the stored file", lambda: stored(place, proxy, commit, path).status == 200)
+
+
+def test_the_management_api_obeys_the_keys_of_the_format(place, hub):
+    commit, hub.facts = hub.commit(FILES), {"gated": "manual"}
+    proxy = proxy_of(place, hub, share_gated=True)
+    store(place, proxy, commit, "config.json")
+    strict = group_of(place, proxy, refuse_files=["*.json"])
+    assert stored(place, strict, commit, "config.json").status == 403
+    place.admin.must("PATCH", f"/repositories/{proxy}", {"repo": {"share_gated": False}})
+    refused = stored(place, proxy, commit, "config.json")
+    assert refused.status == 403 and "share_gated" in refused.json()["message"]
+
+
+def test_main_falls_back_past_all_commits_with_a_blocked_file(place, hub):
+    path, bad = "weights/model.bin", b"bad weights" * 200
+    clean = hub.commit(FILES)
+    tainted = [hub.commit(FILES | {path: bad, "README.md": b"%d" % edit}) for edit in range(3)]
+    proxy = proxy_of(place, hub)
+    store(place, proxy, tainted[-1], path)
+    assert get(place, proxy, path, tainted[0], "HEAD").status == 200
+    place.admin.must("POST", "/blocks", {"digest": f"sha256:{sha256(bad)}", "reason": "runs code"})
+    assert get(place, proxy, path, "main", "HEAD").headers["X-Repo-Commit"] == clean
+    assert {get(place, proxy, path, commit, "HEAD").status for commit in tainted} == {403}
