@@ -73,12 +73,14 @@ def _(s):
     s.expect(400, "POST", "/auth/device-token", {}, as_=None)
 
 
-@case("POST /auth/refresh", "200 by body, and what pays is spent")
+@case("POST /auth/refresh", "200 by body, until the successor is used")
 def _(s):
     first = s.expect(200, "POST", "/auth/token", {"name": USER, "pass": PASSWORD}, as_=None).json()
     r = s.expect(200, "POST", "/auth/refresh", {"refresh_token": first["refresh_token"]},
                  {"token": JWT, "expires_in": int}, as_=None)
     s.expect(200, "GET", "/auth/me", as_=r.json()["token"])
+    r = s.expect(200, "POST", "/auth/refresh", {"refresh_token": first["refresh_token"]}, as_=None)
+    s.expect(200, "POST", "/auth/refresh", {"refresh_token": r.json()["refresh_token"]}, as_=None)
     r = s.expect(401, "POST", "/auth/refresh", {"refresh_token": first["refresh_token"]}, as_=None)
     assert r.json()["message"] == "Refresh token expired or revoked"
 

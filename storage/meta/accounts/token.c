@@ -277,6 +277,18 @@ static enum err family_end(struct txn *t, const char *user, const char *id, cons
                   "iss", txn_now(t), user, family);
 }
 
+/* Not every client keeps the new refresh token. False: the successor was used, or the session has ended. */
+static bool unused_successor_revoke(struct txn *t, const char *user, const char *id, const char *family)
+{
+    if (!txn_has(t, "unused_successor"))
+        return false;
+    check(sql_do(t,
+                 "UPDATE token SET revoked_ms = ?1 WHERE user = ?2 AND id = "
+                 "(SELECT id FROM unused_successor WHERE user = ?2 AND family = ?3 AND predecessor = ?4)",
+                 "isss", txn_now(t), user, family, id) == OK);
+    return sql_changes(t) > 0;
+}
+
 enum err op_token_refresh(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *user, *id, *new_id = arg_text(args, "new_id"), *family, *label;
@@ -304,7 +316,7 @@ enum err op_token_refresh(struct txn *t, const json_t *args, json_t **ret_result
     }
     if (expired)
         return fail(why, ERR_UNAUTHORIZED, "Refresh token expired or revoked");
-    if (spent) {
+    if (spent && !unused_successor_revoke(t, user, id, family)) {
         /* Somebody has a copy of the token. Return OK, because an error would undo the
          * revocation. */
         *ret_result = json_pack("{s:b}", "reused", true);
@@ -313,6 +325,8 @@ enum err op_token_refresh(struct txn *t, const json_t *args, json_t **ret_result
     e = sql_do(t, "UPDATE token SET revoked_ms = ? WHERE user = ? AND id = ?", "iss", txn_now(t), user, id);
     if (!e)
         e = token_insert(t, user, new_id, "refresh", label, family, arg_int(args, "expires_ms", 0));
+    if (!e && txn_has(t, "unused_successor"))
+        e = sql_do(t, "UPDATE token SET predecessor = ? WHERE user = ? AND id = ?", "sss", id, user, new_id);
     if (!e)
         *ret_result = json_pack("{s:b}", "reused", false);
     return e;

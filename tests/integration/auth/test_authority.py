@@ -133,6 +133,7 @@ def test_a_renewed_access_token_ends_with_its_session(admin):
     first = anybody.must("POST", "/auth/token", {"name": USER, "pass": PASSWORD})
     second = anybody.must("POST", "/auth/refresh", {"refresh_token": first["refresh_token"]})
     assert bearer(admin, second["token"]).api("GET", "/auth/me").status == 200
+    anybody.must("POST", "/auth/refresh", {"refresh_token": second["refresh_token"]})
     assert (
         anybody.api("POST", "/auth/refresh", {"refresh_token": first["refresh_token"]}).status == 401
     )  # stolen

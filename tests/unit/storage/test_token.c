@@ -71,12 +71,15 @@ static void token_refresh_rotates(void **state)
     assert_true(alive("r3"));
 }
 
-/* Somebody who pays with a spent one has a copy: the whole family ends, and stays ended. */
+/* Somebody who uses a token after its successor has a copy: the whole family ends, and stays ended. */
 static void token_reuse_ends_the_family(void **state)
 {
     bool reused;
     assert_int_equal(add("r1", "refresh", 9000000), OK);
-    assert_int_equal(refresh("r1", "r2", &reused), OK);
+    assert_int_equal(refresh("r1", "dropped", &reused), OK);
+    assert_int_equal(refresh("r1", "kept", &reused), OK);
+    assert_false(reused || alive("dropped"));
+    assert_int_equal(refresh("kept", "r2", &reused), OK);
     assert_int_equal(refresh("r1", "x1", &reused), OK);
     assert_true(reused);
     assert_false(alive("r2"));
