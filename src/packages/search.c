@@ -6,6 +6,7 @@
 
 #include "pantera/base/budget.h"
 #include "pantera/base/clock.h"
+#include "pantera/base/json.h"
 #include "pantera/base/work.h"
 #include "pantera/packages/model.h"
 #include "pantera/registry/reach.h"
@@ -164,6 +165,7 @@ struct order {
     const char **names;              /* that page of distinct names */
     unsigned name_count;
     const char *last; /* of the names so far */
+    json_t *seen;     /* has all of them as keys */
     int64_t total;
 };
 
@@ -172,8 +174,9 @@ static void names_take(struct order *o, struct arena *a, const struct search_res
 {
     for (unsigned i = 0; i < result->count; i++) {
         const char *name = result->hits[i].name;
-        if (o->last && strcmp(o->last, name) == 0)
+        if (json_object_get(o->seen, name))
             continue;
+        json_object_set_new_nocheck(o->seen, name, json_true());
         o->last = arena_strdup(a, name);
         if (o->total++ < o->offset || o->name_count == o->limit)
             continue;
@@ -193,6 +196,7 @@ static bool names_read(struct search_job *j, struct meta_reader *r, const struct
     uint64_t deadline_ms = clock_mono_ms() + ms;
 
     o->last = NULL;
+    o->seen = json_in(&j->arena, json_object());
     o->total = o->name_count = 0;
     j->query.root = root;
     j->query.after = (struct search_place){ 0 };
@@ -203,7 +207,7 @@ static bool names_read(struct search_job *j, struct meta_reader *r, const struct
         arena_init(&a);
         j->err = search_run(r, &a, &j->query, &part, &j->why);
         names_take(o, &j->arena, &part);
-        j->query.after = (struct search_place){ o->last, part.last.doc };
+        j->query.after = (struct search_place){ o->what.newest_first ? "" : o->last, part.last.doc };
         arena_release(&a);
     }
     return true;
@@ -271,7 +275,8 @@ void package_search(struct http_request *req, const struct repo *repo, const str
         j->query.root = o->every;
     for (; *word; word++)
         j->query.root = search_also(&j->arena, j->query.root, SEARCH_NAME, *word);
-    j->query.sort = SEARCH_BY_NAME;
+    j->query.sort = what->newest_first ? SEARCH_BY_CREATED : SEARCH_BY_NAME;
+    j->query.descending = what->newest_first;
     j->query.limit = SEARCH_COUNTED;
     search_job_start(j, req, names_run, names_done);
 }

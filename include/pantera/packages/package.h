@@ -275,6 +275,7 @@ void package_change_run(struct upload *u, const struct package_document *documen
 struct package_search {
     const char *const *words; /* NULL-terminated; all must be in the package's name. None: every package */
     unsigned offset, limit;
+    bool newest_first; /* by the last upload, instead of by name */
     /* A package as the answer describes it, on a pool thread. NULL: leave the package out. */
     json_t *(*describe)(const struct releases *all);
     /* Instead of `describe`, if a package's document decides whether it matches `query`. NULL: the package

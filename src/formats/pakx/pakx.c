@@ -545,6 +545,7 @@ static void search(struct http_request *req, const struct repo *repo, const char
                    &(struct package_search){
                        .words = package_search_words(&req->arena, query ? query : ""),
                        .limit = query_number(&req->arena, req->query, "limit", 20, 100),
+                       .newest_first = !query || !*query,
                        .describe = pakx_describe,
                        .answer = found,
                    });

@@ -122,6 +122,10 @@ def test_client(cluster):
     assert [v["version"] for v in reader.ask(200, "GET", "packages/alice/pdf")["versions"]] == ["1.0.0"]
     assert reader.install("alice/pdf", "1.1.0") == newer  # a lock file names it
     assert reader.ask(200, "GET", "packages/alice/pdf/1.1.0")["deprecatedAt"]
+    for name in ("aaa", "zzz"):
+        pakx.publish(name, "1.0.0", data)
+    newest_first = [package["id"] for package in reader.ask(200, "GET", "packages?q=")["packages"]]
+    assert newest_first == ["alice/zzz", "alice/aaa", "alice/pdf"]
 
 
 def test_errors(make_node):
