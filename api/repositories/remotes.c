@@ -222,9 +222,8 @@ struct probing {
     const json_t *repo;       /* the request's */
 };
 
-/* Saving tries no other address, so it notices only the plainest slip: the name of a server without any
- * path. */
-static void bare_hosts_warn(struct arena *a, const json_t *repo, json_t *warnings)
+/* Saving tries no other address, so it notices only the plainest slip. The end may also be "/+simple". */
+static void missing_ends_warn(struct arena *a, const json_t *repo, json_t *warnings)
 {
     const struct upstream_layout *layout = layout_of(json_get_text(repo, "type"));
     const json_t *remote;
@@ -232,9 +231,11 @@ static void bare_hosts_warn(struct arena *a, const json_t *repo, json_t *warning
 
     json_array_foreach (json_object_get(repo, "remotes"), i, remote) {
         const char *url = upstream_url_tidy(a, json_get_text(remote, "url"));
-        if (layout->expects_end && !strchr(strstr(url, "://") + strlen("://"), '/'))
-            json_array_append_new(warnings, json_sprintf("%s has no path; such addresses usually end in %s",
-                                                         url, layout->usual_end));
+        const char *path = strchrnul(strstr(url, "://") + strlen("://"), '/');
+        if (layout->expects_end && !strstr(path, layout->usual_end + 1))
+            json_array_append_new(warnings,
+                                  json_sprintf("%s may be incomplete; such addresses usually end in %s", url,
+                                               layout->usual_end));
     }
 }
 
@@ -255,7 +256,7 @@ static void on_probed(json_t *warnings, void *arg)
     if (!req)
         return;
     bool all_reached = json_array_size(warnings) == 0;
-    bare_hosts_warn(&req->arena, repo, warnings);
+    missing_ends_warn(&req->arena, repo, warnings);
     reply_warn_each(req, warnings);
     if (all_reached && repository_get(worker_of(req)->reader, &req->arena, req->params[0], &row) == OK)
         test_all(req, row.type, json_object_get(repo, "remotes"), &row, true, on_credentials_tested);

@@ -16,6 +16,11 @@ bool setup_file_keep(struct cli *cli, const char *path, const char *text);
 /* Replaces the file in one step; if it is a link, the linked file. `secret`: only its owner may read it. */
 bool setup_file_write(struct cli *cli, const char *path, const char *text, bool secret);
 
+/* --- locks.c --- */
+
+/* Prints the note for each of its lock files that names another host. Other steps have no lock files. */
+void setup_locks_warn(struct cli *cli, const json_t *note, const char *own_host);
+
 /* --- scope.c --- */
 
 /* A scope is the `repositories` of a token. The functions take the files that have one token for the whole

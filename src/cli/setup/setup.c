@@ -300,6 +300,10 @@ static int setup_apply(struct setup *s, const json_t *needed, bool publish)
     stage_print(s, stdout, "install", s->steps);
     if (publish)
         stage_print(s, stdout, "publish", s->steps);
+    (void)fflush(stdout);
+    const json_t *configure = json_object_get(s->client, "configure");
+    for (size_t i = 0; i < json_array_size(configure); i++)
+        setup_locks_warn(cli, json_array_get(configure, i), s->host);
     return CLI_OK;
 }
 

@@ -71,7 +71,7 @@ struct preupload {
     struct work work;
     json_t *question, *refused, *answers;
     json_int_t inline_room;
-    bool needs_lfs;
+    bool is_dataset, needs_lfs;
     enum err err;
     struct why why;
 };
@@ -85,7 +85,9 @@ static enum err file_answer(struct preupload *p, const json_t *file)
         return fail(&p->why, ERR_BAD_REQUEST, "a commit cannot have the path '%.150s'",
                     percent_encode(&p->task.arena, path, true));
     bool is_ignored = file_is_ignored(&p->task.arena, json_get_text(p->question, "gitIgnore"), path);
-    bool is_inline = size >= 0 && size <= p->inline_room;
+    /* `datasets` deletes its shards before the commit, because it assumes that LFS has taken them. */
+    bool is_shard = p->is_dataset && size > 0 && text_has_suffix(path, ".parquet");
+    bool is_inline = size >= 0 && size <= p->inline_room && !is_shard;
     const char *mode = is_inline ? "regular" : "lfs";
     if (is_inline && !is_ignored)
         p->inline_room -= size;
@@ -126,6 +128,7 @@ void hub_preupload(struct hub_call *call, const struct repo *repo)
     p->question = json_in(&p->task.arena, json_deep_copy(call->json));
     p->refused = json_in(&p->task.arena, json_deep_copy(refused_patterns(call)));
     p->answers = json_in(&p->task.arena, json_array());
+    p->is_dataset = call->at.model.is_dataset;
     p->inline_room = INLINE_BYTES;
     work_submit_to(WORK_UPLOADS, &p->work, &p->task.worker->loop, preupload_run, on_preupload_done);
 }
