@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The detached signature of a suite that passes unchanged. It comes from the member that has the root document,
+/* The detached signature of a suite that passes unchanged. It comes from the member with the root document,
  * and is cached under that document's digest. So each copy of the root has its own signature. */
 #ifndef PANTERA_SUITE_SIGNATURE_H
 #define PANTERA_SUITE_SIGNATURE_H

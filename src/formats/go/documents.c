@@ -15,7 +15,6 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
-#include "pantera/registry/reach.h"
 #include "pantera/registry/stage.h"
 #include "pantera/reply.h"
 #include "src/formats/go/go.h"
@@ -367,37 +366,4 @@ void go_document_get(struct http_request *req, const struct repo *repo, const ch
         ask_list(req, repo, q);
     else
         registry_document(req, repo, &q->list, reply_fail);
-}
-
-/* --- the sum database --- */
-
-/* The module in "sumdb/NAME/lookup/MODULE@VERSION". NULL: another path. */
-static const char *looked_up(struct arena *a, const char *path)
-{
-    const char *lookup = strstr(path, "/lookup/"), *at = lookup ? strchr(lookup, '@') : NULL;
-
-    if (!at)
-        return NULL;
-    lookup += strlen("/lookup/");
-    return go_unescape(a, arena_strndup(a, lookup, (size_t)(at - lookup)));
-}
-
-/* The checksum database only grows ("Go Modules Reference", checksum database), so its records and
- * the tiles of its tree are cached as immutable files. Its latest state is always forwarded. */
-void go_sumdb_get(struct http_request *req, const struct repo *repo, const char *path)
-{
-    const char *name = strrchr(path, '/');
-    const char *encoded = percent_encode(&req->arena, path, true);
-    struct file_want want = { .path = path,
-                              .url_path = encoded,
-                              .package = looked_up(&req->arena, path),
-                              .hidden = true,
-                              .owns = go_owns };
-
-    if (!want.package) /* the tree of checksums names no module */
-        reach_lift(req);
-    if (strcmp(name, "/latest") == 0)
-        registry_forward(req, repo, encoded, NULL, reply_fail);
-    else
-        registry_file(req, repo, &want, reply_fail);
 }

@@ -6,8 +6,8 @@
 #include "src/registry/index/source.h"
 
 bool earlier_exists(struct source *s);
-/* Sets s->earlier if an outage needs that copy, and deletes the copy if not. `done` runs once, maybe inside the
- * call. */
+/* Sets s->earlier if an outage needs that copy, and deletes the copy if not. `done` runs once, maybe inside
+ * the call. */
 void earlier_compare(struct source *s, void (*done)(struct source *s));
 
 #endif

@@ -63,8 +63,8 @@ struct source *source_open_at(struct worker *w, const struct repo *repo, const s
 /* Loads the bytes of an open source, or opens their file. For a document that is `composed`, these are the
  * result of its `compose`. `done` runs once, maybe inside the call. */
 void source_read(struct source *s, source_cb *done, void *arg);
-/* Loads a proxy's copy at d->path, without upstream, policy or parts. `done` runs once, maybe inside the call,
- * and owns the source. */
+/* Loads a proxy's copy at d->path, without upstream, policy or parts. `done` runs once, maybe inside the
+ * call, and owns the source. */
 void source_read_bare(struct worker *w, const struct repo *proxy, const struct document *d, source_cb *done,
                       void *arg);
 void source_free(struct source *s); /* not while a `done` is still to run */

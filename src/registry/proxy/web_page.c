@@ -38,8 +38,7 @@ static bool is_notice(const char *data, size_t size)
 
 static bool may_name_page(const char *name)
 {
-    return !strchr(name, '.') || strstr(name, "html") || strstr(name, ".php") || strstr(name, ".asp") ||
-           strstr(name, ".jsp");
+    return !strchr(name, '.') || text_has_suffix(name, "html");
 }
 
 static bool may_be_html(const struct flight *f)

@@ -3,6 +3,7 @@
 import contextlib
 import hashlib
 import json
+import time
 
 import pytest
 
@@ -196,6 +197,19 @@ def test_an_outage_does_not_bring_back_what_upstream_has_removed(bench, kind):
         wait_until("the absence", lambda: bench.admin.repo("GET", pointer.url(pointer.path)).status == 404)
 
 
+@pytest.mark.long
+@pytest.mark.parametrize("kind", [Tag, Suite])
+def test_a_refresh_in_the_background_leaves_something_whole(bench, kind):
+    pointer = used(kind(bench))
+    pointer.change(cache={"metadata": {"ttl": "1s", "grace": "10m"}})
+    pointer.publish("2")
+    time.sleep(5.1)  # upstream's last confirmation gets old
+    pointer.get(getattr(pointer, "signature", pointer.path))
+    time.sleep(1.1)  # the new copy expires
+    with outage(bench.up):
+        assert pointer.follow() == "1"
+
+
 def test_the_policy_judges_an_earlier_copy(bench):
     tag, branch = used(Tag(bench)), used(Branch(bench))
     digest = sha(tag.get(tag.path).body)
@@ -236,3 +250,14 @@ def test_only_an_index_replaces_an_index_in_html(bench):
         assert file.encode() in bench.admin.get(url).body
         with outage(bench.up):
             assert file.encode() in bench.admin.get(url).body
+
+
+def test_a_partial_tile_of_the_checksum_database_is_cut_from_a_wider_one(bench):
+    folder, hashes = "sumdb/sums.example/tile/8/0/001.p", bytes(range(96))
+    bench.up.files[f"{folder}/3"] = hashes
+    url = f"/{bench.group('go')[0]}/{folder}"
+    bench.admin.get(f"{url}/3")
+    with outage(bench.up):
+        wait_until("the tile", lambda: bench.admin.repo("GET", f"{url}/2").body == hashes[:64])
+        for width in ("4", "0", "-1", "2x"):
+            bench.admin.get(f"{url}/{width}", 502)

@@ -109,7 +109,7 @@ static enum err revision_compose(const struct document_request *q, const struct 
     return e == OK ? document_json(json_incref(facts), ret, answer) : e;
 }
 
-/* Lists the commit's documents and files. Their `file` includes the model's name and terms, so that no earlier
+/* Lists the commit's documents and files. Their `file` has the model's name and terms, so that no earlier
  * copy stands in for a model that was renamed, or has become gated or private. */
 static unsigned content_list(const struct document_source *s, const struct document *d, struct arena *a,
                              struct document *ret, unsigned room)
