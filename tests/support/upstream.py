@@ -3,6 +3,7 @@
 
     up = Upstream(); up.files["a/b"] = b"..."; up.count("a/b"); up.faults["x"] = up.status(500); up.close()
 """
+import contextlib
 import email.utils
 import hashlib
 import http.server
@@ -87,6 +88,9 @@ class Upstream:
             context.load_cert_chain(*cert)
             self.server.socket = context.wrap_socket(self.server.socket, server_side=True,
                                                      do_handshake_on_connect=False)
+        self.serve()
+
+    def serve(self):
         self.thread = threading.Thread(target=self.server.serve_forever, args=(0.05,), daemon=True)
         self.thread.start()
 
@@ -105,6 +109,18 @@ class Upstream:
             self.server.shutdown()
             self.server.server_close()
             thread.join()
+
+    @contextlib.contextmanager
+    def refusing(self):
+        """Refuses connections, and keeps the port. Not for TLS."""
+        self.close()
+        self.server.socket = socket.socket(self.server.address_family)
+        self.server.server_bind()
+        try:
+            yield
+        finally:
+            self.server.server_activate()
+            self.serve()
 
     # --- faults: what a handler does instead ---
     @staticmethod
