@@ -33,12 +33,10 @@ by a tool that cannot look the old token up, and that would make a new one each 
 {{- end -}}
 
 {{- /* For a secret with random content. A tool that only renders the chart cannot look the old content up, and would
-replace it each time, so Kubernetes must refuse that. Every namespace has this ConfigMap; the second lookup is for
---create-namespace. */ -}}
+replace it each time, so Kubernetes must refuse that. Helm itself may always list secrets, and gets an empty
+list even before --create-namespace. */ -}}
 {{- define "pantera.immutableIfRendered" -}}
-{{- if not (lookup "v1" "ConfigMap" .Release.Namespace "kube-root-ca.crt") }}
-{{- if not (lookup "v1" "ConfigMap" "default" "kube-root-ca.crt") }}immutable: true{{ end }}
-{{- end }}
+{{- if not (lookup "v1" "Secret" .Release.Namespace "") }}immutable: true{{ end }}
 {{- end -}}
 
 {{- /* Not empty if nodes read the number of pods from Kubernetes. --reuse-values leaves the value out. */ -}}
