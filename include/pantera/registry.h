@@ -170,7 +170,8 @@ struct registry_place {
 unsigned registry_places(struct registry *r, struct arena *a, const struct repo *repo,
                          const struct digest_values *d, unsigned limit, struct registry_place *ret);
 
-/* Returns the path of a file of `package` in `repo` that has these bytes, or NULL. It can be a hidden one. */
+/* Returns the path of a file of `package` in `repo` that has these bytes, or NULL. It can be a hidden one.
+ * `package` NULL: any. */
 const char *registry_twin(struct registry *r, struct arena *a, const struct repo *repo, const char *package,
                           const unsigned char sha256[32]);
 

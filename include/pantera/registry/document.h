@@ -225,8 +225,8 @@ struct document_kind { /* static const; one for each kind of index */
     const char *body_header;
     /* For clients that ignore ETag: the answer has a Last-Modified that stands for its content. */
     bool dated;
-    /* NULL: a web page is a failure of upstream. Otherwise upstream may send HTML, but a page replaces an
-     * earlier answer only if it contains one of these texts. The list ends with NULL. */
+    /* NULL: a web page is a failure of upstream. Otherwise upstream may send HTML, if the page contains one
+     * of these texts. The list ends with NULL. If it is empty, any page can be the path's first answer. */
     const char *const *html_marks;
     /* `compose` signs the document, with the key of the repository in the request's URL. */
     bool is_signed;
@@ -302,6 +302,7 @@ struct document_kind { /* static const; one for each kind of index */
 /* Every kind that `parts` or `locate` can name needs this line, or the server refuses their result. */
 #define DOCUMENT_NAMED(kind) PARCEL_CONSTANT(document_kind, &(kind))
 
+bool err_is_outage(enum err e); /* Upstream has failed, so an earlier answer may stand in. */
 extern const struct document_kind content_file_kind; /* for content that names nothing further */
 
 /* For upstreams that say in one document where the others are, such as NuGet's service index. */

@@ -135,6 +135,7 @@ struct oci_call { /* in the request's arena, like all that its members point to 
     const char *short_image;
     enum err short_err; /* what the request for short_image gave */
     struct why short_why;
+    bool has_other_image;          /* remote.c: `image` is one that shares the wanted layer */
     bool tag_moved;                /* remote_manifest.c: the request has begun again because of that */
     struct {                       /* the manifest that a proxy or a group last tried to send */
         const char *path, *digest; /* digest NULL: it was not judged, and `member` is unset */

@@ -89,6 +89,27 @@ bool oci_needs(struct arena *a, const char *path, const char *data, size_t size,
 
 /* --- what a pull needs --- */
 
+/* NULL: the member of the index is for no platform, as an attestation is. */
+static const char *platform_name(struct arena *a, const json_t *descriptor)
+{
+    const json_t *platform = json_object_get(descriptor, "platform");
+    const char *os = json_get_text(platform, "os");
+
+    if (!*os || strcmp(os, "unknown") == 0)
+        return NULL;
+    return arena_printf(a, "%.40s/%.40s/%.40s", os, json_get_text(platform, "architecture"),
+                        json_get_text(platform, "variant"));
+}
+
+static struct document blob_document(struct arena *a, const char *image, const struct oci_digest *digest)
+{
+    struct digest_values expected = oci_digest_values(digest);
+
+    return (struct document){ .kind = &content_file_kind,
+                              .path = blob_path(a, image, digest),
+                              .expected = arena_memdup(a, &expected, sizeof expected) };
+}
+
 /* A client needs one image of an index, and all blobs of an image. */
 static unsigned content_list(const struct document_source *s, const struct document *d, struct arena *a,
                              struct document *ret, unsigned room)
@@ -112,10 +133,10 @@ static unsigned content_list(const struct document_source *s, const struct docum
             ret[count++] = (struct document){ .kind = &oci_content,
                                               .path = manifest_path(a, d->package, &digest),
                                               .package = d->package,
+                                              .file = platform_name(a, descriptor),
                                               .optional = true };
         else
-            ret[count++] =
-                (struct document){ .kind = &content_file_kind, .path = blob_path(a, d->package, &digest) };
+            ret[count++] = blob_document(a, d->package, &digest);
     }
     return count;
 }

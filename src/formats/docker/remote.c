@@ -138,8 +138,35 @@ static void blob_again(struct oci_call *c, const struct repo *repo)
     remote_blob(c, repo, &digest);
 }
 
+/* Clients skip a layer that they have from another image, so a proxy may have it only under that name. The call
+ * then goes on with that image, if the caller may pull it. */
+static bool other_image_try(struct oci_call *c)
+{
+    struct registry *r = worker_of(c->req)->registry;
+    struct arena *a = &c->req->arena;
+    const struct repo *repo = repo_ref_get(r, &c->repo);
+    struct oci_digest digest;
+
+    if (!repo || c->has_other_image || !oci_digest_parse(c->reference, &digest))
+        return false;
+    const struct digest_values wanted = oci_digest_values(&digest);
+    for (const struct repo **proxy = registry_members(r, a, repo, REPO_PROXY); *proxy; proxy++) {
+        const char *path = registry_twin(r, a, *proxy, NULL, wanted.sha256);
+        const char *image = path ? text_without_suffix(a, path, blob_path(a, "", &digest)) : NULL;
+        if (image && oci_may(c->req, repo->name, image, OCI_PULL)) {
+            c->has_other_image = true;
+            c->image = image;
+            remote_blob(c, repo, &digest);
+            return true;
+        }
+    }
+    return false;
+}
+
 static void on_blob_missed(struct http_request *req, enum err e, const struct why *why)
 {
+    if (err_is_outage(e) && !http_reply_started(req) && other_image_try(req->context))
+        return;
     remote_failed(req->context, e, why, "BLOB_UNKNOWN", blob_again);
 }
 

@@ -62,10 +62,8 @@ static void on_tile_failed(struct http_request *req, enum err e, const struct wh
     const struct partial_tile *tile = req->context;
     struct registry *r = worker_of(req)->registry;
     const struct repo *repo = repo_ref_get(r, &tile->repo);
-    bool is_outage =
-        e == ERR_UPSTREAM || e == ERR_UPSTREAM_TIMEOUT || e == ERR_UPSTREAM_REFUSED || e == ERR_UNAVAILABLE;
 
-    if (repo && is_outage)
+    if (repo && err_is_outage(e))
         for (const struct repo **proxy = registry_members(r, &req->arena, repo, REPO_PROXY); *proxy; proxy++)
             if (wider_send(req, *proxy))
                 return;

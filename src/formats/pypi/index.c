@@ -76,9 +76,10 @@ static enum err compose(const struct document_request *q, const struct document_
 }
 
 /* A project's page names a file, or is an empty list. A firewall's page does neither. */
-static const char *const page_marks[] = { ".whl",          ".tar.",           ".tgz",      ".zip",
-                                          ".egg",          "pypi:",           "Links for", "Index of",
-                                          "<body></body>", "<body>\n</body>", NULL };
+static const char *const page_marks[] = {
+    ".whl", ".tar.", ".tgz",      ".zip<",    ".zip#",         ".zip\n",          "links for",
+    ".egg", "pypi:", "Links for", "Index of", "<body></body>", "<body>\n</body>", NULL
+};
 
 static const struct document_kind page_kind = {
     .name = "pypi", .limit = PAGE_BYTES, .html_marks = page_marks, .compose = compose

@@ -15,6 +15,7 @@ enum { HEX_LENGTH = 64 };
 struct signature_request { /* the request's memory */
     const struct suite_signature *kind;
     const char *root_path, *path;
+    struct repo_ref member;
 };
 
 static const char *root_digest(struct arena *a, const struct document_source *root)
@@ -47,13 +48,24 @@ enum err suite_signed_compose(const struct document_request *q, const struct doc
     return buf_printf(ret, "%s %s", root_digest(q->arena, sources), sources->repo);
 }
 
+static const struct document_kind signature_kind = { .name = "suite-signature",
+                                                     .limit = MIB(1),
+                                                     .compose = document_pass };
+
+/* Releases up to 0.4.0 stored a signature under its plain path. */
+static void on_signature_failed(struct http_request *req, enum err e, const struct why *why)
+{
+    const struct signature_request *wanted = req->context;
+    const struct repo *proxy = repo_ref_get(worker_of(req)->registry, &wanted->member);
+
+    if (!err_is_outage(e) || !proxy || !registry_get(req, proxy, wanted->path, reply_fail))
+        reply_fail(req, e, why);
+}
+
 static void on_root(struct http_request *req, enum err e, const struct why *why, const char *data,
                     size_t size, void *arg)
 {
-    static const struct document_kind kind = { .name = "suite-signature",
-                                               .limit = MIB(1),
-                                               .compose = document_pass };
-    const struct signature_request *wanted = arg;
+    struct signature_request *wanted = arg;
     struct arena *a = &req->arena;
 
     if (e != OK) {
@@ -62,22 +74,25 @@ static void on_root(struct http_request *req, enum err e, const struct why *why,
     }
     const char *origin = arena_strndup(a, data, size), *name = strchr(origin, ' ');
     const struct repo *member = name ? registry_repo(worker_of(req)->registry, name + 1) : NULL;
-    const struct document d = { .kind = &kind,
+    const struct document d = { .kind = &signature_kind,
                                 .path = stored_path(a, origin, wanted->path),
                                 .signs = wanted->root_path,
                                 .url_path = percent_encode(a, wanted->path, true) };
-    if (!member)
+    if (!member) {
         reply_fail(req, ERR_NOT_FOUND, why);
-    else if (repository_kind(member) == REPO_LOCAL)
+    } else if (repository_kind(member) == REPO_LOCAL) {
         wanted->kind->hosted_get(req, member, wanted->path);
-    else
-        registry_document(req, member, &d, reply_fail);
+    } else {
+        wanted->member = repo_ref_of(member);
+        req->context = wanted;
+        registry_document(req, member, &d, on_signature_failed);
+    }
 }
 
 void suite_signature_get(struct http_request *req, const struct repo *repo,
                          const struct suite_signature *kind, const char *root_path, const char *path)
 {
-    const struct signature_request wanted = { kind, root_path, path };
+    const struct signature_request wanted = { .kind = kind, .root_path = root_path, .path = path };
     const struct document root = { .kind = &kind->root, .path = root_path };
 
     registry_document_read(req, repo, &root, on_root, arena_memdup(&req->arena, &wanted, sizeof wanted));

@@ -63,12 +63,12 @@ static void survey_note(struct survey *v, bool is_stored)
 {
     const struct document *d = &v->named[v->at++];
 
-    if (d->file) {
+    if (d->file)
         json_object_set_new(v->stock->files, d->file, json_boolean(is_stored));
-    } else if (d->optional) {
+    if (d->optional) {
         v->has_choice = true;
         v->has_chosen |= is_stored;
-    } else {
+    } else if (!d->file) {
         v->lacks_required |= !is_stored;
     }
 }
@@ -104,17 +104,28 @@ static bool survey_finds(struct survey *v, const char *path)
     return true;
 }
 
+/* If a format names the digest of a file, it can also serve that file from another path. */
+static bool survey_finds_twin(struct survey *v, const struct document *d)
+{
+    struct source *s = v->source;
+    const struct repo *proxy = repo_ref_get(s->worker->registry, &s->repo);
+
+    return d->kind == &content_file_kind && d->expected && proxy &&
+           registry_twin(s->worker->registry, &s->arena, proxy, NULL, d->expected->sha256);
+}
+
 static void survey_continue(struct survey *v)
 {
     while (v->at < v->count) {
         const struct document *d = &v->named[v->at];
         bool is_stored = survey_finds(v, d->path);
         bool may_read = v->depth < DEPTH_MOST && v->comparison->reads < READS_MOST;
-        if (is_stored && d->kind->parts && may_read && !(d->optional && v->has_chosen)) {
+        bool matters = d->file || !d->optional || !v->has_chosen;
+        if (is_stored && d->kind->parts && may_read && matters) {
             survey_begin(v->comparison, v->stock, v, d);
             return;
         }
-        survey_note(v, is_stored);
+        survey_note(v, is_stored || survey_finds_twin(v, d));
     }
     survey_end(v);
 }
@@ -186,8 +197,8 @@ static bool needs_earlier(const struct comparison *c)
     const char *file;
     json_t *is_stored;
 
-    if (!c->earlier.is_whole)
-        return false;
+    if (!c->earlier.is_whole) /* Its clients may have had the rest from elsewhere. */
+        return !c->current.is_whole && c->earlier.newest_ms > c->current.newest_ms;
     if (c->current.newest_ms > replaced_ms && clock_wall_ms() - replaced_ms > CATCH_UP_MS)
         return false;
     json_object_foreach (c->current.files, file, is_stored)

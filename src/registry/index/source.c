@@ -337,7 +337,10 @@ static bool open_vanished(struct source *s, const struct repo *repo)
 {
     if (!repo_entry_of(repo)->rules.keeps_vanished || s->document->kind->instead || !is_cached(s))
         return false;
-    fresh_note(s->repo.id, s->path);
+    if (s->earlier) /* The content of the current copy will never come. */
+        stale_note(repo, s->path);
+    else
+        fresh_note(s->repo.id, s->path);
     open_cached(s, repo);
     return true;
 }

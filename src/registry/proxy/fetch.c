@@ -67,7 +67,7 @@ static bool on_data(struct upstream_request *r, const void *data, size_t size)
     if (!f || !is_accepted(f->ask) || flight_bodiless(f))
         return true;
     if (f->ask == ASK_ACCEPTED && !f->reconnect.active)
-        f->awaits_mark = web_page_is_suspected(f) && web_page_begins(f->order.path, data, size);
+        f->awaits_mark = answer_begins_as_notice(f, data, size);
     if (f->awaits_mark && !f->order.html_marks) {
         ask_cancel(f, ASK_WEB_PAGE);
         return true;
@@ -295,7 +295,7 @@ static void on_head(struct upstream_request *r)
         e = resume_head(f, &length, &why);
     if (r->status == 204 && f->order.body_header && (text = upstream_header(r, f->order.body_header)))
         length = (int64_t)strlen(text);
-    if (!e && !length && !f->order.document && !flight_bodiless(f) && web_page_is_suspected(f))
+    if (!e && !length && !flight_bodiless(f) && empty_answer_is_notice(f))
         e = fail(&why, ERR_UPSTREAM, "upstream sent an empty web page instead of '%.150s'", f->order.path);
     if (!e && intake_limit(f) >= 0 && length > intake_limit(f))
         e = fail(&why, ERR_UPSTREAM, "upstream's answer is larger than %lld bytes%s",
@@ -428,6 +428,7 @@ static void remote_assess(struct flight *f, enum ask_state was)
 {
     struct upstream_request *r = &f->request;
 
+    flight_note_delay(f);
     if (r->concealed && flight_meets_firewall(f))
         r->concealed = false;
     if (r->status && r->err != ERR_UPSTREAM_TIMEOUT)

@@ -159,6 +159,8 @@ bool index_recheck(int64_t repo_id, const char *path, int64_t request_ms);
 enum { SILENCE_MS = 2000 };
 void remote_silence_note(int64_t repo_id, const char *url, bool is_silent);
 bool remote_is_silent(int64_t repo_id, const char *url);
+void path_delay_note(int64_t repo_id, const char *path, uint64_t delay_ms);
+uint64_t path_delay_ms(int64_t repo_id, const char *path); /* of upstream's last answer, if that was late */
 /* The time until which upstream has asked for a pause (429); wall clock. */
 void rate_limit_note(int64_t repo_id, int64_t until_ms);
 int64_t rate_limit_until_ms(int64_t repo_id);
@@ -167,7 +169,6 @@ void absence_streak_note(int64_t repo_id, bool is_absent);
 bool absence_streak_is_long(int64_t repo_id);
 
 /* --- outage.c --- */
-bool err_is_outage(enum err e);
 /* Before a 503: tells the client to wait if the upstream of `repo`, or of a member, limits the rate. */
 void rate_limit_pass_on(struct http_request *req, const struct repo *repo);
 /* Says in a header and a metric that the proxy's upstream could not confirm the answer. NULL is fine. */

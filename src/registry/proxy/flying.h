@@ -128,6 +128,7 @@ struct flight {
     unsigned page;               /* number of the current page, if the document is paged */
     const char *next_page;       /* absolute URL; NULL: this is the last page */
     enum absence_status absence; /* what upstream said earlier, until it says something else */
+    uint64_t asked_ms;           /* when the current request began */
     uint64_t silent_at_ms;       /* Upstream counts as silent if nothing arrives until then. */
     bool some_failed;
     enum concealment concealed; /* of all failures so far */
@@ -248,8 +249,9 @@ void flight_remember_absence(struct flight *f, enum absence_status status);
 bool flight_meets_firewall(struct flight *f);
 /* Writes the end into a view. An outage becomes the absence that is known. */
 void flight_view_end(const struct flight *f, struct flight_view *v, enum err e, const struct why *why);
-void flight_asked(struct flight *f); /* A request has been submitted. */
-void flight_heard(struct flight *f); /* Bytes have arrived. */
+void flight_asked(struct flight *f);      /* A request has been submitted. */
+void flight_heard(struct flight *f);      /* Bytes have arrived. */
+void flight_note_delay(struct flight *f); /* The request has ended. */
 void flight_silence_check(struct flight *f, uint64_t now_ms);
 /* pending.c */
 /* False: `if_room` is set, and too many files or bytes are pending already. */
@@ -304,8 +306,9 @@ static inline bool flight_bodiless(const struct flight *f)
 }
 
 /* web_page.c */
-bool web_page_is_suspected(const struct flight *f); /* by the head of upstream's answer */
-bool web_page_begins(const char *path, const char *data, size_t size);
+/* A notice is a firewall's page or an error with status 200. One of order.html_marks can still clear it. */
+bool answer_begins_as_notice(const struct flight *f, const char *data, size_t size);
+bool empty_answer_is_notice(const struct flight *f);
 bool web_page_has_mark(const char *const *marks, const char *data, size_t size);
 
 #endif

@@ -11,6 +11,7 @@
 #include "pantera/registry/findings.h"
 #include "pantera/registry/reach.h"
 #include "src/registry/members.h"
+#include "src/registry/proxy/flight.h"
 
 #define PIECE KIB(128) /* the most that the HTTP client gives at once */
 #define COLLECTED_MOST MIB(32)
@@ -213,15 +214,12 @@ static bool remote_find(struct forward *w, const struct repo *repo)
             continue;
         const struct upstream_remote *r = &rules->remotes[0];
         w->proxy_id = proxy->id;
-        w->remote = (struct upstream_remote){
-            .url = arena_strdup(&w->arena, r->url),
-            .priority = r->priority,
-            .aws = r->aws,
-            .username = r->username ? arena_strdup(&w->arena, r->username) : NULL,
-            .auth_host = r->auth_host ? arena_strdup(&w->arena, r->auth_host) : NULL,
-            .password = r->password ? arena_strdup(&w->arena, r->password) : NULL,
-            .token = r->token ? arena_strdup(&w->arena, r->token) : NULL,
-        };
+        w->remote = *r;
+        w->remote.url = arena_strdup(&w->arena, r->url);
+        w->remote.username = arena_strdup_or_null(&w->arena, r->username);
+        w->remote.auth_host = arena_strdup_or_null(&w->arena, r->auth_host);
+        w->remote.password = arena_strdup_or_null(&w->arena, r->password);
+        w->remote.token = arena_strdup_or_null(&w->arena, r->token);
         return true;
     }
     return false;
@@ -256,6 +254,10 @@ static void forward_begin(struct forward *w, const struct repo *repo)
         forward_fail(w, refusal_repo(req->principal, req->reach->repo, true, REPO_READ, &why), &why);
     else if (!remote_find(w, repo))
         forward_fail(w, fail(&why, ERR_NOT_FOUND, "'%.200s' has no upstream to ask", repo->name), &why);
+    else if (remote_is_silent(w->proxy_id, w->remote.url)) /* Each `npm install` waits for its audit. */
+        forward_fail(w,
+                     fail(&why, ERR_UPSTREAM_TIMEOUT, "the upstream of '%.100s' does not answer", repo->name),
+                     &why);
     else
         forward_ask(w);
 }

@@ -134,6 +134,8 @@ static bool land_accept(struct flight *f)
         return false;
     }
     e = content_judge(f->worker->registry, f->repo.id, &digests, f->remote_url, f->final_url, &why);
+    if (!e && f->known && flight_repo(f) && repo_entry_of(flight_repo(f))->rules.is_offline)
+        e = fail(&why, ERR_UNAVAILABLE, "the proxy has gone offline, so its copy stays");
     if (e) {
         flight_end(f, e, &why);
         return false;

@@ -18,6 +18,7 @@ enum note_kind {
     NOTE_DOUBTED,
     NOTE_RECHECKED,
     NOTE_SILENT,
+    NOTE_DELAY,
     NOTE_LIMITED,
     NOTE_STREAK,
     NOTE_KINDS
@@ -203,6 +204,17 @@ void remote_silence_note(int64_t repo_id, const char *url, bool is_silent)
 bool remote_is_silent(int64_t repo_id, const char *url)
 {
     return note_get(NOTE_SILENT, repo_id, url, 0) > (int64_t)clock_mono_ms();
+}
+
+void path_delay_note(int64_t repo_id, const char *path, uint64_t delay_ms)
+{
+    if (delay_ms != path_delay_ms(repo_id, path))
+        note_put(NOTE_DELAY, repo_id, path, (int64_t)delay_ms, 0);
+}
+
+uint64_t path_delay_ms(int64_t repo_id, const char *path)
+{
+    return (uint64_t)note_get(NOTE_DELAY, repo_id, path, 0);
 }
 
 void rate_limit_note(int64_t repo_id, int64_t until_ms)

@@ -60,7 +60,7 @@ bool flight_meets_firewall(struct flight *f)
     const struct repo *proxy = flight_repo(f);
     const char *type = upstream_header(&f->request, "content-type");
 
-    if (!proxy || !type || !strstr(type, "text/html"))
+    if (!proxy || !type || !strstr(type, "text/"))
         return false;
     const struct repo_rules *rules = &repo_entry_of(proxy)->rules;
     if (f->remote < rules->remote_count && rules->remotes[f->remote].refuses_unknown)
@@ -106,10 +106,26 @@ static void overdue_set(struct flight *f, bool is_overdue)
         flight_changed(f, change_overdue, &is_overdue);
 }
 
+/* If a tag was answered late, its next check gets more time. Otherwise clients of a slow upstream would get the
+ * earlier copy each time, and nobody would ever fetch the new content. */
+void flight_note_delay(struct flight *f)
+{
+    enum { DELAY_MAX_MS = 8000 };
+    uint64_t delay_ms = clock_mono_ms() - f->asked_ms;
+    bool is_good = f->request.outcome == UPSTREAM_OK || f->request.outcome == UPSTREAM_NOT_MODIFIED;
+    bool is_late = is_good && delay_ms > SILENCE_MS && delay_ms <= DELAY_MAX_MS;
+
+    if (f->order.keeps_earlier)
+        path_delay_note(f->repo.id, f->order.path, is_late ? delay_ms : 0);
+}
+
 void flight_asked(struct flight *f)
 {
-    f->silent_at_ms = clock_mono_ms() + SILENCE_MS;
-    if (remote_is_silent(f->repo.id, f->remote_url))
+    uint64_t delay_ms = f->order.keeps_earlier ? path_delay_ms(f->repo.id, f->order.path) : 0;
+
+    f->asked_ms = clock_mono_ms();
+    f->silent_at_ms = f->asked_ms + SILENCE_MS + delay_ms;
+    if (!delay_ms && remote_is_silent(f->repo.id, f->remote_url))
         overdue_set(f, true);
 }
 

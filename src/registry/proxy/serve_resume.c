@@ -13,7 +13,9 @@ static bool request_may_resume(const struct http_request *req)
 {
     const char *range = http_header(req, "range");
 
-    return range && req->method == HTTP_M_GET && strncmp(range, "bytes=0-", strlen("bytes=0-")) != 0;
+    if (!range || req->method != HTTP_M_GET)
+        return false;
+    return !strstr(range, "=0-") && !strstr(range, "=-"); /* The second reads the end of an archive. */
 }
 
 /* The client's bytes may be from any member of a group. */

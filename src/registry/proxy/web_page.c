@@ -10,6 +10,8 @@
 #include "pantera/base/typed.h"
 #include "src/registry/proxy/flying.h"
 
+enum { JSON_ERROR_BYTES_MAX = 1000 };
+
 static bool begins_with(const char *at, const char *end, const char *start)
 {
     return (size_t)(end - at) >= strlen(start) && strncasecmp(at, start, strlen(start)) == 0;
@@ -41,20 +43,38 @@ static bool may_name_page(const char *name)
     return !strchr(name, '.') || text_has_suffix(name, "html");
 }
 
+static bool has_earlier_answer(const struct flight *f)
+{
+    return f->known || f->absence != ABSENCE_NONE;
+}
+
+static bool copy_is_html(const struct flight *f)
+{
+    struct warm_entry *copy;
+
+    if (entry_get(f->worker->registry, f->repo.id, f->order.path, &copy) != OK)
+        return true;
+    bool is_html = strstr(entry_content_type(copy), "html") != NULL;
+    warm_release(copy);
+    return is_html;
+}
+
 static bool may_be_html(const struct flight *f)
 {
     const struct flight_order *o = &f->order;
 
     if (o->document)
-        return o->html_marks && !f->known && f->absence == ABSENCE_NONE;
+        return o->html_marks && !*o->html_marks && !has_earlier_answer(f);
     if (strcasestr(path_file_name(o->path), ".htm"))
         return true;
     if ((o->package && o->version) || o->hidden)
         return false;
+    if (f->known)
+        return copy_is_html(f);
     return f->absence == ABSENCE_NONE || may_name_page(path_file_name(o->path));
 }
 
-bool web_page_is_suspected(const struct flight *f)
+static bool web_page_is_suspected(const struct flight *f)
 {
     const struct flight_order *o = &f->order;
     const char *type = upstream_header(&f->request, "content-type");
@@ -91,10 +111,10 @@ static const char *prolog_skip(const char *at, const char *end)
     }
 }
 
-bool web_page_begins(const char *path, const char *data, size_t size)
+static bool web_page_begins(const char *path, const char *data, size_t size)
 {
-    static const char *const tags[] = { "<!doctype html", "<html",   "<head>", "<body",
-                                        "<meta ",         "<title>", "<script" };
+    static const char *const tags[] = { "<!doctype html", "<html", "<head>", "<body", "<meta ", "<title>",
+                                        "<script",        "<h1",   "<h2",    "<div",  "<center" };
     const char *end = data + size, *at = prolog_skip(data + typed_mark(data, size), end);
 
     if (at == end) /* the first element has not arrived yet */
@@ -104,4 +124,57 @@ bool web_page_begins(const char *path, const char *data, size_t size)
         if (begins_with(at, end, tags[i]))
             return true;
     return is_archive(path) && is_notice(data, size);
+}
+
+/* --- answers that would replace a good index --- */
+
+static bool expects_json(const struct flight *f)
+{
+    const struct flight_order *o = &f->order;
+
+    if (o->html_marks || o->body_header)
+        return false;
+    return text_has_suffix(f->request.url, ".json") || (o->accept && strstr(o->accept, "json"));
+}
+
+static bool begins_json_error(const char *at, const char *end)
+{
+    static const char *const keys[] = { "\"error\"", "\"errors\"", "\"message\"", "\"detail\"" };
+
+    if (*at != '{' || end - at > JSON_ERROR_BYTES_MAX)
+        return false;
+    at = prolog_skip(at + 1, end);
+    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
+        if (begins_with(at, end, keys[i]))
+            return true;
+    return false;
+}
+
+static bool index_begins_wrong(const struct flight *f, const char *data, size_t size)
+{
+    const char *end = data + size, *at = prolog_skip(data + typed_mark(data, size), end);
+
+    if (at == end)
+        return false;
+    if (expects_json(f) && *at != '{' && *at != '[')
+        return true;
+    if (text_has_suffix(f->request.url, ".xml") && isascii(*at) && *at && *at != '<')
+        return true;
+    if (f->order.html_marks && *f->order.html_marks && *at != '{')
+        return true;
+    return begins_json_error(at, end) || web_page_begins(f->order.path, data, size);
+}
+
+bool answer_begins_as_notice(const struct flight *f, const char *data, size_t size)
+{
+    if (f->order.document && has_earlier_answer(f) && index_begins_wrong(f, data, size))
+        return true;
+    return web_page_is_suspected(f) && web_page_begins(f->order.path, data, size);
+}
+
+bool empty_answer_is_notice(const struct flight *f)
+{
+    if (!f->order.document)
+        return web_page_is_suspected(f);
+    return f->known && (web_page_is_suspected(f) || expects_json(f));
 }

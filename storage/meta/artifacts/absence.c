@@ -14,7 +14,7 @@ struct absence absence_get(struct meta_reader *r, int64_t repo_id, int64_t remot
     if (!reader_has(r, "absence"))
         return absence;
     struct sql *q = sql_read(r, "SELECT status, checked_ms, purge_serial <> " PURGE_SERIAL
-                                " OR checked_ms <= (SELECT updated_ms FROM repository WHERE id = ?1) "
+                                " OR checked_ms <= (SELECT max(updated_ms) FROM repository) "
                                 "FROM absence WHERE repo_id = ?1 AND path = ?2 AND remotes = ?3");
     sql_bind(q, "isi", repo_id, path, remotes);
     if (sql_row(q))

@@ -75,7 +75,7 @@ const char *artifact_twin(struct meta_reader *r, struct arena *a, const char *st
 {
     struct sql *q = sql_read(r, "SELECT a.path FROM blob b CROSS JOIN artifact a INDEXED BY artifact_by_blob "
                                 "ON a.blob_id = b.id WHERE b.store = ? AND b.sha256 = ? AND a.repo_id = ? "
-                                "AND a.name = ? LIMIT 1");
+                                "AND (?4 IS NULL OR a.name = ?4) LIMIT 1");
 
     sql_bind(q, "sbis", store, (const void *)sha256, (size_t)32, repo_id, package);
     const char *path = sql_row(q) ? sql_str(q, 0, a) : NULL;

@@ -116,3 +116,39 @@ def test_a_listed_version_is_not_hidden_by_an_older_404(bench, kind, index, list
     bench.admin.get(f"/{repo}/{path}", 404)
     bench.admin.get(f"/{repo}/{index}")
     bench.admin.get(f"/{repo}/{path}")
+
+
+NOTICES = [("application/json", b'{"error": "maintenance"}'), ("text/plain", b"Service unavailable"),
+           ("text/html", b""), ("text/html", b"<h1>Blocked</h1>"), ("a/b", b'<html><a href="ca.zip">CA</a>')]
+INDEXES = {"npm": ("left", b'{"versions": {"1.0.0": {"dist": {"tarball": "left-1.0.0.tgz"}}}}'),
+           "pypi": ("simple/left/", b'<a href="left-1.0.0.tar.gz">left-1.0.0.tar.gz</a>'),
+           "maven": ("a/b/maven-metadata.xml", b"<metadata><versioning><versions><version>1.0.0</version>"
+                                               b"</versions></versioning></metadata>")}
+
+
+def answer_all(up, content_type, body):
+    up.every = lambda request: request.answer(200, body, {"Content-Type": content_type})
+
+
+@pytest.mark.parametrize("kind", INDEXES)
+def test_a_notice_with_status_200_replaces_no_index(bench, kind):
+    repo, (path, index) = proxy(bench, kind, cache=EXPIRED), INDEXES[kind]
+    for answer in [("text/html", index), *NOTICES]:
+        answer_all(bench.up, *answer)
+        assert b"1.0.0" in bench.admin.get(f"/{repo}/{path}").body, answer
+
+
+def test_a_firewalls_page_is_neither_a_first_index_nor_a_changed_file(bench):
+    files = proxy(bench, "file", cache=EXPIRED, expiring_paths=["*"])
+    for answer in (("text/plain", b"v1"), ("text/html", b"<html>Blocked</html>")):
+        answer_all(bench.up, *answer)
+        assert bench.admin.get(f"/{files}/stable").body == b"v1"
+        wait_until("the copy", lambda: not figure_of(bench.admin, "pantera_proxy_flights"))
+    bench.admin.get(f"/{proxy(bench, 'pypi')}/simple/left/", 502)
+
+
+def test_an_offline_proxy_forwards_nothing(bench):
+    repo = proxy(bench, "npm", offline=True)
+    bench.admin.repo("POST", f"/{repo}/-/npm/v1/security/advisories/bulk", b'{"left": ["1.0.0"]}')
+    bench.admin.repo("GET", f"/{repo}/-/v1/search?text=left")
+    assert not bench.up.log

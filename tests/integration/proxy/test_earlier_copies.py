@@ -261,3 +261,32 @@ def test_a_partial_tile_of_the_checksum_database_is_cut_from_a_wider_one(bench):
         wait_until("the tile", lambda: bench.admin.repo("GET", f"{url}/2").body == hashes[:64])
         for width in ("4", "0", "-1", "2x"):
             bench.admin.get(f"{url}/{width}", 502)
+
+
+def test_each_platform_that_was_pulled_keeps_a_whole_image(bench):
+    tag = Tag(bench)
+
+    def pull(platform):
+        image = tag.get(f"manifests/{tag.get(tag.path).json()['manifests'][platform]['digest']}").json()
+        return [tag.get(f"blobs/{blob['digest']}").body for blob in (image["config"], *image["layers"])][-1]
+
+    for version, pulled in (("1", (0, 1)), ("2", (0,))):
+        images = [tag.publish(f"{cpu} {version}") | {"platform": {"os": "linux", "architecture": cpu}}
+                  for cpu in ("amd64", "arm64")]
+        tag.offer(json.dumps({"schemaVersion": 2, "mediaType": OCI_INDEX, "manifests": images}).encode())
+        for platform in pulled:
+            pull(platform)
+    tag.change(offline=True)
+    assert pull(1) == b"arm64 1"
+
+
+def test_a_layer_that_came_with_another_image_counts(bench):
+    tag = Tag(bench)
+    tag.publish("1")
+    tag.follow()
+    tag.move("2")
+    bench.up.files[f"v2/a/base/blobs/{sha(b'2')}"] = b"2"
+    bench.admin.get(f"/v2/{tag.repo}/a/base/blobs/{sha(b'2')}")
+    tag.get(tag.path)
+    tag.change(offline=True)
+    assert tag.follow() == "2"

@@ -119,7 +119,7 @@ def test_nobody_completes_wrong_bytes(admin, up):
     for begins_again in ({"User-Agent": "hf_hub/2.8"}, {"If-Range": ETAG}):
         rest = admin.repo("GET", path, headers={"Range": f"bytes={MIB}-"} | begins_again)
         assert (rest.status, rest.body) == (200, DATA)
-    for rest in (f"{MIB}-", f"{MIB}-{2 * MIB}", "-9", f"{len(DATA)}-"):
+    for rest in (f"{MIB}-", f"{MIB}-{2 * MIB}", f"{len(DATA)}-"):
         assert admin.repo("GET", path, headers={"Range": f"bytes={rest}"}).status == 409
 
 

@@ -23,7 +23,7 @@ enum absence_status {
 struct absence {
     enum absence_status status;
     int64_t checked_ms;
-    bool is_doubted; /* The proxy was saved since, or something was purged from it. */
+    bool is_doubted; /* A repository was saved since, or something was purged from the proxy. */
 };
 
 /* `remotes` is a hash of the proxy's remotes: what other remotes have said does not count. */

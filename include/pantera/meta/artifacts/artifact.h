@@ -46,7 +46,7 @@ struct artifact_place {
 };
 unsigned artifact_places(struct meta_reader *r, struct arena *a, const char *store,
                          const struct digest_values *d, unsigned limit, struct artifact_place *ret);
-/* Returns one such path among the files of a package, or NULL. */
+/* Returns one such path among the files of a package (NULL: of any), or NULL. */
 const char *artifact_twin(struct meta_reader *r, struct arena *a, const char *store, int64_t repo_id,
                           const char *package, const unsigned char sha256[32]);
 
