@@ -93,7 +93,8 @@ static void inventory_batch(const struct file_inventory *v)
             json_array_append(items, json_array_get(v->items, at++));
         batch_add(json_pack("{s:o}", "items", items), rows);
     }
-    batch_add(json_pack("{s:s, s:O}", "kind", kinds[v->kind], "links", v->links),
+    batch_add(json_pack("{s:s, s:O, s:b}", "kind", kinds[v->kind], "links", v->links, "attachment",
+                        v->is_attachment),
               1 + json_array_size(v->links));
 }
 

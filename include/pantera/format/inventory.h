@@ -23,6 +23,7 @@ struct file_inventory {
 
     /* The results, which the arena owns. */
     enum inventory_kind kind;
+    bool is_attachment; /* pantera/meta/artifacts/attachment.h */
     json_t *items, *links;
 };
 /* Runs in the sandbox. UNAVAILABLE: another try can succeed. */

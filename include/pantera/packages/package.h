@@ -128,6 +128,7 @@ struct upload_file {
     const char *data;    /* NULL: the uploaded file */
     size_t size;         /* of `data` */
     bool hidden;         /* people do not see it in lists */
+    bool is_attachment;  /* it does not make its name ours */
     const char *version; /* for search; NULL: the release's */
     enum file_rule rule;
     const char *reason; /* why a FILE_FINAL can't change; NULL: releases never do */

@@ -170,8 +170,20 @@ static enum oci_action action_of(const struct http_request *req, enum oci_what w
     return req->method == HTTP_M_DELETE && what != OCI_UPLOAD ? OCI_DELETE : OCI_PUSH;
 }
 
-/* Before a push, clients ask with HEAD for each blob and skip those that exist. So for a caller who may push
- * through a group, the member answers that will need the blob, and not a proxy that has it too. */
+/* Pulls also begin with the HEAD of a manifest, so only the token's scope tells a push. oras and notation
+ * use such a token to look for the image that they sign, which may be upstream's. */
+static bool announces_push(const struct http_request *req)
+{
+    const struct principal *user = req->principal;
+    const char *agent = http_header(req, "user-agent");
+
+    if (agent && (strstr(agent, "oras/") || strstr(agent, "notation/")))
+        return false;
+    return user->scope && !scope_names_repositories(user) && strstr(user->scope, "push");
+}
+
+/* Before a push, clients ask with HEAD for each blob and manifest, and skip those that exist. So in a group
+ * the member answers that will need them, and not a proxy that has them too. */
 static const struct repo *target_of(struct oci_call *c, const struct repo *repo, enum oci_what what)
 {
     struct http_request *req = c->req;
@@ -179,9 +191,9 @@ static const struct repo *target_of(struct oci_call *c, const struct repo *repo,
 
     if (action_of(req, what) != OCI_PULL)
         return member;
-    return what == OCI_BLOB && req->method == HTTP_M_HEAD && oci_may(req, member->name, c->image, OCI_PUSH)
-               ? member
-               : repo;
+    if (member == repo || !oci_is_push_probe(c, member))
+        return repo;
+    return what == OCI_BLOB || (what == OCI_MANIFEST && announces_push(req)) ? member : repo;
 }
 
 /* `path`: "<image>/manifests/latest". */

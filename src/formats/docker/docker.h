@@ -80,6 +80,7 @@ enum oci_dated { OCI_DATED_BY_NOTHING, OCI_DATED_BY_CONFIG, OCI_DATED_BY_IMAGE }
 struct oci_manifest {
     const char *media_type;
     const char *artifact_type; /* shown in a referrers list; or NULL */
+    bool is_attachment;
     bool has_subject;
     struct oci_digest subject;
     struct oci_reference *references; /* must exist before a push; no duplicates */
@@ -106,6 +107,16 @@ bool oci_is_manifest(const char *data, size_t size);
 int64_t oci_created_ms(const char *text);
 /* The annotation org.opencontainers.image.created; 0: missing. */
 int64_t oci_manifest_created_ms(const struct oci_manifest *m);
+
+/* --- attachment.c: pure --- */
+
+/* True if the manifest only says something about an image, as a signature does. */
+bool oci_is_attachment(const json_t *manifest);
+/* Reads the digest in a tag like "sha256-HEX.sig", which cosign gives to signatures, attestations and SBOMs,
+ * or "sha256-HEX", which is the specification's tag for a list of referrers. */
+bool oci_tag_subject(struct arena *a, const char *tag, struct oci_digest *ret);
+bool oci_type_is_sbom(const char *type);
+bool oci_type_is_attestation(const char *type);
 
 /* --- referrers.c --- */
 
@@ -194,7 +205,7 @@ struct oci_names { /* a list that grows in its arena */
 void oci_names_add(struct oci_names *n, const char *name);         /* a copy */
 void oci_referrers(struct oci_call *c, const struct repo *repo);   /* referrers_get.c */
 void remote_manifest(struct oci_call *c, const struct repo *repo); /* remote_manifest.c */
-/* remote.c. A hosted repository owns an image if it has a manifest of the image. */
+/* remote.c. True if a hosted repository has a manifest of that name, which may be an attachment. */
 bool remote_owns(struct registry *r, struct arena *a, const struct repo *repo, const char *image);
 void remote_blob(struct oci_call *c, const struct repo *repo, const struct oci_digest *digest);
 /* registry_judges for the image of the call, under each of its names. */

@@ -226,6 +226,7 @@ static void read_artifact(struct parse *p, const json_t *root)
     if ((!type || !*type) && is_image(p->m->media_type))
         type = json_string_value(json_object_get(json_object_get(root, "config"), "mediaType"));
     p->m->artifact_type = type && *type ? arena_strdup(p->arena, type) : NULL;
+    p->m->is_attachment = oci_is_attachment(root);
     if (json_is_object(annotations)) {
         p->m->annotations = json_incref(annotations);
         json_in(p->arena, p->m->annotations);
@@ -276,6 +277,8 @@ enum err oci_manifest_read(struct arena *a, const char *data, size_t size, const
     if ((e = read_their_type(&p, root, content_type)))
         return e;
     (void)read_references(&p, root); /* clients decide whether they can use it */
+    ret->has_subject =
+        oci_digest_parse(json_get_text(json_object_get(root, "subject"), "digest"), &ret->subject);
     read_artifact(&p, root);
     return OK;
 }

@@ -29,18 +29,6 @@ static void uploads(struct rebuild *r, struct rebuild_upload *upload)
     rebuild_add(r, upload);
 }
 
-/* The digest in a tag like "sha256-HEX.sig", which cosign gives to signatures, attestations and SBOMs, or
- * "sha256-HEX", which is the specification's tag for a list of referrers. */
-static bool subject_of(struct arena *a, const char *tag, struct oci_digest *ret)
-{
-    char *digest = arena_strndup(a, tag, strcspn(tag, ".")), *dash = strchr(digest, '-');
-
-    if (!dash)
-        return false;
-    *dash = ':';
-    return oci_digest_parse(digest, ret);
-}
-
 static void tag_identify(struct arena *a, const char *tag, struct file_identity *ret)
 {
     struct oci_digest subject;
@@ -49,7 +37,7 @@ static void tag_identify(struct arena *a, const char *tag, struct file_identity 
     ret->kind = FILE_CHANGING;
     if (strcmp(tag, "latest") == 0)
         ret->alias = "clients pull 'latest' if they name no tag";
-    else if (subject_of(a, tag, &subject))
+    else if (oci_tag_subject(a, tag, &subject))
         ret->belongs_to = manifest_path(a, ret->package, &subject);
 }
 

@@ -87,11 +87,14 @@ static enum err reference_read(struct push *p, struct upload *u, struct why *why
 static void manifest_put(struct upload *u, const char *path, const char *version, enum file_rule rule)
 {
     const struct push *p = u->format;
+    /* People pull what has a tag of their choice, so such a tag claims the name. */
+    bool is_chosen_tag = version && !oci_tag_subject(&u->arena, version, &(struct oci_digest){ 0 });
 
     upload_put(u, &(struct upload_file){ .path = path,
                                          .content_type = p->m.media_type,
                                          .data = u->parts->data,
                                          .size = u->parts->size,
+                                         .is_attachment = p->m.is_attachment && !is_chosen_tag,
                                          .version = version,
                                          .rule = rule });
 }

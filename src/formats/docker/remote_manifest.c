@@ -7,6 +7,7 @@
  *   FACTS   of each member's manifest: digest, date, parts, and which object has the date if it has none
  *   DATES   reads that object: an image's configuration, or one image of an index; then FACTS again
  *   JUDGE   by tag and digest (registry_judge); an allowed manifest allows its parts (registry_parts)
+ *           and its attachments
  *   ANSWER  the manifest with the judged digest */
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,10 +29,11 @@ struct ask { /* the request's memory */
     struct oci_call *call;
     const char *dates; /* dates found so far, "sha256:…=1700000000000;…"; 0: unknown */
     unsigned looks;
-    const char *wanted; /* the digest whose date is being read */
-    const char *digest; /* the judged manifest, for ANSWER */
-    bool asks_all;      /* the members with a copy have refused the digest, but another one may allow it */
-    enum err err;       /* of the first member that refused */
+    const char *wanted;  /* the digest whose date is being read */
+    const char *subject; /* the image of the attachment that is being judged, or NULL */
+    const char *digest;  /* the judged manifest, for ANSWER */
+    bool asks_all;       /* the members with a copy have refused the digest, but another one may allow it */
+    enum err err;        /* of the first member that refused */
     struct why why;
     int64_t until_ms;
 };
@@ -126,7 +128,18 @@ static json_t *parts_of(struct arena *a, const struct oci_manifest *m)
     return parts;
 }
 
-/* {repo, judged, digest, created, ask?, image?, parts}. `ask`: the digest of the object that has
+/* The digest of the image that an attachment accompanies. NULL: it is none, or it has an ordinary tag, under
+ * which clients would try to run it. */
+static const char *subject_of(const struct document_request *q, const struct oci_manifest *m)
+{
+    const char *reference = arena_strndup(q->arena, q->variant, strcspn(q->variant, " "));
+    struct oci_digest subject = m->subject;
+    bool has_subject = by_digest(reference) ? m->has_subject : oci_tag_subject(q->arena, reference, &subject);
+
+    return m->is_attachment && has_subject ? oci_digest_text(q->arena, &subject) : NULL;
+}
+
+/* {repo, judged, digest, created, ask?, image?, parts, subject?}. `ask`: the digest of the object that has
  * the date; `image`: that object is an image, not a configuration. */
 static json_t *facts_of(const struct document_request *q, const struct document_source *s,
                         const struct oci_manifest *m)
@@ -134,8 +147,9 @@ static json_t *facts_of(const struct document_request *q, const struct document_
     const char *dated_by = oci_digest_text(q->arena, &m->dated_by);
     /* The publisher chooses the dates in an image, so the registry's own comes first. */
     int64_t created = s->modified_ms > 0 ? s->modified_ms : oci_manifest_created_ms(m);
-    json_t *facts = json_pack("{s:s, s:b, s:s, s:o}", "repo", s->repo, "judged", s->policy != NULL, "digest",
-                              digest_of(q, s), "parts", parts_of(q->arena, m));
+    json_t *facts =
+        json_pack("{s:s, s:b, s:s, s:o, s:s*}", "repo", s->repo, "judged", s->policy != NULL, "digest",
+                  digest_of(q, s), "parts", parts_of(q->arena, m), "subject", subject_of(q, m));
 
     if (!created && m->dated_by_kind != OCI_DATED_BY_NOTHING)
         created = date_of(variant_rest(q->variant), dated_by);
@@ -326,9 +340,10 @@ static void on_date(struct http_request *req, enum err e, const struct why *why,
     ask_facts(q);
 }
 
-static void learn(struct ask *q, const struct repo *member, const char *digest, const json_t *facts);
+static void learn(struct ask *q, const struct repo *member, const char *digest, bool image);
 
-/* Receives the facts of the image whose date stands for the index. */
+/* Receives the facts of the image whose date stands for an index or an attachment. Only the latter can
+ * be an index itself. */
 static void on_image(struct http_request *req, enum err e, const struct why *why, const char *data,
                      size_t size, void *arg)
 {
@@ -337,10 +352,11 @@ static void on_image(struct http_request *req, enum err e, const struct why *why
     const char *wants = json_string_value(json_object_get(facts, "ask"));
     const char *name = json_string_value(json_object_get(facts, "repo"));
     const struct repo *member = name ? registry_repo(worker_of(req)->registry, name) : NULL;
+    bool wants_image = json_flag_at(facts, "image");
     char text[24];
 
-    if (facts && wants && member && !json_is_true(json_object_get(facts, "image"))) {
-        learn(q, member, arena_strdup(&req->arena, wants), facts);
+    if (facts && wants && member && (!wants_image || q->wanted == q->subject)) {
+        learn(q, member, arena_strdup(&req->arena, wants), wants_image);
     } else {
         int64_t ms = (int64_t)json_integer_value(json_object_get(facts, "created"));
         int n = snprintf(text, sizeof text, "%lld", (long long)(ms > 0 ? ms : 0));
@@ -350,14 +366,40 @@ static void on_image(struct http_request *req, enum err e, const struct why *why
 }
 
 /* Reads the date of `digest`, a configuration or an image. */
-static void learn(struct ask *q, const struct repo *member, const char *digest, const json_t *facts)
+static void learn(struct ask *q, const struct repo *member, const char *digest, bool image)
 {
-    bool image = json_is_true(json_object_get(facts, "image"));
     struct document d = document_of(q, image ? &facts_kind : &config_kind, digest, image ? q->dates : "");
 
     q->wanted = digest;
     q->looks++;
     registry_document_read(q->call->req, member, &d, image ? on_image : on_date, q);
+}
+
+/* An attachment of an allowed image is old enough, but blocks hold. It allows no parts, which may be images.
+ * True: the request is answered or continues with another read. */
+static bool follows_subject(struct ask *q, const struct repo *member, struct policy_named attachment,
+                            const json_t *facts)
+{
+    struct http_request *req = q->call->req;
+    struct why why;
+    int64_t until_ms;
+
+    if (!json_object_get(facts, "subject"))
+        return false;
+    q->subject = arena_strdup(&req->arena, json_get_text(facts, "subject"));
+    const struct policy_named subject = { .package = attachment.package,
+                                          .version = q->subject,
+                                          .released_ms = date_of(q->dates, q->subject) };
+    enum err e = registry_judge(worker_of(req), member, &subject, &why, &until_ms);
+    if (e == ERR_AGAIN && q->looks < LOOKS) {
+        learn(q, member, q->subject, true);
+        return true;
+    }
+    attachment.released_ms = 1;
+    if (e != OK || registry_judge(worker_of(req), member, &attachment, &why, &until_ms) != OK)
+        return false;
+    answer(q);
+    return true;
 }
 
 /* Judges one member's manifest. True: the request is answered or continues with another read. */
@@ -392,10 +434,12 @@ static bool judge(struct ask *q, const json_t *facts)
         answer(q);
         return true;
     }
+    if (!e && follows_subject(q, member, n, facts))
+        return true;
     if (!e)
         e = registry_judge(w, member, &n, &why, &until_ms);
     if (e == ERR_AGAIN && wants) {
-        learn(q, member, arena_strdup(a, wants), facts);
+        learn(q, member, arena_strdup(a, wants), json_flag_at(facts, "image"));
     } else if (!e) {
         let_through(q, member, &n, facts);
     } else if (!q->err) {

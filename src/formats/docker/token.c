@@ -56,6 +56,23 @@ static const char *scope_asked(struct http_request *req)
                                                                                      : OCI_DELETE);
 }
 
+/* crane and other programs with its library skip manifests that exist, so a group needs the scope of a token
+ * to tell their pushes from their pulls. They keep Basic where our address of /v2/token may be wrong for
+ * them, as behind a proxy that ends TLS. */
+static bool needs_token(struct http_request *req)
+{
+    const char *agent = http_header(req, "user-agent"), *base = worker_of(req)->config->base_url;
+    const char *host = arena_strndup(&req->arena, req->host, strcspn(req->host, ":"));
+
+    if (!agent || !strstr(agent, "go-containerregistry"))
+        return false;
+    if (base && *base)
+        return strstr(base, arena_printf(&req->arena, "://%s", req->host)) != NULL;
+    if (http_header(req, "x-forwarded-for") || http_header(req, "x-forwarded-proto"))
+        return false;
+    return req->tls || strcmp(host, "localhost") == 0 || strcmp(host, "127.0.0.1") == 0;
+}
+
 static void challenge(struct http_request *req, const char *scope, const char *error)
 {
     const char *at = place(req);
@@ -64,7 +81,7 @@ static void challenge(struct http_request *req, const char *scope, const char *e
     /* Basic comes first, because some clients use only the first challenge, and Basic saves them a
      * request. But clients without credentials give up at a Basic challenge. So if anonymous users
      * can read something, send only the Bearer challenge. */
-    if (!error && !(at && auth_anonymous(worker_of(req)->auth)))
+    if (!error && !(at && (auth_anonymous(worker_of(req)->auth) || needs_token(req))))
         http_set_header(req, "WWW-Authenticate", "Basic realm=\"pantera\"");
     if (at)
         http_set_header(req, "WWW-Authenticate",

@@ -357,6 +357,7 @@ void named_add(struct publication *p, struct commit *c, const struct named *n)
                                 .name = p->upload.package,
                                 .version = f->version ? f->version : p->upload.release.version,
                                 .hidden = f->hidden,
+                                .is_attachment = f->is_attachment,
                                 .if_absent = f->rule != FILE_REPLACE && !n->is_renewed };
     char hex[65];
 

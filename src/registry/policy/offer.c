@@ -6,6 +6,7 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
+#include "pantera/meta/artifacts/attachment.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/repositories/repository.h"
 #include "src/registry/policy/policy_view.h"
@@ -107,7 +108,8 @@ static bool hosted_has(struct offers *o, struct meta_reader *r, int64_t id, cons
     bool has_folder = false;
 
     if (!is_generic(o))
-        return package_files(r, a, id, o->repo.type, &package, &version, 1, &file) > 0;
+        return package_files(r, a, id, o->repo.type, &package, &version, 1, &file) > 0 &&
+               !image_has_only_attachments(r, id, package);
     artifact_labels(r, id, package, false, on_any_file, &has_folder);
     return has_folder || artifact_get(r, a, id, package, &row) == OK ||
            artifact_retired_folder(r, a, id, package);

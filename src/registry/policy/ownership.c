@@ -5,13 +5,15 @@
  *
  *   1. deny_upstream of the group, or of a group inside it, has the name: ours
  *   2. allow_upstream of the group has the name: not ours
- *   3. a hosted member has the package, or had it until its last file was deleted: ours */
+ *   3. a hosted member has the package, or had it until its last file was deleted: ours. Attachments of
+ *      images do not count. */
 #include <fnmatch.h>
 #include <string.h>
 
 #include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/shared_cache.h"
+#include "pantera/meta/artifacts/attachment.h"
 #include "pantera/meta/policy/cooldown.h"
 #include "src/registry/members.h"
 
@@ -68,7 +70,10 @@ static bool member_hosts(struct registry *r, struct arena *a, const struct repo 
     bool is_owned = owns(r, a, repo, package);
     if (r->trace && r->trace->count == traced) /* it has read no folder, so its sources are unknown */
         r->trace->count = TRACE_MOST + 1;
-    return is_owned;
+    if (!is_owned || !type_rules(repo->type)->versions) /* only images have a folder of tags */
+        return is_owned;
+    ownership_depends_on(r, repo->id, package);
+    return !image_has_only_attachments(r->worker->reader, repo->id, package);
 }
 
 static bool is_hosted(struct registry *r, struct arena *a, const struct members *m, const char *package,

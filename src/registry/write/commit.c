@@ -86,6 +86,8 @@ static void commit_what(struct commit *c, json_t *item, const struct commit_what
     set_text(c, item, "name", what->name);
     set_text(c, item, "version", what->version);
     set_text(c, item, "if_sha256", what->if_sha256 && *what->if_sha256 ? what->if_sha256 : NULL);
+    if (what->is_attachment)
+        json_object_set_new(item, "attachment", json_true());
     if (what->hidden)
         json_object_set_new(item, "hidden", json_true());
     if (what->if_absent || (what->if_sha256 && !*what->if_sha256))

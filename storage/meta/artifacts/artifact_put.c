@@ -8,6 +8,7 @@
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/artifacts/blob.h"
 #include "pantera/meta/search/search.h"
+#include "pantera/meta/artifacts/attachment.h"
 #include "pantera/meta/artifacts/contents_queue.h"
 #include "pantera/meta/time.h"
 #include "storage/meta/artifacts/file_use.h"
@@ -263,6 +264,8 @@ static enum err path_set(struct txn *t, struct put *p, const struct current *c, 
     if (file.replaces || (!c->exists && !p->restored))
         properties_drop(t, p->repo_id, p->path);
     row_write(t, p, c, blob);
+    if (file.replaces && !p->hidden)
+        attachment_mark(t, p->repo_id, p->path, false);
     if (!p->hidden && !is_protected && (p->origin.from || c->exists))
         origin_write(t, p->repo_id, p->path, p->origin);
     if (file.replaces || !c->exists)
@@ -617,7 +620,10 @@ static enum err items_run(struct txn *t, const json_t *args, json_t **ret_result
             *ret_result = json_pack("{s:I}", "left", (json_int_t)(json_array_size(items) - i));
             break;
         }
-        e = item_run(t, args, json_array_get(items, i), why);
+        const json_t *item = json_array_get(items, i);
+        e = item_run(t, args, item, why);
+        if (e == OK && json_is_true(json_object_get(item, "attachment")))
+            attachment_mark(t, arg_int(args, "repo_id", 0), arg_text(item, "path"), true);
     }
     return e;
 }

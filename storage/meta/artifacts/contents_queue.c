@@ -3,6 +3,7 @@
 #include "pantera/meta/artifacts/contents_queue.h"
 
 #include "pantera/base/json.h"
+#include "pantera/meta/artifacts/attachment.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/sql.h"
@@ -144,13 +145,14 @@ static void file_put(struct txn *t, const json_t *file)
 {
     int64_t id = arg_int(file, "id", 0);
     struct sql *q =
-        sql_txn(t, "SELECT repo_id, problem FROM content_file WHERE id = ? AND due_ms IS NOT NULL");
+        sql_txn(t, "SELECT repo_id, problem, path FROM content_file WHERE id = ? AND due_ms IS NOT NULL");
     const json_t *tuple;
     size_t i;
 
     sql_bind(q, "i", id);
     int64_t repo_id = sql_row(q) ? sql_int(q, 0) : 0;
     int64_t pause_ms = repo_id && sql_null(q, 1) ? RETRY_SOON_MS : RETRY_LATER_MS;
+    const char *path = repo_id ? sql_str(q, 2, txn_arena(t)) : NULL;
     sql_end(q);
     if (!repo_id)
         return;
@@ -167,6 +169,8 @@ static void file_put(struct txn *t, const json_t *file)
     }
     if (!arg_text(file, "kind"))
         return;
+    if (json_flag_at(file, "attachment"))
+        attachment_mark(t, repo_id, path, true);
     int64_t due_ms = json_is_true(json_object_get(file, "retry")) ? txn_now(t) + pause_ms : 0;
     check(sql_do(t, "UPDATE content_file SET kind = ?, problem = ?, due_ms = nullif(?, 0) WHERE id = ?",
                  "ssii", arg_text(file, "kind"), arg_text(file, "problem"), due_ms, id) == OK);

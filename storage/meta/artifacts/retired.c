@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "pantera/meta/artifacts/artifact.h"
+#include "pantera/meta/artifacts/attachment.h"
 #include "pantera/meta/policy/cooldown.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/policy/old_keys.h"
@@ -37,6 +38,8 @@ void retired_add(struct txn *t, int64_t repo_id, const char *type, const char *p
     const char *slash = strrchr(path, '/');
 
     if (!type || !name) /* a proxy's copy, or a hidden document */
+        return;
+    if (attachment_is_marked(t, repo_id, path))
         return;
     add(t, repo_id, package_key_to_store(t, type, name));
     add(t, repo_id, arena_printf(a, "/%.*s/", (int)(slash ? slash - path : (long)strlen(path)), path));

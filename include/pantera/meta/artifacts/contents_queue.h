@@ -3,8 +3,8 @@
  * so one cursor finds uploads, copies, restored files and those from before an upgrade.
  * Ops:     contents.queue {files: [{repo_id, path}], cursor}
  *          contents.put {files: [{id, items?: [[family, key, versions, exact]], links?: [[whole, part,
- *            is_platform]], kind?, problem?, retry?: bool}]}: adds the items; `kind` completes the file.
- *            A file that has changed since is skipped.
+ *            is_platform]], kind?, problem?, retry?: bool, attachment?: bool}]}: adds the items; `kind`
+ *            completes the file. A file that has changed since is skipped.
  *          contents.sweep {}: deletes some items of files that are gone.
  * Threads: the reader's. Strings are the arena's. */
 #ifndef PANTERA_META_CONTENTS_QUEUE_H

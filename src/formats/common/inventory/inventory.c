@@ -174,6 +174,7 @@ static void inventory_results(struct parcel *p, void *call, enum err e)
     if (e)
         return;
     PARCEL_BELOW(p, v->kind, INVENTORY_KINDS);
+    parcel_bool(p, &v->is_attachment);
     parcel_json(p, &v->items);
     parcel_json(p, &v->links);
     parcel_require(p, tuples_valid(v->items, ITEMS_MOST, 3) && tuples_valid(v->links, LINKS_MOST, 2));

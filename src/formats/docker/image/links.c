@@ -23,16 +23,6 @@ static const char *manifest_named(struct arena *a, const char *image, const json
     return oci_digest_parse(json_get_text(object, key), &digest) ? manifest_path(a, image, &digest) : NULL;
 }
 
-static bool type_is_sbom(const char *type)
-{
-    return strstr(type, "spdx") || strstr(type, "cyclonedx") || strstr(type, "sbom");
-}
-
-static bool type_is_attestation(const char *type)
-{
-    return strstr(type, "in-toto") || strstr(type, "dsse") || strstr(type, "sigstore.bundle");
-}
-
 static void members_link(struct file_inventory *v, const char *image, const json_t *members,
                          bool is_attachment)
 {
@@ -56,7 +46,7 @@ static size_t documents_link(struct file_inventory *v, const char *image, const 
 
     json_array_foreach (layers, i, layer) {
         const char *type = json_get_text(layer, "mediaType");
-        if ((is_sbom || type_is_sbom(type) || type_is_attestation(type)) &&
+        if ((is_sbom || oci_type_is_sbom(type) || oci_type_is_attestation(type)) &&
             oci_digest_parse(json_get_text(layer, "digest"), &digest)) {
             link_add(v, v->path, blob_path(v->arena, image, &digest), false);
             count++;
@@ -78,18 +68,16 @@ enum err image_links_read(struct file_inventory *v, const char *text, struct why
     const char *config = json_get_text(json_object_get(manifest, "config"), "mediaType");
     const json_t *layers = json_object_get(manifest, json_object_get(manifest, "blobs") ? "blobs" : "layers");
     const json_t *members = json_object_get(manifest, "manifests");
-    const char *first_layer = json_get_text(json_array_get(layers, 0), "mediaType");
-    bool is_sbom = type_is_sbom(json_get_text(manifest, "artifactType")) || type_is_sbom(config);
+    bool is_sbom = oci_type_is_sbom(json_get_text(manifest, "artifactType")) || oci_type_is_sbom(config);
 
+    v->is_attachment = oci_is_attachment(manifest);
     link_add(v, subject, v->path, false);
     link_add(v, file.belongs_to, v->path, false);
     members_link(v, file.package, members, subject || file.belongs_to);
     size_t documents = documents_link(v, file.package, layers, is_sbom);
 
-    /* cosign and buildx give their attachments the configuration of an image. */
-    bool is_attachment = subject || file.belongs_to || strstr(first_layer, "cosign") ||
-                         (documents && documents == json_array_size(layers)) ||
-                         json_object_get(json_array_get(members, 0), "artifactType");
-    v->kind = is_attachment ? INVENTORY_OTHER : INVENTORY_IMAGE;
+    bool is_document = documents && documents == json_array_size(layers);
+    /* A tag is read only for its link. Its manifest is a file of its own. */
+    v->kind = v->is_attachment || is_document || file.belongs_to ? INVENTORY_OTHER : INVENTORY_IMAGE;
     return OK;
 }

@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Decides whether a manifest is an attachment: a signature, an attestation or an SBOM. Attachments claim no
+ * name and have the age of their image. Anybody can give an image a subject or a signature's tag, so the
+ * content decides, and in doubt a manifest is an image. */
+#include <string.h>
+
+#include "pantera/base/json.h"
+#include "src/formats/docker/docker.h"
+
+#define DIGEST_OF_EMPTY_OBJECT "sha256:44136fa355b3678a1146ad16f7e8649e94fb4fc21fe77e8310c060f61caaff8a"
+
+bool oci_tag_subject(struct arena *a, const char *tag, struct oci_digest *ret)
+{
+    char *digest = arena_strndup(a, tag, strcspn(tag, ".")), *dash = strchr(digest, '-');
+
+    if (!dash)
+        return false;
+    *dash = ':';
+    return oci_digest_parse(digest, ret);
+}
+
+bool oci_type_is_sbom(const char *type)
+{
+    return strstr(type, "spdx") || strstr(type, "cyclonedx") || strstr(type, "sbom");
+}
+
+bool oci_type_is_attestation(const char *type)
+{
+    return strstr(type, "in-toto") || strstr(type, "dsse") || strstr(type, "sigstore.bundle");
+}
+
+static bool layer_is_statement(const json_t *layer)
+{
+    const char *type = json_get_text(layer, "mediaType");
+
+    /* Runtimes know a layer by the beginning of its type. */
+    if (strstr(type, "vnd.oci.image") || strstr(type, "vnd.docker") || strstr(type, ".tar"))
+        return false;
+    return oci_type_is_sbom(type) || oci_type_is_attestation(type) || strstr(type, "cosign") ||
+           strstr(type, "vnd.syft");
+}
+
+static bool member_is_referrer(const json_t *member)
+{
+    return json_object_get(member, "artifactType") && !json_object_get(member, "platform");
+}
+
+/* False for an empty list. */
+static bool list_has_only(const json_t *list, bool (*fits)(const json_t *descriptor))
+{
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (!fits(json_array_get(list, i)))
+            return false;
+    return json_array_size(list) > 0;
+}
+
+bool oci_is_attachment(const json_t *manifest)
+{
+    const json_t *config = json_object_get(manifest, "config"), *layers = json_object_get(manifest, "layers");
+    const json_t *members = json_object_get(manifest, "manifests");
+    const char *config_type = json_get_text(config, "mediaType");
+
+    if (json_object_get(manifest, "fsLayers")) /* an image of schema 1 */
+        return false;
+    if (members) /* Each member is judged by its own content too. */
+        return !config && !layers && list_has_only(members, member_is_referrer);
+    /* cosign and buildx give their attachments the configuration of an image, and no subject. */
+    if (strcmp(config_type, TYPE_OCI_CONFIG) == 0 || strcmp(config_type, TYPE_DOCKER_CONFIG) == 0)
+        return list_has_only(layers, layer_is_statement);
+    if (!json_is_object(json_object_get(manifest, "subject")))
+        return false;
+    /* oras gives any file the type of a layer, but nothing runs without a configuration. */
+    return !config || strcmp(json_get_text(config, "digest"), DIGEST_OF_EMPTY_OBJECT) == 0 ||
+           list_has_only(layers, layer_is_statement);
+}

@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Stores which files are attachments: pantera/meta/artifacts/attachment.h. */
+#include "pantera/meta/artifacts/attachment.h"
+
+#include "storage/meta/sql.h"
+
+/* '0' is the byte after '/'. */
+#define MARKS_IN(folder)                                                                                     \
+    "SELECT is_attachment FROM artifact WHERE repo_id = ?1 "                                                 \
+    "AND path > ?2 || '/" folder "/' AND path < ?2 || '/" folder "0'"
+
+bool image_has_only_attachments(struct meta_reader *r, int64_t repo_id, const char *image)
+{
+    bool is_marked = false;
+
+    if (!reader_has(r, "attachment"))
+        return false;
+    struct sql *q = sql_read(r, MARKS_IN("_tags") " UNION ALL " MARKS_IN("_manifests"));
+    sql_bind(q, "is", repo_id, image);
+    while (sql_row(q)) {
+        is_marked = sql_int(q, 0) != 0;
+        if (!is_marked)
+            break;
+    }
+    sql_end(q);
+    return is_marked;
+}
+
+void attachment_mark(struct txn *t, int64_t repo_id, const char *path, bool is_attachment)
+{
+    if (txn_has(t, "attachment"))
+        check(sql_do(t,
+                     "UPDATE artifact SET is_attachment = nullif(?3, 0) "
+                     "WHERE repo_id = ?1 AND path = ?2 AND is_attachment IS NOT nullif(?3, 0)",
+                     "isi", repo_id, path, (int64_t)is_attachment) == OK);
+}
+
+bool attachment_is_marked(struct txn *t, int64_t repo_id, const char *path)
+{
+    if (!txn_has(t, "attachment"))
+        return false;
+    struct sql *q = sql_txn(t, "SELECT 1 FROM attachment WHERE repo_id = ? AND path = ?");
+    sql_bind(q, "is", repo_id, path);
+    bool found = sql_row(q);
+    sql_end(q);
+    return found;
+}
