@@ -226,3 +226,15 @@ def test_main_falls_back_past_all_commits_with_a_blocked_file(place, hub):
     place.admin.must("POST", "/blocks", {"digest": f"sha256:{sha256(bad)}", "reason": "runs code"})
     assert get(place, proxy, path, "main", "HEAD").headers["X-Repo-Commit"] == clean
     assert {get(place, proxy, path, commit, "HEAD").status for commit in tainted} == {403}
+
+
+def test_creating_a_model_in_a_group_does_not_hide_upstreams(place, hub):
+    hub.every = lambda request: request.answer(404, b"") if "/new" in request.path else hub.respond(request)
+    hub.commit(FILES)
+    hosted = place.repository(KIND)
+    group = group_of(place, hosted, proxy_of(place, hub), upload_to=hosted)
+    for name, status in (("lib", 409), ("new", 200), ("new", 409)):
+        body = f'{{"organization": "acme", "name": "{name}"}}'.encode()
+        answer = place.admin.repo("POST", f"/{group}/api/repos/create", body)
+        assert (answer.status, answer.json()["url"]) == (status, f"acme/{name}")
+    assert get(place, group, "config.json").body == b"{}"
