@@ -68,7 +68,9 @@ static bool needs_token(struct http_request *req)
         return false;
     if (base && *base)
         return strstr(base, arena_printf(&req->arena, "://%s", req->host)) != NULL;
-    if (http_header(req, "x-forwarded-for") || http_header(req, "x-forwarded-proto"))
+    /* nginx adds only Connection by default, which the library does not send. */
+    if (http_header(req, "x-forwarded-for") || http_header(req, "x-forwarded-proto") ||
+        http_header(req, "connection"))
         return false;
     return req->tls || strcmp(host, "localhost") == 0 || strcmp(host, "127.0.0.1") == 0;
 }
