@@ -67,8 +67,8 @@ static const struct repo *repo_find(struct http_request *req, const struct princ
     return repo_seen(req, p, first);
 }
 
-/* A prefix may be spelled like a format's root. It then leads only to the repositories of other formats, or to the
- * root itself. */
+/* A prefix may be spelled like a format's root. It then leads only to the repositories of other formats, or
+ * to the root itself. */
 static bool prefix_yields(struct http_request *req, const char *path, size_t length)
 {
     const struct format *owner = format_by_root(path, length);

@@ -75,8 +75,8 @@ struct format {
     /* A path that no repository of this format has, and that its clients ask for without their credentials.
      * They get 404, because 401 would make them ask the user to sign in. NULL: there is no such path. */
     const char *absent_path;
-    /* Applies the format's own rules to a file that the management API is about to send. `holder` is `asked` or
-     * its member. Replies with the refusal, or calls `allowed`. NULL: the format has no such rules. */
+    /* Applies the format's own rules to a file that the management API is about to send. `holder` is `asked`
+     * or its member. Replies with the refusal, or calls `allowed`. NULL: the format has no such rules. */
     void (*stored_judge)(struct http_request *req, const struct repo *asked, const struct repo *holder,
                          const char *path, stored_send_fn *allowed);
     /* Deletes the file `path` for the management API, or with `tree` also

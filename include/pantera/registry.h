@@ -104,7 +104,8 @@ void retry_after_set(struct http_request *req, int64_t until_ms);
  * FORBIDDEN: the file belongs to a blocked version; `why` has the reason. Check the lease
  * afterwards (registry_get does). */
 enum err registry_allowed(struct registry *r, const struct repo *repo, const char *path, struct why *why);
-/* For an answer from an index, about a file that the proxy lacks. FORBIDDEN: its digest or all remotes are blocked. */
+/* For an answer from an index, about a file that the proxy lacks. FORBIDDEN: its digest or all remotes are
+ * blocked. */
 enum err registry_listed_allowed(struct registry *r, const struct repo *proxy, const struct digest_values *d,
                                  struct why *why);
 

@@ -4,10 +4,10 @@ import contextlib
 import hashlib
 
 import pytest
-from test_conformance_large_files import Heading, LargeRelay, content_of, download_large
 
 from drivers import FORMATS
 from large_files import MIB, Download
+from large_packages import Heading, LargeRelay, content_of, download_large
 
 DEFAULT_CONDITION = "one node"
 USUAL = ("file", "npm", "huggingface")

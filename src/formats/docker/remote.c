@@ -138,8 +138,8 @@ static void blob_again(struct oci_call *c, const struct repo *repo)
     remote_blob(c, repo, &digest);
 }
 
-/* Clients skip a layer that they have from another image, so a proxy may have it only under that name. The call
- * then goes on with that image, if the caller may pull it. */
+/* Clients skip a layer that they have from another image, so a proxy may have it only under that name. The
+ * call then goes on with that image, if the caller may pull it. */
 static bool other_image_try(struct oci_call *c)
 {
     struct registry *r = worker_of(c->req)->registry;

@@ -106,8 +106,8 @@ static void overdue_set(struct flight *f, bool is_overdue)
         flight_changed(f, change_overdue, &is_overdue);
 }
 
-/* If a tag was answered late, its next check gets more time. Otherwise clients of a slow upstream would get the
- * earlier copy each time, and nobody would ever fetch the new content. */
+/* If a tag was answered late, its next check gets more time. Otherwise clients of a slow upstream would get
+ * the earlier copy each time, and nobody would ever fetch the new content. */
 void flight_note_delay(struct flight *f)
 {
     enum { DELAY_MAX_MS = 8000 };

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keeps a range from completing bytes that are not the file's (unverified.h). If the stored file begins with the
- * noted bytes, the break was an ordinary one, and the note goes. Otherwise the client must begin again. */
+/* Keeps a range from completing bytes that are not the file's (unverified.h). If the stored file begins with
+ * the noted bytes, the break was an ordinary one, and the note goes. Otherwise the client must begin
+ * again. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Notes about bytes that clients have got of a fetch which ended unverified. A client may keep them and ask for
- * the rest, so serve_resume.c first compares them with the verified file.
+/* Notes about bytes that clients have got of a fetch which ended unverified. A client may keep them and ask
+ * for the rest, so serve_resume.c first compares them with the verified file.
  * Threads: the worker's loop. */
 #ifndef REGISTRY_UNVERIFIED_H
 #define REGISTRY_UNVERIFIED_H

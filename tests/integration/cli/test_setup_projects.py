@@ -144,7 +144,7 @@ def test_gradle_asks_here_first_and_keeps_the_projects_repositories(project, dec
 
 
 def test_a_pypi_remote_without_its_last_folder_gets_a_warning(project):
-    for path, warns in (("/repository/pypi", True), ("/pypi/simple/", False), ("/root/pypi/+simple", False)):
+    for path, warns in (("/repository/pypi", True), ("/pypi/simple/", False), ("/team/dev/+simple", False)):
         repo = {"type": "pypi-proxy", "storage": "default", "remotes": [{"url": project.old.url + path}]}
         saved = project.admin.api("PUT", "/repositories/all", {"repo": repo})
         assert (saved.status, b"usually end in /simple" in saved.body) == (200, warns)
