@@ -29,6 +29,20 @@ bool oci_type_is_attestation(const char *type)
     return strstr(type, "in-toto") || strstr(type, "dsse") || strstr(type, "sigstore.bundle");
 }
 
+/* Clients in Go read keys without regard to case, so an unknown key may stand for one that decides here. */
+static bool has_unknown_key(const json_t *object)
+{
+    static const char *const known[] = { "schemaVersion", "mediaType", "artifactType", "config",
+                                         "layers",        "blobs",     "manifests",    "subject",
+                                         "annotations",   "digest",    "size",         "data",
+                                         "urls",          "platform" };
+    size_t count = 0;
+
+    for (size_t i = 0; i < sizeof known / sizeof *known; i++)
+        count += json_object_get(object, known[i]) != NULL;
+    return count < json_object_size(object);
+}
+
 static bool layer_is_statement(const json_t *layer)
 {
     const char *type = json_get_text(layer, "mediaType");
@@ -49,7 +63,7 @@ static bool member_is_referrer(const json_t *member)
 static bool list_has_only(const json_t *list, bool (*fits)(const json_t *descriptor))
 {
     for (size_t i = 0; i < json_array_size(list); i++)
-        if (!fits(json_array_get(list, i)))
+        if (!fits(json_array_get(list, i)) || has_unknown_key(json_array_get(list, i)))
             return false;
     return json_array_size(list) > 0;
 }
@@ -60,7 +74,7 @@ bool oci_is_attachment(const json_t *manifest)
     const json_t *members = json_object_get(manifest, "manifests");
     const char *config_type = json_get_text(config, "mediaType");
 
-    if (json_object_get(manifest, "fsLayers")) /* an image of schema 1 */
+    if (has_unknown_key(manifest) || has_unknown_key(config)) /* also an image of schema 1 */
         return false;
     if (members) /* Each member is judged by its own content too. */
         return !config && !layers && list_has_only(members, member_is_referrer);

@@ -81,6 +81,7 @@ struct oci_manifest {
     const char *media_type;
     const char *artifact_type; /* shown in a referrers list; or NULL */
     bool is_attachment;
+    bool has_image_config; /* podman can run it, whatever the types of its layers are */
     bool has_subject;
     struct oci_digest subject;
     struct oci_reference *references; /* must exist before a push; no duplicates */

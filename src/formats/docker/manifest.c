@@ -129,7 +129,9 @@ static void note_config(struct parse *p, const json_t *config)
 {
     const char *type = json_string_value(json_object_get(config, "mediaType"));
 
-    if (!type || (strcmp(type, TYPE_OCI_CONFIG) != 0 && strcmp(type, TYPE_DOCKER_CONFIG) != 0) ||
+    p->m->has_image_config =
+        type && (strcmp(type, TYPE_OCI_CONFIG) == 0 || strcmp(type, TYPE_DOCKER_CONFIG) == 0);
+    if (!p->m->has_image_config ||
         json_integer_value(json_object_get(config, "size")) > (json_int_t)CONFIG_LIMIT ||
         descriptor_digest(p, config, "config", &p->m->dated_by))
         return;

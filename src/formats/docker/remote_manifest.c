@@ -134,7 +134,8 @@ static const char *subject_of(const struct document_request *q, const struct oci
 {
     const char *reference = arena_strndup(q->arena, q->variant, strcspn(q->variant, " "));
     struct oci_digest subject = m->subject;
-    bool has_subject = by_digest(reference) ? m->has_subject : oci_tag_subject(q->arena, reference, &subject);
+    bool has_subject = by_digest(reference) ? m->has_subject && !m->has_image_config
+                                            : oci_tag_subject(q->arena, reference, &subject);
 
     return m->is_attachment && has_subject ? oci_digest_text(q->arena, &subject) : NULL;
 }

@@ -5,9 +5,12 @@
 #include "storage/meta/sql.h"
 
 /* '0' is the byte after '/'. */
-#define MARKS_IN(folder)                                                                                     \
-    "SELECT is_attachment FROM artifact WHERE repo_id = ?1 "                                                 \
+#define MARKS_IN(folder, condition)                                                                          \
+    "SELECT " condition " FROM artifact a WHERE repo_id = ?1 "                                               \
     "AND path > ?2 || '/" folder "/' AND path < ?2 || '/" folder "0'"
+/* The copy of a public image begins with its platforms, while it still needs upstream for the others. */
+#define IS_UPSTREAMS                                                                                         \
+    "EXISTS (SELECT 1 FROM repository r CROSS JOIN upstream u ON u.repo_id = r.id AND u.path = a.path)"
 
 bool image_has_only_attachments(struct meta_reader *r, int64_t repo_id, const char *image)
 {
@@ -15,7 +18,8 @@ bool image_has_only_attachments(struct meta_reader *r, int64_t repo_id, const ch
 
     if (!reader_has(r, "attachment"))
         return false;
-    struct sql *q = sql_read(r, MARKS_IN("_tags") " UNION ALL " MARKS_IN("_manifests"));
+    struct sql *q = sql_read(r, MARKS_IN("_tags", "is_attachment") " UNION ALL " MARKS_IN(
+                                    "_manifests", "is_attachment OR " IS_UPSTREAMS));
     sql_bind(q, "is", repo_id, image);
     while (sql_row(q)) {
         is_marked = sql_int(q, 0) != 0;

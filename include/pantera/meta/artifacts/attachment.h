@@ -8,7 +8,8 @@
 
 #include "pantera/meta.h"
 
-/* True if the repository has manifests or tags of this image, and all of them are marked. */
+/* True if the repository has manifests or tags of this image, and all of them are marked. A manifest that a
+ * proxy has fetched under the same name counts as marked. */
 bool image_has_only_attachments(struct meta_reader *r, int64_t repo_id, const char *image);
 
 /* For operations. */

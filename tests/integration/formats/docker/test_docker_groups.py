@@ -182,3 +182,19 @@ def test_a_copy_of_a_public_image_is_whole(group, run, client):
     group.upstream.close()
     run(f"{copy} $ALL/a/web:1 $ALL/a/new:1")
     assert group.status("a/new", "1", "own") == 200
+
+
+def test_a_young_image_does_not_pass_for_an_attachment(make_node, upstream):
+    group = ImageGroup(make_node(), upstream, cooldown={"duration": "P7D"})
+    old, now = group.offer("a/web", image("old")), time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
+    mislabelled = group.offer("a/web", image("new", now, [SIGNATURE], subject=old.descriptor))
+    group.offer("a/web", image("new", now, [SIGNATURE], Layers=[]), old.sig)
+    assert group.status("a/web", mislabelled.digest) == group.status("a/web", old.sig) == 403
+
+
+def test_the_copy_of_a_public_image_claims_the_name_with_its_tag(group):
+    public = group.offer("a/web", image("public"), "1")
+    assert group.status("a/web", public.digest) == 200
+    for tag, status in ((None, 200), ("ours", 404)):
+        group.push("a/web", public, tag)
+        assert group.status("a/web", "1") == status
