@@ -457,6 +457,9 @@ static void stop(struct program *p)
     suite_waits_stop();
     for (uint64_t now_us = clock_mono_us(); registry_copies_pending(now_us);)
         usleep(1000); /* keeps the files that proxies have just sent */
+    for (uint64_t until_ms = clock_mono_ms() + SETTLE_MS;
+         registry_fetches_abandon() && clock_mono_ms() < until_ms;)
+        usleep(1000);
     cluster_retire(p->cluster, 3000);
     shipping_stop();
     if (!settled(p)) {

@@ -274,6 +274,22 @@ void flight_end(struct flight *f, enum err e, const struct why *why)
                           f->view.visible, on_unverified_noted, f);
 }
 
+static _Atomic bool is_abandoning;
+
+bool registry_fetches_abandon(void)
+{
+    bool found = false;
+
+    is_abandoning = true;
+    uv_once(&once, init);
+    uv_mutex_lock(&lock);
+    for (size_t i = 0; i < BUCKETS; i++)
+        for (const struct flight *f = buckets[i]; f; f = f->next)
+            found |= f->begun && !f->view.good;
+    uv_mutex_unlock(&lock);
+    return found;
+}
+
 const struct repo *flight_repo(struct flight *f)
 {
     return repo_ref_get(f->worker->registry, &f->repo);
@@ -393,6 +409,10 @@ static void flight_tick(struct flight *f, uint64_t now)
 {
     bool pulses = now >= f->pulse_ms;
 
+    if (is_abandoning && !f->view.good && flight_has_begun(f)) {
+        flight_end(f, ERR_UNAVAILABLE, &(struct why){ "this node is stopping" });
+        return;
+    }
     if (pulses) {
         f->pulse_ms = now + PULSE_MS;
         flight_judge_again(f);

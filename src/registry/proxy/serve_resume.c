@@ -10,6 +10,14 @@
 #include "src/registry/index/result_file.h"
 #include "src/registry/proxy/serve.h"
 
+/* Most ranges with an end come from readers of archives, who have no part of the file. */
+enum { CLOSED_RANGE_DOUBT_MS = 3600 * 1000 };
+
+static bool range_is_open(const struct http_request *req)
+{
+    return text_has_suffix(http_header(req, "range"), "-");
+}
+
 static bool request_may_resume(const struct http_request *req)
 {
     const char *range = http_header(req, "range");
@@ -28,11 +36,13 @@ bool resume_is_in_doubt(struct serve *s)
     if (c->begins_again || !request_may_resume(s->req))
         return false;
     const char *name = unverified_file_name(a, s->want.path, &s->want.expected);
+    int64_t age_max_ms = range_is_open(s->req) ? NOTE_LIFE_MS : CLOSED_RANGE_DOUBT_MS;
     for (unsigned i = c->cleared_member; i < s->members.count; i++) {
         const struct group_member *member = &s->members.list[i];
         const char *after = i == c->cleared_member && c->cleared_key ? c->cleared_key : "";
         c->member = i;
-        if (member->proxy && unverified_note_find(s->worker, a, member->id, name, after, &c->note))
+        if (member->proxy &&
+            unverified_note_find(s->worker, a, member->id, name, after, age_max_ms, &c->note))
             return true;
     }
     return false;
@@ -47,7 +57,7 @@ static bool client_takes_whole_file(const struct serve *s)
 
     if (http_header(s->req, "if-range"))
         return true;
-    if (!agent || strstr(agent, "Wget") || !text_has_suffix(http_header(s->req, "range"), "-"))
+    if (!agent || strstr(agent, "Wget") || !range_is_open(s->req))
         return false;
     return asks_by_digest || strstr(agent, "hf_hub/");
 }

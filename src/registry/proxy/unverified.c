@@ -16,7 +16,6 @@
 
 #define KEY_PREFIX "//unverified/%s\t"
 #define NOTE_TOKEN "unverified"
-enum { NOTE_LIFE_MS = 7 * 24 * 3600 * 1000 };
 
 static void prefix_digest_run(struct work *work)
 {
@@ -106,10 +105,11 @@ void unverified_note_write(struct worker *w, int64_t repo_id, const char *file_n
 /* --- reading and deleting --- */
 
 bool unverified_note_find(struct worker *w, struct arena *a, int64_t repo_id, const char *file_name,
-                          const char *after, struct unverified_note *ret)
+                          const char *after, int64_t age_max_ms, struct unverified_note *ret)
 {
     const char *prefix = arena_printf(a, KEY_PREFIX, file_name);
-    const char *key = fetch_claim_next(w->reader, a, repo_id, prefix, after, clock_wall_ms());
+    const char *key =
+        fetch_claim_next(w->reader, a, repo_id, prefix, after, clock_wall_ms() + NOTE_LIFE_MS - age_max_ms);
 
     if (!key)
         return false;

@@ -7,6 +7,8 @@
 
 #include "src/registry/internal.h"
 
+enum { NOTE_LIFE_MS = 7 * 24 * 3600 * 1000 };
+
 struct unverified_note {
     int64_t repo_id;
     const char *key;
@@ -28,9 +30,9 @@ const char *unverified_file_name(struct arena *a, const char *path, const struct
 /* Borrows `file_name` and `fd` until `done`, which runs once, later, when all nodes have the note. */
 void unverified_note_write(struct worker *w, int64_t repo_id, const char *file_name, int fd, int64_t size,
                            void (*done)(void *arg), void *arg);
-/* Finds the file's first note whose key is above `after`. */
+/* Finds the file's first note whose key is above `after`, and that is at most so old. */
 bool unverified_note_find(struct worker *w, struct arena *a, int64_t repo_id, const char *file_name,
-                          const char *after, struct unverified_note *ret);
+                          const char *after, int64_t age_max_ms, struct unverified_note *ret);
 void unverified_note_delete(struct worker *w, const struct unverified_note *note);
 
 #endif

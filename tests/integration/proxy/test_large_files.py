@@ -145,6 +145,17 @@ def test_a_fetch_that_was_given_up_is_resumed_only_with_the_same_file(make_node,
         assert (rest.status, rest.body == DATA[MIB:]) == (status, sent == DATA)
 
 
+def test_a_node_that_stops_notes_what_it_has_sent(make_node, up):
+    node = make_node()
+    _, path = offer(node.admin(), up, OTHER, limit=2 * MIB)
+    download = Download(node.admin(), path).read(MIB)
+    download.response.close()
+    download.connection.close()
+    assert node.stop() == 0
+    up.faults["x"] = LargeFile(DATA)
+    assert node.start().admin().repo("GET", path, headers={"Range": f"bytes={MIB}-"}).status == 409
+
+
 def use_date(file):
     file.headers["ETag"] = 'W/"weak"'
 
