@@ -143,6 +143,14 @@ def test_gradle_asks_here_first_and_keeps_the_projects_repositories(project, dec
     assert ":".join(blocked) in project.run(build, succeeds=False)
 
 
+@pytest.mark.parametrize("client, kind, name, line", [
+    ("uv", "pypi", "requirements.txt", "-i {}"), ("yarn", "npm", ".yarnrc", 'registry "{}"')])
+def test_a_projects_own_registry_is_named_without_its_password(project, client, kind, name, line):
+    project.write(name, line.format("https://ann:secret@old.example/all"))
+    project.set_up(client, kind, "/simple")
+    assert f"{name} leads to old.example." in project.cli.err and "secret" not in project.cli.err
+
+
 def test_a_pypi_remote_without_its_last_folder_gets_a_warning(project):
     for path, warns in (("/repository/pypi", True), ("/pypi/simple/", False), ("/team/dev/+simple", False)):
         repo = {"type": "pypi-proxy", "storage": "default", "remotes": [{"url": project.old.url + path}]}

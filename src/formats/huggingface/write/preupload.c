@@ -71,7 +71,8 @@ struct preupload {
     struct work work;
     json_t *question, *refused, *answers;
     json_int_t inline_room;
-    bool is_dataset, needs_lfs;
+    const char *shards; /* a pattern, or NULL */
+    bool needs_lfs;
     enum err err;
     struct why why;
 };
@@ -85,8 +86,7 @@ static enum err file_answer(struct preupload *p, const json_t *file)
         return fail(&p->why, ERR_BAD_REQUEST, "a commit cannot have the path '%.150s'",
                     percent_encode(&p->task.arena, path, true));
     bool is_ignored = file_is_ignored(&p->task.arena, json_get_text(p->question, "gitIgnore"), path);
-    /* `datasets` deletes its shards before the commit, because it assumes that LFS has taken them. */
-    bool is_shard = p->is_dataset && size > 0 && text_has_suffix(path, ".parquet");
+    bool is_shard = p->shards && size > 0 && fnmatch(p->shards, path, 0) == 0;
     bool is_inline = size >= 0 && size <= p->inline_room && !is_shard;
     const char *mode = is_inline ? "regular" : "lfs";
     if (is_inline && !is_ignored)
@@ -121,6 +121,17 @@ static void on_preupload_done(struct work *work)
     task_free(&p->task);
 }
 
+/* Libraries delete their shards before the commit, because they assume that LFS has taken them. Version 2 of
+ * the client needs a variable for LFS, so its other small files stay inline. */
+static const char *shard_pattern(const struct hub_call *call)
+{
+    const char *agent = http_header(call->req, "user-agent");
+
+    if (!call->at.model.is_dataset)
+        return NULL;
+    return agent && strstr(agent, "hf_hub/2.") ? "*[0-9]-of-[0-9]*.parquet" : "*.parquet";
+}
+
 void hub_preupload(struct hub_call *call, const struct repo *repo)
 {
     struct preupload *p = task_new(sizeof *p, call->req, repo);
@@ -128,7 +139,7 @@ void hub_preupload(struct hub_call *call, const struct repo *repo)
     p->question = json_in(&p->task.arena, json_deep_copy(call->json));
     p->refused = json_in(&p->task.arena, json_deep_copy(refused_patterns(call)));
     p->answers = json_in(&p->task.arena, json_array());
-    p->is_dataset = call->at.model.is_dataset;
+    p->shards = shard_pattern(call);
     p->inline_room = INLINE_BYTES;
     work_submit_to(WORK_UPLOADS, &p->work, &p->task.worker->loop, preupload_run, on_preupload_done);
 }
