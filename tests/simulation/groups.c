@@ -46,7 +46,7 @@ enum err __wrap_op_setting_put(struct txn *t, const json_t *args, json_t **ret_r
 /* False: the node would answer 503. */
 static bool ask(struct machine *m, const char *name, int missing, int *ret)
 {
-    world.at = m; /* its clock counts */
+    world.at = m;                                           /* its clock counts */
     bool can_read = m->reads_fail_until_us <= world.now_us; /* the process cannot end in this function */
     bool current = can_read && machine_listens(m) && cluster_current(m->cluster);
     if (current)

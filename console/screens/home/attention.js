@@ -26,22 +26,25 @@ const LOW_DISK = 0.1;
 const daysUntil = (seconds) => (seconds - Date.now() / 1000) / DAY_SECONDS;
 
 /** @type {(all: Json[]) => Problem[]} */
-const upstreams = (all) => all.filter((r) => r.upstream?.state === 'failing' && !r.upstream.offline).map((r) => ({
-  tone: 'bad',
-  icon: 'cloud',
-  title: t('attention.upstream', {name: r.name}),
-  text: t('attention.upstream.why', {when: when(r.upstream.since ?? r.upstream.time)}),
-  href: repositoryUrl(r.name),
-}));
+const upstreams = (all) =>
+    all.filter((r) => r.upstream?.state === 'failing' && !r.upstream.offline)
+        .map((r) => ({
+               tone: 'bad',
+               icon: 'cloud',
+               title: t('attention.upstream', {name: r.name}),
+               text: t('attention.upstream.why', {when: when(r.upstream.since ?? r.upstream.time)}),
+               href: repositoryUrl(r.name),
+             }));
 
 /** @type {(all: Json[]) => Problem[]} */
-const offlineProxies = (all) => all.filter((r) => r.upstream?.offline).map((r) => ({
-  tone: 'warn',
-  icon: 'cloud',
-  title: t('attention.offline', {name: r.name}),
-  text: t('attention.offline.why'),
-  href: repositoryUrl(r.name),
-}));
+const offlineProxies = (all) =>
+    all.filter((r) => r.upstream?.offline).map((r) => ({
+                                                 tone: 'warn',
+                                                 icon: 'cloud',
+                                                 title: t('attention.offline', {name: r.name}),
+                                                 text: t('attention.offline.why'),
+                                                 href: repositoryUrl(r.name),
+                                               }));
 
 /** @type {(all: Json[], reader: Reader) => Problem[]} */
 function suspendedRules(all, reader) {
@@ -209,9 +212,9 @@ export async function attention(all, stats, continuous, reader) {
   ]);
   const checks = [failedJobs, failingWork, certificates, disks, ...(stats.artifact_count ? [backups] : [])];
   const problems = [
-    ...(continuous ? [...ownership(continuous), ...continuousBackup(continuous)] : []), ...matches, ...directory, ...upstreams(all),
-    ...offlineProxies(all),
-    ...suspendedRules(all, reader), ...(status ? [...members(status), ...waitingUpgrade(status)] : []),
+    ...(continuous ? [...ownership(continuous), ...continuousBackup(continuous)] : []), ...matches,
+    ...directory, ...upstreams(all), ...offlineProxies(all), ...suspendedRules(all, reader),
+    ...(status ? [...members(status), ...waitingUpgrade(status)] : []),
     ...(metrics ? checks.flatMap((check) => check(metrics)) : []), ...unsafeBackups
   ];
   const items = problems.map(

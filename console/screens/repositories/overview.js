@@ -53,9 +53,10 @@ const HEALTH_TONES = {
 };
 
 /** @param {Json} repository */
-export const healthTag = ({upstream}) => upstream?.offline ? tag(t('field.offline'), 'warn') : upstream &&
-    tag(t(`health.${upstream.state}`), HEALTH_TONES[upstream.state],
-        upstream.time && t('health.asked', {when: when(upstream.time)}));
+export const healthTag = ({upstream}) => upstream?.offline ? tag(t('field.offline'), 'warn') :
+                                                             upstream &&
+        tag(t(`health.${upstream.state}`), HEALTH_TONES[upstream.state],
+            upstream.time && t('health.asked', {when: when(upstream.time)}));
 
 /** @type {(repository: Json, note?: Content, mark?: Content) => HTMLElement} */
 export const repositoryLink = ({name, type}, note, mark) =>

@@ -35,14 +35,13 @@ const FIELDS = {
 const storageApi = (name) => `/storages/${encodeURIComponent(name)}`;
 
 /** @type {(sourceTag: SourceTag) => (storage: Json) => HTMLElement} */
-const storageRow = (sourceTag) => ({name, config, files, bytes}) =>
-    row(h('span', {class: 'symbol'}, icon(config.type === 's3' ? 'cloud' : 'folder')),
-        h('span', {class: 'stack grow'},
-          h('a', {class: 'plain', href: `${LIST}/${encodeURIComponent(name)}`}, name),
-          h('small', null, config.path ?? config.bucket)),
-        files !== undefined &&
-            h('small', null, t('storage.usage', {files: number(files), size: size(bytes)})),
-        sourceTag(name), config.shared && tag(t('shared')), tag(t(`storage.${config.type}`)));
+const storageRow = (sourceTag) => ({name, config, files, bytes}) => row(
+    h('span', {class: 'symbol'}, icon(config.type === 's3' ? 'cloud' : 'folder')),
+    h('span', {class: 'stack grow'},
+      h('a', {class: 'plain', href: `${LIST}/${encodeURIComponent(name)}`}, name),
+      h('small', null, config.path ?? config.bucket)),
+    files !== undefined && h('small', null, t('storage.usage', {files: number(files), size: size(bytes)})),
+    sourceTag(name), config.shared && tag(t('shared')), tag(t(`storage.${config.type}`)));
 
 /** @type {ScreenMaker} */
 export async function storages(_, query, reader) {
