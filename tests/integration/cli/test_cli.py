@@ -39,6 +39,7 @@ ELSEWHERE = {"migrate": "test_migrate.py", "export": "test_migrate.py",
              "cluster resize": "test_membership.py", "cluster recover": "test_restore.py",
              "cluster upgrade": "test_mixed_versions.py",
              "cluster rotate-key": "test_rotate_key.py", "token rotate-key": "test_rotate_key.py"}
+ELSEWHERE |= dict.fromkeys(("repo offline", "repo online"), "test_unreliable_upstreams.py")
 
 
 @pytest.fixture(scope="module")

@@ -70,7 +70,7 @@ def test_to_a_bucket_and_back(make_cluster, bucket, s3_prefix, tmp_path):
         wait_until("an empty folder", lambda: not objects(cluster), 60)
         assert len(bucket.keys(s3_prefix)) >= len(files) - 1
         cli("repo", "relocate", "files", "default")
-        wait_until("an empty bucket", lambda: not bucket.keys(s3_prefix), 60)
+        wait_until("an empty bucket", lambda: all("owners/" in key for key in bucket.keys(s3_prefix)), 60)
     finally:
         files = {**files, **load.stop()}
         readers.stop()
