@@ -29,7 +29,7 @@ def install_seconds(node, group):
 
 
 def installs(node, group):
-    """Through a group of two proxies: once with healthy upstreams, and once while both hang."""
+    """Through a group of two proxies: with healthy upstreams, while both hang, and offline."""
     with contextlib.closing(Upstream()) as vendor, contextlib.closing(Upstream()) as public:
         for name in (f"lib-{n}" for n in range(PACKAGES)):
             path = f"{name}/-/{name}-1.0.0.tgz"
@@ -46,7 +46,9 @@ def installs(node, group):
         vendor.gate = public.gate = threading.Event()
         hanging = install_seconds(node, group)
         vendor.gate.set()
-    return healthy, hanging
+    for name in members:
+        node.admin().must("PATCH", f"/repositories/{name}", {"repo": {"offline": True}})
+    return healthy, hanging, install_seconds(node, group)
 
 
 def flood(cluster, origin):
@@ -80,9 +82,9 @@ def outage():
     cluster = Cluster(os.path.join(DIR, "flood"), config=quiet)
     try:
         runs = [installs(node, f"all{run}") for run in range(RUNS)]
-        healthy, hanging = (round(statistics.median(seconds), 2) for seconds in zip(*runs, strict=True))
+        healthy, hanging, offline = (round(statistics.median(s), 2) for s in zip(*runs, strict=True))
         cluster.start()
-        return {"outage_install": {"healthy_s": healthy, "hanging_s": hanging},
+        return {"outage_install": {"healthy_s": healthy, "hanging_s": hanging, "offline_s": offline},
                 "outage_flood": flood(cluster, node)}
     finally:
         cluster.stop()

@@ -128,8 +128,8 @@ static json_t *parts_of(struct arena *a, const struct oci_manifest *m)
     return parts;
 }
 
-/* The digest of the image that an attachment accompanies. NULL: it is none, or it has an ordinary tag, under
- * which clients would try to run it. */
+/* The digest of the image that an attachment accompanies. NULL: the manifest is an image, or clients could
+ * run it under this reference. */
 static const char *subject_of(const struct document_request *q, const struct oci_manifest *m)
 {
     const char *reference = arena_strndup(q->arena, q->variant, strcspn(q->variant, " "));

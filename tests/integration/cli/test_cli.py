@@ -38,8 +38,8 @@ ELSEWHERE = {"migrate": "test_migrate.py", "export": "test_migrate.py",
              "repo quickstart": "test_quickstart.py", "preset": "test_quickstart.py",
              "cluster resize": "test_membership.py", "cluster recover": "test_restore.py",
              "cluster upgrade": "test_mixed_versions.py",
-             "cluster rotate-key": "test_rotate_key.py", "token rotate-key": "test_rotate_key.py"}
-ELSEWHERE |= dict.fromkeys(("repo offline", "repo online"), "test_unreliable_upstreams.py")
+             "cluster rotate-key": "test_rotate_key.py", "token rotate-key": "test_rotate_key.py",
+             "repo offline": "test_unreliable_upstreams.py", "repo online": "test_unreliable_upstreams.py"}
 
 
 @pytest.fixture(scope="module")
