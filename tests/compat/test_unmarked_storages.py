@@ -56,10 +56,13 @@ def assert_collects(site, store):
     wait_until("the object is collected", lambda: not path.exists(), 60)
 
 
-def assert_succeeds(new, old):
+def assert_succeeds(new, old, is_elsewhere=False):
     new.run("login")
     new.follow("After a restore", RELEASE.source(BACKUP))
     assert not new.lacks(old.files)
+    if is_elsewhere:  # In other storages, it could be a rehearsal.
+        assert is_copy(new.admin)
+        new.run("backup", "take-over")
     wait_until("it is no copy", lambda: not is_copy(new.admin))
 
 
@@ -118,5 +121,5 @@ def test_a_backup(old, make_node, tmp_path, keeps_storage):
     new.admin.must("PUT", "/storages/backups", folder(tmp_path / "backups"))
     (restore,) = commands("Restore", RELEASE.source(BACKUP))
     new.run(*restore, *["--keep-storages"] * keeps_storage)
-    assert_succeeds(new, old)
+    assert_succeeds(new, old, is_elsewhere=not keeps_storage)
     assert_collects(new, old.store if keeps_storage else tmp_path / "new")

@@ -65,5 +65,6 @@ def test_all_answers_obey_a_block(place, kind):
         assert_all_refused(admin, heading.path, relay.file, blocks)  # stored
 
         exact = admin.repo("HEAD", heading.path).headers["Last-Modified"]
-        for date, status in ((exact, 304), ("Fri, 01 Jan 2100 00:00:00 GMT", 200)):
+        later = 304 if kind.name == "docker" else 200  # The URL of a layer names its bytes.
+        for date, status in ((exact, 304), ("Fri, 01 Jan 2100 00:00:00 GMT", later)):
             assert admin.repo("GET", heading.path, None, {"If-Modified-Since": date}).status == status
