@@ -103,8 +103,9 @@ def test_reads_go_on_while_every_writer_hangs(cluster, admin):
         stack.enter_context(write_lock(admin.node))
         pool.submit(strict(admin, admin.node).api, "PUT", "/roles/second", ROLE)
         read_for(admin, cluster.nodes, HANGS_AFTER_SECONDS + SLOW_SECONDS)
+        # Afterwards, a follower whose write ends first may rightly take over.
+        assert admin.must("GET", "/cluster")["term"] == term
 
-    assert admin.must("GET", "/cluster")["term"] == term
     check_replicas(cluster)
 
 
