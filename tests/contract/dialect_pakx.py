@@ -48,7 +48,7 @@ PUBLIC = "public only if the role `anonymous` can read the repository"
 TOKENS = "takes a password or an access token instead of a cookie"
 pakx = Pakx("pakx", error, {
     f"GET {API}health": PUBLIC + "; a node that is not current answers 503",
-    f"GET {API}packages": PUBLIC + "; sorted by name",
+    f"GET {API}packages": PUBLIC + "; a search with words is sorted by name",
     f"POST {API}packages": "the id is `OWNER/NAME`",
     f"GET {API}packages/:owner/:name": PUBLIC,
     f"GET {VERSION}": PUBLIC,

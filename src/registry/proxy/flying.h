@@ -245,7 +245,7 @@ void flight_dated(struct flight *f);     /* upstream answered a question for a d
 /* outage.c */
 bool flight_recall_absence(struct flight *f); /* True: it is so recent that upstream need not be asked. */
 void flight_remember_absence(struct flight *f, enum absence_status status);
-/* Is the refusal a web page, from a remote that does not otherwise refuse unknown names? */
+/* Is the refusal a web page or plain text, from a remote that does not otherwise refuse unknown names? */
 bool flight_meets_firewall(struct flight *f);
 /* Writes the end into a view. An outage becomes the absence that is known. */
 void flight_view_end(const struct flight *f, struct flight_view *v, enum err e, const struct why *why);
