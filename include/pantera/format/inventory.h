@@ -20,11 +20,14 @@ struct file_inventory {
     const char *format, *repo, *path;
     int fd;
     size_t size;
+    bool is_scan; /* the file is a scanner's report in CycloneDX; format, repo and path are ignored */
 
     /* The results, which the arena owns. */
     enum inventory_kind kind;
     bool is_attachment; /* pantera/meta/artifacts/attachment.h */
     json_t *items, *links;
+    unsigned dropped; /* packages of an SBOM without a readable package URL */
+    const char *tool; /* that wrote the SBOM, as in "syft 1.38.0"; or "" */
 };
 /* Runs in the sandbox. UNAVAILABLE: another try can succeed. */
 MUST_USE enum err file_inventory_read(struct file_inventory *v, struct why *why);

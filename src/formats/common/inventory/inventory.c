@@ -132,16 +132,18 @@ static void inventory_arguments(struct parcel *p, void *call)
     parcel_text(p, &v->format);
     parcel_text(p, &v->path);
     PARCEL_NUMBER(p, v->size);
+    parcel_bool(p, &v->is_scan);
     parcel_file(p, &v->fd);
 }
 
 static enum err inventory_run(void *call, struct why *why)
 {
     struct file_inventory *v = call;
-    bool is_document = format_has_images(v->format) || is_named_like_sbom(v->path);
+    bool is_document = v->is_scan || format_has_images(v->format) || is_named_like_sbom(v->path);
 
     v->items = json_in(v->arena, json_array());
     v->links = json_in(v->arena, json_array());
+    v->tool = "";
     budget_begin(v->size);
     enum err e = is_document ? document_read(v, why) : dependencies_read(v, why);
     if (e == OK && (json_array_size(v->items) > ITEMS_MOST || json_array_size(v->links) > LINKS_MOST))
@@ -175,6 +177,8 @@ static void inventory_results(struct parcel *p, void *call, enum err e)
         return;
     PARCEL_BELOW(p, v->kind, INVENTORY_KINDS);
     parcel_bool(p, &v->is_attachment);
+    PARCEL_NUMBER(p, v->dropped);
+    parcel_text(p, &v->tool);
     parcel_json(p, &v->items);
     parcel_json(p, &v->links);
     parcel_require(p, tuples_valid(v->items, ITEMS_MOST, 3) && tuples_valid(v->links, LINKS_MOST, 2));
@@ -191,6 +195,8 @@ static const struct sandbox_job inventory_job = {
 
 enum err file_inventory_read(struct file_inventory *v, struct why *why)
 {
+    if (v->is_scan)
+        v->format = v->repo = v->path = "";
     const struct sandbox_order order = {
         .repo = v->repo, .file = v->path, .arena = v->arena, .input_bytes = v->size, .blame = ERR_BAD_REQUEST
     };
