@@ -7,6 +7,7 @@
 #include "api/internal.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
+#include "pantera/format/component.h"
 #include "pantera/meta/advisories/advisory.h"
 #include "pantera/meta/artifacts/contents.h"
 #include "pantera/meta/artifacts/download_record.h"
@@ -200,8 +201,7 @@ static enum err question_read(struct affected *f, const char *question, const js
                               struct why *why)
 {
     struct arena *a = &f->job->arena;
-    struct block_subject subject;
-    json_t *written;
+    struct component_question asked;
     bool names_format = question[strcspn(question, "0123456789:")] == ':';
 
     /* Some ids have a colon too, but after a digit, as in RHSA-2024:1234. */
@@ -210,19 +210,15 @@ static enum err question_read(struct affected *f, const char *question, const js
         return versions ? fail(why, ERR_BAD_REQUEST, "'versions' needs a package, written as FORMAT:PACKAGE")
                         : OK;
     }
-    enum err e = format_written_subject(a, NULL, question, &written, why);
+    enum err e = component_question_read(a, question, json_string_value(versions), &asked, why);
     if (e != OK)
         return e;
-    if (versions && json_object_get(written, "versions"))
-        return fail(why, ERR_BAD_REQUEST, "the package URL already names a version; give it only once");
-    if (versions)
-        json_object_set_new(written, "versions", json_deep_copy(versions));
-    e = block_subject_read(a, written, &subject, why);
-    if (e != OK)
-        return e;
-    package_add(f, subject.kind, subject.package, subject.versions);
-    f->name_err =
-        format_name_check(subject.kind, subject.package, strncasecmp(question, "pkg:", 4) == 0, &f->job->why);
+    for (unsigned i = 0; i < asked.count; i++)
+        package_add(f, asked.subjects[i].family, asked.subjects[i].package, asked.subjects[i].versions);
+    if (asked.is_doubtful) {
+        f->name_err = ERR_BAD_REQUEST;
+        f->job->why = *why;
+    }
     return OK;
 }
 

@@ -17,6 +17,7 @@
 
 struct format;
 struct http_request;
+struct purl;
 struct repo;
 
 /* The coordinates of a file in Nexus. Those that do not apply are "". */
@@ -65,8 +66,10 @@ struct format_clients { /* static const; every member is optional, except `upstr
     /* --- security tools --- */
     const char *purl;           /* the type in a package URL */
     const char *purl_separator; /* between namespace and name; NULL: the namespace only names a vendor */
-    const char *osv;            /* the first word of OSV's name for the format */
-    const char *osv_omits;      /* a prefix of versions */
+    /* Replaces the spellings of SBOM tools by those of the format; or NULL. */
+    void (*purl_respell)(struct arena *a, struct purl *p);
+    const char *osv;       /* the first word of OSV's name for the format */
+    const char *osv_omits; /* a prefix of versions */
 
     /* --- pages and commands --- */
     /* Words in the User-Agent of clients that read versions from a folder's listing. They take only HTML, but

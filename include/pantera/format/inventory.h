@@ -13,6 +13,12 @@
 /* True if a visible file of a repository of this type is worth reading. */
 bool inventory_wanted(struct arena *a, const char *type, const char *path);
 
+/* An item is [family, key, versions, exact]. A vulnerability that a CycloneDX document reports gives the item
+ * [INVENTORY_VULNERABILITY, id, description, true] for each of its ids and components. The description is the
+ * JSON text {ids, format, package, version, severity, fixed, summary}; unknown members are "". */
+#define INVENTORY_VULNERABILITY "vulnerability"
+enum { INVENTORY_DESCRIPTION_MOST = 3000, INVENTORY_TOOL_MOST = 100 };
+
 enum inventory_kind { INVENTORY_OTHER, INVENTORY_PACKAGE, INVENTORY_SBOM, INVENTORY_IMAGE, INVENTORY_KINDS };
 
 struct file_inventory {

@@ -22,6 +22,7 @@
     extern const struct package_model name##_model;                                                          \
     file_identify_fn identify_##name;
 #include "src/formats/formats.def"
+#include "src/formats/common/purl.h"
 #undef FORMAT
 
 /* --- notations --- */

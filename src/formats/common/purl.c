@@ -9,9 +9,10 @@
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
 #include "pantera/format.h"
+#include "pantera/format/inventory.h"
 #include "src/formats/common/clients.h"
 
-enum { VERSION_BYTES = 240 };
+enum { VERSION_BYTES = 240, TYPE_BYTES = 40 };
 
 const char *format_of_ecosystem(const char *purl, const char *osv)
 {
@@ -33,15 +34,99 @@ bool is_one_version(const char *version)
 
 /* --- package URLs: pkg:TYPE/NAMESPACE/NAME@VERSION?QUALIFIERS#SUBPATH --- */
 
-static const char *decoded(struct arena *a, const char *text)
+const char *purl_decode(struct arena *a, const char *text)
 {
+    if (!text || !*text)
+        return NULL;
     size_t length = strlen(text);
     char *plain = arena_alloc(a, length + 1);
+    if (!percent_decode(text, length, plain, &length) || length != strlen(plain))
+        return NULL;
+    return utf8_valid(plain, length) ? plain : NULL;
+}
 
-    return percent_decode(text, length, plain, &length) && length && length == strlen(plain) &&
-                   utf8_valid(plain, length)
-               ? plain
-               : NULL;
+/* Other types are indexed too. The list only tells a question about a type from a typing error. */
+const char *purl_foreign_family(const char *type)
+{
+    static const char *const types[] = { "alpm",       "apk",       "bazel",   "bitbucket", "bitnami",
+                                         "brew",       "cocoapods", "cpan",    "cran",      "ebuild",
+                                         PURL_GENERIC, "github",    "hackage", "julia",     "luarocks",
+                                         "mlflow",     "nix",       "opam",    "otp",       "pear",
+                                         "pub",        "qpkg",      "swid",    "swift",     "yocto" };
+
+    if (strcmp(type, "alpine") == 0) /* OSV's name, and that of older releases of syft */
+        return "apk";
+    for (size_t i = 0; i < sizeof types / sizeof *types; i++)
+        if (strcmp(types[i], type) == 0)
+            return types[i];
+    return NULL;
+}
+
+/* NULL: the text cannot be a type. */
+static const char *type_read(struct arena *a, const char *text)
+{
+    const char *type = text_lower(a, text), *known = purl_foreign_family(type);
+    size_t length = strspn(type, "abcdefghijklmnopqrstuvwxyz0123456789.+-");
+
+    if (!known)
+        known = format_of_ecosystem(type, NULL);
+    if (known)
+        return known;
+    /* The index would take "NAME-proxy" for NAME. */
+    if (!length || length > TYPE_BYTES || type[length] || type_format_length(type) != length)
+        return NULL;
+    return strcmp(type, INVENTORY_VULNERABILITY) == 0 ? NULL : type;
+}
+
+/* What stands between namespace and name. NULL: the namespace is a vendor, and no part of the name. */
+static const char *namespace_separator(const char *type)
+{
+    if (format_clients(type)->purl)
+        return format_clients(type)->purl_separator;
+    return strcmp(type, "apk") == 0 || strcmp(type, "alpm") == 0 ? NULL : "/";
+}
+
+static const char *name_read(struct arena *a, const char *type, const char *encoded)
+{
+    const char *path = purl_decode(a, encoded), *separator = namespace_separator(type);
+
+    if (!path || !*path_file_name(path))
+        return NULL;
+    const char *name = path_file_name(path);
+    if (name == path || !separator)
+        return name;
+    return arena_printf(a, "%.*s%s%s", (int)(name - 1 - path), path, separator, name);
+}
+
+/* Unlike in a query, '+' stands for itself. */
+static void qualifiers_read(struct arena *a, char *qualifiers, struct purl *p)
+{
+    while (qualifiers) {
+        char *value = strsep(&qualifiers, "&");
+        const char *key = strsep(&value, "=");
+        if (strcasecmp(key, "epoch") == 0)
+            p->epoch = purl_decode(a, value);
+        else if (strcasecmp(key, "upstream") == 0)
+            p->source.name = purl_decode(a, value);
+    }
+    if (p->source.name) {
+        char *version = arena_strdup(a, p->source.name);
+        p->source.name = strsep(&version, "@");
+        p->source.versions = version;
+    }
+}
+
+/* Cuts the version off, and returns it or NULL. An '@' at the start of a segment begins a scope. */
+static char *version_cut(char *path)
+{
+    for (char *at = strchr(path, '@'); at; at = strchr(at + 1, '@')) {
+        bool begins_segment = at == path || at[-1] == '/';
+        if (!begins_segment || !(strchr(at, '/') || strcasestr(at, "%2F"))) {
+            *at = 0;
+            return at + 1;
+        }
+    }
+    return NULL;
 }
 
 static enum err not_a_purl(struct why *why)
@@ -49,25 +134,51 @@ static enum err not_a_purl(struct why *why)
     return fail(why, ERR_BAD_REQUEST, "expected a package URL such as \"pkg:npm/left-pad@1.3.0\"");
 }
 
+enum err purl_read(struct arena *a, const char *text, struct purl *ret, struct why *why)
+{
+    *ret = (struct purl){ .type = "", .name = "" };
+    if (strncasecmp(text, "pkg:", 4) != 0)
+        return not_a_purl(why);
+    char *subpath = arena_strdup(a, text + 4 + strspn(text + 4, "/"));
+    char *qualifiers = strsep(&subpath, "#");
+    char *path = strsep(&qualifiers, "?");
+    const char *type = type_read(a, strsep(&path, "/"));
+    if (!type || !path)
+        return not_a_purl(why);
+    const char *version = version_cut(path), *name = name_read(a, type, path);
+    if (!name)
+        return not_a_purl(why);
+    *ret = (struct purl){ type, name, purl_decode(a, version), .subpath = purl_decode(a, subpath) };
+    if (version && !ret->version)
+        ret->version = "";
+    qualifiers_read(a, qualifiers, ret);
+    return OK;
+}
+
+void purl_respell(struct arena *a, struct purl *p)
+{
+    const struct format_clients *clients = format_clients(p->type);
+
+    if (!clients->purl && !namespace_separator(p->type)) /* "apk:alpine/xz" */
+        p->name = path_file_name(p->name);
+    if (clients->purl_respell)
+        clients->purl_respell(a, p);
+}
+
 enum err format_purl_subject(struct arena *a, const char *purl, json_t **ret, struct why *why)
 {
-    if (strncasecmp(purl, "pkg:", 4) != 0)
+    struct purl p;
+    enum err e = purl_read(a, purl, &p, why);
+
+    if (e != OK)
+        return e;
+    purl_respell(a, &p);
+    const char *format = format_find(p.type) ? p.type : format_of_ecosystem(p.type, NULL);
+    if (!format || (p.version && !is_one_version(p.version)))
         return not_a_purl(why);
-    purl += 4 + strspn(purl + 4, "/");
-    char *path = arena_strndup(a, purl, strcspn(purl, "?#"));
-    const char *type = text_lower(a, strsep(&path, "/")), *format = format_of_ecosystem(type, NULL);
-    const char *separator = format ? format_clients(format)->purl_separator : "/";
-    format = format ? format : type; /* formats without a registered type go by their own name */
-    if (!path || !format_find(format))
-        return not_a_purl(why);
-    char *slash = strrchr(path, '/'), *encoded_version = slash ? slash + 1 : path;
-    const char *name = strsep(&encoded_version, "@");
-    if (slash && *name && separator)
-        name = arena_printf(a, "%.*s%s%s", (int)(slash - path), path, separator, name);
-    const char *version = encoded_version ? decoded(a, encoded_version) : "*";
-    if (!(name = decoded(a, name)) || (encoded_version && !is_one_version(version)))
-        return not_a_purl(why);
-    *ret = json_in(a, json_pack("{s:s, s:s, s:s}", "format", format, "package", name, "versions", version));
+    const char *versions = p.version ? p.version : "*";
+    *ret =
+        json_in(a, json_pack("{s:s, s:s, s:s}", "format", format, "package", p.name, "versions", versions));
     return OK;
 }
 

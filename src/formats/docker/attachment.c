@@ -21,7 +21,8 @@ bool oci_tag_subject(struct arena *a, const char *tag, struct oci_digest *ret)
 
 bool oci_type_is_sbom(const char *type)
 {
-    return strstr(type, "spdx") || strstr(type, "cyclonedx") || strstr(type, "sbom");
+    return strstr(type, "spdx") || strstr(type, "cyclonedx") || strstr(type, "sbom") ||
+           strstr(type, "vnd.syft");
 }
 
 bool oci_type_is_attestation(const char *type)

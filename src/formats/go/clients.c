@@ -46,6 +46,38 @@ static void from_directives(struct package_contents *c, char *text, const char *
     }
 }
 
+/* A release of Go as a module's version: "go1.21rc2 X:boringcrypto" is "1.21-rc.2". */
+static const char *release_version(struct arena *a, const char *release)
+{
+    char *version = arena_strdup(a, text_replace(a, release, "go1", "1"));
+    char *experiments = strstr(version, "X:");
+
+    if (experiments && experiments > version)
+        experiments[-1] = 0;
+    if (strchr(version, '-'))
+        return version;
+    return text_replace(a, text_replace(a, version, "rc", "-rc."), "beta", "-beta.");
+}
+
+/* syft up to 1.38 moved all but three segments of a module's path into the subpath. For other tools the
+ * subpath is a folder of the module. */
+static void go_purl_respell(struct arena *a, struct purl *p)
+{
+    if (strcmp(p->name, "std") == 0 || strcmp(p->name, "stdlib") == 0) {
+        p->name = "stdlib";
+        if (p->version)
+            p->version = release_version(a, p->version);
+    } else if (p->subpath) {
+        const char *joined = arena_printf(a, "%s/%s", p->name, p->subpath);
+        const char *major = arena_printf(a, "%s.", path_file_name(joined));
+        bool ends_with_major = p->version && strncmp(p->version, major, strlen(major)) == 0;
+        if (ends_with_major && strcmp(major, "v0.") != 0 && strcmp(major, "v1.") != 0)
+            p->name = joined;
+        else
+            p->longer_name = joined;
+    }
+}
+
 const struct format_clients go_clients = {
     .name_always = "^[^:]+$",
     .name_seldom = "[-/]v[0-9]+\\.[0-9]+\\.[0-9]+[^/]*$",
@@ -55,6 +87,7 @@ const struct format_clients go_clients = {
                   { "*.mod", NULL, NULL, from_directives, .key = "require" } },
     .purl = "golang",
     .osv = "Go",
+    .purl_respell = go_purl_respell,
     .purl_separator = "/",
     .osv_omits = "v",
     .pull = "env GONOSUMDB={name} go get {name}@{version}{if_own}\ngo get {name}@{version}{if_foreign}",

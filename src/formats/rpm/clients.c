@@ -73,6 +73,26 @@ static const char *rpm_foreign_path(struct http_request *req, const struct repo 
     return foreign_find(req, repo, path, name, version, path_file_name(path));
 }
 
+/* syft names the source by its file, NAME-VERSION-RELEASE.src.rpm, which lacks the epoch. */
+static void rpm_purl_respell(struct arena *a, struct purl *p)
+{
+    char *name = p->source.name ? text_without_suffix(a, p->source.name, ".rpm") : NULL;
+    char *architecture = name ? strrchr(name, '.') : NULL;
+
+    if (!architecture)
+        return;
+    *architecture = 0;
+    const char *release = strrchr(name, '-');
+    char *version = release ? memrchr(name, '-', (size_t)(release - name)) : NULL;
+    if (!version)
+        return;
+    *version++ = 0;
+    const char *colon = p->version ? strchr(p->version, ':') : NULL;
+    if (colon)
+        version = arena_printf(a, "%.*s:%s", (int)(colon - p->version), p->version, version);
+    p->source = (struct written){ name, version };
+}
+
 const struct format_clients rpm_clients = {
     .name_seldom = "/[0-9][^/]*\\.[^/]*$|"    /* NAME/VERSION */
                    "-[0-9][^-]*-[0-9][^-]*$|" /* NAME-VERSION-RELEASE */
@@ -81,6 +101,7 @@ const struct format_clients rpm_clients = {
     .index_path = "repodata/repomd.xml",
     .contents = { { "*.rpm", NULL, NULL, from_header, .key = NULL } },
     .purl = "rpm",
+    .purl_respell = rpm_purl_respell,
     .pull = "dnf install --enablerepo={id} {name}-{version}",
     .upstream_command = "dnf repoinfo | grep -i 'base.\\?url'",
     .upstream = { .indexes = { { "repodata/repomd.xml", { "<repomd" } } },

@@ -19,6 +19,15 @@ const char *severity_name(enum severity severity)
     return severity_names[severity <= SEVERITY_CRITICAL ? severity : SEVERITY_UNKNOWN];
 }
 
+enum severity severity_of_score(int score)
+{
+    if (score >= 90)
+        return SEVERITY_CRITICAL;
+    if (score >= 70)
+        return SEVERITY_HIGH;
+    return score >= 40 ? SEVERITY_MEDIUM : SEVERITY_LOW;
+}
+
 bool severity_read(const char *name, enum severity *ret)
 {
     if (strcasecmp(name, "moderate") == 0)

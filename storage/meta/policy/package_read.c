@@ -7,6 +7,7 @@
 
 #include "pantera/meta/policy/notation.h"
 #include "storage/meta/artifacts/objects.h"
+#include "storage/meta/policy/natural_order.h"
 
 #define BLANKS " \t\r\n"
 
@@ -63,12 +64,11 @@ struct written package_parent(struct arena *a, const char *type, const char *nam
 
 const struct meta_format *package_rules(struct arena *a, const char *type, const char *name)
 {
-    static const struct meta_format no_rules;
     const struct meta_format *f = type_rules(type);
 
     if (f && f->notation && f->notation->stem && !f->notation->stem(a, name).name)
         return f->notation->stem_rules;
-    return f ? f : &no_rules;
+    return f ? f : &natural_rules;
 }
 
 /* A name that would be divided again has a stray separator. */

@@ -114,6 +114,19 @@ def test_every_kind_of_attachment_is_read_and_other_images_are_unknown(bench):
            sorted([*wanted, ("unversioned", "may_resolve_to")]))
 
 
+def test_packages_of_distributions_are_found_by_their_sources(bench):
+    admin, repo = bench.admin, bench.repository("docker")
+    purl = "pkg:apk/alpine/xz-libs@5.6.1-r0?upstream=xz"
+    document = json.dumps(cyclonedx(purl, "pkg:rare/thing@1")).encode("utf-16")
+    attach(admin, f"{repo}/base", document, "application/vnd.syft+json", image(admin, f"{repo}/base"))
+    for question in purl, "apk:xz@>=5.6.0 <5.6.2", "pkg:rare/thing":
+        expect(question, lambda: holders(admin, purl, repo), [("base", "contains")])
+        assert holders(admin, question, repo) == [("base", "contains")]
+    assert holders(admin, "apk:xz@>=5.6.1-r1", repo) == []
+    for misspelt in "akp:xz", "pkg:akp/xz":
+        assert admin.api("GET", f"/affected?q={misspelt}").status == 400
+
+
 def test_declared_ranges_mean_what_the_clients_make_of_them(bench, tmp_path):
     requires = ["Lib_A[x] (>=1,<2) ; python_version<'3.9'", "lib-a==3.0; python_version>='3.9'"]
     manifest = '[package]\nname = "app"\nversion = "1.0.0"\n[dependencies]\nlib = "1.2.3"\n'

@@ -27,6 +27,7 @@
 enum severity { SEVERITY_UNKNOWN, SEVERITY_LOW, SEVERITY_MEDIUM, SEVERITY_HIGH, SEVERITY_CRITICAL };
 const char *severity_name(enum severity severity);        /* "unknown", "low", "medium", "high", "critical" */
 bool severity_read(const char *name, enum severity *ret); /* in any case; also "moderate" */
+enum severity severity_of_score(int score);               /* of CVSS, in tenths */
 
 struct finding {
     const char *id;   /* the first record of the set, by alphabet, that names the package */

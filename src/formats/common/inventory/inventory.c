@@ -20,7 +20,7 @@ static bool is_named_like_sbom(const char *path)
     static const char *const patterns[] = { "*cyclonedx.json", "*cyclonedx.xml", "*[.-]cdx.json",
                                             "*[.-]cdx.xml",    "*spdx.json",     "*.spdx",
                                             "*sbom.json",      "*sbom.xml",      "bom.json",
-                                            "bom.xml" };
+                                            "bom.xml",         "*[.-]syft.json" };
 
     for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++)
         if (fnmatch(patterns[i], path_file_name(path), FNM_CASEFOLD) == 0)
@@ -39,7 +39,7 @@ bool inventory_wanted(struct arena *a, const char *type, const char *path)
     return is_named_like_sbom(path) || format_has_contents(format, path);
 }
 
-void inventory_item_add(struct file_inventory *v, const char *format, const char *package,
+bool inventory_item_add(struct file_inventory *v, const char *format, const char *package,
                         const char *versions, bool exact)
 {
     const char *key = package_key(v->arena, format, package);
@@ -48,9 +48,10 @@ void inventory_item_add(struct file_inventory *v, const char *format, const char
         versions = "*";
         exact = false;
     }
-    if (strlen(key) <= TEXT_MOST)
-        json_array_append_new(v->items,
-                              json_pack("[s, s, s, b]", type_family(v->arena, format), key, versions, exact));
+    if (strlen(key) > TEXT_MOST)
+        return false;
+    json_t *item = json_pack("[s, s, s, b]", type_family(v->arena, format), key, versions, exact);
+    return json_array_append_new(v->items, item) == 0;
 }
 
 /* --- declared dependencies --- */
@@ -147,13 +148,13 @@ static enum err inventory_run(void *call, struct why *why)
     budget_begin(v->size);
     enum err e = is_document ? document_read(v, why) : dependencies_read(v, why);
     if (e == OK && (json_array_size(v->items) > ITEMS_MOST || json_array_size(v->links) > LINKS_MOST))
-        e = fail(why, ERR_TOO_BIG, "the file lists more than %d packages or %d parts", ITEMS_MOST,
-                 LINKS_MOST);
+        e = fail(why, ERR_TOO_BIG, "the file lists more than %d packages and findings, or %d parts",
+                 ITEMS_MOST, LINKS_MOST);
     return budget_end(e, "the file", why);
 }
 
 /* Each tuple is `texts` short strings and a flag. */
-static bool tuples_valid(const json_t *tuples, size_t most, size_t texts)
+static bool tuples_valid(const json_t *tuples, size_t most, size_t texts, size_t text_most)
 {
     const json_t *tuple;
     size_t i;
@@ -163,7 +164,7 @@ static bool tuples_valid(const json_t *tuples, size_t most, size_t texts)
             return false;
         for (size_t k = 0; k < texts; k++)
             if (!json_is_string(json_array_get(tuple, k)) ||
-                json_string_length(json_array_get(tuple, k)) > TEXT_MOST)
+                json_string_length(json_array_get(tuple, k)) > text_most)
                 return false;
     }
     return json_is_array(tuples) && json_array_size(tuples) <= most;
@@ -181,7 +182,9 @@ static void inventory_results(struct parcel *p, void *call, enum err e)
     parcel_text(p, &v->tool);
     parcel_json(p, &v->items);
     parcel_json(p, &v->links);
-    parcel_require(p, tuples_valid(v->items, ITEMS_MOST, 3) && tuples_valid(v->links, LINKS_MOST, 2));
+    parcel_require(p, strlen(v->tool) <= INVENTORY_TOOL_MOST && utf8_valid(v->tool, strlen(v->tool)));
+    parcel_require(p, tuples_valid(v->items, ITEMS_MOST, 3, INVENTORY_DESCRIPTION_MOST));
+    parcel_require(p, tuples_valid(v->links, LINKS_MOST, 2, TEXT_MOST));
 }
 
 static const struct sandbox_job inventory_job = {

@@ -5,8 +5,8 @@
 
 #include "pantera/format/inventory.h"
 
-/* `versions` is one version if `exact`, and otherwise a plain range. */
-void inventory_item_add(struct file_inventory *v, const char *format, const char *package,
+/* `versions` is one version if `exact`, and otherwise a plain range. False: the name is too long. */
+bool inventory_item_add(struct file_inventory *v, const char *format, const char *package,
                         const char *versions, bool exact);
 
 /* `text` has v->size bytes and a NUL. */

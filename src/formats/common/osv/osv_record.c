@@ -23,15 +23,6 @@ bool osv_is_record_file(const char *path)
 
 /* --- severity --- */
 
-static enum severity severity_of_score(int score)
-{
-    if (score >= 90)
-        return SEVERITY_CRITICAL;
-    if (score >= 70)
-        return SEVERITY_HIGH;
-    return score >= 40 ? SEVERITY_MEDIUM : SEVERITY_LOW;
-}
-
 /* Gives `row` the highest score of a record or an entry. Without a vector, the database's word counts. */
 static void rating_set(json_t *row, const json_t *rated)
 {
