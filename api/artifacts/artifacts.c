@@ -9,6 +9,7 @@
 
 #include "api/internal.h"
 #include "api/repositories/repositories.h"
+#include "pantera/meta/artifacts/import_label.h"
 #include "pantera/meta/search/property.h"
 #include "pantera/meta/artifacts/import.h"
 #include "pantera/base/clock.h"
@@ -254,27 +255,75 @@ json_t *artifacts_checksums(const struct digest_values *d)
     return all;
 }
 
+static json_t *label_json(const struct import_label *label)
+{
+    char time[32];
+    json_t *json = json_pack("{s:s, s:s, s:s?, s:s}", "name", label->name, "version", label->version, "owner",
+                             label->owner, "created", clock_rfc3339(label->created_ms, time));
+
+    if (label->released_ms >= 0)
+        json_object_set_new(json, "released", json_string(clock_rfc3339(label->released_ms, time)));
+    return json;
+}
+
+static json_t *file_json(struct http_request *req, int64_t repo_id, const char *path,
+                         const struct artifact_row *row)
+{
+    struct meta_reader *reader = worker_of(req)->reader;
+    char modified[32], created[32];
+    struct import_label label;
+    json_t *json = json_pack("{s:s, s:s, s:I, s:s, s:s, s:s?, s:s?, s:s*, s:o}", "path", path, "name",
+                             path_file_name(path), "size", (json_int_t)row->size, "modified",
+                             clock_rfc3339(row->modified_ms, modified), "created",
+                             clock_rfc3339(row->created_ms, created), "content_type", row->content_type,
+                             "owner", row->owner, "origin", import_origin(reader, &req->arena, repo_id, path),
+                             "checksums", artifacts_checksums(&row->digests));
+
+    if (import_label_get(reader, &req->arena, repo_id, path, &label) == OK)
+        json_object_set_new(json, "imported", label_json(&label));
+    return json;
+}
+
+/* Describes a path of which an import brought only the metadata. NULL: the caller can see no such import. */
+static json_t *metadata_only_json(struct http_request *req, const struct repo *repo, const char *path)
+{
+    struct worker *w = worker_of(req);
+    struct import_label label;
+
+    if (!reach_has(req->reach, path, NULL))
+        return NULL;
+    for (const struct repo **m = registry_members(w->registry, &req->arena, repo, REPO_GROUP); *m; m++) {
+        if (import_label_get(w->reader, &req->arena, (*m)->id, path, &label) != OK || !label.metadata_only)
+            continue;
+        struct artifact_row row = { .size = label.size,
+                                    .created_ms = label.created_ms,
+                                    .modified_ms = label.created_ms,
+                                    .owner = label.owner,
+                                    .digests = label.digests };
+        json_t *json = file_json(req, (*m)->id, path, &row);
+        json_object_set_new(json, "metadata_only", json_true());
+        return json;
+    }
+    return NULL;
+}
+
 void artifacts_get(struct http_request *req)
 {
     const struct repo *repo = artifacts_part(req, REPO_READ);
     const char *path = repo ? artifacts_query_path(req, PATH_FILE) : NULL;
-    char modified[32], created[32];
     struct artifact_row row;
+    json_t *json;
 
     if (!path)
         return;
-    if (artifacts_row(req, repo, path, &row)) {
+    if (artifacts_row(req, repo, path, &row) == OK)
+        json = file_json(req, artifacts_holder(req, repo, path)->id, path, &row);
+    else
+        json = metadata_only_json(req, repo, path);
+    if (json)
+        reply_json(req, 200, json);
+    else
         artifacts_missing(req, path);
-        return;
-    }
-    const char *origin =
-        import_origin(worker_of(req)->reader, &req->arena, artifacts_holder(req, repo, path)->id, path);
-    reply_json(req, 200,
-               json_pack("{s:s, s:s, s:I, s:s, s:s, s:s?, s:s?, s:s*, s:o}", "path", path, "name",
-                         path_file_name(path), "size", (json_int_t)row.size, "modified",
-                         clock_rfc3339(row.modified_ms, modified), "created",
-                         clock_rfc3339(row.created_ms, created), "content_type", row.content_type, "owner",
-                         row.owner, "origin", origin, "checksums", artifacts_checksums(&row.digests)));
 }
 
 /* --- install instructions --- */

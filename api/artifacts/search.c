@@ -129,19 +129,21 @@ const struct search_repo *search_repo_of(const struct search_job *j, struct meta
                                          const struct search_hit *hit)
 {
     for (const struct search_repo *repo = j->repos; repo < j->repos + j->repo_count; repo++)
-        if (repo->id == hit->repo_id && j->query.within(r, repo, hit->path, hit->name))
+        if (repo->id == hit->repo_id && j->query.within(r, repo, hit->path, hit->package))
             return repo;
     return NULL;
 }
 
 static json_t *hit_json(const struct search_repo *repo, const struct search_hit *h)
 {
+    json_t *metadata_only = h->metadata_only ? json_true() : NULL;
     char created[32];
 
-    return json_pack("{s:s, s:s, s:s, s:s?, s:s?, s:I, s:s, s:s?}", "repo_type", repo->type, "repo_name",
-                     repo->name, "artifact_path", h->path, "artifact_name", h->name, "version", h->version,
-                     "size", (json_int_t)h->size, "created_at", clock_rfc3339(h->created_ms, created),
-                     "owner", h->owner);
+    return json_pack("{s:s, s:s, s:s, s:s?, s:s?, s:I, s:s, s:s?, s:o*}", "repo_type", repo->type,
+                     "repo_name", repo->name, "artifact_path", h->path, "artifact_name", h->name, "version",
+                     h->version, "size", (json_int_t)h->size, "created_at",
+                     clock_rfc3339(h->created_ms, created), "owner", h->owner, "metadata_only",
+                     metadata_only);
 }
 
 static void count_add(json_t *counts, const char *key, json_int_t more)
@@ -294,6 +296,7 @@ void search_get(struct http_request *req)
         return;
     }
     j->query.facets = page.page == 0 && !j->query.after.doc && !(facets && strcmp(facets, "false") == 0);
+    j->query.labels = true;
     j->query.offset = page.page * page.size;
     j->query.limit = page.size;
     search_job_start(j, req, NULL, search_done);

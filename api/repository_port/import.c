@@ -17,6 +17,7 @@
 
 #include "api/artifacts/artifacts.h"
 #include "api/internal.h"
+#include "pantera/meta/artifacts/import_label.h"
 #include "pantera/registry/origin.h"
 #include "pantera/base/ids.h"
 #include "pantera/base/limits.h"
@@ -359,6 +360,9 @@ static void recorded(struct http_request *req, enum err e, const struct why *why
 {
     const struct import *i = req->context;
     int64_t size = i->size < 0 ? 0 : i->size;
+    if (json_is_true(json_object_get(result, "other_file")))
+        http_set_header(req, "Warning",
+                        "299 - \"the path has a file with other bytes, which gets no label\"");
     if (e)
         import_fail(req, e, why, NULL);
     else if (json_is_true(json_object_get(result, "already")))
@@ -533,6 +537,8 @@ void import_handle(struct http_request *req, const char *whole)
             import_fail(req, e, &why, NULL);
         return;
     }
+    if ((i->name || i->version || i->metadata_only) && !import_labels_are_kept(worker_of(req)->reader))
+        http_set_header(req, "Warning", "299 - \"labels are kept only after the upgrade to 0.5.0 is final\"");
     i->repo_id = repo->id;
     if (slot_take(req))
         import_begin(req, repo, i);

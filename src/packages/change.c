@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "pantera/meta/artifacts/artifact.h"
+#include "pantera/meta/artifacts/import_label.h"
 #include "pantera/packages/model.h"
 #include "pantera/packages/removal.h"
 #include "pantera/packages/suite.h"
@@ -168,6 +169,12 @@ static bool folder_exists(struct http_request *req, const struct repo *repo, con
                           &more);
 }
 
+/* No document names an import of metadata only. */
+static bool has_bare_label(struct http_request *req, const struct repo *repo, const char *path, bool tree)
+{
+    return import_label_next_bare(worker_of(req)->reader, &req->arena, repo->id, path, tree, "") != NULL;
+}
+
 static void on_documents(struct http_request *req, enum err e, const struct why *why)
 {
     struct folder *f = req->context;
@@ -175,7 +182,7 @@ static void on_documents(struct http_request *req, enum err e, const struct why 
 
     if ((e && e != ERR_NOT_FOUND) || !repo)
         f->done(req, e ? e : ERR_NOT_FOUND, why);
-    else if (f->existed && !folder_exists(req, repo, f->path))
+    else if (f->existed && !folder_exists(req, repo, f->path) && !has_bare_label(req, repo, f->path, true))
         f->done(req, OK, why);
     else
         registry_delete_tree(req, repo, f->path, f->done);
@@ -233,7 +240,7 @@ static bool plain_remove(struct http_request *req, const struct repo *repo, cons
         return true;
     if (listed && *path == '.')
         done(req, fail(&why, ERR_NOT_FOUND, "'%.200s' not found", path), &why);
-    else if (!listed || !*path)
+    else if (!listed || !*path || (!tree && has_bare_label(req, repo, path, false)))
         (tree ? registry_delete_tree : registry_delete)(req, repo, path, done);
     else
         return false;

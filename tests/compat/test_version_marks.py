@@ -229,3 +229,18 @@ def test_old_keys_hold_on_every_node(make_cluster, leader):
     assert statuses() == [{200}, {403}]
     mixed.finish()
     assert statuses() == [{200}, {403}]
+
+
+@pytest.mark.long
+@EACH_LEADER
+def test_an_import_warns_until_labels_are_kept(make_cluster, leader):
+    release = next(release for release in RELEASES if release.version == "0.4.0")
+    admin = Mixed(make_cluster, release, leader, lambda admin: admin.put_repo("files")).admin
+    for path, metadata_only in ("a/full", "false"), ("a/bare", "true"):
+        r = admin.repo("PUT", "/.import/files/" + path, b"", {
+            "X-Pantera-Repo-Type": "file", "X-Pantera-Idempotency-Key": path,
+            "X-Pantera-Artifact-Name": "firmware", "X-Pantera-Metadata-Only": metadata_only})
+        assert r.status == 201 and "0.5.0" in r.headers["Warning"]
+    assert admin.must("GET", "/search?q=repo:files")["total"] == 1
+    assert "imported" not in admin.must("GET", "/repositories/files/artifact?path=a/full")
+    admin.must("DELETE", "/repositories/files/packages", {"path": "a"})

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "pantera/base/text.h"
+#include "pantera/meta/artifacts/import_label.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/repositories/format.h"
 #include "pantera/registry/document.h"
@@ -315,6 +316,21 @@ static bool tree_file_check(const struct artifact_label *file, void *arg)
     return !c->refused && ++c->files <= DELETED_MOST;
 }
 
+/* Imports of metadata only go with their folder too. They belong to no package. */
+static void tree_bare_labels_check(struct http_request *req, const struct repo *repo, const char *folder,
+                                   struct tree_check *below)
+{
+    const char *path = "";
+
+    while (!below->refused && below->files <= DELETED_MOST) {
+        path = import_label_next_bare(worker_of(req)->reader, &req->arena, repo->id, folder, true, path);
+        if (!path)
+            return;
+        below->files++;
+        below->refused = !reach_has(below->reach, path, NULL);
+    }
+}
+
 bool reach_admits_deletion(struct http_request *req, const struct repo *repo, const char *path, bool tree,
                            registry_fail_cb *failed)
 {
@@ -325,8 +341,10 @@ bool reach_admits_deletion(struct http_request *req, const struct repo *repo, co
 
     if (!req->reach)
         return true;
-    if (tree)
+    if (tree) {
         artifact_labels(w->reader, repo->id, path, false, tree_file_check, &below);
+        tree_bare_labels_check(req, repo, path, &below);
+    }
     /* A folder and a file can have the same path, and a tree's deletion takes both. */
     bool is_file = !below.files || !artifact_get(w->reader, &req->arena, repo->id, path, &row);
     if (!*path || below.refused || (is_file && !reach_has_stored(req->reach, w, repo, path))) {

@@ -12,6 +12,7 @@
 #include "pantera/meta/artifacts/contents_queue.h"
 #include "pantera/meta/time.h"
 #include "storage/meta/artifacts/file_use.h"
+#include "storage/meta/artifacts/import_label.h"
 #include "storage/meta/artifacts/origin.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/audit/audit.h"
@@ -268,8 +269,10 @@ static enum err path_set(struct txn *t, struct put *p, const struct current *c, 
         attachment_mark(t, p->repo_id, p->path, false);
     if (!p->hidden && !is_protected && (p->origin.from || c->exists))
         origin_write(t, p->repo_id, p->path, p->origin);
-    if (file.replaces || !c->exists)
+    if (file.replaces || !c->exists) {
         contents_changed(t, p->repo_id, p->path);
+        import_label_file_written(t, p->repo_id, p->path);
+    }
     if (c->exists)
         blob_unref(t, c->blob_id);
     stats_add(t, p->repo_id, !c->exists, p->size - c->size);
@@ -354,6 +357,8 @@ enum err path_delete(struct txn *t, int64_t repo_id, const char *path, struct wh
         name = sql_str(q, 2, txn_arena(t));
     }
     sql_end(q);
+    if (!blob && import_label_delete_bare(t, repo_id, path, false))
+        return OK;
     if (!blob)
         return fail(why, ERR_NOT_FOUND, "'%.200s' not found", path);
     retired_add(t, repo_id, retired_type(t, repo_id), path, name);
@@ -365,6 +370,7 @@ enum err path_delete(struct txn *t, int64_t repo_id, const char *path, struct wh
     if (!kept) {
         blob_unref(t, blob);
         properties_drop_or_defer(t, repo_id, path);
+        import_label_file_gone(t, repo_id, path);
     }
     stats_add(t, repo_id, -1, -size);
     return OK;
@@ -537,6 +543,7 @@ static enum err item_inherit(struct txn *t, const json_t *item, const struct put
         memcmp(from.sha256, to.sha256, 32) != 0)
         return e;
     properties_copy(t, original.repo_id, original.path, p->repo_id, p->path);
+    import_label_copy(t, original.repo_id, original.path, p->repo_id, p->path);
     return sql_do(t,
                   "UPDATE artifact SET (owner, created_ms) = (SELECT owner, created_ms FROM artifact "
                   "WHERE repo_id = ?1 AND path = ?2) WHERE repo_id = ?3 AND path = ?4 AND modified_ms >= ?5",

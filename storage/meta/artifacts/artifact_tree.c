@@ -6,6 +6,7 @@
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/search/search.h"
 #include "pantera/meta/artifacts/contents_queue.h"
+#include "storage/meta/artifacts/import_label.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 
@@ -36,6 +37,15 @@ static bool victim_find(struct txn *t, int64_t repo_id, const char *path, struct
     return found;
 }
 
+/* Deletes the folder's imports of metadata only. True: more may be left. */
+static bool bare_labels_delete(struct txn *t, int64_t repo_id, const char *path)
+{
+    while (import_label_delete_bare(t, repo_id, path, true))
+        if (txn_spent(t))
+            return true;
+    return false;
+}
+
 enum err op_artifact_delete_tree(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *path = arg_text(args, "path"), *type;
@@ -45,8 +55,12 @@ enum err op_artifact_delete_tree(struct txn *t, const json_t *args, json_t **ret
 
     if (!path || !*path)
         return fail(why, ERR_BAD_REQUEST, "artifact.delete_tree: bad arguments");
-    if (!victim_find(t, repo_id, path, &file))
-        return fail(why, ERR_NOT_FOUND, "'%.200s' not found", path);
+    if (!victim_find(t, repo_id, path, &file)) {
+        if (!import_label_delete_bare(t, repo_id, path, true))
+            return fail(why, ERR_NOT_FOUND, "'%.200s' not found", path);
+        *ret_result = json_pack("{s:i, s:b}", "deleted", 0, "more", bare_labels_delete(t, repo_id, path));
+        return OK;
+    }
     type = retired_type(t, repo_id);
     period = deleted_period(t, repo_id, &hidden);
     do {
@@ -58,11 +72,14 @@ enum err op_artifact_delete_tree(struct txn *t, const json_t *args, json_t **ret
         if (!kept) {
             blob_unref(t, file.blob);
             properties_drop(t, repo_id, file.path);
+            import_label_file_gone(t, repo_id, file.path);
         }
         deleted++;
         bytes += file.size;
         more = victim_find(t, repo_id, path, &file);
     } while (more && !txn_spent(t));
+    if (!more)
+        more = bare_labels_delete(t, repo_id, path);
     stats_add(t, repo_id, -deleted, -bytes);
     if (txn_has(t, "made_folder"))
         check(op_folder_forget(t, args, NULL, why) == OK);

@@ -8,6 +8,7 @@
 #include "pantera/base/typed.h"
 #include "pantera/meta/repositories/format.h"
 #include "pantera/meta/time.h"
+#include "storage/meta/artifacts/import_label.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 
@@ -188,6 +189,18 @@ bool deleted_holds(struct txn *t, const char *key, const char *store)
                       "ss", key, store);
 }
 
+static void deleted_row_drop(struct txn *t, int64_t id)
+{
+    struct sql *q = sql_txn(t, "DELETE FROM deleted_artifact WHERE id = ? RETURNING repo_id, path");
+
+    sql_bind(q, "i", id);
+    check(sql_row(q));
+    int64_t repo_id = sql_int(q, 0);
+    const char *path = sql_str(q, 1, txn_arena(t));
+    sql_end(q);
+    import_label_file_gone(t, repo_id, path);
+}
+
 /* Forgets the files whose id and blob `q` selects, and ends `q`. True: more may be left. */
 static bool forget(struct txn *t, struct sql *q)
 {
@@ -197,7 +210,7 @@ static bool forget(struct txn *t, struct sql *q)
         int64_t id = sql_int(q, 0), blob = sql_int(q, 1);
         properties_forget(t, id);
         store_count_deleted(t, id, -1);
-        check(!sql_do(t, "DELETE FROM deleted_artifact WHERE id = ?", "i", id));
+        deleted_row_drop(t, id);
         blob_unref(t, blob);
         is_spent = txn_spent(t);
     }

@@ -8,6 +8,7 @@
 
 #include "pantera/base/text.h"
 #include "pantera/meta/time.h"
+#include "storage/meta/artifacts/import_label.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/artifacts/origin.h"
 #include "storage/meta/ops.h"
@@ -197,9 +198,63 @@ enum err import_end(struct txn *t, const json_t *args, struct why *why)
     return session_write(t, args, json_object_get(args, "session"), why);
 }
 
+static bool digest_copy(const json_t *session, const char *name, void *ret, size_t size)
+{
+    struct digest_column digest;
+
+    if (!digest_arg(session, name, size, &digest) || !digest.there)
+        return false;
+    memcpy(ret, digest.bytes, size);
+    return true;
+}
+
+static struct import_label label_parse(struct txn *t, const json_t *args)
+{
+    const json_t *session = json_object_get(args, "session");
+
+    return (struct import_label){ .name = arg_text(session, "name"),
+                                  .version = arg_text(session, "version"),
+                                  .owner = arg_text(args, "owner"),
+                                  .created_ms = arg_int(session, "created_ms", txn_date(t)),
+                                  .released_ms = arg_int(session, "release_ms", -1) };
+}
+
+/* Imports metadata only. The result has `other_file` if the file at the path contradicts the metadata. */
+static enum err metadata_put(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    const json_t *session = json_object_get(args, "session");
+    const char *path = arg_text(args, "path");
+    int64_t repo_id = arg_int(args, "repo_id", 0);
+    struct import_label label = label_parse(t, args);
+    struct digest_values *d = &label.digests;
+
+    if (!path)
+        return fail(why, ERR_BAD_REQUEST, "import.put: bad arguments");
+    struct sql *q = sql_txn(t, "SELECT 1 FROM repository WHERE id = ?");
+    sql_bind(q, "i", repo_id);
+    bool has_repository = sql_row(q);
+    sql_end(q);
+    if (!has_repository)
+        return fail(why, ERR_NOT_FOUND, "the repository does not exist any more");
+    label.size = arg_int(args, "size", 0);
+    if (digest_copy(session, "sha256", d->sha256, sizeof d->sha256))
+        d->kinds |= DIGEST_SHA256;
+    if (digest_copy(session, "sha1", d->sha1, sizeof d->sha1))
+        d->kinds |= DIGEST_SHA1;
+    if (digest_copy(session, "md5", d->md5, sizeof d->md5))
+        d->kinds |= DIGEST_MD5;
+    bool is_written = import_label_write(t, repo_id, path, label);
+    *ret_result = json_pack("{s:b, s:b}", "created", 1, "other_file", !is_written);
+    return OK;
+}
+
 void import_created(struct txn *t, const json_t *args, const char *path)
 {
     int64_t created = arg_int(json_object_get(args, "session"), "created_ms", -1);
+    struct import_label label = label_parse(t, args);
+
+    if (label.name || label.version || label.released_ms >= 0)
+        import_label_write(t, arg_int(args, "repo_id", 0), path, label);
     if (created >= 0)
         check(!sql_do(t, "UPDATE artifact SET created_ms = ? WHERE repo_id = ? AND path = ?", "iis", created,
                       arg_int(args, "repo_id", 0), path));
@@ -208,7 +263,6 @@ void import_created(struct txn *t, const json_t *args, const char *path)
 enum err op_import_put(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const json_t *session = json_object_get(args, "session");
-    int64_t repo_id = arg_int(args, "repo_id", 0);
     bool metadata_only = json_is_true(json_object_get(session, "metadata_only")), again;
     enum err e = import_begin(t, args, &again, why);
     if (e)
@@ -216,11 +270,7 @@ enum err op_import_put(struct txn *t, const json_t *args, json_t **ret_result, s
     if (again)
         return already(t, args, ret_result, why);
     if (metadata_only) {
-        struct sql *q = sql_txn(t, "SELECT 1 FROM repository WHERE id = ?");
-        sql_bind(q, "i", repo_id);
-        e = sql_row(q) ? OK : fail(why, ERR_NOT_FOUND, "the repository does not exist any more");
-        sql_end(q);
-        *ret_result = json_pack("{s:b}", "created", 1);
+        e = metadata_put(t, args, ret_result, why);
     } else {
         e = artifact_put_from(t, args, origin_parse(session), ret_result, why);
         if (!e)

@@ -12,6 +12,7 @@
 #include "pantera/meta/repositories/group.h"
 #include "pantera/meta/secret.h"
 #include "pantera/meta/artifacts/contents_queue.h"
+#include "storage/meta/artifacts/import_label.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
@@ -455,7 +456,8 @@ static bool files_forget(struct txn *t, int64_t repo_id, int64_t *swept)
 static void repository_sweep(struct txn *t, int64_t repo_id, int64_t *swept)
 {
     if (index_queue_forget(t, repo_id) || files_forget(t, repo_id, swept) || cooldown_forget(t, repo_id) ||
-        upstream_forget(t, repo_id) || retired_forget(t, repo_id) || deleted_forget(t, repo_id))
+        upstream_forget(t, repo_id) || retired_forget(t, repo_id) || deleted_forget(t, repo_id) ||
+        import_labels_forget(t, repo_id))
         return;
     stats_drop(t, repo_id);
     alias_hide_all(t, repo_id);

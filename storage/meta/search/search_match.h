@@ -85,6 +85,11 @@ bool search_scan_matching_names(struct search_scan *ret, const struct search_sou
                                 struct search_place after);
 /* Reads one row. True: it is a match. */
 bool search_scan_step(struct search_scan *scan);
+/* Reads the labels of imports that match, as search_scan_documents reads files. */
+void search_scan_labels(struct search_scan *ret, const struct search_source *s, bool descending,
+                        int64_t after);
+/* Reads one label. True: it is a match that the scans of files do not have. */
+bool search_scan_label_step(struct search_scan *scan);
 void search_scan_end(struct search_scan *scan);
 
 #endif

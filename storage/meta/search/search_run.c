@@ -108,23 +108,27 @@ static const char *key_of(const struct search_query *q, const struct search_row 
     return q->sort == SEARCH_BY_NAME ? row->name : q->sort == SEARCH_BY_VERSION ? row->version : "";
 }
 
-/* Reads one row. If it is a match behind the query's `after`, counts and returns it. */
-static const struct search_row *step(struct run *r)
+/* Counts a match. False: it is not behind the query's `after`. */
+static bool count_match(struct run *r, const struct search_row *row)
 {
     const struct search_query *q = r->query;
-    const struct search_row *row = &r->scan.row;
-
-    if (!search_scan_step(&r->scan))
-        return NULL;
     struct search_place place = { key_of(q, row), row->doc };
     if (q->after.doc && compare_places(place, q->after, q->descending) <= 0)
-        return NULL;
+        return false;
     if (r->result->total <= SEARCH_COUNTED) {
         r->result->total++;
         if (q->facets)
             r->result->repo_counts[row->repo - q->repos]++;
     }
-    return row;
+    return true;
+}
+
+/* Reads one row. If it is a match behind the query's `after`, counts and returns it. */
+static const struct search_row *step(struct run *r)
+{
+    if (!search_scan_step(&r->scan) || !count_match(r, &r->scan.row))
+        return NULL;
+    return &r->scan.row;
 }
 
 static void step_and_offer(struct run *r)
@@ -264,6 +268,32 @@ static enum err find_sorted(struct run *r, struct why *why)
     return OK;
 }
 
+/* --- the labels of imports --- */
+
+/* Labels have no index of names, so this function reads a limited number of them: the newest, or in the order
+ * of creation the next ones. */
+static void find_labels(struct run *r)
+{
+    const struct search_query *q = r->query;
+    struct search_scan labels;
+
+    if (q->sort == SEARCH_BY_CREATED)
+        search_scan_labels(&labels, &r->source, q->descending, q->after.doc);
+    else
+        search_scan_labels(&labels, &r->source, true, 0);
+    while (labels.rows && labels.read <= SEARCH_COUNTED) {
+        if (!search_scan_label_step(&labels) || !count_match(r, &labels.row))
+            continue;
+        unsigned rank = UNRANKED;
+        if (q->sort == SEARCH_BY_RELEVANCE)
+            rank = rank_of(labels.row.name, r->source.match.first);
+        best_offer(&r->best, rank, key_of(q, &labels.row), labels.row.doc);
+    }
+    if (labels.rows || r->result->total > SEARCH_COUNTED)
+        r->result->exact = false;
+    search_scan_end(&labels);
+}
+
 /* --- the page --- */
 
 static enum err find(struct run *r, struct why *why)
@@ -284,6 +314,34 @@ static enum err find(struct run *r, struct why *why)
     return OK;
 }
 
+#define FILE_HIT                                                                                             \
+    "SELECT repo_id, path, name, version, size, created_ms, owner, name, 0 FROM artifact WHERE doc = ?"
+#define LABEL_HIT                                                                                            \
+    "SELECT repo_id, path, l.name, l.version, l.size, l.created_ms, l.owner, ifnull(a.name, ''), "           \
+    "metadata_only FROM import_label l LEFT JOIN artifact a USING (repo_id, path) WHERE l.doc = ?"
+
+static bool hit_read(struct run *r, const char *statement, int64_t doc, struct search_hit *ret)
+{
+    struct sql *q = sql_read(r->source.reader, statement);
+
+    sql_bind(q, "i", doc);
+    bool found = sql_row(q);
+    if (found)
+        *ret = (struct search_hit){
+            .repo_id = sql_int(q, 0),
+            .path = sql_str(q, 1, r->arena),
+            .name = sql_str(q, 2, r->arena),
+            .version = sql_str(q, 3, r->arena),
+            .size = sql_int(q, 4),
+            .created_ms = sql_int(q, 5),
+            .owner = sql_str(q, 6, r->arena),
+            .package = sql_str(q, 7, r->arena),
+            .metadata_only = sql_int(q, 8) != 0,
+        };
+    sql_end(q);
+    return found;
+}
+
 static void page_read(struct run *r)
 {
     struct search_result *ret = r->result;
@@ -292,21 +350,10 @@ static void page_read(struct run *r)
     ret->more = best_full(&r->best);
     ret->hits = arena_alloc(r->arena, (size_t)(r->query->limit + 1) * sizeof *ret->hits);
     for (size_t i = (size_t)r->query->offset; i < r->best.count - ret->more; i++) {
-        struct sql *q = sql_read(r->source.reader, "SELECT repo_id, path, name, version, size, created_ms, "
-                                                   "owner FROM artifact WHERE doc = ?");
         ret->last = r->best.found[i].place;
-        sql_bind(q, "i", ret->last.doc);
-        check(sql_row(q));
-        ret->hits[ret->count++] = (struct search_hit){
-            .repo_id = sql_int(q, 0),
-            .path = sql_str(q, 1, r->arena),
-            .name = sql_str(q, 2, r->arena),
-            .version = sql_str(q, 3, r->arena),
-            .size = sql_int(q, 4),
-            .created_ms = sql_int(q, 5),
-            .owner = sql_str(q, 6, r->arena),
-        };
-        sql_end(q);
+        struct search_hit *hit = &ret->hits[ret->count++];
+        if (!hit_read(r, FILE_HIT, ret->last.doc, hit))
+            check(hit_read(r, LABEL_HIT, ret->last.doc, hit));
     }
     if (ret->count)
         ret->last.key = arena_strdup(r->arena, ret->last.key);
@@ -338,6 +385,8 @@ enum err search_run(struct meta_reader *reader, struct arena *a, const struct se
         e = find(&r, why);
     if (!e) {
         count_more(&r);
+        if (q->labels)
+            find_labels(&r);
         page_read(&r);
     }
     search_scan_end(&r.scan);

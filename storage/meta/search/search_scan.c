@@ -39,6 +39,12 @@ static const struct {
 #define WITH_PROPERTY                                                                                        \
     "artifact a WHERE doc IN (SELECT doc FROM property CROSS JOIN artifact USING (repo_id, path) "           \
     "WHERE key = ?2 AND value GLOB ?3) "
+#define LABELS                                                                                               \
+    "SELECT l.doc, l.repo_id, l.name, l.version, l.path, l.metadata_only, a.doc, ifnull(a.name, ''), "       \
+    "a.version "                                                                                             \
+    "FROM local_label_search f CROSS JOIN import_label l ON l.doc = f.rowid "                                \
+    "LEFT JOIN artifact a ON a.repo_id = l.repo_id AND a.path = l.path "                                     \
+    "WHERE local_label_search MATCH ? AND f.rowid "
 #define BEHIND_ALL_NAMES "\xff" /* no byte of UTF-8 */
 
 static int by_id(const void *left, const void *right)
@@ -269,6 +275,44 @@ bool search_scan_step(struct search_scan *scan)
     scan->read++;
     scan->matches += matches;
     return matches;
+}
+
+void search_scan_labels(struct search_scan *ret, const struct search_source *s, bool descending,
+                        int64_t after)
+{
+    *ret = (struct search_scan){ .source = s, .descending = descending };
+    if (!reader_has(s->reader, "import_label"))
+        return;
+    if (descending && !after)
+        after = INT64_MAX;
+    ret->rows =
+        sql_read(s->reader, descending ? LABELS "< ? ORDER BY f.rowid DESC" : LABELS "> ? ORDER BY f.rowid");
+    sql_bind(ret->rows, "si", s->match.exact, after);
+}
+
+bool search_scan_label_step(struct search_scan *scan)
+{
+    const struct search_source *s = scan->source;
+    struct sql *q = scan->rows;
+
+    if (!sql_row(q)) {
+        search_scan_end(scan);
+        return false;
+    }
+    scan->read++;
+    const struct search_repo **entries = entries_of(s, sql_int(q, 1));
+    if (!entries)
+        return false;
+    bool metadata_only = sql_int(q, 5) != 0;
+    struct search_row file = { sql_int(q, 6), *entries, sql_str(q, 7, NULL), sql_str(q, 8, NULL),
+                               sql_str(q, 4, NULL) };
+    if (!metadata_only && (!file.doc || row_matches(s, &file)))
+        return false; /* The file is deleted, or found by its own name. */
+    if (file.repo->reach || file.repo->group)
+        file.repo = entry_within(s, entries, file.path, file.name);
+    scan->row =
+        (struct search_row){ sql_int(q, 0), file.repo, sql_str(q, 2, NULL), sql_str(q, 3, NULL), file.path };
+    return file.repo && search_properties_hold(s->reader, &s->properties, file.doc);
 }
 
 void search_scan_end(struct search_scan *scan)

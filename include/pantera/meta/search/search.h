@@ -53,6 +53,7 @@ struct search_query {
     bool (*within)(struct meta_reader *r, const struct search_repo *repo, const char *path, const char *name);
     bool everything; /* `repos` has all repositories, and ret_whole was true */
     bool facets;     /* compute ret->repo_counts */
+    bool labels;     /* also search the labels of imports (meta/artifacts/import_label.h) */
     enum search_sort sort;
     bool descending;
     struct search_place after; /* only matches behind it are found and counted */
@@ -61,6 +62,8 @@ struct search_query {
 struct search_hit {
     int64_t repo_id, size, created_ms;
     const char *path, *name, *version, *owner; /* owner or NULL */
+    const char *package; /* the name that rights apply to; `name` and `version` can be those of a label */
+    bool metadata_only;  /* a label without a file */
 };
 struct search_result {
     struct search_hit *hits;
