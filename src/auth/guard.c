@@ -9,11 +9,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/auth/erased.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/digest.h"
 #include "pantera/base/ids.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/accounts/erasure.h"
 #include "pantera/meta/accounts/token.h"
 #include "src/auth/oidc/oidc.h"
 #include "src/auth/passwords/login.h"
@@ -108,6 +110,8 @@ enum err credential_renew(struct auth *a, struct credential *c, struct why *why)
         p->epoch_ms = i->epoch_ms;
         return OK;
     }
+    if (!i->enabled && user_awaits_erasure(a->o.reader, p->name))
+        return fail(why, ERR_UNAUTHORIZED, USER_ERASED);
     if (c->secret) /* a new epoch revokes the row of such a token */
         p->epoch_ms = i->epoch_ms;
     keyring_refresh(&a->keyring, a->o.reader, cluster_seal_key(a->o.cluster));

@@ -52,7 +52,8 @@ pakx = Pakx("pakx", error, {
     f"POST {API}packages": "the id is `OWNER/NAME`",
     f"GET {API}packages/:owner/:name": PUBLIC,
     f"GET {VERSION}": PUBLIC,
-    f"PUT {VERSION}": "works: the same bytes again succeed",
+    f"PUT {VERSION}": "the same bytes again succeed; another type than `application/gzip` gets a `Warning` "
+                      "header, not a refusal",
     f"GET {API}whoami": "id and login are the user's name",
     f"GET {API}tokens": TOKENS,
     f"POST {API}tokens": TOKENS,
@@ -103,6 +104,9 @@ def _(s):
     made = s.expect(201, "PUT", API + version, data, as_=own).json()
     assert (made["sha256"], made["sizeBytes"]) == (hashlib.sha256(data).hexdigest(), len(data))
     assert made["id"] and made["tarballKey"] and made["tarballUrl"]
+    for kind, warns in ("application/gzip", False), ("Application/GZIP; a=b", False), ("text/plain", True):
+        again = s.expect(201, "PUT", API + version, data, as_=own, headers={"Content-Type": kind})
+        assert ("Warning" in again.headers) == warns
     assert word(s, 409, "PUT", version, bundle({"SKILL.md": "other"}), as_=own) == "version-exists"
     assert s.expect(200, "GET", f"{API}packages?q={name}").json()["packages"][0]["latestVersion"] == "1.0.0"
     assert s.expect(200, "GET", API + package).json()["versions"][0]["sha256"] == made["sha256"]
@@ -136,9 +140,14 @@ def _(s):
     answers = (s.send("repo", "GET", f"/pakx{API}me/export", as_=own) for _ in range(30))
     limited = next(r for r in answers if r.status == 429)
     assert limited.json()["error"] == "too-many-requests" and int(limited.headers["Retry-After"]) > 0
+    token = "Bearer " + s.expect(201, "POST", API + "tokens", {"label": "laptop"}, as_=own).json()["key"]
     assert word(s, 400, "POST", "me/delete", {"confirm": "admin"}, as_=own) == "invalid"
     assert s.expect(200, "POST", API + "me/delete", {"confirm": name}, as_=own).json()["graceDays"] == 30
     assert word(s, 401, "GET", "whoami", as_=own) == "unauthorized"
+    assert word(s, 401, "GET", "whoami", as_=token) == "user-deleted"
+    for change in "enable", "disable":
+        s.native("POST", f"/users/{name}/{change}", {})
+        assert word(s, 401, "GET", "whoami", as_=token) == "unauthorized"
 
 
 @case(f"POST {API}auth/device", f"POST {API}auth/device/poll", "200; 400")

@@ -5,7 +5,9 @@
 
 #include <ctype.h>
 #include <string.h>
+#include <strings.h>
 
+#include "pantera/auth/erased.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
@@ -22,6 +24,8 @@ enum { URL_SECONDS = 300, DESCRIPTION_LIMIT = 1024, SPONSORS_MOST = 5 };
 
 static const char *error_word(struct http_request *req, const struct reply_error *e)
 {
+    if (e->status == 401 && strcmp(e->text, USER_ERASED) == 0)
+        return "user-deleted";
     switch (e->status) {
     case 400: return "invalid";
     case 409: return "version-exists";
@@ -295,6 +299,16 @@ static void registration_read(struct http_request *req, const struct repo *repo,
     registry_document_read(req, repo, &d, on_known, r);
 }
 
+/* pakx's own registry refuses other types. Clients of ours rely on any type, and the bytes are checked. */
+static void content_type_warn(struct http_request *req)
+{
+    static const char gzip[] = "application/gzip";
+    const char *type = http_header(req, "content-type");
+
+    if (!type || strcspn(type, "; \t") != strlen(gzip) || strncasecmp(type, gzip, strlen(gzip)) != 0)
+        http_set_header(req, "Warning", "299 - \"the Content-Type of a bundle is application/gzip\"");
+}
+
 static void put(struct http_request *req, const struct repo *repo, const char *const *values)
 {
     struct registering *r = arena_alloc(&req->arena, sizeof *r);
@@ -307,6 +321,7 @@ static void put(struct http_request *req, const struct repo *repo, const char *c
     *r = (struct registering){ .package = pakx_package(&req->arena, values[0], values[1]),
                                .version = values[2],
                                .then = publish };
+    content_type_warn(req);
     registration_read(req, repo, r);
 }
 

@@ -10,6 +10,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
+#include "pantera/meta/accounts/erasure.h"
 #include "pantera/meta/accounts/role.h"
 #include "pantera/meta/accounts/trust.h"
 #include "pantera/meta/time.h"
@@ -69,6 +70,17 @@ const char *user_full_name(struct meta_reader *r, struct arena *a, const char *n
     const char *full_name = sql_row(q) ? sql_str(q, 0, a) : NULL;
     sql_end(q);
     return full_name;
+}
+
+bool user_awaits_erasure(struct meta_reader *r, const char *name)
+{
+    if (!reader_has(r, "user_by_erasure"))
+        return false;
+    struct sql *q = sql_read(r, "SELECT 1 FROM user WHERE name = ? AND erase_ms IS NOT NULL");
+    sql_bind(q, "s", name);
+    bool found = sql_row(q);
+    sql_end(q);
+    return found;
 }
 
 const char **user_roles(struct meta_reader *r, struct arena *a, const char *name, unsigned *ret_count)
