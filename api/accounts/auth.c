@@ -240,11 +240,14 @@ void auth_token_post(struct http_request *req)
         auth_login(worker_of(req)->auth, req, name, pass, signed_in, (void *)(uintptr_t)code);
 }
 
-static void refresh(struct http_request *req, const char *token)
+/* `fallback`, which may be NULL, counts if `token` is no valid refresh token. */
+static void refresh(struct http_request *req, const char *token, const char *fallback)
 {
     struct why why = { "" };
     const struct principal *p;
     enum err e = auth_check_refresh(worker_of(req)->auth, req, token, &p, &why);
+    if (e == ERR_UNAUTHORIZED && fallback)
+        e = auth_check_refresh(worker_of(req)->auth, req, fallback, &p, &why);
     if (e)
         reply_refuse(req, fail(&why, ERR_UNAUTHORIZED, "Refresh token expired or revoked"), &why);
     else
@@ -261,12 +264,13 @@ void auth_refresh_post(struct http_request *req)
 {
     const char *header = http_header(req, "authorization"), *cookie;
     const char *token = json_string_at(req->call->body, "refresh_token");
+    /* Many clients send their access token with every request, also with this one. */
     if (header && strncasecmp(header, "Bearer ", 7) == 0)
-        refresh(req, header + 7 + strspn(header + 7, " "));
+        refresh(req, header + 7 + strspn(header + 7, " "), token);
     else if (!req->has_body && wants_cookies(req))
-        refresh(req, (cookie = session_cookie(req)) ? cookie : "");
+        refresh(req, (cookie = session_cookie(req)) ? cookie : "", NULL);
     else if (token)
-        refresh(req, token);
+        refresh(req, token, NULL);
     else
         reply_fail_text(req, ERR_BAD_REQUEST, "'refresh_token' is required");
 }

@@ -79,9 +79,8 @@ class Dialect:
         for route in known:
             method, path = route.split()
             note = self.notes.get(route, "")
-            word, _, text = (
-                note.partition(": ") if note.startswith(("new: ", "works: ")) else ("differs", "", note)
-            )
+            has_word = note.startswith(("new: ", "works: ", "501: "))
+            word, _, text = note.partition(": ") if has_word else ("differs", "", note)
             lines.append(
                 f"| {method} `{path}` | {word if note else 'works'} | {text} |".replace("|  |", "| |")
             )

@@ -16,6 +16,7 @@ denia = Dialect(
     {
         "POST /v1/auth/login": "a session lasts as long as our [access tokens](../guide/tokens.md); "
         "with a second factor, use an API token",
+        "GET /.well-known/denia-challenge/:token": "501: there are no services, so they have no domains",
         "GET /v1/me": "the id of a user is the name",
         "POST /v1/bootstrap": "needs `PANTERA_BOOTSTRAP_TOKEN`, which is good for nothing else",
         "POST /v1/users": "our [rules for passwords](../guide/settings.md) apply",
