@@ -10,6 +10,7 @@ import urllib.parse
 
 import pytest
 
+from backup_site import Site
 from pantera import wait_until
 
 DATA = b"the bytes"
@@ -175,3 +176,14 @@ def test_every_node_indexes_a_replaced_label(make_cluster):
     send(admin, "files/a", name="loader")
     for node in nodes:
         assert found(admin.at(node), "loader") == ["files/a"] and rows(node) == (1, 0)
+
+
+@pytest.mark.long
+def test_a_backup_has_the_labels(make_node, tmp_path):
+    first, new = (Site(make_node(), tmp_path / "backups") for _ in range(2))
+    send(first.admin, "files/bare")
+    send(first.admin, "files/full", DATA)
+    first.back_up()
+    first.node.kill()
+    new.restore(first)
+    assert found(new.admin) == ["files/bare", "files/full"]
