@@ -66,6 +66,9 @@ struct hub_call {
     struct repo_ref member; /* This one answers: the same, or a member of the group once that is chosen. */
     const char *body;       /* This is set if the route asks for the body. */
     const json_t *json;     /* This is the body, if the route asks for JSON. */
+    /* These belong to write/first_commit.c. */
+    const char *foreign_head;
+    void (*resume)(struct hub_call *call, const struct repo *repo);
 };
 typedef void hub_handler(struct hub_call *call, const struct repo *repo);
 

@@ -37,8 +37,8 @@ static const struct hub_route {
     { HTTP_M_POST, HUB_LFS, "batch", REPO_WRITE, BODY_JSON, hub_lfs_batch },
     { HTTP_M_PUT, HUB_LFS, "sha256", REPO_WRITE, BODY_UNREAD, hub_lfs_put },
     { HTTP_M_POST, HUB_API, "commit", REPO_WRITE, BODY_UNREAD, hub_commit_post },
-    { HTTP_M_POST, HUB_API, "branch", REPO_WRITE, BODY_JSON, hub_branch_create },
-    { HTTP_M_POST, HUB_API, "tag", REPO_WRITE, BODY_JSON, hub_tag_create },
+    { HTTP_M_POST, HUB_API, "branch", REPO_WRITE, BODY_JSON, hub_ref_create },
+    { HTTP_M_POST, HUB_API, "tag", REPO_WRITE, BODY_JSON, hub_ref_create },
 
     { HTTP_M_DELETE, HUB_API, "branch", REPO_DELETE, BODY_UNREAD, hub_branch_delete },
     { HTTP_M_DELETE, HUB_API, "tag", REPO_DELETE, BODY_UNREAD, hub_tag_delete },

@@ -10,6 +10,7 @@ static void commit_begin(struct upload *u, struct http_request *req, const struc
     struct commit_draft *draft = draft_begin(u, call);
 
     draft->opens_pull_request = hub_query_flag(call, "create_pr");
+    draft->foreign_head = arena_strdup_or_null(&u->arena, call->foreign_head);
     draft->refused = json_in(&u->arena, json_deep_copy(refused_patterns(call)));
 }
 
@@ -123,12 +124,26 @@ static const struct publish commit_publish = {
     .fail = commit_fail,
 };
 
+static void commit_receive(struct hub_call *call, const struct repo *repo)
+{
+    package_publish(call->req, repo, call->at.model.package, &commit_publish);
+}
+
+/* Only a pull request needs a commit before its own. */
+static void commit_prepare(struct hub_call *call, const struct repo *repo)
+{
+    if (hub_query_flag(call, "create_pr"))
+        first_commit_ensure(call, repo, call->at.revision, commit_receive);
+    else
+        commit_receive(call, repo);
+}
+
 void hub_commit_post(struct hub_call *call, const struct repo *repo)
 {
     struct why why;
 
     if (hub_model_check_hosted(&call->at.model, &why) == OK)
-        package_publish(call->req, repo, call->at.model.package, &commit_publish);
+        foreign_head_find(call, repo, commit_prepare);
     else
         reply_fail(call->req, ERR_BAD_REQUEST, &why);
 }

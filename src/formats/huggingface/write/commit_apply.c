@@ -16,6 +16,14 @@ struct attempt {
 
 /* --- the parent --- */
 
+static bool parent_is_expected(const struct attempt *t)
+{
+    const char *id = t->parent ? t->parent->release.version : "";
+    const char *foreign_id = t->parent ? first_commit_replaces(t->parent) : t->draft->foreign_head;
+
+    return hub_after(id, t->draft->parent) || (foreign_id && hub_after(foreign_id, t->draft->parent));
+}
+
 static enum err parent_find(struct attempt *t, struct why *why)
 {
     const struct commit_draft *draft = t->draft;
@@ -30,8 +38,8 @@ static enum err parent_find(struct attempt *t, struct why *why)
     if (!t->parent && (draft->opens_pull_request || strcmp(branch, REF_BRANCH HUB_MAIN) != 0))
         return fail(why, ERR_NOT_FOUND, "'%.100s' has no branch '%.100s'", package, draft->revision);
     if (draft->opens_pull_request && hub_is_git_id(draft->parent)) /* It may start at an earlier commit. */
-        t->parent = history_find(t->history, draft->parent);
-    if (!hub_after(t->parent ? t->parent->release.version : "", draft->parent))
+        t->parent = start_commit_find(t->history, draft->parent);
+    if (!parent_is_expected(t))
         return fail(why, ERR_EXPECTATION, "A commit has happened since: %.40s is not the head of '%.100s'",
                     draft->parent, draft->revision);
     for (unsigned i = 0; t->parent && i < t->parent->release.file_count; i++) {

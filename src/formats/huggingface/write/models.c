@@ -3,11 +3,7 @@
 #include <string.h>
 
 #include "pantera/base/json.h"
-#include "src/formats/huggingface/read/read.h"
 #include "src/formats/huggingface/write/write.h"
-
-/* A new model has one commit, as on the hub, because clients expect that `main` exists. */
-#define FIRST_COMMIT "{\"key\": \"header\", \"value\": {\"summary\": \"" HUB_FIRST_TITLE "\"}}"
 
 /* Gives the call the model that its body names. Without a namespace, the user's name stands for it. */
 static enum err named_model_read(struct hub_call *call, struct why *why)
@@ -40,26 +36,13 @@ static void on_model_created(struct http_request *req, enum err e, const struct 
         reply_fail(req, e, why);
 }
 
-static void first_commit_write(struct hub_call *call, const struct repo *repo)
+static void model_create(struct hub_call *call, const struct repo *repo)
 {
-    struct upload *u = package_change(call->req, repo, on_model_created);
-    struct why why;
-
-    draft_begin(u, call)->creates_model = true;
-    check(draft_read(u, FIRST_COMMIT, &why) == OK);
-    package_change_run(u, &commit_document);
-}
-
-/* An empty model would hide the one that the group has. A failure of upstream does not stop an upload. */
-static void on_group_asked(struct http_request *req, enum err e, const struct why *why, const char *data,
-                           size_t size, void *call)
-{
-    const struct repo *repo = hub_member(call);
-
-    if (repo && e == OK)
-        on_model_created(req, ERR_CONFLICT, &(struct why){ "the model exists in a member of the group" });
-    else if (repo)
-        first_commit_write(call, repo);
+    if (call->foreign_head)
+        on_model_created(call->req, ERR_CONFLICT,
+                         &(struct why){ "the model exists in a member of the group" });
+    else
+        first_commit_write(call, repo, on_model_created);
 }
 
 void hub_model_create(struct hub_call *call, const struct repo *repo)
@@ -74,14 +57,7 @@ void hub_model_create(struct hub_call *call, const struct repo *repo)
         strcmp(json_get_text(call->json, "visibility"), "private") == 0)
         hub_warn(call->req, "private",
                  "'private' has no effect here: the registry's roles decide who may read a model");
-    const struct repo *asked = repo_ref_get(worker_of(call->req)->registry, &call->asked);
-    if (!asked || repository_kind(asked) != REPO_GROUP) {
-        first_commit_write(call, repo);
-        return;
-    }
-    struct document head =
-        hub_document(call->arena, &hub_revision_kind, &call->at.model, "revision", HUB_MAIN);
-    registry_document_read(call->req, asked, &head, on_group_asked, call);
+    foreign_head_find(call, repo, model_create);
 }
 
 static void on_model_deleted(struct http_request *req, enum err e, const struct why *why)

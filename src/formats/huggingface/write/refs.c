@@ -13,7 +13,7 @@ struct ref_change {
 static enum err ref_apply(struct history *h, struct upload *u, struct why *why)
 {
     const struct ref_change *change = u->format;
-    struct hub_commit *commit = history_find(h, change->target ? change->target : change->ref);
+    struct hub_commit *commit = start_commit_find(h, change->target ? change->target : change->ref);
 
     if (!commit)
         return fail(why, ERR_NOT_FOUND, "the model has no revision '%.200s'",
@@ -42,6 +42,11 @@ static void on_ref_changed(struct http_request *req, enum err e, const struct wh
         reply_fail(req, e, why);
 }
 
+static bool ref_name_valid(const char *name)
+{
+    return hub_revision_valid(name) && !hub_is_git_id(name) && !hub_after(name, "refs/");
+}
+
 static void ref_change_run(struct hub_call *call, const struct repo *repo, const char *prefix,
                            const char *name, const char *target)
 {
@@ -51,7 +56,7 @@ static void ref_change_run(struct hub_call *call, const struct repo *repo, const
         reply_fail_text(call->req, ERR_BAD_REQUEST, "a proxy has the branches and tags of its upstream");
         return;
     }
-    if (!hub_revision_valid(name) || hub_is_git_id(name) || hub_after(name, "refs/")) {
+    if (!ref_name_valid(name)) {
         reply_fail_text(
             call->req, ERR_BAD_REQUEST,
             "a branch or tag needs a name that git accepts, and that is neither a commit nor below refs/");
@@ -67,11 +72,43 @@ static void ref_change_run(struct hub_call *call, const struct repo *repo, const
     package_change_run(u, &document);
 }
 
-void hub_branch_create(struct hub_call *call, const struct repo *repo)
+struct new_ref {
+    const char *prefix, *name, *start;
+};
+
+static struct new_ref new_ref_read(const struct hub_call *call)
 {
     const char *start = json_string_at(call->json, "startingPoint");
 
-    ref_change_run(call, repo, REF_BRANCH, call->at.revision, start ? start : HUB_MAIN);
+    if (strcmp(call->at.verb, "tag") == 0)
+        return (struct new_ref){ REF_TAG, json_get_text(call->json, "tag"), call->at.revision };
+    return (struct new_ref){ REF_BRANCH, call->at.revision, start ? start : HUB_MAIN };
+}
+
+static void new_ref_write(struct hub_call *call, const struct repo *repo)
+{
+    struct new_ref ref = new_ref_read(call);
+
+    ref_change_run(call, repo, ref.prefix, ref.name, ref.start);
+}
+
+/* A request that will fail must not hide the model of another member. */
+static void new_ref_prepare(struct hub_call *call, const struct repo *repo)
+{
+    struct new_ref ref = new_ref_read(call);
+    struct why why;
+
+    if (call->foreign_head && strcmp(ref.name, HUB_MAIN) == 0)
+        reply_fail_text(call->req, ERR_CONFLICT, "the branch '" HUB_MAIN "' exists already");
+    else if (ref_name_valid(ref.name) && hub_model_check_hosted(&call->at.model, &why) == OK)
+        first_commit_ensure(call, repo, ref.start, new_ref_write);
+    else
+        new_ref_write(call, repo);
+}
+
+void hub_ref_create(struct hub_call *call, const struct repo *repo)
+{
+    foreign_head_find(call, repo, new_ref_prepare);
 }
 
 void hub_branch_delete(struct hub_call *call, const struct repo *repo)
@@ -84,11 +121,6 @@ void hub_branch_delete(struct hub_call *call, const struct repo *repo)
         reply_fail_text(call->req, ERR_BAD_REQUEST, "the branch '" HUB_MAIN "' cannot be deleted");
     else
         ref_change_run(call, repo, REF_BRANCH, call->at.revision, NULL);
-}
-
-void hub_tag_create(struct hub_call *call, const struct repo *repo)
-{
-    ref_change_run(call, repo, REF_TAG, json_get_text(call->json, "tag"), call->at.revision);
 }
 
 void hub_tag_delete(struct hub_call *call, const struct repo *repo)

@@ -8,11 +8,25 @@
 #define HISTORY_TYPE "application/x-ndjson"
 #define LFS_WAITING ".uploads" /* Large files wait in this folder for their commit. */
 
-hub_handler hub_model_create, hub_model_delete, hub_stored_delete;                /* models.c */
-hub_handler hub_preupload, hub_card_validate, hub_xet_refuse;                     /* preupload.c */
-hub_handler hub_lfs_batch, hub_lfs_put;                                           /* lfs.c */
-hub_handler hub_commit_post;                                                      /* commit.c */
-hub_handler hub_branch_create, hub_branch_delete, hub_tag_create, hub_tag_delete; /* refs.c */
+hub_handler hub_model_create, hub_model_delete, hub_stored_delete; /* models.c */
+hub_handler hub_preupload, hub_card_validate, hub_xet_refuse;      /* preupload.c */
+hub_handler hub_lfs_batch, hub_lfs_put;                            /* lfs.c */
+hub_handler hub_commit_post;                                       /* commit.c */
+hub_handler hub_ref_create, hub_branch_delete, hub_tag_delete;     /* refs.c */
+
+/* --- first_commit.c --- */
+
+/* Sets call->foreign_head if `repo` lacks the model, and the group shows that of another member. */
+void foreign_head_find(struct hub_call *call, const struct repo *repo, hub_handler *then);
+/* Fails with CONFLICT if the model exists. */
+void first_commit_write(struct hub_call *call, const struct repo *repo, registry_done_cb *done);
+/* Writes the first commit if the revision `start` names call->foreign_head. Replies after an error. */
+void first_commit_ensure(struct hub_call *call, const struct repo *repo, const char *start,
+                         hub_handler *then);
+/* Returns the id of the foreign head for which the commit stands in, or NULL. */
+const char *first_commit_replaces(const struct hub_commit *commit);
+/* Does what history_find does, and also knows the first commit by that id. */
+struct hub_commit *start_commit_find(const struct history *h, const char *revision);
 
 /* --- lfs.c --- */
 
@@ -45,8 +59,9 @@ struct commit_draft {
     const char *revision; /* The commit goes on top of this branch. */
     bool opens_pull_request, creates_model, has_given_id, has_expired_files;
     const json_t *refused;
-    const char *parent;      /* The id of the branch's head must begin with this text, which may be empty. */
-    struct file_edit *edits; /* The deletions come first. */
+    const char *foreign_head; /* This is that of the call, or NULL. */
+    const char *parent;       /* The id of the branch's head must begin with this text, which may be empty. */
+    struct file_edit *edits;  /* The deletions come first. */
     unsigned edit_count;
     const char *record, *record_path;
     /* These are the results. If the edits change nothing, `result_id` is that of the head. */

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What proxies and groups of models check, keep and hide."""
 
+import json
 import re
 
 import pytest
@@ -238,3 +239,39 @@ def test_creating_a_model_in_a_group_does_not_hide_upstreams(place, hub):
         answer = place.admin.repo("POST", f"/{group}/api/repos/create", body)
         assert (answer.status, answer.json()["url"]) == (status, f"acme/{name}")
     assert get(place, group, "config.json").body == b"{}"
+
+
+@pytest.mark.parametrize("first", ["commit", "branch", "tag", "pull request"])
+def test_the_first_write_starts_at_the_head_that_the_group_has_shown(place, hub, first):
+    def post(path, body=None, **members):
+        body = body or json.dumps(members).encode()
+        return place.admin.repo("POST", f"/{group}/api/models/acme/lib/{path}", body).status
+
+    def commit(revision, parent):
+        return post(f"commit/{revision}", commit_body({"ours.txt": b"ours"}, parentCommit=parent))
+
+    head = hub.commit(FILES)
+    hosted = place.repository(KIND)
+    group = group_of(place, hosted, proxy_of(place, hub), upload_to=hosted)
+    assert (commit("main", "f" * 40), post("branch/dev", startingPoint="f" * 40)) == (412, 404)
+    assert (post("branch/main"), post("tag/main", tag="a..b")) == (409, 400)
+    assert get(place, group, "config.json").headers["X-Repo-Commit"] == head
+
+    revision = {"branch": "dev", "pull request": "refs%2Fpr%2F1"}.get(first, "main")
+    if first == "branch":
+        assert post("branch/dev") == post("branch/other", startingPoint=head) == 200
+    if first == "tag":
+        assert post(f"tag/{head}", tag="v0") == 200
+    assert commit("main?create_pr=1" if first == "pull request" else revision, head) == 200
+    assert get(place, group, "ours.txt", revision).body == b"ours"
+    assert commit(revision, head) == 412
+
+
+def test_the_parent_of_the_first_commit_is_the_head_that_the_cooldown_allows(place, hub):
+    allowed = hub.commit(FILES)
+    hub.commit({"config.json": b"new"}, days=0)
+    hosted = place.repository(KIND)
+    group = group_of(place, hosted, proxy_of(place, hub, cooldown=WEEK), upload_to=hosted)
+    assert get(place, group, "config.json").headers["X-Repo-Commit"] == allowed
+    body = commit_body({"ours.txt": b"ours"}, parentCommit=allowed)
+    assert place.admin.repo("POST", f"/{group}/api/models/acme/lib/commit/main", body).status == 200
