@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Decides whether a manifest is an attachment: a signature, an attestation or an SBOM. Attachments claim no
  * name and have the age of their image. Anybody can give an image a subject or a signature's tag, so the
- * content decides, and in doubt a manifest is an image. */
+ * content decides, and in doubt a manifest gets no such favour. Retention needs the opposite proof, because
+ * it deletes: oci_is_plain_image. */
+#include <ctype.h>
 #include <string.h>
 
 #include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "src/formats/docker/docker.h"
 
 #define DIGEST_OF_EMPTY_OBJECT "sha256:44136fa355b3678a1146ad16f7e8649e94fb4fc21fe77e8310c060f61caaff8a"
@@ -44,12 +47,19 @@ static bool has_unknown_key(const json_t *object)
     return count < json_object_size(object);
 }
 
+/* Runtimes know a layer by the beginning of its type. */
+static bool layer_is_file_system(const json_t *layer)
+{
+    const char *type = json_get_text(layer, "mediaType");
+
+    return strstr(type, "vnd.oci.image") || strstr(type, "vnd.docker") || strstr(type, ".tar");
+}
+
 static bool layer_is_statement(const json_t *layer)
 {
     const char *type = json_get_text(layer, "mediaType");
 
-    /* Runtimes know a layer by the beginning of its type. */
-    if (strstr(type, "vnd.oci.image") || strstr(type, "vnd.docker") || strstr(type, ".tar"))
+    if (layer_is_file_system(layer))
         return false;
     return oci_type_is_sbom(type) || oci_type_is_attestation(type) || strstr(type, "cosign") ||
            strstr(type, "vnd.syft");
@@ -58,6 +68,11 @@ static bool layer_is_statement(const json_t *layer)
 static bool member_is_referrer(const json_t *member)
 {
     return json_object_get(member, "artifactType") && !json_object_get(member, "platform");
+}
+
+static bool member_is_platform(const json_t *member)
+{
+    return json_object_get(member, "platform") && !json_object_get(member, "artifactType");
 }
 
 /* False for an empty list. */
@@ -69,22 +84,77 @@ static bool list_has_only(const json_t *list, bool (*fits)(const json_t *descrip
     return json_array_size(list) > 0;
 }
 
+static bool list_has_any(const json_t *list, bool (*fits)(const json_t *descriptor))
+{
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (fits(json_array_get(list, i)))
+            return true;
+    return false;
+}
+
+static bool config_is_of_image(const json_t *config)
+{
+    const char *type = json_get_text(config, "mediaType");
+
+    return strcmp(type, TYPE_OCI_CONFIG) == 0 || strcmp(type, TYPE_DOCKER_CONFIG) == 0;
+}
+
+static bool config_is_empty(const json_t *config)
+{
+    return !config || strcmp(json_get_text(config, "digest"), DIGEST_OF_EMPTY_OBJECT) == 0;
+}
+
 bool oci_is_attachment(const json_t *manifest)
 {
     const json_t *config = json_object_get(manifest, "config"), *layers = json_object_get(manifest, "layers");
     const json_t *members = json_object_get(manifest, "manifests");
-    const char *config_type = json_get_text(config, "mediaType");
 
     if (has_unknown_key(manifest) || has_unknown_key(config)) /* also an image of schema 1 */
         return false;
     if (members) /* Each member is judged by its own content too. */
         return !config && !layers && list_has_only(members, member_is_referrer);
     /* cosign and buildx give their attachments the configuration of an image, and no subject. */
-    if (strcmp(config_type, TYPE_OCI_CONFIG) == 0 || strcmp(config_type, TYPE_DOCKER_CONFIG) == 0)
+    if (config_is_of_image(config))
         return list_has_only(layers, layer_is_statement);
     if (!json_is_object(json_object_get(manifest, "subject")))
         return false;
     /* oras gives any file the type of a layer, but nothing runs without a configuration. */
-    return !config || strcmp(json_get_text(config, "digest"), DIGEST_OF_EMPTY_OBJECT) == 0 ||
-           list_has_only(layers, layer_is_statement);
+    return config_is_empty(config) || list_has_only(layers, layer_is_statement);
+}
+
+bool oci_is_plain_image(const json_t *manifest)
+{
+    const json_t *config = json_object_get(manifest, "config");
+
+    if (!config)
+        return list_has_any(json_object_get(manifest, "manifests"), member_is_platform);
+    return config_is_of_image(config) && !config_is_empty(config) &&
+           list_has_any(json_object_get(manifest, "layers"), layer_is_file_system);
+}
+
+/* --- the bytes of layers, because podman unpacks a layer whatever its type says --- */
+
+json_t *oci_doubtful_layers(const json_t *manifest, const char *media_type)
+{
+    const json_t *config = json_object_get(manifest, "config"), *layers = json_object_get(manifest, "layers");
+    json_t *digests = json_array();
+
+    /* Runtimes refuse an artifact, but only OCI's manifest can declare one. */
+    if (strcmp(media_type, TYPE_OCI_MANIFEST) == 0 && config_is_empty(config) && !config_is_of_image(config))
+        return digests;
+    for (size_t i = 0; i < json_array_size(layers); i++)
+        json_array_append_new(digests, json_string(json_get_text(json_array_get(layers, i), "digest")));
+    return digests;
+}
+
+bool oci_layer_is_text(const char *data, size_t size)
+{
+    static const char bzip2[] = "BZh"; /* The other compressions begin with bytes that are not text. */
+
+    if (size >= strlen(bzip2) && memcmp(data, bzip2, strlen(bzip2)) == 0)
+        return false;
+    for (size_t i = 0; i < size; i++)
+        if ((unsigned char)data[i] < ' ' && !isspace((unsigned char)data[i]))
+            return false;
+    return utf8_valid(data, size);
 }

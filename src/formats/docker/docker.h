@@ -81,7 +81,7 @@ struct oci_manifest {
     const char *media_type;
     const char *artifact_type; /* shown in a referrers list; or NULL */
     bool is_attachment;
-    bool has_image_config; /* podman can run it, whatever the types of its layers are */
+    json_t *doubtful_layers; /* of an attachment, otherwise NULL; the arena releases it */
     bool has_subject;
     struct oci_digest subject;
     struct oci_reference *references; /* must exist before a push; no duplicates */
@@ -113,6 +113,12 @@ int64_t oci_manifest_created_ms(const struct oci_manifest *m);
 
 /* True if the manifest only says something about an image, as a signature does. */
 bool oci_is_attachment(const json_t *manifest);
+/* True if the manifest declares a file system to run. False for attachments and unknown artifacts. */
+bool oci_is_plain_image(const json_t *manifest);
+/* Returns a new list with the digests of an attachment's layers that a runtime could unpack. The attachment
+ * holds no program if oci_layer_is_text is true for each. */
+json_t *oci_doubtful_layers(const json_t *manifest, const char *media_type);
+bool oci_layer_is_text(const char *data, size_t size);
 /* Reads the digest in a tag like "sha256-HEX.sig", which cosign gives to signatures, attestations and SBOMs,
  * or "sha256-HEX", which is the specification's tag for a list of referrers. */
 bool oci_tag_subject(struct arena *a, const char *tag, struct oci_digest *ret);

@@ -129,10 +129,8 @@ static void note_config(struct parse *p, const json_t *config)
 {
     const char *type = json_string_value(json_object_get(config, "mediaType"));
 
-    p->m->has_image_config =
-        type && (strcmp(type, TYPE_OCI_CONFIG) == 0 || strcmp(type, TYPE_DOCKER_CONFIG) == 0);
-    if (!p->m->has_image_config ||
-        json_integer_value(json_object_get(config, "size")) > (json_int_t)CONFIG_LIMIT ||
+    bool is_of_image = type && (strcmp(type, TYPE_OCI_CONFIG) == 0 || strcmp(type, TYPE_DOCKER_CONFIG) == 0);
+    if (!is_of_image || json_integer_value(json_object_get(config, "size")) > (json_int_t)CONFIG_LIMIT ||
         descriptor_digest(p, config, "config", &p->m->dated_by))
         return;
     p->m->dated_by_kind = OCI_DATED_BY_CONFIG;
@@ -229,6 +227,8 @@ static void read_artifact(struct parse *p, const json_t *root)
         type = json_string_value(json_object_get(json_object_get(root, "config"), "mediaType"));
     p->m->artifact_type = type && *type ? arena_strdup(p->arena, type) : NULL;
     p->m->is_attachment = oci_is_attachment(root);
+    if (p->m->is_attachment)
+        p->m->doubtful_layers = json_in(p->arena, oci_doubtful_layers(root, p->m->media_type));
     if (json_is_object(annotations)) {
         p->m->annotations = json_incref(annotations);
         json_in(p->arena, p->m->annotations);

@@ -67,13 +67,24 @@ static void own_parts_set(struct arena *a, const char *image, const json_t *root
     ret->own_count = own.count;
 }
 
+static const char *tag_belongs_to(struct arena *a, const char *path, const char *data, size_t size)
+{
+    struct file_identity tag = file_identify(a, "docker", path);
+
+    if (tag.belongs_to && oci_is_plain_image(json_in(a, json_read(data, size, 0, NULL))))
+        return NULL;
+    return tag.belongs_to;
+}
+
 bool oci_needs(struct arena *a, const char *path, const char *data, size_t size, struct format_needs *ret)
 {
     const char *image, *subject;
     struct oci_digest digest;
 
-    if (!oci_manifest_at(a, path, &image, &digest))
+    if (!oci_manifest_at(a, path, &image, &digest)) {
+        ret->belongs_to = tag_belongs_to(a, path, data, size);
         return true;
+    }
     ret->list = referrers_path(a, image, &digest);
     json_t *root = json_read(data, size, 0, NULL);
     if (!root)
@@ -81,7 +92,7 @@ bool oci_needs(struct arena *a, const char *path, const char *data, size_t size,
     oci_digests_need(a, image, json_text(a, json_incref(root)), ret); /* without the sender's escapes */
     own_parts_set(a, image, root, ret);
     subject = descriptor_digest(json_object_get(root, "subject"));
-    if (subject && oci_digest_parse(subject, &digest))
+    if (subject && !oci_is_plain_image(root) && oci_digest_parse(subject, &digest))
         ret->belongs_to = manifest_path(a, image, &digest);
     json_decref(root);
     return true;

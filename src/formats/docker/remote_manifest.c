@@ -8,6 +8,7 @@
  *   DATES   reads that object: an image's configuration, or one image of an index; then FACTS again
  *   JUDGE   by tag and digest (registry_judge); an allowed manifest allows its parts (registry_parts)
  *           and its attachments
+ *   LAYERS  reads the layers of such an attachment, which must be text; then FACTS again
  *   ANSWER  the manifest with the judged digest */
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,13 +24,15 @@
 
 #define ACCEPT                                                                                               \
     TYPE_OCI_INDEX ", " TYPE_OCI_MANIFEST ", " TYPE_DOCKER_LIST ", " TYPE_DOCKER_MANIFEST ", */*;q=0.1"
-enum { LOOKS = 12, PARTS_MOST = 500 };
+#define STATEMENT_LIMIT MIB(32)
+enum { LOOKS = 12, PARTS_MOST = 500, STATEMENTS_MOST = 64 };
 
 struct ask { /* the request's memory */
     struct oci_call *call;
     const char *dates; /* dates found so far, "sha256:…=1700000000000;…"; 0: unknown */
     unsigned looks;
-    const char *wanted;  /* the digest whose date is being read */
+    const char *wanted;  /* the digest that is being read */
+    json_t *layers;      /* {digest: whether the layer is text} for those that were read */
     const char *subject; /* the image of the attachment that is being judged, or NULL */
     const char *digest;  /* the judged manifest, for ANSWER */
     bool asks_all;       /* the members with a copy have refused the digest, but another one may allow it */
@@ -128,20 +131,19 @@ static json_t *parts_of(struct arena *a, const struct oci_manifest *m)
     return parts;
 }
 
-/* The digest of the image that an attachment accompanies. NULL: the manifest is an image, or clients could
- * run it under this reference. */
+/* The digest of the image that an attachment accompanies. NULL: the manifest is an image, or the reference
+ * is an ordinary tag. */
 static const char *subject_of(const struct document_request *q, const struct oci_manifest *m)
 {
     const char *reference = arena_strndup(q->arena, q->variant, strcspn(q->variant, " "));
     struct oci_digest subject = m->subject;
-    bool has_subject = by_digest(reference) ? m->has_subject && !m->has_image_config
-                                            : oci_tag_subject(q->arena, reference, &subject);
+    bool has_subject = by_digest(reference) ? m->has_subject : oci_tag_subject(q->arena, reference, &subject);
 
     return m->is_attachment && has_subject ? oci_digest_text(q->arena, &subject) : NULL;
 }
 
-/* {repo, judged, digest, created, ask?, image?, parts, subject?}. `ask`: the digest of the object that has
- * the date; `image`: that object is an image, not a configuration. */
+/* {repo, judged, digest, created, ask?, image?, parts, subject?, layers?}. `ask`: the digest of the object
+ * that has the date; `image`: that object is an image, not a configuration. */
 static json_t *facts_of(const struct document_request *q, const struct document_source *s,
                         const struct oci_manifest *m)
 {
@@ -152,6 +154,8 @@ static json_t *facts_of(const struct document_request *q, const struct document_
         json_pack("{s:s, s:b, s:s, s:o, s:s*}", "repo", s->repo, "judged", s->policy != NULL, "digest",
                   digest_of(q, s), "parts", parts_of(q->arena, m), "subject", subject_of(q, m));
 
+    if (m->doubtful_layers)
+        json_object_set(facts, "layers", m->doubtful_layers);
     if (!created && m->dated_by_kind != OCI_DATED_BY_NOTHING)
         created = date_of(variant_rest(q->variant), dated_by);
     if (created < 0) {
@@ -210,6 +214,21 @@ static const struct document_kind config_kind = {
     .compose = compose_config,
 };
 
+/* Gives "text" or "binary". */
+static enum err compose_layer(const struct document_request *q, const struct document_source *sources,
+                              unsigned count, struct buf *ret, struct document_answer *answer,
+                              struct why *why)
+{
+    answer->content_type = "text/plain";
+    return buf_printf(ret, "%s", oci_layer_is_text(sources->data, sources->size) ? "text" : "binary");
+}
+
+static const struct document_kind layer_kind = {
+    .name = "oci-layer",
+    .limit = STATEMENT_LIMIT,
+    .compose = compose_layer,
+};
+
 /* --- documents --- */
 
 static struct document document_of(struct ask *q, const struct document_kind *kind, const char *reference,
@@ -218,7 +237,7 @@ static struct document document_of(struct ask *q, const struct document_kind *ki
     struct arena *a = &q->call->req->arena;
     struct oci_digest digest;
     struct digest_values expected;
-    bool blob = kind == &config_kind;
+    bool blob = kind == &config_kind || kind == &layer_kind;
     struct document d = {
         .kind = kind,
         .package = q->call->image,
@@ -376,6 +395,41 @@ static void learn(struct ask *q, const struct repo *member, const char *digest, 
     registry_document_read(q->call->req, member, &d, image ? on_image : on_date, q);
 }
 
+/* If a layer cannot be read, its manifest is judged as an image. */
+static void on_layer(struct http_request *req, enum err e, const struct why *why, const char *data,
+                     size_t size, void *arg)
+{
+    struct ask *q = arg;
+    bool is_text = e == OK && size == strlen("text") && memcmp(data, "text", size) == 0;
+
+    json_object_set_new(q->layers, q->wanted, json_boolean(is_text));
+    ask_facts(q);
+}
+
+/* Answers if all layers are text. True: the request is answered or continues with another read. */
+static bool answer_if_text(struct ask *q, const struct repo *member, const json_t *layers)
+{
+    struct arena *a = &q->call->req->arena;
+
+    if (!q->layers)
+        q->layers = json_in(a, json_object());
+    for (size_t i = 0; i < json_array_size(layers); i++) {
+        const char *digest = json_string_value(json_array_get(layers, i));
+        const json_t *is_text = json_object_get(q->layers, digest);
+        if (json_is_true(is_text))
+            continue;
+        if (is_text || json_object_size(q->layers) == STATEMENTS_MOST ||
+            !oci_digest_parse(digest, &(struct oci_digest){ 0 }))
+            return false;
+        q->wanted = arena_strdup(a, digest);
+        struct document layer = document_of(q, &layer_kind, q->wanted, "");
+        registry_document_read(q->call->req, member, &layer, on_layer, q);
+        return true;
+    }
+    answer(q);
+    return true;
+}
+
 /* An attachment of an allowed image is old enough, but blocks hold. It allows no parts, which may be images.
  * True: the request is answered or continues with another read. */
 static bool follows_subject(struct ask *q, const struct repo *member, struct policy_named attachment,
@@ -399,8 +453,7 @@ static bool follows_subject(struct ask *q, const struct repo *member, struct pol
     attachment.released_ms = 1;
     if (e != OK || registry_judge(worker_of(req), member, &attachment, &why, &until_ms) != OK)
         return false;
-    answer(q);
-    return true;
+    return answer_if_text(q, member, json_object_get(facts, "layers"));
 }
 
 /* Judges one member's manifest. True: the request is answered or continues with another read. */

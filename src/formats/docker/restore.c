@@ -27,6 +27,7 @@ struct completion {
     struct oci_digest digest;
     struct format_needs needs, present; /* present: those of its needs that exist */
     const char *subject_list;           /* the referrers of its subject, or NULL */
+    const char *subject;                /* with subject_list: the path of that manifest */
     json_t *descriptor;
     size_t first_missing; /* the queue from here on is restored by the current commit */
 };
@@ -118,7 +119,7 @@ static void on_parsed(struct work *work)
     }
     c->first_missing = json_array_size(c->queue);
     for (unsigned i = 0; i < c->needs.count; i++) /* a signature does not bring its image back */
-        if (!c->needs.belongs_to || strcmp(c->needs.paths[i], c->needs.belongs_to) != 0)
+        if (!c->subject_list || strcmp(c->needs.paths[i], c->subject) != 0)
             need(c, repo, c->needs.paths[i]);
     if (c->is_manifest)
         companions_want(c, repo);
@@ -149,6 +150,7 @@ static void subject_read(struct completion *c)
 
     if (oci_manifest_parse(&c->step, c->data, c->size, NULL, &m, NULL) || !m.has_subject)
         return;
+    c->subject = manifest_path(&c->step, c->image, &m.subject);
     c->subject_list = referrers_path(&c->step, c->image, &m.subject);
     c->descriptor =
         json_in(&c->step, referrers_descriptor(&m, oci_digest_text(&c->step, &c->digest), c->size));

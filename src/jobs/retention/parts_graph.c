@@ -202,12 +202,15 @@ enum err parts_graph_link(struct parts_plan *plan, struct why *why)
     all->ended = on_read;
     all->arg = plan;
     names_link(plan);
-    for (unsigned i = 0; i < plan->count && e == OK; i++) {
+    for (unsigned i = 0; i < plan->count;
+         i++) { /* before the transfers, because it can change the open store */
         struct part_node *node = &plan->nodes[i];
         if (node->part.version)
-            subject_set(plan, node,
-                        file_identify(plan->arena, plan->judge->rules->type, node->part.path).belongs_to);
-        else if (!node->part.hidden)
+            subject_set(plan, node, judge_belongs_to(plan->judge, plan->arena, node->part.path));
+    }
+    for (unsigned i = 0; i < plan->count && e == OK; i++) {
+        struct part_node *node = &plan->nodes[i];
+        if (!node->part.version && !node->part.hidden)
             e = read_start(all, node, why);
         if (e == OK)
             e = judge_step(plan->judge, why);

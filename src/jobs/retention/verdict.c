@@ -10,6 +10,7 @@
 #include "pantera/base/budget.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/artifacts/attachment.h"
 #include "pantera/meta/policy/block.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/registry.h"
@@ -78,6 +79,26 @@ static struct file_identity role_of(const struct judge *j, struct arena *a, cons
     if (j->format)
         j->format->rules.identify(a, path, &identity);
     return identity;
+}
+
+/* An image can have the tag of a signature, so the content decides. A missing mark proves nothing, because
+ * the leader sets some marks later. A file that cannot be read keeps the role that its name gives it. */
+const char *judge_belongs_to(struct judge *j, struct arena *a, const char *path)
+{
+    const char *subject = role_of(j, a, path).belongs_to;
+    struct format_needs needs = { 0 };
+    struct artifact_row row;
+    struct buf content;
+    struct why why;
+
+    if (!subject || !j->format->needs || file_is_attachment(j->job->worker.reader, j->rules->repo_id, path) ||
+        !file_get(j, a, path, &row))
+        return subject;
+    if (judge_read(j, path, &row, &content, &why) == OK &&
+        (j->format->needs)(a, path, content.data, content.length, &needs))
+        subject = needs.belongs_to;
+    buf_free(&content);
+    return subject;
 }
 
 /* --- names in the package's document --- */
@@ -211,7 +232,7 @@ static void roles_apply(struct trial *t, struct verdict *v)
             file_add(t, v, &derived[k]);
         if (role.completed_by && !file_get(t->judge, t->arena, role.completed_by, &row))
             v->incomplete = true;
-        companion = companion && role.belongs_to;
+        companion = companion && role.belongs_to && judge_belongs_to(t->judge, t->arena, v->files[i]->path);
         v->belongs_to = companion ? role.belongs_to : NULL;
     }
 }

@@ -74,6 +74,8 @@ MUST_USE enum err judge_open(struct judge *j, const char *name, struct why *why)
 /* Reads a file of any repository into `ret`, which the caller frees, also after an error. */
 enum err judge_read(struct judge *j, const char *path, const struct artifact_row *row, struct buf *ret,
                     struct why *why);
+/* The path of the file that a version's file accompanies, or NULL. It may read the file. */
+const char *judge_belongs_to(struct judge *j, struct arena *a, const char *path);
 /* True if this file of the judged repository goes, unless another package needs it. */
 bool judge_dooms(struct judge *j, const char *package, const char *path);
 

@@ -39,13 +39,22 @@ void attachment_mark(struct txn *t, int64_t repo_id, const char *path, bool is_a
                      "isi", repo_id, path, (int64_t)is_attachment) == OK);
 }
 
-bool attachment_is_marked(struct txn *t, int64_t repo_id, const char *path)
+#define MARK_OF_FILE "SELECT 1 FROM attachment WHERE repo_id = ? AND path = ?"
+
+static bool mark_exists(struct sql *q, int64_t repo_id, const char *path)
 {
-    if (!txn_has(t, "attachment"))
-        return false;
-    struct sql *q = sql_txn(t, "SELECT 1 FROM attachment WHERE repo_id = ? AND path = ?");
     sql_bind(q, "is", repo_id, path);
     bool found = sql_row(q);
     sql_end(q);
     return found;
+}
+
+bool file_is_attachment(struct meta_reader *r, int64_t repo_id, const char *path)
+{
+    return reader_has(r, "attachment") && mark_exists(sql_read(r, MARK_OF_FILE), repo_id, path);
+}
+
+bool attachment_is_marked(struct txn *t, int64_t repo_id, const char *path)
+{
+    return txn_has(t, "attachment") && mark_exists(sql_txn(t, MARK_OF_FILE), repo_id, path);
 }

@@ -8,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+import image_group
 from backups import folder_storage, wait_job
 from fake_clock import backdate, stopped_replica
 from oci import (
@@ -165,6 +166,26 @@ def test_a_tag_takes_its_platforms_and_signatures_along(registry, rules):
     registry.push(sha(index).replace(":", "-") + ".sig", b"signature")
     registry.age()
     assert [item["version"] for item in registry.run_as_previewed(rules)] == ["1.0"]
+    assert registry.paths() == kept
+
+
+def test_an_image_is_not_kept_as_a_signature(registry):
+    def push(content, tag=None):
+        for blob in content.blobs:
+            push_blob(registry.client, "images/app", blob)
+        push_manifest(registry.client, "images/app", content.data, tag, content.kind)
+        return content
+
+    latest = push(image_group.image("latest"), "latest")
+    push(image_group.signature("signed"), latest.sig)
+    push(image_group.referrer(latest))
+    push(image_group.image("of an unknown kind", layers=["text/plain"]), latest.sig + "1")
+    kept = registry.paths()
+    push(image_group.image("by its tag"), latest.sig + "2")
+    platform = push(image_group.image("by its subject", subject=latest.descriptor))
+    push(image_group.index(platform, platform={"os": "linux", "architecture": "amd64"}), latest.sig + "3")
+    registry.age()
+    registry.run_as_previewed(OLD)
     assert registry.paths() == kept
 
 

@@ -11,6 +11,7 @@
 /* True if the repository has manifests or tags of this image, and all of them are marked. A manifest that a
  * proxy has fetched under the same name counts as marked. */
 bool image_has_only_attachments(struct meta_reader *r, int64_t repo_id, const char *image);
+bool file_is_attachment(struct meta_reader *r, int64_t repo_id, const char *path);
 
 /* For operations. */
 void attachment_mark(struct txn *t, int64_t repo_id, const char *path, bool is_attachment);

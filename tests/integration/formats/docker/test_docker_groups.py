@@ -2,16 +2,31 @@
 """What signatures and pushes do to the images of a group."""
 
 import base64
+import bz2
 import contextlib
+import gzip
 import json
 import os
 import subprocess
+import tarfile
 import time
 
 import pytest
 
-from image_group import LAYER, SIGNATURE, UNDATED, ImageGroup, image, index, referrer, signature
-from oci import expect, sha
+from image_group import (
+    CONFIG,
+    LAYER,
+    SIGNATURE,
+    UNDATED,
+    ImageGroup,
+    described,
+    image,
+    index,
+    made,
+    referrer,
+    signature,
+)
+from oci import expect, manifest, sha
 from pantera import PASSWORD, USER, Client, wait_until
 from tools import ROOT, TOOLS, script
 from upgrades import TODAY, replace, run_release
@@ -187,9 +202,26 @@ def test_a_copy_of_a_public_image_is_whole(group, run, client):
 def test_a_young_image_does_not_pass_for_an_attachment(make_node, upstream):
     group = ImageGroup(make_node(), upstream, cooldown={"duration": "P7D"})
     old, now = group.offer("a/web", image("old")), time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
-    mislabelled = group.offer("a/web", image("new", now, [SIGNATURE], subject=old.descriptor))
     group.offer("a/web", image("new", now, [SIGNATURE], Layers=[]), old.sig)
-    assert group.status("a/web", mislabelled.digest) == group.status("a/web", old.sig) == 403
+    assert group.status("a/web", old.sig) == 403
+
+    def statuses(layers, config_type=CONFIG, absent=0):
+        config = json.dumps({"created": now}).encode()
+        labelled = [described(layer, SIGNATURE) for layer in layers]
+        data = manifest(described(config, config_type), labelled, subject=old.descriptor)
+        tag = old.sig + sha(data)[-8:]
+        group.offer("a/web", made(data, [config, *layers[absent:]]), tag)
+        return {group.status("a/web", reference) for reference in (tag, sha(data))}
+
+    archive, texts = tarfile.TarInfo("{}").tobuf(), [b'{"n": %d}\n' % n for n in range(65)]
+    for layer in (archive, gzip.compress(archive), bz2.compress(archive)):
+        assert statuses([texts[0], layer]) == statuses([layer], "application/octet-stream") == {403}
+    assert statuses([b"upstream lacks this"], absent=1) == statuses(texts) == {403}
+    assert statuses(texts[:64]) == {200}
+    assert expect(group.admin, "GET", f"/v2/all/a/web/blobs/{sha(texts[0])}", 200).body == texts[0]
+    young = image("young", now)
+    statuses([young.data])
+    expect(group.admin, "GET", f"/v2/all/a/web/blobs/{young.digest}", 404)
 
 
 def test_the_copy_of_a_public_image_claims_the_name_with_its_tag(group):
