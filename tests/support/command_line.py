@@ -26,6 +26,7 @@ class Cli:
 
     def __init__(self, home, url=None):
         self.home, self.url = str(home), url
+        self.folder = self.home  # where the commands run
         self.variables = {}  # for every command
         os.makedirs(self.home, exist_ok=True)
         self.program = os.path.join(self.home, "pantera")
@@ -41,7 +42,7 @@ class Cli:
     def start(self, *words, env=None):
         return subprocess.Popen([self.program, *words], env=self.environment(env or {}), text=True,
                                 stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-                                cwd=self.home, start_new_session=True)
+                                cwd=self.folder, start_new_session=True)
 
     def __call__(self, *words, code=OK, stdin="", env=None):
         for n in (1, 2):

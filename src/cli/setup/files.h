@@ -19,7 +19,7 @@ bool setup_file_write(struct cli *cli, const char *path, const char *text, bool 
 /* --- locks.c --- */
 
 /* Prints the note for each of its lock files that names another host. Other steps have no lock files. */
-void setup_locks_warn(struct cli *cli, const json_t *note, const char *own_host);
+void setup_locks_warn(const json_t *note, const char *own_host);
 
 /* --- scope.c --- */
 

@@ -64,7 +64,9 @@ static void stage_print(const struct setup *s, FILE *out, const char *stage, con
     size_t i;
 
     json_array_foreach (json_object_get(s->client, stage), i, step) {
-        if (merge_has_item(done, step))
+        bool is_warning =
+            done && json_object_get(step, "locks"); /* setup_locks_warn prints it if it applies */
+        if (is_warning || merge_has_item(done, step))
             continue;
         if (!begun)
             (void)fprintf(out, "\n## %s\n", stage);
@@ -303,7 +305,7 @@ static int setup_apply(struct setup *s, const json_t *needed, bool publish)
     (void)fflush(stdout);
     const json_t *configure = json_object_get(s->client, "configure");
     for (size_t i = 0; i < json_array_size(configure); i++)
-        setup_locks_warn(cli, json_array_get(configure, i), s->host);
+        setup_locks_warn(json_array_get(configure, i), s->host);
     return CLI_OK;
 }
 

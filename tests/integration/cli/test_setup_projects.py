@@ -10,31 +10,42 @@ import shlex
 import subprocess
 import zipfile
 from pathlib import Path
+from urllib.parse import quote
 
 import pytest
 
 import pydist
 from command_line import Cli
+from drivers import FORMATS
 from maven_kit import QUICK
 from npm_clients import COMMANDS
 from npm_kit import tgz
-from tools import script
+from tools import helm_program, script
 from upstream import Upstream
 
 
 class Project:
-    """Its folder is also its owner's home. `old` is the registry that it was made for."""
+    """`old` is the registry that it was made for."""
 
-    def __init__(self, admin, folder, old):
-        self.admin, self.folder, self.old = admin, folder, old
-        self.cli = Cli(folder, f"http://127.0.0.1:{admin.node.api_port}").login()
+    def __init__(self, admin, home, old):
+        self.admin, self.folder, self.old = admin, home / "app", old
+        self.cli = Cli(home, f"http://127.0.0.1:{admin.node.api_port}").login()
+        self.folder.mkdir()
+        self.cli.folder = self.folder
+        # The proxy refuses, so no client reaches a public registry.
+        self.cli.variables = {"HOME": str(home), "PATH": os.environ["PATH"], "NO_UPDATE_NOTIFIER": "1",
+                              "https_proxy": old.url, "no_proxy": "127.0.0.1"}
+        self.old_url = old.url
+
+    def use(self, programs, **variables):
+        self.cli.variables |= {"PATH": f"{programs}:{self.cli.variables['PATH']}", **variables}
 
     def write(self, name, text):
         (self.folder / name).parent.mkdir(exist_ok=True)
         (self.folder / name).write_text(text)
 
     def run(self, command, succeeds=True):
-        env = {"HOME": str(self.folder), "PATH": os.environ["PATH"], "NO_UPDATE_NOTIFIER": "1"}
+        env = self.cli.variables
         done = subprocess.run(["sh", "-c", command], cwd=self.folder, env=env, capture_output=True, text=True,
                               check=False, timeout=300)
         assert (done.returncode == 0) == succeeds, done.stdout + done.stderr
@@ -42,10 +53,24 @@ class Project:
 
     def set_up(self, client, kind, path):
         """Returns the commands in its warnings."""
-        repo = {"type": f"{kind}-proxy", "storage": "default", "remotes": [{"url": self.old.url + path}]}
+        repo = {"type": f"{kind}-proxy", "storage": "default", "remotes": [{"url": self.old_url + path}]}
         self.admin.must("PUT", "/repositories/all", {"repo": repo})
         self.cli("setup", client, "all")
         return re.findall(r"warning: .*`(.*)`", self.cli.err)
+
+    def convert(self, *set_up):
+        """Follows the warnings until none is left."""
+        conversions = self.set_up(*set_up)
+        assert conversions
+        for conversion in conversions:
+            self.run(conversion)
+        self.set_up(*set_up)
+        assert " leads to " not in self.cli.err
+
+    def obeys_block(self, install, package, refusal="403"):
+        self.run(install)
+        self.block(package)
+        assert refusal in self.run(install, succeeds=False)
 
     def block(self, package):
         self.admin.must("POST", "/blocks", {"package": package, "reason": "steals tokens"})
@@ -57,48 +82,155 @@ def _project(make_node, tmp_path):
         yield Project(make_node().admin(), tmp_path / "home", old)
 
 
-FROZEN = {"npm": "ci --no-audit", "yarn": "install --frozen-lockfile", "bun": "install --frozen-lockfile"}
+@pytest.fixture(name="old_repository")
+def _old_repository(project, make_node):
+    """Puts version 1.0.0 of a package on another node, and returns the address of its repository."""
+    def make(kind, package):
+        admin = make_node().admin()
+        admin.must("PUT", "/repositories/old", {"repo": {"type": kind, "storage": "default"}})
+        admin.put_role("anonymous", {"adapter_basic_permissions": {"old": ["read"]}})
+        admin.must("POST", "/roles/anonymous/enable")
+        driver = next(driver for driver in FORMATS if driver.name == kind)
+        assert driver.publish(admin, "old", package, "1.0.0").status < 300
+        project.old_url = f"http://127.0.0.1:{admin.node.port}/old"
+        return project.old_url
+    return make
 
 
-@pytest.mark.parametrize("client", [pytest.param(c, marks=[pytest.mark.long] * (c != "npm")) for c in FROZEN])
-def test_a_lock_file_of_an_npm_client_is_converted(project, client):
+NPMRC = "registry={0}\n@acme:registry={0}\nalways-auth=true\naudit=false\n"
+YARNRC = """npmRegistryServer: "{0}"
+unsafeHttpWhitelist: [127.0.0.1]
+npmMinimalAgeGate: 0
+enableTelemetry: false
+"""
+WORKSPACE = "registries:\n  default: {0}\n  '@acme': {0}\n"
+NPM_PROJECTS = [("npm", ".npmrc", NPMRC), ("yarn", ".npmrc", NPMRC), ("berry", ".yarnrc.yml", YARNRC),
+                ("bun", ".npmrc", NPMRC), ("pnpm", ".npmrc", NPMRC),
+                ("pnpm", "pnpm-workspace.yaml", WORKSPACE)]
+FROZEN = {"npm": "ci", "berry": "install --immutable"}
+
+
+@pytest.mark.parametrize("client, file, settings", [
+    pytest.param(*row, id=f"{row[0]}-{row[1]}", marks=[pytest.mark.long] * (row[0] != "npm"))
+    for row in NPM_PROJECTS])
+def test_a_project_of_an_npm_client_is_converted(project, client, file, settings):
+    """The archives are not below the registry's address, so every client notes theirs in its lock file."""
     names, program = ("left", "@acme/right"), shlex.join(COMMANDS[client]())
     for name in names:
-        path = f"npm/{name}/-/{name.split('/')[-1]}-1.0.0.tgz"
+        path = f"files/{name}/-/{name.split('/')[-1]}-1.0.0.tgz"
         data = project.old.files[path] = tgz(name, "1.0.0")
         dist = {"tarball": f"{project.old.url}/{path}", "shasum": hashlib.sha1(data).hexdigest()}
         version = {"name": name, "version": "1.0.0", "dist": dist}
-        index = {"name": name, "versions": {"1.0.0": version}, "dist-tags": {"latest": "1.0.0"}}
+        index = {"name": name, "versions": {"1.0.0": version}, "dist-tags": {"latest": "1.0.0"},
+                 "time": {"1.0.0": "2020-01-01T00:00:00Z"}}
         for slash in ("/", "%2f", "%2F"):
             project.old.files["npm/" + name.replace("/", slash)] = json.dumps(index).encode()
     project.write("package.json", json.dumps({"dependencies": dict.fromkeys(names, "1.0.0")}))
-    project.write(".npmrc", f"registry={project.old.url}/npm/\nalways-auth=true\naudit=false\n")
+    project.write(file, settings.format(f"{project.old.url}/npm/"))
     project.write(".yarnrc", "disable-self-update-check true\n")
     project.run(f"{program} install")
-    [conversion] = project.set_up("npm", "npm", "/npm")
-    project.run(conversion)
-    assert project.set_up("npm", "npm", "/npm") == []
-    install = f"rm -rf node_modules .npm .bun cache && YARN_CACHE_FOLDER=cache {program} {FROZEN[client]}"
-    project.run(install)
-    project.block("npm:@acme/right")
-    assert "403" in project.run(install, succeeds=False)
+    project.convert({"berry": "yarn", "yarn": "npm"}.get(client, client), "npm", "/npm")
+    install = (f"rm -rf node_modules .yarn cache ~/.npm ~/.bun ~/.yarn ~/.cache ~/.local && "
+               f"YARN_CACHE_FOLDER=cache {program} {FROZEN.get(client, 'install --frozen-lockfile')}")
+    project.obeys_block(install, "npm:@acme/right")
+
+
+def offer_wheel(old, folder):
+    wheel = Path(pydist.wheel(str(folder), "left", "1.0"))
+    old.files[wheel.name] = wheel.read_bytes()
+    old.files["simple/left/"] = f'<a href="/{wheel.name}">{wheel.name}</a>'.encode()
+    old.headers["simple/left/"] = {"Content-Type": "text/html"}
+
+
+PYPROJECT = '[project]\nname = "app"\nversion = "1"\nrequires-python = ">=3.9"\ndependencies = ["left"]\n'
+PYTHON_PROJECTS = {
+    "uv": ("pyproject.toml", PYPROJECT + "[[tool.uv.index]]", "lock", "sync --frozen"),
+    "poetry": ("pyproject.toml", PYPROJECT + "[[tool.poetry.source]]", "lock", "install --no-root"),
+    "pdm": ("pyproject.toml", PYPROJECT + "[[tool.pdm.source]]", "lock -S static_urls", "sync --no-self"),
+    "pipenv": ("Pipfile", '[packages]\nleft = "*"\n[[source]]\nverify_ssl = false', "lock", "sync"),
+}
 
 
 @pytest.mark.long
-def test_the_lock_file_of_uv_is_converted(project, tmp_path):
-    wheel, uv = Path(pydist.wheel(str(tmp_path), "left", "1.0")), f"PATH={script('python-clients')}:$PATH"
-    project.old.files |= {wheel.name: wheel.read_bytes(),
-                          "simple/left/": f'<a href="/{wheel.name}">{wheel.name}</a>'.encode()}
-    project.old.headers["simple/left/"] = {"Content-Type": "text/html"}
-    project.write("pyproject.toml", '[project]\nname = "app"\nversion = "1"\ndependencies = ["left"]\n')
-    project.run(f"{uv} uv lock --default-index {project.old.url}/simple")
-    [conversion] = project.set_up("uv", "pypi", "/simple")
-    project.run(f"{uv} {conversion}")
-    assert project.set_up("uv", "pypi", "/simple") == []
-    install = f"rm -rf .venv && {uv} uv sync --frozen --no-cache"
-    project.run(install)
-    project.block("pypi:left")
-    assert "403" in project.run(install, succeeds=False)
+@pytest.mark.parametrize("client", PYTHON_PROJECTS)
+def test_a_python_project_is_converted(project, tmp_path, client):
+    offer_wheel(project.old, tmp_path)
+    file, text, lock, install = PYTHON_PROJECTS[client]
+    project.use(script("python-clients", client), PDM_CHECK_UPDATE="0", POETRY_KEYRING_ENABLED="false")
+    project.write(file, f'{text}\nname = "old"\nurl = "{project.old.url}/simple/"\n')
+    project.run(f"PDM_IGNORE_STORED_INDEX=1 {client} {lock}")
+    project.convert("uv" if client == "uv" else "pip", "pypi", "/simple")
+    project.obeys_block(f"rm -rf .venv ~/.cache ~/.local && {client} {install}", "pypi:left", "left")
+
+
+CSPROJ = """<Project Sdk="Microsoft.NET.Sdk">
+  <PropertyGroup><TargetFramework>net10.0</TargetFramework></PropertyGroup>
+  <ItemGroup><PackageReference Include="left" Version="1.0.0" /></ItemGroup>
+</Project>"""
+NUGET_CONFIG = """<configuration>
+  <packageSources>
+    <clear />
+    <add key="old" value="{}/index.json" allowInsecureConnections="true" />
+  </packageSources>
+  <packageSourceMapping>
+    <packageSource key="old"><package pattern="*" /></packageSource>
+  </packageSourceMapping>
+</configuration>"""
+
+
+@pytest.mark.long
+def test_a_dotnet_project_that_clears_the_sources_is_converted(project, old_repository):
+    quiet = ("CLI_TELEMETRY_OPTOUT", "SYSTEM_GLOBALIZATION_INVARIANT", "CLI_WORKLOAD_UPDATE_NOTIFY_DISABLE")
+    project.use(script("conda-install", "dotnet-10", "dotnet-sdk=10") + "/../lib/dotnet",
+                DOTNET_GENERATE_ASPNET_CERTIFICATE="false", **{f"DOTNET_{name}": "true" for name in quiet})
+    project.write("app.csproj", CSPROJ)
+    project.write("NuGet.config", NUGET_CONFIG.format(old_repository("nuget", "left")))
+    restore = "rm -rf obj ~/.nuget/packages ~/.local && dotnet restore --disable-build-servers"
+    project.run(f"{restore} --use-lock-file")
+    project.convert("dotnet", "nuget", "/index.json")
+    project.obeys_block(f"{restore} --locked-mode", "nuget:left", "left")
+
+
+@pytest.mark.long
+def test_a_composer_project_is_converted(project, old_repository):
+    manifest = {"require": {"acme/left": "*"}, "config": {"secure-http": False}}
+    sources = [{"type": "composer", "url": old_repository("php", "acme/left")}, {"packagist": False}]
+    project.write("composer.json", json.dumps(manifest | {"repositories": sources}))
+    project.run("composer -n install")
+    project.set_up("composer", "php", "")
+    assert "composer.json leads to" in project.cli.err
+    project.write("composer.json", json.dumps(manifest))
+    project.convert("composer", "php", "")
+    project.obeys_block("rm -rf vendor && composer -n --no-cache install", "php:acme/left")
+
+
+@pytest.mark.long
+def test_a_bundler_project_is_converted(project, old_repository):
+    project.write("Gemfile", f"source '{old_repository('gem', 'left')}'\ngem 'left'\n")
+    project.run("bundle lock")
+    project.convert("bundler", "gem", "")
+    project.obeys_block("rm -rf gems && BUNDLE_PATH=gems BUNDLE_FROZEN=1 bundle install", "gem:left", "left")
+
+
+@pytest.mark.long
+def test_a_chart_is_converted(project, old_repository):
+    project.use(os.path.dirname(helm_program()))
+    needs = f"- name: left\n  version: 1.0.0\n  repository: {old_repository('helm', 'left')}\n"
+    project.write("Chart.yaml", f"apiVersion: v2\nname: app\nversion: 1.0.0\ndependencies:\n{needs}")
+    project.run("helm dependency update")
+    project.convert("helm", "helm", "")
+    project.obeys_block("rm -rf charts && helm dependency build", "helm:left", "entry not found")
+
+
+@pytest.mark.long
+def test_an_explicit_conda_environment_is_converted(project, old_repository):
+    project.use(script("conda-install", "micromamba", "micromamba=2"),
+                MAMBA_ROOT_PREFIX=f"{project.folder}/root")
+    create = "rm -rf root ~/.mamba/pkgs && micromamba create -y -n app"
+    project.run(f"{create} --override-channels -c {old_repository('conda', 'left')} left")
+    project.run("micromamba env export -n app --explicit > explicit.txt")
+    project.convert("micromamba", "conda", "")
+    project.obeys_block(f"{create} -f explicit.txt", "conda:left")
 
 
 def offer_jar(old, folder, group, name):
@@ -136,19 +268,46 @@ def test_gradle_asks_here_first_and_keeps_the_projects_repositories(project, dec
     project.write("settings.gradle", settings)
     project.write("build.gradle", BUILD + repositories * (declared_in == "build"))
     project.set_up("gradle", "maven", "/public")
-    build = (f"rm -rf .gradle/caches/modules-2 && PATH={script('conda-install', 'gradle', 'gradle=9')}:$PATH "
+    build = ("rm -rf ~/.gradle/caches/modules-2 && "
+             f"PATH={script('conda-install', 'gradle', 'gradle=9')}:$PATH "
              f"JAVA_TOOL_OPTIONS='{QUICK}' gradle --no-daemon -q -g $HOME/.gradle fetch")
     assert "vendor-1.jar" in project.run(build)
     project.block("maven:" + ":".join(blocked))
     assert ":".join(blocked) in project.run(build, succeeds=False)
 
 
-@pytest.mark.parametrize("client, kind, name, line", [
-    ("uv", "pypi", "requirements.txt", "-i {}"), ("yarn", "npm", ".yarnrc", 'registry "{}"')])
-def test_a_projects_own_registry_is_named_without_its_password(project, client, kind, name, line):
-    project.write(name, line.format("https://ann:secret@old.example/all"))
-    project.set_up(client, kind, "/simple")
-    assert f"{name} leads to old.example." in project.cli.err and "secret" not in project.cli.err
+OLD = "https://ann:secret@old.example/all"
+FILES = [  # the client, its format, a file, its text, and where that leads
+    ("uv", "pypi", "requirements-dev.txt", f"-i {OLD}", "old.example"),
+    ("pip", "pypi", "requirements.txt", f"  # {OLD}\nleft  # see {OLD}", None),
+    ("pip", "pypi", "poetry.lock", '[[package]]\nname = "left"', "other sources"),
+    ("pip", "pypi", "pyproject.toml", "[tool.pdm]", "other sources"),
+    ("pip", "pypi", "pyproject.toml", f'[project.urls]\nurl = "{OLD}"', None),
+    ("yarn", "npm", ".yarnrc", f'registry "{OLD}"', "old.example"),
+    ("yarn", "npm", ".yarnrc.yml", f'npmPublishRegistry: "{OLD}"', None),
+    ("yarn", "npm", "yarn.lock", f'"a@npm:1::__archiveUrl={quote(OLD, safe="")}"', "old.example"),
+    ("bun", "npm", "bunfig.toml", f'[install]\nregistry = {{ url = "{OLD}" }}', "old.example"),
+    ("dotnet", "nuget", "nuget.config", "<packageSources>\r\n<clear/></packageSources>", "other sources"),
+    ("dotnet", "nuget", "lib/lib.fsproj", f"<RestoreSources>\n{OLD}</RestoreSources>", "old.example"),
+    ("composer", "php", "composer.lock", json.dumps({"source": {"type": "git", "url": OLD}}), None),
+    ("conda", "conda", "conda-lock.yml", f"  url: {OLD}/linux-64/left-1-0.conda", "old.example"),
+    ("conda", "conda", "environment.yml", "channels:\n- public", "other sources"),
+    ("cargo", "cargo", ".cargo/config.toml", f'registry = "sparse+{OLD}"', "old.example"),
+    ("maven", "maven", ".mvn/maven.config", "--settings=ours.xml", "other sources"),
+    ("gradle", "maven", "build.gradle.kts", "repositories { exclusiveContent {} }", "other sources"),
+]
+
+
+def test_a_projects_own_sources_are_named_without_their_passwords(project):
+    for client, kind, name, text, destination in FILES:
+        repo = {"type": f"{kind}-proxy", "storage": "default", "remotes": [{"url": project.old.url}]}
+        project.admin.must("PUT", f"/repositories/all-{kind}", {"repo": repo})
+        project.write(name, text)
+        project.cli("setup", client, f"all-{kind}")
+        warnings = re.findall(r"warning: (.*?)(?:\. |\n)", project.cli.err)
+        assert warnings == [f"{name} leads to {destination}"] * bool(destination)
+        assert "secret" not in project.cli.err
+        (project.folder / name).unlink()
 
 
 def test_a_pypi_remote_without_its_last_folder_gets_a_warning(project):
