@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "api/artifacts/artifacts.h"
+#include "api/artifacts/package_contents.h"
 #include "api/internal.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
@@ -26,6 +27,7 @@ struct package_listing {
     struct arena *arena;
     struct meta_reader *reader;
     struct offers *offers;
+    struct findings_cache *findings;
     const struct reach *reach;
     const char *type, *prefix, *after;
     int64_t *members;
@@ -145,8 +147,14 @@ static void row_merge(struct package_listing *l, struct package_row *all, struct
 static void findings_add(const struct package_listing *l, const struct package_row *row, json_t *item)
 {
     struct arena *a = l->arena;
+    const struct row_contents contents = { l->reader, l->findings, l->reach,   l->latest_member,
+                                           l->type,   row->name,   row->latest };
 
-    if (!*row->latest || !offers_from_proxy(l->offers, l->reader, l->latest_member))
+    if (*type_versions(l->type) || !offers_from_proxy(l->offers, l->reader, l->latest_member)) {
+        package_row_contents_add(&contents, item);
+        return;
+    }
+    if (!*row->latest)
         return;
     const char *type = arena_printf(a, "%s-proxy", type_family(a, l->type));
     struct findings found =
@@ -163,6 +171,7 @@ static void listing_run(struct search_job *j, struct meta_reader *r)
     char time[32];
 
     l->reader = r;
+    l->findings = findings_cache_new(r, l->arena);
     for (unsigned i = 0; i < l->member_count; i++)
         member_read(l, l->members[i]);
     if (l->count)
@@ -171,6 +180,7 @@ static void listing_run(struct search_job *j, struct meta_reader *r)
         struct twins twins = twins_find(l, &l->rows[at]);
         struct package_row all = l->rows[at].row;
         all.latest = "";
+        l->latest_member = l->rows[at].member_id;
         while (at < l->count && strcmp(l->rows[at].row.name, all.name) == 0)
             row_merge(l, &all, l->rows[at++]);
         for (unsigned i = 0; i < twins.count; i++)

@@ -9,12 +9,14 @@
 #include <unistd.h>
 
 #include "api/artifacts/artifacts.h"
+#include "api/artifacts/package_contents.h"
 #include "api/internal.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/base/work.h"
+#include "pantera/format/inventory.h"
 #include "pantera/format/view.h"
 #include "pantera/http/tether.h"
 #include "pantera/meta/accounts/trust.h"
@@ -252,6 +254,25 @@ static void findings_add(struct http_request *req, const struct repo *member, co
     }
 }
 
+static void contents_note(struct http_request *req, const struct repo *member, const struct view *v)
+{
+    const char *version;
+    json_t *item;
+
+    if (*type_versions(member->type)) {
+        json_object_foreach (v->versions, version, item)
+            if (*version)
+                version_contents_note(item, member->id,
+                                      contents_image_path(worker_of(req)->reader, &req->arena, member->id,
+                                                          v->package, version));
+        return;
+    }
+    for (unsigned i = 0; repository_kind(member) == REPO_LOCAL && i < v->file_count; i++)
+        if (inventory_is_named_like_sbom(v->files[i].path))
+            version_contents_note(json_object_get(v->versions, v->files[i].version), member->id,
+                                  v->files[i].path);
+}
+
 static const char *text_of(const void *item, const char *key)
 {
     const char *text = json_string_value(json_object_get(*(json_t *const *)item, key));
@@ -438,6 +459,8 @@ static json_t *page_make(struct http_request *req, const struct repo *asked, con
     tags_add(v, about->tags);
     blocks_add(req, member, v);
     findings_add(req, member, v);
+    if (!v->brief)
+        contents_note(req, member, v);
     if (!json_object_size(v->versions))
         return NULL;
     const char *holder = may_see(principal_of(req), member->name) ? member->name : asked->name;
@@ -460,6 +483,17 @@ static enum version_claim page_claim(const json_t *page)
 
 static bool member_knows(struct http_request *req, const struct repo *member, struct view *v);
 static bool member_next(struct http_request *req, struct view *v);
+
+static void on_contents_added(struct http_request *req, void *arg)
+{
+    const struct view *v = arg;
+    const struct repo *member = repo_ref_get(worker_of(req)->registry, &v->holder);
+
+    if (member)
+        reply_with_contents(req, member, v, json_incref(v->page));
+    else
+        artifacts_missing(req, v->package);
+}
 
 static void on_about(struct http_request *req, const struct releases *about, void *arg)
 {
@@ -492,7 +526,7 @@ static void on_about(struct http_request *req, const struct releases *about, voi
     json_t *sorted = versions_sort(&req->arena, v->rules, json_object_get(v->page, "versions"));
     json_object_set_new(v->page, "versions", sorted);
     set_text(v->page, "latest", v->version ? NULL : latest_of(v->rules, sorted));
-    reply_with_contents(req, member, v, json_incref(v->page));
+    package_page_contents_add(req, v->page, v->version != NULL, on_contents_added, v);
 }
 
 static void on_images(struct http_request *req, json_t *images, void *arg)

@@ -189,6 +189,13 @@ static void waiver_created(struct http_request *req, json_t *result)
                          waived_packages(req, json_get_text(req->call->body, "advisory"))));
 }
 
+static bool has_rule(struct http_request *req, const char *name)
+{
+    const struct repo *repo = registry_repo(worker_of(req)->registry, name);
+
+    return repo && json_get_nested(repo->config, "repo.advisories");
+}
+
 void waivers_post(struct http_request *req)
 {
     json_t *body = req->call->body;
@@ -203,8 +210,9 @@ void waivers_post(struct http_request *req)
         return;
     json_object_set_new(body, "advisory", json_string(advisory));
     struct findings found = findings_of_advisory(worker_of(req)->reader, &req->arena, advisory);
-    if (repo && !type_is_proxy(row.type))
-        reply_fail_text(req, ERR_BAD_REQUEST, "'repo' must be a proxy, because only proxies have such rules");
+    if (repo && !type_is_proxy(row.type) && !has_rule(req, repo))
+        reply_fail_text(req, ERR_BAD_REQUEST,
+                        "'repo' must be a proxy, or a target of promotions with a rule for advisories");
     else if (found.count && found.items->is_malware)
         reply_fail_text(req, ERR_BAD_REQUEST,
                         "a waiver does not lift the block of malware; release the version");

@@ -107,6 +107,9 @@ void meta_reader_close(struct meta_reader *r);
 /* While it is on, queries share one transaction until the next commit, which saves two system calls each.
  * They see what they would see without it. Turn it off before the thread waits. */
 void meta_reader_share(struct meta_reader *r, bool share);
+/* Between these two calls, all reads of `r` see the same snapshot. Pairs can be nested. */
+void sql_snapshot_begin(struct meta_reader *r);
+void sql_snapshot_end(struct meta_reader *r);
 uint64_t meta_reader_applied(struct meta_reader *r);
 int meta_reader_schema(struct meta_reader *r); /* the version of the cluster (base/release.h) */
 /* True if the operator has removed node `id` and has not added it again (operations "member.exclude" and

@@ -11,6 +11,7 @@
 #include "pantera/base/budget.h"
 #include "pantera/base/buf.h"
 #include "pantera/base/log.h"
+#include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 
 #define REPLACEMENT "\xef\xbf\xbd" /* U+FFFD */
@@ -221,4 +222,16 @@ bool json_has_text(const json_t *list, const char *text)
             return true;
     }
     return false;
+}
+
+const char *json_keys_text(struct arena *a, json_t *object, size_t shown_max)
+{
+    struct strbuf text = strbuf_in(a);
+    size_t shown = 0;
+
+    for (void *at = json_object_iter(object); at && shown < shown_max; at = json_object_iter_next(object, at))
+        strbuf_printf(&text, "%s%s", shown++ ? ", " : "", json_object_iter_key(at));
+    if (shown < json_object_size(object))
+        strbuf_printf(&text, " and %zu more", json_object_size(object) - shown);
+    return text.text;
 }

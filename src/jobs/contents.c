@@ -14,7 +14,7 @@
 #include "pantera/base/work.h"
 #include "pantera/format/inventory.h"
 #include "pantera/jobs.h"
-#include "pantera/meta/artifacts/contents_queue.h"
+#include "pantera/meta/contents/queue.h"
 #include "pantera/registry.h"
 #include "pantera/registry/stage.h"
 
@@ -93,8 +93,10 @@ static void inventory_batch(const struct file_inventory *v)
             json_array_append(items, json_array_get(v->items, at++));
         batch_add(json_pack("{s:o}", "items", items), rows);
     }
-    batch_add(json_pack("{s:s, s:O, s:b}", "kind", kinds[v->kind], "links", v->links, "attachment",
-                        v->is_attachment),
+    batch_add(json_pack("{s:s, s:O, s:O, s:b, s:s, s:I, s:s}", "kind", kinds[v->kind], "links", v->links,
+                        "platforms", v->platforms, "attachment", v->is_attachment, "families",
+                        contents_families(v->arena, v->items), "dropped", (json_int_t)v->dropped, "tool",
+                        v->tool),
               1 + json_array_size(v->links));
 }
 
@@ -158,16 +160,32 @@ static void file_open_next(void)
                                                      .format = arena_strdup(current.arena, repo->format),
                                                      .repo = file->repo,
                                                      .path = file->path };
-        registry_fd(current.worker, repo, file->path, (int64_t)FILE_MOST, on_file_open, NULL);
+        registry_fd(current.worker, repo, contents_source(current.worker->reader, current.arena, file),
+                    (int64_t)FILE_MOST, on_file_open, NULL);
         return;
     }
     results_store(current.run);
 }
 
+static json_t *file_json(const struct content_file *file)
+{
+    return json_pack("{s:I, s:s}", "repo_id", (json_int_t)file->repo_id, "path", file->path);
+}
+
+/* What an older release has read stays in the answers until just before the file is read again. */
 static void files_read(struct periodic_run *run)
 {
     current.count =
         contents_due(current.worker->reader, current.arena, clock_wall_ms(), ROUND_FILES, current.files);
+    json_t *outdated = json_in(current.arena, json_array());
+    for (unsigned i = 0; i < current.count; i++)
+        if (current.files[i].has_old_items)
+            json_array_append_new(outdated, file_json(&current.files[i]));
+    if (json_array_size(outdated)) {
+        periodic_propose(run, "contents.queue", json_pack("{s:O, s:b}", "files", outdated, "anew", true),
+                         files_read);
+        return;
+    }
     current.until_ms = clock_mono_ms() + (current.has_new_files ? BUSY_ROUND_MS : ROUND_MS);
     current.batches = json_in(current.arena, json_array());
     file_open_next();
@@ -186,8 +204,7 @@ static unsigned files_choose(int64_t *cursor, json_t *wanted)
     for (unsigned i = 0; i < count; i++) {
         *cursor = files[i].id;
         if (inventory_wanted(&a, files[i].type, files[i].path))
-            json_array_append_new(wanted, json_pack("{s:I, s:s}", "repo_id", (json_int_t)files[i].repo_id,
-                                                    "path", files[i].path));
+            json_array_append_new(wanted, file_json(&files[i]));
     }
     arena_release(&a);
     return count;

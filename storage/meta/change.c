@@ -62,6 +62,8 @@ static const struct watched {
     UNCACHED("advisory"), UNCACHED("advisory_alias"), UNCACHED("advisory_source"), UNCACHED("advisory_match"),
     UNCACHED("audit"), UNCACHED("audit_anchor"), UNCACHED("counter"), UNCACHED("deleted_artifact"),
     UNCACHED("content_file"), UNCACHED("content_item"), UNCACHED("content_link"), UNCACHED("content_package"),
+    UNCACHED("content_image"), UNCACHED("content_kept"), UNCACHED("content_unmatched"),
+    UNCACHED("advisory_spelling"),
     UNCACHED("device_login"), UNCACHED("download"), UNCACHED("excluded_member"), UNCACHED("garbage"),
     UNCACHED("download_erasure"), UNCACHED("download_gap"), UNCACHED("download_record"),
     UNCACHED("download_reporter"), UNCACHED("downloader"),

@@ -288,12 +288,12 @@ struct arena *txn_arena(struct txn *t)
 void sql_snapshot_begin(struct meta_reader *r)
 {
     meta_reader_share(r, false);
-    reader_execute(r, "BEGIN");
+    reader_execute(r, "SAVEPOINT snapshot");
 }
 
 void sql_snapshot_end(struct meta_reader *r)
 {
-    reader_execute(r, "COMMIT");
+    reader_execute(r, "RELEASE snapshot");
 }
 
 const char *sql_like(struct arena *a, const char *q)

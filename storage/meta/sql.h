@@ -60,8 +60,5 @@ int64_t txn_now(const struct txn *t); /* the leader's wall clock, one value per 
 int64_t txn_settled(struct txn *t);   /* to delete old rows: pantera/meta/time.h */
 const struct seal_key *txn_seal_key(const struct txn *t);
 struct arena *txn_arena(struct txn *t); /* released after the operation */
-/* Between these two calls, all reads of `r` see the same snapshot. */
-void sql_snapshot_begin(struct meta_reader *r);
-void sql_snapshot_end(struct meta_reader *r);
 
 #endif

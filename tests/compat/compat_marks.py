@@ -22,7 +22,7 @@ WITHOUT_REQUEST = {
     "only a job or a sweep proposes it": [
         "job.run", "job.step", "job.end", "garbage.adopt", "retention.done", "deleted.lose", "repo.storage",
         "advisory.report", "advisory.match", "advisories",
-        "contents.queue", "contents.put", "contents.sweep",
+        "contents.queue", "contents.put", "contents.sweep", "contents.queue anew",
         "blob.move", "rewrite.step", "unchanged"],
     "it needs something that the older cluster cannot store": [
         "trust.put", "trust.delete", "trust.exchange", "trust.end", "token.add replaces",
@@ -42,7 +42,7 @@ REPOSITORY_VALUES = {
     "architectures": ["amd64"], "index_html": True, "repository": "acme", "upstream_signature": True,
     "accept_files": {"a/b/1/b-1.jar": "0" * 64}, "depth": 1, "host": "modules.example", "upload_to": "files",
     "advisories.refuse_from": "high", "advisories.refuse_unknown": True, "advisories.only_fixed": True,
-    "advisories.only_unused": True, "offline": True,
+    "advisories.only_unused": True, "advisories.refuse_unknown_contents": True, "offline": True,
     "deny_upstream": ["corp-*"], "cache.metadata.grace": "1m", "cache.keep_vanished": True, "quota": 10**9,
     "retention": [{"keep_versions": 5}], "keep_deleted": "14d", "write_policy": "once",
     "write_policy_except": ["latest"], "expiring_paths": ["APKINDEX.tar.gz"],
@@ -127,6 +127,8 @@ def written(address):
         ("operation", ["advisory.import"], "POST", "/advisory-imports", {"records": [{"id": "GHSA-1"}]}),
         ("setting", ["advisories sources", "advisories interval"], "PUT", "/settings/advisories",
          {"sources": [], "interval": "2h"}),
+        ("operation", ["scan.add", "scan.store"], "PUT", "/scans/sha256:" + "0" * 64,
+         {"bomFormat": "CycloneDX"}),
         ("operation", ["read_only.put"], "PUT", "/read-only", {"reason": "moving"}),
         ("operation", ["read_only.delete"], "DELETE", "/read-only"),
         ("operation", ["signing_key.replace"], "POST", "/auth/signing-key", {}),

@@ -53,3 +53,26 @@ def _(s):
         match["advisory"] for match in s.expect(200, "GET", "/advisory-matches").json()["items"]
     ]
     s.expect(400, "GET", "/advisory-matches?days=0")
+
+
+@case("POST /affected", "200; 400")
+def _(s):
+    questions = [{"q": "npm:never", "versions": "^1"}, {"q": "npm:a@what?"}, {"q": imported(s)}]
+    answer = s.expect(200, "POST", "/affected", {"questions": questions}).json()
+    assert (answer["verdict"], len(answer["packages"])) == ("none_found", 2)
+    assert [problem["index"] for problem in answer["problems"]] == [1]
+    s.expect(400, "POST", "/affected", {"questions": []})
+
+
+@case("GET /scans/due", "200; 400, 404")
+def _(s):
+    assert s.expect(200, "GET", "/scans/due?image=nonexistent").json()["items"] == []
+    s.expect(400, "GET", "/scans/due?max_age=soon")
+    s.expect(404, "GET", "/scans/due?repository=nonexistent")
+
+
+@case("PUT /scans/:digest", "200; 400")
+def _(s):
+    report = {"bomFormat": "CycloneDX", "components": [{"purl": "pkg:npm/a@1.0.0"}]}
+    assert s.expect(200, "PUT", "/scans/sha256:" + "0" * 64, report).json()["components"] == 1
+    s.expect(400, "PUT", "/scans/latest", report)

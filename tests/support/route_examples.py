@@ -270,6 +270,10 @@ class Scene:
         return wait_until("a delivery", lambda: self.must("GET", f"{path}/deliveries")["items"])[0]["id"]
 
     @once
+    def digest(self):
+        return "sha256:" + "0" * 64
+
+    @once
     def waiver(self):
         return self.must("POST", f"{API}/waivers", {"advisory": self.new, **REASON})["id"]
 
@@ -410,6 +414,7 @@ PARAMETERS = {
     "webhooks/:name": "webhook",
     "deliveries/:event": "delivery",
     "exemptions/:id": "exemption",
+    "scans/:digest": "digest",
     "waivers/:id": "waiver",
     "jobs/:id": "job",
     "storages/:name": "storage",
@@ -522,6 +527,8 @@ EXAMPLES = {
     "cooldown_exemptions_post": lambda s: Example({"package": s.new, **REASON}),
     "cooldown_unblock_post": Example({"artifact": "lib", "version": "1.0.0"}),
     "cooldown_unrelease_post": lambda s: Example(s.released),
+    "affected_post": lambda s: Example({"questions": [{"q": "npm:a"}]}),
+    "scans_put": lambda s: Example({"bomFormat": "CycloneDX"}),
     "waivers_post": lambda s: Example({"advisory": s.new, **REASON}),
     "blocks_post": lambda s: Example({"format": "npm", "package": s.new, **REASON}),
     "blocks_put": Example({"reason": "another"}),

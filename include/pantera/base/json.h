@@ -42,5 +42,7 @@ enum err json_write(struct buf *b, const json_t *value, size_t flags);
 
 /* The member at a path such as "cache.negative.ttl", or NULL. Borrowed. */
 const json_t *json_get_nested(const json_t *object, const char *path);
+/* The keys of an object for a message: "a, b and 3 more", if `shown_max` is 2. */
+const char *json_keys_text(struct arena *a, json_t *object, size_t shown_max);
 
 #endif

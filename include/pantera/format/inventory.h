@@ -9,14 +9,15 @@
 
 #include "pantera/base/arena.h"
 #include "pantera/base/err.h"
+#include "pantera/meta/contents/queue.h"
 
 /* True if a visible file of a repository of this type is worth reading. */
 bool inventory_wanted(struct arena *a, const char *type, const char *path);
+bool inventory_is_named_like_sbom(const char *path);
 
 /* An item is [family, key, versions, exact]. A vulnerability that a CycloneDX document reports gives the item
- * [INVENTORY_VULNERABILITY, id, description, true] for each of its ids and components. The description is the
+ * [CONTENT_VULNERABILITY, id, description, true] for each of its ids and components. The description is the
  * JSON text {ids, format, package, version, severity, fixed, summary}; unknown members are "". */
-#define INVENTORY_VULNERABILITY "vulnerability"
 enum { INVENTORY_DESCRIPTION_MOST = 3000, INVENTORY_TOOL_MOST = 100 };
 
 enum inventory_kind { INVENTORY_OTHER, INVENTORY_PACKAGE, INVENTORY_SBOM, INVENTORY_IMAGE, INVENTORY_KINDS };
@@ -32,8 +33,9 @@ struct file_inventory {
     enum inventory_kind kind;
     bool is_attachment; /* pantera/meta/artifacts/attachment.h */
     json_t *items, *links;
-    unsigned dropped; /* packages of an SBOM without a readable package URL */
-    const char *tool; /* that wrote the SBOM, as in "syft 1.38.0"; or "" */
+    json_t *platforms; /* the names of an index's members, such as "linux/arm64", by their paths */
+    unsigned dropped;  /* packages of an SBOM without a readable package URL */
+    const char *tool;  /* that wrote the SBOM, as in "syft 1.38.0"; or "" */
 };
 /* Runs in the sandbox. UNAVAILABLE: another try can succeed. */
 MUST_USE enum err file_inventory_read(struct file_inventory *v, struct why *why);

@@ -51,6 +51,8 @@ struct copy_plan {
     const struct meta_format *rules;
     struct copy_item **items;
     unsigned count;
+    /* True if the leader reads what such a file contains. `complete` sets it. */
+    bool (*has_contents)(struct arena *a, const char *type, const char *path);
     /* Only during format.copy: */
     struct http_request *req;
     const struct repo *from, *to;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "pantera/format.h"
+#include "pantera/format/inventory.h"
 
 static enum err repo_permitted(struct http_request *req, const char *name, enum repo_action action,
                                const struct repo **ret, struct why *why)
@@ -62,6 +63,7 @@ static enum err complete(struct copy_plan *plan, struct why *why)
     /* Without documents and rules of a format, a copy replaces files as an upload does. */
     for (unsigned i = 0; model_has_loose_files(model) && i < plan->count; i++)
         plan->items[i]->rule = FILE_REPLACE;
+    plan->has_contents = inventory_wanted;
     return format->copy ? format->copy(plan, why) : OK;
 }
 

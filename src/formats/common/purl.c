@@ -75,7 +75,7 @@ static const char *type_read(struct arena *a, const char *text)
     /* The index would take "NAME-proxy" for NAME. */
     if (!length || length > TYPE_BYTES || type[length] || type_format_length(type) != length)
         return NULL;
-    return strcmp(type, INVENTORY_VULNERABILITY) == 0 ? NULL : type;
+    return strcmp(type, CONTENT_VULNERABILITY) == 0 ? NULL : type;
 }
 
 /* What stands between namespace and name. NULL: the namespace is a vendor, and no part of the name. */

@@ -288,6 +288,15 @@ static void docker_handle(struct http_request *req, const struct repo *repo, con
 static const struct repo_field docker_fields[] = {
     { "sparse-manifests", FIELD_SWITCH, IN_ALL, .since = V0_1, .standard = "false",
       .help = "Accept manifests that refer to images which are not here" },
+    { "advisories.refuse_from", FIELD_WORD, IN_LOCAL, .since = V0_5, .standard = "never",
+      .words = "never low medium high critical",
+      .help = "Refuse promotions that contain a finding of this severity or a higher one" },
+    { "advisories.refuse_unknown", FIELD_SWITCH, IN_LOCAL, .since = V0_5, .standard = "false",
+      .help = "Refuse promotions that contain a finding without a severity" },
+    { "advisories.only_fixed", FIELD_SWITCH, IN_LOCAL, .since = V0_5, .standard = "false",
+      .help = "Refuse a promotion only for findings that have a fix" },
+    { "advisories.refuse_unknown_contents", FIELD_SWITCH, IN_LOCAL, .since = V0_5, .standard = "false",
+      .help = "Refuse promotions that have neither an SBOM nor a scan" },
     { 0 },
 };
 

@@ -25,6 +25,15 @@ static const struct repo_field maven_fields[] = {
     { "snapshots", FIELD_SWITCH, IN_LOCAL, .since = V0_1, .standard = "true", .help = "Accept snapshots" },
     { "releases", FIELD_SWITCH, IN_LOCAL, .since = V0_1, .standard = "true", .help = "Accept releases" },
     { "accept_files", FIELD_OBJECT, IN_PROXY, .since = V0_2 }, /* earlier than in other formats */
+    { "advisories.refuse_from", FIELD_WORD, IN_LOCAL, .since = V0_5, .standard = "never",
+      .words = "never low medium high critical",
+      .help = "Refuse promotions that contain a finding of this severity or a higher one" },
+    { "advisories.refuse_unknown", FIELD_SWITCH, IN_LOCAL, .since = V0_5, .standard = "false",
+      .help = "Refuse promotions that contain a finding without a severity" },
+    { "advisories.only_fixed", FIELD_SWITCH, IN_LOCAL, .since = V0_5, .standard = "false",
+      .help = "Refuse a promotion only for findings that have a fix" },
+    { "advisories.refuse_unknown_contents", FIELD_SWITCH, IN_LOCAL, .since = V0_5, .standard = "false",
+      .help = "Refuse promotions that have neither an SBOM nor a scan" },
     { 0 },
 };
 

@@ -2,9 +2,10 @@
 /* Runs a copy. The commit repeats the conditions under which the plan was made. If one of them no longer
  * holds, because another change came first, the copy begins again.
  *
- *   PLAN → READ → STORE → COMMIT → INDEX → answer
+ *   PLAN → READ → GATE → STORE → COMMIT → INDEX → answer
  *
  *   READ   for each item: compares the rows; loads documents and followed files, which can add items
+ *   GATE   waits on the findings of the contents, if the target has a rule for them
  *   STORE  for each item: waits on new documents, and on bytes that go into another store
  *   INDEX  waits on the indexes of whole repositories (suite.h) */
 #include <string.h>
@@ -213,6 +214,16 @@ static void store_next(struct copying *c)
     commit_all(c, from, to);
 }
 
+/* --- GATE --- */
+
+static void on_gate_checked(struct copying *c)
+{
+    if (c->err || c->order.dry_run)
+        copying_end(c, c->err, &c->why);
+    else
+        store_next(c);
+}
+
 /* --- READ --- */
 
 /* Pool thread. */
@@ -351,10 +362,10 @@ static void read_next(struct copying *c)
     }
     e = e ? e : listed_check(c);
     c->at = 0;
-    if (e || c->order.dry_run)
+    if (e)
         copying_end(c, e, &c->why);
     else
-        store_next(c);
+        gate_check(c, from, to, on_gate_checked);
 }
 
 /* --- PLAN --- */

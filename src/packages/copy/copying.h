@@ -56,5 +56,8 @@ enum err plan_make(struct copying *c, const struct repo *from, const struct repo
 /* documents.c, on a pool thread: computes the new document of both sides, and adds the files that the entries
  * name to the plan. */
 enum err documents_change(struct copying *c, struct step *s);
+/* gate.c: applies the target's rule for advisories to the plan. `done` finds the result in c->err. */
+void gate_check(struct copying *c, const struct repo *from, const struct repo *to,
+                void (*done)(struct copying *c));
 
 #endif

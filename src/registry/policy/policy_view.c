@@ -118,7 +118,7 @@ static void refusals_load(struct policy_view *v, struct meta_reader *r, const st
         advisory_rule_read(repo->id, repo->type, json_get_nested(repo->config, "repo.advisories"));
     struct arena a;
 
-    if (!advisory_rule_refuses(&rule))
+    if (!advisory_rule_refuses(&rule) || !type_is_proxy(repo->type))
         return;
     arena_init(&a);
     uint64_t use_hash = hash_text(type_family(&a, repo->type));

@@ -124,6 +124,11 @@ static void record_insert(struct import *im, const json_t *record, int64_t revis
                        json_get_text(item, "registry"), json_get_text(item, "fixes"),
                        json_get_text(item, "vector"), arg_int(item, "score", -1), severity_of(item), revision,
                        (int64_t)i) == OK);
+    if (txn_has(im->txn, "advisory_spelling"))
+        check(sql_do(im->txn,
+                     "INSERT OR IGNORE INTO advisory_spelling SELECT family, lower(key), key "
+                     "FROM advisory_package WHERE id = ? AND key <> lower(key)",
+                     "s", id) == OK);
 }
 
 /* A damaged copy never replaces a good one. A record without packages is useful only to rate its aliases. */

@@ -1,15 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds and stores what new records and blocks match. */
+/* Finds and stores what new records, blocks and SBOMs match. */
 #include "pantera/meta/advisories/match.h"
 
 #include <string.h>
 
+#include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/advisories/advisory.h"
-#include "pantera/meta/artifacts/contents.h"
+#include "pantera/meta/contents/findings.h"
+#include "pantera/meta/contents/search.h"
 #include "pantera/meta/artifacts/download_record.h"
 #include "pantera/meta/artifacts/package.h"
+#include "pantera/meta/contents/queue.h"
 #include "pantera/meta/policy/block.h"
 #include "pantera/meta/policy/notation.h"
 #include "storage/meta/advisories/aliases.h"
@@ -19,6 +22,7 @@
 
 /* A step ends after the cause with which it has STEP_MATCHES, and never has more than MATCHES_MOST. */
 enum { STEP_CAUSES = 4000, STEP_MATCHES = 100, MATCHES_MOST = 1100, VERSIONS_MOST = 20 };
+enum { ARRIVAL_FINDINGS_MAX = 20, RECENT_MS = 24 * 3600 * 1000 };
 enum { ROWS_KEPT = 50000, ROWS_LISTED = 5000 };
 
 static int64_t counter_value(struct meta_reader *r, const char *name)
@@ -33,8 +37,10 @@ static int64_t counter_value(struct meta_reader *r, const char *name)
 
 bool matches_due(struct meta_reader *r)
 {
-    return advisories_ready(r) && (counter_value(r, "advisory") > counter_value(r, "matched_advisory") ||
-                                   counter_value(r, "block") > counter_value(r, "matched_block"));
+    return advisories_ready(r) &&
+           (counter_value(r, "advisory") > counter_value(r, "matched_advisory") ||
+            counter_value(r, "block") > counter_value(r, "matched_block") ||
+            counter_value(r, "content_unmatched") > counter_value(r, "matched_content"));
 }
 
 int64_t matches_total(struct meta_reader *r)
@@ -52,6 +58,8 @@ void matches_each(struct meta_reader *r, int64_t since_ms,
         sql_read(r, "SELECT m.id, m.found_ms, r.name, m.name, m.data FROM advisory_match m "
                     "CROSS JOIN repository r ON r.id = m.repo_id WHERE m.id > ? AND m.found_ms >= ? AND "
                     "(EXISTS (SELECT 1 FROM advisory_package p WHERE p.id = m.advisory) OR "
+                    "EXISTS (SELECT 1 FROM content_package c WHERE c.family = '" CONTENT_VULNERABILITY "' "
+                    "AND c.key = m.advisory) OR "
                     "EXISTS (SELECT 1 FROM block b WHERE b.id = m.block)) ORDER BY m.id DESC");
     sql_bind(q, "ii", after_id, since_ms);
     while (sql_row(q))
@@ -69,27 +77,28 @@ struct match_search {
     const struct finding *finding; /* of a block: only its package and versions */
     const struct block *block;     /* or NULL */
     json_t *places;                /* the matches, by repository and name */
-    json_t *hosted;                /* the covered versions that hosted repositories have, as keys */
-    bool is_proxied;
+    json_t *hosted; /* the same for hosted packages with the name and version of a public one */
+    struct contents_search *contents;
 };
 
-/* `how` is "stored", "downloaded" or "contained". */
-static void place_note(struct match_search *s, int64_t repo_id, const char *name, const char *version,
-                       const char *how)
+/* `how` is "stored", "downloaded", "contained" or "hosted". Returns the data of the match. */
+static json_t *place_note(json_t *places, int64_t repo_id, const char *name, const char *version,
+                          const char *how)
 {
     json_t *key = json_sprintf("%lld/%s", (long long)repo_id, name);
-    json_t *place = json_object_get(s->places, json_string_value(key));
+    json_t *place = json_object_get(places, json_string_value(key));
 
     if (key && !place) {
         place = json_pack("{s:I, s:s, s:{s:[], s:b, s:b, s:b}}", "repo_id", (json_int_t)repo_id, "name", name,
                           "data", "versions", "stored", false, "downloaded", false, "contained", false);
-        json_object_set_new(s->places, json_string_value(key), place);
+        json_object_set_new(places, json_string_value(key), place);
     }
     json_decref(key);
     json_t *data = json_object_get(place, "data"), *versions = json_object_get(data, "versions");
     json_object_set_new(data, how, json_true());
     if (json_array_size(versions) < VERSIONS_MOST && !json_has_text(versions, version))
         json_array_append_new(versions, json_string(version));
+    return data;
 }
 
 static bool cause_applies(const struct match_search *s, int64_t repo_id, bool is_proxy)
@@ -111,9 +120,9 @@ static void match_stored(const struct package_stored *stored, void *arg)
     if ((!*version && rules->notation) || !range_contains(rules, f->versions, version))
         return;
     if (cause_applies(s, stored->repo_id, type_is_proxy(stored->type)))
-        place_note(s, stored->repo_id, stored->name, version, "stored");
-    else if (!s->block && !type_is_proxy(stored->type))
-        json_object_set_new(s->hosted, version, json_null());
+        place_note(s->places, stored->repo_id, stored->name, version, "stored");
+    else if (!s->block && !type_is_proxy(stored->type) && !f->is_malware)
+        place_note(s->hosted, stored->repo_id, stored->name, version, "hosted");
 }
 
 static bool match_downloaded(const struct download_record *record, void *arg)
@@ -121,17 +130,19 @@ static bool match_downloaded(const struct download_record *record, void *arg)
     struct match_search *s = arg;
 
     if (cause_applies(s, record->repo_id, record->is_proxied))
-        place_note(s, record->repo_id, record->name, record->version, "downloaded");
+        place_note(s->places, record->repo_id, record->name, record->version, "downloaded");
     return true;
 }
 
-/* A version that is hosted here, and that no proxy has had, is not the public one. */
-static void match_contained(const struct contents_match *match, void *arg)
+static void match_contained(const struct contents_holder *h, void *arg)
 {
     struct match_search *s = arg;
+    const struct contents_hit *const *hit =
+        contents_search_hits(s->contents, h->arena, h->parts, h->part_count);
 
-    if (match->contains && (s->is_proxied || !json_object_get(s->hosted, match->versions)))
-        place_note(s, match->holder.repo_id, match->holder.name, match->versions, "contained");
+    for (; *hit; hit++)
+        if ((*hit)->contains && !finding_is_namesake(s->reader, h->arena, s->finding, (*hit)->versions))
+            place_note(s->places, h->repo_id, h->name, (*hit)->versions, "contained");
 }
 
 static void digest_search(struct match_search *s)
@@ -146,14 +157,19 @@ static void digest_search(struct match_search *s)
     sql_bind(q, "b", digest, sizeof digest);
     while (sql_row(q))
         if (!block_exempts(s->block, sql_int(q, 0)))
-            place_note(s, sql_int(q, 0), sql_str(q, 1, NULL), sql_str(q, 2, NULL), "stored");
+            place_note(s->places, sql_int(q, 0), sql_str(q, 1, NULL), sql_str(q, 2, NULL), "stored");
     sql_end(q);
 }
 
 static json_t *places_find(struct meta_reader *r, struct arena *a, const struct finding *f,
                            const struct block *block)
 {
-    struct match_search s = { r, a, f, block, json_in(a, json_object()), json_in(a, json_object()), false };
+    struct match_search s = {
+        r, a, f, block, json_in(a, json_object()), json_in(a, json_object()), contents_search_new(r, a)
+    };
+    const struct block_subject wanted = {
+        .kind = f->family, .key = f->key, .package = f->key, .versions = f->versions
+    };
 
     if (block && strcmp(block->kind, BLOCK_DIGEST) == 0) {
         digest_search(&s);
@@ -161,8 +177,14 @@ static json_t *places_find(struct meta_reader *r, struct arena *a, const struct 
     }
     package_find(r, a, f->family, f->key, match_stored, &s);
     download_records_each(r, f->family, f->key, f->versions, match_downloaded, &s);
-    s.is_proxied = json_object_size(s.places) > 0;
-    contents_find(r, f->family, f->key, f->versions, match_contained, &s);
+    if (!json_object_size(s.places)) /* no proxy raises the alert, for example without internet */
+        json_object_update(s.places, s.hosted);
+    contents_search_package(s.contents, &wanted, NULL);
+    const char *documents = contents_search_documents(s.contents);
+    if (documents) {
+        contents_images_with(r, documents, match_contained, &s);
+        contents_packages_with(r, documents, match_contained, &s);
+    }
     return s.places;
 }
 
@@ -227,6 +249,54 @@ static void block_search(struct meta_reader *r, struct arena *a, struct sql *row
     matches_append(matches, places_find(r, a, &f, &b), &f, b.id);
 }
 
+/* --- searching for what has arrived after its advisories --- */
+
+struct arrival_search {
+    struct meta_reader *reader;
+    struct findings_cache *cache;
+    json_t *matches;
+};
+
+/* False for an old image that is read or scanned again. */
+static bool holder_is_recent(struct meta_reader *r, const struct contents_holder *h)
+{
+    struct sql *q = sql_read(r, "SELECT 1 FROM artifact WHERE repo_id = ? AND path = ? AND modified_ms > ?");
+
+    sql_bind(q, "isi", h->repo_id, h->path, clock_wall_ms() - RECENT_MS);
+    bool found = sql_row(q);
+    sql_end(q);
+    return found;
+}
+
+/* An image can have hundreds of findings, so only its worst ones give matches. The first of them also names
+ * the image, which makes it news although earlier images of that name had the same finding. */
+static void arrival_match(const struct contents_holder *h, void *arg)
+{
+    const struct arrival_search *arrivals = arg;
+    struct contents_report report = contents_report(arrivals->cache, h->arena, h, 1);
+
+    for (unsigned i = 0; i < report.count && i < ARRIVAL_FINDINGS_MAX; i++) {
+        const struct component_finding *found = report.findings[i];
+        json_t *places = json_in(h->arena, json_object());
+        struct finding cause = found->finding;
+        if (found->block_id)
+            cause.id = NULL;
+        json_t *data = place_note(places, h->repo_id, h->name, found->version, "contained");
+        if (i == 0 && holder_is_recent(arrivals->reader, h))
+            json_object_update_new(
+                data, json_pack("{s:s, s:i}", "arrived", h->version, "finding_count", (int)report.count));
+        matches_append(arrivals->matches, places, &cause, found->block_id);
+    }
+}
+
+static void arrival_search(struct meta_reader *r, struct arena *a, struct sql *row, json_t *matches)
+{
+    struct arrival_search s = { r, findings_cache_new(r, a), matches };
+
+    contents_images_with(r, sql_str(row, 1, NULL), arrival_match, &s);
+    contents_packages_with(r, sql_str(row, 1, NULL), arrival_match, &s);
+}
+
 /* --- one step --- */
 
 struct cause_kind {
@@ -270,10 +340,19 @@ json_t *matches_search(struct meta_reader *r)
         "SELECT revision, id FROM advisory WHERE revision > ? AND revision <= ? ORDER BY revision",
         record_search
     };
+    /* The manifest, the attachment and the SBOM of one image follow each other, so they are taken together. */
+    static const struct cause_kind arrivals = {
+        "content_unmatched", "matched_content",
+        "SELECT max(id), json_group_array(file_id) FROM content_unmatched WHERE id > ? AND id <= ? "
+        "GROUP BY id / 40 ORDER BY 1",
+        arrival_search
+    };
     json_t *matches = json_array();
     json_int_t block = causes_search(r, &blocks, matches), revision = causes_search(r, &records, matches);
+    json_int_t contents = causes_search(r, &arrivals, matches);
 
-    return json_pack("{s:I, s:I, s:o}", "block", block, "revision", revision, "matches", matches);
+    return json_pack("{s:I, s:I, s:I, s:o}", "contents", contents, "block", block, "revision", revision,
+                     "matches", matches);
 }
 
 /* --- storing --- */
@@ -286,10 +365,12 @@ static bool match_is_new(struct txn *t, const json_t *match, const char *data)
                 "SELECT value FROM json_each(?2, '$.versions') EXCEPT SELECT v.value FROM advisory_match m, "
                 "json_each(m.data, '$.versions') v WHERE m.repo_id = ?3 AND m.name = ?4 AND "
                 "(m.advisory IN alias_set OR m.block = ?2 ->> 'block') AND "
-                "m.data ->> 'package' = ?2 ->> 'package' AND m.data ->> 'malware' >= ?2 ->> 'malware'");
+                "m.data ->> 'package' = ?2 ->> 'package' AND m.data ->> 'malware' >= ?2 ->> 'malware' "
+                "AND (?2 ->> 'arrived' IS NULL OR m.data ->> 'arrived' = ?2 ->> 'arrived' OR "
+                "(m.data ->> 'arrived' IS NULL AND m.found_ms = ?5))");
 
-    sql_bind(q, "ssis", arg_text(json_object_get(match, "data"), "advisory"), data,
-             arg_int(match, "repo_id", 0), arg_text(match, "name"));
+    sql_bind(q, "ssisi", arg_text(json_object_get(match, "data"), "advisory"), data,
+             arg_int(match, "repo_id", 0), arg_text(match, "name"), txn_now(t));
     bool is_new = sql_row(q);
     sql_end(q);
     return is_new;
@@ -333,11 +414,17 @@ enum err op_advisory_match(struct txn *t, const json_t *args, json_t **ret_resul
 
     json_array_foreach (json_object_get(args, "matches"), i, match)
         is_spent = is_spent || (match_store(t, match) && txn_spent(t));
+    is_spent = is_spent || sql_repeat(t,
+                                      "DELETE FROM content_unmatched WHERE id = "
+                                      "(SELECT min(id) FROM content_unmatched) AND id <= ?",
+                                      "i", arg_int(args, "contents", 0));
     *ret_result = json_pack("{s:b}", "more", is_spent);
     if (is_spent)
         return OK;
     return sql_do(t,
-                  "INSERT INTO counter (name, value) VALUES ('matched_advisory', ?), ('matched_block', ?) "
+                  "INSERT INTO counter (name, value) VALUES ('matched_advisory', ?), ('matched_block', ?), "
+                  "('matched_content', ?) "
                   "ON CONFLICT (name) DO UPDATE SET value = max(value, excluded.value)",
-                  "ii", arg_int(args, "revision", 0), arg_int(args, "block", 0));
+                  "iii", arg_int(args, "revision", 0), arg_int(args, "block", 0),
+                  arg_int(args, "contents", 0));
 }

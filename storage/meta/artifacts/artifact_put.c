@@ -9,7 +9,7 @@
 #include "pantera/meta/artifacts/blob.h"
 #include "pantera/meta/search/search.h"
 #include "pantera/meta/artifacts/attachment.h"
-#include "pantera/meta/artifacts/contents_queue.h"
+#include "pantera/meta/contents/queue.h"
 #include "pantera/meta/time.h"
 #include "storage/meta/artifacts/file_use.h"
 #include "storage/meta/artifacts/import_label.h"

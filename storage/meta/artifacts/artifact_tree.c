@@ -5,7 +5,7 @@
 
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/search/search.h"
-#include "pantera/meta/artifacts/contents_queue.h"
+#include "pantera/meta/contents/queue.h"
 #include "storage/meta/artifacts/import_label.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"

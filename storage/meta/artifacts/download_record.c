@@ -22,7 +22,8 @@ static bool downloaders_each(struct meta_reader *r, int64_t version_id, struct d
     bool with_addresses = download_addresses_wanted(r), goes_on = true;
     struct sql *q = sql_read(
         r, "SELECT d.user, nullif(d.token, ''), d.label, d.origin, nullif(d.address, ''), r.first_ms, "
-           "r.last_ms, r.count FROM download_record r LEFT JOIN downloader d ON d.id = r.downloader_id "
+           "r.last_ms, r.count, r.downloader_id FROM download_record r "
+           "LEFT JOIN downloader d ON d.id = r.downloader_id "
            "AND NOT EXISTS (SELECT 1 FROM download_erasure e WHERE e.user = d.user AND e.last_id >= d.id) "
            "WHERE r.version_id = ? ORDER BY r.downloader_id");
 
@@ -36,6 +37,7 @@ static bool downloaders_each(struct meta_reader *r, int64_t version_id, struct d
         record->first_ms = sql_int(q, 5);
         record->last_ms = sql_int(q, 6);
         record->count = sql_int(q, 7);
+        record->downloader_id = sql_int(q, 8);
         goes_on = each(record, arg);
     }
     sql_end(q);
@@ -73,6 +75,25 @@ void download_records_each(struct meta_reader *r, const char *family, const char
     }
     sql_end(q);
     arena_release(&a);
+}
+
+void download_records_of_version(struct meta_reader *r, int64_t repo_id, const char *family, const char *key,
+                                 const char *version,
+                                 bool (*each)(const struct download_record *record, void *arg), void *arg)
+{
+    struct sql *q = sql_read(r, "SELECT id, proxied, name, path FROM downloaded_version "
+                                "WHERE family = ? AND key = ? AND version = ? AND repo_id = ?");
+
+    sql_bind(q, "sssi", family, key, version, repo_id);
+    if (sql_row(q)) {
+        struct download_record record = { .version = version,
+                                          .repo_id = repo_id,
+                                          .is_proxied = sql_int(q, 1) != 0,
+                                          .name = sql_str(q, 2, NULL),
+                                          .path = sql_str(q, 3, NULL) };
+        (void)downloaders_each(r, sql_int(q, 0), &record, each, arg);
+    }
+    sql_end(q);
 }
 
 void download_versions_each(struct meta_reader *r, const char *family, const char *key,

@@ -45,6 +45,7 @@ AUDIT_FAMILY(exemption);
 AUDIT_FAMILY(waiver);
 AUDIT_FAMILY(policy_block);
 AUDIT_FAMILY(feed);
+AUDIT_FAMILY(scan);
 AUDIT_FAMILY(threat);
 AUDIT_FAMILY(provider);
 AUDIT_FAMILY(sign_in);

@@ -32,7 +32,7 @@ bool advisory_rule_refuses(const struct advisory_rule *rule)
     return rule->from != SEVERITY_UNKNOWN || rule->refuses_unknown;
 }
 
-static bool rule_matches(const struct advisory_rule *rule, const struct finding *f)
+bool advisory_rule_matches(const struct advisory_rule *rule, const struct finding *f)
 {
     if (f->is_malware || f->is_informational || (rule->only_fixed && !*f->fixes))
         return false;
@@ -60,7 +60,7 @@ static void used_versions_add(struct meta_reader *r, int64_t repo_id, const char
 static void refusal_add(struct meta_reader *r, struct arena *a, const struct advisory_rule *rule,
                         const struct finding *f, const char *key, struct advisory_refusals *all)
 {
-    if (!rule_matches(rule, f) || !finding_applies(r, f, rule->repo_id, rule->type))
+    if (!advisory_rule_matches(rule, f) || !finding_applies(r, f, rule->repo_id, rule->type))
         return;
     int64_t waived_ms = finding_waived_until(r, f, rule->repo_id);
     if (waived_ms) {

@@ -11,7 +11,7 @@
 #include "pantera/meta/repositories/format.h"
 #include "pantera/meta/repositories/group.h"
 #include "pantera/meta/secret.h"
-#include "pantera/meta/artifacts/contents_queue.h"
+#include "pantera/meta/contents/queue.h"
 #include "storage/meta/artifacts/import_label.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/audit/audit.h"

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Matches: a new record or block names something that is stored, was downloaded, or is listed in an SBOM.
+/* Matches: a new record or block names something that is stored, was downloaded, or is listed in an SBOM; or
+ * a new SBOM or scan has findings.
  * Rows:    one for each cause, repository and package or image there. Each is an event too.
- * Ops:     advisory.match {revision, block, matches: [{repo_id, name, data}]} stores the matches that are
- * new,
- *          and moves the cursors past this revision of records and this id of blocks.
+ * Ops:     advisory.match {revision, block, contents, matches: [{repo_id, name, data}]} stores the matches
+ *          that are new, and moves the cursors of records, blocks and newly read files.
  * Rights:  nothing here filters. Check `repo` and `name` before you show or count a match.
  * Threads: the reader's. */
 #ifndef PANTERA_META_MATCH_H

@@ -38,6 +38,7 @@ struct download_record {
     const char *name, *path; /* of the first file that was sent, for reach_has_file */
     int64_t repo_id;         /* the hosted repository or proxy, never a group; it may have been deleted */
     bool is_proxied;
+    int64_t downloader_id;
     const char *user;                /* "": not signed in; NULL: erased */
     const char *token, *token_label; /* of an API token; or NULL */
     const char *job;                 /* the origin of a CI job's token, as JSON; or NULL */
@@ -49,6 +50,10 @@ struct download_record {
  * false. `key` can be a stem (meta/policy/notation.h). Strings are valid until `each` returns. */
 void download_records_each(struct meta_reader *r, const char *family, const char *key, const char *range,
                            bool (*each)(const struct download_record *record, void *arg), void *arg);
+/* The same for one version in one repository, spelled as it is stored. */
+void download_records_of_version(struct meta_reader *r, int64_t repo_id, const char *family, const char *key,
+                                 const char *version,
+                                 bool (*each)(const struct download_record *record, void *arg), void *arg);
 /* Calls `each` for the versions of a package that anybody has downloaded from a proxy, with the time of the
  * first download. It reads one row for each version, so a loop may call it. */
 void download_versions_each(struct meta_reader *r, const char *family, const char *key,

@@ -23,6 +23,8 @@ struct advisory_rule {
 /* `keys`: "advisories" of a repository's configuration, or NULL. */
 struct advisory_rule advisory_rule_read(int64_t repo_id, const char *type, const json_t *keys);
 bool advisory_rule_refuses(const struct advisory_rule *rule); /* false: it refuses nothing at all */
+/* Looks only at the finding, and not at waivers and downloads. The target of a promotion asks this too. */
+bool advisory_rule_matches(const struct advisory_rule *rule, const struct finding *f);
 
 struct advisory_refusal {
     const char *id, *key, *reason;

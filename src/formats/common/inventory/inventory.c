@@ -15,7 +15,7 @@
 #define DOCUMENT_MOST MIB(64)
 enum { ITEMS_MOST = 100000, LINKS_MOST = 1000, TEXT_MOST = 600 };
 
-static bool is_named_like_sbom(const char *path)
+bool inventory_is_named_like_sbom(const char *path)
 {
     static const char *const patterns[] = { "*cyclonedx.json", "*cyclonedx.xml", "*[.-]cdx.json",
                                             "*[.-]cdx.xml",    "*spdx.json",     "*.spdx",
@@ -36,7 +36,7 @@ bool inventory_wanted(struct arena *a, const char *type, const char *path)
         return false;
     if (format_has_images(format))
         return !strstr(path, type_versions(type)) || file_identify(a, type, path).belongs_to;
-    return is_named_like_sbom(path) || format_has_contents(format, path);
+    return inventory_is_named_like_sbom(path) || format_has_contents(format, path);
 }
 
 bool inventory_item_add(struct file_inventory *v, const char *format, const char *package,
@@ -140,10 +140,11 @@ static void inventory_arguments(struct parcel *p, void *call)
 static enum err inventory_run(void *call, struct why *why)
 {
     struct file_inventory *v = call;
-    bool is_document = v->is_scan || format_has_images(v->format) || is_named_like_sbom(v->path);
+    bool is_document = v->is_scan || format_has_images(v->format) || inventory_is_named_like_sbom(v->path);
 
     v->items = json_in(v->arena, json_array());
     v->links = json_in(v->arena, json_array());
+    v->platforms = json_in(v->arena, json_object());
     v->tool = "";
     budget_begin(v->size);
     enum err e = is_document ? document_read(v, why) : dependencies_read(v, why);
@@ -182,6 +183,8 @@ static void inventory_results(struct parcel *p, void *call, enum err e)
     parcel_text(p, &v->tool);
     parcel_json(p, &v->items);
     parcel_json(p, &v->links);
+    parcel_json(p, &v->platforms);
+    parcel_require(p, json_is_object(v->platforms) && json_object_size(v->platforms) <= LINKS_MOST);
     parcel_require(p, strlen(v->tool) <= INVENTORY_TOOL_MOST && utf8_valid(v->tool, strlen(v->tool)));
     parcel_require(p, tuples_valid(v->items, ITEMS_MOST, 3, INVENTORY_DESCRIPTION_MOST));
     parcel_require(p, tuples_valid(v->links, LINKS_MOST, 2, TEXT_MOST));

@@ -145,7 +145,7 @@ static void target_index(struct sbom *s, const struct vulnerability *v, const js
     json_object_foreach (v->ids, id, unused)
         if (!budget_spent())
             json_array_append_new(s->inventory->items,
-                                  json_pack("[s, s, s, b]", INVENTORY_VULNERABILITY, id, description, true));
+                                  json_pack("[s, s, s, b]", CONTENT_VULNERABILITY, id, description, true));
 }
 
 static void vulnerability_index(struct sbom *s, const json_t *entry)

@@ -23,6 +23,17 @@ static const char *manifest_named(struct arena *a, const char *image, const json
     return oci_digest_parse(json_get_text(object, key), &digest) ? manifest_path(a, image, &digest) : NULL;
 }
 
+/* NULL: the index does not say. */
+static json_t *platform_name(const json_t *platform)
+{
+    const char *os = json_string_at(platform, "os"), *variant = json_get_text(platform, "variant");
+
+    if (!os)
+        return NULL;
+    return json_sprintf("%.20s/%.20s%s%.20s", os, json_get_text(platform, "architecture"),
+                        *variant ? "/" : "", variant);
+}
+
 static void members_link(struct file_inventory *v, const char *image, const json_t *members,
                          bool is_attachment)
 {
@@ -34,6 +45,8 @@ static void members_link(struct file_inventory *v, const char *image, const json
         const char *described = manifest_named(v->arena, image, json_object_get(member, "annotations"),
                                                "vnd.docker.reference.digest");
         link_add(v, described ? described : v->path, path, !described && !is_attachment);
+        if (path)
+            json_object_set_new(v->platforms, path, platform_name(json_object_get(member, "platform")));
     }
 }
 

@@ -1,14 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The files whose contents (contents.h) the leader has yet to read. Every visible file has a rising number,
+/* The files whose contents (holder.h) the leader has yet to read. Every visible file has a rising number,
  * so one cursor finds uploads, copies, restored files and those from before an upgrade.
- * Ops:     contents.queue {files: [{repo_id, path}], cursor}
+ * Ops:     contents.queue {files: [{repo_id, path}], cursor, anew?}: `anew` forgets what is known of them.
  *          contents.put {files: [{id, items?: [[family, key, versions, exact]], links?: [[whole, part,
- *            is_platform]], kind?, problem?, retry?: bool, attachment?: bool}]}: adds the items; `kind`
- *            completes the file. A file that has changed since is skipped.
+ *            is_platform]], platforms?: {part: name}, kind?, problem?, retry?: bool, attachment?: bool,
+ *            families?, dropped?, tool?}]}: adds the items; `kind` completes the file. A file that has
+ *            changed since is skipped.
+ *          scan.add {id?, items} → {id}: begins a scan, or adds to it.
+ *          scan.store {id, digest, vulnerabilities: bool, families, dropped, tool} → {scanned_ms}
  *          contents.sweep {}: deletes some items of files that are gone.
  * Threads: the reader's. Strings are the arena's. */
 #ifndef PANTERA_META_CONTENTS_QUEUE_H
 #define PANTERA_META_CONTENTS_QUEUE_H
+
+#include <jansson.h>
 
 #include "pantera/meta.h"
 
@@ -16,8 +21,12 @@
 #define CONTENT_UNREAD "unread" /* also a file that could not be read */
 #define CONTENT_PACKAGE "package"
 #define CONTENT_SBOM "sbom"
+#define CONTENT_VULNERABILITY_SCAN "vulnerabilities"
 #define CONTENT_IMAGE "image" /* also an index of images */
 #define CONTENT_OTHER "other" /* attachments, signatures and charts */
+
+/* The family of the items that are a scanner's findings (pantera/format/inventory.h). */
+#define CONTENT_VULNERABILITY "vulnerability"
 
 /* The stored cursor may be this far behind, so that files without contents cause few writes. */
 enum { CONTENTS_CURSOR_LAG = 2000 };
@@ -26,6 +35,7 @@ struct content_file {
     int64_t id; /* from contents_after: the file's number */
     int64_t repo_id;
     const char *repo, *type, *path;
+    bool has_old_items; /* an older release has read it, so queue it anew first */
 };
 int64_t contents_cursor(struct meta_reader *r);
 /* These two fill at most `limit` files and return how many. */
@@ -33,7 +43,14 @@ unsigned contents_after(struct meta_reader *r, struct arena *a, int64_t cursor, 
                         struct content_file *ret);
 unsigned contents_due(struct meta_reader *r, struct arena *a, int64_t now_ms, unsigned limit,
                       struct content_file *ret);
+/* The path with the bytes of a queued file. A proxy can have a manifest only as a tag. */
+const char *contents_source(struct meta_reader *r, struct arena *a, const struct content_file *file);
+/* The argument `families` for a document with these items. */
+const char *contents_families(struct arena *a, const json_t *items);
 bool contents_sweep_due(struct meta_reader *r);
+
+enum contents_state { CONTENTS_NOT_QUEUED, CONTENTS_QUEUED, CONTENTS_READ };
+enum contents_state contents_state_of(struct meta_reader *r, int64_t repo_id, const char *path);
 
 /* For operations: call it after a path has got new bytes or was deleted. */
 void contents_changed(struct txn *t, int64_t repo_id, const char *path);

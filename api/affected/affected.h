@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* One request for who is affected. It lives in the arena of its search job. */
+#ifndef API_AFFECTED_AFFECTED_H
+#define API_AFFECTED_AFFECTED_H
+
+#include "pantera/meta/artifacts/download_record.h"
+#include "pantera/meta/contents/findings.h"
+#include "pantera/meta/contents/search.h"
+#include "pantera/registry/search_job.h"
+
+enum affected_list {
+    LIST_STORED,
+    LIST_HOSTED, /* has the name and the version of a public package that an advisory names */
+    LIST_DOWNLOADS,
+    LIST_CONTAINED,
+    LIST_PULLS, /* downloads of what contains a version */
+    LIST_UNKNOWN,
+    LISTS
+};
+
+/* What the lists have come across and could not check. The objects are sets of their keys. */
+struct affected_gaps {
+    int64_t images, platforms, deleted_images, files; /* with unknown contents */
+    int64_t dropped, dropped_images;
+    int64_t hosted_downloads;
+    int64_t oldest_scan_ms;
+    json_t *unchecked_families, *scanned_families;
+    json_t *hosted_repos, *unseen_names;
+    json_t *other_versions; /* of the last package: seen, but not in its range */
+};
+
+struct affected {
+    struct search_job *job;
+    struct arena *arena;
+    struct meta_reader *reader;
+    bool sees_downloads, sees_all_repos;
+    int64_t page, size;
+
+    json_t *questions;  /* [{q, versions?}] */
+    json_t *problems;   /* of a list: the questions that were not understood. NULL: there is one question */
+    json_t *advisories; /* the ids among the questions */
+    struct findings findings; /* of these advisories */
+    json_t *packages;         /* {format, package, versions} by family and key */
+    json_t *named;            /* the keys of `packages` that a question has named itself */
+    enum err name_err;        /* the name looks wrong, so "nobody" would mislead */
+    struct contents_search *contents;
+
+    json_t *items[LISTS];
+    int64_t totals[LISTS];
+    json_t *users[LISTS]; /* as keys, from all pages */
+    bool is_contained;    /* for certain, and not only by a declared range */
+    struct download_period period;
+    bool are_contents_ready;
+    struct affected_gaps gaps;
+    json_t *unchecked; /* [{kind, message}] */
+};
+
+/* The three steps on the pool. */
+enum err affected_questions_read(struct affected *f, struct why *why);
+void affected_lists_make(struct affected *f);
+void affected_gaps_describe(struct affected *f);
+
+/* lists.c. Sort once, before the first lookup. NULL: the repository is deleted, or the caller may not read
+ * the file. */
+void job_repos_sort(struct search_job *j);
+const struct search_repo *job_readable_repo(const struct search_job *j, int64_t id, const char *path,
+                                            const char *name);
+json_t *holder_tags_json(struct meta_reader *r, const struct contents_holder *h);
+
+#endif

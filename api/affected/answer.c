@@ -1,0 +1,152 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* GET and POST /affected: who is affected by one package or advisory, or by a list of them. */
+#include <string.h>
+
+#include "api/affected/affected.h"
+#include "api/internal.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+
+enum { USUAL_PAGE_SIZE = 100 };
+
+/* Pool thread. All lists come from one state, or an SBOM that is read meanwhile would be in none of them. */
+static void affected_find(struct search_job *j, struct meta_reader *r)
+{
+    struct affected *f = j->arg;
+
+    f->reader = r;
+    sql_snapshot_begin(r);
+    f->contents = contents_search_new(r, f->arena);
+    j->err = affected_questions_read(f, &j->why);
+    if (j->err == OK) {
+        f->period = download_period_get(r, f->arena, clock_wall_ms());
+        f->are_contents_ready = contents_ready(r);
+        affected_lists_make(f);
+        affected_gaps_describe(f);
+        if (!f->totals[LIST_STORED] && !f->totals[LIST_DOWNLOADS] && !f->totals[LIST_CONTAINED])
+            j->err = f->name_err;
+    }
+    sql_snapshot_end(r);
+}
+
+/* Times are shown in whole seconds, and cutting off the rest must not make the period longer. */
+static int64_t second_after(int64_t ms)
+{
+    return (ms + 999) / 1000 * 1000;
+}
+
+static json_t *period_json(const struct download_period *period)
+{
+    if (!period->from_ms)
+        return json_null();
+    int64_t from_ms = second_after(period->from_ms);
+    int64_t until_ms = period->until_ms > from_ms ? period->until_ms : from_ms;
+    json_t *gaps = json_array();
+    for (const struct download_gap *gap = period->gaps; gap; gap = gap->next)
+        json_array_append_new(gaps, json_pack("{s:I, s:o, s:o, s:s}", "node", (json_int_t)gap->node, "from",
+                                              api_time(gap->from_ms), "until",
+                                              api_time(second_after(gap->until_ms)), "reason", gap->reason));
+    return json_pack("{s:o, s:o, s:o}", "from", api_time(from_ms), "until", api_time(until_ms), "gaps", gaps);
+}
+
+static const char *verdict_of(const struct affected *f)
+{
+    if (f->totals[LIST_STORED] || f->totals[LIST_DOWNLOADS] || f->is_contained)
+        return "affected";
+    if (f->totals[LIST_CONTAINED] || json_object_size(f->gaps.hosted_repos))
+        return "possibly_affected";
+    return "none_found";
+}
+
+static json_t *list_json(const struct affected *f, enum affected_list list)
+{
+    bool has_downloads = list == LIST_DOWNLOADS || list == LIST_PULLS;
+
+    if (has_downloads && !f->sees_downloads)
+        return json_null();
+    json_t *json = json_pack("{s:O, s:I}", "items", f->items[list], "total", (json_int_t)f->totals[list]);
+    if (has_downloads) {
+        json_object_set_new(json, "users", json_integer((json_int_t)json_object_size(f->users[list])));
+        json_object_set_new(json, "complete", period_json(&f->period));
+    }
+    return json;
+}
+
+static void affected_answer(struct search_job *j)
+{
+    static const char *const names[LISTS] = {
+        "stored", "hosted", "downloads", "contained", "pulls", "unknown"
+    };
+    const struct affected *f = j->arg;
+    json_t *packages = json_array(), *package;
+    json_t *advisory = f->problems ? NULL : json_array_get(f->advisories, 0);
+    const char *key;
+    bool has_more = false;
+
+    json_object_foreach (f->packages, key, package)
+        json_array_append(packages, package);
+    json_t *answer = json_pack("{s:s, s:O, s:O*, s:O?, s:o, s:b, s:I, s:I}", "verdict", verdict_of(f),
+                               "unchecked", f->unchecked, "problems", f->problems, "advisory", advisory,
+                               "packages", packages, "contents_ready", f->are_contents_ready, "page",
+                               (json_int_t)f->page, "size", (json_int_t)f->size);
+    for (enum affected_list list = 0; list < LISTS; list++) {
+        json_object_set_new(answer, names[list], list_json(f, list));
+        has_more = has_more || f->totals[list] > (f->page + 1) * f->size;
+    }
+    json_object_set_new(answer, "hasMore", json_boolean(has_more));
+    /* Older clients do not know `unchecked`, but show warnings. */
+    if (!f->sees_all_repos)
+        reply_warn(j->req,
+                   "this answer covers only the hosted repositories and proxies that your roles name; "
+                   "others can be affected too");
+    else if (!f->problems && json_object_size(f->gaps.unseen_names))
+        reply_warn(j->req, "this name was never seen here; write an image without its repository, and a "
+                           "module without its subfolders");
+    reply_json(j->req, 200, answer);
+}
+
+/* Takes `questions`. */
+static void affected_begin(struct http_request *req, json_t *questions, bool is_list)
+{
+    const json_t *query = req->call->query, *size = json_object_get(query, "size");
+    struct search_job *j = search_job_within_reach(req);
+
+    if (!j) {
+        json_decref(questions);
+        return;
+    }
+    struct arena *a = &j->arena;
+    struct affected *f = j->arg = arena_alloc(a, sizeof *f);
+    *f = (struct affected){ .job = j,
+                            .arena = a,
+                            .sees_downloads = may(principal_of(req), PERM_DOWNLOAD_READ),
+                            .sees_all_repos = may_repo_any(principal_of(req), REPO_READ),
+                            .page = json_integer_value(json_object_get(query, "page")),
+                            .size = size ? json_integer_value(size) : USUAL_PAGE_SIZE,
+                            .questions = json_in(a, questions),
+                            .problems = is_list ? json_in(a, json_array()) : NULL,
+                            .advisories = json_in(a, json_array()),
+                            .packages = json_in(a, json_object()),
+                            .named = json_in(a, json_object()),
+                            .gaps = { .unchecked_families = json_in(a, json_object()),
+                                      .scanned_families = json_in(a, json_object()),
+                                      .hosted_repos = json_in(a, json_object()),
+                                      .unseen_names = json_in(a, json_object()),
+                                      .other_versions = json_in(a, json_object()) },
+                            .unchecked = json_in(a, json_array()) };
+    for (int list = 0; list < LISTS; list++) {
+        f->items[list] = json_in(a, json_array());
+        f->users[list] = json_in(a, json_object());
+    }
+    search_job_start(j, req, affected_find, affected_answer);
+}
+
+void affected_get(struct http_request *req)
+{
+    affected_begin(req, json_pack("[o]", json_deep_copy(req->call->query)), false);
+}
+
+void affected_post(struct http_request *req)
+{
+    affected_begin(req, json_deep_copy(json_object_get(req->call->body, "questions")), true);
+}

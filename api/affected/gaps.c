@@ -1,0 +1,167 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Says in one line for each kind what an answer has not checked, so that 0 means "looked, and found none". */
+#include <stdarg.h>
+#include <string.h>
+
+#include "api/affected/affected.h"
+#include "api/internal.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+
+enum { NAMES_SHOWN = 8, FILES_COUNTED_MAX = 2000, DATE_BYTES = 32 };
+
+PRINTF_LIKE(3, 4) static void gap_add(struct affected *f, const char *kind, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    json_t *message = json_vsprintf(format, args);
+    va_end(args);
+    json_array_append_new(f->unchecked, json_pack("{s:s, s:o}", "kind", kind, "message", message));
+}
+
+static const char *names_text(const struct affected *f, json_t *set)
+{
+    return json_keys_text(f->arena, set, NAMES_SHOWN);
+}
+
+static const char *date_text(const struct affected *f, int64_t ms)
+{
+    return clock_rfc3339(ms, arena_alloc(f->arena, DATE_BYTES));
+}
+
+/* "1 image" or "2 images". */
+static const char *count_text(const struct affected *f, int64_t count, const char *noun)
+{
+    return arena_printf(f->arena, "%lld %s%s", (long long)count, noun, count == 1 ? "" : "s");
+}
+
+/* A misspelt name finds nothing too, so an empty answer says what is known of the name. */
+static void name_gaps(struct affected *f)
+{
+    size_t unseen = json_object_size(f->gaps.unseen_names);
+    bool is_empty = !f->totals[LIST_STORED] && !f->totals[LIST_DOWNLOADS] && !f->totals[LIST_CONTAINED];
+
+    if (json_array_size(f->problems))
+        gap_add(f, "questions", "%s could not be read",
+                count_text(f, (int64_t)json_array_size(f->problems), "question"));
+    if (unseen)
+        gap_add(f, "names", "%s %s, so check the spelling: %s", count_text(f, (int64_t)unseen, "name"),
+                f->sees_all_repos ? "never seen here" : "not stored in your repositories",
+                names_text(f, f->gaps.unseen_names));
+    if (is_empty && !f->problems && json_object_size(f->named) && json_object_size(f->gaps.other_versions))
+        gap_add(f, "versions", "only other versions were seen: %s", names_text(f, f->gaps.other_versions));
+}
+
+static void source_gaps(struct affected *f)
+{
+    const json_t *url;
+    size_t i;
+
+    if (json_object_size(f->gaps.unchecked_families))
+        gap_add(f, "ecosystems", "no source of advisories and no scan covers these packages: %s",
+                json_keys_text(f->arena, f->gaps.unchecked_families, SIZE_MAX));
+    if (json_object_size(f->gaps.scanned_families))
+        gap_add(f, "scans", "only scans cover the packages of %s, and the oldest knows no advisory after %s",
+                names_text(f, f->gaps.scanned_families), date_text(f, f->gaps.oldest_scan_ms));
+    json_array_foreach (advisory_sources_followed(f->reader), i, url) {
+        struct advisory_source source = advisory_source_get(f->reader, f->arena, json_string_value(url));
+        if (*source.problem || !source.updated_ms)
+            gap_add(f, "sources", "the source %s is not up to date; see `pantera advisory sources`",
+                    source.name);
+    }
+    if (json_object_size(f->gaps.hosted_repos))
+        gap_add(f, "hosted",
+                "hosted packages with the same name and version may be copies or your own (%s stored, %s, in "
+                "%s); ask for the package to see who has them",
+                count_text(f, f->totals[LIST_HOSTED], "version"),
+                f->sees_downloads ? count_text(f, f->gaps.hosted_downloads, "download") : "downloads hidden",
+                names_text(f, f->gaps.hosted_repos));
+}
+
+/* Any archive can bundle other packages, as a fat jar does. */
+static void archive_gaps(struct affected *f)
+{
+    json_t *counts = json_in(f->arena, json_object());
+
+    for (unsigned i = 0; i < f->job->repo_count; i++) {
+        const struct search_repo *repo = &f->job->repos[i];
+        int64_t limit = json_object_size(counts) < NAMES_SHOWN ? FILES_COUNTED_MAX : 1;
+        bool has_more = false;
+        if (*type_versions(repo->type))
+            continue;
+        int64_t count = contents_count_without_sbom(f->reader, repo->id, limit, &has_more);
+        const char *family = type_family(f->arena, repo->type);
+        bool has_packages = type_rules(family)->notation && (count || type_is_proxy(repo->type));
+        if (has_packages && !advisories_exist(f->reader, family))
+            json_object_set_new(f->gaps.unchecked_families, family, json_null());
+        if (!count && !has_more)
+            continue;
+        const char *text = repo->name; /* a reader of a part must not learn how much else is there */
+        if (!repo->reach)
+            text = arena_printf(f->arena, "%s (%lld%s)", repo->name, (long long)count, has_more ? "+" : "");
+        json_object_set_new(counts, text, json_null());
+    }
+    if (json_object_size(counts))
+        gap_add(f, "archives", "what is bundled inside the versions without an SBOM in %s",
+                names_text(f, counts));
+}
+
+static void content_gaps(struct affected *f)
+{
+    const struct affected_gaps *gaps = &f->gaps;
+
+    if (!f->are_contents_ready)
+        gap_add(f, "upgrade", "not all stored files have been read by this release yet");
+    if (gaps->images)
+        gap_add(f, "images", "%s with unknown contents; run `pantera scan`",
+                count_text(f, gaps->images, "image"));
+    if (gaps->platforms)
+        gap_add(f, "platforms", "%s with a platform whose contents are unknown; run `pantera scan`",
+                count_text(f, gaps->platforms, "image"));
+    if (gaps->deleted_images)
+        gap_add(f, "deleted", "%s with unknown contents, pulled before the deletion",
+                count_text(f, gaps->deleted_images, "deleted image"));
+    if (gaps->files)
+        gap_add(f, "files", "%s of packages, unread or unreadable", count_text(f, gaps->files, "file"));
+    if (gaps->dropped)
+        gap_add(f, "components", "%s without a package URL, in the SBOMs of %s",
+                count_text(f, gaps->dropped, "component"), count_text(f, gaps->dropped_images, "version"));
+}
+
+static void download_gaps(struct affected *f)
+{
+    const struct download_period *period = &f->period;
+    json_t *nodes = json_in(f->arena, json_object());
+
+    if (!f->sees_downloads) {
+        gap_add(f, "downloads", "downloads, because you lack 'read' of api_download_permissions");
+        return;
+    }
+    if (!period->from_ms) {
+        gap_add(f, "downloads", "downloads, whose record begins when the cluster has finished its upgrade");
+        return;
+    }
+    gap_add(f, "period", "downloads before %s and after %s", date_text(f, period->from_ms),
+            date_text(f, period->until_ms));
+    for (const struct download_gap *gap = period->gaps; gap; gap = gap->next)
+        json_object_set_new(nodes,
+                            arena_printf(f->arena, "node %lld from %s until %s", (long long)gap->node,
+                                         date_text(f, gap->from_ms),
+                                         gap->until_ms ? date_text(f, gap->until_ms) : "now"),
+                            json_null());
+    if (period->gaps)
+        gap_add(f, "nodes", "downloads that a node has not reported: %s", names_text(f, nodes));
+}
+
+void affected_gaps_describe(struct affected *f)
+{
+    name_gaps(f);
+    content_gaps(f);
+    archive_gaps(f);
+    if (json_array_size(f->advisories))
+        source_gaps(f);
+    download_gaps(f);
+    if (!f->sees_all_repos)
+        gap_add(f, "rights", "the hosted repositories and proxies that your roles do not name");
+}

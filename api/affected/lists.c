@@ -1,0 +1,385 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Finds where the packages are stored, who has downloaded them, what contains them, and who has pulled that.
+ * On the way it counts what it cannot check. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "api/affected/affected.h"
+#include "api/internal.h"
+#include "pantera/base/json.h"
+#include "pantera/meta/artifacts/package.h"
+#include "pantera/meta/policy/notation.h"
+#include "pantera/registry/reach.h"
+
+static json_t *text_or_null(const char *text)
+{
+    return text ? json_text_foreign(text, strlen(text)) : json_null();
+}
+
+/* --- rights --- */
+
+static int repo_compare_ids(const void *left, const void *right)
+{
+    const struct search_repo *a = left, *b = right;
+
+    return (a->id > b->id) - (a->id < b->id);
+}
+
+void job_repos_sort(struct search_job *j)
+{
+    if (j->repo_count)
+        qsort(j->repos, j->repo_count, sizeof *j->repos, repo_compare_ids);
+}
+
+const struct search_repo *job_readable_repo(const struct search_job *j, int64_t id, const char *path,
+                                            const char *name)
+{
+    const struct search_repo wanted = { .id = id }, *repo = NULL;
+    const struct artifact_label file = { .path = path, .name = name };
+
+    if (j->repo_count)
+        repo = bsearch(&wanted, j->repos, j->repo_count, sizeof wanted, repo_compare_ids);
+    return repo && reach_has_file(repo->reach, &file) ? repo : NULL;
+}
+
+/* --- items --- */
+
+/* Counts an item of a list, and returns it for further members. NULL: it is on another page. */
+static json_t *item_add(struct affected *f, enum affected_list list, const struct search_repo *repo,
+                        const char *package, const char *version)
+{
+    if (f->totals[list]++ / f->size != f->page)
+        return NULL;
+    json_t *item = json_pack("{s:s?, s:o, s:o}", "repository", repo ? repo->name : NULL, "package",
+                             text_or_null(package), "version", text_or_null(version));
+    json_array_append_new(f->items[list], item);
+    return item;
+}
+
+/* `item` is NULL if it is on another page. */
+static void downloader_add(struct affected *f, enum affected_list list, json_t *item,
+                           const struct download_record *d)
+{
+    const char *user = d->user && *d->user ? d->user : NULL;
+
+    if (user)
+        json_object_set_new(f->users[list], user, json_null());
+    if (!item)
+        return;
+    json_t *job = d->job ? json_read(d->job, strlen(d->job), 0, NULL) : NULL;
+    json_object_update_new(item,
+                           json_pack("{s:s?, s:b, s:s?, s:s?, s:o?, s:s?, s:o, s:o, s:I}", "user", user,
+                                     "erased", !d->user, "token_id", d->token, "token_label", d->token_label,
+                                     "job", job, "address", d->address, "first", api_time(d->first_ms),
+                                     "last", api_time(d->last_ms), "count", (json_int_t)d->count));
+}
+
+/* --- the packages themselves --- */
+
+struct package_search {
+    struct affected *affected;
+    struct block_subject wanted;
+    bool is_named; /* false: only an advisory names it, and advisories describe public registries */
+    bool is_seen;
+};
+
+/* An advisory can be about one registry. */
+static bool proxy_is_meant(const struct package_search *s, int64_t proxy_id)
+{
+    const struct findings *all = &s->affected->findings;
+
+    for (unsigned i = 0; !s->is_named && i < all->count; i++)
+        if (strcmp(all->items[i].key, s->wanted.key) == 0 &&
+            finding_fits_proxy(s->affected->reader, &all->items[i], proxy_id))
+            return true;
+    return s->is_named;
+}
+
+static void on_stored(const struct package_stored *stored, void *arg)
+{
+    struct package_search *s = arg;
+    struct affected *f = s->affected;
+    struct arena *a = f->arena;
+    const struct meta_format *rules = package_rules(a, s->wanted.kind, s->wanted.key);
+    const struct search_repo *repo = job_readable_repo(f->job, stored->repo_id, stored->path, stored->name);
+    struct written file =
+        package_of_file(a, stored->type, stored->path, (struct written){ stored->name, stored->version });
+
+    if (rules != package_rules(a, s->wanted.kind, stored->name))
+        file = package_stem(a, s->wanted.kind, stored->name);
+    if (!repo || !file.name || !file.versions ||
+        strcmp(package_key(a, stored->type, file.name), s->wanted.key) != 0)
+        return;
+    s->is_seen = true;
+    if (!range_contains(rules, s->wanted.versions, file.versions)) {
+        json_object_set_new(f->gaps.other_versions, file.versions, json_null());
+        return;
+    }
+    const char *title =
+        *file.versions ? package_title(a, stored->type, stored->name, stored->path) : stored->path;
+    if (!s->is_named && !type_is_proxy(stored->type)) {
+        item_add(f, LIST_HOSTED, repo, title, stored->version);
+        json_object_set_new(f->gaps.hosted_repos, repo->name, json_null());
+    } else if (proxy_is_meant(s, repo->id)) {
+        item_add(f, LIST_STORED, repo, title, stored->version);
+    }
+}
+
+static bool on_download(const struct download_record *d, void *arg)
+{
+    struct package_search *s = arg;
+    struct affected *f = s->affected;
+    const struct search_repo *repo = job_readable_repo(f->job, d->repo_id, d->path, d->name);
+
+    if (!repo && !f->sees_all_repos)
+        return true;
+    s->is_seen = true;
+    if (!s->is_named && !d->is_proxied) {
+        f->gaps.hosted_downloads++;
+        json_object_set_new(f->gaps.hosted_repos, repo ? repo->name : "a deleted repository", json_null());
+    } else if (!repo || proxy_is_meant(s, repo->id)) {
+        downloader_add(f, LIST_DOWNLOADS, item_add(f, LIST_DOWNLOADS, repo, s->wanted.package, d->version),
+                       d);
+    }
+    return true;
+}
+
+static void on_other_download(const char *version, int64_t since_ms, void *versions)
+{
+    json_object_set_new(versions, version, json_null());
+}
+
+static void package_search(struct affected *f, const char *key, const json_t *package)
+{
+    struct package_search s = { .affected = f,
+                                .wanted = { .kind = json_get_text(package, "format"),
+                                            .package = json_get_text(package, "package"),
+                                            .versions = json_get_text(package, "versions") },
+                                .is_named = json_object_get(f->named, key) != NULL };
+    const struct block_subject *wanted = &s.wanted;
+    /* The index of contents does not say where its versions are, so only readers of everything get them. */
+    json_t *other_versions = f->sees_all_repos ? f->gaps.other_versions : NULL;
+
+    s.wanted.key = package_key(f->arena, wanted->kind, wanted->package);
+    json_object_clear(f->gaps.other_versions);
+    package_find(f->reader, f->arena, wanted->kind, wanted->key, on_stored, &s);
+    if (f->sees_downloads) {
+        download_records_each(f->reader, wanted->kind, wanted->key, wanted->versions, on_download, &s);
+        download_versions_each(f->reader, wanted->kind, wanted->key, on_other_download, other_versions);
+    }
+    contents_search_package(f->contents, wanted, other_versions);
+    if (s.is_named && !s.is_seen && !json_object_size(f->gaps.other_versions))
+        json_object_set_new(f->gaps.unseen_names, wanted->package, json_null());
+}
+
+/* --- what contains them --- */
+
+struct holder_visit {
+    struct affected *affected;
+    struct findings_cache *cache;
+    json_t *listed_parts; /* whose pulls are listed, because indexes can share a platform */
+
+    const struct contents_holder *holder;
+    const struct search_repo *repo; /* NULL: it is deleted */
+    const struct contents_part *part;
+    bool lists_part;
+    json_t *platform_pullers;
+};
+
+json_t *holder_tags_json(struct meta_reader *r, const struct contents_holder *h)
+{
+    json_t *tags = json_array();
+
+    for (const char *const *tag = contents_tags(r, h); *tag; tag++)
+        json_array_append_new(tags, text_or_null(*tag));
+    return tags;
+}
+
+static json_t *holder_add(const struct holder_visit *v, enum affected_list list)
+{
+    const struct contents_holder *h = v->holder;
+    const char *title = h->is_image ? h->name : package_title(h->arena, h->family, h->name, h->path);
+    json_t *item = item_add(v->affected, list, v->repo, title, h->version);
+
+    if (!item)
+        return NULL;
+    json_t *tags = holder_tags_json(v->affected->reader, h);
+    json_object_set_new(item, "tags", tags);
+    if (h->is_image)
+        json_object_update_new(item, json_pack("{s:s, s:b}", "digest", h->version, "deleted", h->is_deleted));
+    if (v->repo && type_is_proxy(v->repo->type) && json_array_size(tags))
+        json_object_set(item, "version", json_array_get(tags, 0));
+    return item;
+}
+
+static bool part_contains(const struct holder_visit *v, const struct contents_part *part,
+                          const struct contents_hit *wanted)
+{
+    const struct contents_hit *const *hit =
+        contents_search_hits(v->affected->contents, v->holder->arena, part, 1);
+
+    for (; *hit; hit++)
+        if (wanted ? strcmp((*hit)->package, wanted->package) == 0 &&
+                         strcmp((*hit)->versions, wanted->versions) == 0
+                   : (*hit)->contains || v->holder->is_image)
+            return true;
+    return false;
+}
+
+static void hit_add(const struct holder_visit *v, const struct contents_hit *hit)
+{
+    const struct contents_holder *h = v->holder;
+    json_t *item = holder_add(v, LIST_CONTAINED);
+
+    v->affected->is_contained |= hit->contains;
+    json_object_del(v->affected->gaps.unseen_names, hit->package);
+    if (!item)
+        return;
+    json_t *platforms = json_array();
+    for (const struct contents_part *p = h->parts + 1; p < h->parts + h->part_count; p++)
+        if (part_contains(v, p, hit))
+            json_array_append_new(platforms, text_or_null(p->platform ? p->platform : p->digest));
+    json_object_set_new(item, "platforms", platforms);
+    json_object_set_new(item, "relation", json_string(hit->contains ? "contains" : "may_resolve_to"));
+    json_object_set_new(item, "dependency", text_or_null(hit->package));
+    json_object_set_new(item, "dependency_versions", text_or_null(hit->versions));
+}
+
+static bool on_pull(const struct download_record *d, void *arg)
+{
+    struct holder_visit *v = arg;
+    const char *puller = arena_printf(v->holder->arena, "%lld", (long long)d->downloader_id);
+
+    if (v->part != v->holder->parts)
+        json_object_set_new(v->platform_pullers, puller, json_null());
+    else if (json_object_get(v->platform_pullers, puller))
+        return true;
+    if (!v->lists_part)
+        return true;
+    json_t *item = holder_add(v, LIST_PULLS);
+    json_object_set_new(item, "platform", text_or_null(v->part->platform));
+    downloader_add(v->affected, LIST_PULLS, item, d);
+    return true;
+}
+
+static void part_pulls_add(struct holder_visit *v, const struct contents_part *part, bool is_affected)
+{
+    const struct contents_holder *h = v->holder;
+    struct written subject = { h->name, part->digest };
+
+    if (!h->is_image)
+        subject = package_of_file(h->arena, h->family, h->path, (struct written){ h->name, h->version });
+    if (!subject.name || !subject.versions)
+        return;
+    const char *name =
+        arena_printf(h->arena, "%lld %s %s", (long long)h->repo_id, subject.name, subject.versions);
+    v->part = part;
+    v->lists_part = is_affected && !json_object_get(v->listed_parts, name);
+    if (v->lists_part)
+        json_object_set_new(v->listed_parts, name, json_null());
+    download_records_of_version(v->affected->reader, h->repo_id, h->family,
+                                package_key(h->arena, h->family, subject.name), subject.versions, on_pull, v);
+}
+
+/* A client pulls the index and then one platform, which decides whether it is affected. A client that has
+ * asked only for the index can have any platform in its cache. */
+static void pulls_add(struct holder_visit *v)
+{
+    const struct contents_holder *h = v->holder;
+    bool is_whole_affected = part_contains(v, h->parts, NULL);
+
+    if (!is_whole_affected && h->part_count == 1)
+        return;
+    json_object_clear(v->platform_pullers);
+    for (const struct contents_part *p = h->parts + 1; p < h->parts + h->part_count; p++)
+        part_pulls_add(v, p, is_whole_affected || part_contains(v, p, NULL));
+    part_pulls_add(v, h->parts, true);
+}
+
+/* False: the caller may not read the holder. */
+static bool visit_begin(struct holder_visit *v, const struct contents_holder *h)
+{
+    v->holder = h;
+    v->repo = job_readable_repo(v->affected->job, h->repo_id, h->path, h->name);
+    return v->repo || v->affected->sees_all_repos;
+}
+
+static void hits_add(struct holder_visit *v)
+{
+    const struct contents_holder *h = v->holder;
+    const struct contents_hit *const *hits =
+        contents_search_hits(v->affected->contents, h->arena, h->parts, h->part_count);
+
+    for (unsigned i = 0; hits[i]; i++)
+        hit_add(v, hits[i]);
+    if (*hits && v->affected->sees_downloads)
+        pulls_add(v);
+}
+
+static void gaps_count(const struct holder_visit *v)
+{
+    struct affected_gaps *gaps = &v->affected->gaps;
+    const struct contents_holder *h = v->holder;
+    int64_t dropped_before = gaps->dropped;
+    bool has_documents = false;
+
+    for (unsigned p = 0; p < h->part_count; p++)
+        for (const struct contents_document *d = h->parts[p].documents; d; d = d->next) {
+            has_documents = true;
+            gaps->dropped += d->dropped;
+            if (d->has_vulnerabilities && (!gaps->oldest_scan_ms || d->scanned_ms < gaps->oldest_scan_ms))
+                gaps->oldest_scan_ms = d->scanned_ms;
+        }
+    gaps->dropped_images += gaps->dropped > dropped_before;
+    contents_uncovered(v->cache, h, gaps->scanned_families, gaps->unchecked_families);
+    if (!h->problem)
+        return;
+    json_object_set_new(holder_add(v, LIST_UNKNOWN), "reason", text_or_null(h->problem));
+    if (!h->is_image)
+        gaps->files++;
+    else if (h->is_deleted)
+        gaps->deleted_images++;
+    else if (has_documents && h->part_count > 1)
+        gaps->platforms++;
+    else
+        gaps->images++;
+}
+
+static void on_image(const struct contents_holder *h, void *visit)
+{
+    if (!visit_begin(visit, h))
+        return;
+    hits_add(visit);
+    gaps_count(visit);
+}
+
+static void on_package_with_hits(const struct contents_holder *h, void *visit)
+{
+    if (visit_begin(visit, h))
+        hits_add(visit);
+}
+
+static void on_package_with_gaps(const struct contents_holder *h, void *visit)
+{
+    if (visit_begin(visit, h))
+        gaps_count(visit);
+}
+
+void affected_lists_make(struct affected *f)
+{
+    struct holder_visit visit = { .affected = f,
+                                  .cache = findings_cache_new(f->reader, f->arena),
+                                  .listed_parts = json_in(f->arena, json_object()),
+                                  .platform_pullers = json_in(f->arena, json_object()) };
+    const json_t *package;
+    const char *key;
+
+    job_repos_sort(f->job);
+    json_object_foreach (f->packages, key, package)
+        package_search(f, key, package);
+    contents_each_image(f->reader, on_image, &visit);
+    const char *documents = contents_search_documents(f->contents);
+    if (documents)
+        contents_packages_with(f->reader, documents, on_package_with_hits, &visit);
+    contents_each_partly_known(f->reader, on_package_with_gaps, &visit);
+}

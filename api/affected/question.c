@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Turns the questions of a request into packages with ranges of versions. */
+#include <string.h>
+#include <strings.h>
+
+#include "api/affected/affected.h"
+#include "api/internal.h"
+#include "pantera/base/json.h"
+#include "pantera/base/typed.h"
+#include "pantera/format/component.h"
+#include "pantera/meta/policy/notation.h"
+
+/* The ranges of one package are joined, so that no download is listed twice. Returns its key in
+ * f->packages. */
+static const char *package_add(struct affected *f, const char *family, const char *name, const char *versions)
+{
+    const char *key = arena_printf(f->arena, "%s:%s", family, package_key(f->arena, family, name));
+    const char *known = json_string_at(json_object_get(f->packages, key), "versions");
+
+    if (known && (strcmp(known, "*") == 0 || strcmp(known, versions) == 0))
+        return key;
+    json_t *joined = known && strcmp(versions, "*") != 0 ? json_sprintf("%s || %s", known, versions)
+                                                         : json_string(versions);
+    json_object_set_new(f->packages, key,
+                        json_pack("{s:s, s:s, s:o}", "format", family, "package", name, "versions", joined));
+    return key;
+}
+
+static enum err advisory_read(struct affected *f, const char *id, struct why *why)
+{
+    struct findings found = findings_of_advisory(f->reader, f->arena, id);
+    bool is_in_scans = contents_search_advisory(f->contents, id);
+
+    if (!found.count && !is_in_scans)
+        return fail(why, ERR_NOT_FOUND,
+                    "there is no advisory '%.60s' in the imported data or in a scan; name a package with its "
+                    "format, as in FORMAT:PACKAGE@VERSION",
+                    id);
+    json_array_append_new(f->advisories, json_string(id));
+    for (unsigned i = 0; found.count && i < found.items->id_count; i++)
+        if (strcasecmp(found.items->ids[i], id) != 0)
+            (void)contents_search_advisory(f->contents, found.items->ids[i]);
+    for (unsigned i = 0; i < found.count; i++) {
+        const struct finding *finding = &found.items[i];
+        f->findings.items = arena_grow(f->arena, f->findings.items, f->findings.count, sizeof *finding);
+        f->findings.items[f->findings.count++] = *finding;
+        package_add(f, finding->family, finding->package, finding->versions);
+    }
+    return OK;
+}
+
+static enum err question_read(struct affected *f, const char *question, const char *versions, struct why *why)
+{
+    struct component_question asked;
+    /* Some ids have a colon too, but after a digit, as in RHSA-2024:1234. */
+    bool names_format = question[strcspn(question, "0123456789:")] == ':';
+
+    if (strncasecmp(question, "sha256:", strlen("sha256:")) == 0)
+        return fail(why, ERR_BAD_REQUEST, "a digest needs its image, written as FORMAT:IMAGE@DIGEST");
+    if (!names_format && versions)
+        return fail(why, ERR_BAD_REQUEST, "'versions' needs a package, written as FORMAT:PACKAGE");
+    if (!names_format)
+        return advisory_read(f, typed_trim(f->arena, question), why);
+    enum err e = component_question_read(f->arena, question, versions, &asked, why);
+    if (e != OK)
+        return e;
+    for (const struct component_subject *s = asked.subjects; s < asked.subjects + asked.count; s++)
+        json_object_set_new(f->named, package_add(f, s->family, s->package, s->versions), json_null());
+    if (asked.is_doubtful)
+        f->name_err = ERR_BAD_REQUEST;
+    return OK;
+}
+
+enum err affected_questions_read(struct affected *f, struct why *why)
+{
+    const json_t *question;
+    size_t i;
+
+    json_array_foreach (f->questions, i, question) {
+        enum err e =
+            question_read(f, json_get_text(question, "q"), json_string_at(question, "versions"), why);
+        if (!f->problems)
+            return e;
+        if (e != OK || f->name_err != OK)
+            json_array_append_new(f->problems, json_pack("{s:I, s:o}", "index", (json_int_t)i, "message",
+                                                         json_text_foreign(why->text, strlen(why->text))));
+        f->name_err = OK;
+    }
+    return OK;
+}

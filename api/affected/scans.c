@@ -1,0 +1,267 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Names the images that need a scan, and stores a scanner's report:
+ *
+ *     receive the body -> read it in the sandbox -> scan.add, for some items at a time -> scan.store */
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "api/affected/affected.h"
+#include "api/internal.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/work.h"
+#include "pantera/format/inventory.h"
+#include "pantera/meta/contents/queue.h"
+#include "pantera/registry/document.h"
+#include "pantera/registry/reach.h"
+#include "pantera/registry/task.h"
+
+enum { USUAL_MAX_AGE_S = 7 * 24 * 3600, ITEMS_AT_ONCE = 500 };
+
+/* --- which images are due --- */
+
+struct due_search {
+    struct search_job *job;
+    struct meta_reader *reader;
+    const char *repo, *image; /* NULL: all */
+    int64_t oldest_ms;
+    bool wants_vulnerabilities;
+    json_t *items, *digests;
+};
+
+/* An attached SBOM does not grow old, but a scanner's knowledge does. NULL: the part needs no scan. */
+static const char *part_due_reason(const struct due_search *s, const struct contents_part *part)
+{
+    int64_t scanned_ms = 0;
+
+    for (const struct contents_document *d = part->documents; d; d = d->next)
+        if ((d->has_vulnerabilities || !s->wants_vulnerabilities) && d->scanned_ms > scanned_ms)
+            scanned_ms = d->scanned_ms;
+    if (scanned_ms)
+        return scanned_ms <= s->oldest_ms ? "the scan is outdated" : NULL;
+    if (part->problem)
+        return part->problem;
+    return s->wants_vulnerabilities ? "no scanner has looked for vulnerabilities" : NULL;
+}
+
+static void on_image(const struct contents_holder *h, void *arg)
+{
+    struct due_search *s = arg;
+    const struct search_repo *repo = job_readable_repo(s->job, h->repo_id, h->path, h->name);
+
+    if (!repo || h->is_deleted || (s->repo && strcmp(s->repo, repo->name) != 0) ||
+        (s->image && strcmp(s->image, h->name) != 0))
+        return;
+    for (unsigned p = h->part_count > 1 ? 1 : 0; p < h->part_count; p++) {
+        const struct contents_part *part = &h->parts[p];
+        const char *reason = part_due_reason(s, part);
+        bool is_available = part->is_stored || type_is_proxy(repo->type);
+        if (!reason || !is_available || json_object_get(s->digests, part->digest))
+            continue;
+        json_object_set_new(s->digests, part->digest, json_null());
+        json_array_append_new(s->items,
+                              json_pack("{s:s, s:s, s:s, s:s?, s:o, s:s}", "repository", repo->name, "image",
+                                        h->name, "digest", part->digest, "platform", part->platform, "tags",
+                                        holder_tags_json(s->reader, h), "reason", reason));
+    }
+}
+
+static void due_find(struct search_job *j, struct meta_reader *r)
+{
+    struct due_search *s = j->arg;
+
+    s->reader = r;
+    job_repos_sort(j);
+    contents_each_image(r, on_image, s);
+}
+
+static void due_answer(struct search_job *j)
+{
+    const struct due_search *s = j->arg;
+
+    reply_json(j->req, 200,
+               json_pack("{s:O, s:I}", "items", s->items, "total", (json_int_t)json_array_size(s->items)));
+}
+
+static bool has_images(struct http_request *req, const char *name)
+{
+    const struct repo *repo = registry_repo(worker_of(req)->registry, name);
+
+    return repo && may_part(principal_of(req), name, REPO_READ) && *type_versions(repo->type) &&
+           repository_kind(repo) != REPO_GROUP;
+}
+
+static bool wants_vulnerabilities(const struct http_request *req)
+{
+    return json_flag_at(req->call->query, "vulnerabilities");
+}
+
+void scans_due_get(struct http_request *req)
+{
+    const json_t *query = req->call->query, *max_age = json_object_get(query, "max_age");
+    const char *repo = json_string_at(query, "repository");
+
+    if (repo && !has_images(req, repo)) {
+        reply_fail_text(req, ERR_NOT_FOUND,
+                        "'%.100s' is no hosted repository or proxy of images that you may read", repo);
+        return;
+    }
+    struct search_job *j = search_job_within_reach(req);
+    if (!j)
+        return;
+    int64_t max_age_s = max_age ? json_integer_value(max_age) : USUAL_MAX_AGE_S;
+    const struct due_search s = { .job = j,
+                                  .repo = arena_strdup_or_null(&j->arena, repo),
+                                  .image = arena_strdup_or_null(&j->arena, json_string_at(query, "image")),
+                                  .oldest_ms = clock_wall_ms() - max_age_s * 1000,
+                                  .wants_vulnerabilities = wants_vulnerabilities(req),
+                                  .items = json_in(&j->arena, json_array()),
+                                  .digests = json_in(&j->arena, json_object()) };
+    j->arg = arena_memdup(&j->arena, &s, sizeof s);
+    search_job_start(j, req, due_find, due_answer);
+}
+
+/* --- storing a report --- */
+
+/* The request's memory. */
+struct scan_upload {
+    int fd; /* -1: the reading has it */
+    size_t size;
+    json_t *items, *facts;
+    size_t stored;
+};
+
+struct scan_reading {
+    struct request_task task;
+    struct work work;
+    struct file_inventory inventory;
+    json_t *facts;
+    enum err err;
+    struct why why;
+};
+
+static void on_scan_stored(struct http_request *req, json_t *result)
+{
+    const struct scan_upload *upload = req->context;
+
+    json_object_del(upload->facts, "families");
+    json_object_set_new(upload->facts, "scanned",
+                        api_time(json_integer_value(json_object_get(result, "scanned_ms"))));
+    reply_done(req, 200, json_incref(upload->facts));
+}
+
+/* `result` is that of the last step, or NULL. The writer's thread gets the arguments, so they are copies. */
+static void items_store(struct http_request *req, json_t *result)
+{
+    struct scan_upload *upload = req->context;
+    json_t *args = json_pack("{s:I}", "id", json_integer_value(json_object_get(result, "id")));
+
+    if (result && upload->stored == json_array_size(upload->items)) {
+        bool has_vulnerabilities = json_integer_value(json_object_get(upload->facts, "vulnerabilities")) > 0;
+        json_object_update_new(args, json_deep_copy(upload->facts));
+        json_object_set_new(args, "vulnerabilities",
+                            json_boolean(has_vulnerabilities || wants_vulnerabilities(req)));
+        api_propose(req, "scan.store", args, on_scan_stored);
+        return;
+    }
+    json_t *items = json_array();
+    while (upload->stored < json_array_size(upload->items) && json_array_size(items) < ITEMS_AT_ONCE)
+        json_array_append_new(items, json_deep_copy(json_array_get(upload->items, upload->stored++)));
+    json_object_set_new(args, "items", items);
+    api_propose(req, "scan.add", args, items_store);
+}
+
+/* Pool thread. */
+static void report_read(struct work *work)
+{
+    struct scan_reading *s = container_of(work, struct scan_reading, work);
+    const struct file_inventory *v = &s->inventory;
+    json_t *vulnerabilities = json_in(v->arena, json_object()), *item; /* each alias has an item */
+    json_int_t components = 0;
+    size_t i;
+
+    s->err = file_inventory_read(&s->inventory, &s->why);
+    close(v->fd);
+    if (s->err != OK)
+        return;
+    json_array_foreach (v->items, i, item) {
+        if (strcmp(json_string_value(json_array_get(item, 0)), CONTENT_VULNERABILITY) == 0)
+            json_object_set_new(vulnerabilities, json_string_value(json_array_get(item, 2)), json_null());
+        else
+            components++;
+    }
+    s->facts = json_in(v->arena,
+                       json_pack("{s:s, s:I, s:I, s:I, s:s}", "tool", v->tool, "components", components,
+                                 "vulnerabilities", (json_int_t)json_object_size(vulnerabilities), "dropped",
+                                 (json_int_t)v->dropped, "families", contents_families(v->arena, v->items)));
+}
+
+static void on_report_read(struct work *work)
+{
+    struct scan_reading *s = container_of(work, struct scan_reading, work);
+    struct http_request *req = s->task.req;
+
+    if (req && s->err != OK) {
+        reply_fail(req, s->err, &s->why);
+    } else if (req) {
+        struct scan_upload *upload = req->context;
+        upload->items = json_in(&req->arena, json_incref(s->inventory.items));
+        upload->facts = json_in(&req->arena, json_incref(s->facts));
+        json_object_set_new(upload->facts, "digest", json_string(req->params[0]));
+        items_store(req, NULL);
+    }
+    task_free(&s->task);
+}
+
+/* The file is in memory, so writing it does not block. */
+static void on_chunk(struct http_request *req, const void *data, size_t size, enum err e, void *arg)
+{
+    const struct api_route *route = req->route;
+    struct scan_upload *upload = arg;
+
+    if (e == OK && size && write(upload->fd, data, size) != (ssize_t)size)
+        e = ERR_UNAVAILABLE;
+    upload->size += size;
+    if (e != OK)
+        reply_fail_text(req, e, "the report has not arrived whole; it may have %zu bytes", route->body_limit);
+    if (e != OK || size)
+        return;
+    struct scan_reading *s = task_new(sizeof *s, req, NULL);
+    s->inventory = (struct file_inventory){
+        .arena = &s->task.arena, .fd = upload->fd, .size = upload->size, .is_scan = true
+    };
+    upload->fd = -1;
+    work_submit_upload((struct work_input){ .parsed = upload->size }, &s->work, &worker_of(req)->loop,
+                       report_read, on_report_read);
+}
+
+static void upload_release(void *arg)
+{
+    const struct scan_upload *upload = arg;
+
+    if (upload->fd >= 0)
+        close(upload->fd);
+}
+
+static bool is_digest(const char *text, const char *prefix, size_t digits)
+{
+    size_t start = strlen(prefix);
+
+    return strncmp(text, prefix, start) == 0 && strlen(text) == start + digits &&
+           strspn(text + start, "0123456789abcdef") == digits;
+}
+
+void scans_put(struct http_request *req)
+{
+    const struct api_route *route = req->route;
+
+    if (!is_digest(req->params[0], "sha256:", 64) && !is_digest(req->params[0], "sha512:", 128)) {
+        reply_fail_text(req, ERR_BAD_REQUEST, "expected the digest of a manifest: sha256: and 64 hex digits");
+        return;
+    }
+    struct scan_upload *upload = req->context = arena_alloc(&req->arena, sizeof *upload);
+    upload->fd = memfd_create("scan", MFD_CLOEXEC);
+    arena_on_release(&req->arena, upload_release, upload);
+    http_body_read(req, (int64_t)route->body_limit, on_chunk, upload);
+}

@@ -1,0 +1,387 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Joins the packages in a holder with advisories and blocks: pantera/meta/contents/findings.h. */
+#include "pantera/meta/contents/findings.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/artifacts/download_record.h"
+#include "pantera/meta/artifacts/package.h"
+#include "pantera/meta/policy/block.h"
+#include "pantera/meta/policy/notation.h"
+#include "storage/meta/contents/internal.h"
+
+/* An advisory, a scan and a second scan can report the same thing under different ids. Their findings share
+ * one identity, which lets a report list it once. */
+struct identity {
+    unsigned report;   /* the number of the last report that has it */
+    unsigned position; /* in that report */
+};
+
+struct cached_finding {
+    struct component_finding found;
+    const char *exempt; /* of a block, as in struct block */
+    size_t identity;
+    struct cached_finding *next;
+};
+
+/* A row of content_package. */
+struct component {
+    struct findings_cache *cache;
+    const char *family, *key, *version;
+    struct cached_finding *findings;
+};
+
+struct findings_cache {
+    struct meta_reader *reader;
+    struct arena *arena;
+    struct component *components;
+    struct identity *identities;
+    size_t identity_count;
+    json_t *component_by_id, *identity_by_name; /* positions in the two arrays */
+    json_t *is_covered;                         /* by family */
+    unsigned reports;
+};
+
+struct findings_cache *findings_cache_new(struct meta_reader *r, struct arena *a)
+{
+    const struct findings_cache cache = { .reader = r,
+                                          .arena = a,
+                                          .component_by_id = json_in(a, json_object()),
+                                          .identity_by_name = json_in(a, json_object()),
+                                          .is_covered = json_in(a, json_object()) };
+
+    return arena_memdup(a, &cache, sizeof cache);
+}
+
+/* --- namesakes --- */
+
+struct namesake {
+    const char *version;
+    bool is_hosted, is_proxied;
+};
+
+static void namesake_stored(const struct package_stored *stored, void *arg)
+{
+    struct namesake *n = arg;
+
+    if (type_is_proxy(stored->type))
+        n->is_proxied = true;
+    else if (stored->version && strcmp(stored->version, n->version) == 0)
+        n->is_hosted = true;
+}
+
+bool finding_is_namesake(struct meta_reader *r, struct arena *a, const struct finding *f, const char *version)
+{
+    struct namesake n = { .version = version };
+
+    if (!f->is_malware || strcmp(f->versions, "*") != 0)
+        return false;
+    package_find(r, a, f->family, f->key, namesake_stored, &n);
+    return n.is_hosted && !n.is_proxied && !download_used_since(r, f->family, f->key, version);
+}
+
+/* --- the findings of one component --- */
+
+static size_t identity_of(struct findings_cache *cache, const struct component_finding *found)
+{
+    const struct finding *f = &found->finding;
+    const char **names = (const char **)arena_alloc(cache->arena, f->id_count * sizeof *names);
+    size_t identity = cache->identity_count;
+
+    for (unsigned i = 0; i < f->id_count; i++) {
+        names[i] = arena_printf(cache->arena, "%s %s %s %s", f->ids[i], f->family, f->key, found->version);
+        const json_t *known = json_object_get(cache->identity_by_name, names[i]);
+        if (known)
+            identity = (size_t)json_integer_value(known);
+    }
+    for (unsigned i = 0; i < f->id_count; i++)
+        json_object_set_new(cache->identity_by_name, names[i], json_integer((json_int_t)identity));
+    if (identity == cache->identity_count) {
+        cache->identities = arena_grow(cache->arena, cache->identities, identity, sizeof *cache->identities);
+        cache->identities[cache->identity_count++] = (struct identity){ 0 };
+    }
+    return identity;
+}
+
+static void component_add(struct component *c, struct component_finding found, const char *exempt)
+{
+    const struct cached_finding cached = { found, exempt, identity_of(c->cache, &found), c->findings };
+
+    c->findings = arena_memdup(c->cache->arena, &cached, sizeof cached);
+}
+
+/* A finding that has no record behind it. */
+static struct finding finding_named(struct arena *a, const char *family, const char *package)
+{
+    return (struct finding){ .family = family,
+                             .key = package_key(a, family, package),
+                             .package = package,
+                             .fixes = "",
+                             .registry = "",
+                             .link = "",
+                             .vector = "",
+                             .score = -1 };
+}
+
+static void finding_id_add(struct arena *a, struct finding *f, const char *id)
+{
+    if (!id || finding_has_id(f, id))
+        return;
+    f->ids = (const char **)arena_grow(a, (void *)f->ids, f->id_count, sizeof *f->ids);
+    f->ids[f->id_count++] = arena_strdup(a, id);
+    f->id = f->ids[0];
+}
+
+static void vulnerability_add(struct component *c)
+{
+    struct arena *a = c->cache->arena;
+    json_t *reported = json_read(c->version, strlen(c->version), 0, NULL), *id;
+    struct finding f = finding_named(a, arena_strdup(a, json_get_text(reported, "format")),
+                                     arena_strdup(a, json_get_text(reported, "package")));
+    size_t i;
+
+    json_array_foreach (json_object_get(reported, "ids"), i, id)
+        finding_id_add(a, &f, json_string_value(id));
+    finding_id_add(a, &f, c->key);
+    f.versions = arena_strdup(a, json_get_text(reported, "version"));
+    f.fixes = arena_strdup(a, json_get_text(reported, "fixed"));
+    f.summary = arena_strdup(a, json_get_text(reported, "summary"));
+    f.source = "scan";
+    if (!severity_read(json_get_text(reported, "severity"), &f.severity))
+        f.severity = SEVERITY_UNKNOWN;
+    json_decref(reported);
+    component_add(c, (struct component_finding){ f, f.versions, .is_from_scan = true }, NULL);
+}
+
+/* The blocks of feeds are left out, because their records speak for them. */
+static void block_add(const struct block *b, void *arg)
+{
+    struct component *c = arg;
+    struct arena *a = c->cache->arena;
+
+    if (block_is_from_feed(b) || b->until_ms <= clock_wall_ms() ||
+        !range_contains(package_rules(a, c->family, c->key), b->versions, c->version))
+        return;
+    struct finding f = finding_named(a, c->family, arena_strdup(a, b->package));
+    finding_id_add(a, &f, arena_printf(a, "BLOCK-%lld", (long long)b->id));
+    f.versions = arena_strdup(a, b->versions);
+    f.summary = arena_strdup(a, b->reason);
+    f.source = "block";
+    f.severity = SEVERITY_CRITICAL;
+    component_add(c, (struct component_finding){ f, c->version, .block_id = b->id },
+                  arena_strdup(a, b->exempt));
+}
+
+static void spelling_evaluate(struct component *c, const char *key)
+{
+    struct meta_reader *r = c->cache->reader;
+    struct arena *a = c->cache->arena;
+    struct findings all = findings_of_version(r, a, c->family, key, c->version);
+
+    for (unsigned i = 0; i < all.count; i++)
+        if (!finding_is_namesake(r, a, &all.items[i], c->version))
+            component_add(c, (struct component_finding){ .finding = all.items[i], .version = c->version },
+                          NULL);
+    blocks_of(r, c->family, key, block_add, c);
+}
+
+/* The case of a component's name does not count, but that of an advisory's key does. */
+static void package_evaluate(struct component *c)
+{
+    const char *lower_key = text_lower(c->cache->arena, c->key);
+
+    spelling_evaluate(c, c->key);
+    if (strcmp(lower_key, c->key) != 0)
+        spelling_evaluate(c, lower_key);
+    if (!reader_has(c->cache->reader, "advisory_spelling"))
+        return;
+    struct sql *q = sql_read(c->cache->reader, "SELECT key FROM advisory_spelling "
+                                               "WHERE family = ? AND lower_key = ? AND key <> ?");
+    sql_bind(q, "sss", c->family, lower_key, c->key);
+    while (sql_row(q))
+        spelling_evaluate(c, sql_str(q, 0, NULL));
+    sql_end(q);
+}
+
+static const struct component *component_get(struct findings_cache *cache, const char *id)
+{
+    const json_t *known = json_object_get(cache->component_by_id, id);
+    size_t position = json_object_size(cache->component_by_id);
+    struct component c = { .cache = cache };
+
+    if (known)
+        return &cache->components[json_integer_value(known)];
+    struct sql *q =
+        sql_read(cache->reader, "SELECT family, key, versions FROM content_package WHERE id = ? AND exact");
+    sql_bind(q, "s", id);
+    if (sql_row(q)) {
+        c.family = sql_str(q, 0, cache->arena);
+        c.key = sql_str(q, 1, cache->arena);
+        c.version = sql_str(q, 2, cache->arena);
+        if (strcmp(c.family, CONTENT_VULNERABILITY) == 0)
+            vulnerability_add(&c);
+        else
+            package_evaluate(&c);
+    }
+    sql_end(q);
+    cache->components = arena_grow(cache->arena, cache->components, position, sizeof c);
+    cache->components[position] = c;
+    json_object_set_new(cache->component_by_id, id, json_integer((json_int_t)position));
+    return &cache->components[position];
+}
+
+/* --- coverage --- */
+
+static bool family_is_covered(struct findings_cache *cache, const char *family)
+{
+    if (!json_object_get(cache->is_covered, family))
+        json_object_set_new(cache->is_covered, family, json_boolean(advisories_exist(cache->reader, family)));
+    return json_flag_at(cache->is_covered, family);
+}
+
+static bool part_is_scanned(const struct contents_part *part)
+{
+    for (const struct contents_document *d = part->documents; d; d = d->next)
+        if (d->has_vulnerabilities)
+            return true;
+    return false;
+}
+
+void contents_uncovered(struct findings_cache *cache, const struct contents_holder *holder, json_t *scanned,
+                        json_t *unchecked)
+{
+    bool is_scanned = true;
+
+    for (unsigned p = holder->part_count > 1 ? 1 : 0; p < holder->part_count; p++)
+        is_scanned = is_scanned && part_is_scanned(&holder->parts[p]);
+    for (unsigned p = 0; p < holder->part_count; p++)
+        for (const struct contents_document *d = holder->parts[p].documents; d; d = d->next)
+            for (char *rest = arena_strdup(holder->arena, d->families); rest && *rest;) {
+                const char *family = strsep(&rest, " ");
+                if (!family_is_covered(cache, family))
+                    json_object_set_new(is_scanned ? scanned : unchecked, family, json_null());
+            }
+}
+
+/* --- reports --- */
+
+struct report_draft {
+    struct findings_cache *cache;
+    struct arena *arena;
+    struct contents_report report;
+    int64_t dropped, unversioned;
+};
+
+static int finding_compare(const void *left, const void *right)
+{
+    const struct component_finding *a = *(const struct component_finding *const *)left;
+    const struct component_finding *b = *(const struct component_finding *const *)right;
+    bool is_a_banned = a->finding.is_malware || a->block_id,
+         is_b_banned = b->finding.is_malware || b->block_id;
+
+    if (is_a_banned != is_b_banned)
+        return is_b_banned - is_a_banned;
+    if (a->finding.severity != b->finding.severity)
+        return (int)b->finding.severity - (int)a->finding.severity;
+    if (a->finding.score != b->finding.score)
+        return b->finding.score - a->finding.score;
+    if (a->is_from_scan != b->is_from_scan)
+        return a->is_from_scan - b->is_from_scan;
+    int order = strcmp(a->finding.id, b->finding.id);
+    return order ? order : strcmp(a->finding.package, b->finding.package);
+}
+
+/* Of two findings with one identity, the report keeps the more severe. */
+static void draft_add(struct report_draft *d, const struct cached_finding *cached)
+{
+    struct identity *identity = &d->cache->identities[cached->identity];
+    struct contents_report *report = &d->report;
+    const struct component_finding *found = &cached->found;
+
+    if (identity->report != d->cache->reports) {
+        *identity = (struct identity){ d->cache->reports, report->count };
+        report->findings =
+            arena_grow(d->arena, report->findings, report->count, sizeof(const struct component_finding *));
+        report->findings[report->count++] = found;
+    } else if (finding_compare(&found, &report->findings[identity->position]) < 0) {
+        report->findings[identity->position] = found;
+    }
+}
+
+static void draft_read(struct report_draft *d, int64_t repo_id, const struct contents_document *document)
+{
+    if (!document->is_sbom && !document->scanned_ms)
+        return; /* declared dependencies are not inside the package */
+    d->report.has_sbom |= document->is_sbom;
+    d->dropped += document->dropped;
+    if (document->scanned_ms && (!d->report.tool || document->scanned_ms < d->report.scanned_ms)) {
+        d->report.tool = document->tool;
+        d->report.scanned_ms = document->scanned_ms;
+    }
+    struct sql *q = sql_read(d->cache->reader, "SELECT package_id FROM content_item WHERE file_id = ?");
+    sql_bind(q, "i", document->id);
+    while (sql_row(q)) {
+        const struct component *c = component_get(d->cache, sql_str(q, 0, NULL));
+        d->unversioned += c->version == NULL;
+        for (const struct cached_finding *f = c->findings; f; f = f->next)
+            if (!f->exempt || !block_exempts(&(struct block){ .exempt = f->exempt }, repo_id))
+                draft_add(d, f);
+    }
+    sql_end(q);
+}
+
+static json_t *draft_gaps(const struct report_draft *d, json_t *uncovered)
+{
+    json_t *gaps = json_in(d->arena, json_array());
+
+    if (d->report.problem)
+        json_array_append_new(gaps, json_sprintf("the contents are unknown: %s", d->report.problem));
+    if (json_object_size(uncovered))
+        json_array_append_new(gaps, json_sprintf("no source of advisories and no scan covers: %s",
+                                                 json_keys_text(d->arena, uncovered, SIZE_MAX)));
+    if (d->dropped)
+        json_array_append_new(gaps,
+                              json_sprintf("components without a package URL: %lld", (long long)d->dropped));
+    if (d->unversioned)
+        json_array_append_new(gaps,
+                              json_sprintf("components without a version: %lld", (long long)d->unversioned));
+    return gaps;
+}
+
+struct contents_report contents_report(struct findings_cache *cache, struct arena *a,
+                                       const struct contents_holder *holders, unsigned count)
+{
+    struct report_draft d = { .cache = cache, .arena = a };
+    json_t *uncovered = json_in(a, json_object());
+
+    cache->reports++;
+    for (const struct contents_holder *h = holders; h < holders + count; h++) {
+        if (h->problem)
+            d.report.problem = h->problem;
+        contents_uncovered(cache, h, NULL, uncovered);
+        for (unsigned p = 0; p < h->part_count; p++)
+            for (const struct contents_document *next = h->parts[p].documents; next; next = next->next)
+                draft_read(&d, h->repo_id, next);
+    }
+    if (d.report.count)
+        qsort(d.report.findings, d.report.count, sizeof(const struct component_finding *), finding_compare);
+    d.report.unchecked = draft_gaps(&d, uncovered);
+    return d.report;
+}
+
+struct contents_report contents_report_files(struct findings_cache *cache, struct arena *a, int64_t repo_id,
+                                             const char *type, const json_t *paths)
+{
+    struct contents_holder *holders = arena_alloc(a, (json_array_size(paths) + 1) * sizeof *holders);
+    unsigned count = 0;
+    const json_t *path;
+    size_t i;
+
+    json_array_foreach (paths, i, path)
+        count += contents_of_file(cache->reader, a, repo_id, type, json_string_value(path), &holders[count]);
+    return contents_report(cache, a, holders, count);
+}

@@ -1,0 +1,239 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Lists images and packages with their documents: pantera/meta/contents/holder.h. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "pantera/base/text.h"
+#include "pantera/meta/repositories/format.h"
+#include "storage/meta/contents/internal.h"
+
+/* --- images --- */
+
+/* Images outlive their repository in the record of downloads. NULL: there are no images. */
+static const char *image_family(struct meta_reader *r, struct arena *a)
+{
+    return image_family_among(
+        sql_read(r, SELECT_DOWNLOADED_FAMILIES " UNION ALL SELECT type FROM repository"), a);
+}
+
+/* `q` gives repositories and the paths of manifests. Ends it. */
+static void images_list(struct meta_reader *r, const char *family, struct sql *q, contents_holder_cb *each,
+                        void *arg)
+{
+    struct arena a;
+
+    arena_init(&a);
+    while (family && sql_row(q)) {
+        struct contents_holder h = {
+            .arena = &a, .repo_id = sql_int(q, 0), .family = family, .path = sql_str(q, 1, NULL)
+        };
+        if (image_describe(r, &h) && !image_is_listed_by_index(r, &h))
+            each(&h, arg);
+        arena_reset(&a);
+    }
+    sql_end(q);
+    arena_release(&a);
+}
+
+void contents_each_image(struct meta_reader *r, contents_holder_cb *each, void *arg)
+{
+    struct arena a;
+
+    if (!reader_has(r, "content_file"))
+        return;
+    arena_init(&a);
+    const char *family = image_family(r, &a);
+    /* A proxy can have only the tag of an image. The pull of an official image is recorded under its short
+     * name too, which has no files. */
+    struct sql *q = sql_read(
+        r, "SELECT r.id, iif(instr(a.path, '" MANIFESTS "'), a.path, " MANIFEST_OF_TAG ") "
+           "FROM repository r CROSS JOIN artifact a ON a.repo_id = r.id WHERE r.type IN (?1, ?1 || '-proxy') "
+           "AND (instr(a.path, '" MANIFESTS "') OR (r.type <> ?1 AND instr(a.path, '" TAGS "'))) "
+           "UNION SELECT repo_id, name || '" MANIFESTS "' || replace(version, ':', '/') "
+           "FROM downloaded_version d WHERE family = ?1 AND instr(version, ':') AND NOT EXISTS ("
+           "SELECT 1 FROM downloaded_version WHERE family = ?1 AND key = 'library/' || d.key "
+           "AND version = d.version AND repo_id = d.repo_id)");
+    sql_bind(q, "s", family);
+    images_list(r, family, q, each, arg);
+    arena_release(&a);
+}
+
+#define SELECT_WHOLES(scanned_images)                                                                        \
+    "WITH RECURSIVE given AS (SELECT f.repo_id, f.path FROM json_each(?) j "                                 \
+    "CROSS JOIN content_file f ON f.id = j.value), "                                                         \
+    "reached (repo_id, path) AS (SELECT * FROM given " scanned_images                                        \
+    "UNION SELECT l.repo_id, l.whole FROM reached x "                                                        \
+    "CROSS JOIN content_link l ON l.repo_id = x.repo_id AND l.part = x.path) "                               \
+    "SELECT x.* FROM reached x CROSS JOIN content_file f ON f.repo_id = x.repo_id AND f.path = x.path "      \
+    "WHERE f.kind = '" CONTENT_IMAGE "'"
+#define SCANNED_IMAGES                                                                                       \
+    "UNION SELECT f.repo_id, f.path FROM given g "                                                           \
+    "CROSS JOIN content_image i ON i.digest = substr(g.path, 1, instr(g.path, '/') - 1) "                    \
+    "CROSS JOIN content_file f ON f.id = i.file_id "
+
+void contents_images_with(struct meta_reader *r, const char *ids, contents_holder_cb *each, void *arg)
+{
+    struct arena a;
+
+    arena_init(&a);
+    const char *family = image_family(r, &a);
+    struct sql *q =
+        sql_read(r, reader_has(r, "content_image") ? SELECT_WHOLES(SCANNED_IMAGES) : SELECT_WHOLES(""));
+    sql_bind(q, "s", ids);
+    images_list(r, family, q, each, arg);
+    arena_release(&a);
+}
+
+const char *contents_image_path(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *name,
+                                const char *reference)
+{
+    if (strchr(reference, ':'))
+        return arena_printf(a, "%s" MANIFESTS "%s", name, text_replace(a, reference, ":", "/"));
+    const char *path = arena_printf(a, "%s" TAGS "%s", name, reference);
+    if (*reference)
+        return path;
+    struct sql *q = sql_read(r, "SELECT path FROM artifact WHERE repo_id = ?1 AND path > ?2 AND "
+                                "path < ?2 || '~' AND NOT instr(path, '" TAGS "sha256-') "
+                                "ORDER BY modified_ms DESC LIMIT 1");
+    sql_bind(q, "is", repo_id, path);
+    if (sql_row(q))
+        path = sql_str(q, 0, a);
+    sql_end(q);
+    return path;
+}
+
+/* --- packages --- */
+
+/* `ids`: those of the holder's rows f in content_file, between commas. */
+#define PACKAGE_COLUMNS(ids)                                                                                 \
+    "SELECT r.id, r.type, a.path, a.name, ifnull(a.version, ''), " ids ", iif(f.kind = '" CONTENT_UNREAD     \
+    "', ifnull(f.problem, '" NOT_READ_YET "'), NULL) "
+#define PACKAGE_TABLES                                                                                       \
+    "content_file f CROSS JOIN repository r ON r.id = f.repo_id "                                            \
+    "CROSS JOIN artifact a ON a.repo_id = f.repo_id AND a.path = f.path AND a.doc NOT NULL "
+
+/* Reads PACKAGE_COLUMNS. False: the file is a part of an image. */
+static bool package_describe(struct meta_reader *r, struct arena *a, struct sql *q,
+                             struct contents_holder *ret)
+{
+    enum { REPO_ID, TYPE, PATH, NAME, VERSION, IDS, PROBLEM };
+    const char *type = sql_str(q, TYPE, a);
+
+    if (*type_versions(type))
+        return false;
+    struct contents_part whole = { .path = sql_str(q, PATH, a),
+                                   .is_stored = true,
+                                   .problem = sql_str(q, PROBLEM, a) };
+    for (char *ids = arena_strdup(a, sql_str(q, IDS, NULL)); ids;)
+        part_document_add(r, a, &whole, strtoll(strsep(&ids, ","), NULL, 10));
+    *ret = (struct contents_holder){ .arena = a,
+                                     .repo_id = sql_int(q, REPO_ID),
+                                     .family = type_family(a, type),
+                                     .path = whole.path,
+                                     .name = sql_str(q, NAME, a),
+                                     .version = sql_str(q, VERSION, a),
+                                     .parts = arena_memdup(a, &whole, sizeof whole),
+                                     .part_count = 1,
+                                     .problem = whole.problem };
+    return true;
+}
+
+/* Ends `q`. */
+static void packages_list(struct meta_reader *r, struct sql *q, contents_holder_cb *each, void *arg)
+{
+    struct contents_holder holder;
+    struct arena a;
+
+    arena_init(&a);
+    while (sql_row(q)) {
+        if (package_describe(r, &a, q, &holder))
+            each(&holder, arg);
+        arena_reset(&a);
+    }
+    sql_end(q);
+    arena_release(&a);
+}
+
+/* A version can have several documents, such as wheels, or an SBOM in two notations. They share a folder,
+ * which tells generic files with one name apart. */
+void contents_packages_with(struct meta_reader *r, const char *ids, contents_holder_cb *each, void *arg)
+{
+    struct sql *q =
+        sql_read(r, PACKAGE_COLUMNS("group_concat(f.id)") "FROM json_each(?) j CROSS JOIN " PACKAGE_TABLES
+                                                          "WHERE f.id = j.value "
+                                                          "GROUP BY r.name, a.name, a.version, "
+                                                          "iif(f.kind = '" CONTENT_PACKAGE "', '', "
+                                                          "rtrim(a.path, replace(a.path, '/', '')))");
+
+    sql_bind(q, "s", ids);
+    packages_list(r, q, each, arg);
+}
+
+#define SELECT_UNREAD PACKAGE_COLUMNS("f.id") "FROM " PACKAGE_TABLES "WHERE f.kind = '" CONTENT_UNREAD "'"
+#define SELECT_PARTLY_KNOWN                                                                                  \
+    PACKAGE_COLUMNS("f.id")                                                                                  \
+    "FROM " PACKAGE_TABLES "WHERE f.kind IN ('" CONTENT_UNREAD "', '" CONTENT_SBOM "') "                     \
+    "AND (f.dropped OR f.families IS NOT r.type)"
+
+void contents_each_partly_known(struct meta_reader *r, contents_holder_cb *each, void *arg)
+{
+    struct sql *q = sql_read(r, reader_has(r, "content_image") ? SELECT_PARTLY_KNOWN : SELECT_UNREAD);
+
+    packages_list(r, q, each, arg);
+}
+
+int64_t contents_count_without_sbom(struct meta_reader *r, int64_t repo_id, int64_t limit, bool *ret_has_more)
+{
+    struct sql *q = sql_read(
+        r, "SELECT sum(NOT has_sbom), sum(files) FROM (SELECT count(*) files, max(f.kind IS '" CONTENT_SBOM
+           "') has_sbom FROM (SELECT name, version, path FROM artifact INDEXED BY artifact_by_name "
+           "WHERE repo_id = ?1 AND doc NOT NULL LIMIT ?2) a "
+           "LEFT JOIN content_file f ON f.repo_id = ?1 AND f.path = a.path GROUP BY a.name, a.version)");
+
+    sql_bind(q, "ii", repo_id, limit);
+    bool has_row = sql_row(q);
+    int64_t count = has_row ? sql_int(q, 0) : 0;
+    *ret_has_more = has_row && sql_int(q, 1) == limit;
+    sql_end(q);
+    return count;
+}
+
+/* --- both --- */
+
+bool contents_of_file(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *type,
+                      const char *path, struct contents_holder *ret)
+{
+    if (!*type_versions(type)) {
+        struct sql *q =
+            sql_read(r, PACKAGE_COLUMNS("f.id") "FROM " PACKAGE_TABLES "WHERE f.repo_id = ? AND f.path = ?");
+        sql_bind(q, "is", repo_id, path);
+        bool found = sql_row(q) && package_describe(r, a, q, ret);
+        sql_end(q);
+        return found;
+    }
+    *ret = (struct contents_holder){
+        .arena = a, .repo_id = repo_id, .family = type_family(a, type), .path = path
+    };
+    if (strstr(path, TAGS)) {
+        struct sql *q = sql_read(r, SELECT_MANIFEST_OF_TAG);
+        sql_bind(q, "is", repo_id, path);
+        if (sql_row(q))
+            ret->path = sql_str(q, 0, a);
+        sql_end(q);
+    }
+    return image_describe(r, ret);
+}
+
+bool contents_ready(struct meta_reader *r)
+{
+    if (!reader_has(r, "content_image"))
+        return false;
+    struct sql *q =
+        sql_read(r, "SELECT * FROM (SELECT 1 FROM artifact WHERE doc > ? LIMIT 1 OFFSET ?) "
+                    "UNION ALL SELECT 1 FROM rewrite WHERE subject = 'content_file' "
+                    "UNION ALL SELECT 1 FROM content_file WHERE due_ms < 0 AND kind <> '" CONTENT_UNREAD "'");
+    sql_bind(q, "ii", contents_cursor(r), (int64_t)2 * CONTENTS_CURSOR_LAG);
+    bool is_behind = sql_row(q);
+    sql_end(q);
+    return !is_behind;
+}

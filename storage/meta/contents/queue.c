@@ -1,0 +1,312 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Queues files and stores their contents: pantera/meta/contents/queue.h. */
+#include "pantera/meta/contents/queue.h"
+
+#include <string.h>
+
+#include "pantera/base/json.h"
+#include "pantera/base/strbuf.h"
+#include "pantera/meta/repositories/format.h"
+#include "pantera/meta/artifacts/attachment.h"
+#include "storage/meta/artifacts/objects.h"
+#include "storage/meta/ops.h"
+#include "storage/meta/contents/internal.h"
+
+enum { RETRY_SOON_MS = 10000, RETRY_LATER_MS = 3600000, FAMILIES_BYTES_MAX = 1000 };
+
+int64_t contents_cursor(struct meta_reader *r)
+{
+    struct sql *q = sql_read(r, "SELECT value FROM counter WHERE name = 'contents_cursor'");
+    int64_t cursor = sql_row(q) ? sql_int(q, 0) : 0;
+
+    sql_end(q);
+    return cursor;
+}
+
+static unsigned content_files_read(struct sql *q, struct arena *a, struct content_file *ret)
+{
+    unsigned count = 0;
+
+    while (sql_row(q))
+        ret[count++] = (struct content_file){ .id = sql_int(q, 0),
+                                              .repo_id = sql_int(q, 1),
+                                              .repo = sql_str(q, 2, a),
+                                              .type = sql_str(q, 3, a),
+                                              .path = sql_str(q, 4, a),
+                                              .has_old_items = sql_int(q, 5) != 0 };
+    sql_end(q);
+    return count;
+}
+
+unsigned contents_after(struct meta_reader *r, struct arena *a, int64_t cursor, unsigned limit,
+                        struct content_file *ret)
+{
+    struct sql *q =
+        sql_read(r, "SELECT a.doc, a.repo_id, coalesce(r.name, ''), coalesce(r.type, ''), a.path, "
+                    "false FROM artifact a LEFT JOIN repository r ON r.id = a.repo_id "
+                    "WHERE a.doc > ? ORDER BY a.doc LIMIT ?");
+
+    sql_bind(q, "ii", cursor, (int64_t)limit);
+    return content_files_read(q, a, ret);
+}
+
+/* The newest files come first, so that an upload does not wait for the files from before an upgrade. */
+unsigned contents_due(struct meta_reader *r, struct arena *a, int64_t now_ms, unsigned limit,
+                      struct content_file *ret)
+{
+    struct sql *q = sql_read(r, "SELECT f.id, r.id, r.name, r.type, f.path, f.kind = '" CONTENT_SBOM "' "
+                                "FROM content_file f "
+                                "CROSS JOIN repository r ON r.id = f.repo_id "
+                                "WHERE f.due_ms <= ? ORDER BY f.due_ms LIMIT ?");
+
+    sql_bind(q, "ii", now_ms, (int64_t)limit);
+    return content_files_read(q, a, ret);
+}
+
+const char *contents_source(struct meta_reader *r, struct arena *a, const struct content_file *file)
+{
+    struct manifest_name m = manifest_name_of(a, file->repo_id, file->path);
+    const char *path = manifest_file(r, a, &m);
+
+    return path ? path : file->path;
+}
+
+enum contents_state contents_state_of(struct meta_reader *r, int64_t repo_id, const char *path)
+{
+    struct sql *q = sql_read(r, "SELECT due_ms FROM content_file WHERE repo_id = ? AND path = ?");
+    enum contents_state state = CONTENTS_NOT_QUEUED;
+
+    sql_bind(q, "is", repo_id, path);
+    if (sql_row(q))
+        state = sql_null(q, 0) ? CONTENTS_READ : CONTENTS_QUEUED;
+    sql_end(q);
+    return state;
+}
+
+/* --- operations --- */
+
+bool path_has_row(struct txn *t, const char *query, int64_t repo_id, const char *path)
+{
+    struct sql *q = sql_txn(t, query);
+
+    sql_bind(q, "is", repo_id, path);
+    bool found = sql_row(q);
+    sql_end(q);
+    return found;
+}
+
+#define SELECT_FILE "SELECT 1 FROM artifact WHERE repo_id = ? AND path = ?"
+
+/* The negative id as `due_ms` sorts new files before older ones, and all before the retries. */
+static void path_queue(struct txn *t, int64_t repo_id, const char *path)
+{
+    if (path_has_row(t, "SELECT 1 FROM content_file WHERE repo_id = ? AND path = ?", repo_id, path))
+        return;
+    check(sql_do(t, "INSERT INTO content_file (id, repo_id, path, due_ms) VALUES (?1, ?2, ?3, -?1)", "iis",
+                 counter_next(t, "content_file"), repo_id, path) == OK);
+}
+
+static void file_queue(struct txn *t, int64_t repo_id, const char *path)
+{
+    if (path_has_row(t, SELECT_FILE, repo_id, path))
+        path_queue(t, repo_id, path);
+}
+
+static bool is_proxy_of_images(struct txn *t, int64_t repo_id)
+{
+    struct sql *q = sql_txn(t, "SELECT type FROM repository WHERE id = ?");
+
+    sql_bind(q, "i", repo_id);
+    bool found = sql_row(q) && type_is_proxy(sql_str(q, 0, NULL)) && *type_versions(sql_str(q, 0, NULL));
+    sql_end(q);
+    return found;
+}
+
+/* A proxy's manifests are hidden files, so the cursor does not find them. */
+void cached_manifest_queue(struct txn *t, int64_t repo_id, const char *path)
+{
+    bool is_tag = strstr(path, TAGS) != NULL;
+
+    if ((!is_tag && !strstr(path, MANIFESTS)) || *path == '.' || !txn_has(t, "content_kept") ||
+        !is_proxy_of_images(t, repo_id))
+        return;
+    if (!is_tag) {
+        file_queue(t, repo_id, path);
+        return;
+    }
+    struct sql *q = sql_txn(t, SELECT_MANIFEST_OF_TAG);
+    sql_bind(q, "is", repo_id, path);
+    const char *manifest = sql_row(q) ? sql_str(q, 0, txn_arena(t)) : NULL;
+    sql_end(q);
+    if (manifest) {
+        path_queue(t, repo_id, manifest);
+        content_file_keep(t, repo_id, manifest);
+    }
+}
+
+void contents_changed(struct txn *t, int64_t repo_id, const char *path)
+{
+    if (!txn_has(t, "content_file"))
+        return;
+    bool is_linked =
+        path_has_row(t, "SELECT 1 FROM content_link WHERE repo_id = ? AND part = ?", repo_id, path);
+    if (!is_linked &&
+        !path_has_row(t, "SELECT 1 FROM content_file WHERE repo_id = ? AND path = ?", repo_id, path)) {
+        cached_manifest_queue(t, repo_id, path);
+        return;
+    }
+    bool is_of_image = is_linked || strstr(path, MANIFESTS);
+    if (is_of_image && txn_has(t, "content_kept") && !path_has_row(t, SELECT_FILE, repo_id, path)) {
+        content_file_keep(t, repo_id, path);
+        return;
+    }
+    content_file_forget(t, repo_id, path);
+    file_queue(t, repo_id, path);
+}
+
+enum err op_contents_queue(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    const json_t *file;
+    size_t i;
+
+    json_array_foreach (json_object_get(args, "files"), i, file) {
+        if (json_flag_at(args, "anew"))
+            content_file_forget(t, arg_int(file, "repo_id", 0), json_get_text(file, "path"));
+        file_queue(t, arg_int(file, "repo_id", 0), json_get_text(file, "path"));
+    }
+    return sql_do(t,
+                  "INSERT INTO counter (name, value) VALUES ('contents_cursor', ?1) "
+                  "ON CONFLICT DO UPDATE SET value = max(value, ?1)",
+                  "i", arg_int(args, "cursor", 0));
+}
+
+static const char *tuple_text(const json_t *tuple, size_t position)
+{
+    const char *text = json_string_value(json_array_get(tuple, position));
+
+    return text ? text : "";
+}
+
+static void item_add(struct txn *t, int64_t file_id, const json_t *item)
+{
+    const char *family = tuple_text(item, 0), *key = tuple_text(item, 1), *versions = tuple_text(item, 2);
+    int64_t exact = json_is_true(json_array_get(item, 3));
+    struct sql *q = sql_txn(
+        t, "SELECT id FROM content_package WHERE family = ? AND key = ? AND versions = ? AND exact = ?");
+
+    sql_bind(q, "sssi", family, key, versions, exact);
+    int64_t id = sql_row(q) ? sql_int(q, 0) : 0;
+    sql_end(q);
+    if (!id) {
+        id = counter_next(t, "content_package");
+        check(sql_do(t,
+                     "INSERT INTO content_package (id, family, key, versions, exact) VALUES (?, ?, ?, ?, ?)",
+                     "isssi", id, family, key, versions, exact) == OK);
+    }
+    check(sql_do(t, "INSERT OR IGNORE INTO content_item (file_id, package_id) VALUES (?, ?)", "ii", file_id,
+                 id) == OK);
+}
+
+void content_items_add(struct txn *t, int64_t file_id, const json_t *items)
+{
+    const json_t *item;
+    size_t i;
+
+    json_array_foreach (items, i, item)
+        item_add(t, file_id, item);
+}
+
+const char *contents_families(struct arena *a, const json_t *items)
+{
+    json_t *seen = json_object();
+    struct strbuf families = strbuf_in(a);
+    const json_t *item;
+    size_t i;
+
+    json_array_foreach (items, i, item) {
+        const char *family = tuple_text(item, 0);
+        if (json_object_get(seen, family) || strcmp(family, CONTENT_VULNERABILITY) == 0 ||
+            families.length > FAMILIES_BYTES_MAX)
+            continue;
+        json_object_set_new(seen, family, json_null());
+        strbuf_printf(&families, "%s%s", families.length ? " " : "", family);
+    }
+    json_decref(seen);
+    return families.text;
+}
+
+void content_file_complete(struct txn *t, int64_t file_id, const json_t *facts)
+{
+    check(sql_do(t, "UPDATE content_file SET families = ?, dropped = ?, tool = ? WHERE id = ?", "sisi",
+                 json_get_text(facts, "families"), arg_int(facts, "dropped", 0), arg_text(facts, "tool"),
+                 file_id) == OK);
+    check(sql_do(t, "INSERT INTO content_unmatched (id, file_id) VALUES (?, ?)", "ii",
+                 counter_next(t, "content_unmatched"), file_id) == OK);
+}
+
+/* A pull does not fetch an image's SBOM, and what a stranger has attached proves nothing. So a proxy has only
+ * the links to platforms, and its images become known by a scan. */
+static void links_add(struct txn *t, int64_t repo_id, int64_t file_id, const json_t *file)
+{
+    const json_t *links = json_object_get(file, "links"), *link;
+    bool is_proxy = json_array_size(links) && is_proxy_of_images(t, repo_id);
+    size_t i;
+
+    json_array_foreach (links, i, link) {
+        const char *part = tuple_text(link, 1);
+        const char *platform = json_string_at(json_object_get(file, "platforms"), part);
+        bool is_platform = json_is_true(json_array_get(link, 2));
+        if (is_proxy && !is_platform)
+            continue;
+        check(sql_do(
+                  t,
+                  "INSERT OR IGNORE INTO content_link (file_id, position, repo_id, whole, part, is_platform) "
+                  "VALUES (?, ?, ?, ?, ?, ?)",
+                  "iiissi", file_id, (int64_t)i, repo_id, tuple_text(link, 0), part,
+                  (int64_t)is_platform) == OK);
+        if (platform && txn_has(t, "content_image"))
+            check(sql_do(t, "UPDATE content_link SET platform = ? WHERE file_id = ? AND position = ?", "sii",
+                         platform, file_id, (int64_t)i) == OK);
+        file_queue(t, repo_id, part);
+    }
+}
+
+static void file_put(struct txn *t, const json_t *file)
+{
+    int64_t id = arg_int(file, "id", 0);
+    struct sql *q =
+        sql_txn(t, "SELECT repo_id, problem, path FROM content_file WHERE id = ? AND due_ms IS NOT NULL");
+
+    sql_bind(q, "i", id);
+    int64_t repo_id = sql_row(q) ? sql_int(q, 0) : 0;
+    int64_t pause_ms = repo_id && sql_null(q, 1) ? RETRY_SOON_MS : RETRY_LATER_MS;
+    const char *path = repo_id ? sql_str(q, 2, txn_arena(t)) : NULL;
+    sql_end(q);
+    if (!repo_id)
+        return;
+    content_items_add(t, id, json_object_get(file, "items"));
+    links_add(t, repo_id, id, file);
+    if (!arg_text(file, "kind"))
+        return;
+    if (json_flag_at(file, "attachment"))
+        attachment_mark(t, repo_id, path, true);
+    int64_t due_ms = json_is_true(json_object_get(file, "retry")) ? txn_now(t) + pause_ms : 0;
+    check(sql_do(t, "UPDATE content_file SET kind = ?, problem = ?, due_ms = nullif(?, 0) WHERE id = ?",
+                 "ssii", arg_text(file, "kind"), arg_text(file, "problem"), due_ms, id) == OK);
+    if (!txn_has(t, "content_image") || strcmp(arg_text(file, "kind"), CONTENT_PACKAGE) == 0)
+        return;
+    content_file_complete(t, id, file);
+    if (strcmp(arg_text(file, "kind"), CONTENT_IMAGE) == 0)
+        check(sql_do(t, "INSERT OR IGNORE INTO content_image (file_id, digest) VALUES (?, ?)", "is", id,
+                     manifest_name_of(txn_arena(t), repo_id, path).digest) == OK);
+}
+
+enum err op_contents_put(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    const json_t *file;
+    size_t i;
+
+    json_array_foreach (json_object_get(args, "files"), i, file)
+        file_put(t, file);
+    return OK;
+}

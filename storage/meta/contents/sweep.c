@@ -1,0 +1,160 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Removes the contents of files that are gone. A deleted image may still be running, so its contents stay
+ * for as long as the record of downloads has a pull of it. */
+#include <string.h>
+
+#include "pantera/base/clock.h"
+#include "storage/meta/contents/internal.h"
+#include "storage/meta/ops.h"
+
+/* The first check waits until the last pulls are reported, and the image's other files are deleted too. */
+enum { FIRST_CHECK_MS = 3600 * 1000, NEXT_CHECK_MS = 7 * 24 * 3600 * 1000 };
+
+bool contents_sweep_due(struct meta_reader *r)
+{
+    struct sql *q = sql_read(r, "SELECT 1 FROM content_file WHERE path IS NULL");
+    bool found = sql_row(q);
+
+    sql_end(q);
+    if (found || !reader_has(r, "content_kept"))
+        return found;
+    q = sql_read(r, "SELECT 1 FROM content_kept WHERE check_ms <= ?");
+    sql_bind(q, "i", clock_wall_ms());
+    found = sql_row(q);
+    sql_end(q);
+    return found;
+}
+
+static void check_schedule(struct txn *t, int64_t repo_id, const char *path, int64_t delay_ms)
+{
+    check(sql_do(t, "INSERT INTO content_kept VALUES (?1, ?2, ?3) ON CONFLICT DO UPDATE SET check_ms = ?3",
+                 "isi", repo_id, path, txn_now(t) + delay_ms) == OK);
+}
+
+void content_file_keep(struct txn *t, int64_t repo_id, const char *path)
+{
+    check_schedule(t, repo_id, path, FIRST_CHECK_MS);
+}
+
+#define OF_FILE "WHERE file_id = (SELECT id FROM content_file WHERE repo_id = ? AND path = ?)"
+
+void content_file_forget(struct txn *t, int64_t repo_id, const char *path)
+{
+    check(sql_do(t, "DELETE FROM content_link " OF_FILE, "is", repo_id, path) == OK);
+    if (txn_has(t, "content_image"))
+        check(sql_do(t, "DELETE FROM content_image " OF_FILE, "is", repo_id, path) == OK);
+    check(sql_do(t, "UPDATE content_file SET path = NULL, due_ms = NULL WHERE repo_id = ? AND path = ?", "is",
+                 repo_id, path) == OK);
+}
+
+/* --- which contents are still needed --- */
+
+static bool file_exists(struct txn *t, int64_t repo_id, const char *path)
+{
+    return path_has_row(t, "SELECT 1 FROM artifact WHERE repo_id = ? AND path = ?", repo_id, path);
+}
+
+static bool manifest_has_tag(struct txn *t, int64_t repo_id, const char *path)
+{
+    struct manifest_name m = manifest_name_of(txn_arena(t), repo_id, path);
+
+    if (!m.digest)
+        return false;
+    struct sql *q = sql_txn(t, SELECT_TAGS);
+    manifest_tags_bind(q, txn_arena(t), &m);
+    bool found = sql_row(q);
+    sql_end(q);
+    return found;
+}
+
+/* True if the file is, or belongs to, a deleted image that somebody has pulled. In doubt it is true: a file
+ * that very many images share stays until they are fewer. */
+static bool belongs_to_pulled_image(struct txn *t, int64_t repo_id, const char *path)
+{
+    enum { WHOLES_MAX = 200 };
+    struct arena *a = txn_arena(t);
+    const char *family = image_family_among(sql_txn(t, SELECT_DOWNLOADED_FAMILIES), a);
+    struct sql *q =
+        sql_txn(t, "WITH RECURSIVE reached (path) AS (SELECT ?2 UNION SELECT l.whole FROM reached x "
+                   "CROSS JOIN content_link l ON l.repo_id = ?1 AND l.part = x.path LIMIT ?3) "
+                   "SELECT path FROM reached");
+    unsigned count = 0;
+    bool found = false;
+
+    sql_bind(q, "isi", repo_id, path, (int64_t)WHOLES_MAX);
+    for (; family && !found && sql_row(q); count++) {
+        struct manifest_name m = manifest_name_of(a, repo_id, sql_str(q, 0, NULL));
+        found = m.digest && !file_exists(t, repo_id, m.path) &&
+                manifest_was_pulled(sql_txn(t, SELECT_PULL), a, family, &m);
+    }
+    sql_end(q);
+    return found || count == WHOLES_MAX;
+}
+
+static bool contents_are_needed(struct txn *t, int64_t repo_id, const char *path)
+{
+    if (repo_id != SCANS_REPO_ID)
+        return manifest_has_tag(t, repo_id, path) || belongs_to_pulled_image(t, repo_id, path);
+    struct sql *q = sql_txn(t, "SELECT 1 FROM content_image WHERE digest = ?");
+    sql_bind(q, "s", arena_strndup(txn_arena(t), path, strcspn(path, "/")));
+    bool has_image = sql_row(q);
+    sql_end(q);
+    return has_image;
+}
+
+/* False: no check is due. */
+static bool kept_check_one(struct txn *t)
+{
+    if (!txn_has(t, "content_kept"))
+        return false;
+    struct sql *q = sql_txn(t, "SELECT repo_id, path FROM content_kept WHERE check_ms <= ? "
+                               "ORDER BY check_ms LIMIT 1");
+    sql_bind(q, "i", txn_now(t));
+    const char *path = sql_row(q) ? sql_str(q, 1, txn_arena(t)) : NULL;
+    int64_t repo_id = path ? sql_int(q, 0) : 0;
+    sql_end(q);
+    if (!path)
+        return false;
+
+    check(sql_do(t, "DELETE FROM content_kept WHERE repo_id = ? AND path = ?", "is", repo_id, path) == OK);
+    if (file_exists(t, repo_id, path)) /* an upgrade hands in the manifests that proxies have cached */
+        cached_manifest_queue(t, repo_id, path);
+    else if (contents_are_needed(t, repo_id, path))
+        check_schedule(t, repo_id, path, NEXT_CHECK_MS);
+    else
+        content_file_forget(t, repo_id, path);
+    return true;
+}
+
+/* --- deleting rows --- */
+
+/* Deletes one item of a file that is gone, or the file's row after its last item. False: nothing is left. */
+static bool sweep_one(struct txn *t)
+{
+    struct sql *q = sql_txn(t, "SELECT f.id, i.package_id FROM content_file f "
+                               "LEFT JOIN content_item i ON i.file_id = f.id WHERE f.path IS NULL LIMIT 1");
+    int64_t file_id = sql_row(q) ? sql_int(q, 0) : 0;
+    int64_t package_id = file_id ? sql_int(q, 1) : 0;
+
+    sql_end(q);
+    if (!file_id)
+        return false;
+    if (!package_id)
+        return sql_do(t, "DELETE FROM content_file WHERE id = ?", "i", file_id) == OK;
+    check(sql_do(t, "DELETE FROM content_item WHERE file_id = ? AND package_id = ?", "ii", file_id,
+                 package_id) == OK);
+    return sql_do(t,
+                  "DELETE FROM content_package WHERE id = ?1 AND "
+                  "NOT EXISTS (SELECT 1 FROM content_item WHERE package_id = ?1)",
+                  "i", package_id) == OK;
+}
+
+enum err op_contents_sweep(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    bool is_spent = false;
+
+    while (!is_spent && (sweep_one(t) || kept_check_one(t)))
+        is_spent = txn_spent(t);
+    *ret_result = json_pack("{s:b}", "more", is_spent);
+    return OK;
+}
