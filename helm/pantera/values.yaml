@@ -116,6 +116,23 @@ backup:
   storage: "backups"
   # Number of the CronJob's backups that stay.
   keep: 14
+scan:
+  # When a CronJob runs `pantera scan`, for example `0 * * * *`. Without it there is no CronJob.
+  schedule: ""
+  # An image with `/usr/bin/pantera` and the scanner.
+  image: ""
+  # The scanner.
+  tool: "syft"
+  # A secret whose key `token` is an API token with `write` of `api_scan_permissions`.
+  existingSecret: ""
+  # More arguments of `pantera scan`, for example `[--older-than, 1d]`.
+  arguments: []
+  # More environment variables, as in a container's `env`.
+  env: []
+  # Requests and limits of the scanner's container.
+  resources: {}
+  # The source of the volume for the current image and the scanner's database. Default: an `emptyDir`.
+  volume: {}
 configuration:
   # Repositories, roles and the rest, as `pantera config export` writes them. A job applies them after each installation, upgrade and rollback. As a text (`--set-file`), Helm changes no value in it.
   document: null

@@ -334,3 +334,18 @@ def test_the_document_as_a_text_with_secrets(render):
     assert container["env"][-1]["valueFrom"]["secretKeyRef"] == {"name": "applier", "key": "token"}
     assert [volume["secret"]["secretName"] for volume in pod["volumes"]] == ["web", "r-pantera-document"]
     assert [mount["name"] for mount in container["volumeMounts"]] == ["tls", "document"]
+
+
+def test_the_scanner_gets_only_its_own_token_and_the_authority(render, template):
+    values = [*S3, "scan.schedule=@daily", "scan.image=scanner:1", "tls.existingSecret=tls"]
+    assert "scan.existingSecret" in template(values)
+    job = render(*values, "scan.existingSecret=scanner", "scan.arguments={--older-than,1d}")
+    pod = job["CronJob/r-pantera-scan"]["spec"]["jobTemplate"]["spec"]["template"]["spec"]
+    (container,) = pod["containers"]
+    assert container["image"] == "scanner:1"
+    assert container["command"][1:-1] == ["scan", "--tool", "syft", "--older-than", "1d", "--ca"]
+    assert [entry["name"] for entry in container["env"]] == ["PANTERA_URL", "PANTERA_TOKEN", "HOME", "TMPDIR"]
+    assert pod["volumes"] == [
+        {"name": "tls", "secret": {"secretName": "tls", "items": [{"key": "ca.crt", "path": "ca.crt"}]}},
+        {"name": "scan", "emptyDir": {}},
+    ]

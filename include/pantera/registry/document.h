@@ -351,6 +351,7 @@ struct document {
     const char *signs;
     const struct digest_values *expected; /* digest that upstream's bytes must have, or NULL */
     const struct reach *reach;            /* set by the registry, for DOCUMENT_FILTERED */
+    bool is_for_scan; /* set by the registry: reading a proxy's copy does not delay its eviction */
 };
 
 /* Answers `req` with the document (ETag, conditions, HEAD, "Cache-Control: no-cache"), or calls

@@ -6,6 +6,10 @@
 
 #include "pantera/registry.h"
 
+/* True if a scanner reads an image. That is no use of it: otherwise regular scans would keep every image from
+ * retention and eviction. */
+bool download_is_for_scan(const struct http_request *req, const struct repo *repo);
+
 /* The request gets the file `path` of a hosted repository or a proxy. `name` and `version` are as in its row,
  * and may be NULL. The verbs that send files call this; a format only does for a version that it sends in
  * another way. */

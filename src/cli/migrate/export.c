@@ -19,8 +19,7 @@ struct export_run {
     int64_t written, present;
 };
 
-/* Reads the file from its position to its end. False: it cannot be read. */
-static bool digest_read(FILE *file, char ret_hex[65])
+bool file_sha256_read(FILE *file, char ret_hex[65])
 {
     struct digester *d = digester_new(DIGEST_SHA256);
     struct digest_values values;
@@ -39,7 +38,7 @@ static bool is_written(const char *path, const char *sha256_hex)
 {
     FILE *file = sha256_hex ? fopen(path, "re") : NULL;
     char hex[65];
-    bool right = file && digest_read(file, hex) && strcmp(hex, sha256_hex) == 0;
+    bool right = file && file_sha256_read(file, hex) && strcmp(hex, sha256_hex) == 0;
 
     if (file)
         (void)fclose(file);
@@ -65,7 +64,7 @@ static const char *content_write(struct export_run *x, const struct exported *e,
         (void)fputs(e->text, file);
     if (r.status != 200)
         return answer_error(&x->arena, &r);
-    if (fflush(file) || ferror(file) || fseek(file, 0, SEEK_SET) || !digest_read(file, ret_hex))
+    if (fflush(file) || ferror(file) || fseek(file, 0, SEEK_SET) || !file_sha256_read(file, ret_hex))
         return "it cannot be written; is the disk full?";
     if (e->sha256 && strcmp(ret_hex, e->sha256) != 0)
         return "the download does not have the listed digest";

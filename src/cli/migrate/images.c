@@ -129,7 +129,7 @@ json_t *registry_catalog(struct migration *m, struct arena *a, const json_t *ent
 
 /* --- reading --- */
 
-static bool digest_valid(const char *digest)
+bool image_digest_valid(const char *digest)
 {
     return strncmp(digest, "sha256:", 7) == 0 && strspn(digest + 7, "0123456789abcdef") == 64 && !digest[71];
 }
@@ -145,7 +145,7 @@ static bool is_elsewhere(const struct image *image, const char *digest)
 {
     struct arena *a = image->arena;
 
-    if (!digest_valid(digest))
+    if (!image_digest_valid(digest))
         return true;
     if (image->from->folder)
         return access(layout_blob_path(a, image->from->folder, digest), F_OK) != 0;
@@ -160,7 +160,7 @@ static void blob_add(struct image *image, const json_t *descriptor)
 
     if (!descriptor || (json_array_size(json_object_get(descriptor, "urls")) && is_elsewhere(image, digest)))
         return;
-    if (digest_valid(digest))
+    if (image_digest_valid(digest))
         json_object_set_new(image->blobs, digest,
                             json_integer(json_integer_value(json_object_get(descriptor, "size"))));
     else
@@ -175,7 +175,7 @@ static void descriptors_read(struct image *image, const json_t *descriptors, uns
     size_t i;
 
     json_array_foreach (descriptors, i, descriptor)
-        if (digest_valid(json_get_text(descriptor, "digest")))
+        if (image_digest_valid(json_get_text(descriptor, "digest")))
             manifest_read(image, json_get_text(descriptor, "digest"), json_get_text(descriptor, "mediaType"),
                           depth + 1);
         else
@@ -215,7 +215,7 @@ static void manifest_read(struct image *image, const char *reference, const char
     struct arena *a = image->arena;
     char digest[72] = "sha256:";
     unsigned char raw[32];
-    bool is_tag = !digest_valid(reference);
+    bool is_tag = !image_digest_valid(reference);
 
     if (json_object_get(image->manifests, reference))
         return;
@@ -266,7 +266,7 @@ struct image image_new(struct registry_end *from, struct arena *a, const char *n
 
 void image_add(struct image *image, const char *reference, const char *type)
 {
-    if (!reference || ((image->from->folder || strchr(reference, ':')) && !digest_valid(reference)))
+    if (!reference || ((image->from->folder || strchr(reference, ':')) && !image_digest_valid(reference)))
         image_error(image, reference ? reference : "", "only SHA-256 digests can be copied");
     else
         manifest_read(image, reference, type, 0);
@@ -360,7 +360,7 @@ static void manifest_push(struct import *im, struct registry_end *to, const stru
     struct arena *a = image->arena;
     const json_t *manifest = json_object_get(image->manifests, digest),
                  *text = json_object_get(manifest, "text");
-    bool is_tag = !digest_valid(reference);
+    bool is_tag = !image_digest_valid(reference);
     const char *path = arena_printf(a, "%s/manifests/%s", image->name,
                                     is_tag ? percent_encode(a, reference, false) : reference);
     const char *shown = arena_printf(a, "%s%c%s", image->name, is_tag ? ':' : '@', reference);

@@ -27,6 +27,8 @@ const char *registry_list_read(struct registry_end *r, struct arena *a, const ch
 json_t *registry_catalog(struct migration *m, struct arena *a,
                          const json_t *entry); /* as old_server.images */
 
+bool image_digest_valid(const char *digest); /* only SHA-256 */
+
 /* All tags of one image name, and everything that they lead to. */
 struct image {
     struct registry_end *from;

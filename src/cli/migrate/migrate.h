@@ -58,6 +58,9 @@ extern const struct old_server nexus_server, artifactory_server, harbor_server, 
 bool nexus_access_plan(struct migration *m);
 void artifactory_access_plan(struct migration *m);
 
+/* export.c: reads the file from its position to its end. False: the file has an error. */
+bool file_sha256_read(FILE *file, char ret_hex[65]);
+
 /* --- ask.c --- */
 struct question {
     const char *method, *url;           /* method NULL: GET */

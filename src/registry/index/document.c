@@ -19,6 +19,7 @@
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
 #include "pantera/http/tether.h"
+#include "pantera/registry/download_recorder.h"
 #include "pantera/registry/reach.h"
 #include "pantera/reply.h"
 #include "pantera/reply/explain.h"
@@ -529,6 +530,7 @@ static void gather_open(struct gather *g, const struct repo *repo)
     registry_read_begin(r);
     members_of(r, &g->arena, repo, g->document.package, g->document.owns, &members);
     members_explain(g->req, repo, &members, g->document.package);
+    g->document.is_for_scan = g->req && download_is_for_scan(g->req, repo);
     g->may_conceal = members_may_conceal(repo);
     g->strict = repository_kind(repo) == REPO_GROUP && !repo_entry_of(repo)->rules.partial;
     g->sources = arena_alloc(&g->arena, (members.count + 1) * sizeof *g->sources);

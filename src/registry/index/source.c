@@ -225,7 +225,7 @@ static enum err open_artifact(struct source *s, const struct repo *repo, struct 
     if (entry->row.content_type)
         s->pub.content_type = arena_strdup(&s->arena, entry->row.content_type);
     if (s->pub.proxied) {
-        if (repo_entry_of(repo)->rules.has_quota)
+        if (repo_entry_of(repo)->rules.has_quota && !s->document->is_for_scan)
             downloads_note_index(s->worker->registry->downloads, entry);
         s->pub.url = entry->url ? arena_strdup(&s->arena, entry->url) : NULL;
         s->pub.modified_ms = entry->released_ms;

@@ -100,7 +100,7 @@ static void serve_count(const struct serve *s)
 {
     const struct repo *proxy = serve_member(s);
 
-    if (!proxy || s->req->explanation)
+    if (!proxy || s->req->explanation || download_is_for_scan(s->req, proxy))
         return;
     downloads_note_fetched(s->worker->registry->downloads, proxy->id, s->want.path);
     if (!s->want.hidden)

@@ -130,10 +130,20 @@ static unsigned tallies_take(struct shard *s, enum tally_state state, unsigned m
 
 /* --- noting --- */
 
+bool download_is_for_scan(const struct http_request *req, const struct repo *repo)
+{
+    const char *purpose = http_header(req, "pantera-purpose");
+
+    if (!purpose || strcmp(purpose, "scan") != 0)
+        return false;
+    bool has_images = *type_versions(repo->type) != 0;
+    return has_images && may(req->principal, PERM_SCAN_WRITE);
+}
+
 void download_recorder_note(const struct http_request *req, const struct repo *repo, const char *path,
                             const char *name, const char *version)
 {
-    if (!recorder.worker || req->explanation)
+    if (!recorder.worker || req->explanation || download_is_for_scan(req, repo))
         return;
     const struct principal *p = req->principal;
     const char *const fields[KEY_FIELDS] = {

@@ -10,7 +10,7 @@ import subprocess
 import tarfile
 import tempfile
 
-import tools
+import scanners
 from images import pushed
 from oci import EMPTY, OCI_MANIFEST, manifest, push_blob
 
@@ -42,19 +42,33 @@ def attach(client, name, document, kind=CYCLONEDX, subject=None, tag=None):
     return pushed(client, name, manifest(config, [layer], **referrer), tag)
 
 
-def npm_layer(packages):
+def layer_of(files):
+    """`files` is {path: bytes}."""
     layer = io.BytesIO()
     with tarfile.open(fileobj=layer, mode="w") as tar:
-        for package, version in packages.items():
-            data = json.dumps({"name": package, "version": version}).encode()
-            member = tarfile.TarInfo(f"app/node_modules/{package}/package.json")
+        for path, data in files.items():
+            member = tarfile.TarInfo(path)
             member.size = len(data)
             tar.addfile(member, io.BytesIO(data))
     return layer.getvalue()
 
 
+def npm_layer(packages):
+    manifests = {name: json.dumps({"name": name, "version": version}) for name, version in packages.items()}
+    return layer_of({f"app/node_modules/{n}/package.json": text.encode() for n, text in manifests.items()})
+
+
+def push_layer_image(client, name, layer, tag=None, architecture="amd64"):
+    """Pushes an image that real scanners can read. Returns its descriptor for an index, and its blobs."""
+    platform = {"os": "linux", "architecture": architecture}
+    stored = push_blob(client, name, layer) | {"mediaType": "application/vnd.oci.image.layer.v1.tar"}
+    config = json.dumps(platform | {"rootfs": {"type": "layers", "diff_ids": [stored["digest"]]}}).encode()
+    text = manifest(push_blob(client, name, config) | {"mediaType": CONFIG}, [stored])
+    return pushed(client, name, text, tag, OCI_MANIFEST) | {"platform": platform}, [layer, config, text]
+
+
 def syft_scan(image, blobs, output):
-    syft = tools.script("conda-install", "syft", "syft=1.44") + "/syft"
+    syft = scanners.install("syft")
     with tempfile.TemporaryDirectory() as folder:
         layout = pathlib.Path(folder)
         (layout / "blobs/sha256").mkdir(parents=True)
@@ -62,7 +76,7 @@ def syft_scan(image, blobs, output):
             (layout / "blobs/sha256" / hashlib.sha256(blob).hexdigest()).write_bytes(blob)
         (layout / "oci-layout").write_text('{"imageLayoutVersion": "1.0.0"}')
         (layout / "index.json").write_text(json.dumps({"schemaVersion": 2, "manifests": [image]}))
-        env = os.environ | {"SYFT_CHECK_FOR_APP_UPDATE": "false", "HOME": folder}
+        env = os.environ | scanners.OFFLINE | {"HOME": folder}
         command = [syft, "scan", f"oci-dir:{folder}", "--output", output]
         return subprocess.run(command, env=env, check=True, stdout=subprocess.PIPE).stdout
 
@@ -70,11 +84,6 @@ def syft_scan(image, blobs, output):
 def push_image_with_syft_sbom(client, name, tag, packages, output="cyclonedx-json"):
     """For long tests: pushes an image with the npm packages {name: version}, and what syft finds in it as a
     referrer. Returns the image's digest."""
-    layer = npm_layer(packages)
-    stored = push_blob(client, name, layer) | {"mediaType": "application/vnd.oci.image.layer.v1.tar"}
-    rootfs = {"type": "layers", "diff_ids": [stored["digest"]]}
-    config = json.dumps({"os": "linux", "architecture": "amd64", "rootfs": rootfs}).encode()
-    text = manifest(push_blob(client, name, config) | {"mediaType": CONFIG}, [stored])
-    image = pushed(client, name, text, tag, OCI_MANIFEST)
-    attach(client, name, syft_scan(image, [layer, config, text], output), SYFT_TYPES[output], image)
+    image, blobs = push_layer_image(client, name, npm_layer(packages), tag)
+    attach(client, name, syft_scan(image, blobs, output), SYFT_TYPES[output], image)
     return image["digest"]
