@@ -9,7 +9,7 @@
 
 #include "pantera/base/arena.h"
 #include "pantera/base/err.h"
-#include "pantera/meta/contents/queue.h"
+#include "pantera/meta/advisories/advisory.h"
 
 /* True if a visible file of a repository of this type is worth reading. */
 bool inventory_wanted(struct arena *a, const char *type, const char *path);

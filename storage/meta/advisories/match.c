@@ -340,7 +340,7 @@ json_t *matches_search(struct meta_reader *r)
         "SELECT revision, id FROM advisory WHERE revision > ? AND revision <= ? ORDER BY revision",
         record_search
     };
-    /* The manifest, the attachment and the SBOM of one image follow each other, so they are taken together. */
+    /* The manifest, attachment and SBOM of an image follow each other, so they are taken together. */
     static const struct cause_kind arrivals = {
         "content_unmatched", "matched_content",
         "SELECT max(id), json_group_array(file_id) FROM content_unmatched WHERE id > ? AND id <= ? "

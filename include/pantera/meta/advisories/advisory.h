@@ -29,6 +29,9 @@ const char *severity_name(enum severity severity);        /* "unknown", "low", "
 bool severity_read(const char *name, enum severity *ret); /* in any case; also "moderate" */
 enum severity severity_of_score(int score);               /* of CVSS, in tenths */
 
+/* In the index of contents, the family of a scanner's findings (pantera/format/inventory.h). */
+#define CONTENT_VULNERABILITY "vulnerability"
+
 struct finding {
     const char *id;   /* the first record of the set, by alphabet, that names the package */
     const char **ids; /* `id` first, then all aliases, also those without a record here */

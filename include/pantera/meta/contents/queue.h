@@ -15,7 +15,7 @@
 
 #include <jansson.h>
 
-#include "pantera/meta.h"
+#include "pantera/meta/advisories/advisory.h"
 
 /* The kinds of files. */
 #define CONTENT_UNREAD "unread" /* also a file that could not be read */
@@ -24,9 +24,6 @@
 #define CONTENT_VULNERABILITY_SCAN "vulnerabilities"
 #define CONTENT_IMAGE "image" /* also an index of images */
 #define CONTENT_OTHER "other" /* attachments, signatures and charts */
-
-/* The family of the items that are a scanner's findings (pantera/format/inventory.h). */
-#define CONTENT_VULNERABILITY "vulnerability"
 
 /* The stored cursor may be this far behind, so that files without contents cause few writes. */
 enum { CONTENTS_CURSOR_LAG = 2000 };
