@@ -13,8 +13,10 @@ option(PANTERA_ASAN "AddressSanitizer and UndefinedBehaviorSanitizer" OFF)
 option(PANTERA_TSAN "ThreadSanitizer" OFF)
 option(PANTERA_FUZZ "libFuzzer targets (clang)" OFF)
 option(PANTERA_TESTS "unit tests" ON)
+option(PANTERA_WERROR "warnings are errors; switch it off for a newer compiler" ON)
 
-add_compile_options(-Wall -Wextra -Werror -Wshadow -Wstrict-prototypes -Wmissing-prototypes
+add_compile_options(-Wall -Wextra $<$<BOOL:${PANTERA_WERROR}>:-Werror>
+  -Wshadow -Wstrict-prototypes -Wmissing-prototypes
   -Wpointer-arith -Wwrite-strings -Wformat=2 -Wno-unused-parameter -fno-strict-aliasing
   -fno-omit-frame-pointer)
 if(CMAKE_C_COMPILER_ID STREQUAL "Clang")
