@@ -3,7 +3,6 @@
  * inside a query with the same text), a second one is prepared. */
 #include "storage/meta/sql.h"
 
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -119,38 +118,57 @@ struct sql *sql_txn(struct txn *t, const char *text)
     return find(t->connection, text);
 }
 
-static void bind_all(struct sql *q, const char *kinds, va_list args)
+static bool value_fits(char kind, const struct sql_value *v)
 {
-    for (int i = 1; *kinds; kinds++, i++) {
-        int status = SQLITE_OK;
-        if (*kinds == 's') {
-            status = sqlite3_bind_text(q->stmt, i, va_arg(args, const char *), -1, SQLITE_STATIC);
-        } else if (*kinds == 'i') {
-            status = sqlite3_bind_int64(q->stmt, i, va_arg(args, int64_t));
-        } else if (*kinds == 'd') {
-            status = sqlite3_bind_double(q->stmt, i, va_arg(args, double));
-        } else if (*kinds == 'b') {
-            const void *data = va_arg(args, const void *);
-            size_t size = va_arg(args, size_t);
-            status = data ? sqlite3_bind_blob64(q->stmt, i, data, size, SQLITE_STATIC)
-                          : sqlite3_bind_null(q->stmt, i);
-        } else {
-            check(*kinds == 'n');
-            status = sqlite3_bind_null(q->stmt, i);
-        }
-        if (status != SQLITE_OK)
-            connection_die(q->db, q->text);
+    switch (kind) {
+    case 'i': return v->type == SQL_INTEGER;
+    case 'd': return v->type == SQL_REAL;
+    case 's': return v->type == SQL_TEXT || (v->type == SQL_BYTES && !v->pointer);
+    case 'b': return (v->type == SQL_BYTES || v->type == SQL_TEXT) && v[1].type == SQL_INTEGER;
+    default: return kind == 'n';
     }
 }
 
-void sql_bind(struct sql *q, const char *kinds, ...)
+static unsigned values_taken(char kind)
+{
+    if (kind == 'n')
+        return 0;
+    return kind == 'b' ? 2 : 1;
+}
+
+bool sql_values_fit(const char *kinds, const struct sql_value *values)
+{
+    for (; *kinds; values += values_taken(*kinds++))
+        if (!value_fits(*kinds, values))
+            return false;
+    return true;
+}
+
+static int value_bind(sqlite3_stmt *stmt, int position, char kind, const struct sql_value *v)
+{
+    if (kind == 'n')
+        return sqlite3_bind_null(stmt, position);
+    check(v->type != SQL_END);
+    if (v->type == SQL_INTEGER)
+        return sqlite3_bind_int64(stmt, position, v->integer);
+    if (v->type == SQL_REAL)
+        return sqlite3_bind_double(stmt, position, v->real);
+    if (kind == 'b') /* in both calls, SQLite binds a NULL pointer as null */
+        return sqlite3_bind_blob64(stmt, position, v->pointer, (uint64_t)v[1].integer, SQLITE_STATIC);
+    return sqlite3_bind_text(stmt, position, v->pointer, -1, SQLITE_STATIC);
+}
+
+void sql_bind_values(struct sql *q, const char *kinds, const struct sql_value *values)
 {
     if (!q->stmt)
         return;
-    va_list args;
-    va_start(args, kinds);
-    bind_all(q, kinds, args);
-    va_end(args);
+#ifndef NDEBUG
+    if (!sql_values_fit(kinds, values) || (int)strlen(kinds) != sqlite3_bind_parameter_count(q->stmt))
+        log_fatal("storage", "the kinds \"%s\" do not fit the values or the statement: %s", kinds, q->text);
+#endif
+    for (int position = 1; *kinds; position++, values += values_taken(*kinds++))
+        if (value_bind(q->stmt, position, *kinds, values) != SQLITE_OK)
+            connection_die(q->db, q->text);
 }
 
 void sql_end(struct sql *q)
@@ -176,17 +194,14 @@ bool sql_row(struct sql *q)
     return false;
 }
 
-enum err sql_do(struct txn *t, const char *text, const char *kinds, ...)
+enum err sql_do_values(struct txn *t, const char *text, const char *kinds, const struct sql_value *values)
 {
     struct sql *q = sql_txn(t, text);
     if (!q->stmt) {
         sql_end(q);
         return ERR_NOT_IMPLEMENTED;
     }
-    va_list args;
-    va_start(args, kinds);
-    bind_all(q, kinds, args);
-    va_end(args);
+    sql_bind_values(q, kinds, values);
     int status = sqlite3_step(q->stmt);
     enum err e = OK;
     if ((status & 0xff) == SQLITE_CONSTRAINT)
@@ -197,17 +212,12 @@ enum err sql_do(struct txn *t, const char *text, const char *kinds, ...)
     return e;
 }
 
-bool sql_repeat(struct txn *t, const char *text, const char *kinds, ...)
+bool sql_repeat_values(struct txn *t, const char *text, const char *kinds, const struct sql_value *values)
 {
     struct sql *q = sql_txn(t, text);
     bool is_spent = false;
 
-    if (q->stmt) {
-        va_list args;
-        va_start(args, kinds);
-        bind_all(q, kinds, args);
-        va_end(args);
-    }
+    sql_bind_values(q, kinds, values);
     while (q->stmt && !is_spent) {
         check(!sql_row(q));
         sqlite3_reset(q->stmt);

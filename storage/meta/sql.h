@@ -18,6 +18,7 @@
 #include "pantera/base/arena.h"
 #include "pantera/base/digest.h"
 #include "pantera/meta.h"
+#include "storage/meta/sql_value.h"
 
 struct sql;
 
@@ -25,11 +26,15 @@ struct sql *sql_read(struct meta_reader *r, const char *text);
 struct sql *sql_txn(struct txn *t, const char *text);
 /* kinds: s text (NULL: null), i int64_t, d double, b blob (pointer, size_t), n null. Borrows the
  * values until sql_end. */
-void sql_bind(struct sql *q, const char *kinds, ...);
+#define sql_bind(q, kinds, ...) sql_bind_values(q, kinds, SQL_VALUES(__VA_ARGS__))
+void sql_bind_values(struct sql *q, const char *kinds, const struct sql_value *values);
+/* True if there is a value of the right type for each kind. A debug build demands that of every call. */
+bool sql_values_fit(const char *kinds, const struct sql_value *values);
 bool sql_row(struct sql *q);
 void sql_end(struct sql *q);
 /* Binds, runs and ends a statement without rows. OK or CONFLICT. */
-enum err sql_do(struct txn *t, const char *text, const char *kinds, ...);
+#define sql_do(t, text, kinds, ...) sql_do_values(t, text, kinds, SQL_VALUES(__VA_ARGS__))
+enum err sql_do_values(struct txn *t, const char *text, const char *kinds, const struct sql_value *values);
 int64_t sql_changes(struct txn *t); /* rows of the last sql_do */
 int64_t sql_last_id(struct txn *t);
 
@@ -54,7 +59,8 @@ enum err schema_too_old(struct why *why); /* UNAVAILABLE, because a retry helps 
 bool txn_spent(const struct txn *t);
 /* Repeats a statement that changes one item, until it finds none or the budget is spent. True: the budget
  * ended the work. A table that the schema lacks counts as empty. */
-bool sql_repeat(struct txn *t, const char *text, const char *kinds, ...);
+#define sql_repeat(t, text, kinds, ...) sql_repeat_values(t, text, kinds, SQL_VALUES(__VA_ARGS__))
+bool sql_repeat_values(struct txn *t, const char *text, const char *kinds, const struct sql_value *values);
 
 int64_t txn_now(const struct txn *t); /* the leader's wall clock, one value per batch */
 int64_t txn_settled(struct txn *t);   /* to delete old rows: pantera/meta/time.h */

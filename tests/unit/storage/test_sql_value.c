@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The arguments of a statement keep their types. */
+#include "storage/meta/sql.h"
+#include "tests/unit/storage/fx_meta.h"
+
+static void values_must_fit_their_kinds(void **state)
+{
+    const unsigned char digest[4] = { 0 };
+
+    assert_true(sql_values_fit("", SQL_VALUES()));
+    assert_true(sql_values_fit("ssnbid", SQL_VALUES("a", NULL, digest, sizeof digest, 1, 0.5)));
+    assert_false(sql_values_fit("si", SQL_VALUES(1, "a")));
+    assert_false(sql_values_fit("ss", SQL_VALUES("a")));
+    assert_false(sql_values_fit("s", SQL_VALUES(digest)));
+    assert_false(sql_values_fit("bs", SQL_VALUES(digest, "a")));
+}
+
+static void a_value_is_evaluated_once_and_widened(void **state)
+{
+    int number = -1;
+    const struct sql_value *values = SQL_VALUES(number++);
+
+    assert_true(values[0].integer == INT64_C(-1));
+    assert_int_equal(number, 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(values_must_fit_their_kinds),
+        cmocka_unit_test(a_value_is_evaluated_once_and_widened),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
