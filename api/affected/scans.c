@@ -257,7 +257,7 @@ void scans_put(struct http_request *req)
     const struct api_route *route = req->route;
 
     if (!is_digest(req->params[0], "sha256:", 64) && !is_digest(req->params[0], "sha512:", 128)) {
-        reply_fail_text(req, ERR_BAD_REQUEST, "expected the digest of a manifest: sha256: and 64 hex digits");
+        reply_fail_text(req, ERR_NOT_FOUND, "expected the digest of a manifest: sha256: and 64 hex digits");
         return;
     }
     struct scan_upload *upload = req->context = arena_alloc(&req->arena, sizeof *upload);

@@ -71,8 +71,9 @@ def _(s):
     s.expect(404, "GET", "/scans/due?repository=nonexistent")
 
 
-@case("PUT /scans/:digest", "200; 400")
+@case("PUT /scans/:digest", "200; 400, 404")
 def _(s):
     report = {"bomFormat": "CycloneDX", "components": [{"purl": "pkg:npm/a@1.0.0"}]}
     assert s.expect(200, "PUT", "/scans/sha256:" + "0" * 64, report).json()["components"] == 1
-    s.expect(400, "PUT", "/scans/latest", report)
+    s.expect(400, "PUT", "/scans/sha256:" + "0" * 64, {})
+    s.expect(404, "PUT", "/scans/latest", report)

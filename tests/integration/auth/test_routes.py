@@ -56,7 +56,7 @@ FOR_USERS = """dashboard_stats_get dashboard_types_get dashboard_requests_get re
     usage_traffic_get usage_repositories_get config_objects_list advisory_matches_get
     repository_types_get read_only_get explain_get affected_get events_get denia_node denia_projects_list
     denia_projects_get denia_members_list denia_registries_list denia_registries_get denia_cache_gc
-    panguard_events"""
+    panguard_events affected_post scans_due_get"""
 
 ALLOWED = {
     kind: set(" ".join(lists).split())
