@@ -47,7 +47,7 @@ const stepRow = (reader) => ({step, verdict, repository, text, fix}) =>
 export async function explain(_, query, reader) {
   const parameters = new URLSearchParams([...query].filter(([key]) => PARAMETERS.includes(key)));
   const result = parameters.size > 0 && await ask(parameters);
-  const others = reader.may('api_admin_permissions', 'admin') ? ['as_user', 'token_id'] : [];
+  const others = reader.may('api_admin_permissions', 'admin') ? ['as_user', 'token_id'] : ['token_id'];
   const items = await allPages('/repositories');
   return screen(
       {title: t('explain'), lead: t('about explain')}, form({
@@ -77,8 +77,11 @@ export async function explain(_, query, reader) {
           h('div', {class: 'narrow'},
             card(
                 {
-                  title: result.status ? t('explain.status', {status: result.status}) : t('explain.open'),
-                  lead: h('code', null, result.method && `${result.method} `, result.url)
+                  title: result.summary,
+                  lead:
+                      h('span', null,
+                        result.status ? t('explain.status', {status: result.status}) : t('explain.open'),
+                        ': ', h('code', null, result.method && `${result.method} `, result.url))
                 },
                 h('ol', {class: 'rows'}, result.steps.map(stepRow(reader))))));
 }

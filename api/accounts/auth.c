@@ -306,9 +306,28 @@ void auth_session_delete(struct http_request *req)
 
 /* --- who am I --- */
 
+/* A build's token learns its limits, and nothing about the account's other rights. */
+static void limited_token_describe(struct http_request *req, const struct principal *p)
+{
+    struct why why;
+
+    if (p->via != TOKEN_API) { /* the short-lived token of one pull or push */
+        reply_refuse(req, refusal(p, PERM_ANYONE, &why), &why);
+        return;
+    }
+    reply_json(req, 200,
+               json_pack("{s:s, s:s, s:s, s:[], s:[], s:o, s:{}}", "name", p->name, "context", p->context,
+                         "scope", p->scope, "groups", "roles", "permissions", grants_describe(p),
+                         "repositories"));
+}
+
 void auth_me_get(struct http_request *req)
 {
     const struct principal *p = req->principal;
+    if (p->scope) {
+        limited_token_describe(req, p);
+        return;
+    }
     struct user user;
     struct why why = { "" };
     enum err e = user_get(worker_of(req)->reader, &req->arena, p->name, &user, &why);

@@ -12,6 +12,7 @@
 #include "api/internal.h"
 #include "api/repository_port/explain_policy.h"
 #include "api/repository_port/explain_question.h"
+#include "api/repository_port/explain_summary.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
@@ -30,9 +31,10 @@ struct asked { /* the request as it came, and the explained one */
     struct explanation explanation;
     const char *repository, *package; /* NULL: the question was a URL */
     const char *method;               /* of a change; NULL: GET */
-    const char *user, *token;         /* for whom an administrator asks, or NULL */
+    const char *user, *token;         /* for whom the caller asks, or NULL */
     struct principal *caller;
     const char *proof; /* describes `token` */
+    struct policy_outcome policy;
 };
 
 /* --- what would help --- */
@@ -105,7 +107,8 @@ static json_t *identity(struct http_request *req, const struct asked *asked, int
                                                             asked->user, asked->proof)),
                          NULL);
     return step_json("identity", EXPLAIN_PASSED, NULL,
-                     arena_printf(&req->arena, "you are '%s', signed in with %s", p->name, ways[p->via]),
+                     arena_printf(&req->arena, "you are '%s', signed in with %s%s%s", p->name, ways[p->via],
+                                  p->scope ? " that is limited to " : "", p->scope ? p->scope : ""),
                      NULL);
 }
 
@@ -162,7 +165,7 @@ static void policy_steps_add(struct http_request *req, struct asked *asked, json
     size_t first = e->count;
 
     if (repo && may_read_package(req, repo, asked->package))
-        explain_policy(req, repo, asked->package);
+        asked->policy = explain_policy(req, repo, asked->package);
     for (size_t i = first; i < e->count; i++) {
         const struct explain_step *s = &e->steps[i];
         bool seen = may_see(principal_of(req), s->repo);
@@ -194,6 +197,7 @@ static void explained(struct http_request *req, int status, const void *body, si
     json_t *steps = steps_json(req, asked, status, readable(&req->arena, text));
     if (may_read)
         policy_steps_add(req, asked, steps);
+    const char *summary = readable(&req->arena, explain_summary(req, status, text, &asked->policy));
     req->explanation = NULL;
     reach_lift(req);
     req->error_form = NULL;
@@ -203,10 +207,10 @@ static void explained(struct http_request *req, int status, const void *body, si
     req->header_count = asked->header_count;
     text = readable(&req->arena, text);
     reply_json(req, 200,
-               json_pack("{s:s*, s:s, s:i, s:s*, s:s*, s:s*, s:o}", "method", asked->method, "url",
-                         readable(&req->arena, asked->url), "status", status, "error", text, "package",
-                         readable(&req->arena, e->package), "version", readable(&req->arena, e->version),
-                         "steps", steps));
+               json_pack("{s:s, s:s*, s:s, s:i, s:s*, s:s*, s:s*, s:o}", "summary", summary, "method",
+                         asked->method, "url", readable(&req->arena, asked->url), "status", status, "error",
+                         text, "package", readable(&req->arena, e->package), "version",
+                         readable(&req->arena, e->version), "steps", steps));
 }
 
 /* The path and query of a URL; also of one without scheme and host. */
@@ -318,8 +322,11 @@ void explain_get(struct http_request *req)
 
     enum err e = explain_question_read(a, &q, &why);
     if (token && !user)
-        e = fail(&why, ERR_BAD_REQUEST, "'token_id' needs 'user', the token's owner");
-    if (user && !may_everything(principal_of(req)))
+        user = principal_of(req)->name;
+    bool is_other_user = user && strcmp(user, principal_of(req)->name) != 0;
+    if (user && principal_of(req)->scope)
+        e = fail(&why, ERR_FORBIDDEN, "no permission: a limited token can ask only about itself");
+    else if (is_other_user && !may_everything(principal_of(req)))
         e = fail(&why, ERR_FORBIDDEN, "no permission: only an administrator can ask for another user");
     if (e != OK) {
         reply_refuse(req, e, &why);
@@ -355,7 +362,7 @@ void explain_get(struct http_request *req)
     asked->url = req->target;
     req->explanation = &asked->explanation;
     http_rehearse(req, explained, asked);
-    if (user)
+    if (is_other_user)
         auth_as(worker_of(req)->auth, req, user, PERM_SCOPED, rehearse, asked);
     else
         rehearse(req, OK, NULL, asked);

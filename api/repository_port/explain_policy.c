@@ -22,6 +22,7 @@ enum { STEPS_MOST = 50, LONG_AGO_MS = 1 };
 struct inquiry {
     struct http_request *req;
     const struct repo *member;
+    struct policy_outcome *outcome;
     const char *name, *version; /* version NULL: all */
     struct {
         const char *version;
@@ -95,6 +96,10 @@ static bool refusal_add(const struct inquiry *q, const char *version, int64_t re
 
     cooldown_decide(worker_of(q->req)->registry, &q->req->arena, q->member, q->name, version, released_ms,
                     &verdict);
+    if (!verdict.allowed && !q->outcome->reason) {
+        q->outcome->reason = arena_strdup(&q->req->arena, verdict.reason);
+        q->outcome->until_ms = verdict.until_ms;
+    }
     if (!verdict.allowed)
         explain(q->req, "policy", q->member->name, EXPLAIN_REFUSED, "%s %s is blocked%s%s: %s", q->name,
                 version, verdict.until_ms ? " until " : "",
@@ -130,13 +135,18 @@ static void version_explain(struct inquiry *q)
     if (refusal_add(q, version, stored || q->held_count ? origin.released_ms : LONG_AGO_MS)) {
         q->req->explanation->package = q->name;
         q->req->explanation->version = version;
-    } else if (stored || q->held_count || repository_kind(q->member) != REPO_PROXY ||
-               !age_matters(q, version)) {
+    } else if (!stored && repository_kind(q->member) != REPO_PROXY) {
+        explain(q->req, "policy", q->member->name, EXPLAIN_PASSED, "does not have %s %s", q->name, version);
+    } else if (stored || q->held_count || !age_matters(q, version)) {
+        q->outcome->is_stored |= stored;
+        q->outcome->may_be_fetched |= !stored;
         explain(q->req, "policy", q->member->name, EXPLAIN_PASSED, "%s %s is not blocked", q->name, version);
     } else if (q->req->explanation->held_is_whole) {
+        q->outcome->may_be_fetched = true;
         explain(q->req, "policy", q->member->name, EXPLAIN_PASSED,
                 "%s %s is not blocked: if the index lacks it, upstream does not list it", q->name, version);
     } else {
+        q->outcome->has_unknown_age = true;
         explain(q->req, "policy", q->member->name, EXPLAIN_SKIPPED,
                 "no block names %s %s, but the cooldown may hold it back: explain the URL of its file",
                 q->name, version);
@@ -182,17 +192,21 @@ static void package_explain(struct inquiry *q, const char *key)
         refusal_add(q, q->held[i].version, q->held[i].released_ms);
 }
 
-void explain_policy(struct http_request *req, const struct repo *repo, const char *text)
+struct policy_outcome explain_policy(struct http_request *req, const struct repo *repo, const char *text)
 {
     struct worker *w = worker_of(req);
     struct written asked = explain_package(req, repo, text);
+    struct policy_outcome outcome = { .asked = asked };
+    size_t first_step = req->explanation->count;
 
     for (const struct repo **m = registry_package_members(w->registry, &req->arena, repo, asked.name); *m;
          m++) {
-        struct inquiry q = { .req = req, .member = *m, .name = asked.name, .version = asked.versions };
+        struct inquiry q = {
+            .req = req, .member = *m, .outcome = &outcome, .name = asked.name, .version = asked.versions
+        };
         const char *key = package_key(&req->arena, (*m)->type, asked.name);
         if (!*key)
-            return;
+            break;
         index_held_add(&q, key);
         cooldown_rows(w->reader, (*m)->id, key, on_row, &q);
         if (q.version)
@@ -200,4 +214,7 @@ void explain_policy(struct http_request *req, const struct repo *repo, const cha
         else
             package_explain(&q, key);
     }
+    for (size_t i = first_step; i < req->explanation->count; i++)
+        outcome.refusals += req->explanation->steps[i].verdict == EXPLAIN_REFUSED;
+    return outcome;
 }

@@ -8,8 +8,19 @@
 
 /* Reads a package as a person wrote it, and spells its name as the index of `repo` does. */
 struct written explain_package(struct http_request *req, const struct repo *repo, const char *text);
+
+/* What the members of a repository say together. The three flags are about one version. */
+struct policy_outcome {
+    struct written asked;
+    unsigned refusals;
+    const char *reason; /* these two: of the version's first refusal */
+    int64_t until_ms;
+    bool is_stored;       /* a member has it and allows it */
+    bool may_be_fetched;  /* a proxy would allow it */
+    bool has_unknown_age; /* a cooldown applies, and only the file would tell the age */
+};
 /* Adds steps to req->explanation: the verdict if `text` names one version, otherwise all blocks of the
  * package and the versions that the cooldown holds back. */
-void explain_policy(struct http_request *req, const struct repo *repo, const char *text);
+struct policy_outcome explain_policy(struct http_request *req, const struct repo *repo, const char *text);
 
 #endif

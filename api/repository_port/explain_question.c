@@ -10,6 +10,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/registry/document.h"
+#include "pantera/registry/reach.h"
 #include "pantera/reply/explain.h"
 
 enum { SENTENCE_WORDS = 3 };
@@ -121,9 +122,27 @@ enum err explain_question_read(struct arena *a, struct explain_question *q, stru
 
 /* --- changes --- */
 
-static enum err permission_explain(struct http_request *req, const struct repo *repo, const char *image,
-                                   bool deletes, struct why *why)
+/* What the patterns of roles are compared with. NULL: only the body of the upload names its package. */
+static const char *pattern_subject_of(struct arena *a, const struct repo *repo,
+                                      const struct request_place *place)
 {
+    if (place->image)
+        return place->image;
+    if (format_rules(repo->type)->pattern_subject != PATTERNS_NAME_PACKAGES)
+        return *place->path ? place->path : NULL;
+    struct file_identity file = file_identify(a, repo->type, place->path);
+    if (file.package && file.version)
+        return file.package;
+    /* Some clients publish to the package's index, whose path is its name. */
+    bool is_index_named = strcmp(format_index(a, repo->format, "r", "name"), "/r/name") == 0;
+    return is_index_named && *place->path && *place->path != '-' && !strstr(place->path, "/-") ? place->path
+                                                                                               : NULL;
+}
+
+static enum err permission_explain(struct http_request *req, const struct repo *repo,
+                                   const struct request_place *place, bool deletes, struct why *why)
+{
+    const char *image = place->image;
     const struct principal *p = principal_of(req);
     enum repo_action action = deletes ? REPO_DELETE : REPO_WRITE;
     struct strbuf names = strbuf_in(&req->arena);
@@ -140,24 +159,29 @@ static enum err permission_explain(struct http_request *req, const struct repo *
         return refusal_repo(p, repo->name, true, action, why);
     for (const char **name = may_patterns(&req->arena, p, repo->name, action); *name; name++)
         strbuf_printf(&names, " %s", *name);
-    explain(req, "permission", repo->name, EXPLAIN_SKIPPED, "the roles allow it only for:%s", names.text);
-    return OK;
+    const char *subject = pattern_subject_of(&req->arena, repo, place);
+    const struct reach *reach = reach_of(&req->arena, p, repo->name, repo->type, action);
+    enum explain_verdict verdict = EXPLAIN_SKIPPED;
+    if (subject)
+        verdict = reach_has(reach, subject, subject) ? EXPLAIN_PASSED : EXPLAIN_REFUSED;
+    explain(req, "permission", repo->name, verdict, "the roles allow it only for:%s", names.text);
+    return verdict == EXPLAIN_REFUSED ? reach_refusal(reach, req, subject, why) : OK;
 }
 
 enum err explain_change(struct http_request *req, bool deletes, struct why *why)
 {
-    const struct repo *repo = NULL;
-    const char *image = NULL;
-    enum err e = api_repository_locate(req, &repo, &image, why);
+    struct request_place place;
+    enum err e = api_repository_locate(req, &place, why);
 
     if (e != OK)
         return e;
+    const struct repo *repo = place.repo;
     const char *upload_to = json_string_value(json_get_nested(repo->config, "repo.upload_to"));
     const struct repo *member =
         upload_to && !deletes ? registry_repo(worker_of(req)->registry, upload_to) : NULL;
     if (member)
         repo = member;
-    e = permission_explain(req, repo, image, deletes, why);
+    e = permission_explain(req, repo, &place, deletes, why);
     if (e != OK)
         return e;
     if (!deletes && repository_kind(repo) != REPO_LOCAL)

@@ -16,8 +16,12 @@ enum err explain_question_read(struct arena *a, struct explain_question *q, stru
  * refusal, or OK if the answer depends on the content. */
 enum err explain_change(struct http_request *req, bool deletes, struct why *why);
 
-/* repository_port.c: the repository of req->target. *ret_image is NULL unless the path is an image's. */
-enum err api_repository_locate(struct http_request *req, const struct repo **ret, const char **ret_image,
-                               struct why *why);
+struct request_place {
+    const struct repo *repo;
+    const char *path;  /* inside the repository */
+    const char *image; /* NULL unless the path is an image's */
+};
+/* repository_port.c: where req->target leads. */
+enum err api_repository_locate(struct http_request *req, struct request_place *ret, struct why *why);
 
 #endif

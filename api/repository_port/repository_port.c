@@ -372,8 +372,7 @@ void api_repository_rehearse(struct http_request *req)
         guarded(req, OK, NULL, path + 1);
 }
 
-enum err api_repository_locate(struct http_request *req, const struct repo **ret, const char **ret_image,
-                               struct why *why)
+enum err api_repository_locate(struct http_request *req, struct request_place *ret, struct why *why)
 {
     const char *base, *rest, *name;
     char *path;
@@ -382,12 +381,13 @@ enum err api_repository_locate(struct http_request *req, const struct repo **ret
     if (e != OK)
         return e;
     bool has_root = root_of(req, path, &base, &rest) != NULL;
-    *ret = repo_find(req, req->principal, has_root ? rest : unprefixed(req, path + 1), &name, &rest);
+    ret->repo = repo_find(req, req->principal, has_root ? rest : unprefixed(req, path + 1), &name, &rest);
     const char *end = strstr(rest, "/manifests/");
     if (!end)
         end = strstr(rest, "/blobs/");
-    *ret_image = has_root && end ? arena_strndup(&req->arena, rest, (size_t)(end - rest)) : NULL;
-    return *ret ? OK : refusal_repo(req->principal, name, false, REPO_READ, why);
+    ret->path = rest;
+    ret->image = has_root && end ? arena_strndup(&req->arena, rest, (size_t)(end - rest)) : NULL;
+    return ret->repo ? OK : refusal_repo(req->principal, name, false, REPO_READ, why);
 }
 
 void api_on_repository_request(struct http_request *req)

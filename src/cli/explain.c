@@ -53,6 +53,8 @@ int cli_explain(struct cli *cli, int argc, char **argv)
     if (cli->json) {
         cli_print_json(told);
     } else {
+        if (json_is_string(json_object_get(told, "summary")))
+            cli_print_line(json_string_value(json_object_get(told, "summary")));
         cli_table(steps, (const char *const[]){ "STEP:step", "REPOSITORY:repository", "VERDICT:verdict",
                                                 "WHY:text", NULL });
         const char *index = argc > 1 ? json_string_value(json_object_get(told, "url")) : NULL;

@@ -334,6 +334,9 @@ int cli_whoami(struct cli *cli, int argc, char **argv)
         json_array_append_new(rows,
                               json_pack("{s:s, s:O}", "what", "name", "value", json_object_get(me, "name")));
         json_array_append_new(rows, json_pack("{s:s, s:s}", "what", "server", "value", cli->url));
+        if (json_object_get(me, "scope"))
+            json_array_append_new(rows, json_pack("{s:s, s:O}", "what", "token limited to", "value",
+                                                  json_object_get(me, "scope")));
         json_object_foreach (json_object_get(me, "repositories"), domain, allowed)
             json_array_append_new(rows, json_pack("{s:o, s:O}", "what", json_sprintf("repository %s", domain),
                                                   "value", allowed));

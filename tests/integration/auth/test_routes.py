@@ -46,6 +46,7 @@ READING_A_PART = """cargo.login_page hexpm.user_get repositories_list repositori
     artifacts_setup packages_list search_packages_get search_get search_locate_get denia_images_list
     denia_registry_status denia_cache_status markdown_post nexus_repositories_get nexus_browse
     artifactory_repositories_get artifactory_storage_get nexus_components_list nexus_assets_list"""
+OWN_TOKEN = "auth_me_get explain_get"
 OWN_ACCOUNT = """auth_sessions_get auth_me_get auth_generate_post auth_tokens_get devices_get devices_put
     mfa_status_get mfa_enrol_post mfa_confirm_post mfa_backup_codes_post mfa_disable_post denia_me
     denia_tokens_list denia_tokens_post panguard_logout panguard_me panguard_totp_setup panguard_totp_verify
@@ -63,8 +64,8 @@ ALLOWED = {
     for kind, lists in {
         "nobody": [PUBLIC],
         "anonymous": [PUBLIC, WITH_ANY_CREDENTIAL, READING_A_FORMAT, READING_THE_API],
-        "token for elsewhere": [PUBLIC, WITH_ANY_CREDENTIAL],
-        "read-only token": [PUBLIC, WITH_ANY_CREDENTIAL, READING_A_FORMAT, NAMING_THE_USER],
+        "token for elsewhere": [PUBLIC, WITH_ANY_CREDENTIAL, OWN_TOKEN],
+        "read-only token": [PUBLIC, WITH_ANY_CREDENTIAL, READING_A_FORMAT, NAMING_THE_USER, OWN_TOKEN],
         "subscription key": [PUBLIC, WITH_ANY_CREDENTIAL],
         "self-registered user": [
             PUBLIC,

@@ -46,7 +46,7 @@ static void route_rows_keep_their_promise(void **state)
         }
         assert_int_equal(without.status, 401);
         assert_non_null(strstr(without.head, "WWW-Authenticate: Bearer"));
-        if (r->permission != PERM_ANYONE) {
+        if (r->permission != PERM_ANYONE && r->permission != PERM_NAMED) {
             if (with.status != 403)
                 print_error("%s %s: %d\n", method, target, with.status);
             assert_int_equal(with.status, 403);

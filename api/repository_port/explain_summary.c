@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Writes the sentence with which an explanation begins: the verdict, until when it holds, and whom to ask.
+ * It names no member of a group, and says only what the refusal of a download would say too. */
+#include "api/repository_port/explain_summary.h"
+
+#include <string.h>
+
+#include "pantera/base/clock.h"
+#include "pantera/meta/policy/cooldown.h"
+#include "pantera/meta/setting.h"
+#include "pantera/reply/explain.h"
+
+static const char *contact_of(struct http_request *req)
+{
+    const char *contact = cooldown_contact(setting_now(worker_of(req)->reader, COOLDOWN_SETTING));
+
+    return contact ? contact : "an administrator";
+}
+
+/* The cooldown has codes. Any other reason is the text of a block or of an advisory. */
+static const char *reason_text(const char *reason)
+{
+    if (strcmp(reason, "TOO_YOUNG") == 0)
+        return "it is too young for the cooldown";
+    if (strcmp(reason, "UNKNOWN_AGE") == 0)
+        return "the cooldown does not know its age";
+    if (strcmp(reason, "FROZEN") == 0)
+        return "it is newer than the freeze";
+    return reason;
+}
+
+static const char *version_summary(struct http_request *req, const struct policy_outcome *o)
+{
+    struct arena *a = &req->arena;
+    const char *subject = arena_printf(a, "%s %s", o->asked.name, o->asked.versions);
+    char date[32];
+
+    if (o->is_stored)
+        return arena_printf(a, "%s is here, and policy allows it.", subject);
+    if (o->refusals)
+        return arena_printf(a, "%s is blocked until %s (%s)%s; ask %s.", subject,
+                            o->until_ms ? clock_rfc3339(o->until_ms, date) : "somebody releases it",
+                            reason_text(o->reason),
+                            o->may_be_fetched ? ", unless another upstream has it" : "", contact_of(req));
+    if (o->has_unknown_age)
+        return arena_printf(a, "The cooldown may hold %s back; explain the URL of its file, or ask %s.",
+                            subject, contact_of(req));
+    if (o->may_be_fetched)
+        return arena_printf(a, "Policy allows %s, so you get it if upstream has it.", subject);
+    return arena_printf(a, "%s is not published here; ask its publisher.", subject);
+}
+
+static bool has_step(const struct explanation *e, const char *name, enum explain_verdict verdict)
+{
+    for (size_t i = 0; i < e->count; i++)
+        if (e->steps[i].verdict == verdict && strcmp(e->steps[i].name, name) == 0)
+            return true;
+    return false;
+}
+
+static const char *error_summary(struct http_request *req, int status, const char *error)
+{
+    struct arena *a = &req->arena;
+
+    if (status == 403 && has_step(req->explanation, "policy", EXPLAIN_REFUSED))
+        return arena_printf(a, "The request is refused: %s.", error); /* it has the end and the contact */
+    if (status == 404)
+        return arena_printf(a, "Nothing is found there (%s); check the name, or ask an administrator.",
+                            error);
+    if (status == 429 || status >= 500)
+        return arena_printf(a, "The request fails at the moment (%s); try again, or ask an administrator.",
+                            error);
+    return arena_printf(a, "The request is refused (%s); ask an administrator.", error);
+}
+
+const char *explain_summary(struct http_request *req, int status, const char *error,
+                            const struct policy_outcome *policy)
+{
+    bool is_blocked = policy->refusals && !policy->is_stored;
+
+    if (policy->asked.versions && (status < 400 || is_blocked))
+        return version_summary(req, policy);
+    if (status >= 400)
+        return error_summary(req, status, error);
+    if (is_blocked)
+        return arena_printf(&req->arena,
+                            "Policy holds back versions of %s; name one to learn until when, or ask %s.",
+                            policy->asked.name, contact_of(req));
+    if (status)
+        return "The request succeeds.";
+    if (has_step(req->explanation, "permission", EXPLAIN_SKIPPED))
+        return "The roles allow this change only for some names, and the URL does not tell the name.";
+    return "The permissions allow this change, so the answer depends on what is sent.";
+}
