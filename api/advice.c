@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "api/internal.h"
+#include "pantera/meta/policy/advisory_rule.h"
 #include "pantera/auth/patterns.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
@@ -130,11 +131,36 @@ static void age_advise(struct http_request *req, size_t number, const json_t *ru
                    number, key, age, digits, age, digits, age);
 }
 
+/* A sample is enough, because a database rates most of its records or hardly any. */
+static void advisory_rule_advise(struct http_request *req, const json_t *repo)
+{
+    enum { SAMPLE_PACKAGES = 50 };
+    struct meta_reader *r = worker_of(req)->reader;
+    const char *type = json_get_text(repo, "type");
+    struct advisory_rule rule = advisory_rule_read(0, type, json_object_get(repo, "advisories"));
+    unsigned unrated = 0;
+
+    if (!advisory_rule_refuses(&rule))
+        return;
+    if (type_is_proxy(type) && !advisories_cover(r, type))
+        reply_warn(req,
+                   "no source of advisories covers this format, so the rule lets vulnerable versions pass");
+    struct findings sample = findings_of_family(r, &req->arena, type, "", SAMPLE_PACKAGES);
+    for (unsigned i = 0; i < sample.count; i++)
+        unrated += sample.items[i].severity == SEVERITY_UNKNOWN && !sample.items[i].is_informational;
+    if (unrated && !rule.refuses_unknown)
+        reply_warn(req,
+                   "%u of %u sampled findings have no severity, so advisories.refuse_from lets them pass; "
+                   "set advisories.refuse_unknown, or add a source that rates them",
+                   unrated, sample.count);
+}
+
 void advise_repository(struct http_request *req, const json_t *repo)
 {
     const json_t *rule;
     size_t i;
 
+    advisory_rule_advise(req, repo);
     patterns_advise(req, repo, "deny_upstream", PATTERN_OF_GROUP);
     patterns_advise(req, repo, "allow_upstream", PATTERN_OF_GROUP);
     patterns_advise(req, repo, "write_policy_except", PATTERN_OF_WRITE_POLICY);

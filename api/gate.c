@@ -9,6 +9,7 @@
  * Each worker has its own list, oldest request first, and checks it every few milliseconds unless
  * it is empty. An entry is in its request's memory and leaves the list when the request ends. */
 #include "api/internal.h"
+#include "pantera/registry/download_recorder.h"
 #include "pantera/base/clock.h"
 #include "pantera/registry.h"
 
@@ -48,9 +49,10 @@ static bool is_current(struct worker *w)
     return w->gate.founded;
 }
 
-static bool copies_pending(uint64_t copies_us)
+/* Requests wait for these writes, but are served without them when the time is over. */
+static bool writes_pending(uint64_t copies_us)
 {
-    return copies_us && registry_copies_pending(copies_us);
+    return download_recorder_is_announcing() || (copies_us && registry_copies_pending(copies_us));
 }
 
 /* Also lets requests in whose time is over: the lease check of their handler then sends the 503, in the
@@ -63,7 +65,7 @@ static void look(uv_timer_t *timer)
     uint64_t now = clock_mono_ms();
 
     while (gate->first &&
-           ((current && !copies_pending(gate->first->copies_us)) || gate->first->until_ms <= now)) {
+           ((current && !writes_pending(gate->first->copies_us)) || gate->first->until_ms <= now)) {
         struct gate_waiter *w = gate->first;
         leave(w);
         if (w->req->began_stale || !current)
@@ -82,7 +84,7 @@ void gate_enter(struct http_request *req, bool needs_copies, void (*enter)(struc
     struct gate_waiter *w;
 
     req->began_stale = !is_current(worker);
-    if (!worker->config->wait_ms || (!req->began_stale && !copies_pending(copies_us))) {
+    if (!worker->config->wait_ms || (!req->began_stale && !writes_pending(copies_us))) {
         enter(req);
         return;
     }

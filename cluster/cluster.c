@@ -117,6 +117,18 @@ enum disk_state cluster_disk(const struct cluster *c)
     return others > (int)own ? DISK_LOW : own;
 }
 
+json_t *cluster_unreachable(const struct cluster *c)
+{
+    json_t *ids = json_array();
+
+    for (unsigned i = 0; i < MOST_MEMBERS; i++) {
+        int id = atomic_load(&c->f_unreachable[i]);
+        if (id)
+            json_array_append_new(ids, json_integer(id));
+    }
+    return ids;
+}
+
 void cluster_figures(const struct cluster *shared, struct cluster_figures *ret)
 {
     struct cluster *c = (struct cluster *)(uintptr_t)shared;

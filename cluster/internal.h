@@ -182,6 +182,7 @@ struct cluster {
         f_lease_waits, f_log_bytes;
     _Atomic int f_state, f_leader;
     _Atomic unsigned f_members, f_reachable, f_slow;
+    _Atomic int f_unreachable[MOST_MEMBERS]; /* ids, or 0 */
     _Atomic bool f_damaged, f_disputed;
     _Atomic uint64_t f_compared_rows;
     _Atomic int64_t f_compared_ms;

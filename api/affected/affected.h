@@ -47,8 +47,9 @@ struct affected {
 
     json_t *items[LISTS];
     int64_t totals[LISTS];
-    json_t *users[LISTS]; /* as keys, from all pages */
-    bool is_contained;    /* for certain, and not only by a declared range */
+    json_t *users[LISTS];    /* as keys, from all pages */
+    bool is_contained;       /* for certain, and not only by a declared range */
+    const char *unreachable; /* for download_period_get */
     struct download_period period;
     bool are_contents_ready;
     struct affected_gaps gaps;

@@ -19,7 +19,7 @@ static void affected_find(struct search_job *j, struct meta_reader *r)
     f->contents = contents_search_new(r, f->arena);
     j->err = affected_questions_read(f, &j->why);
     if (j->err == OK) {
-        f->period = download_period_get(r, f->arena, clock_wall_ms());
+        f->period = download_period_get(r, f->arena, clock_wall_ms(), f->unreachable);
         f->are_contents_ready = contents_ready(r);
         affected_lists_make(f);
         affected_gaps_describe(f);
@@ -119,6 +119,7 @@ static void affected_begin(struct http_request *req, json_t *questions, bool is_
     struct affected *f = j->arg = arena_alloc(a, sizeof *f);
     *f = (struct affected){ .job = j,
                             .arena = a,
+                            .unreachable = json_text(a, cluster_unreachable(worker_of(req)->cluster)),
                             .sees_downloads = may(principal_of(req), PERM_DOWNLOAD_READ),
                             .sees_all_repos = may_repo_any(principal_of(req), REPO_READ),
                             .page = json_integer_value(json_object_get(query, "page")),

@@ -53,6 +53,39 @@ static void name_gaps(struct affected *f)
         gap_add(f, "versions", "only other versions were seen: %s", names_text(f, f->gaps.other_versions));
 }
 
+/* Related records can be about another flaw, so they are named and not merged. */
+static void record_gaps(struct affected *f)
+{
+    enum { RECORDS_SHOWN = 30 };
+    json_t *ids = json_in(f->arena, json_object()), *related = json_in(f->arena, json_object());
+    json_t *left_out = json_in(f->arena, json_object()), *item;
+    const char *id;
+    size_t i;
+
+    json_array_foreach (f->advisories, i, item) {
+        advisory_related_ids(f->reader, json_string_value(item), ids);
+        advisory_left_out(f->reader, json_string_value(item), left_out);
+    }
+    json_object_foreach (ids, id, item) {
+        struct findings found = findings_of_advisory(f->reader, f->arena, id);
+        json_t *packages = json_in(f->arena, json_object());
+        for (const struct finding *one = found.items; found.count && one < found.items + found.count; one++)
+            json_object_set_new(packages, arena_printf(f->arena, "%s:%s", one->family, one->package),
+                                json_null());
+        const char *text = id;
+        if (found.count)
+            text = arena_printf(f->arena, "%s (%s)", found.items->id, names_text(f, packages));
+        json_object_set_new(related, text, json_null());
+    }
+    if (json_object_size(related))
+        gap_add(f, "related", "related records, so ask for each: %s",
+                json_keys_text(f->arena, related, RECORDS_SHOWN));
+    else if (!advisory_relations_ready(f->reader))
+        gap_add(f, "related", "related records, which are kept when the cluster has finished its upgrade");
+    if (json_object_size(left_out))
+        gap_add(f, "entries", "these parts of the advisory: %s", names_text(f, left_out));
+}
+
 static void source_gaps(struct affected *f)
 {
     const json_t *url;
@@ -93,7 +126,7 @@ static void archive_gaps(struct affected *f)
         int64_t count = contents_count_without_sbom(f->reader, repo->id, limit, &has_more);
         const char *family = type_family(f->arena, repo->type);
         bool has_packages = type_rules(family)->notation && (count || type_is_proxy(repo->type));
-        if (has_packages && !advisories_exist(f->reader, family))
+        if (has_packages && !advisories_cover(f->reader, family))
             json_object_set_new(f->gaps.unchecked_families, family, json_null());
         if (!count && !has_more)
             continue;
@@ -159,8 +192,10 @@ void affected_gaps_describe(struct affected *f)
     name_gaps(f);
     content_gaps(f);
     archive_gaps(f);
-    if (json_array_size(f->advisories))
+    if (json_array_size(f->advisories)) {
+        record_gaps(f);
         source_gaps(f);
+    }
     download_gaps(f);
     if (!f->sees_all_repos)
         gap_add(f, "rights", "the hosted repositories and proxies that your roles do not name");

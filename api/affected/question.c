@@ -31,7 +31,10 @@ static enum err advisory_read(struct affected *f, const char *id, struct why *wh
     struct findings found = findings_of_advisory(f->reader, f->arena, id);
     bool is_in_scans = contents_search_advisory(f->contents, id);
 
-    if (!found.count && !is_in_scans)
+    json_t *mentions = json_in(f->arena, json_object());
+    advisory_related_ids(f->reader, id, mentions);
+    advisory_left_out(f->reader, id, mentions);
+    if (!found.count && !is_in_scans && !json_object_size(mentions))
         return fail(why, ERR_NOT_FOUND,
                     "there is no advisory '%.60s' in the imported data or in a scan; name a package with its "
                     "format, as in FORMAT:PACKAGE@VERSION",

@@ -43,7 +43,7 @@ static enum err package_findings(struct http_request *req, const char *text, jso
     struct findings all = is_whole ? findings_of_package(r, a, s.kind, s.key)
                                    : findings_of_version(r, a, s.kind, s.key, version);
     *ret = json_pack("{s:o, s:b}", "items", findings_list(a, all, version), "has_data",
-                     advisories_exist(r, s.kind));
+                     advisories_cover(r, s.kind));
     return OK;
 }
 
@@ -88,13 +88,14 @@ void advisories_get_one(struct http_request *req)
 
 /* --- sources --- */
 
-static json_t *source_json(struct advisory_source s, bool is_followed)
+static json_t *source_json(struct meta_reader *r, struct advisory_source s, bool is_followed)
 {
     const char *problem = is_followed && *s.problem ? s.problem : NULL;
 
-    return json_pack("{s:s, s:b, s:I, s:o, s:o, s:o, s:s?}", "name", s.name, "followed", is_followed,
+    return json_pack("{s:s, s:b, s:I, s:o, s:o, s:o, s:s?, s:o}", "name", s.name, "followed", is_followed,
                      "records", (json_int_t)s.records, "newest", api_time(s.newest_ms), "updated",
-                     api_time(s.updated_ms), "tried", api_time(s.tried_ms), "problem", problem);
+                     api_time(s.updated_ms), "tried", api_time(s.tried_ms), "problem", problem, "covers",
+                     advisory_source_families(r, s.name));
 }
 
 void advisory_sources_get(struct http_request *req)
@@ -107,11 +108,11 @@ void advisory_sources_get(struct http_request *req)
     size_t i;
 
     json_array_foreach (urls, i, url)
-        json_array_append_new(items,
-                              source_json(advisory_source_get(r, &req->arena, json_string_value(url)), true));
+        json_array_append_new(
+            items, source_json(r, advisory_source_get(r, &req->arena, json_string_value(url)), true));
     for (i = 0; i < count; i++)
         if (all[i].records && !json_has_text(urls, all[i].name))
-            json_array_append_new(items, source_json(all[i], false));
+            json_array_append_new(items, source_json(r, all[i], false));
     reply_json(req, 200, json_pack("{s:o}", "items", items));
 }
 
@@ -157,6 +158,7 @@ void advisory_matches_get(struct http_request *req)
     struct match_page p = { .req = req, .items = json_array() };
 
     api_page(req, 20, &p.page);
-    matches_each(worker_of(req)->reader, clock_wall_ms() - days * DAY_MS, match_list, &p);
+    bool urgent_first = strcmp(json_get_text(req->call->query, "order"), "urgent") == 0;
+    matches_each(worker_of(req)->reader, clock_wall_ms() - days * DAY_MS, urgent_first, match_list, &p);
     reply_json(req, 200, api_page_json(&p.page, p.items, p.total));
 }

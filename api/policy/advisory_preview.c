@@ -15,6 +15,7 @@
 enum { VERSIONS_MOST = 1000, DOWNLOADERS_MOST = 100, DEFAULT_DAYS = 30, DAY_MS = 24 * 3600 * 1000 };
 
 struct preview {
+    const char *unreachable; /* for download_period_get */
     struct advisory_rule rule;
     int64_t since_ms;
     bool names_users, has_more;
@@ -93,14 +94,14 @@ static void preview_run(struct search_job *j, struct meta_reader *r)
             download_records_each(r, family, key, "*", on_download, p);
         arena_release(&p->scratch);
     }
-    struct download_period period = download_period_get(r, &j->arena, clock_wall_ms());
+    struct download_period period = download_period_get(r, &j->arena, clock_wall_ms(), p->unreachable);
     bool is_complete = period.from_ms && period.from_ms <= p->since_ms;
     for (const struct download_gap *gap = period.gaps; gap; gap = gap->next)
         if (!gap->until_ms || gap->until_ms > p->since_ms)
             is_complete = false;
     p->answer =
         json_in(&j->arena, json_pack("{s:O, s:b, s:b, s:b}", "items", p->items, "hasMore", p->has_more,
-                                     "complete", is_complete, "has_advisories", advisories_exist(r, family)));
+                                     "complete", is_complete, "has_advisories", advisories_cover(r, family)));
 }
 
 static void preview_done(struct search_job *j)
@@ -133,6 +134,7 @@ void advisory_preview_get(struct http_request *req)
     *p = (struct preview){
         .rule = advisory_rule_read(row.id, arena_strdup(&j->arena, row.type), keys),
         .since_ms = clock_wall_ms() - (days ? days : DEFAULT_DAYS) * DAY_MS,
+        .unreachable = json_text(&j->arena, cluster_unreachable(worker_of(req)->cluster)),
         .names_users = may(principal_of(req), PERM_DOWNLOAD_READ),
         .items = json_in(&j->arena, json_array()),
     };

@@ -117,6 +117,8 @@ bool cluster_alone(const struct cluster *c);       /* a cluster of one without a
 unsigned cluster_recoveries(const struct cluster *c);
 /* The worst state of the data folders that writes need. Uploads are refused unless it is DISK_OK. */
 enum disk_state cluster_disk(const struct cluster *c);
+/* The ids of the members to which this node has no connection, as a new array. */
+json_t *cluster_unreachable(const struct cluster *c);
 /* Figures for /metrics. Does not wait for the cluster thread. */
 struct cluster_figures {
     uint64_t term, last_index, commit_index, applied_index, batches, ops, snapshots, elections, lease_waits,

@@ -55,13 +55,10 @@ int cli_advisory_show(struct cli *cli, int argc, char **argv)
 
 int cli_advisory_sources(struct cli *cli, int argc, char **argv)
 {
-    static const char *const columns[] = { "SOURCE:name",
-                                           "FOLLOWED:followed",
-                                           "RECORDS:records",
-                                           "NEWEST RECORD:newest",
-                                           "UPDATED:updated",
-                                           "PROBLEM:problem",
-                                           NULL };
+    static const char *const columns[] = { "SOURCE:name",          "FOLLOWED:followed",
+                                           "RECORDS:records",      "COVERS:covers",
+                                           "NEWEST RECORD:newest", "UPDATED:updated",
+                                           "PROBLEM:problem",      NULL };
 
     return cli_get(cli, "/advisory-sources", "items", columns);
 }

@@ -71,6 +71,11 @@ static void record_add(struct feed *f, const char *path)
         f->invalid += !reading.result || !reading.is_malware; /* the server counts the entries of malware */
         f->has_skipped = true;
     }
+    if (is_wanted && reading.warning) {
+        char *shown = arena_printf(&a, "warning: %s has %s", path, reading.warning);
+        cli_tame(shown);
+        cli_say("%s", shown);
+    }
     if (is_wanted && reading.result)
         batch_add(f, &reading);
     arena_release(&a);

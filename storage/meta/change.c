@@ -59,6 +59,7 @@ static const struct watched {
     { "block", GEN_BLOCK, TWO_TEXTS },
     { "advisory_package", GEN_BLOCK, TWO_TEXTS },
     /* clang-format off */
+    UNCACHED("advisory_relation"), UNCACHED("advisory_coverage"),
     UNCACHED("advisory"), UNCACHED("advisory_alias"), UNCACHED("advisory_source"), UNCACHED("advisory_match"),
     UNCACHED("audit"), UNCACHED("audit_anchor"), UNCACHED("counter"), UNCACHED("deleted_artifact"),
     UNCACHED("content_file"), UNCACHED("content_item"), UNCACHED("content_link"), UNCACHED("content_package"),

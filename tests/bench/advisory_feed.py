@@ -4,10 +4,11 @@
 import hashlib
 import os
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from load import DIR, option, say
 from osv_feeds import CRITICAL, osv_record, osv_zip
-from pantera import Node, process_kib
+from pantera import Node, process_kib, wait_until
 from upstream import Upstream
 
 
@@ -59,3 +60,32 @@ def advisories():
         mirror.close()
     say(f"advisories: {result}")
     return {"advisories": result}
+
+
+def catalog_rule():
+    """The longest wait of other requests on one worker, while gem's catalog is made under a rule."""
+    count, mirror = int(option("records", 20_000)), Upstream()
+    mirror.files["all.zip"] = osv_zip(
+        osv_record(f"V-{n}", f"gem{n}", ecosystem="RubyGems", severity=CRITICAL) for n in range(count)
+    )
+    mirror.files["versions"] = b"---\ngem1 1.0.0 " + b"0" * 32 + b"\n"
+    node = Node(os.path.join(DIR, "catalog"), config={"workers": 1}).start()
+    try:
+        admin, waits = node.admin(), []
+        admin.must("PUT", "/settings/advisories", {"sources": [mirror.url + "/all.zip"]})
+        wait_until("the feed", lambda: admin.must("GET", "/advisory-sources")["items"][0]["updated"], 600, 1)
+        repo = {"type": "gem-proxy", "storage": "default", "remotes": [{"url": mirror.url}]}
+        admin.must("PUT", "/repositories/gems", {"repo": repo | {"advisories": {"refuse_from": "high"}}})
+        with ThreadPoolExecutor() as pool:
+            catalog = pool.submit(node.admin().get, "/gems/versions")
+            while not catalog.done():
+                before = time.monotonic()
+                admin.must("GET", "/waivers")
+                waits.append(time.monotonic() - before)
+            catalog.result()
+    finally:
+        node.stop()
+        mirror.close()
+    result = {"records": count, "catalog_ms": round(1000 * sum(waits)), "wait_ms": round(1000 * max(waits))}
+    say(f"catalog_rule: {result}")
+    return {"catalog_rule": result}

@@ -41,10 +41,10 @@ function causeLine(matches) {
 /** One line for each cause, the urgent ones first. @type {() => Promise<Problem[]>} */
 export async function recentMatches() {
   /** @type {{items: Json[], total: number}} */
-  const {items, total} = await get(`/advisory-matches?size=${MATCHES_READ}`);
+  const {items, total} = await get(`/advisory-matches?order=urgent&size=${MATCHES_READ}`);
   /** @type {Map<string|number, Json[]>} */
   const causes = new Map();
-  for (const match of items.toSorted((a, b) => Number(isUrgent(b)) - Number(isUrgent(a)))) {
+  for (const match of items) {
     const cause = match.advisory ?? match.block;
     causes.set(cause, [...causes.get(cause) ?? [], match]);
   }

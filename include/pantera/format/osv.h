@@ -24,6 +24,7 @@ struct osv_reading {
     json_t *result;      /* NULL: the document is not a record */
     json_t *shortened;   /* the record with less prose, which gives the same result */
     const char *problem; /* why all or a part of it cannot be used, or NULL */
+    const char *warning; /* names a version that could not be read, or is NULL */
     unsigned foreign;    /* entries about commits, or about ecosystems without a format here */
     bool is_malware;
 };

@@ -21,6 +21,8 @@ void download_recorder_note(const struct http_request *req, const struct repo *r
 const struct repo *download_sender(struct http_request *req, const struct repo *repo, const char *path,
                                    struct digest_values *ret_digests);
 
+/* True until the first report has its outcome. A kill before then leaves no gap, so requests wait. */
+bool download_recorder_is_announcing(void);
 void download_recorder_start(struct worker *w); /* on its loop, before any worker serves */
 /* Call it on any thread after the last request. Writes what waits, for a few seconds at most, and then posts
  * `done` to `home`. */

@@ -11,7 +11,10 @@
 /* The scale that all clients have. Malware is critical, and an unknown severity is moderate. */
 enum finding_level { LEVEL_LOW, LEVEL_MODERATE, LEVEL_HIGH, LEVEL_CRITICAL };
 
-/* True if the server has OSV records about the format, so that an audit can do without upstream. */
+/* True if the reason of a refusal, or NULL, comes from a rule for advisories. Pure. */
+bool reason_is_vulnerable(const char *reason);
+
+/* True if a source of advisories covers the format, so that an audit can do without upstream. */
 bool registry_has_advisories(struct http_request *req, const struct repo *repo);
 /* False if no package of `repo` can have a finding: it has no proxy, or there are no records and blocks. */
 bool registry_has_findings(struct http_request *req, const struct repo *repo);

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/registry/findings.h"
 #include "pantera/base/budget.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
@@ -41,8 +42,9 @@ struct composing {
     struct version_of *list;
     size_t count, capacity;
     int64_t until_ms; /* when the first block ends; 0: no block ends */
-    unsigned blocked;
-    const char *reason;        /* why a version is blocked */
+    unsigned blocked, vulnerable;
+    const char *vulnerable_version, *vulnerable_reason; /* of the last one that a rule refuses */
+    const char *reason;                                 /* why a version is blocked */
     const char *wanted_reason; /* why the one version that is asked for is blocked, or NULL */
 };
 
@@ -183,6 +185,22 @@ static const char *wanted_of(const struct document_request *q)
                                                                             : NULL;
 }
 
+/* npm would say that the version does not exist. It prints a notice only if it may not keep the answer. */
+static void notice_set(const struct composing *c, struct document_answer *answer)
+{
+    char *notice =
+        arena_printf(c->q->arena, "%.214s: the registry refuses %u of its versions, such as %.60s: %.300s",
+                     c->q->package, c->vulnerable, c->vulnerable_version, c->vulnerable_reason);
+
+    for (char *at = notice; *at; at++)
+        if (*at < ' ' || *at > '~')
+            *at = '?';
+    answer->headers[1][0] = "npm-notice";
+    answer->headers[1][1] = notice;
+    answer->headers[2][0] = "Cache-Control";
+    answer->headers[2][1] = "no-store";
+}
+
 static bool allowed(struct composing *c, const struct document_source *s, const struct version_of *entry)
 {
     const char *version = entry->name;
@@ -201,6 +219,11 @@ static bool allowed(struct composing *c, const struct document_source *s, const 
         return true;
     c->blocked++;
     c->reason = v.reason;
+    if (reason_is_vulnerable(v.reason)) {
+        c->vulnerable++;
+        c->vulnerable_version = arena_strdup(c->q->arena, version);
+        c->vulnerable_reason = v.reason;
+    }
     if (wanted_of(c->q) && strcmp(wanted_of(c->q), version) == 0)
         c->wanted_reason = v.reason;
     if (v.until_ms && (!c->until_ms || v.until_ms < c->until_ms))
@@ -497,6 +520,8 @@ enum err npm_compose(const struct document_request *q, const struct document_sou
     answer->valid_until_ms = c.until_ms;
     answer->headers[0][0] = "Vary";
     answer->headers[0][1] = "Accept";
+    if (c.vulnerable)
+        notice_set(&c, answer);
     for (unsigned i = 0; i < count; i++)
         e = text_end(&texts[i], e, why);
     composing_end(&c);

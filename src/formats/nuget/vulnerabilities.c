@@ -135,10 +135,12 @@ static void index_fail(struct http_request *req, enum err e, const struct why *w
 
 static void page_fail(struct http_request *req, enum err e, const struct why *why)
 {
-    if (e == ERR_NOT_FOUND)
-        reply_json(req, 200, json_object());
-    else
+    if (e != ERR_NOT_FOUND) {
         reply_fail(req, e, why);
+        return;
+    }
+    http_set_header(req, "Pantera-Warning", AUDIT_UNCHECKED);
+    reply_json(req, 200, json_object());
 }
 
 static struct document upstream_document(const char *file)
@@ -186,12 +188,21 @@ static void findings_merge(struct arena *a, json_t *page, json_t *ours)
                 finding_add(a, page, id, finding);
 }
 
+static void on_upstream_page(struct http_request *req, enum err e, const struct why *why, const char *data,
+                             size_t size, void *merger)
+{
+    if (e == ERR_NOT_FOUND)
+        audit_answer_alone(req, merger);
+    else
+        audit_answer(req, e, why, data, size, merger);
+}
+
 static void on_findings(struct http_request *req, const struct repo *repo, struct audit_lookup *found)
 {
     const struct document d = upstream_document(PAGE);
 
-    registry_document_read(req, repo, &d, audit_answer,
-                           audit_merger(req, findings_merge, json_incref(found->findings)));
+    registry_document_read(req, repo, &d, on_upstream_page,
+                           audit_merger(req, repo, findings_merge, json_incref(found->findings)));
 }
 
 void nuget_vulnerabilities_get(struct http_request *req, const struct repo *repo, const char *path)

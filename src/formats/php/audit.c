@@ -22,10 +22,12 @@ enum { NAMES_MOST = 10000 };
 struct audit { /* the request's memory */
     struct repo_ref repo;
     struct audit_lookup *found;
-    void *merger; /* NULL: this server has no advisories of its own */
+    void *merger;
+    bool has_own; /* this server has advisories too */
 
     /* For an upstream without an API. */
     unsigned next;
+    enum err gather_err;
     struct strbuf gathered; /* the members of "advisories" */
 };
 
@@ -81,6 +83,8 @@ static void on_metadata(struct http_request *req, enum err e, const struct why *
     const char *name = audit->found->names[audit->next++];
     struct span list = { 0 }, metadata;
 
+    if (e != OK && e != ERR_NOT_FOUND && e != ERR_FORBIDDEN)
+        audit->gather_err = e;
     if (e == OK && span_read(data, size, &metadata))
         list = span_get(metadata, "security-advisories");
     if (list.at)
@@ -101,7 +105,8 @@ static void gather_next(struct http_request *req, struct audit *audit)
         return;
     }
     const char *text = arena_printf(&req->arena, "{\"advisories\":{%s}}", audit->gathered.text);
-    audit_answer(req, OK, NULL, text, strlen(text), audit->merger);
+    bool is_covered = repo && registry_has_advisories(req, repo);
+    audit_answer(req, is_covered ? OK : audit->gather_err, NULL, text, strlen(text), audit->merger);
 }
 
 static void gather_turn(struct task *turn)
@@ -145,7 +150,7 @@ static void audit_forward(struct http_request *req, const struct audit *audit, c
         char *body = strdup(form.text);
         check(body != NULL);
         reach_lift(req); /* advisories are public */
-        if (audit->merger)
+        if (audit->has_own)
             registry_forward_read(req, proxy, php_text(offers, "api"), body, audit_answer, audit->merger);
         else
             registry_forward(req, proxy, php_text(offers, "api"), body, reply_fail);
@@ -160,14 +165,14 @@ static void on_offers(struct http_request *req, enum err e, const struct why *wh
 
     if (*php_text(offers, "api"))
         audit_forward(req, audit, offers);
-    else if (audit->merger && json_object_get(offers, "metadata"))
+    else if (json_object_get(offers, "metadata"))
         gather_later(req);
-    else if (audit->merger)
+    else if (e == OK || e == ERR_NOT_FOUND)
+        audit_answer_alone(req, audit->merger);
+    else if (audit->has_own)
         audit_answer(req, e, why, NULL, 0, audit->merger);
-    else if (e && e != ERR_NOT_FOUND) /* an empty answer would look like a clean audit */
+    else /* an empty answer would look like a clean audit */
         reply_fail(req, e, why);
-    else
-        reply_no_advisories(req);
 }
 
 static void on_findings(struct http_request *req, const struct repo *repo, struct audit_lookup *found)
@@ -176,8 +181,8 @@ static void on_findings(struct http_request *req, const struct repo *repo, struc
 
     audit->found = found;
     audit->gathered = strbuf_in(&req->arena);
-    if (json_object_size(found->findings) || registry_has_advisories(req, repo))
-        audit->merger = audit_merger(req, findings_merge, json_incref(found->findings));
+    audit->has_own = json_object_size(found->findings) || registry_has_advisories(req, repo);
+    audit->merger = audit_merger(req, repo, findings_merge, json_incref(found->findings));
     registry_document_read(req, repo, &php_offers, on_offers, audit);
 }
 

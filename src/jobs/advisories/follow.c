@@ -3,7 +3,7 @@
  * Notes in the progress: source, records, stored, withdrawn.
  * The position of a source is {cursor_ms: the newest change that was read, archive_ms: when the archive was
  * last asked for, condition: for that request, skipped: a text about the malformed records that were read
- * last}. */
+ * last, has_relations: the archive was read by a cluster that keeps related records}. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -263,6 +263,8 @@ static enum err source_follow(struct job *j, struct upstream *upstream, const ch
     struct why cause = { "" };
 
     f.position = json_in(&j->arena, position ? position : json_object());
+    if (advisory_relations_ready(j->worker.reader) && !json_flag_at(f.position, "has_relations"))
+        f.position = json_in(&j->arena, json_pack("{s:b}", "has_relations", true));
     json_object_set_new(j->progress, "source", json_string(url));
     buf_init(&f.batch, (size_t)2 * OSV_FILE_MOST);
     const json_t *files = changes_get(&f);

@@ -235,20 +235,24 @@ static enum err open_artifact(struct source *s, const struct repo *repo, struct 
     return e;
 }
 
-/* Loads the policy of the document's package, unless everything is allowed. */
+/* Takes the view, and keeps it unless everything is allowed. */
+static void source_set_policy(struct source *s, struct policy_view *v)
+{
+    if (v && policy_view_idle(v)) {
+        policy_view_release(v);
+        v = NULL;
+    }
+    s->pub.policy = s->policy = v;
+}
+
 static void open_policy(struct source *s, const struct repo *repo)
 {
     const struct document *d = s->document;
 
     if ((!d->package && !d->kind->catalog) || s->is_unjudged)
         return;
-    s->policy = policy_view_with_files(s->worker->registry, repo, d->kind->catalog ? "" : d->package,
-                                       !d->kind->catalog || d->kind->rewrites_dates);
-    if (policy_view_idle(s->policy)) {
-        policy_view_release(s->policy);
-        s->policy = NULL;
-    }
-    s->pub.policy = s->policy;
+    source_set_policy(s, policy_view_with_files(s->worker->registry, repo, d->kind->catalog ? "" : d->package,
+                                                !d->kind->catalog || d->kind->rewrites_dates));
 }
 
 /* Asks the format for the index of a hosted repository, unless its digest is known. */
@@ -275,6 +279,22 @@ static const char *default_url(struct source *s, const struct repo *repo)
                         d->url_path ? d->url_path : percent_encode(&s->arena, d->path, true));
 }
 
+static void cached_opened(struct source *s, enum err e, const struct why *why)
+{
+    if (e == OK && s->reading)
+        source_read_stored(s, s->done, s->arg);
+    else
+        source_done(s, e, why);
+}
+
+static void on_catalog_policy(struct policy_view *v, void *source)
+{
+    enum err e = v ? OK : ERR_UNAVAILABLE;
+
+    source_set_policy(source, v);
+    cached_opened(source, e, NULL);
+}
+
 /* Opens the cached bytes and loads their policy. */
 static void open_cached(struct source *s, const struct repo *repo)
 {
@@ -292,15 +312,16 @@ static void open_cached(struct source *s, const struct repo *repo)
         source_evicted(s);
         return;
     }
-    if (!e) {
-        if (!s->pub.url)
-            s->pub.url = default_url(s, repo);
-        open_policy(s, repo);
+    if (e == OK && !s->pub.url)
+        s->pub.url = default_url(s, repo);
+    const struct document_kind *kind = s->document->kind;
+    if (e == OK && kind->catalog && !s->is_unjudged && policy_catalog_is_slow(s->worker->registry, repo)) {
+        policy_catalog_load(s->worker->registry, repo, kind->rewrites_dates, on_catalog_policy, s);
+        return;
     }
-    if (!e && s->reading)
-        source_read_stored(s, s->done, s->arg);
-    else
-        source_done(s, e, &why);
+    if (e == OK)
+        open_policy(s, repo);
+    cached_opened(s, e, &why);
 }
 
 static void open_proxy(struct source *s, const struct repo *repo);

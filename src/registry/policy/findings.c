@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Joins advisories and malware blocks for the audits of clients: pantera/registry/findings.h. */
+#include "pantera/meta/policy/advisory_rule.h"
 #include "pantera/registry/findings.h"
 
 #include <stdlib.h>
@@ -156,6 +157,11 @@ unsigned registry_findings(struct http_request *req, const struct repo *repo, co
     return done;
 }
 
+bool reason_is_vulnerable(const char *reason)
+{
+    return reason && strncmp(reason, REASON_VULNERABLE, strlen(REASON_VULNERABLE)) == 0;
+}
+
 bool registry_has_findings(struct http_request *req, const struct repo *repo)
 {
     struct worker *w = worker_of(req);
@@ -166,7 +172,7 @@ bool registry_has_findings(struct http_request *req, const struct repo *repo)
 
 bool registry_has_advisories(struct http_request *req, const struct repo *repo)
 {
-    return advisories_exist(worker_of(req)->reader, repo->type);
+    return advisories_cover(worker_of(req)->reader, repo->type);
 }
 
 json_t *registry_finding_names(struct http_request *req, const struct repo *repo, const char *id)

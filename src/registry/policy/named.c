@@ -152,6 +152,10 @@ bool registry_judges(struct worker *w, const struct repo *repo, const char *pack
     members_of(w->registry, &a, repo, package, owns, &members);
     for (unsigned i = 0; i < members.count && !some; i++) {
         const struct repo *member = member_repo(w->registry, &members.list[i]);
+        if (member && !package && policy_catalog_is_slow(w->registry, member)) {
+            some = true;
+            break;
+        }
         struct policy_view *v = member ? image_view(w->registry, member, package ? package : "") : NULL;
         some = v && !policy_view_idle(v) && !blocks_only_absent_files(w, &a, member, v);
         policy_view_release(v);

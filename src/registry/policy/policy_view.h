@@ -70,6 +70,13 @@ struct policy_view *policy_view_get(struct registry *r, const struct repo *repo,
 /* The same for indexes, pages and lists. */
 struct policy_view *policy_view_with_files(struct registry *r, const struct repo *repo, const char *package,
                                            bool dates);
+/* True if the view of all packages has to read every advisory of the format, which no loop may do. */
+bool policy_catalog_is_slow(struct registry *r, const struct repo *repo);
+/* Loads that view on the pool, unless it is cached. `done` runs once, maybe inside the call, and gets a
+ * reference; or NULL if the replica cannot be opened. */
+typedef void policy_view_cb(struct policy_view *v, void *arg);
+void policy_catalog_load(struct registry *r, const struct repo *repo, bool dates, policy_view_cb *done,
+                         void *arg);
 /* A view that no cache has, for the thread of any reader. */
 struct policy_view *policy_view_load(struct meta_reader *r, const struct repo *repo, const char *package,
                                      enum policy_scope scope);

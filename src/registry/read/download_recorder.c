@@ -52,6 +52,7 @@ static struct {
     uv_timer_t timer;
     struct proposal proposal;
     json_t *report; /* is proposed until it is acknowledged; or NULL */
+    _Atomic bool is_announcing;
     bool is_proposing, has_backlog;
     int64_t sequence;
     uint64_t reported_ms, repeats_ms;
@@ -299,6 +300,7 @@ static void on_reported(struct proposal *p)
 
     json_decref(p->result);
     recorder.is_proposing = false;
+    recorder.is_announcing = false; /* also after a failure: a cluster that cannot write still serves */
     if (p->err == OK) {
         json_decref(recorder.report);
         recorder.report = NULL;
@@ -312,9 +314,17 @@ static void on_reported(struct proposal *p)
  * possible. */
 static void on_tick(uv_timer_t *timer)
 {
-    if (cluster_current(recorder.worker->cluster))
+    if (cluster_current(recorder.worker->cluster)) {
         uv_timer_set_repeat(timer, TICK_MS);
+        if (!meta_op_available(recorder.worker->reader, "download.record"))
+            recorder.is_announcing = false;
+    }
     report_propose();
+}
+
+bool download_recorder_is_announcing(void)
+{
+    return recorder.is_announcing;
 }
 
 /* A leader that has just handed over needs a moment to get its lease. */
@@ -351,6 +361,7 @@ void download_recorder_start(struct worker *w)
             TAILQ_INIT(&s->queues[state]);
     }
     recorder.worker = w;
+    recorder.is_announcing = true;
     check(uv_timer_init(&w->loop.uv, &recorder.timer) == 0);
     check(uv_timer_start(&recorder.timer, on_tick, 0, FIRST_TICK_MS) == 0);
 }

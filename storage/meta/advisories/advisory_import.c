@@ -20,20 +20,20 @@ struct import {
 
 struct stored_copy {
     int64_t revision; /* The revision is 0 if no copy is stored. */
-    int64_t modified_ms;
-    bool is_same, has_packages;
+    int64_t modified_ms, packages;
+    bool is_same;
 };
 
 static struct stored_copy stored_copy_get(struct txn *t, const char *id, const json_t *advisory)
 {
     struct sql *q = sql_txn(
-        t, "SELECT revision, modified_ms, record = ?2, EXISTS (SELECT 1 FROM advisory_package WHERE id = ?1) "
+        t, "SELECT revision, modified_ms, (SELECT count(*) FROM advisory_package WHERE id = ?1), record = ?2 "
            "FROM advisory WHERE id = ?1");
     struct stored_copy copy = { 0 };
 
     sql_bind(q, "ss", id, json_get_text(advisory, "record"));
     if (sql_row(q))
-        copy = (struct stored_copy){ sql_int(q, 0), sql_int(q, 1), sql_int(q, 2) != 0, sql_int(q, 3) != 0 };
+        copy = (struct stored_copy){ sql_int(q, 0), sql_int(q, 1), sql_int(q, 2), sql_int(q, 3) != 0 };
     sql_end(q);
     return copy;
 }
@@ -58,6 +58,8 @@ static void aliases_touch(struct txn *t, const char *id, int64_t revision)
 
 static void stored_copy_delete(struct txn *t, const char *id, int64_t revision)
 {
+    coverage_remove(t, revision);
+    relations_remove(t, revision);
     check(sql_do(t,
                  "UPDATE advisory_source SET records = records - 1 WHERE name = "
                  "(SELECT source FROM advisory WHERE revision = ? AND NOT withdrawn)",
@@ -131,7 +133,8 @@ static void record_insert(struct import *im, const json_t *record, int64_t revis
                      "s", id) == OK);
 }
 
-/* A damaged copy never replaces a good one. A record without packages is useful only to rate its aliases. */
+/* A damaged copy never replaces a good one. A record without packages is useful only to rate its aliases,
+ * or to show that they are incomplete. */
 static bool record_counts(struct txn *t, const json_t *record, const struct stored_copy *old)
 {
     const json_t *advisory = json_object_get(record, "advisory");
@@ -141,13 +144,16 @@ static bool record_counts(struct txn *t, const json_t *record, const struct stor
         return false;
     if (json_flag_at(advisory, "withdrawn") || old->is_same)
         return true;
-    if (json_flag_at(advisory, "incomplete") && old->has_packages)
+    bool is_incomplete = json_flag_at(advisory, "incomplete");
+    bool is_read_again = modified_ms > 0 && modified_ms == old->modified_ms &&
+                         (int64_t)packages_usable(t, packages_of(record)) >= old->packages;
+    if (is_incomplete && old->packages && !is_read_again)
         return false;
     if (packages_usable(t, packages_of(record)) > 0)
         return true;
     bool is_alias = json_array_size(json_object_get(advisory, "aliases")) > 0 ||
                     strncmp(arg_text(record, "id"), "CVE-", 4) == 0;
-    return !old->has_packages && is_alias && severity_of(advisory) != SEVERITY_UNKNOWN;
+    return !old->packages && is_alias && (is_incomplete || severity_of(advisory) != SEVERITY_UNKNOWN);
 }
 
 /* False: the record does not count, so its blocks stay as they are. */
@@ -171,6 +177,8 @@ static bool record_store(struct import *im, const json_t *record)
         stored_copy_delete(im->txn, id, old.revision);
     }
     record_insert(im, record, revision);
+    coverage_add(im->txn, revision);
+    relations_add(im->txn, revision);
     aliases_touch(im->txn, id, revision);
     if (json_flag_at(advisory, "withdrawn"))
         im->withdrawn++;

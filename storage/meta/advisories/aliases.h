@@ -3,11 +3,19 @@
 #ifndef STORAGE_META_ADVISORIES_ALIASES_H
 #define STORAGE_META_ADVISORIES_ALIASES_H
 
+#include "pantera/meta.h"
+
 /* The table `alias_set` has the id ?1 and its aliases, which are symmetric and transitive. The limit bounds
  * the work for a feed that joins everything. */
 #define WITH_ALIAS_SET                                                                                       \
     "WITH RECURSIVE alias_set(id) AS (SELECT ?1 "                                                            \
     "UNION SELECT l.alias FROM alias_set s JOIN advisory_alias l ON l.id = s.id "                            \
     "UNION SELECT l.id FROM alias_set s JOIN advisory_alias l ON l.alias = s.id LIMIT 200) "
+
+/* Keep the tables of coverage.c and related.c. Call them after inserting and before deleting a record. */
+void coverage_add(struct txn *t, int64_t revision);
+void coverage_remove(struct txn *t, int64_t revision);
+void relations_add(struct txn *t, int64_t revision);
+void relations_remove(struct txn *t, int64_t revision);
 
 #endif

@@ -4,6 +4,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "pantera/base/text.h"
+#include "pantera/base/json.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/meta/advisories/advisory.h"
@@ -185,6 +187,28 @@ static void draft_extend(struct draft *d, const char *versions, const char *fixe
     d->finding.fixes = d->fixes.text;
 }
 
+/* Published records list every version beside their intervals, and aliases repeat each other. */
+static const char *range_shorten(struct arena *a, const struct meta_format *rules, const char *range)
+{
+    if (!strchr(range, '|'))
+        return range;
+    json_t *alternatives = json_object(), *unused;
+    struct strbuf text = strbuf_in(a);
+    const char *one;
+
+    for (char *rest = arena_strdup(a, text_replace(a, range, " || ", "|")); rest;)
+        json_object_set_new(alternatives, strsep(&rest, "|"), json_null());
+    struct strbuf valid = strbuf_in(a); /* audits leave out the other intervals, and need their versions */
+    json_object_foreach (alternatives, one, unused)
+        if (strpbrk(one, "<>") && range_check(a, rules, one, NULL) == OK)
+            strbuf_printf(&valid, "%s%s", valid.length ? " || " : "", one);
+    json_object_foreach (alternatives, one, unused)
+        if (strpbrk(one, "<>") || !valid.length || !range_contains(rules, valid.text, one))
+            strbuf_printf(&text, "%s%s", text.length ? " || " : "", one);
+    json_decref(alternatives);
+    return text.text;
+}
+
 static int draft_compare(const void *left, const void *right)
 {
     const struct finding *a = &((const struct draft *)left)->finding,
@@ -229,6 +253,8 @@ static void findings_append(struct meta_reader *r, struct arena *a, struct sql *
     if (count)
         qsort(drafts, count, sizeof *drafts, draft_compare);
     for (unsigned i = 0; i < count; i++) {
+        struct finding *f = &drafts[i].finding;
+        f->versions = range_shorten(a, package_rules(a, f->family, f->key), f->versions);
         all->items = arena_grow(a, all->items, all->count, sizeof *all->items);
         all->items[all->count++] = drafts[i].finding;
     }
@@ -357,21 +383,6 @@ const char *advisory_record(struct meta_reader *r, struct arena *a, const char *
     const char *record = sql_row(q) ? sql_str(q, 0, a) : NULL;
     sql_end(q);
     return record;
-}
-
-bool advisories_exist(struct meta_reader *r, const char *type)
-{
-    struct arena a;
-
-    if (!advisories_ready(r))
-        return false;
-    arena_init(&a);
-    struct sql *q = sql_read(r, "SELECT 1 FROM advisory_package WHERE family = ? LIMIT 1");
-    sql_bind(q, "s", type_family(&a, type));
-    bool found = sql_row(q);
-    sql_end(q);
-    arena_release(&a);
-    return found;
 }
 
 unsigned advisory_sources(struct meta_reader *r, struct arena *a, struct advisory_source **ret)

@@ -48,7 +48,7 @@ int64_t matches_total(struct meta_reader *r)
     return advisories_ready(r) ? counter_value(r, "advisory_match") : 0;
 }
 
-void matches_each(struct meta_reader *r, int64_t since_ms,
+void matches_each(struct meta_reader *r, int64_t since_ms, bool urgent_first,
                   void (*each)(const struct advisory_match *match, void *arg), void *arg)
 {
     if (!advisories_ready(r))
@@ -60,8 +60,10 @@ void matches_each(struct meta_reader *r, int64_t since_ms,
                     "(EXISTS (SELECT 1 FROM advisory_package p WHERE p.id = m.advisory) OR "
                     "EXISTS (SELECT 1 FROM content_package c WHERE c.family = '" CONTENT_VULNERABILITY "' "
                     "AND c.key = m.advisory) OR "
-                    "EXISTS (SELECT 1 FROM block b WHERE b.id = m.block)) ORDER BY m.id DESC");
-    sql_bind(q, "ii", after_id, since_ms);
+                    "EXISTS (SELECT 1 FROM block b WHERE b.id = m.block)) "
+                    "ORDER BY CASE WHEN NOT ? THEN 0 WHEN m.data ->> 'malware' THEN 1 WHEN m.block THEN 2 "
+                    "WHEN m.data ->> 'severity' = 'critical' THEN 3 ELSE 4 END, m.id DESC");
+    sql_bind(q, "iii", after_id, since_ms, (int64_t)urgent_first);
     while (sql_row(q))
         each(&(struct advisory_match){ sql_int(q, 0), sql_int(q, 1), sql_str(q, 2, NULL), sql_str(q, 3, NULL),
                                        sql_str(q, 4, NULL) },

@@ -121,7 +121,8 @@ int64_t download_used_since(struct meta_reader *r, const char *family, const cha
     return since_ms;
 }
 
-struct download_period download_period_get(struct meta_reader *r, struct arena *a, int64_t now_ms)
+struct download_period download_period_get(struct meta_reader *r, struct arena *a, int64_t now_ms,
+                                           const char *unreachable)
 {
     struct download_period period = { 0 };
 
@@ -135,10 +136,13 @@ struct download_period download_period_get(struct meta_reader *r, struct arena *
         period.until_ms = sql_int(q, 1);
     }
     sql_end(q);
-    q = sql_read(r, "SELECT node, from_ms, until_ms, reason FROM download_gap WHERE until_ms >= ? UNION ALL "
-                    "SELECT node, complete_ms, 0, 'silent' FROM download_reporter "
-                    "WHERE NOT stopped AND complete_ms < ? ORDER BY 2 DESC");
-    sql_bind(q, "ii", period.from_ms, now_ms - SILENT_MS);
+    q = sql_read(r,
+                 "SELECT node, from_ms, until_ms, reason FROM download_gap WHERE until_ms >= ?1 UNION ALL "
+                 "SELECT node, complete_ms, 0, 'silent' FROM download_reporter "
+                 "WHERE NOT stopped AND (complete_ms < ?2 OR node IN (SELECT value FROM json_each(?3))) "
+                 "UNION ALL SELECT value, ?1, 0, 'silent' FROM json_each(?3) WHERE value NOT IN "
+                 "(SELECT node FROM download_reporter UNION SELECT id FROM excluded_member) ORDER BY 2 DESC");
+    sql_bind(q, "iis", period.from_ms, now_ms - SILENT_MS, unreachable);
     while (sql_row(q)) {
         struct download_gap gap = { .node = sql_int(q, 0),
                                     .from_ms = sql_int(q, 1),

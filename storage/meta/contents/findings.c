@@ -239,7 +239,7 @@ static const struct component *component_get(struct findings_cache *cache, const
 static bool family_is_covered(struct findings_cache *cache, const char *family)
 {
     if (!json_object_get(cache->is_covered, family))
-        json_object_set_new(cache->is_covered, family, json_boolean(advisories_exist(cache->reader, family)));
+        json_object_set_new(cache->is_covered, family, json_boolean(advisories_cover(cache->reader, family)));
     return json_flag_at(cache->is_covered, family);
 }
 

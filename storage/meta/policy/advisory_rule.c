@@ -2,6 +2,7 @@
 /* Which ranges a proxy's rule refuses, and the rows of waivers. */
 #include "pantera/meta/policy/advisory_rule.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "pantera/base/clock.h"
@@ -57,6 +58,34 @@ static void used_versions_add(struct meta_reader *r, int64_t repo_id, const char
     sql_end(q);
 }
 
+static int fix_compare(const void *left, const void *right, void *rules)
+{
+    const struct meta_format *const *format = rules;
+
+    return (*format)->version_compare(*(const char *const *)left, *(const char *const *)right);
+}
+
+/* Names each fix once, from the lowest on. */
+static const char *refusal_reason(struct arena *a, const struct finding *f)
+{
+    const struct meta_format *rules = package_rules(a, f->family, f->key);
+    struct strbuf reason = strbuf_in(a);
+    const char **fixes = NULL;
+    unsigned count = 0;
+
+    for (char *rest = arena_strdup(a, f->fixes); rest && *rest;) {
+        fixes = arena_grow(a, fixes, count, sizeof *fixes);
+        fixes[count++] = strsep(&rest, " ");
+    }
+    if (count && rules->version_compare)
+        qsort_r(fixes, count, sizeof *fixes, fix_compare, &rules);
+    strbuf_printf(&reason, REASON_VULNERABLE "%s (%s)", f->id, severity_name(f->severity));
+    for (unsigned i = 0; i < count; i++)
+        if (i == 0 || strcmp(fixes[i], fixes[i - 1]) != 0)
+            strbuf_printf(&reason, "%s%s", i ? ", " : ", fixed in ", fixes[i]);
+    return reason.text;
+}
+
 static void refusal_add(struct meta_reader *r, struct arena *a, const struct advisory_rule *rule,
                         const struct finding *f, const char *key, struct advisory_refusals *all)
 {
@@ -82,8 +111,7 @@ static void refusal_add(struct meta_reader *r, struct arena *a, const struct adv
     all->items[all->count++] = (struct advisory_refusal){
         .id = f->id,
         .key = key,
-        .reason = arena_printf(a, REASON_VULNERABLE "%s (%s)%s%s", f->id, severity_name(f->severity),
-                               *f->fixes ? ", fixed in " : "", f->fixes),
+        .reason = refusal_reason(a, f),
         .versions = f->versions,
         .spared = spared.length ? spared.text : NULL,
     };

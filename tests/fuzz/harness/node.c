@@ -234,7 +234,7 @@ STAND_IN(json_t *, reported_keys, struct meta_reader *r, struct arena *a, const 
     return NULL;
 }
 
-STAND_IN(bool, advisories_exist, struct meta_reader *r, const char *type)
+STAND_IN(bool, advisories_cover, struct meta_reader *r, const char *type)
 {
     return false;
 }

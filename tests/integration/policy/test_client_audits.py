@@ -227,4 +227,5 @@ def test_composer_audit(bench, make_node, tmp_path):
     composer.install(**{"real/lib": "1.0.0"})
     public.stop()
     announce(bench, record("T-9", "Packagist", "real/lib"))
+    composer.run("clear-cache")  # it keeps packages.json, which announces the audit, for ten minutes
     assert "Reads any file" in composer.run("audit", ok=False)

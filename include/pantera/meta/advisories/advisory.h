@@ -83,8 +83,17 @@ json_t *finding_json(struct arena *a, const struct finding *f, const char *versi
 const char *advisory_record(struct meta_reader *r, struct arena *a, const char *id);
 int64_t advisory_modified_ms(struct meta_reader *r, const char *id); /* also of a withdrawn one; or 0 */
 
-bool advisories_ready(struct meta_reader *r);                   /* false: the replica has an older schema */
-bool advisories_exist(struct meta_reader *r, const char *type); /* false: "no finding" says nothing */
+bool advisories_ready(struct meta_reader *r); /* false: the replica has an older schema */
+
+/* False: no source is meant for the vulnerabilities of the family, so "no finding" says nothing. */
+bool advisories_cover(struct meta_reader *r, const char *type);
+/* The families that a source covers, as a new array; JSON null during the upgrade. */
+json_t *advisory_source_families(struct meta_reader *r, const char *source);
+
+/* These two add keys to `set`, for the advisory that has this id or alias. */
+void advisory_related_ids(struct meta_reader *r, const char *id, json_t *set); /* in both directions */
+void advisory_left_out(struct meta_reader *r, const char *id, json_t *set); /* the parts without a finding */
+bool advisory_relations_ready(struct meta_reader *r); /* false: the replica has an older schema */
 
 /* A URL that the leader follows, or the name of an import. */
 struct advisory_source {

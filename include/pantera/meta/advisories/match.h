@@ -24,7 +24,7 @@ struct advisory_match {
 };
 /* The newest first, without those whose cause was withdrawn or removed. It looks at 5,000 rows at most.
  * Strings are valid until `each` returns. */
-void matches_each(struct meta_reader *r, int64_t since_ms,
+void matches_each(struct meta_reader *r, int64_t since_ms, bool urgent_first,
                   void (*each)(const struct advisory_match *match, void *arg), void *arg);
 int64_t matches_total(struct meta_reader *r); /* in the life of the cluster */
 

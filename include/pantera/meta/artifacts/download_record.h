@@ -73,6 +73,8 @@ struct download_period {
     int64_t from_ms, until_ms; /* 0: there is no record yet */
     const struct download_gap *gaps;
 };
-struct download_period download_period_get(struct meta_reader *r, struct arena *a, int64_t now_ms);
+/* `unreachable`: cluster_unreachable as JSON text. */
+struct download_period download_period_get(struct meta_reader *r, struct arena *a, int64_t now_ms,
+                                           const char *unreachable);
 
 #endif

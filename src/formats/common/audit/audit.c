@@ -67,6 +67,7 @@ void audit_look_up(struct http_request *req, const struct repo *repo, json_t *na
 struct merger {
     audit_merge_fn *merge;
     json_t *ours;
+    bool needs_upstream;
 };
 
 struct answer_task {
@@ -79,9 +80,9 @@ struct answer_task {
     json_t *answer;
 };
 
-void *audit_merger(struct http_request *req, audit_merge_fn *merge, json_t *ours)
+void *audit_merger(struct http_request *req, const struct repo *repo, audit_merge_fn *merge, json_t *ours)
 {
-    const struct merger merger = { merge, json_in(&req->arena, ours) };
+    const struct merger merger = { merge, json_in(&req->arena, ours), !registry_has_advisories(req, repo) };
 
     return arena_memdup(&req->arena, &merger, sizeof merger);
 }
@@ -119,6 +120,13 @@ static void on_merged(struct work *work)
 {
     struct answer_task *t = container_of(work, struct answer_task, work);
 
+    if (t->task.req && t->upstream_failed && t->merger.needs_upstream) {
+        reply_fail_text(
+            t->task.req, ERR_UPSTREAM,
+            "upstream has not answered the audit, and no source of advisories covers this format");
+        task_free(&t->task);
+        return;
+    }
     if (t->task.req && t->upstream_failed)
         http_set_header(t->task.req, "Pantera-Warning",
                         "upstream has not answered; these are only this server's advisories");
@@ -135,12 +143,21 @@ void audit_answer(struct http_request *req, enum err e, const struct why *why, c
     t->merger = *(struct merger *)arg;
     json_in(&t->task.arena, json_incref(t->merger.ours)); /* the request can end before the pool's work */
     t->upstream_failed = e != OK && e != ERR_NOT_FOUND;
+    if (t->merger.needs_upstream && (e != OK || !size))
+        t->upstream_failed = true;
     if (e == OK && size) {
         t->upstream = arena_memdup(&t->task.arena, data, size);
         t->upstream_size = size;
     }
     work_submit_index((struct work_input){ .parsed = t->upstream_size }, &t->work, &t->task.worker->loop,
                       answer_merge, on_merged);
+}
+
+void audit_answer_alone(struct http_request *req, void *merger)
+{
+    if (((const struct merger *)merger)->needs_upstream)
+        http_set_header(req, "Pantera-Warning", AUDIT_UNCHECKED);
+    audit_answer(req, OK, NULL, "{}", strlen("{}"), merger);
 }
 
 /* --- findings --- */

@@ -20,9 +20,14 @@ void audit_look_up(struct http_request *req, const struct repo *repo, json_t *na
 /* Adds `ours` to upstream's answer, which is an object. Runs on a pool thread. */
 typedef void audit_merge_fn(struct arena *a, json_t *answer, json_t *ours);
 /* The argument of audit_answer. Takes `ours`, which the loop must not change afterwards. */
-void *audit_merger(struct http_request *req, audit_merge_fn *merge, json_t *ours);
-/* Replies with upstream's answer and ours. After an error, it replies with ours alone. */
+void *audit_merger(struct http_request *req, const struct repo *repo, audit_merge_fn *merge, json_t *ours);
+/* Replies with upstream's answer and ours. After an error, it replies with ours alone, or fails if no
+ * source covers the format. */
 document_cb audit_answer;
+/* For an upstream that offers no advisories, and a client that audits in every build. An error would stop
+ * all builds, so a missing source only gives the warning. */
+void audit_answer_alone(struct http_request *req, void *merger);
+#define AUDIT_UNCHECKED "not checked: upstream offers no advisories, and no source covers this format"
 
 /* --- pure --- */
 

@@ -106,6 +106,7 @@ static void on_queries_found(struct http_request *req, const struct repo *repo, 
 {
     const struct osv_call *call = req->context;
     json_t *results = json_in(&req->arena, json_array()), *finding;
+    bool is_clean = true;
     size_t i;
 
     for (size_t k = 0; k < call->count; k++) {
@@ -120,10 +121,14 @@ static void on_queries_found(struct http_request *req, const struct repo *repo, 
                     ? record_brief(finding)
                     : record_whole(finding, affected_json(&req->arena, repo->format, q->key, finding));
             json_array_append_new(audit_list_at(result, "vulns"), record);
+            is_clean = false;
         }
         json_array_append_new(results, result);
     }
-    if (call->is_batch)
+    if (is_clean && !registry_has_advisories(req, repo))
+        reply_fail_text(req, ERR_NOT_FOUND, "no source of advisories covers %s",
+                        format_clients(repo->format)->osv);
+    else if (call->is_batch)
         reply_json(req, 200, json_pack("{s:O}", "results", results));
     else
         reply_json(req, 200, json_incref(json_array_get(results, 0)));

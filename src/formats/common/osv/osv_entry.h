@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Mends one entry of a record's `affected`, before it is translated. */
+#ifndef FORMATS_COMMON_OSV_ENTRY_H
+#define FORMATS_COMMON_OSV_ENTRY_H
+
+#include <jansson.h>
+
+#include "pantera/base/arena.h"
+
+#define OSV_LAST_KNOWN "last_known_affected_version_range"
+
+/* Changes `entry`, which is one of `entries`. Returns a version that stays unreadable, or NULL. */
+const char *osv_entry_mend(struct arena *a, json_t *entry, const json_t *entries);
+
+#endif

@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A source covers a family if it was read to its end, and has a vulnerability of that ecosystem alone. A
+ * record of several ecosystems is in the feed of each, so it does not show what the feed is meant for. */
+#include "pantera/meta/advisories/advisory.h"
+#include "pantera/meta/repositories/format.h"
+#include "storage/meta/advisories/aliases.h"
+#include "storage/meta/sql.h"
+
+/* Five letters tell ecosystems apart, and leave out the registry in "Maven:URL". */
+#define SHOWS_COVERAGE                                                                                       \
+    "NOT malware AND (SELECT count(DISTINCT substr(value ->> '$.package.ecosystem', 1, 5)) "                 \
+    "FROM json_each(iif(json_valid(record), record, NULL), '$.affected')) = 1"
+
+/* Stands in for the table during the upgrade. Most ids are those of malware, and the index skips them. */
+#define RECORDS_WITH(ids)                                                                                    \
+    "SELECT 1 FROM advisory_package p INDEXED BY advisory_package_by_id "                                    \
+    "CROSS JOIN advisory v ON v.revision = p.revision CROSS JOIN advisory_source s ON s.name = v.source "    \
+    "WHERE " ids " AND p.family = ?1 AND s.updated_ms AND " SHOWS_COVERAGE
+
+void coverage_add(struct txn *t, int64_t revision)
+{
+    if (txn_has(t, "advisory_coverage"))
+        check(sql_do(t,
+                     "INSERT OR IGNORE INTO advisory_coverage SELECT revision, source, "
+                     "(SELECT family FROM advisory_package p WHERE p.id = advisory.id) FROM advisory "
+                     "WHERE revision = ? AND " SHOWS_COVERAGE,
+                     "i", revision) == OK);
+}
+
+void coverage_remove(struct txn *t, int64_t revision)
+{
+    if (txn_has(t, "advisory_coverage"))
+        check(sql_do(t, "DELETE FROM advisory_coverage WHERE revision = ?", "i", revision) == OK);
+}
+
+static bool table_is_filled(struct meta_reader *r)
+{
+    if (!reader_has(r, "advisory_coverage"))
+        return false;
+    struct sql *q = sql_read(r, "SELECT 1 FROM rewrite WHERE name = 'coverage of advisories'");
+    bool is_filling = sql_row(q);
+    sql_end(q);
+    return !is_filling;
+}
+
+bool advisories_cover(struct meta_reader *r, const char *type)
+{
+    struct arena a;
+    struct sql *q;
+
+    if (!advisories_ready(r))
+        return false;
+    if (table_is_filled(r))
+        q = sql_read(r, "SELECT 1 FROM advisory_source s CROSS JOIN advisory_coverage c "
+                        "ON c.source = s.name AND c.family = ? WHERE s.updated_ms");
+    else
+        q = sql_read(r, RECORDS_WITH("p.id < 'MAL-'") " UNION ALL " RECORDS_WITH("p.id >= 'MAL.'"));
+    arena_init(&a);
+    sql_bind(q, "s", type_family(&a, type));
+    bool is_covered = sql_row(q);
+    sql_end(q);
+    arena_release(&a);
+    return is_covered;
+}
+
+json_t *advisory_source_families(struct meta_reader *r, const char *source)
+{
+    if (!table_is_filled(r))
+        return json_null();
+    json_t *families = json_array();
+    struct sql *q = sql_read(r, "WITH RECURSIVE f(name) AS "
+                                "(SELECT '' FROM advisory_source WHERE name = ?1 AND updated_ms UNION ALL "
+                                "SELECT (SELECT min(family) FROM advisory_coverage "
+                                "WHERE source = ?1 AND family > f.name) FROM f WHERE name NOT NULL) "
+                                "SELECT name FROM f WHERE name <> ''");
+    sql_bind(q, "s", source);
+    while (sql_row(q))
+        json_array_append_new(families, json_string(sql_str(q, 0, NULL)));
+    sql_end(q);
+    return families;
+}
