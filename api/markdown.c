@@ -7,14 +7,14 @@
 
 #include "api/internal.h"
 #include "pantera/base/work.h"
-#include "pantera/http/tether.h"
+#include "pantera/registry/task.h"
 
 /* Each parser occupies a pool thread, which uploads and sign-ins need too. */
 enum { PARSERS_MOST = 2 };
 static atomic_uint parser_count;
 
 struct parsing {
-    struct http_request *req; /* NULL: the client has gone */
+    struct request_task task;
     struct work work;
     enum err err;
     struct why why;
@@ -33,12 +33,12 @@ static void parsing_done(struct work *work)
 {
     struct parsing *p = container_of(work, struct parsing, work);
     atomic_fetch_sub(&parser_count, 1);
-    if (p->req && p->err)
-        reply_fail(p->req, p->err, &p->why);
-    else if (p->req)
-        reply_done(p->req, 200, json_pack("{s:O}", "nodes", p->tree));
+    if (p->task.req && p->err)
+        reply_fail(p->task.req, p->err, &p->why);
+    else if (p->task.req)
+        reply_done(p->task.req, 200, json_pack("{s:O}", "nodes", p->tree));
     json_decref(p->tree);
-    tether_free(p);
+    task_free(&p->task);
 }
 
 void markdown_post(struct http_request *req)
@@ -50,10 +50,9 @@ void markdown_post(struct http_request *req)
         reply_fail_text(req, ERR_TOO_MANY, "this node parses %d texts already; try again", PARSERS_MOST);
         return;
     }
-    struct parsing *p = tether_new(sizeof *p + json_string_length(text));
+    struct parsing *p = task_new(sizeof *p + json_string_length(text), req, NULL);
     p->size = json_string_length(text);
     memcpy(p->text, json_string_value(text), p->size);
-    tether_tie(p, req, &p->req);
     work_submit_index((struct work_input){ .parsed = p->size }, &p->work, &worker_of(req)->loop, parsing_run,
                       parsing_done);
 }

@@ -6,12 +6,11 @@
 #include "pantera/base/json.h"
 #include "pantera/base/work.h"
 #include "pantera/format/osv.h"
-#include "pantera/http/tether.h"
+#include "pantera/registry/task.h"
 
 struct osv_import {
-    struct http_request *req; /* NULL: the client has gone */
+    struct request_task task;
     struct work work;
-    struct arena arena;
     struct buf batch;
     bool only_malware;
     json_t *read;
@@ -23,7 +22,7 @@ static void import_read(struct work *work)
 {
     struct osv_import *im = container_of(work, struct osv_import, work);
 
-    im->err = osv_read(&im->arena, &im->batch, im->only_malware, &im->read, &im->why);
+    im->err = osv_read(&im->task.arena, &im->batch, im->only_malware, &im->read, &im->why);
 }
 
 static void blocks_imported(struct http_request *req, json_t *result)
@@ -40,40 +39,38 @@ static void advisories_imported(struct http_request *req, json_t *result)
 /* The writer's thread gets the records, so this thread must keep no reference to them. */
 static void import_propose(struct osv_import *im)
 {
-    json_t *body = im->req->call->body;
+    json_t *body = im->task.req->call->body;
     json_t *args = json_pack("{s:O}", "records", json_object_get(im->read, "records"));
 
     json_object_set(body, "problems", json_object_get(im->read, "problems")); /* for the answer */
-    arena_release(&im->arena);
+    arena_release(&im->task.arena);
     if (im->only_malware) {
-        api_propose(im->req, "block.feed", args, blocks_imported);
+        api_propose(im->task.req, "block.feed", args, blocks_imported);
         return;
     }
     json_object_set_new(args, "source", json_string(json_string_at(body, "source")));
-    api_propose(im->req, "advisory.import", args, advisories_imported);
+    api_propose(im->task.req, "advisory.import", args, advisories_imported);
 }
 
 static void import_done(struct work *work)
 {
     struct osv_import *im = container_of(work, struct osv_import, work);
 
-    if (im->req && im->err != OK)
-        reply_fail(im->req, im->err, &im->why);
-    else if (im->req)
+    if (im->task.req && im->err != OK)
+        reply_fail(im->task.req, im->err, &im->why);
+    else if (im->task.req)
         import_propose(im);
-    arena_release(&im->arena);
     buf_free(&im->batch);
-    tether_free(im);
+    task_free(&im->task);
 }
 
 static void import_begin(struct http_request *req, bool only_malware)
 {
-    struct osv_import *im = tether_new(sizeof *im);
+    struct osv_import *im = task_new(sizeof *im, req, NULL);
     const json_t *record;
     size_t i;
 
     im->only_malware = only_malware;
-    arena_init(&im->arena);
     buf_init(&im->batch, OSV_FILE_MOST);
     json_array_foreach (json_object_get(req->call->body, "records"), i, record) {
         const char *id = json_get_text(record, "id");
@@ -81,7 +78,6 @@ static void import_begin(struct http_request *req, bool only_malware)
         (void)json_write(&im->batch, record, 0);
         buf_u8(&im->batch, 0);
     }
-    tether_tie(im, req, &im->req);
     work_submit_upload((struct work_input){ .parsed = im->batch.length }, &im->work, &worker_of(req)->loop,
                        import_read, import_done);
 }

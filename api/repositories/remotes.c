@@ -10,9 +10,9 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/format/clients.h"
-#include "pantera/http/tether.h"
 #include "pantera/meta/secret.h"
 #include "pantera/upstream/trial.h"
+#include "pantera/registry/task.h"
 
 /* For a remote of an unknown format, the test is that of plain files. */
 static const struct upstream_layout *layout_of(const char *type)
@@ -31,8 +31,7 @@ struct tested_remote {
 };
 
 struct test {
-    struct http_request *req; /* NULL: the client is gone */
-    struct arena arena;
+    struct request_task task;
     struct tested_remote each[UPSTREAM_REMOTES];
     unsigned count, running;
     bool only_credentials; /* after saving: briefly asks whether upstream refuses them */
@@ -71,16 +70,15 @@ static void test_leave(struct test *t)
 {
     if (--t->running)
         return;
-    if (t->req)
-        t->done(t->req, json_in(&t->req->arena, report_of(t)));
-    arena_release(&t->arena);
-    tether_free(t);
+    if (t->task.req)
+        t->done(t->task.req, json_in(&t->task.req->arena, report_of(t)));
+    task_free(&t->task);
 }
 
 static void on_result(const struct trial_result *result, void *arg)
 {
     struct tested_remote *one = arg;
-    struct arena *a = &one->test->arena;
+    struct arena *a = &one->test->task.arena;
     bool corrected = strcmp(result->url, one->remote.url) != 0;
     const char *status = !result->problem ? "ok" : result->uncertain ? "unverified" : "failed";
     const char *message = corrected && !result->problem
@@ -110,8 +108,8 @@ static void url_as_stored(struct arena *a, json_t *remote, const json_t *old)
 static enum err remote_read(struct test *t, const json_t *given, const struct repository_row *stored,
                             struct upstream_remote *ret, struct why *why)
 {
-    struct arena *a = &t->arena;
-    const struct seal_key *key = cluster_seal_key(worker_of(t->req)->cluster);
+    struct arena *a = &t->task.arena;
+    const struct seal_key *key = cluster_seal_key(worker_of(t->task.req)->cluster);
     const char *aad = repository_aad(a, stored ? stored->id : 0);
     const json_t *old = stored ? json_in(a, json_loads(stored->config, 0, NULL)) : NULL;
     json_t *copy = json_deep_copy(given),
@@ -151,7 +149,7 @@ static void test_begin(struct test *t, const char *type, const json_t *given,
         return;
     }
     one->remote.bare_token = type && type_has_bare_tokens(type);
-    upstream_trial(worker_of(t->req)->upstream,
+    upstream_trial(worker_of(t->task.req)->upstream,
                    &(struct trial_order){
                        .remote = &one->remote,
                        .layout = layout_of(type),
@@ -166,15 +164,13 @@ static void test_begin(struct test *t, const char *type, const json_t *given,
 static void test_all(struct http_request *req, const char *type, const json_t *remotes,
                      const struct repository_row *stored, bool only_credentials, remotes_tested_cb *done)
 {
-    struct test *t = tether_new(sizeof *t);
+    struct test *t = task_new(sizeof *t, req, NULL);
     const json_t *remote;
     size_t i;
 
-    arena_init(&t->arena);
     t->done = done;
     t->only_credentials = only_credentials;
     t->running = 1;
-    tether_tie(t, req, &t->req);
     json_array_foreach (remotes, i, remote)
         if (!only_credentials || *json_get_text(remote, "username") || *json_get_text(remote, "token") ||
             json_flag_at(remote, "aws"))
@@ -218,8 +214,8 @@ void remotes_test_post(struct http_request *req)
 /* --- after saving --- */
 
 struct probing {
-    struct http_request *req; /* NULL: the client is gone */
-    const json_t *repo;       /* the request's */
+    struct request_task task;
+    const json_t *repo; /* the request's */
 };
 
 /* Saving tries no other address, so it notices only the plainest slip. The end may also be "/+simple". */
@@ -248,11 +244,11 @@ static void on_credentials_tested(struct http_request *req, json_t *report)
 static void on_probed(json_t *warnings, void *arg)
 {
     struct probing *p = arg;
-    struct http_request *req = p->req;
+    struct http_request *req = p->task.req;
     const json_t *repo = p->repo;
     struct repository_row row;
 
-    tether_free(p);
+    task_free(&p->task);
     if (!req)
         return;
     bool all_reached = json_array_size(warnings) == 0;
@@ -270,8 +266,7 @@ void remotes_probe(struct http_request *req, const json_t *repo)
         reply_done(req, 200, NULL);
         return;
     }
-    struct probing *p = tether_new(sizeof *p);
+    struct probing *p = task_new(sizeof *p, req, NULL);
     p->repo = repo;
-    tether_tie(p, req, &p->req);
     upstream_probe(worker_of(req)->client, repo, on_probed, p);
 }

@@ -13,7 +13,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
-#include "pantera/http/tether.h"
+#include "pantera/registry/task.h"
 
 #define OVERLAP_MS (24LL * 3600 * 1000)
 #define OVERLAP_MOST_MS (30 * OVERLAP_MS)
@@ -34,8 +34,8 @@ static const struct webhook *webhook_of(struct http_request *req)
 /* --- a request of this node to the receiver, for which the administrator waits --- */
 
 struct trial {
+    struct request_task task;
     struct post post;
-    struct http_request *req; /* NULL: the administrator is gone */
     void (*then)(struct http_request *req, const struct post *p);
 };
 
@@ -43,19 +43,18 @@ static void on_tried(struct post *p)
 {
     struct trial *t = container_of(p, struct trial, post);
 
-    if (t->req)
-        t->then(t->req, p);
-    tether_free(t);
+    if (t->task.req)
+        t->then(t->task.req, p);
+    task_free(&t->task);
 }
 
 static struct post *trial_new(struct http_request *req,
                               void (*then)(struct http_request *req, const struct post *p))
 {
-    struct trial *t = tether_new(sizeof *t);
+    struct trial *t = task_new(sizeof *t, req, NULL);
 
     t->post.done = on_tried;
     t->then = then;
-    (void)tether_tie_until(t, req, &t->req, NULL);
     return &t->post;
 }
 

@@ -14,11 +14,11 @@
 #include "pantera/base/text.h"
 #include "pantera/format.h"
 #include "pantera/format/clients.h"
-#include "pantera/http/tether.h"
 #include "pantera/packages/model.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/stage.h"
+#include "pantera/registry/task.h"
 
 enum { PLACES_MOST = 64 }; /* files with the same bytes, among which one is looked for */
 
@@ -192,7 +192,7 @@ static void import_upload(struct deploy *d)
 /* --- by the digest --- */
 
 struct linking { /* can outlive the request */
-    struct http_request *req;
+    struct request_task task;
     struct deploy *deploy;
     struct repo_ref from;
     const char *from_path;
@@ -213,19 +213,19 @@ static void on_linked(enum err e, const struct why *why, void *arg)
 {
     struct linking *l = arg;
 
-    if (l->req && e == ERR_PRECONDITION)
-        refuse_link(l->req);
-    else if (l->req && e)
-        reply_fail(l->req, e, why);
-    else if (l->req)
+    if (l->task.req && e == ERR_PRECONDITION)
+        refuse_link(l->task.req);
+    else if (l->task.req && e)
+        reply_fail(l->task.req, e, why);
+    else if (l->task.req)
         properties_set(l->deploy);
-    tether_free(l);
+    task_free(&l->task);
 }
 
 static void on_held(enum err e, const struct why *why, void *arg)
 {
     struct linking *l = arg;
-    struct worker *w = l->req ? worker_of(l->req) : NULL;
+    struct worker *w = l->task.req ? worker_of(l->task.req) : NULL;
     const struct repo *from = w ? repo_ref_get(w->registry, &l->from) : NULL;
     const struct repo *to = w ? repo_ref_get(w->registry, &l->deploy->repo) : NULL;
 
@@ -233,7 +233,7 @@ static void on_held(enum err e, const struct why *why, void *arg)
         on_linked(ERR_PRECONDITION, NULL, l);
         return;
     }
-    struct commit *c = commit_new(w, to, l->req);
+    struct commit *c = commit_new(w, to, l->task.req);
     commit_link(c, l->deploy->path, from, l->from_path, l->sha256, &(struct commit_what){ 0 });
     commit_run(c, on_linked, l);
 }
@@ -291,10 +291,11 @@ static void link_upload(struct deploy *d)
         const struct repo *from = registry_repo(w->registry, places[i].repo);
         if (!is_source(req, from, places[i].path, to))
             continue;
-        struct linking *l = tether_new(sizeof *l);
-        *l = (struct linking){ .deploy = d, .from = repo_ref_of(from), .from_path = places[i].path };
+        struct linking *l = task_new(sizeof *l, req, NULL);
+        l->deploy = d;
+        l->from = repo_ref_of(from);
+        l->from_path = places[i].path;
         memcpy(l->sha256, digests.sha256, sizeof l->sha256);
-        tether_tie(l, req, &l->req);
         registry_held(w, from, l->from_path, on_held, l);
         return;
     }

@@ -7,8 +7,8 @@
 #include "api/dialects/nexus/nexus.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
-#include "pantera/http/tether.h"
 #include "pantera/registry/put_stage.h"
+#include "pantera/registry/task.h"
 
 #define DESCRIPTOR_BYTES MIB(4)
 
@@ -123,7 +123,7 @@ static void coordinates_store(struct form *f, const struct foreign_form *kind)
 }
 
 struct reading { /* of a descriptor; can outlive the request */
-    struct http_request *req;
+    struct request_task task;
     struct form *form;
     const struct foreign_form *kind;
     struct stage *stage;
@@ -147,18 +147,18 @@ static void on_descriptor_read(enum err e, const struct why *why, void *arg)
 {
     struct reading *r = arg;
 
-    if (!r->req) {
+    if (!r->task.req) {
         stage_drop(r->stage);
     } else {
         descriptor_of(r->form, r->kind)->stage = r->stage;
         json_object_update_missing(r->form->texts, r->fields);
         if (e)
-            reply_fail(r->req, e, why);
+            reply_fail(r->task.req, e, why);
         else
             coordinates_store(r->form, r->kind);
     }
     json_decref(r->fields);
-    tether_free(r);
+    task_free(&r->task);
 }
 
 /* The coordinates that the form lacks come from its descriptor. */
@@ -170,10 +170,12 @@ static void coordinates_begin(struct form *f, const struct foreign_form *kind)
         coordinates_store(f, kind);
         return;
     }
-    struct reading *r = tether_new(sizeof *r);
-    *r = (struct reading){ .form = f, .kind = kind, .stage = descriptor->stage, .fields = json_object() };
+    struct reading *r = task_new(sizeof *r, f->req, NULL);
+    r->form = f;
+    r->kind = kind;
+    r->stage = descriptor->stage;
+    r->fields = json_object();
     descriptor->stage = NULL;
-    tether_tie(r, f->req, &r->req);
     stage_look(r->stage, (int64_t)DESCRIPTOR_BYTES, descriptor_read, on_descriptor_read, r);
 }
 

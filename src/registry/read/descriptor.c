@@ -6,9 +6,9 @@
 
 #include "pantera/base/budget.h"
 #include "pantera/base/work.h"
-#include "pantera/http/tether.h"
 #include "pantera/registry/stage.h"
 #include "pantera/sandbox.h"
+#include "pantera/registry/task.h"
 #include "src/registry/internal.h"
 
 #define DESCRIPTOR_MOST MIB(16)
@@ -20,10 +20,8 @@ struct descriptor_call {
 };
 
 struct descriptor_check {
+    struct request_task task;
     struct work work;
-    struct http_request *req; /* NULL: it has ended */
-    struct worker *worker;
-    struct arena arena;
     const char *repo;
     struct warm_entry *entry;
     struct descriptor_call call;
@@ -69,7 +67,7 @@ static void descriptor_run(struct work *work)
     struct descriptor_check *c = container_of(work, struct descriptor_check, work);
     const struct sandbox_order order = { .repo = c->repo,
                                          .file = c->call.path,
-                                         .arena = &c->arena,
+                                         .arena = &c->task.arena,
                                          .input_bytes = c->call.size,
                                          .content = c->call.data,
                                          .content_size = c->call.size,
@@ -85,11 +83,10 @@ static void descriptor_end(struct work *work)
 
     if (c->err == OK)
         c->entry->descriptor = c->call.is_package ? DESCRIPTOR_IS_PACKAGE : DESCRIPTOR_OF_LIBRARY;
-    if (c->req)
+    if (c->task.req)
         c->done(c->arg);
     warm_release(c->entry);
-    arena_release(&c->arena);
-    tether_free(c);
+    task_free(&c->task);
 }
 
 static void on_loaded(enum err e, const struct why *why, const char *data, size_t size,
@@ -102,9 +99,9 @@ static void on_loaded(enum err e, const struct why *why, const char *data, size_
         descriptor_end(&c->work);
         return;
     }
-    c->call.data = arena_memdup(&c->arena, data ? data : "", size + 1);
+    c->call.data = arena_memdup(&c->task.arena, data ? data : "", size + 1);
     c->call.size = size;
-    work_submit_index((struct work_input){ .parsed = size }, &c->work, &c->worker->loop, descriptor_run,
+    work_submit_index((struct work_input){ .parsed = size }, &c->work, &c->task.worker->loop, descriptor_run,
                       descriptor_end);
 }
 
@@ -117,15 +114,13 @@ void descriptor_check(struct http_request *req, const struct repo *repo, struct 
         done(arg);
         return;
     }
-    struct descriptor_check *c = tether_new(sizeof *c);
-    arena_init(&c->arena);
-    tether_tie(c, req, &c->req);
-    c->worker = worker_of(req);
-    c->repo = arena_strdup(&c->arena, repo->name);
+    struct descriptor_check *c = task_new(sizeof *c, req, NULL);
+    c->repo = arena_strdup(&c->task.arena, repo->name);
     c->entry = entry;
-    c->call = (struct descriptor_call){ .type = arena_strdup(&c->arena, repo->type), .path = entry->path };
+    c->call =
+        (struct descriptor_call){ .type = arena_strdup(&c->task.arena, repo->type), .path = entry->path };
     c->done = done;
     c->arg = arg;
     entry->refs++;
-    registry_load(c->worker, repo, entry->path, DESCRIPTOR_MOST, on_loaded, c);
+    registry_load(c->task.worker, repo, entry->path, DESCRIPTOR_MOST, on_loaded, c);
 }

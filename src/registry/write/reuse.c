@@ -3,14 +3,14 @@
 #include "pantera/registry/reuse.h"
 
 #include "pantera/base/clock.h"
-#include "pantera/http/tether.h"
 #include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/time.h"
 #include "pantera/registry/stage.h"
 #include "pantera/worker.h"
+#include "pantera/registry/task.h"
 
 struct reuse {
-    struct http_request *req; /* NULL: the client is gone */
+    struct request_task task;
     registry_reuse_cb *done;
     void *arg;
 };
@@ -19,8 +19,8 @@ static void on_noted(enum err e, const struct why *why, void *arg)
 {
     struct reuse reuse = *(struct reuse *)arg;
 
-    tether_free(arg);
-    if (reuse.req)
+    task_free(arg);
+    if (reuse.task.req)
         reuse.done(e == ERR_PRECONDITION, reuse.arg);
 }
 
@@ -37,10 +37,9 @@ bool registry_reuse(struct http_request *req, const struct repo *repo, const cha
 
     if (!file_is_idle(w->reader, repo->id, path, wall_ms > settled_ms ? wall_ms : settled_ms))
         return false;
-    struct reuse *reuse = tether_new(sizeof *reuse);
+    struct reuse *reuse = task_new(sizeof *reuse, req, NULL);
     reuse->done = done;
     reuse->arg = arg;
-    tether_tie(reuse, req, &reuse->req);
     struct commit *c = commit_new(w, repo, NULL);
     commit_expect(c, path, true, NULL);
     commit_run(c, on_noted, reuse);

@@ -302,7 +302,7 @@ static void draft_add(struct report_draft *d, const struct cached_finding *cache
     struct contents_report *report = &d->report;
     const struct component_finding *found = &cached->found;
 
-    if (identity->report != d->cache->reports) {
+    if (!report->findings || identity->report != d->cache->reports) {
         *identity = (struct identity){ d->cache->reports, report->count };
         report->findings =
             arena_grow(d->arena, report->findings, report->count, sizeof(const struct component_finding *));
