@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `pantera affected`: where versions are stored, who has downloaded them, and what contains them. */
+#include <string.h>
+
 #include "pantera/base/json.h"
 #include "src/cli/cli.h"
 
@@ -10,19 +12,25 @@ static json_t *items_of(const json_t *answer, const char *list)
     return json_object_get(json_object_get(answer, list), "items");
 }
 
-/* All pages as one answer, or the page that the options name; the arena's. NULL: the error was printed. */
+static bool is_page_named(const struct cli *cli)
+{
+    return cli_option(cli, "page") || cli_option(cli, "size");
+}
+
+/* Each page repeats the search, so only --json joins them. The arena's. NULL: the error was printed. */
 static json_t *affected_fetch(struct cli *cli, const char *question, int *ret_exit)
 {
-    static const char *const lists[] = { "stored", "downloads", "contained", "unknown", NULL };
+    static const char *const lists[] = { "stored", "hosted",  "downloads", "contained",
+                                         "pulls",  "unknown", NULL };
     struct arena *a = &cli->arena;
     const char *path = cli_query(cli, arena_printf(a, "/affected?q=%s", cli_escape(cli, question)),
                                  (const char *const[]){ "versions", "page", "size", NULL });
 
-    if (cli_option(cli, "page") || cli_option(cli, "size"))
+    if (is_page_named(cli))
         return json_in(a, cli_must(cli, "GET", path, NULL, ret_exit));
     path = arena_printf(a, "%s&size=%d", path, LARGEST_PAGE);
     json_t *answer = json_in(a, cli_must(cli, "GET", path, NULL, ret_exit));
-    for (int page = 1; json_flag_at(answer, "hasMore"); page++) {
+    for (int page = 1; cli->json && json_flag_at(answer, "hasMore"); page++) {
         json_t *next =
             json_in(a, cli_must(cli, "GET", arena_printf(a, "%s&page=%d", path, page), NULL, ret_exit));
         if (!next)
@@ -41,10 +49,18 @@ static void list_print(const json_t *answer, const char *list, const char *title
 
     printf("\n%s: %lld", title, total);
     if (shown < total)
-        printf(" (%lld shown)", shown);
+        printf(" (%lld shown; --json has all)", shown);
     printf("\n");
     if (shown)
         cli_table(items_of(answer, list), columns);
+}
+
+static void deletions_mark(json_t *row)
+{
+    if (!json_string_at(row, "repository"))
+        json_object_set_new(row, "repository", json_string("(deleted)"));
+    if (json_flag_at(row, "deleted"))
+        json_object_set_new(row, "version", json_sprintf("%s (deleted)", json_get_text(row, "version")));
 }
 
 static void download_describe(struct cli *cli, json_t *download)
@@ -55,8 +71,7 @@ static void download_describe(struct cli *cli, json_t *download)
     if (!json_string_at(download, "user"))
         json_object_set_new(download, "user",
                             json_string(json_flag_at(download, "erased") ? "(erased)" : "(anonymous)"));
-    if (!json_string_at(download, "repository"))
-        json_object_set_new(download, "repository", json_string("(deleted)"));
+    deletions_mark(download);
     if (json_is_object(job))
         via =
             arena_printf(&cli->arena, "job %s %s", json_get_text(job, "subject"), json_get_text(job, "run"));
@@ -92,6 +107,79 @@ static void downloads_print(struct cli *cli, const json_t *answer)
                   (const char *const[]){ "NODE:node", "FROM:from", "UNTIL:until", "REASON:reason", NULL });
 }
 
+/* A server before 0.5.0 gives no verdict, and does not know its gaps. */
+static void verdict_print(struct cli *cli, const json_t *answer)
+{
+    const char *verdict = json_get_text(answer, "verdict");
+    const json_t *gaps = json_object_get(answer, "unchecked"), *gap;
+    size_t i;
+
+    if (strcmp(verdict, "affected") == 0)
+        puts("Affected.");
+    else if (strcmp(verdict, "possibly_affected") == 0)
+        puts("Possibly affected.");
+    else if (strcmp(verdict, "none_found") == 0)
+        puts(json_array_size(gaps) ? "None found, but not everything was checked." : "None found.");
+    else
+        puts("This server gives no verdict, and does not say what it has not checked.");
+    json_array_foreach (gaps, i, gap)
+        cli_print_line(arena_printf(&cli->arena, "Not checked: %s", json_get_text(gap, "message")));
+    if (!gaps && !json_flag_at(answer, "contents_ready"))
+        puts("Not checked: stored packages that have not been read yet");
+}
+
+static void contained_print(struct cli *cli, const json_t *answer)
+{
+    json_t *row;
+    size_t i;
+
+    json_array_foreach (items_of(answer, "contained"), i, row)
+        deletions_mark(row);
+    list_print(answer, "contained", "Contained",
+               (const char *const[]){ "REPOSITORY:repository", "PACKAGE:package", "VERSION:version",
+                                      "TAGS:tags", "RELATION:relation", "DEPENDENCY:dependency",
+                                      "VERSIONS:dependency_versions", "PLATFORMS:platforms", NULL });
+    json_array_foreach (items_of(answer, "pulls"), i, row)
+        download_describe(cli, row);
+    if (json_array_size(items_of(answer, "pulls")))
+        list_print(answer, "pulls", "Pulled",
+                   (const char *const[]){ "USER:user", "TOKEN OR JOB:via", "ADDRESS:address",
+                                          "REPOSITORY:repository", "PACKAGE:package", "VERSION:version",
+                                          "TAGS:tags", "PLATFORM:platform", "LAST:last", "COUNT:count",
+                                          NULL });
+}
+
+static void unknown_print(struct cli *cli, const json_t *answer)
+{
+    json_t *unknown = items_of(answer, "unknown"), *row;
+    size_t i;
+
+    while (json_array_size(unknown) > UNKNOWN_SHOWN && !is_page_named(cli))
+        json_array_remove(unknown, json_array_size(unknown) - 1);
+    json_array_foreach (unknown, i, row)
+        deletions_mark(row);
+    list_print(answer, "unknown", "Unknown contents",
+               (const char *const[]){ "REPOSITORY:repository", "PACKAGE:package", "VERSION:version",
+                                      "TAGS:tags", "WHY:reason", NULL });
+}
+
+static void answer_print(struct cli *cli, const json_t *answer)
+{
+    static const char *const columns[] = { "REPOSITORY:repository", "PACKAGE:package", "VERSION:version",
+                                           NULL };
+
+    verdict_print(cli, answer);
+    putchar('\n');
+    cli_table(json_object_get(answer, "packages"),
+              (const char *const[]){ "FORMAT:format", "PACKAGE:package", "VERSIONS:versions", NULL });
+    list_print(answer, "stored", "Stored", columns);
+    if (json_array_size(items_of(answer, "hosted")))
+        list_print(answer, "hosted", "Hosted under the same name", columns);
+    downloads_print(cli, answer);
+    contained_print(cli, answer);
+    unknown_print(cli, answer);
+}
+
 int cli_affected(struct cli *cli, int argc, char **argv)
 {
     int code = CLI_FAILED;
@@ -99,26 +187,9 @@ int cli_affected(struct cli *cli, int argc, char **argv)
 
     if (!answer)
         return code;
-    if (cli->json) {
+    if (cli->json)
         cli_print_json(answer);
-        return CLI_OK;
-    }
-    cli_table(json_object_get(answer, "packages"),
-              (const char *const[]){ "FORMAT:format", "PACKAGE:package", "VERSIONS:versions", NULL });
-    list_print(answer, "stored", "Stored",
-               (const char *const[]){ "REPOSITORY:repository", "PACKAGE:package", "VERSION:version", NULL });
-    downloads_print(cli, answer);
-    list_print(answer, "contained", "Contained",
-               (const char *const[]){ "REPOSITORY:repository", "PACKAGE:package", "VERSION:version",
-                                      "TAGS:tags", "RELATION:relation", "DEPENDENCY:dependency",
-                                      "VERSIONS:dependency_versions", NULL });
-    if (!json_flag_at(answer, "contents_ready"))
-        printf("Not all stored packages have been read yet, so this list can lack some.\n");
-    json_t *unknown = items_of(answer, "unknown");
-    while (json_array_size(unknown) > UNKNOWN_SHOWN && !cli_option(cli, "page") && !cli_option(cli, "size"))
-        json_array_remove(unknown, json_array_size(unknown) - 1);
-    list_print(answer, "unknown", "Unknown contents",
-               (const char *const[]){ "REPOSITORY:repository", "PACKAGE:package", "VERSION:version",
-                                      "TAGS:tags", "WHY:reason", NULL });
+    else
+        answer_print(cli, answer);
     return CLI_OK;
 }

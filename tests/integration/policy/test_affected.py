@@ -115,6 +115,9 @@ def test_questions(admin, upstream, tmp_path):
     cli = Cli(tmp_path, f"http://127.0.0.1:{admin.node.api_port}").login()
     text = cli("affected", "npm:debug", "--versions", "4.4.2")
     assert all(part in text for part in ("Stored: 1", "Downloaded: 2", "(deleted)", "is complete from")), text
+    assert text.startswith("Affected.\n"), text
+    text = cli("affected", "npm:debgu")
+    assert text.startswith("None found, but not everything was checked.\nNot checked: 1 name"), text
     assert len(downloads(person(admin, "mia", {"mirror": ["read"], **SEES_DOWNLOADS}), BAD)) == 1
 
 
