@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "pantera/base/json.h"
-#include "src/cli/cli.h"
+#include "src/cli/list/list.h"
 
 enum { LARGEST_PAGE = 5000, UNKNOWN_SHOWN = 10 };
 
@@ -17,22 +17,37 @@ static bool is_page_named(const struct cli *cli)
     return cli_option(cli, "page") || cli_option(cli, "size");
 }
 
-/* Each page repeats the search, so only --json joins them. The arena's. NULL: the error was printed. */
-static json_t *affected_fetch(struct cli *cli, const char *question, int *ret_exit)
+static long long total_of(const json_t *answer, const char *list)
 {
-    static const char *const lists[] = { "stored", "hosted",  "downloads", "contained",
-                                         "pulls",  "unknown", NULL };
-    struct arena *a = &cli->arena;
-    const char *path = cli_query(cli, arena_printf(a, "/affected?q=%s", cli_escape(cli, question)),
-                                 (const char *const[]){ "versions", "page", "size", NULL });
+    return json_integer_value(json_object_get(json_object_get(answer, list), "total"));
+}
 
-    if (is_page_named(cli))
-        return json_in(a, cli_must(cli, "GET", path, NULL, ret_exit));
-    path = arena_printf(a, "%s&size=%d", path, LARGEST_PAGE);
-    json_t *answer = json_in(a, cli_must(cli, "GET", path, NULL, ret_exit));
-    for (int page = 1; cli->json && json_flag_at(answer, "hasMore"); page++) {
-        json_t *next =
-            json_in(a, cli_must(cli, "GET", arena_printf(a, "%s&page=%d", path, page), NULL, ret_exit));
+static const char *const lists[] = { "stored", "hosted", "downloads", "contained", "pulls", "unknown", NULL };
+
+/* Each page repeats the search, and a table shows only the first unknown images. */
+static bool needs_next_page(const struct cli *cli, const json_t *answer)
+{
+    bool lacks_rows = cli->json;
+
+    for (const char *const *list = lists; strcmp(*list, "unknown") != 0; list++)
+        lacks_rows |= total_of(answer, *list) > (long long)json_array_size(items_of(answer, *list));
+    return lacks_rows && json_flag_at(answer, "hasMore");
+}
+
+/* All pages as one answer, or the page that the options name; the arena's. `body` has the questions of a
+ * list, or is NULL. NULL: the error was printed. */
+static json_t *affected_fetch(struct cli *cli, const char *route, json_t *body, int *ret_exit)
+{
+    struct arena *a = &cli->arena;
+    const char *path = cli_query(cli, route, (const char *const[]){ "versions", "page", "size", NULL });
+    const char *method = body ? "POST" : "GET";
+
+    if (!is_page_named(cli))
+        path = arena_printf(a, "%s%csize=%d", path, body ? '?' : '&', LARGEST_PAGE);
+    json_t *answer = json_in(a, cli_must(cli, method, path, json_incref(body), ret_exit));
+    for (int page = 1; !is_page_named(cli) && needs_next_page(cli, answer); page++) {
+        const char *next_path = arena_printf(a, "%s&page=%d", path, page);
+        json_t *next = json_in(a, cli_must(cli, method, next_path, json_incref(body), ret_exit));
         if (!next)
             return NULL;
         for (const char *const *list = lists; *list; list++)
@@ -42,14 +57,40 @@ static json_t *affected_fetch(struct cli *cli, const char *question, int *ret_ex
     return answer;
 }
 
+/* Names the lines that the server does not understand, too. */
+static json_t *list_fetch(struct cli *cli, struct package_list *list, int *ret_exit)
+{
+    *ret_exit = package_list_read(cli, list);
+    if (*ret_exit != CLI_OK)
+        return NULL;
+    json_t *questions = json_array(), *problem;
+    for (const struct list_entry *e = list->entries; e < list->entries + list->count; e++)
+        json_array_append_new(questions, json_pack("{s:s, s:s*}", "q", e->package, "versions", e->versions));
+    json_t *body = json_in(&cli->arena, json_pack("{s:o}", "questions", questions));
+    json_t *answer = affected_fetch(cli, "/affected", body, ret_exit);
+    size_t i;
+
+    if (list->problems)
+        json_array_insert_new(
+            json_object_get(answer, "unchecked"), 0,
+            json_pack("{s:s, s:o}", "kind", "lines", "message",
+                      json_sprintf("%u of the list's lines, which could not be read", list->problems)));
+    json_array_foreach (json_object_get(answer, "problems"), i, problem) {
+        size_t index = (size_t)json_integer_value(json_object_get(problem, "index"));
+        package_list_problem(list, index < list->count ? list->entries[index].line : 0,
+                             json_get_text(problem, "message"));
+    }
+    return answer;
+}
+
 static void list_print(const json_t *answer, const char *list, const char *title, const char *const columns[])
 {
-    long long total = json_integer_value(json_object_get(json_object_get(answer, list), "total"));
+    long long total = total_of(answer, list);
     long long shown = (long long)json_array_size(items_of(answer, list));
 
     printf("\n%s: %lld", title, total);
     if (shown < total)
-        printf(" (%lld shown; --json has all)", shown);
+        printf(" (%lld shown)", shown);
     printf("\n");
     if (shown)
         cli_table(items_of(answer, list), columns);
@@ -170,26 +211,46 @@ static void answer_print(struct cli *cli, const json_t *answer)
 
     verdict_print(cli, answer);
     putchar('\n');
-    cli_table(json_object_get(answer, "packages"),
-              (const char *const[]){ "FORMAT:format", "PACKAGE:package", "VERSIONS:versions", NULL });
+    if (cli_option(cli, "from"))
+        printf("Packages checked: %zu\n", json_array_size(json_object_get(answer, "packages")));
+    else
+        cli_table(json_object_get(answer, "packages"),
+                  (const char *const[]){ "FORMAT:format", "PACKAGE:package", "VERSIONS:versions", NULL });
     list_print(answer, "stored", "Stored", columns);
     if (json_array_size(items_of(answer, "hosted")))
         list_print(answer, "hosted", "Hosted under the same name", columns);
     downloads_print(cli, answer);
     contained_print(cli, answer);
-    unknown_print(cli, answer);
+    if (!cli_option(cli, "from"))
+        unknown_print(cli, answer);
+}
+
+static bool has_hit(const json_t *answer)
+{
+    return total_of(answer, "stored") || total_of(answer, "downloads") || total_of(answer, "contained") ||
+           strcmp(json_get_text(answer, "verdict"), "possibly_affected") == 0;
 }
 
 int cli_affected(struct cli *cli, int argc, char **argv)
 {
     int code = CLI_FAILED;
-    json_t *answer = affected_fetch(cli, argv[0], &code);
+    struct package_list list = { 0 };
+    json_t *answer;
 
+    if (!package_list_options_fit(cli, argc))
+        return CLI_USAGE;
+    if (argc)
+        answer = affected_fetch(cli, arena_printf(&cli->arena, "/affected?q=%s", cli_escape(cli, argv[0])),
+                                NULL, &code);
+    else
+        answer = list_fetch(cli, &list, &code);
     if (!answer)
         return code;
     if (cli->json)
         cli_print_json(answer);
     else
         answer_print(cli, answer);
-    return CLI_OK;
+    if (cli_option(cli, "fail-on-hit") && has_hit(answer))
+        return CLI_DIFFERS;
+    return list.problems ? CLI_FAILED : CLI_OK;
 }

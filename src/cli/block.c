@@ -5,7 +5,7 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
-#include "src/cli/cli.h"
+#include "src/cli/list/list.h"
 
 static void problems_say(struct cli *cli, const json_t *rows)
 {
@@ -75,9 +75,68 @@ static const char *versions_joined(struct cli *cli)
     return ranges ? all.text : NULL;
 }
 
+static json_t *block_body(struct cli *cli, const char *versions)
+{
+    return json_pack("{s:s*, s:s*, s:s*, s:o*}", "reason", cli_option(cli, "reason"), "versions", versions,
+                     "expires", cli_option(cli, "expires"), "exempt", cli_option_list(cli, "exempt"));
+}
+
+/* Adds the block to `blocks`, or names the line's mistake. Any other failure gives its exit code. */
+static int entry_block(struct package_list *list, const struct list_entry *entry, json_t *blocks)
+{
+    struct cli *cli = list->cli;
+
+    if (list->has_versions && !entry->has_versions) { /* it may be a heading, or have lost its cell */
+        package_list_problem(list, entry->line, "other lines have versions; write * to block all of them");
+        return CLI_OK;
+    }
+    json_t *body = block_body(cli, entry->versions);
+    json_object_set_new(body, "package", json_string(entry->package));
+    struct cli_request r = { .method = "POST", .path = "/blocks", .text = json_text(&cli->arena, body) };
+    json_t *answer = json_in(&cli->arena, cli_send(cli, &r));
+    if (r.status == 400)
+        package_list_problem(list, entry->line, json_get_text(answer, "message"));
+    else if (cli_exit_code(r.status) == CLI_OK)
+        json_array_append(blocks, answer);
+    else
+        return cli_report(cli, &r, answer);
+    return CLI_OK;
+}
+
+/* In an incident, one unreadable line must not keep the other packages from being blocked. */
+static int list_block(struct cli *cli)
+{
+    json_t *blocks = json_in(&cli->arena, json_array()), *block;
+    struct package_list list;
+    size_t i;
+
+    if (!cli_option(cli, "reason")) {
+        cli_say("give --reason, which developers will see");
+        return CLI_USAGE;
+    }
+    int code = package_list_read(cli, &list);
+    if (code != CLI_OK)
+        return code;
+    for (i = 0; code == CLI_OK && i < list.count; i++)
+        code = entry_block(&list, &list.entries[i], blocks);
+    if (cli->json) {
+        cli_print_json(blocks);
+    } else {
+        json_array_foreach (blocks, i, block)
+            if (json_integer_value(json_object_get(block, "matches")))
+                understood(cli, json_incref(block));
+        printf("Lines blocked: %zu. Lines not read: %u.\n", json_array_size(blocks), list.problems);
+    }
+    return code == CLI_OK && list.problems ? CLI_FAILED : code;
+}
+
 /* WHAT is FORMAT:PACKAGE, a package URL, sha256:DIGEST or the URL of an upstream. */
 int cli_block_add(struct cli *cli, int argc, char **argv)
 {
+    if (!package_list_options_fit(cli, argc))
+        return CLI_USAGE;
+    if (!argc)
+        return list_block(cli);
     const char *what = argv[0] + strspn(argv[0], " "), *colon = strchr(what, ':');
     int code;
 
@@ -88,9 +147,7 @@ int cli_block_add(struct cli *cli, int argc, char **argv)
         return CLI_USAGE;
     }
     bool is_url = strncmp(colon, "://", 3) == 0 && strncmp(what, "pkg:", 4) != 0;
-    json_t *body = json_pack("{s:s*, s:s*, s:s*, s:o*}", "reason", cli_option(cli, "reason"), "versions",
-                             versions_joined(cli), "expires", cli_option(cli, "expires"), "exempt",
-                             cli_option_list(cli, "exempt"));
+    json_t *body = block_body(cli, versions_joined(cli));
     json_object_set_new(body,
                         strncmp(what, "sha256:", 7) == 0 ? "digest"
                         : is_url                         ? "upstream"

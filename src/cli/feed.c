@@ -206,7 +206,12 @@ static int feed_import(struct cli *cli, char *place, const char *source)
 
 int cli_block_import(struct cli *cli, int argc, char **argv)
 {
-    return feed_import(cli, argv[0], NULL);
+    int code = feed_import(cli, argv[0], NULL);
+
+    if (code != CLI_OK && (text_has_suffix(argv[0], ".csv") || text_has_suffix(argv[0], ".txt")))
+        cli_say(
+            "this command takes OSV records; for a list of packages, use `pantera block add --from FILE`");
+    return code;
 }
 
 /* Every reader of a finding sees its source, so the name has no credentials, query or local folders. */

@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads one package with its versions, such as "- `pad` (1.0.1, 1.0.2)" or "pad,= 1.0.1 || = 1.0.2". A word
+ * that it does not understand is an error, because "before 1.2" must not be read as "1.2". */
+#include <ctype.h>
+#include <fnmatch.h>
+#include <string.h>
+#include <strings.h>
+
+#include "pantera/base/strbuf.h"
+#include "pantera/base/text.h"
+#include "pantera/base/typed.h"
+#include "src/cli/list/list.h"
+
+#define SEPARATORS " \t\n,;|"
+#define DIGITS "0123456789"
+
+static bool word_is_among(const char *word, const char *const *words)
+{
+    while (*words && strcasecmp(word, *words) != 0)
+        words++;
+    return *words != NULL;
+}
+
+static bool begins_like_version(const char *text)
+{
+    return isdigit((unsigned char)text[*text == 'v']);
+}
+
+/* Removes a comment, quotes, emphasis, and the bullet or number of an item. */
+static char *decoration_remove(struct arena *a, const char *text)
+{
+    static const char *const marks[] = { "`", "**", "\"", "'", "\\", "“", "”", "‘", "’", "•" };
+
+    for (size_t i = 0; i < sizeof marks / sizeof *marks; i++)
+        text = text_replace(a, text, marks[i], "");
+    text += strspn(text, SEPARATORS);
+    size_t number = strspn(text, DIGITS);
+    size_t bullet = number + strspn(text + number, number ? ".)" : "-*+");
+    if (bullet > number && isspace((unsigned char)text[bullet]))
+        text += bullet;
+    const char *comment = strstr(text, " #");
+    return typed_trim(a, comment ? arena_strndup(a, text, (size_t)(comment - text)) : text);
+}
+
+/* A scope begins with '@' too, and a format or a group ends with ':' too. */
+static size_t name_length(const char *text)
+{
+    size_t length = strcspn(text, SEPARATORS "([<>=!~^");
+
+    for (size_t i = 1; i < length; i++)
+        if (text[i] == '@' && text[i - 1] != ':')
+            return i;
+    const char *colon = memrchr(text, ':', length);
+    if (!colon)
+        return length;
+    const char *last = colon + 1, *digits = last + (*last == 'v');
+    bool is_version = begins_like_version(last) && strchr("." SEPARATORS, digits[strspn(digits, DIGITS)]);
+    return is_version || last == text + length ? (size_t)(colon - text) : length;
+}
+
+/* In a range, a comma means "and". "[1.0, 2.0]" is a range only beside a group and an artifact. */
+static bool is_range(const char *name, const char *text)
+{
+    if (strpbrk(text, "<>!~") || strstr(text, " - ") || strstr(text, "(,") || strstr(text, ",)"))
+        return true;
+    if (*text == '[')
+        return strchr(text, ')') || strchr(name, ':');
+    return *text == '(' && strchr(text, ']');
+}
+
+static enum err versions_join(struct arena *a, const char *name, char *text, const char **ret,
+                              struct why *why)
+{
+    static const char *const fillers[] = { "", "and", "or", "&", "version", "versions", NULL };
+    static const char *const everything[] = { "*", "all", "any", NULL };
+    struct strbuf range = strbuf_in(a);
+    bool is_everything = false;
+
+    for (const char *word; (word = strsep(&text, SEPARATORS "()[]=@"));) {
+        if (word_is_among(word, fillers) || strcmp(word, name + (*name == '@')) == 0)
+            continue;
+        if (fnmatch("[0-3][0-9].[01][0-9].20[0-9][0-9]", word, 0) == 0 ||
+            fnmatch("20[0-9][0-9]-[01][0-9]-[0-3][0-9]*", word, 0) == 0)
+            return fail(why, ERR_BAD_REQUEST,
+                        "'%.40s' looks like a date; save versions as text, below the title Version", word);
+        if (word_is_among(word, everything))
+            is_everything = true;
+        else if (begins_like_version(word + (*word == '^')) || strncmp(word, "sha256:", 7) == 0)
+            strbuf_printf(&range, "%s%s", range.length ? " || " : "", word);
+        else
+            return fail(why, ERR_BAD_REQUEST,
+                        "'%.40s' is no version; write one package in a line, as in \"NAME 1.0.1, 1.0.2\"",
+                        word);
+    }
+    if (is_everything && range.length)
+        return fail(why, ERR_BAD_REQUEST, "the line names all versions and single ones; write a range");
+    *ret = range.length ? range.text : NULL;
+    if (is_everything)
+        *ret = "*";
+    return OK;
+}
+
+static enum err versions_read(struct arena *a, const char *name, char *text, const char **ret,
+                              struct why *why)
+{
+    text += strspn(text, SEPARATORS "@:-");
+    size_t length = strlen(text);
+    while (length && strchr(SEPARATORS, text[length - 1]))
+        text[--length] = 0;
+    if (!is_range(name, text))
+        return versions_join(a, name, text, ret, why);
+    bool is_enclosed = *text == '(' && text[length - 1] == ')' && strpbrk(text, "<>");
+    *ret = is_enclosed ? arena_strndup(a, text + 1, length - 2) : text;
+    return OK;
+}
+
+static bool is_advisory(const char *name)
+{
+    size_t capitals = strspn(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ");
+
+    return strncmp(name, "GHSA-", 5) == 0 ||
+           (capitals && fnmatch("-20[0-9][0-9]-*", name + capitals, 0) == 0);
+}
+
+enum err list_entry_read(struct arena *a, const char *format, const char *text, struct list_entry *ret,
+                         struct why *why)
+{
+    char *plain = decoration_remove(a, text);
+    bool is_purl = strncasecmp(plain, "pkg:", 4) == 0;
+    size_t length = is_purl ? strcspn(plain, SEPARATORS) : name_length(plain);
+    const char *name = arena_strndup(a, plain, length), *colon = strchr(name, ':');
+
+    if (!length)
+        return fail(why, ERR_BAD_REQUEST, "the name of the package is missing");
+    size_t prefix = colon ? (size_t)(colon - name) : 0;
+    bool has_format =
+        colon && (!format || (strlen(format) == prefix && strncasecmp(name, format, prefix) == 0));
+    enum err e = versions_read(a, has_format ? colon + 1 : name, plain + length, &ret->versions, why);
+    if (e != OK)
+        return e;
+    ret->package = name;
+    ret->has_versions = ret->versions || (is_purl && strchr(path_file_name(name), '@'));
+    if (is_purl || has_format || is_advisory(name))
+        return OK;
+    if (!format)
+        return fail(why, ERR_NOT_FOUND, "the format of '%.80s' is missing; give --format", name);
+    ret->package = arena_printf(a, "%s:%s", format, name);
+    return OK;
+}

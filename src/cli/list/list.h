@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A list of packages from a blog or a spreadsheet. Everything belongs to the command's arena. */
+#ifndef SRC_CLI_LIST_LIST_H
+#define SRC_CLI_LIST_LIST_H
+
+#include "src/cli/cli.h"
+
+struct list_entry {
+    unsigned line;
+    const char *package;  /* FORMAT:NAME, a package URL, or the id of an advisory */
+    const char *versions; /* in the format's notation; NULL: the line has none beside its package */
+    bool has_versions;    /* also inside a package URL */
+};
+
+struct package_list {
+    struct cli *cli;
+    const char *path, *format; /* --from and --format */
+    struct list_entry *entries;
+    unsigned count, problems;
+    bool has_versions; /* in any entry */
+    bool lacks_format; /* in any line */
+};
+
+/* A command takes either one package as its word, or a list. False: the error was printed. */
+bool package_list_options_fit(const struct cli *cli, int argc);
+/* Reads --from, and names each line that it cannot read. Returns an exit code, which is CLI_OK if there is
+ * at least one entry. */
+int package_list_read(struct cli *cli, struct package_list *ret);
+/* Prints and counts the problem of a line. */
+void package_list_problem(struct package_list *list, unsigned line, const char *message);
+
+/* entry.c: reads `text`, which is a name and its versions. `format` may be NULL. NOT_FOUND: the format is
+ * missing. BAD_REQUEST: another mistake. */
+enum err list_entry_read(struct arena *a, const char *format, const char *text, struct list_entry *ret,
+                         struct why *why);
+
+#endif

@@ -1,0 +1,277 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Goes through the lines of a list. A line with titles, such as "Package;Version", gives the separator and
+ * the columns of the lines below it. Any other line is one package with its versions. */
+#include <ctype.h>
+#include <string.h>
+
+#include "pantera/parse/charset.h"
+#include "pantera/base/strbuf.h"
+#include "pantera/base/text.h"
+#include "pantera/base/typed.h"
+#include "src/cli/list/list.h"
+
+enum { CELLS_MAX = 64, HEADER_LINE_MAX = 10, NO_COLUMN = -1 };
+enum column { COLUMN_NAME, COLUMN_VERSIONS, COLUMN_NAMESPACE, COLUMN_FORMAT, COLUMN_TYPE, COLUMNS };
+
+/* In lower case, with letters only. */
+static const char *const titles[COLUMNS] = {
+    [COLUMN_NAME] =
+        " package packages packagename name pkg library module component dependency artifactid purl ",
+    [COLUMN_VERSIONS] = " version versions packageversion packageversions versionrange range ",
+    [COLUMN_NAMESPACE] = " namespace scope groupid ",
+    [COLUMN_FORMAT] = " ecosystem format packagetype packagemanager ",
+    [COLUMN_TYPE] = " type registry ", /* these can mean something else, so --format wins */
+};
+
+struct row {
+    const char *cells[CELLS_MAX];
+    int count;
+    size_t length; /* in the text; a quoted cell can have several lines */
+};
+
+struct header {
+    char separator; /* 0: there is no table */
+    int positions[COLUMNS], count;
+};
+
+/* --- cells --- */
+
+/* Appends a quoted text, and returns its end. A quote that is never closed is an ordinary character. */
+static const char *quoted_read(const char *start, struct strbuf *cell)
+{
+    const char *end = *start == '"' ? strchr(start + 1, '"') : NULL;
+
+    while (end && end[1] == '"')
+        end = strchr(end + 2, '"');
+    if (!end || !strchr(" \t\n,;|", end[1]))
+        return start;
+    strbuf_add(cell, start + 1, (size_t)(end - start - 1));
+    return end + 1;
+}
+
+/* In Markdown, "||" and "\|" belong to a range. */
+static bool cell_ends(const char *line, const char *at, char separator)
+{
+    if (*at == '|' && (at[1] == '|' || (at > line && strchr("|\\", at[-1]))))
+        return false;
+    return !*at || *at == '\n' || *at == separator;
+}
+
+static struct row row_read(struct arena *a, const char *line, char separator)
+{
+    struct row row = { .count = 0 };
+    const char *at = line;
+
+    for (bool has_more = true; has_more;) {
+        struct strbuf cell = strbuf_in(a);
+        if (row.count == CELLS_MAX - 1)
+            separator = '\n';
+        for (at = quoted_read(at + strspn(at, " "), &cell); !cell_ends(line, at, separator); at++)
+            strbuf_add(&cell, at, 1);
+        row.cells[row.count++] = typed_trim(a, cell.text);
+        has_more = *at && *at != '\n';
+        at += has_more;
+    }
+    row.length = (size_t)(at - line);
+    while (row.count && !*row.cells[row.count - 1])
+        row.count--;
+    return row;
+}
+
+/* --- the header --- */
+
+static enum column column_of(struct arena *a, const char *title)
+{
+    static const char *const adjectives[] = { "affected", "compromised", "malicious", "vulnerable",
+                                              "impacted", "infected",    "bad" };
+    struct strbuf letters = strbuf_in(a);
+    enum column column = 0;
+
+    if (strpbrk(title, "0123456789@"))
+        return COLUMNS;
+    for (const char *c = text_lower(a, title); *c; c++)
+        if (isalpha((unsigned char)*c))
+            strbuf_add(&letters, c, 1);
+    const char *word = arena_printf(a, " %s ", letters.text);
+    for (size_t i = 0; i < sizeof adjectives / sizeof *adjectives; i++)
+        word = text_replace(a, word, adjectives[i], "");
+    while (column < COLUMNS && !strstr(titles[column], word))
+        column++;
+    return column;
+}
+
+/* A package can be called "name", so one title alone makes a header only at the top. */
+static bool header_read(struct arena *a, const char *line, bool is_first, struct header *ret)
+{
+    for (const char *separator = "\t|;,"; *separator; separator++) {
+        struct row row = row_read(a, line, *separator);
+        struct header header = { .separator = *separator, .count = row.count };
+        unsigned known = 0;
+        for (enum column c = 0; c < COLUMNS; c++)
+            header.positions[c] = NO_COLUMN;
+        for (int i = row.count - 1; i >= 0; i--) {
+            enum column c = column_of(a, row.cells[i]);
+            if (c < COLUMNS)
+                header.positions[c] = i;
+            known += c < COLUMNS;
+        }
+        bool is_alone = is_first && row.count == 1 && strcspn(line, "\t|;,") >= row.length;
+        if (header.positions[COLUMN_NAME] != NO_COLUMN && (known > 1 || is_alone)) {
+            *ret = is_alone ? (struct header){ 0 } : header;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The number of the first header's line, or 0. */
+static unsigned header_find(struct arena *a, const char *text)
+{
+    struct header header;
+
+    for (unsigned line = 1; text && line <= HEADER_LINE_MAX; line++) {
+        if (header_read(a, text, false, &header))
+            return line;
+        text = strchr(text, '\n');
+        text = text ? text + 1 : NULL;
+    }
+    return 0;
+}
+
+/* --- lines --- */
+
+void package_list_problem(struct package_list *list, unsigned line, const char *message)
+{
+    char *text = arena_strdup(&list->cli->arena, message);
+
+    cli_tame(text);
+    cli_say("%s, line %u: %s", list->path, line, text);
+    list->problems++;
+}
+
+static void entry_add(struct package_list *list, unsigned line, const char *format, const char *text)
+{
+    struct list_entry entry = { .line = line };
+    struct why why;
+    enum err e = list_entry_read(&list->cli->arena, format, text, &entry, &why);
+
+    if (e != OK) {
+        list->lacks_format = e == ERR_NOT_FOUND;
+        package_list_problem(list, line, why.text);
+        return;
+    }
+    list->entries = arena_grow(&list->cli->arena, list->entries, list->count, sizeof entry);
+    list->entries[list->count++] = entry;
+    list->has_versions |= entry.has_versions;
+}
+
+static const char *cell_of(const struct header *header, const struct row *row, enum column column)
+{
+    int position = header->positions[column];
+
+    return position != NO_COLUMN && position < row->count ? row->cells[position] : "";
+}
+
+static void row_add(struct package_list *list, unsigned line, const struct header *header,
+                    const struct row *row)
+{
+    const char *format = cell_of(header, row, COLUMN_FORMAT), *scope = cell_of(header, row, COLUMN_NAMESPACE);
+    const char *name = cell_of(header, row, COLUMN_NAME);
+    struct strbuf text = strbuf_in(&list->cli->arena);
+
+    if (!*format)
+        format = list->format ? list->format : cell_of(header, row, COLUMN_TYPE);
+    if (!*name) {
+        package_list_problem(list, line, "the name of the package is missing");
+        return;
+    }
+    if (row->count > header->count && header->positions[COLUMN_VERSIONS] != header->count - 1) {
+        package_list_problem(list, line, "there are more cells than titles; put several versions in quotes");
+        return;
+    }
+    bool is_group = strchr(scope, '.') && !strpbrk(scope, "@/");
+    if (*scope && !strpbrk(name, "/:"))
+        strbuf_printf(&text, "%s%c", scope, is_group ? ':' : '/');
+    strbuf_printf(&text, "%s %s", name, cell_of(header, row, COLUMN_VERSIONS));
+    for (int i = header->count; i < row->count; i++)
+        strbuf_printf(&text, ",%s", row->cells[i]);
+    entry_add(list, line, *format ? format : NULL, text.text);
+}
+
+/* Empty rows, rules, comments, fences, and Excel's line that names the separator. */
+static bool line_says_nothing(const char *line)
+{
+    const char *start = line + strspn(line, " \t,;|\"-:=");
+
+    return !*start || *start == '#' || strncmp(start, "//", 2) == 0 || strncmp(start, "```", 3) == 0 ||
+           strncmp(start, "sep=", 4) == 0;
+}
+
+static void lines_read(struct package_list *list, const char *text)
+{
+    struct arena *a = &list->cli->arena;
+    unsigned number = 1, first_header = header_find(a, text);
+    struct header header = { 0 };
+
+    while (*text && !list->lacks_format) {
+        size_t length = strcspn(text, "\n");
+        const char *line = arena_strndup(a, text, length);
+        if (header_read(a, line, !list->count && !list->problems, &header) || line_says_nothing(line)) {
+            /* It names no package. */
+        } else if (number < first_header && !strchr(line, '@')) {
+            cli_say("%s, line %u: skipped, because it stands above the titles", list->path, number);
+        } else if (header.separator && strchr(line, header.separator)) {
+            struct row row = row_read(a, text, header.separator);
+            length = row.length;
+            row_add(list, number, &header, &row);
+        } else {
+            entry_add(list, number, list->format, line);
+        }
+        for (const char *end = text + length; *text && text <= end; text++)
+            number += *text == '\n';
+    }
+}
+
+/* Makes the characters of web pages and of other systems plain. */
+static const char *text_tidy(struct arena *a, const char *text)
+{
+    static const char *const pairs[][2] = {
+        { "\r\n", "\n" },    { "\r", "\n" },     { "\u00a0", " " },  { "\u200b", "" },
+        { "\ufeff", "" },    { "\x1a", "" },     { "\u2011", "-" },  { "\u2013", " - " },
+        { "\u2014", " - " }, { "\u2264", "<=" }, { "\u2265", ">=" }, { "<br>", " " },
+    };
+
+    text = charset_decode(a, CHARSET_UTF8, text, strlen(text)).text;
+    for (size_t i = 0; i < sizeof pairs / sizeof *pairs; i++)
+        text = text_replace(a, text, pairs[i][0], pairs[i][1]);
+    return text;
+}
+
+bool package_list_options_fit(const struct cli *cli, int argc)
+{
+    bool fits = cli_option(cli, "from") ? argc == 0 && !cli_option(cli, "versions")
+                                        : argc == 1 && !cli_option(cli, "format");
+
+    if (!fits)
+        cli_say("give either FORMAT:PACKAGE, perhaps with --versions, or --from FILE, perhaps with --format");
+    return fits;
+}
+
+int package_list_read(struct cli *cli, struct package_list *ret)
+{
+    const char *text;
+    struct why why;
+
+    *ret = (struct package_list){ cli, cli_option(cli, "from"), .format = cli_option(cli, "format") };
+    if (cli_file_text(cli, ret->path, &text, &why) != OK) {
+        cli_say("%s: %s", ret->path, why.text);
+        return CLI_USAGE;
+    }
+    lines_read(ret, text_tidy(&cli->arena, text));
+    if (ret->lacks_format)
+        return CLI_USAGE;
+    if (!ret->count)
+        cli_say("%s names no package; give one in each line, or CSV with the titles Package and Version",
+                ret->path);
+    return ret->count ? CLI_OK : CLI_USAGE;
+}

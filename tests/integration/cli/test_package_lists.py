@@ -1,0 +1,71 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`affected --from` and `block add --from` read lists as people save them."""
+
+import json
+
+import pytest
+
+from command_line import Cli
+from format_bench import bench_fixture, shared_node
+from npm_kit import document, tgz
+
+__all__ = ["bench_fixture", "shared_node"]
+WANTED = {"@a/pad": "1.0.1 || 1.0.2", "name": "2.0.0"}
+LISTS = [
+    "@a/pad@1.0.1\n@a/pad@1.0.2\nname@2.0.0",
+    "# stolen\r\n@a/pad:1.0.1\r\n\r\npkg:npm/%40a/pad@1.0.2 # too\r\nnpm:name==2.0.0\r\n",
+    "- `@a/pad` (v1.0.1, v1.0.2)\n2. **name**\u00a0- 2.0.0\n",
+    "• @a/pad@1.0.1, @1.0.2\n• name: version 2.0.0\n",
+    "name,2.0.0\n@a/pad,1.0.1,1.0.2\n",
+    "\ufeffPackage,Version\n@a/pad,= 1.0.1 || = 1.0.2\nname,= 2.0.0\n",
+    'Wave 2;;\nFixed version;Package name;Affected version(s)\n3.0.0;@a/pad;"1.0.1\n1.0.2"\n;name;2.0.0\n;;\n',
+    'package_name,package_type,versions,id\n@a/pad,NPM,"[1.0.1], [1.0.2]",X-1\nname,npm,[2.0.0],X-2\n',
+    "Ecosystem\tNamespace\tName\tVersion\nnpm\t@a\tpad\t1.0.1 and 1.0.2\nnpm\t\tname\t2.0.0\n",
+    "| # | Package | Versions |\n|---|:--|---|\n| 1 | @a/pad | 1.0.1 \\|\\| 1.0.2 |\n| 2 | name | 2.0.0 |\n",
+]
+
+
+@pytest.fixture(name="run")
+def run_fixture(bench, tmp_path):
+    cli = Cli(tmp_path, f"http://127.0.0.1:{bench.node.api_port}").login()
+
+    def run(text, *words, encoding="utf-8"):
+        (tmp_path / "list.csv").write_bytes(text.encode(encoding))
+        process = cli.start(*words, "--from", "list.csv")
+        out, err = process.communicate(timeout=60)
+        return process.returncode, out, err
+
+    return run
+
+
+def test_each_shape_gives_the_same_packages(run):
+    for text in LISTS:
+        for encoding in "utf-8", "utf-16":
+            code, out, err = run(text, "affected", "--format", "npm", "--json", encoding=encoding)
+            assert code == 0, (text, err)
+            assert {p["package"]: p["versions"] for p in json.loads(out)["packages"]} == WANTED, text
+
+
+def test_ranges_keep_their_meaning(run):
+    text = "maven:g:a [1.0,2.0]\nmaven:g:b:1.5\npypi:c>=1.0,<2.0\nnpm:d (all versions)\nnpm:3d.js\n"
+    packages = json.loads(run(text, "affected", "--json")[1])["packages"]
+    assert [p["versions"].split()[0] for p in packages] == [">=1.0", "1.5", ">=1.0", "*", "*"]
+    assert run("pad@1.0.0\n", "affected")[0] == run("# nothing\n", "affected")[0] == 2
+
+
+def test_only_hits_are_printed_and_unread_lines_are_named(bench, run):
+    repo = bench.repository("npm")
+    bench.admin.put(f"/{repo}/hit", json.dumps(document("hit", "1.0.0", tgz("hit", "1.0.0"))).encode())
+    misses = "".join(f"npm:miss-{n}@1.0.0\n" for n in range(500))
+    assert run(misses, "affected", "--fail-on-hit")[0] == run("npm:hit@1.0.0", "affected")[0] == 0
+    code, out, _ = run(misses + "npm:hit@1.0.0", "affected", "--fail-on-hit")
+    assert (code, out.split()[0], "miss-400" in out) == (6, "Affected.", False)
+
+    text = "Package,Version\nhit,1.0.0\nb,before 1.2\nc,1.2.3.4.5!\nd,01.02.2003\ne,\n"
+    code, out, err = run(text, "affected", "--format", "npm")
+    assert (code, [f"line {n}:" in err for n in range(2, 7)]) == (1, [False, True, True, True, False]), err
+    for _ in range(2):
+        code, _, err = run(text, "block", "add", "--format", "npm", "--reason", "stolen")
+        assert (code, [f"line {n}:" in err for n in range(2, 7)]) == (1, [False, True, True, True, True]), err
+    blocks = bench.admin.must("GET", "/blocks")["items"]
+    assert [(block["package"], block["versions"]) for block in blocks] == [("hit", "1.0.0")]
