@@ -342,6 +342,8 @@ static bool parse_frames(struct link *l)
 
 static void read_some(struct link *l)
 {
+    enum { SMALL_READ = 4096 };
+
     while (l->state == LINK_OPEN) { /* read all: TLS may hold bytes that poll does not report */
         char *at;
         if (buf_reserve(&l->in, READ_PIECE, &at)) {
@@ -363,6 +365,8 @@ static void read_some(struct link *l)
                 log_warn("cluster", "malformed frame from node %d", l->peer->id);
             link_close(l, "malformed frame");
         }
+        if (l->state == LINK_OPEN && n < SMALL_READ && !tls_pending(l->tls))
+            return; /* a further read would mostly find nothing, and poll reports it if there is more */
     }
 }
 

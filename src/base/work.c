@@ -216,9 +216,10 @@ static bool queue_add(enum work_queue queue, struct work *work, bool bounded)
         q->waiting++;
         *q->tail = work;
         q->tail = &work->next;
-        pthread_cond_signal(&q->more);
     }
     pthread_mutex_unlock(&q->lock);
+    if (added) /* after the unlock, or the thread would wake only to wait for the lock */
+        pthread_cond_signal(&q->more);
     return added;
 }
 

@@ -201,7 +201,7 @@ enum err config_object_change(struct txn *t, meta_op *run, const json_t *args, j
     const char *kind = json_get_text(request, "kind"), *name = arg_text(request, "name");
     bool is_dry_run = json_flag_at(request, "dry_run");
 
-    if (!kind_find(kind)->name || kind_find(kind)->since > connection_schema(t->connection->db))
+    if (!kind_find(kind)->name || kind_find(kind)->since > t->meta->schema)
         return run(t, args, ret_result, why);
     struct config_object before = object_read(t, &t->arena, kind, name);
     if (is_dry_run)

@@ -14,7 +14,7 @@
 #include "pantera/meta.h"
 #include "storage/meta/sql.h"
 
-enum { STATEMENT_BUCKETS = 256, SCHEMA_NAMES = 61 };
+enum { STATEMENT_BUCKETS = 256, SCHEMA_NAMES = 127 };
 
 /* One connection and its prepared statements. */
 struct connection {

@@ -329,7 +329,11 @@ const char *sql_like(struct arena *a, const char *q)
  * for, so the connection remembers each name that it has found. */
 static bool schema_has(struct connection *c, const char *name)
 {
-    const char **known = &c->has[(uintptr_t)name % SCHEMA_NAMES];
+    /* Two names that shared a slot would each scan the schema in turn, so a name takes the next free one. */
+    size_t slot = (uintptr_t)name % SCHEMA_NAMES;
+    for (size_t tried = 1; tried < SCHEMA_NAMES && c->has[slot] && c->has[slot] != name; tried++)
+        slot = (slot + 1) % SCHEMA_NAMES;
+    const char **known = &c->has[slot];
     if (*known != name) {
         struct sql *q = find(c, "SELECT 1 FROM sqlite_master WHERE name = ?");
         sql_bind(q, "s", name);
