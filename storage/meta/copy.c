@@ -21,7 +21,8 @@
 
 enum {
     CHECKPOINT_EVERY_MS = 100,
-    CHECKPOINT_SKIPS_MOST = 9,
+    CHECKPOINT_SKIPS_MOST = 49,
+    WRITEBACK_EVERY_MS = 5,
     WAL_PAGES_TOO_MANY = 8000,
     WAL_BYTES_KEPT = 32 << 20,
     WRITER_WAITS_MS = 100, /* at most, while a restart of the WAL waits for a reader */
@@ -328,16 +329,44 @@ static struct {
     char dir[4000];
 } thread;
 
-static void *checkpoint_main(void *arg)
+/* A checkpoint must sync the WAL first. If megabytes were still waiting then, the writes of the log would
+ * queue behind them for up to 200 ms. So the kernel is asked to write new pages at once. That promises
+ * nothing and consumes no error of the file: durability still comes from the syncs. */
+static void wal_start_writeback(void)
+{
+    char path[4096];
+    snprintf(path, sizeof path, "%s/" META_FILE "-wal", thread.dir);
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return;
+    (void)sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WRITE);
+    close(fd);
+}
+
+/* Waits until the next checkpoint may be due; no clock can change this time. False: the thread must end. */
+static bool checkpoint_wait(bool is_writer_busy)
 {
     struct pollfd wake = { .fd = thread.wake, .events = POLLIN };
+    int step_ms = is_writer_busy ? WRITEBACK_EVERY_MS : CHECKPOINT_EVERY_MS;
+    for (int waited_ms = 0; waited_ms < CHECKPOINT_EVERY_MS; waited_ms += step_ms) {
+        unsigned long long before = atomic_load(&commits);
+        if (poll(&wake, 1, step_ms) > 0)
+            return false;
+        if (atomic_load(&commits) != before)
+            wal_start_writeback();
+    }
+    return true;
+}
+
+static void *checkpoint_main(void *arg)
+{
     struct checkpointer c;
     checkpointer_open(&c, thread.dir);
-    unsigned long long seen = 0;
+    unsigned long long before = 0, seen = 0;
     /* Most commits change the same pages, and each checkpoint copies these again. So while the writer is
-     * busy, a checkpoint waits until the WAL is long or a second has passed. */
-    for (int skips = 0; poll(&wake, 1, CHECKPOINT_EVERY_MS) <= 0;) { /* no clock can change this time */
-        unsigned long long before = seen;
+     * busy, a checkpoint waits until the WAL is long or five seconds have passed. */
+    for (int skips = 0; checkpoint_wait(seen != before);) {
+        before = seen;
         seen = atomic_load(&commits);
         if (seen != before && atomic_load(&wal_pages) <= WAL_PAGES_TOO_MANY &&
             skips++ < CHECKPOINT_SKIPS_MOST)
