@@ -81,19 +81,23 @@ char *base64url_encode(struct arena *a, const void *data, size_t size)
     return encode64(a, data, size, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_", false);
 }
 
+/* Of both alphabets; -1 for any other character. Each request with Basic credentials decodes a whole token,
+ * and a table is several times faster than comparisons that the processor cannot predict. */
 static int value64(char c)
 {
-    if (c >= 'A' && c <= 'Z')
-        return c - 'A';
-    if (c >= 'a' && c <= 'z')
-        return c - 'a' + 26;
-    if (c >= '0' && c <= '9')
-        return c - '0' + 52;
-    if (c == '+' || c == '-')
-        return 62;
-    if (c == '/' || c == '_')
-        return 63;
-    return -1;
+    /* clang-format off */
+    static const int16_t values[128] = {
+        -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1,
+        -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1,
+        -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, 62, -1, 62, -1, 63,
+        52, 53, 54, 55, 56, 57, 58, 59, 60, 61, -1, -1, -1, -1, -1, -1,
+        -1,  0,  1,  2,  3,  4,  5,  6,  7,  8,  9, 10, 11, 12, 13, 14,
+        15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, -1, -1, -1, -1, 63,
+        -1, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40,
+        41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, -1, -1, -1, -1, -1,
+    };
+    /* clang-format on */
+    return (unsigned char)c < 128 ? values[(unsigned char)c] : -1;
 }
 
 void *base64_decode(struct arena *a, const char *text, size_t length, size_t *ret_size)
@@ -105,7 +109,18 @@ void *base64_decode(struct arena *a, const char *text, size_t length, size_t *re
         return NULL;
     unsigned char *bytes = arena_alloc(a, length / 4 * 3 + 4), *out = bytes;
     unsigned v = 0;
-    for (size_t i = 0; i < length; i++) {
+    size_t i = 0;
+    for (; length - i >= 4; i += 4) {
+        /* The -1 of a wrong character sets the highest bits. */
+        v = (unsigned)value64(text[i]) << 18 | (unsigned)value64(text[i + 1]) << 12 |
+            (unsigned)value64(text[i + 2]) << 6 | (unsigned)value64(text[i + 3]);
+        if (v >> 24)
+            return NULL;
+        *out++ = (unsigned char)(v >> 16);
+        *out++ = (unsigned char)(v >> 8);
+        *out++ = (unsigned char)v;
+    }
+    for (; i < length; i++) {
         int digit = value64(text[i]);
         if (digit < 0)
             return NULL;
@@ -114,8 +129,6 @@ void *base64_decode(struct arena *a, const char *text, size_t length, size_t *re
             *out++ = (unsigned char)(v >> 4);
         else if (i % 4 == 2)
             *out++ = (unsigned char)(v >> 2);
-        else if (i % 4 == 3)
-            *out++ = (unsigned char)v;
     }
     /* RFC 4648 §3.5: unused bits must be zero. Otherwise a signed text would have several valid
      * spellings. */
@@ -166,7 +179,13 @@ size_t utf8_sequence(const char *text, size_t left)
 
 bool utf8_valid(const char *text, size_t length)
 {
-    for (size_t i = 0; i < length;) {
+    size_t i = 0;
+    for (uint64_t word; length - i >= sizeof word; i += sizeof word) { /* most texts are ASCII */
+        memcpy(&word, text + i, sizeof word);
+        if (word & 0x8080808080808080u)
+            break;
+    }
+    while (i < length) {
         size_t n = utf8_sequence(text + i, length - i);
         if (n == 0)
             return false;

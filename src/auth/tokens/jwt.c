@@ -35,8 +35,8 @@ bool token_shaped(const char *text, size_t length)
     unsigned dots = 0;
     if (length < 20 || memcmp(text, "eyJ", 3) != 0)
         return false;
-    for (size_t i = 0; i < length; i++)
-        dots += text[i] == '.';
+    for (const char *at = text; (at = memchr(at, '.', length - (size_t)(at - text))); at++)
+        dots++;
     return dots == 2;
 }
 

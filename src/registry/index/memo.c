@@ -2,6 +2,7 @@
 /* The digests of indexes that are made from rows, in one cache for the process. */
 #include "src/registry/index/memo.h"
 
+#include <stddef.h>
 #include <string.h>
 
 #include "pantera/base/shared_cache.h"
@@ -16,12 +17,14 @@ void memo_key(struct arena *a, const struct repo *repo, const struct document *d
     sha256(text, strlen(text), ret);
 }
 
-bool memo_get(const unsigned char key[32], unsigned char ret_sha256[32])
+bool memo_get(const unsigned char key[32], struct memo *ret)
 {
-    return shared_cache_get(CACHE_ROW_INDEXES, cache_key_of(0, key, 32), ret_sha256, 32) > 0;
+    return shared_cache_get(CACHE_ROW_INDEXES, cache_key_of(0, key, 32), ret, sizeof *ret) > 0;
 }
 
-void memo_put(const unsigned char key[32], const unsigned char sha256[32])
+void memo_put(const unsigned char key[32], const struct memo *memo)
 {
-    shared_cache_put(CACHE_ROW_INDEXES, cache_key_of(0, key, 32), sha256, 32);
+    size_t used = offsetof(struct memo, why.text) + strlen(memo->why.text) + 1;
+
+    shared_cache_put(CACHE_ROW_INDEXES, cache_key_of(0, key, 32), memo, used);
 }

@@ -7,7 +7,14 @@
 
 /* Call it before `source`, so that a change in between gives another key. */
 void memo_key(struct arena *a, const struct repo *repo, const struct document *d, unsigned char ret[32]);
-bool memo_get(const unsigned char key[32], unsigned char ret_sha256[32]);
-void memo_put(const unsigned char key[32], const unsigned char sha256[32]);
+
+/* A group asks its hosted members for every public package, so "not found" is the most frequent result. */
+struct memo {
+    enum err err; /* OK or NOT_FOUND */
+    unsigned char sha256[32];
+    struct why why;
+};
+bool memo_get(const unsigned char key[32], struct memo *ret);
+void memo_put(const unsigned char key[32], const struct memo *memo);
 
 #endif

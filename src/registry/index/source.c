@@ -139,8 +139,11 @@ static void on_given(enum err e, const struct why *why, const char *data, size_t
         take_bytes(s, data, size);
         sha256(s->data, size, s->sha256);
     }
-    if (!e && s->document->kind->generation)
-        memo_put(s->memo_key, s->sha256);
+    if ((!e || e == ERR_NOT_FOUND) && s->document->kind->generation) {
+        struct memo memo = { .err = e, .why = e && why ? *why : (struct why){ "" } };
+        memcpy(memo.sha256, s->sha256, sizeof memo.sha256);
+        memo_put(s->memo_key, &memo);
+    }
     source_done(s, e, why);
 }
 
@@ -259,13 +262,16 @@ static void open_policy(struct source *s, const struct repo *repo)
 static void open_given(struct source *s, const struct repo *repo)
 {
     const struct document *d = s->document;
+    struct memo memo = { 0 };
 
     if (d->kind->generation)
         memo_key(&s->arena, repo, d, s->memo_key);
-    if (d->kind->generation && memo_get(s->memo_key, s->sha256))
-        source_done(s, OK, NULL);
-    else
+    if (!d->kind->generation || !memo_get(s->memo_key, &memo)) {
         d->kind->source(s->worker, repo, d->path, d->package, on_given, s);
+        return;
+    }
+    memcpy(s->sha256, memo.sha256, sizeof memo.sha256);
+    source_done(s, memo.err, &memo.why);
 }
 
 /* --- upstream --- */

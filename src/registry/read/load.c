@@ -17,12 +17,17 @@
 enum err registry_stat(struct registry *r, struct arena *a, const struct repo *repo, const char *path,
                        struct registry_stat *ret)
 {
-    struct artifact_row row;
+    struct warm_entry *entry;
 
-    if (served_row_get(r->worker->reader, a, repo->id, path, &row, NULL))
+    if (entry_get(r, repo->id, path, &entry) != OK)
         return ERR_NOT_FOUND;
-    *ret = (struct registry_stat){ row.size,         row.created_ms, row.modified_ms,
-                                   row.content_type, row.owner,      row.digests };
+    *ret = (struct registry_stat){ .size = entry->row.size,
+                                   .created_ms = entry->row.created_ms,
+                                   .modified_ms = entry->row.modified_ms,
+                                   .content_type = arena_strdup_or_null(a, entry->row.content_type),
+                                   .owner = arena_strdup_or_null(a, entry->row.owner),
+                                   .digests = entry->row.digests };
+    warm_release(entry);
     return OK;
 }
 
