@@ -108,7 +108,7 @@ folder(packages src/packages registry archive PkgConfig::zlib)
 folder(formats src/formats packages parse config)
 folder(jobs src/jobs formats registry)
 folder(api api formats jobs sign)
-folder(cli src/cli formats client archive config parse)
+folder(cli src/cli api formats client archive config parse)
 
 # migrations/NNNN_*.sql and the like are embedded as byte strings.
 file(GLOB MIGRATIONS CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/migrations/*.sql)

@@ -11,9 +11,18 @@
 #include "pantera/base/text.h"
 #include "pantera/format/pattern_doubt.h"
 #include "pantera/meta/policy/notation.h"
+#include "pantera/meta/repositories/alias.h"
 #include "pantera/meta/repositories/repository.h"
 #include "pantera/meta/repositories/store_usage.h"
-#include "pantera/registry/document.h"
+
+const char *api_repository_type(struct http_request *req, const char *name)
+{
+    struct repository_row row;
+
+    if (!name || repository_get(worker_of(req)->reader, &req->arena, name, &row) != OK)
+        return NULL;
+    return row.type;
+}
 
 static void pattern_advise(struct http_request *req, const char *field, const char *type,
                            enum pattern_use use, const char *prefix, const char *text)
@@ -40,17 +49,18 @@ static bool rights_write(struct arena *a, const json_t *rights, const char *repo
     return false;
 }
 
-static void write_advise(struct http_request *req, const json_t *rights, const struct repo *repo)
+static void write_advise(struct http_request *req, const json_t *rights, const struct repository_row *repo)
 {
-    const struct repo *target = registry_upload_target(worker_of(req)->registry, repo);
+    const json_t *config = json_in(&req->arena, json_loads(repo->config, 0, NULL));
+    const char *target = json_string_value(json_get_nested(config, "repo.upload_to"));
 
-    if (repository_kind(target) != REPO_LOCAL)
+    if (!target && repo->type[type_format_length(repo->type)])
         reply_warn(req, "'write' on '%s' lets nobody publish: only hosted repositories store uploads",
                    repo->name);
-    else if (target != repo && !rights_write(&req->arena, rights, target->name))
+    else if (target && !rights_write(&req->arena, rights, target))
         reply_warn(req,
                    "'write' on the group '%s' lets nobody publish: uploads need 'write' on its member '%s'",
-                   repo->name, may_see(req->principal, target->name) ? target->name : "(hidden)");
+                   repo->name, may_see(req->principal, target) ? target : "(hidden)");
 }
 
 /* `key` is "REPOSITORY" or "REPOSITORY/PATTERN". A right may be older than its repository, but usually the
@@ -59,9 +69,10 @@ static void right_advise(struct http_request *req, const json_t *rights, const c
 {
     struct arena *a = &req->arena;
     const char *name = arena_strndup(a, key, strcspn(key, "/")), *slash = strchr(key, '/');
-    const struct repo *repo =
-        may_see(req->principal, name) ? registry_repo(worker_of(req)->registry, name) : NULL;
+    struct repository_row row, *repo = NULL;
 
+    if (may_see(req->principal, name) && repository_get(worker_of(req)->reader, a, name, &row) == OK)
+        repo = &row;
     if (!repo && strcmp(name, "*") != 0 && !call_assumes(req, "repository", name))
         reply_warn(req, "there is no repository '%s'", name);
     if (slash)
@@ -185,6 +196,29 @@ void advise_storage_change(struct http_request *req, const char *name, const cha
             storage, name, storage);
 }
 
+void advise_repository_deletion(struct http_request *req, const char *name)
+{
+    struct meta_reader *reader = worker_of(req)->reader;
+    struct repository_row row;
+
+    if (repository_get(reader, &req->arena, name, &row) != OK || !repository_has_files(reader, row.id))
+        return;
+    struct store_usage usage = repository_usage_get(reader, row.id);
+    reply_warn(req, "this destroys %lld %s (%lld bytes), and any deleted ones that could still be restored",
+               (long long)usage.files, usage.files == 1 ? "file" : "files", (long long)usage.bytes);
+}
+
+void advise_storage_location(struct http_request *req, int64_t repo_id, const char *name,
+                             const json_t *config)
+{
+    struct alias_row row;
+
+    if (alias_get(worker_of(req)->reader, &req->arena, repo_id, name, &row) == OK &&
+        !alias_same_location(json_in(&req->arena, json_loads(row.config, 0, NULL)), config))
+        reply_warn(req,
+                   "this points the storage at another folder or bucket; no other server may use that one");
+}
+
 void advise_block(struct http_request *req, const json_t *args)
 {
     const char *format = json_get_text(args, "format");
@@ -195,8 +229,8 @@ void advise_block(struct http_request *req, const json_t *args)
 
 void advise_exemption(struct http_request *req, const char *repo)
 {
-    const struct repo *found = repo ? registry_repo(worker_of(req)->registry, repo) : NULL;
+    const char *type = api_repository_type(req, repo);
 
-    if (found && repository_kind(found) != REPO_PROXY)
+    if (type && !text_has_suffix(type, "-proxy"))
         reply_warn(req, "'%s' is not a proxy, so it has no cooldown, and the exemption has no effect", repo);
 }

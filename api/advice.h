@@ -19,4 +19,12 @@ void advise_block(struct http_request *req, const json_t *args);
 /* `repo` is NULL for an exemption in all proxies. */
 void advise_exemption(struct http_request *req, const char *repo);
 
+/* The consequences of a change, for its dry run. */
+void advise_repository_deletion(struct http_request *req, const char *name);
+void advise_storage_location(struct http_request *req, int64_t repo_id, const char *name,
+                             const json_t *config);
+
+/* Reads past the registry's cache, which does not know drafts. NULL: there is no such repository. */
+const char *api_repository_type(struct http_request *req, const char *name);
+
 #endif

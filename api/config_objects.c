@@ -4,6 +4,7 @@
  * (pantera/meta/config_object.h). */
 #include <string.h>
 
+#include "api/config/plan.h"
 #include "api/internal.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
@@ -11,7 +12,7 @@
 #include "pantera/meta/config_object.h"
 
 /* Tag and mark are shown to callers who may read the whole object. */
-static bool may_read_object(struct http_request *req, const char *kind, const char *name)
+bool may_read_object(struct http_request *req, const char *kind, const char *name)
 {
     static const struct {
         const char *kind;
@@ -63,8 +64,9 @@ void dry_run_read(struct http_request *req)
     struct api_call *call = req->call;
     bool on;
 
-    call->is_dry_run = json_get_nested(call->description, "query.properties.dry_run") &&
-                       typed_switch(json_string_at(call->query, "dry_run"), &on) == TYPED_GOOD && on;
+    bool is_requested = json_get_nested(call->description, "query.properties.dry_run") &&
+                        typed_switch(json_string_at(call->query, "dry_run"), &on) == TYPED_GOOD && on;
+    call->is_dry_run = is_requested || call->draft;
     if (!call->is_dry_run)
         return;
     char *rest = typed_trim(a, http_header(req, "pantera-assume"));
@@ -92,11 +94,11 @@ bool config_object_enter(struct http_request *req)
     const char *if_match = http_header(req, "if-match"), *source = http_header(req, "pantera-source");
     bool is_shown = name && may_read_object(req, kind, name);
     /* The tag is read before the handler reads the object, so it is never newer than the answer. */
-    struct config_object object = config_object_get(r, a, kind, is_shown ? name : NULL);
+    struct config_object object = config_object_get(r, a, kind, name);
     if (req->method == HTTP_M_GET || req->method == HTTP_M_HEAD) {
         if (is_shown && object.tag)
             http_set_header(req, "ETag", object.tag);
-        if (object.source)
+        if (is_shown && object.source)
             http_set_header(req, "Pantera-Source", percent_encode(a, object.source, true));
         return true;
     }
@@ -109,6 +111,10 @@ bool config_object_enter(struct http_request *req)
         reply_refuse(req, ERR_PRECONDITION, &why);
         return false;
     }
+    if (!object.source && strcmp(kind, "user") == 0) /* the routes of users also change service accounts */
+        object = config_object_get(r, a, "service-account", name);
+    if (object.source && !call->is_dry_run && (!source || strcmp(source, object.source) != 0))
+        call->owner = is_shown ? object.source : "";
     call->object = json_in(a, json_pack("{s:s, s:s*, s:s*}", "kind", kind, "name", name, "source", source));
     if (source && may(req->principal, PERM_ADMIN))
         json_object_set(call->object, "hands_over", json_true());
@@ -125,6 +131,18 @@ void dry_run_reply(struct http_request *req, const char *change)
     reply_done(req, 200, json_pack("{s:b, s:s}", "dry_run", true, "change", change));
 }
 
+static void owner_warn(struct http_request *req)
+{
+    const char *owner = "a configuration file";
+
+    if (*req->call->owner)
+        owner = arena_printf(&req->arena, "the source '%.200s'", req->call->owner);
+    reply_warn(req,
+               "this object comes from %s; its next `pantera config apply` can undo this change, unless the "
+               "files have it too",
+               owner);
+}
+
 bool config_object_changed(struct http_request *req, json_t *result)
 {
     const json_t *outcome = json_object_get(result, "_object");
@@ -133,6 +151,8 @@ bool config_object_changed(struct http_request *req, json_t *result)
         dry_run_reply(req, json_get_text(outcome, "change"));
         return false;
     }
+    if (outcome && req->call && req->call->owner && strcmp(json_get_text(outcome, "change"), "none") != 0)
+        owner_warn(req);
     if (json_string_at(outcome, "tag"))
         http_set_header(req, "ETag", json_string_at(outcome, "tag"));
     json_object_del(result, "_object");
@@ -159,6 +179,13 @@ void config_objects_list(struct http_request *req)
         if (may_read_object(req, json_get_text(mark, "kind"), json_get_text(mark, "name")))
             json_array_append(items, mark);
     reply_json(req, 200, json_pack("{s:o}", "items", items));
+}
+
+void config_objects_put(struct http_request *req)
+{
+    json_t *args = json_pack("{s:s, s:s}", "kind", req->params[0], "name", req->rest);
+
+    api_propose(req, "object.mark", api_with_body(req, args), api_done_204);
 }
 
 void config_objects_delete(struct http_request *req)

@@ -4,6 +4,7 @@
  * configures every step before the handler. */
 #include <string.h>
 
+#include "api/config/plan.h"
 #include "api/dialects/dialect.h"
 #include "api/dialects/stand_in/stand_in.h"
 #include "api/input/input.h"
@@ -23,6 +24,13 @@ void api_init(void)
     openapi_inputs_init();
     dialects_init();
     stand_ins_init();
+}
+
+enum err api_route_find(struct http_request *req, struct why *why)
+{
+    const char *allow;
+
+    return http_route(router, req, &allow, why);
 }
 
 /* A user who must change the password may only do that and read /auth/me. The server enforces this,
@@ -98,6 +106,8 @@ static void entered(struct http_request *req)
     settings_apply(worker_of(req));
     if (user)
         auth_as(worker_of(req)->auth, req, user, need, api_guarded, NULL);
+    else if (route_reads_configuration(req->route))
+        configuration_guard(req);
     else
         auth_guard(worker_of(req)->auth, req, need, NULL, api_guarded, NULL);
 }

@@ -2,6 +2,7 @@
 /* Proposes an operation for a handler, and answers if it fails. */
 #include <string.h>
 
+#include "api/config/plan.h"
 #include "api/internal.h"
 #include "pantera/base/json.h"
 #include "pantera/meta/accounts/role.h"
@@ -81,6 +82,8 @@ void api_propose(struct http_request *req, const char *op, json_t *args,
     }
     if (only_creates(req) && !only_new_set(req, op, args))
         json_decref(args);
+    else if (req->call && req->call->draft)
+        trial_propose(req, op, args, proposed, p);
     else
         auth_propose(req, op, args, proposed, p);
 }

@@ -453,3 +453,23 @@ void settings_prefixes_put(struct http_request *req)
                               principal_of(req)->name),
                     api_done_200);
 }
+
+/* --- without a node --- */
+
+enum err settings_check_offline(struct arena *a, const char *section, json_t *body, struct why *why)
+{
+    if (strcmp(section, "cooldown") == 0)
+        return cooldown_body_check(a, body, why);
+    if (strcmp(section, "prefixes") == 0)
+        return prefixes_check(json_object_get(body, "prefixes"), why);
+    for (const struct row *row = rows; row < rows + ROWS; row++) {
+        json_t *value = json_object_get(body, row->key), *stored = NULL;
+        bool needs_node = row->kind == FIXED || row->kind == STORAGE;
+        if (!value || needs_node || strcmp(row->section, section) != 0)
+            continue;
+        if (value_check(NULL, row, value, &stored, why) != OK)
+            return ERR_BAD_REQUEST;
+        json_decref(stored);
+    }
+    return OK;
+}

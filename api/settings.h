@@ -24,4 +24,8 @@ void settings_merge(struct http_request *req, const char *name, json_t *patch);
 
 json_t *settings_schema(void); /* the writable keys of each section; a new reference */
 
+/* Checks the body of a section without a node, so every storage counts as existing. */
+enum err settings_check_offline(struct arena *a, const char *section, json_t *body, struct why *why);
+enum err cooldown_body_check(struct arena *a, json_t *body, struct why *why); /* policy/cooldown.c */
+
 #endif

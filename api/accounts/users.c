@@ -195,6 +195,10 @@ void user_put(struct http_request *req, const char *name, json_t *body, bool onl
         reply_refuse(req, e, &why);
         return;
     }
+    if (password && req->call && req->call->draft) { /* a plan never compares passwords, and needs no hash */
+        json_object_set_new(p->args, "password", json_string("!"));
+        password = NULL;
+    }
     if (password && known && old.password)
         password_hash_for(req, password, old.password, put_compared, p);
     else if (password)

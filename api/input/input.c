@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "api/config/plan.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
@@ -94,17 +95,32 @@ static void on_unexpected_body(struct http_request *req, char *data, size_t size
     handler_call(req, json_is_object(body) ? body : words_as_keys(a, text));
 }
 
-void input_dispatch(struct http_request *req, const json_t *description)
+/* False: the error has been sent. */
+static bool call_begin(struct http_request *req, const json_t *description, struct meta_draft *draft)
 {
-    const struct api_route *route = req->route;
     struct api_call *call = req->call = arena_alloc(&req->arena, sizeof *call);
-    bool needs_body = route->body_limit && !json_is_false(json_object_get(description, "body_required"));
 
     call->description = description;
+    call->draft = draft;
     call->query = api_parameters(&req->arena, req->query);
     numbers_read(call->query, json_get_nested(description, "query.properties"));
     dry_run_read(req);
-    if (!input_admit(req))
+    return input_admit(req);
+}
+
+void input_dispatch_trial(struct http_request *req, const json_t *description, json_t *body,
+                          struct meta_draft *draft)
+{
+    if (call_begin(req, description, draft))
+        handler_call(req, body ? body : json_in(&req->arena, json_object()));
+}
+
+void input_dispatch(struct http_request *req, const json_t *description)
+{
+    const struct api_route *route = req->route;
+    bool needs_body = route->body_limit && !json_is_false(json_object_get(description, "body_required"));
+
+    if (!call_begin(req, description, NULL))
         return;
     if (!json_object_get(description, "body") || (!req->has_body && !needs_body))
         handler_call(req, json_in(&req->arena, json_object()));

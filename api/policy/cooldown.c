@@ -48,17 +48,24 @@ static void rule_understand(struct arena *a, json_t *rule)
     field_understand(a, FIELD_DURATION, rule, "minimum_allowed_age");
 }
 
+enum err cooldown_body_check(struct arena *a, json_t *body, struct why *why)
+{
+    const char *type;
+    json_t *rule;
+
+    rule_understand(a, body);
+    json_object_foreach (json_object_get(body, "repo_types"), type, rule)
+        rule_understand(a, rule);
+    return cooldown_config_check(body, why);
+}
+
 void cooldown_config_put(struct http_request *req)
 {
     json_t *body = req->call->body;
     struct why why = { "" };
-    const char *type;
-    json_t *rule, *now = cooldown_config_describe(setting_now(worker_of(req)->reader, COOLDOWN_SETTING));
+    json_t *now = cooldown_config_describe(setting_now(worker_of(req)->reader, COOLDOWN_SETTING));
     settings_unless_shown(body, json_in(&req->arena, now));
-    rule_understand(&req->arena, body);
-    json_object_foreach (json_object_get(body, "repo_types"), type, rule)
-        rule_understand(&req->arena, rule);
-    enum err e = cooldown_config_check(body, &why);
+    enum err e = cooldown_body_check(&req->arena, body, &why);
     if (e) {
         reply_fail(req, e, &why);
         return;

@@ -86,12 +86,12 @@ static void type_try(const char *type, void *arg)
  * sent. */
 static bool understood(struct http_request *req, const struct cooldown_exemption *e)
 {
-    const struct repo *repo = e->repo ? registry_repo(worker_of(req)->registry, e->repo) : NULL;
-    const char *type =
-        repo ? repo->type : json_string_at(json_object_get(req->call->assumed, "repository"), e->repo);
+    const char *type = api_repository_type(req, e->repo);
     struct trial t = { &req->arena, e, false };
     struct why why;
 
+    if (!type)
+        type = json_string_at(json_object_get(req->call->assumed, "repository"), e->repo);
     if (type) {
         t.usable = !exemption_usable(&req->arena, type, e, &why);
     } else {
@@ -124,8 +124,7 @@ void cooldown_exemptions_post(struct http_request *req)
     } else if (repo_granted(req, repo) &&
                understood(req, &(struct cooldown_exemption){
                                    .repo = repo, .package = package, .version = version ? version : "*" })) {
-        const struct repo *proxy = repo ? registry_repo(worker_of(req)->registry, repo) : NULL;
-        const char *type = proxy ? proxy->type : NULL;
+        const char *type = api_repository_type(req, repo);
         advise_exemption(req, repo);
         api_propose(req, "cooldown.exempt",
                     json_pack("{s:s*, s:s*, s:s, s:s, s:s, s:I, s:s}", "repo", repo, "type", type, "package",

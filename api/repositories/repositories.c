@@ -127,7 +127,7 @@ void repositories_get(struct http_request *req)
     reply_json(req, 200, json_pack("{s:o}", "repo", brief));
 }
 
-static enum err config_check(struct arena *a, const json_t *body, const char **ret_type, struct why *why)
+enum err repository_body_check(struct arena *a, const json_t *body, const char **ret_type, struct why *why)
 {
     json_t *repo = json_object_get(body, "repo");
     field_understand(a, FIELD_WORD, repo, "type");
@@ -203,7 +203,7 @@ static void put_body(struct http_request *req, json_t *body)
     const struct principal *p = req->principal;
     struct why why = { "" };
     const char *type = NULL;
-    enum err e = config_check(&req->arena, body, &type, &why);
+    enum err e = repository_body_check(&req->arena, body, &type, &why);
     json_t *args;
 
     if (e && !is_emptied_group(req, body)) {
@@ -296,6 +296,8 @@ void repositories_delete(struct http_request *req)
     const struct principal *p = req->principal;
     json_t *args = json_pack("{s:s, s:s}", "name", req->params[0], "by", p->name);
 
+    if (req->call->is_dry_run)
+        advise_repository_deletion(req, req->params[0]);
     json_object_set(args, "if_empty", json_object_get(req->call->query, "if_empty"));
     api_propose(req, "repo.delete", args, api_done_200);
 }

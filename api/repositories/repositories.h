@@ -24,4 +24,7 @@ const char *api_url_at(struct http_request *req, int port);
  * slash at the end. */
 const char *api_repository_url(struct http_request *req);
 
+/* Checks {"repo": ...} by the rules of its format, and gives its values their usual spelling. */
+enum err repository_body_check(struct arena *a, const json_t *body, const char **ret_type, struct why *why);
+
 #endif

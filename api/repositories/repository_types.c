@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "api/internal.h"
+#include "pantera/api/offline.h"
 #include "pantera/registry/repo_field.h"
 
 static void type_add(const char *type, void *arg)
@@ -12,12 +13,17 @@ static void type_add(const char *type, void *arg)
     json_array_append_new(arg, json_string(type));
 }
 
-void repository_types_list(struct http_request *req)
+json_t *api_repository_types(void)
 {
     json_t *types = json_array();
 
     format_each_type(type_add, types);
-    reply_json(req, 200, json_pack("{s:o}", "types", types));
+    return json_pack("{s:o}", "types", types);
+}
+
+void repository_types_list(struct http_request *req)
+{
+    reply_json(req, 200, api_repository_types());
 }
 
 /* --- the keys of a type --- */
@@ -61,19 +67,23 @@ static void form_field_add(const struct repo_field *f, void *arg)
         field_add(f, arg);
 }
 
+json_t *api_repository_type_describe(const char *type, bool all_fields)
+{
+    const struct format *format = format_of_type(type, NULL);
+
+    if (!format)
+        return NULL;
+    json_t *fields = json_array();
+    repository_fields(type, format->fields, all_fields ? field_add : form_field_add, fields);
+    return json_pack("{s:s, s:s, s:o}", "type", type, "format", format->name, "fields", fields);
+}
+
 void repository_types_get(struct http_request *req)
 {
-    const char *type = req->params[0];
-    const struct format *format = format_of_type(type, NULL);
-    json_t *fields = json_array();
+    json_t *described = api_repository_type_describe(req->params[0], json_flag_at(req->call->query, "all"));
 
-    if (format) {
-        bool all = json_is_true(json_object_get(req->call->query, "all"));
-        repository_fields(type, format->fields, all ? field_add : form_field_add, fields);
-        reply_json(req, 200,
-                   json_pack("{s:s, s:s, s:o}", "type", type, "format", format->name, "fields", fields));
-    } else {
-        json_decref(fields);
-        reply_fail_text(req, ERR_NOT_FOUND, "there is no repository type '%.60s'", type);
-    }
+    if (described)
+        reply_json(req, 200, described);
+    else
+        reply_fail_text(req, ERR_NOT_FOUND, "there is no repository type '%.60s'", req->params[0]);
 }

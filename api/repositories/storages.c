@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "api/advice.h"
 #include "api/handlers.h"
 #include "api/internal.h"
 #include "api/repositories/repositories.h"
@@ -126,6 +127,8 @@ static void put(struct http_request *req, int64_t repo_id, const char *name)
                                   : fail(&why, ERR_BAD_REQUEST, "not a valid alias name");
 
     req->context = arena_memdup(&req->arena, &(struct put){ repo_id, name }, sizeof(struct put));
+    if (e == OK && req->call->is_dry_run)
+        advise_storage_location(req, repo_id, name, body);
     if (e)
         reply_fail(req, e, &why);
     else if (repo_id == REPO_ASSUMED)

@@ -3,12 +3,13 @@
  * receiver would wait in vain. */
 #include <string.h>
 
+#include "api/advice.h"
 #include "api/internal.h"
 #include "api/operate/events.h"
 #include "api/webhooks/webhooks.h"
 #include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "pantera/base/typed.h"
-#include "pantera/registry/document.h"
 #include "pantera/registry/repo_field.h"
 
 #define NAME_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
@@ -50,12 +51,12 @@ static enum err repositories_check(struct http_request *req, const json_t *repos
         const char *name = json_string_value(item);
         if (strncmp(name, WEBHOOK_DELETED, strlen(WEBHOOK_DELETED)) == 0)
             continue;
-        const struct repo *repo = registry_repo(worker_of(req)->registry, name);
-        if (!repo && call_assumes(req, "repository", name))
+        const char *type = api_repository_type(req, name);
+        if (!type && call_assumes(req, "repository", name))
             continue;
-        if (!repo || !may_repo(req->principal, name, REPO_READ))
+        if (!type || !may_repo(req->principal, name, REPO_READ))
             return fail(why, ERR_BAD_REQUEST, "'repositories': repository '%.100s' not found", name);
-        if (repository_kind(repo) == REPO_GROUP)
+        if (text_has_suffix(type, "-group"))
             return fail(why, ERR_BAD_REQUEST,
                         "'repositories': '%.100s' is a group, which holds no files; name its members", name);
     }

@@ -114,11 +114,13 @@ static void put_probed(struct http_request *req, const struct post *p)
     api_propose(req, "webhook.put", json_deep_copy(req->context), put_done);
 }
 
-/* A dry run connects only to a new address, to learn whether it is forbidden. */
+/* A dry run connects only to a new address, to learn whether it is forbidden. A plan never connects. */
 static bool needs_probe(struct http_request *req, const char *url)
 {
     struct webhook *old;
 
+    if (req->call->draft)
+        return false;
     return !req->call->is_dry_run ||
            !webhook_list(worker_of(req)->reader, &req->arena, req->params[0], &old) ||
            strcmp(old->url, url) != 0;

@@ -138,6 +138,10 @@ configuration:
   document: null
   # Delete what an earlier document of this release made and this one lacks. A repository with files makes the job fail instead.
   prune: false
+  # Let `prune` also delete objects that existed before the document named them.
+  adopt: false
+  # Change objects of other sources, and move them to this release. Otherwise a change of their policy or rights makes the job fail.
+  takeOver: false
   # Names of secrets whose keys are the variables for `${NAME}` in the document.
   secrets: []
   # A secret whose key `token` is an API token for the job. Default: the first administrator's password.

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/auth/configuration.h"
 #include "pantera/auth/loss.h"
 #include "pantera/auth/patterns.h"
 #include "pantera/base/limits.h"
@@ -327,6 +328,25 @@ bool may(const struct principal *p, enum permission need)
 bool may_everything(const struct principal *p)
 {
     return p && !p->scope && p->grants->everything;
+}
+
+bool may_read_configuration(const struct principal *p)
+{
+    struct principal unlimited = *p;
+
+    if (p->scope && scope_covers(p->scope, "artifacts", SCOPE_CONFIGURATION, "read"))
+        unlimited.scope = NULL;
+    return may(&unlimited, PERM_CONFIG_READ);
+}
+
+struct principal *principal_for_preview(struct arena *a, const struct principal *p)
+{
+    static const struct grants all = { .refs = 1, .everything = true };
+    struct principal *copy = arena_memdup(a, p, sizeof *p);
+
+    copy->scope = NULL;
+    copy->grants = &all;
+    return copy;
 }
 
 static bool repo_granted(const struct grants *g, const char *repo, enum repo_action action)

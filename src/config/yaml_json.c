@@ -95,7 +95,9 @@ static void member_note(struct convert *c, const json_t *object, const yaml_even
     const char *name = (const char *)key->data.scalar.value;
     const json_t *earlier = json_object_get(object, name);
 
-    if (earlier)
+    if (earlier && strcmp(name, "<<") == 0)
+        mistake_note(c, key->start_mark, json_string("a mapping can have only one '<<'; write <<: [*a, *b]"));
+    else if (earlier)
         mistake_note(
             c, key->start_mark,
             json_sprintf("the key '%s' is also in line %d", name, yaml_place_of(c->file, earlier).line));

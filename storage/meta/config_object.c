@@ -9,6 +9,7 @@
 #include "pantera/base/release.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/audit/webhook.h"
+#include "pantera/meta/secret.h"
 #include "storage/meta/internal.h"
 #include "storage/meta/ops.h"
 
@@ -73,9 +74,12 @@ static const struct object_kind *kind_find(const char *name)
 }
 
 /* The order of members does not count. An object that was deleted and made again has another tag. */
-static const char *tag_make(struct arena *a, const char *state, int64_t created_ms)
+static const char *tag_make(const struct txn *t, struct arena *a, const char *state, int64_t created_ms)
 {
     json_t *value = json_pack("[o?, I]", json_loads(state, 0, NULL), (json_int_t)created_ms);
+
+    if (t->is_preview) /* no secret opens with an empty context, so all get the same mask */
+        secrets_mask(a, t->key, "", value);
     char *text = json_dumps(value, JSON_COMPACT | JSON_SORT_KEYS), hex[33];
     unsigned char digest[32];
 
@@ -96,7 +100,7 @@ static struct config_object object_read(struct txn *t, struct arena *a, const ch
     sql_bind(q, "s", name);
     if (sql_row(q)) {
         object.created_ms = sql_int(q, 1);
-        object.tag = tag_make(a, sql_str(q, 0, NULL), object.created_ms);
+        object.tag = tag_make(t, a, sql_str(q, 0, NULL), object.created_ms);
     }
     sql_end(q);
     if (!object.tag || !txn_has(t, "object_mark"))
@@ -150,6 +154,39 @@ enum err config_object_matches(const struct config_object *object, const char *i
 
 /* --- changes --- */
 
+static void mark_write(struct txn *t, const struct config_object *object, const char *source, bool is_made)
+{
+    check(sql_do(t,
+                 "INSERT INTO object_mark (kind, name, created_ms, source, made) VALUES (?1, ?2, ?3, ?4, ?5) "
+                 "ON CONFLICT DO UPDATE SET created_ms = ?3, source = ?4, made = ?5",
+                 "ssisi", object->kind, object->name, object->created_ms, source, (int64_t)is_made) == OK);
+}
+
+void marks_rename(struct txn *t, const char *name, const char *new_name)
+{
+    if (!txn_has(t, "object_mark"))
+        return;
+    /* "0" is the character after the slash. */
+    check(sql_do(t,
+                 "UPDATE OR REPLACE object_mark SET name = ?2 || substr(name, length(?1) + 1) "
+                 "WHERE kind IN ('repository', 'repository-storage') AND name >= ?1 AND name < ?1 || '0' "
+                 "AND (name = ?1 OR name > ?1 || '/')",
+                 "ss", name, new_name) == OK);
+}
+
+enum err op_object_mark(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    const char *kind = json_get_text(args, "kind");
+    struct config_object object = { 0 };
+
+    if (kind_find(kind)->name)
+        object = object_read(t, &t->arena, kind, json_get_text(args, "name"));
+    if (!object.tag)
+        return fail(why, ERR_NOT_FOUND, "there is no such object");
+    mark_write(t, &object, json_get_text(args, "source"), object.was_made || json_flag_at(args, "made"));
+    return OK;
+}
+
 enum err op_object_unmark(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     check(sql_do(t, "DELETE FROM object_mark WHERE kind = ? AND name = ?", "ss", arg_text(args, "kind"),
@@ -182,13 +219,7 @@ static const char *change_settle(struct txn *t, const json_t *request, const str
         return "delete";
     }
     if (is_marked_anew)
-        check(
-            sql_do(
-                t,
-                "INSERT INTO object_mark (kind, name, created_ms, source, made) VALUES (?1, ?2, ?3, ?4, ?5) "
-                "ON CONFLICT DO UPDATE SET created_ms = ?3, source = ?4, made = ?5",
-                "ssisi", after->kind, after->name, after->created_ms, source,
-                (int64_t)(!before->tag || stays_made)) == OK);
+        mark_write(t, after, source, !before->tag || stays_made);
     if (!before->tag)
         return "create";
     return is_marked_anew || strcmp(before->tag, after->tag) != 0 ? "update" : "none";
@@ -200,8 +231,9 @@ enum err config_object_change(struct txn *t, meta_op *run, const json_t *args, j
     const json_t *request = json_object_get(args, "_object");
     const char *kind = json_get_text(request, "kind"), *name = arg_text(request, "name");
     bool is_dry_run = json_flag_at(request, "dry_run");
+    int schema = t->meta ? t->meta->schema : connection_schema(t->connection->db); /* a draft has no batch */
 
-    if (!kind_find(kind)->name || kind_find(kind)->since > t->meta->schema)
+    if (!kind_find(kind)->name || kind_find(kind)->since > schema)
         return run(t, args, ret_result, why);
     struct config_object before = object_read(t, &t->arena, kind, name);
     if (is_dry_run)

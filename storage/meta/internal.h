@@ -26,11 +26,12 @@ struct connection {
 
 struct txn {
     struct connection *connection;
-    const struct meta *meta; /* of the open batch; NULL outside of operations */
+    const struct meta *meta; /* of the open batch; NULL in a draft, and outside of operations */
     int64_t now_ms;
     const struct seal_key *key;
     struct arena arena;
     bool is_discarded; /* the operation has succeeded, but its changes are rolled back */
+    bool is_preview;   /* in the draft of a reader: pantera/meta/draft.h */
 };
 
 /* config_object.c: runs an operation as its argument `_object` asks, if it has one. */

@@ -27,4 +27,8 @@ static inline int64_t arg_int(const json_t *args, const char *name, int64_t othe
     return json_is_integer(v) ? json_integer_value(v) : otherwise;
 }
 
+bool txn_is_preview(const struct txn *t); /* draft.c */
+/* config_object.c: a renamed repository and its own storages keep their marks. */
+void marks_rename(struct txn *t, const char *name, const char *new_name);
+
 #endif

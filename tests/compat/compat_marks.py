@@ -24,6 +24,8 @@ WITHOUT_REQUEST = {
         "advisory.report", "advisory.match", "advisories",
         "contents.queue", "contents.put", "contents.sweep", "contents.queue anew",
         "blob.move", "rewrite.step", "unchanged"],
+    "it needs a service account: test_config_plans.py has the request": [
+        "trust.put config.read_configuration"],
     "it needs something that the older cluster cannot store": [
         "trust.put", "trust.delete", "trust.exchange", "trust.end", "token.add replaces",
         "user.first_password", "webhook.retry", "threat.remove", "job.cancel",
@@ -160,6 +162,7 @@ def written(address):
         ("argument", ["* _object.dry_run", "* _object.assumed"], "PUT", "/roles/tried?dry_run=true", {}),
         ("argument", ["* _object.source", "* _object.hands_over"], "PUT", "/roles/marked", {},
          {"Pantera-Source": "roles.yaml"}),
+        ("operation", ["object.mark"], "PUT", "/config/objects/role/admin", {"source": "roles.yaml"}),
         ("operation", ["object.unmark"], "DELETE", "/config/objects/role/marked"),
         ("item", ["inherit"], "POST", "/repositories/files/copy", copy),
         ("item", ["join"], "POST", "/repositories/files/copy", copy | {"to_path": "b.txt", "move": True}),

@@ -130,6 +130,7 @@ def ordinary_work(mixed, address):
     admin.login("ann")
     admin.must("PATCH", "/repositories/target", {"repo": {"description": "Copies"}})
     assert admin.api("GET", "/config/objects").status == 409  # so clients try no dry run
+    assert admin.api("POST", "/config/plan", {"steps": []}).status == 409
     for tag, status in ('"another"', 412), (admin.api("GET", "/roles/idle").headers["ETag"], 201):
         assert mixed.send(Request("PUT", "/roles/idle", {}, {"If-Match": tag})).status == status
     put_npm(admin)

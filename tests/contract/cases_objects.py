@@ -55,6 +55,21 @@ def _(s):
     assert mark in s.expect(200, "GET", "/config/objects").json()["items"]
 
 
+@case("PUT /config/objects/:kind/:name", "204, 400, 404")
+def _(s):
+    path = f"/config/objects/role/{marked_role(s)}"
+    s.expect(204, "PUT", path, {"source": "other"})
+    s.expect(400, "PUT", path, {"source": ""})
+    s.expect(404, "PUT", path + "-missing", {"source": "other"})
+
+
+@case("POST /config/plan", "200, 400")
+def _(s):
+    request = {"method": "PUT", "path": f"/roles/{s.name('role')}", "body": {}}
+    assert s.expect(200, "POST", "/config/plan", {"steps": [[request]]}).json()["order"] == [0]
+    s.expect(400, "POST", "/config/plan", {"steps": [[]]})
+
+
 @case("DELETE /config/objects/:kind/:name", "204, 404")
 def _(s):
     path = f"/config/objects/role/{marked_role(s)}"

@@ -61,6 +61,7 @@ PROVIDER = "a real provider: tests/integration/sso/test_sso.py"
 UNREACHABLE = {
     "GET /auth/me: 403": "one's own name needs no right",
     "GET /config/objects: 409": "a cluster that holds an older version: tests/compat",
+    "POST /config/plan: 409": "a cluster that holds an older version: tests/compat",
     "PUT /users/{}: 404": MAKES,
     "PUT /roles/{}: 404": MAKES,
     "PUT /roles/default/{}: 404": MAKES,

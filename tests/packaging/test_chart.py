@@ -307,11 +307,13 @@ def test_the_job_applies_the_document(render, make_node, tmp_path):
     """Its command line runs here against a node."""
     assert "Job/r-pantera-apply" not in render(*S3)
     objects = render(*S3, "configuration.prune=true", "configuration.document.repositories.libs.type=maven",
-                     "configuration.document.repositories.libs.quota=10000000000")
+                     "configuration.document.repositories.libs.quota=10000000000",
+                     "configuration.adopt=true", "configuration.takeOver=true")
     job = objects["Job/r-pantera-apply"]
     assert job["metadata"]["annotations"]["helm.sh/hook"] == "post-install,post-upgrade,post-rollback"
     container, = job["spec"]["template"]["spec"]["containers"]
     assert "--prune" in container["command"] and "PANTERA_USER_PASS" in [e["name"] for e in container["env"]]
+    assert {"--adopt", "--take-over"} < set(container["command"])
     folder = tmp_path / "mounted"
     folder.mkdir()
     for name, data in objects["Secret/r-pantera-document"]["data"].items():

@@ -562,6 +562,8 @@ EXAMPLES = {
     ),
     "presets_put": lambda s: Example({"format": "npm", "url": s.own_url}, last=s.new),
     "config_objects_delete": lambda s: Example(last=s.marked_role),
+    "config_objects_put": lambda s: Example({"source": "other"}, last=s.marked_role),
+    "config_plan_post": Example({"steps": [[{"method": "PUT", "path": "/roles/planned", "body": {}}]]}),
     "restore_files_post": lambda s: Example({"path": s.deleted_file}),
     "read_only_put": read_only,
     "artifacts_get": FILE,

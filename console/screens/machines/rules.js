@@ -95,7 +95,7 @@ const fieldsFor = (accounts, rule) =>
        help: t('trust.repositories help'),
        toWidget: Object.keys,
        fromWidget: (names) => repositoriesOf(names, rule),
-       required: true
+       required: !rule?.read_configuration
      },
      {
        name: 'more',
@@ -103,6 +103,7 @@ const fieldsFor = (accounts, rule) =>
        label: t('trust.more'),
        fields: [
          {name: 'lifetime', type: 'duration', label: t('trust.lifetime'), default: '15m'},
+         {name: 'read_configuration', type: 'switch', label: t('trust.configuration'), default: false},
          {name: 'keys', type: 'object', label: t('trust.keys'), help: t('trust.keys help')},
        ]
      },

@@ -5,6 +5,8 @@
 {{- $folder := "/etc/pantera/document" }}
 {{- $words := list "config" "apply" "--file" $folder "--source" (printf "helm/%s" $.Release.Name) "--wait" "10m" }}
 {{- if $configuration.prune }}{{ $words = append $words "--prune" }}{{ end }}
+{{- if $configuration.adopt }}{{ $words = append $words "--adopt" }}{{ end }}
+{{- if $configuration.takeOver }}{{ $words = append $words "--take-over" }}{{ end }}
 {{- $pod := include "pantera.commands" (list $ (list $words) $configuration.existingSecret) | fromYaml }}
 {{- $container := first $pod.containers }}
 {{- $volume := dict "name" "document" "secret" (dict "secretName" (printf "%s-document" $name)) }}

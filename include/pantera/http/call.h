@@ -13,8 +13,10 @@ struct api_call {
     json_t *query, *body;      /* objects with known members of the right types */
     const char *field;         /* the member that an error is about, or NULL */
     bool is_dry_run;
-    json_t *assumed; /* {kind: {name: type}}: the objects that a dry run treats as existing */
-    json_t *object;  /* the argument `_object` for the first operation (meta/config_object.h), or NULL */
+    json_t *assumed;   /* {kind: {name: type}}: the objects that a dry run treats as existing */
+    json_t *object;    /* the argument `_object` for the first operation (meta/config_object.h), or NULL */
+    const char *owner; /* the source of the object, unless the request comes from it; "": hidden; or NULL */
+    struct meta_draft *draft; /* in a step of a plan: takes the operation instead of the cluster; or NULL */
 };
 
 /* True in a dry run whose caller is about to create that object. */

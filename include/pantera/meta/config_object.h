@@ -13,6 +13,7 @@
  * object as it was is rolled back too, unless its result has `resumed` (a paused webhook goes on). `replaced`
  * in the result says that the object with this `id` existed before.
  *
+ * object.mark {kind, name, source, made?}: with `made`, the source counts as the maker. NOT_FOUND.
  * object.unmark {kind, name}: removes a mark. NOT_FOUND. */
 #ifndef PANTERA_META_CONFIG_OBJECT_H
 #define PANTERA_META_CONFIG_OBJECT_H

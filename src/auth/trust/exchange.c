@@ -164,7 +164,7 @@ static void grant(struct http_request *req, struct exchange *x)
     x->order.type = TOKEN_API;
     (void)typed_duration(json_get_text(config, "lifetime"), &x->order.lifetime_ms);
     enum err e = service_principal(req, x->rule->account, &x->account, &why);
-    e = e ? e : token_scope_read(&req->arena, json_object_get(config, "repositories"), &x->order.scope, &why);
+    e = e ? e : rule_scope_read(&req->arena, config, &x->order.scope, &why);
     if (e)
         refuse(req, x, NO_RULE, arena_printf(&req->arena, "trust rule '%s': %s", x->rule->name, why.text));
     else if (x->done)

@@ -4,6 +4,7 @@
  * grants nothing: the handler still checks the rights of the chosen rule. */
 #include <string.h>
 
+#include "pantera/auth/configuration.h"
 #include "pantera/auth/image_roots.h"
 #include "pantera/auth/patterns.h"
 #include "pantera/base/json.h"
@@ -23,7 +24,13 @@ enum rank {
     RANK_ROLES_ALLOW = 8,
     RANK_ACTION = 16,
     RANK_REPOSITORY = 32,
+    RANK_CONFIGURATION = 64,
 };
+
+static bool is_for_management_api(const struct http_request *req)
+{
+    return strncmp(req->target, "/api/v1/", strlen("/api/v1/")) == 0;
+}
 
 static bool repository_exists(struct http_request *req, const char *name)
 {
@@ -128,6 +135,8 @@ unsigned need_rank(struct http_request *req, const struct trust_need *need, cons
     const char *name;
     json_t *actions;
 
+    if (is_for_management_api(req) && json_flag_at(rule->config, "read_configuration"))
+        return RANK_CONFIGURATION;
     json_object_foreach (json_object_get(rule->config, "repositories"), name, actions) {
         bool is_named = need->repository && strcmp(name, need->repository) == 0;
         if (!is_named && !need->format)
@@ -148,6 +157,8 @@ unsigned need_rank(struct http_request *req, const struct trust_need *need, cons
 bool trust_must_choose(struct http_request *req, const struct credential *c)
 {
     if (!c || !c->secret || !c->principal.scope)
+        return false;
+    if (is_for_management_api(req) && may_read_configuration(&c->principal))
         return false;
     struct trust_need need = need_of_request(req);
     if (c->chosen_for && c->chosen_for != need_hash(&need))

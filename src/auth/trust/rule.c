@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Checks a trust rule, and brings it into the form that is stored:
  *
- *   {issuer, audience: [text], claims: {name: [pattern]}, keys?, repositories: {name: [action]}, lifetime} */
+ *   {issuer, audience: [text], claims: {name: [pattern]}, keys?, repositories: {name: [action]}, lifetime,
+ *    read_configuration?} */
 #include <string.h>
 
+#include "pantera/auth/configuration.h"
 #include "pantera/base/json.h"
 #include "pantera/base/typed.h"
 #include "pantera/http/call.h"
@@ -134,6 +136,34 @@ static bool is_left_over(const struct reading *r, const char *repo)
            json_object_get(json_object_get(stored->config, "repositories"), repo);
 }
 
+enum err rule_scope_read(struct arena *a, const json_t *config, const char **ret, struct why *why)
+{
+    static const char configuration[] = "artifacts:" SCOPE_CONFIGURATION ":read";
+    const json_t *repositories = json_object_get(config, "repositories");
+    bool reads_configuration = json_flag_at(config, "read_configuration");
+
+    if (reads_configuration && !json_object_size(repositories)) {
+        *ret = configuration;
+        return OK;
+    }
+    enum err e = token_scope_read(a, repositories, ret, why);
+    if (e == OK && reads_configuration)
+        *ret = arena_printf(a, "%s %s", *ret, configuration);
+    return e;
+}
+
+/* `account` is NULL if it is disabled. */
+static void configuration_read(const struct reading *r, const struct principal *account)
+{
+    if (!json_flag_at(r->body, "read_configuration"))
+        return;
+    json_object_set_new(r->config, "read_configuration", json_true());
+    if (account && !may_read_configuration(account))
+        json_array_append_new(
+            r->warnings,
+            json_sprintf("the roles of '%s' do not grant 'read' in 'api_config_permissions'", account->name));
+}
+
 /* A list of names means read and write. The roles of the account can change later, so they only warn. */
 static enum err repositories_read(const struct reading *r, const struct principal *account)
 {
@@ -147,7 +177,7 @@ static enum err repositories_read(const struct reading *r, const struct principa
     json_array_foreach (given, i, actions)
         json_object_set_new(repositories, json_is_string(actions) ? json_string_value(actions) : "",
                             json_pack("[s, s]", "read", "write"));
-    if (token_scope_read(r->arena, repositories, &scope, r->why))
+    if (rule_scope_read(r->arena, r->config, &scope, r->why))
         return ERR_BAD_REQUEST;
     json_object_foreach (repositories, name, actions) {
         bool writes = scope_covers(scope, "artifacts", name, "write");
@@ -204,6 +234,7 @@ enum err trust_rule_read(struct http_request *req, const json_t *body, json_t **
     bool is_enabled = service_principal(req, name, &account, NULL) == OK;
     if (!e && !is_enabled && !call_assumes(req, "service-account", name))
         e = disabled_account_check(&r, name);
+    configuration_read(&r, is_enabled ? &account : NULL);
     e = e ? e : repositories_read(&r, is_enabled ? &account : NULL);
     *ret_args = json_in(a, json_pack("{s:s, s:O}", "account", name, "config", r.config));
     return e;

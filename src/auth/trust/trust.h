@@ -53,4 +53,7 @@ void issuer_fetch(struct http_request *req, const char *issuer,
 bool issuer_address_good(struct arena *a, const char *url); /* https, or http on this machine */
 void issuers_free(struct issuer *first);
 
+/* rule.c: the scope of the tokens that a rule gives. */
+enum err rule_scope_read(struct arena *a, const json_t *config, const char **ret, struct why *why);
+
 #endif

@@ -18,6 +18,9 @@ static void answer_take(struct config_run *run, struct config_item *o, struct co
 {
     if (run->failure)
         return;
+    for (size_t i = json_array_size(answer.warnings); i-- > 0;) /* those of the plan are printed already */
+        if (texts_have(o->verdict.warnings, json_string_value(json_array_get(answer.warnings, i))))
+            json_array_remove(answer.warnings, i);
     config_warn(run, o, answer.warnings);
     o->etag = answer.etag;
     if (answer.status / 100 == 2)
@@ -31,24 +34,25 @@ static void answer_take(struct config_run *run, struct config_item *o, struct co
                        config_without_secrets(run, o, json_get_text(answer.body, "message")), answer.status);
 }
 
-/* `value` NULL deletes the object. Files without a named source take no object away from another source. */
 static void value_write(struct config_run *run, struct config_item *o, json_t *value)
 {
     struct cli_request request = config_request(run, o, value, false);
-    const json_t *mark = config_mark(run, o);
-    const char *source = mark && !run->source_is_named ? json_get_text(mark, "source") : run->source;
 
-    if (value)
-        request.headers[1] = arena_printf(run->arena, "Pantera-Source: %s", cli_escape(run->cli, source));
+    request.headers[1] =
+        arena_printf(run->arena, "Pantera-Source: %s", cli_escape(run->cli, config_next_source(run, o)));
     answer_take(run, o, config_send(run, request, config_body(run, o, value)));
 }
 
-static void mark_remove(struct config_run *run, struct config_item *o)
+/* Takes `mark`; NULL removes the mark. */
+static void mark_write(struct config_run *run, struct config_item *o, json_t *mark)
 {
     const char *name = percent_encode(run->arena, o->id ? o->id : o->name, true);
-    const char *path = arena_printf(run->arena, "/config/objects/%s/%s", config_kinds[o->kind].name, name);
+    struct cli_request request = {
+        .method = mark ? "PUT" : "DELETE",
+        .path = arena_printf(run->arena, "/config/objects/%s/%s", config_kinds[o->kind].name, name),
+    };
 
-    answer_take(run, o, config_send(run, (struct cli_request){ .method = "DELETE", .path = path }, NULL));
+    answer_take(run, o, config_send(run, request, json_in(run->arena, mark)));
 }
 
 static const char *any_global_storage(struct config_run *run)
@@ -64,18 +68,6 @@ static const char *any_global_storage(struct config_run *run)
     return "default";
 }
 
-/* A repository must exist before its own storage, so it begins with a global one. */
-static void repository_create_with_storage(struct config_run *run, struct config_item *o,
-                                           struct config_item *storage)
-{
-    json_t *first = json_in(run->arena, json_copy(o->wanted));
-
-    json_object_set_new(first, "storage", json_string(any_global_storage(run)));
-    value_write(run, o, first);
-    value_write(run, storage, storage->wanted);
-    value_write(run, o, o->wanted);
-}
-
 /* True for an own storage that is created or deleted in the step of its repository. */
 static bool goes_with_owner(struct config_run *run, const struct config_item *o)
 {
@@ -86,20 +78,43 @@ static bool goes_with_owner(struct config_run *run, const struct config_item *o)
            (owner->change == CONFIG_CREATE && config_own_storage(run, owner, owner->wanted) == o);
 }
 
-void config_write(struct config_run *run, struct config_item *o)
+struct config_writes config_writes_of(struct config_run *run, struct config_item *o)
 {
     struct config_item *own_storage = config_own_storage(run, o, o->wanted);
+    bool only_marks = o->change == CONFIG_RELEASE || (o->change == CONFIG_ADOPT && config_may_mark(run));
+    struct config_writes writes = { 0 };
+
+    if (only_marks || goes_with_owner(run, o))
+        return writes;
+    if (o->change == CONFIG_UPDATE && config_kinds[o->kind].immutable)
+        writes.items[writes.count++] = (struct config_write){ o, NULL };
+    /* A repository must exist before its own storage, so it begins with a global one. */
+    if (o->change == CONFIG_CREATE && own_storage) {
+        json_t *first = json_in(run->arena, json_copy(o->wanted));
+        json_object_set_new(first, "storage", json_string(any_global_storage(run)));
+        writes.items[writes.count++] = (struct config_write){ o, first };
+        writes.items[writes.count++] = (struct config_write){ own_storage, own_storage->wanted };
+    }
+    writes.items[writes.count++] = (struct config_write){ o, o->wanted };
+    return writes;
+}
+
+void config_write(struct config_run *run, struct config_item *o)
+{
+    struct config_writes writes = config_writes_of(run, o);
+    bool adopts_fully = cli_option(run->cli, "adopt") != NULL;
+    bool needs_mark = o->change == CONFIG_ADOPT;
 
     if (goes_with_owner(run, o))
         return;
-    if (o->change == CONFIG_UPDATE && config_kinds[o->kind].immutable)
-        value_write(run, o, NULL);
-    if (o->change == CONFIG_CREATE && own_storage)
-        repository_create_with_storage(run, o, own_storage);
-    else if (o->change != CONFIG_RELEASE)
-        value_write(run, o, o->wanted);
+    if (adopts_fully && o->change == CONFIG_UPDATE && !config_kinds[o->kind].immutable)
+        needs_mark = config_mark_change(run, o) == CONFIG_ADOPT;
+    for (size_t i = 0; i < writes.count; i++)
+        value_write(run, writes.items[i].object, writes.items[i].value);
+    if (needs_mark && config_may_mark(run))
+        mark_write(run, o, json_pack("{s:s, s:b}", "source", run->source, "made", adopts_fully));
     if (!o->file && o->change != CONFIG_DELETE && config_may_release(run))
-        mark_remove(run, o);
+        mark_write(run, o, NULL);
     if (!run->failure && o->change == CONFIG_CREATE && o->kind == CONFIG_WEBHOOK &&
         !*json_get_text(o->wanted, "secret"))
         cli_say("warning: %s has a random secret; `pantera webhook secret` makes one that you know",

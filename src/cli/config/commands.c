@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `pantera config export`, `schema`, `diff` and `apply`, and what they print. */
+/* The commands of `pantera config`, and what they print. */
 #include <string.h>
 
 #include "pantera/base/clock.h"
@@ -19,7 +19,7 @@ static const struct {
     [CONFIG_RELEASE] = { "release", "released" },
 };
 
-static struct config_run run_begin(struct cli *cli)
+static struct config_run run_new(struct cli *cli)
 {
     struct arena *a = &cli->arena;
     struct config_run run = {
@@ -32,6 +32,13 @@ static struct config_run run_begin(struct cli *cli)
     };
 
     meta_set_formats(format_rules); /* for the names of blocks */
+    return run;
+}
+
+static struct config_run run_begin(struct cli *cli)
+{
+    struct config_run run = run_new(cli);
+
     config_marks_load(&run);
     return run;
 }
@@ -62,7 +69,30 @@ int cli_config_schema(struct cli *cli, int argc, char **argv)
     return run.failure;
 }
 
-/* --- diff and apply --- */
+int cli_config_unmanaged(struct cli *cli, int argc, char **argv)
+{
+    struct config_run run = run_begin(cli);
+    json_t *items = json_in(run.arena, json_array());
+
+    for (enum config_kind_id kind = 0; kind < CONFIG_KINDS; kind++)
+        config_list(&run, kind, true);
+    if (run.failure)
+        return run.failure;
+    for (size_t i = 0; i < run.objects.count; i++) {
+        const struct config_item *o = run.objects.items[i];
+        const struct config_kind *kind = &config_kinds[o->kind];
+        if (config_mark(&run, o) || (kind->is_configuration && !kind->is_configuration(o->listed)))
+            continue;
+        json_array_append_new(items, json_pack("{s:s, s:s}", "kind", kind->name, "name", o->name));
+        if (!cli->json)
+            printf("%s\n", config_title(&run, o));
+    }
+    if (cli->json)
+        cli_print_json(items);
+    return CLI_OK;
+}
+
+/* --- validate, diff and apply --- */
 
 struct report {
     bool applies;
@@ -81,18 +111,19 @@ static void difference_print(struct arena *a, const json_t *difference, const ch
 
 static void step_report(struct config_run *run, struct report *report, const struct config_item *o)
 {
-    const char *planned = change_words[o->change].planned,
-               *source = json_get_text(config_mark(run, o), "source");
+    const char *planned = change_words[o->change].planned;
     const json_t *difference;
     size_t i;
 
-    if (*source && run->source_is_named && strcmp(source, run->source) != 0)
-        cli_say("warning: %s belonged to the source '%s'", config_title(run, o),
-                config_without_secrets(run, o, source));
+    json_t *warnings = json_array(), *warning;
+    json_array_foreach (o->verdict.warnings, i, warning)
+        if (json_is_string(warning))
+            json_array_append_new(warnings,
+                                  json_string(config_without_secrets(run, o, json_string_value(warning))));
     json_array_append_new(report->changes,
-                          json_pack("{s:s, s:s, s:s, s:O*}", "change", planned, "kind",
+                          json_pack("{s:s, s:s, s:s, s:O*, s:o}", "change", planned, "kind",
                                     config_kinds[o->kind].name, "name", config_shown_name(run, o),
-                                    "differences", o->differences));
+                                    "differences", o->differences, "warnings", warnings));
     if (run->cli->json)
         return;
     printf("%s %s\n", report->applies ? change_words[o->change].done : planned, config_title(run, o));
@@ -112,10 +143,9 @@ static void steps_take(struct config_run *run, struct report *report)
             report->counts[CONFIG_NONE] += o->file != NULL;
             continue;
         }
+        config_warn(run, o, o->verdict.warnings);
         if (report->applies)
             config_write(run, o);
-        else
-            config_warn(run, o, o->warnings);
         if (run->failure)
             return;
         report->counts[o->change]++;
@@ -155,6 +185,8 @@ static int files_run(struct cli *cli, const json_t *paths, bool applies)
     struct config_run run = run_begin(cli);
     struct report report = { .applies = applies, .changes = json_in(run.arena, json_array()) };
 
+    cli_say("plan for %s", cli->url);
+    config_judge_choose(&run, !applies);
     if (run.failure)
         return run.failure;
     config_read(&run, paths);
@@ -166,8 +198,9 @@ static int files_run(struct cli *cli, const json_t *paths, bool applies)
         steps_take(&run, &report);
     mistakes_print(&run);
     if (cli->json)
-        cli_print_json(json_in(run.arena, json_pack("{s:O, s:i, s:O}", "changes", report.changes, "unchanged",
-                                                    report.counts[CONFIG_NONE], "mistakes", run.mistakes)));
+        cli_print_json(json_in(run.arena, json_pack("{s:s, s:O, s:i, s:O}", "server", cli->url, "changes",
+                                                    report.changes, "unchanged", report.counts[CONFIG_NONE],
+                                                    "mistakes", run.mistakes)));
     if (mistakes) {
         cli_say("%zu %s; nothing was changed", mistakes, mistakes == 1 ? "mistake" : "mistakes");
         return CLI_USAGE;
@@ -178,8 +211,8 @@ static int files_run(struct cli *cli, const json_t *paths, bool applies)
     }
     if (!cli->json)
         summary_print(&report);
-    bool differs =
-        report.counts[CONFIG_CREATE] || report.counts[CONFIG_UPDATE] || report.counts[CONFIG_DELETE];
+    bool differs = report.counts[CONFIG_CREATE] || report.counts[CONFIG_UPDATE] ||
+                   report.counts[CONFIG_DELETE] || run.leftovers;
     return differs && !applies ? CLI_DIFFERS : CLI_OK;
 }
 
@@ -208,14 +241,46 @@ static int sign_in_waiting(struct cli *cli)
     return code;
 }
 
-static int files_command(struct cli *cli, bool applies)
+/* NULL: there is no path, and the error is printed. */
+static const json_t *paths_read(struct cli *cli)
 {
     const json_t *paths = json_in(&cli->arena, cli_option_list(cli, "file"));
 
-    if (!json_array_size(paths)) {
-        cli_say("name the configuration with -f: a file, a folder, or - for standard input");
+    if (json_array_size(paths))
+        return paths;
+    cli_say("name the configuration with -f: a file, a folder, or - for standard input");
+    return NULL;
+}
+
+int cli_config_validate(struct cli *cli, int argc, char **argv)
+{
+    const json_t *paths = paths_read(cli);
+    struct config_run run = run_new(cli);
+    int count = 0;
+
+    if (!paths)
         return CLI_USAGE;
-    }
+    run.judge = CONFIG_OFFLINE;
+    config_read(&run, paths);
+    config_plan(&run);
+    mistakes_print(&run);
+    for (size_t i = 0; i < run.objects.count; i++)
+        count += run.objects.items[i]->file != NULL;
+    bool is_valid = json_array_size(run.mistakes) == 0;
+    if (cli->json)
+        cli_print_json(
+            json_in(run.arena, json_pack("{s:i, s:O}", "objects", count, "mistakes", run.mistakes)));
+    else if (is_valid)
+        printf("no mistakes in %d %s\n", count, count == 1 ? "object" : "objects");
+    return is_valid ? CLI_OK : CLI_USAGE;
+}
+
+static int files_command(struct cli *cli, bool applies)
+{
+    const json_t *paths = paths_read(cli);
+
+    if (!paths)
+        return CLI_USAGE;
     if (cli_option(cli, "delete-files") && !cli_option(cli, "prune")) {
         cli_say("--delete-files has an effect only with --prune");
         return CLI_USAGE;

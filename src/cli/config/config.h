@@ -80,23 +80,31 @@ enum config_change {
     CONFIG_CHANGES
 };
 
+struct config_answer {
+    int status;
+    json_t *body, *warnings;
+    const char *etag;
+};
+
 /* An object of the document, of the server, or of both. Values have the form of the document. */
 struct config_item {
     enum config_kind_id kind;
     const char *name;
     /* in the document; NULL if it is not there */
     const struct config_file *file;
-    json_t *written; /* a node of the file */
-    json_t *wanted;  /* with types, secrets and defaults */
-    json_t *secrets; /* the texts that must not be printed */
-    bool faulty;     /* it has a mistake */
+    json_t *written;        /* a node of the file */
+    json_t *wanted;         /* with types, secrets and defaults */
+    json_t *secrets;        /* the texts that must not be printed */
+    bool faulty;            /* it has a mistake */
+    bool has_unknown_value; /* offline: a reference has no value here */
     /* on the server; NULL if it is not there */
     json_t *listed, *current;
     const char *id, *etag;
     /* the plan */
     enum config_change change;
-    json_t *differences; /* [{"key", "from"?, "to"?}], without secrets */
-    json_t *warnings;    /* of the dry run */
+    json_t *differences;          /* [{"key", "from"?, "to"?}], without secrets */
+    struct config_answer verdict; /* of the last check; its status is 0 without one */
+    bool is_given_up;             /* another check would show no further mistake */
     bool ordered;
 };
 
@@ -105,12 +113,23 @@ struct config_items {
     size_t count;
 };
 
+/* Who judges the objects. */
+enum config_judge {
+    CONFIG_DRY_RUNS, /* a cluster of 0.4.0, which sees one object at a time */
+    CONFIG_PLAN,     /* the server, which sees all of them together */
+    CONFIG_PREVIEW,  /* the same for a caller who may only read */
+    CONFIG_OFFLINE,  /* this program */
+};
+
 struct config_run {
     struct cli *cli;
     struct arena *arena;
     int failure; /* the exit code after a request has failed; no request follows then */
+    enum config_judge judge;
     const char *source;
-    bool source_is_named; /* by the user, not after the file */
+    const char *file_name; /* of the first path; "" for a folder, whose name another source may have */
+    int leftovers;         /* objects that have left the files, but stay in force after --prune */
+    bool source_is_named;  /* by the user, not after the file */
     struct config_items objects, steps;
     json_t *positions; /* in `objects`, by "KIND/NAME" */
     json_t *mistakes;  /* [{"file"?, "line"?, "message"}] */
@@ -141,13 +160,9 @@ void config_mistake(struct config_run *run, struct config_item *o, const json_t 
 json_t *config_node_named(json_t *node, const char *text); /* the first with this key or value, or NULL */
 
 /* --- server.c --- */
-struct config_answer {
-    int status;
-    json_t *body, *warnings;
-    const char *etag;
-};
 /* Sets run->failure if there is no answer, or one that says nothing about the request (401, 429, 5xx). */
 struct config_answer config_send(struct config_run *run, struct cli_request request, json_t *body);
+void config_request_failed(struct config_run *run, const char *path, struct config_answer answer);
 json_t *config_get(struct config_run *run, const char *path); /* NULL: run->failure is set */
 void config_marks_load(struct config_run *run);
 const json_t *config_mark(struct config_run *run, const struct config_item *o);
@@ -187,14 +202,37 @@ struct config_target *config_targets(struct config_run *run, const struct config
                                      const json_t *value);
 struct config_item *config_own_storage(struct config_run *run, const struct config_item *o,
                                        const json_t *value);
-void config_order(struct config_run *run);             /* fills run->steps */
-bool config_may_release(const struct config_run *run); /* only administrators can remove a mark */
+void config_order(struct config_run *run); /* fills run->steps */
+void config_reorder(struct config_run *run,
+                    struct config_items order); /* the other steps keep their places */
 void config_plan(struct config_run *run);
 void config_guard(struct config_run *run);
 void config_differences(struct config_run *run, struct config_item *o);
 
+/* --- judge.c --- */
+void config_judge_choose(struct config_run *run, bool accepts_preview);
+/* Sets the verdict of each object. Returns those that the server has put in order. */
+struct config_items config_judge(struct config_run *run, struct config_items objects);
+
+/* --- ownership.c --- */
+bool config_may_release(const struct config_run *run); /* only administrators can remove a mark */
+bool config_may_mark(const struct config_run *run);    /* without writing the object */
+const char *config_next_source(struct config_run *run, const struct config_item *o);
+enum config_change config_mark_change(struct config_run *run, const struct config_item *o);
+void config_leavers_plan(struct config_run *run); /* the objects that have left the files */
+void config_owners_guard(struct config_run *run);
+
 /* --- export.c, apply.c --- */
 json_t *config_export(struct config_run *run);
+/* The requests of one step. A `value` of NULL deletes its object. */
+struct config_writes {
+    struct config_write {
+        struct config_item *object;
+        json_t *value;
+    } items[3];
+    size_t count;
+};
+struct config_writes config_writes_of(struct config_run *run, struct config_item *o);
 void config_write(struct config_run *run, struct config_item *o); /* one step; sets run->failure */
 void config_warn(struct config_run *run, const struct config_item *o, const json_t *warnings);
 

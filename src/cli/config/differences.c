@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lists the keys in which an object differs, for people to read. The dry run has decided that it differs. */
+/* Lists the keys in which an object differs, for people to read. The judge has decided that it differs. */
 #include <string.h>
 
 #include "src/cli/config/config.h"
@@ -31,18 +31,44 @@ static bool node_has_reference(struct arena *a, json_t *node)
     return config_has_reference(json_text(a, json_incref(node)));
 }
 
+/* A value from a reference can be a secret, as the path of a chat's webhook is. A reviewer must still see to
+ * which server or folder it leads. Returns a new reference. */
+static json_t *referenced_value_show(const char *key, json_t *value)
+{
+    const char *text = json_is_string(value) ? json_string_value(value) : "";
+    const char *host = text + strspn(text, "abcdefghijklmnopqrstuvwxyz");
+
+    if (strcmp(key, "path") == 0 || strcmp(key, "bucket") == 0)
+        return json_incref(value);
+    if (strncmp(host, "://", strlen("://")) != 0 || strchr(host, '@'))
+        return json_string("***");
+    host += strlen("://");
+    const char *rest = host + strcspn(host, "/?#");
+    return json_sprintf("%.*s%s", (int)(rest - text), text, *rest ? "/***" : "");
+}
+
+static json_t *value_show(struct comparison *c, struct compared at, json_t *value)
+{
+    if (!value)
+        return NULL;
+    if (config_is_secret(c->object, at.key) && (json_is_string(at.from) || json_is_string(at.to)))
+        return json_string("***");
+    if (node_has_reference(c->run->arena, at.written))
+        return referenced_value_show(at.key, value);
+    return json_incref(value);
+}
+
 static void difference_add(struct comparison *c, struct compared at)
 {
-    json_t *difference = json_pack("{s:s}", "key", *at.path ? at.path : c->object->name);
-    bool is_secret =
-        config_is_secret(c->object, at.key) && (json_is_string(at.from) || json_is_string(at.to));
-    bool is_hidden = is_secret || node_has_reference(c->run->arena, at.written);
+    const char *key = *at.path ? at.path : c->object->name;
+    bool are_secrets =
+        config_is_secret(c->object, at.key) && json_is_string(at.from) && json_is_string(at.to);
 
-    if (at.from)
-        json_object_set_new(difference, "from", is_hidden ? json_string("***") : json_incref(at.from));
-    if (at.to)
-        json_object_set_new(difference, "to", is_hidden ? json_string("***") : json_incref(at.to));
-    json_array_append_new(c->object->differences, difference);
+    if (are_secrets && c->run->judge == CONFIG_PREVIEW)
+        return;
+    json_array_append_new(c->object->differences,
+                          json_pack("{s:s, s:o*, s:o*}", "key", key, "from", value_show(c, at, at.from), "to",
+                                    value_show(c, at, at.to)));
 }
 
 static void values_compare(struct comparison *c, struct compared at);

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "pantera/base/limits.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 #include "src/cli/config/config.h"
@@ -48,7 +49,7 @@ static bool item_identify(struct config_run *run, struct config_item *item)
     struct why why = { "" };
 
     config_understand(run, item);
-    if (item->faulty || !item->wanted)
+    if (item->faulty || item->has_unknown_value || !item->wanted)
         return false;
     const char *name = config_kinds[item->kind].identify(run->arena, item->wanted, &why);
     if (name)
@@ -296,11 +297,14 @@ void config_read(struct config_run *run, const json_t *paths)
 
     run->source_is_named = source != NULL;
     run->source = source ? source : source_after_path(run->arena, first);
+    run->file_name = has_document_suffix(run->arena, first) ? source_after_path(run->arena, first) : "";
     json_array_foreach (paths, i, path)
         if (strcmp(json_string_value(path), "-") == 0)
             file_read(&reader, "-");
         else
             path_read(&reader, json_string_value(path), true);
+    if (!*run->source || strlen(run->source) > LIMIT_PATH)
+        config_mistake_at(run, first, 0, "'source' must be a short name");
     if (!reader.has_section && !json_array_size(run->mistakes))
         config_mistake_at(run, first, 0,
                           "it has no configuration; expected YAML or JSON with keys such as 'repositories'");

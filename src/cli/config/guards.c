@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Checks of the plan as a whole, which the dry run of a single object cannot make. */
+/* Refuses plans that the server would accept, but whose effect the author cannot want. */
 #include <string.h>
 
 #include "pantera/auth/loss.h"
@@ -116,7 +116,7 @@ static void access_guard(struct config_run *run)
     }
 }
 
-/* --- new objects that contradict other parts of the document --- */
+/* --- contradictions, for judges that see one object at a time --- */
 
 static const json_t *wanted_of(struct config_run *run, enum config_kind_id kind, const char *name)
 {
@@ -144,17 +144,21 @@ static void creation_guard(struct config_run *run, struct config_item *o)
         config_mistake(run, o, NULL, "a service account has the same name");
     json_int_t least =
         json_integer_value(json_object_get(wanted_of(run, CONFIG_SETTING, "password"), "min_length"));
-    if (character_count(json_get_text(o->wanted, CONFIG_PASSWORD)) < least)
+    if (json_object_get(o->wanted, CONFIG_PASSWORD) &&
+        character_count(json_get_text(o->wanted, CONFIG_PASSWORD)) < least)
         config_mistake(run, o, json_object_get(o->written, CONFIG_PASSWORD),
                        "the password is shorter than settings.password.min_length");
 }
 
 void config_guard(struct config_run *run)
 {
-    for (size_t i = 0; i < run->steps.count; i++)
+    bool sees_single_objects = run->judge == CONFIG_DRY_RUNS || run->judge == CONFIG_OFFLINE;
+
+    for (size_t i = 0; sees_single_objects && i < run->steps.count; i++)
         if (run->steps.items[i]->change == CONFIG_CREATE)
             creation_guard(run, run->steps.items[i]);
     for (enum config_kind_id kind = 0; kind < CONFIG_KINDS; kind++)
         deletions_guard(run, kind);
-    access_guard(run);
+    if (run->caller)
+        access_guard(run);
 }

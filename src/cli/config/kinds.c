@@ -123,6 +123,12 @@ static bool user_is_configuration(const json_t *listed)
 static void account_prepare(struct config_run *run, struct config_item *o)
 {
     order_ignore(o, "roles");
+    /* Disabling an account is an emergency measure, which the next unrelated apply must not undo. */
+    if (json_is_false(json_object_get(o->current, "enabled")) && !json_object_get(o->written, "enabled")) {
+        json_object_set_new(o->wanted, "enabled", json_false());
+        cli_say("warning: %s stays disabled; write 'enabled: false' or 'enabled: true'",
+                config_title(run, o));
+    }
 }
 
 static void user_prepare(struct config_run *run, struct config_item *o)
@@ -130,7 +136,7 @@ static void user_prepare(struct config_run *run, struct config_item *o)
     account_prepare(run, o);
     if (o->current) {
         json_object_del(o->wanted, "must_change_password");
-    } else if (!json_object_get(o->written, CONFIG_PASSWORD) && !o->faulty) {
+    } else if (!json_object_get(o->written, CONFIG_PASSWORD) && !o->faulty && run->judge != CONFIG_OFFLINE) {
         config_mistake(run, o, NULL, "a new user needs '" CONFIG_PASSWORD "', such as \"${FIRST_PASSWORD}\"");
     }
 }

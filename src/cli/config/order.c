@@ -140,3 +140,14 @@ void config_order(struct config_run *run)
     while (deletions.count)
         config_items_add(run->arena, &run->steps, deletions.items[--deletions.count]);
 }
+
+void config_reorder(struct config_run *run, struct config_items order)
+{
+    size_t next = 0;
+
+    for (size_t i = 0; i < order.count; i++)
+        order.items[i]->ordered = false;
+    for (size_t i = 0; i < run->steps.count && next < order.count; i++)
+        if (!run->steps.items[i]->ordered)
+            run->steps.items[i] = order.items[next++];
+}

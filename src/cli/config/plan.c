@@ -1,48 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Decides what happens to each object, and lets the server check that in dry runs. Writes nothing. */
+/* Decides what happens to each object, and reports what the judge refuses. Writes nothing. */
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
 #include "src/cli/config/config.h"
-
-enum { OPTIONAL_ASSUMPTIONS_BYTES = 6000 }; /* proxies limit a header to 8 KiB */
-
-/* --- dry runs --- */
-
-/* The header that names what earlier steps will have created, or NULL. */
-static const char *assumptions_header(struct config_run *run, const struct config_item *o)
-{
-    struct strbuf header = strbuf_in(run->arena);
-
-    for (const struct config_target *t = config_targets(run, o, o->wanted); t->object; t++) {
-        const struct config_item *other = t->object;
-        if (other->listed || !other->file ||
-            (t->link->optional && header.length > OPTIONAL_ASSUMPTIONS_BYTES))
-            continue;
-        const char *name = other->kind == CONFIG_OWN_STORAGE ? path_file_name(other->name) : other->name;
-        const char *type = other->kind == CONFIG_REPOSITORY ? json_get_text(other->wanted, "type") : NULL;
-        if (!type || *type)
-            cli_assume(&header, config_kinds[t->link->to].name, name, type);
-    }
-    return header.length ? header.text : NULL;
-}
-
-static struct config_answer dry_run(struct config_run *run, const struct config_item *o, json_t *value)
-{
-    struct cli_request request = config_request(run, o, value, true);
-
-    /* The storage of a repository that does not exist yet has no address. Global storages have the same
-     * rules. */
-    if (o->kind == CONFIG_OWN_STORAGE &&
-        !config_find_or_add(run, CONFIG_REPOSITORY, config_owner_name(run, o))->listed)
-        request.path =
-            cli_path(run->cli, "storages", text_replace(run->arena, o->name, "/", " of "), "?dry_run=true");
-    request.headers[1] = assumptions_header(run, o);
-    return config_send(run, request, config_body(run, o, value));
-}
 
 static bool changes_nothing(struct config_answer answer)
 {
@@ -113,27 +76,58 @@ static bool value_is_whole(const json_t *value, json_t *node)
     return whole;
 }
 
-/* The server names one mistake at a time, so this asks again without the key that has it. */
-static void refusals_report(struct config_run *run, struct config_item *o, struct config_answer answer)
+/* True if the refusal of `o` may only follow from a mistake in a new object that it names. */
+static bool lacks_faulty_target(struct config_run *run, const struct config_item *o)
 {
-    json_t *rest = json_in(run->arena, json_copy(o->wanted));
+    for (const struct config_target *t = config_targets(run, o, o->wanted); t->object; t++)
+        if (t->object->faulty && !t->object->listed && t->object->verdict.status != 200)
+            return true;
+    return false;
+}
 
-    while (answer.status != 200 && !run->failure) {
-        struct culprit culprit = culprit_of(run, o, answer.body);
-        bool is_news = culprit.key && value_is_whole(json_object_get(rest, culprit.key),
-                                                     json_object_get(o->written, culprit.key));
-        const char *message = config_without_secrets(run, o, json_get_text(answer.body, "message"));
-        if (is_news || !o->faulty)
-            config_mistake(run, o, culprit.node, "%s", *message ? message : "the server refuses it");
-        if (!culprit.key || json_object_del(rest, culprit.key) != 0)
-            return;
-        answer = dry_run(run, o, rest);
+/* The judge names one mistake at a time. True: the key with this one is removed, so ask again. */
+static bool refusal_report(struct config_run *run, struct config_item *o)
+{
+    const char *message = config_without_secrets(run, o, json_get_text(o->verdict.body, "message"));
+
+    if (o->change == CONFIG_DELETE) {
+        if (o->kind == CONFIG_REPOSITORY && strstr(message, "is not empty"))
+            config_mistake(run, o, NULL,
+                           "it has files, so --prune deletes it only together with --delete-files");
+        else
+            config_mistake(run, o, NULL, "--prune cannot delete it: %s", message);
+        return false;
     }
+    struct culprit culprit = culprit_of(run, o, o->verdict.body);
+    bool is_news = culprit.key && value_is_whole(json_object_get(o->wanted, culprit.key),
+                                                 json_object_get(o->written, culprit.key));
+    if (is_news || !o->faulty)
+        config_mistake(run, o, culprit.node, "%s", *message ? message : "the server refuses it");
+    return culprit.key && json_object_del(o->wanted, culprit.key) == 0;
+}
+
+/* True: another check can show further mistakes. */
+static bool refusals_report(struct config_run *run, struct config_items checked)
+{
+    bool may_have_more = false;
+
+    for (size_t i = 0; i < checked.count && !run->failure; i++) {
+        struct config_item *o = checked.items[i];
+        if (o->verdict.status == 200 || o->is_given_up)
+            continue;
+        if (lacks_faulty_target(run, o))
+            o->faulty = true;
+        else if (refusal_report(run, o))
+            may_have_more = true;
+        else
+            o->is_given_up = true;
+    }
+    return may_have_more;
 }
 
 /* --- the objects of the document --- */
 
-/* False: a dry run would only repeat a mistake. */
+/* False: the judge would only repeat a mistake. */
 static bool targets_check(struct config_run *run, struct config_item *o)
 {
     bool usable = true;
@@ -155,114 +149,71 @@ static bool targets_check(struct config_run *run, struct config_item *o)
 /* Only the server knows the defaults of settings. Leaves out the keys that have theirs already. */
 static void unset_settings_drop(struct config_run *run, struct config_item *o)
 {
+    struct config_items resets = { 0 };
     const char *key;
     json_t *value;
-    void *next;
 
-    json_object_foreach_safe (o->wanted, next, key, value)
-        if (json_is_null(value) &&
-            changes_nothing(dry_run(run, o, json_in(run->arena, json_pack("{s:n}", key))))) {
+    json_object_foreach (o->wanted, key, value)
+        if (json_is_null(value)) {
+            struct config_item reset = { .kind = o->kind, .name = o->name, .change = CONFIG_UPDATE };
+            reset.wanted = json_in(run->arena, json_pack("{s:n}", key));
+            config_items_add(run->arena, &resets, arena_memdup(run->arena, &reset, sizeof reset));
+        }
+    config_judge(run, resets);
+    for (size_t i = 0; i < resets.count; i++)
+        if (changes_nothing(resets.items[i]->verdict)) {
+            key = json_object_iter_key(json_object_iter(resets.items[i]->wanted));
             json_object_del(o->current, key);
             json_object_del(o->wanted, key);
         }
 }
 
-static bool has_our_mark(struct config_run *run, const struct config_item *o)
+/* Sets the change that the values suggest. True: the judge must see it. */
+static bool change_propose(struct config_run *run, struct config_item *o)
 {
-    return strcmp(json_get_text(config_mark(run, o), "source"), run->source) == 0;
-}
-
-bool config_may_release(const struct config_run *run)
-{
-    return texts_have(json_get_nested(run->caller, "permissions.api_admin_permissions"), "admin");
-}
-
-static enum config_change mark_change(struct config_run *run, const struct config_item *o)
-{
-    if (!o->file)
-        return config_may_release(run) ? CONFIG_RELEASE : CONFIG_NONE;
-    bool keeps_mark = config_mark(run, o) && (!run->source_is_named || has_our_mark(run, o));
-    return keeps_mark || config_kinds[o->kind].immutable ? CONFIG_NONE : CONFIG_ADOPT;
-}
-
-static void write_plan(struct config_run *run, struct config_item *o)
-{
-    o->change = mark_change(run, o);
-    if (o->change == CONFIG_NONE && json_equal(o->wanted, o->current))
-        return;
-    if (!json_equal(o->wanted, o->current) && !targets_check(run, o))
-        return;
-    struct config_answer answer = dry_run(run, o, o->wanted);
-    refusals_report(run, o, answer);
-    if (o->faulty || json_equal(o->wanted, o->current) || (o->listed && changes_nothing(answer)))
-        return;
+    if (!o->wanted)
+        return o->change == CONFIG_DELETE;
+    if (json_equal(o->wanted, o->current)) {
+        o->change = config_mark_change(run, o);
+        return o->change == CONFIG_ADOPT;
+    }
+    if (!targets_check(run, o))
+        return false;
     o->change = o->listed ? CONFIG_UPDATE : CONFIG_CREATE;
-    o->warnings = answer.warnings;
+    return true;
+}
+
+/* Values can differ in their spelling alone, which only the judge knows. */
+static void change_settle(struct config_run *run, struct config_item *o)
+{
+    if (o->change != CONFIG_CREATE && o->change != CONFIG_UPDATE)
+        return;
+    if (o->faulty || (o->listed && changes_nothing(o->verdict))) {
+        o->change = config_mark_change(run, o);
+        o->verdict.warnings = NULL;
+        return;
+    }
     if (o->kind == CONFIG_SETTING)
         unset_settings_drop(run, o);
     config_differences(run, o);
 }
 
-/* --- the objects that have left the document --- */
-
-static void prune_choose(struct config_run *run)
-{
-    const char *key;
-    json_t *mark;
-
-    json_object_foreach (run->marks, key, mark)
-        for (enum config_kind_id kind = 0; kind < CONFIG_KINDS; kind++)
-            if (strcmp(json_get_text(mark, "kind"), config_kinds[kind].name) == 0 &&
-                strcmp(json_get_text(mark, "source"), run->source) == 0)
-                config_list(run, kind, true);
-    for (size_t i = 0; i < run->objects.count; i++) {
-        struct config_item *o = run->objects.items[i];
-        if (o->file || !o->listed || !has_our_mark(run, o))
-            continue;
-        o->change = mark_change(run, o);
-        if (o->kind == CONFIG_SETTING)
-            o->wanted = config_defaults(run, o);
-        else if (json_is_true(json_object_get(config_mark(run, o), "made")))
-            o->change = CONFIG_DELETE;
-    }
-}
-
-static void deletion_plan(struct config_run *run, struct config_item *o)
-{
-    struct config_answer answer = dry_run(run, o, NULL);
-    const char *message = json_get_text(answer.body, "message");
-    bool is_storage = o->kind == CONFIG_STORAGE || o->kind == CONFIG_OWN_STORAGE;
-
-    /* Earlier steps may free a storage; guards.c finds the repositories that would still use it. */
-    if (answer.status == 200 || (answer.status == 409 && is_storage))
-        return;
-    if (o->kind == CONFIG_REPOSITORY && strstr(message, "is not empty"))
-        config_mistake(run, o, NULL, "it has files, so --prune deletes it only together with --delete-files");
-    else
-        config_mistake(run, o, NULL, "--prune cannot delete it: %s", message);
-}
-
 void config_plan(struct config_run *run)
 {
-    bool prunes = cli_option(run->cli, "prune") != NULL;
+    struct config_items checked = { 0 };
 
-    run->caller = config_get(run, "/auth/me");
-    /* Two teams can have files of the same name. A file with a mistake can hide objects that must stay. */
-    if (prunes && !run->source_is_named)
-        config_mistake_at(run, NULL, 0,
-                          arena_printf(run->arena,
-                                       "--prune needs the name of this configuration: add 'source: NAME' or "
-                                       "--source NAME. Without one, these files mark their objects with '%s'",
-                                       run->source));
-    else if (prunes && !json_array_size(run->mistakes))
-        prune_choose(run);
+    if (run->judge == CONFIG_PLAN || run->judge == CONFIG_DRY_RUNS)
+        run->caller = config_get(run, "/auth/me");
+    config_leavers_plan(run);
     config_order(run);
-    for (size_t i = 0; i < run->steps.count && !run->failure; i++) {
-        struct config_item *o = run->steps.items[i];
-        if (o->change == CONFIG_DELETE)
-            deletion_plan(run, o);
-        else if (o->wanted)
-            write_plan(run, o);
-    }
+    for (size_t i = 0; i < run->steps.count && !run->failure; i++)
+        if (change_propose(run, run->steps.items[i]))
+            config_items_add(run->arena, &checked, run->steps.items[i]);
+    config_reorder(run, config_judge(run, checked));
+    while (refusals_report(run, checked))
+        config_judge(run, checked);
+    for (size_t i = 0; i < checked.count && !run->failure; i++)
+        change_settle(run, checked.items[i]);
+    config_owners_guard(run);
     config_guard(run);
 }

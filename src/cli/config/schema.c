@@ -2,6 +2,7 @@
 /* Makes the JSON Schemas of the document from the server's OpenAPI document and its types of repositories. */
 #include <string.h>
 
+#include "pantera/api/offline.h"
 #include "pantera/base/typed.h"
 #include "src/cli/config/config.h"
 
@@ -17,6 +18,8 @@ bool config_schema_allows(const json_t *schema, const char *type)
 
 static json_t *openapi_at(struct config_run *run, const char *pointer)
 {
+    if (!run->openapi && run->judge == CONFIG_OFFLINE)
+        run->openapi = json_in(run->arena, api_description());
     if (!run->openapi)
         run->openapi = config_get(run, "/openapi.json");
     json_t *at = run->openapi;
@@ -172,16 +175,25 @@ static void fields_add(json_t *schema, const json_t *fields, const json_t *gener
 
 static json_t *repository_types(struct config_run *run)
 {
+    if (!json_object_get(run->schemas, "types") && run->judge == CONFIG_OFFLINE)
+        json_object_update_new(run->schemas, api_repository_types());
     if (!json_object_get(run->schemas, "types"))
         json_object_update(run->schemas, config_get(run, "/repository-types"));
     return json_object_get(run->schemas, "types");
+}
+
+static const json_t *type_describe(struct config_run *run, const char *type)
+{
+    if (run->judge == CONFIG_OFFLINE)
+        return json_in(run->arena, api_repository_type_describe(type, true));
+    return config_get(run, cli_path(run->cli, "repository-types", type, "?all=true"));
 }
 
 static json_t *repository_schema(struct config_run *run, const char *type)
 {
     if (!texts_have(repository_types(run), type))
         return NULL;
-    const json_t *described = config_get(run, cli_path(run->cli, "repository-types", type, "?all=true"));
+    const json_t *described = type_describe(run, type);
     const json_t *general = json_object_get(kind_schema(run, &config_kinds[CONFIG_REPOSITORY]), "properties");
     json_t *schema = json_in(run->arena, closed_schema_new());
 

@@ -5,7 +5,7 @@
 #include "pantera/base/strbuf.h"
 #include "src/cli/config/config.h"
 
-static void request_failed(struct config_run *run, const char *path, struct config_answer answer)
+void config_request_failed(struct config_run *run, const char *path, struct config_answer answer)
 {
     if (run->failure)
         return;
@@ -23,7 +23,7 @@ struct config_answer config_send(struct config_run *run, struct cli_request requ
     json_t *received = json_in(run->arena, cli_send(run->cli, &request));
     struct config_answer answer = { request.status, received, request.warnings, request.etag };
     if (!answer.status || answer.status == 401 || answer.status == 429 || answer.status >= 500)
-        request_failed(run, request.path, answer);
+        config_request_failed(run, request.path, answer);
     return answer;
 }
 
@@ -36,7 +36,7 @@ static struct config_answer get_tolerating(struct config_run *run, const char *p
     if (answer.status == 200 && answer.body)
         return answer;
     if (answer.status != tolerated)
-        request_failed(run, path, answer);
+        config_request_failed(run, path, answer);
     return (struct config_answer){ .status = answer.status };
 }
 
@@ -150,6 +150,8 @@ bool config_list(struct config_run *run, enum config_kind_id kind, bool needed)
 {
     int *status = &run->list_status[kind], tolerated = needed ? 0 : 403;
 
+    if (run->judge == CONFIG_OFFLINE) /* nothing is known about the server */
+        return needed;
     if (*status == 200 || (*status && !needed))
         return *status == 200;
     if (kind == CONFIG_SETTING)

@@ -10,6 +10,9 @@
 #include "pantera/base/typed.h"
 #include "src/cli/config/config.h"
 
+/* Stands for a secret that a check does not have. It is base64, and long enough for every password policy. */
+#define SECRET_STAND_IN "ThisTextStandsForAValueThatTheCheckOfAPullRequestDoesNotHave0042"
+
 struct value_place {
     const char *key; /* of the value, or of the list that has it */
     json_t *node;
@@ -130,6 +133,17 @@ static json_t *scalar_read(struct config_run *run, struct config_item *o, struct
     struct why why;
 
     enum err e = config_expand(run, o, written, &text, &why);
+    bool needs_secrets = run->judge == CONFIG_PLAN || run->judge == CONFIG_DRY_RUNS;
+    if (is_secret && !needs_secrets && o->kind == CONFIG_WEBHOOK && e != ERR_BAD_REQUEST)
+        return NULL; /* a webhook keeps its own */
+    if (is_secret && !needs_secrets && e == ERR_NOT_FOUND && !config_schema_allows(at.schema, "boolean"))
+        return json_string(SECRET_STAND_IN);
+    if (e == ERR_NOT_FOUND && run->judge == CONFIG_OFFLINE) {
+        cli_say("%s:%d: note: %s, so only the keys and types of this object are checked", o->file->path,
+                place.line, why.text);
+        o->has_unknown_value = true;
+        return NULL;
+    }
     bool can_keep =
         e == ERR_NOT_FOUND && is_secret && o->current && (at.current || config_kinds[o->kind].unseen_secret);
     if (can_keep && cli_option(run->cli, "keep-secrets"))

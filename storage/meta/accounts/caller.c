@@ -44,7 +44,7 @@ const char *caller_hidden(struct txn *t, const json_t *args, const char *const *
     const char *by = arg_text(args, "by"), **roles;
     unsigned role_count;
 
-    if (!by || !hidden_from || !count)
+    if (!by || !hidden_from || !count || txn_is_preview(t))
         return NULL;
     roles = roles_of(t, by, &role_count);
     return hidden_from((const char *const *)roles, role_count, repos, count);

@@ -428,6 +428,7 @@ enum err op_repo_move(struct txn *t, const json_t *args, json_t **ret_result, st
     members_rename(t, name, new_name);
     project_repo_renamed(t, name, new_name);
     webhooks_rename(t, name, new_name);
+    marks_rename(t, name, new_name);
     return OK;
 }
 

@@ -31,6 +31,18 @@ bool store_usage_get(struct meta_reader *r, const char *store, struct store_usag
     return is_counted;
 }
 
+struct store_usage repository_usage_get(struct meta_reader *r, int64_t repo_id)
+{
+    struct sql *q = sql_read(r, "SELECT artifact_count, bytes FROM repository_stats WHERE repo_id = ?");
+    struct store_usage usage = { 0 };
+
+    sql_bind(q, "i", repo_id);
+    if (sql_row(q))
+        usage = (struct store_usage){ .files = sql_int(q, 0), .bytes = sql_int(q, 1) };
+    sql_end(q);
+    return usage;
+}
+
 bool repository_has_files(struct meta_reader *r, int64_t repo_id)
 {
     struct sql *q = sql_read(r, "SELECT 1 FROM artifact WHERE repo_id = ?1 UNION ALL "

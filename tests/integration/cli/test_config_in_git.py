@@ -31,7 +31,7 @@ class Between(http.server.BaseHTTPRequestHandler):
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         status, data, etag = 403, b"", None
         if self.path.startswith("/api/v1/"):
-            writes = self.command != "GET" and "dry_run" not in self.path and "/auth/" not in self.path
+            writes = self.command != "GET" and not re.search("dry_run|/auth/|/config/plan", self.path)
             status = 503
             if not writes or self.server.on_write():
                 node = self.server.node
@@ -222,7 +222,7 @@ def test_the_schema_has_the_keys_of_storages_and_remotes(full):
 
 
 def test_the_example_of_the_guide(site):
-    page = pathlib.Path(ROOT, "docs/guide/config-in-git.md").read_text(encoding="utf-8")
+    page = pathlib.Path(ROOT, "docs/guide/config-document.md").read_text(encoding="utf-8")
     example = re.search(r"```yaml\n(.*?)```", page, re.S)[1].replace(
         "https://npm.vendor.example", "${SERVER}"
     )
@@ -263,9 +263,9 @@ users:
   new: {}  # initial_password
   unset: {initial_password: "${UNSET}"}  # UNSET is not set
   empty: {initial_password: "${EMPTY}"}  # EMPTY is empty
-  twin: {initial_password: "${SECRET}"}  # the same name
+  twin: {initial_password: "${SECRET}"}
 service_accounts:
-  twin:
+  twin:  # the name of a person
   tagged: {description: !vault abc}  # tags are not supported
 blocks:
   - {package: "npm:a", reason: r, expires: 30d}  # a duration would begin again
@@ -304,10 +304,11 @@ def test_each_mistake_has_its_line(full):
         ("- roles\n", "expected a mapping"),
         ("# nothing\n", "it has no configuration"),
         ("roles: {a: {<<: text}}", "'<<' takes a mapping"),
+        ("x-a: &a {}\nroles:\n  a: {<<: *a, <<: *a}", "a.yaml:3: a mapping can have only one '<<'; write"),
         ("source: a\nroles: {}\n---\nsource: b\n", "a.yaml:4: another document has the source 'a'"),
         ("repositories: {inner: {type: npm-group, members: [all]}}", "inner -> all -> inner"),
-        ("repositories: {p: {type: npm}}\nsettings: {prefixes: [p]}", "also in settings.prefixes"),
-        ("users: {u: {initial_password: '${SECRET}'}}\nsettings: {password: {min_length: 60}}", "shorter"),
+        ("repositories: {p: {type: npm}}\nsettings: {prefixes: [p]}", "is a global prefix"),
+        ("users: {u: {initial_password: '${SECRET}'}}\nsettings: {password: {min_length: 60}}", "fewer"),
         ("roles: {a: {permissions: {own: ['${SECRET}']}}}", "unknown action '***'"),
         ("repositories: {a: {type: npm, storage: '${SECRET}'}}", "the storage *** is neither"),
         (f"users: {{a: {{initial_password:{SECRET}}}}}", "a colon and a space after 'initial_password'"),
@@ -413,7 +414,7 @@ repositories: {own: {type: npm}, proxy: {type: npm-proxy, remotes: [{url: "${SER
 blocks: [{package: "pkg:pypi/Left_Pad@1.10", reason: other}]
 exemptions: [{package: "@acme/*", repo: proxy, reason: other}]
 roles: {team: {}, no: {}}
-users: {007: {initial_password: "${SECRET}"}}
+users: {007: {enabled: true, initial_password: "${SECRET}"}}
 service_accounts: {ci: {}}
 providers: {oidc: {config: {issuer: "${SERVER}", client-id: a, redirect-uri: "${SERVER}"}}}
 trust_rules:

@@ -78,20 +78,20 @@ def test_caches_and_deleted_repositories_keep_no_storage(site):
 def test_pruning_names_the_way_out(site, tmp_path):
     cli, path = site.cli(), tmp_path / "config.json"
 
-    def apply(name):
+    def apply(name, *options):
         path.write_text(json.dumps({"source": "team", "storages": {name: folder(site, name)},
                                     "repositories": {"libs": {"type": "file", "storage": name}}}))
-        process = cli.start("config", "apply", "-f", str(path), "--prune")
+        process = cli.start("config", "apply", "-f", str(path), *options)
         return process.communicate()[1], process.returncode
 
     assert apply("old")[1] == 0
     site.admin.put("/libs/a", b"a")
-    said, code = apply("new")
-    assert code == 1
+    said, code = apply("new", "--prune")
+    assert code == 2
     assert "only copy" in said
-    assert "repo relocate libs new" in said
+    assert "repo relocate libs new" in apply("new")[0]
     cli("repo", "relocate", "libs", "new")
-    assert apply("new")[1] == 0
+    assert apply("new", "--prune")[1] == 0
     assert "old" not in usage(site)
 
 

@@ -14,5 +14,7 @@ struct store_usage {
 bool store_usage_get(struct meta_reader *r, const char *store, struct store_usage *ret);
 /* True if the repository has a file in any store. */
 bool repository_has_files(struct meta_reader *r, int64_t repo_id);
+/* As the dashboard counts them: without indexes and restorable files. */
+struct store_usage repository_usage_get(struct meta_reader *r, int64_t repo_id);
 
 #endif

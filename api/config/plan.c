@@ -1,0 +1,151 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* POST /config/plan: tries steps on a draft, where each one sees the earlier ones. A refused step is tried
+ * again after the others, because it may need a later one: the new administrator must come before the old one
+ * goes. The loop serves other requests between any two steps. */
+#include "api/config/plan.h"
+
+#include <stdatomic.h>
+
+#include "pantera/base/json.h"
+#include "pantera/base/release.h"
+#include "pantera/base/work.h"
+#include "pantera/http/tether.h"
+
+enum { ROUNDS_MOST = 8, DRAFTS_MOST = 16 };
+
+static atomic_int open_drafts;
+
+struct plan {
+    struct work work;
+    struct worker *worker;
+    struct http_request *req; /* NULL: the client has gone, and with it the JSON below */
+    struct meta_draft *draft;
+    struct why why; /* why there is no draft */
+    bool is_preview;
+    json_t *steps, *answers;
+    json_t *order; /* the positions of the accepted steps */
+    size_t position, accepted_before_round;
+    unsigned round;
+};
+
+static json_int_t answer_status(const json_t *answer)
+{
+    return json_integer_value(json_object_get(answer, "status"));
+}
+
+/* The requests of a step succeed or fail together. Returns the last answer. */
+static json_t *step_try(struct plan *plan, const json_t *requests)
+{
+    json_t *answer = NULL, *request;
+    size_t i;
+
+    meta_draft_begin(plan->draft);
+    json_array_foreach (requests, i, request) {
+        json_decref(answer);
+        answer = trial_run(plan->req, plan->draft, plan->is_preview, request);
+        if (answer_status(answer) != 200)
+            break;
+    }
+    meta_draft_end(plan->draft, answer_status(answer) == 200);
+    return answer;
+}
+
+static void step_take(struct plan *plan)
+{
+    json_t *answer = step_try(plan, json_array_get(plan->steps, plan->position));
+
+    if (answer_status(answer) == 200)
+        json_array_append_new(plan->order, json_integer((json_int_t)plan->position));
+    if (plan->round == 0)
+        json_array_append(plan->answers, answer);
+    else if (answer_status(answer) !=
+             412) /* a later step has changed the object; the first reason says more */
+        json_array_set(plan->answers, plan->position, answer);
+    json_decref(answer);
+    plan->position++;
+}
+
+/* Moves to the next step that is not accepted yet. False: trying again would not help. */
+static bool step_find(struct plan *plan)
+{
+    for (; plan->round < ROUNDS_MOST; plan->round++) {
+        for (; plan->position < json_array_size(plan->steps); plan->position++)
+            if (answer_status(json_array_get(plan->answers, plan->position)) != 200)
+                return true;
+        if (json_array_size(plan->order) == plan->accepted_before_round)
+            return false;
+        plan->accepted_before_round = json_array_size(plan->order);
+        plan->position = 0;
+    }
+    return false;
+}
+
+/* Runs on the pool before each step. Later calls only give the loop a turn, in a way that a stopping node
+ * waits for. */
+static void draft_prepare(struct work *work)
+{
+    struct plan *plan = container_of(work, struct plan, work);
+
+    if (!plan->draft)
+        plan->draft = meta_draft_open(cluster_data_dir(plan->worker->cluster), plan->is_preview, &plan->why);
+}
+
+static void plan_continue(struct work *work)
+{
+    struct plan *plan = container_of(work, struct plan, work);
+
+    if (plan->req && plan->draft && step_find(plan)) {
+        step_take(plan);
+        work_submit(work, &plan->worker->loop, draft_prepare, plan_continue);
+        return;
+    }
+    if (plan->req && plan->draft)
+        reply_json(plan->req, 200,
+                   json_pack("{s:b, s:O, s:O}", "preview", plan->is_preview, "answers", plan->answers,
+                             "order", plan->order));
+    else if (plan->req)
+        reply_fail(plan->req, ERR_IO, &plan->why);
+    meta_draft_close(plan->draft);
+    atomic_fetch_sub(&open_drafts, 1);
+    tether_free(plan);
+}
+
+void config_plan_post(struct http_request *req)
+{
+    struct worker *worker = worker_of(req);
+    json_t *steps = json_object_get(req->call->body, "steps");
+    bool is_preview = json_flag_at(req->call->body, "preview") && caller_gets_preview(req->principal);
+    struct why why;
+
+    if (meta_reader_schema(worker->reader) < V0_5) { /* an older leader has other rules than this node */
+        reply_refuse(
+            req, fail(&why, ERR_CONFLICT, "plans need the cluster version 0.5.0; finish the upgrade first"),
+            &why);
+        return;
+    }
+    if (!json_array_size(steps)) {
+        reply_json(req, 200, json_pack("{s:b, s:[], s:[]}", "preview", is_preview, "answers", "order"));
+        return;
+    }
+    if (!is_preview && !may_change_objects(req->principal)) {
+        fail(&why, ERR_FORBIDDEN,
+             "no permission: you can change no object; a preview needs 'read' in 'api_config_permissions'");
+        reply_refuse(req, ERR_FORBIDDEN, &why);
+        return;
+    }
+    if (atomic_fetch_add(&open_drafts, 1) >= DRAFTS_MOST) {
+        atomic_fetch_sub(&open_drafts, 1);
+        reply_fail_text(req, ERR_UNAVAILABLE, "this node is checking too many plans; try again");
+        return;
+    }
+    struct plan *plan = tether_new(sizeof *plan);
+    *plan = (struct plan){
+        .worker = worker,
+        .is_preview = is_preview,
+        .steps = steps,
+        .answers = json_in(&req->arena, json_array()),
+        .order = json_in(&req->arena, json_array()),
+    };
+    tether_tie(plan, req, &plan->req);
+    work_submit_to(WORK_SEARCHES, &plan->work, &worker->loop, draft_prepare, plan_continue);
+}

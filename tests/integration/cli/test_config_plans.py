@@ -1,0 +1,324 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`pantera config`: plans as a whole, sources as owners, and checks without powerful secrets."""
+
+import json
+import os
+import random
+import select
+import socket
+
+import pytest
+from test_config_in_git import DIFFERS, EVERY_KIND, MISTAKES, SECRET, Site, between, full, new_site, site
+
+from command_line import OK, UNAVAILABLE, USAGE, Cli
+from job_issuer import Issuer, trust_rule
+from pantera import PASSWORD, binary
+from upgrades import RELEASES, replace, run_release
+
+__all__ = ["between", "full", "new_site", "site"]
+
+CONFIG_READER = {"api_config_permissions": ["read"]}
+READER_OF_KINDS = {"*": ["read"]} | {
+    f"api_{kind}_permissions": ["read"] for kind in ("repository", "alias", "role", "user", "cooldown")
+}
+
+
+def act_as_pipeline(site):
+    site.admin.must("PUT", "/service-accounts/gitops", {"roles": ["admin"]})
+    token = site.admin.must("POST", "/service-accounts/gitops/tokens", {"label": "ci"})["token"]
+    del site.env["PANTERA_USER_PASS"]
+    site.env["PANTERA_TOKEN"] = token
+
+
+def act_as_user(site, permissions):
+    site.admin.put_role("limited", permissions)
+    site.admin.put_user("dora", roles=["limited"])
+    site.env["PANTERA_USER_NAME"] = "dora"
+    return site.node.client().login("dora", PASSWORD)
+
+
+def preview(client, method, path, body=None):
+    request = {"method": method, "path": path} | ({} if body is None else {"body": body})
+    return client.must("POST", "/config/plan", {"steps": [[request]], "preview": True})["answers"][0]
+
+
+# --- the plan as a whole ---
+
+
+def test_a_setting_and_its_storage(site):
+    backup = "source: s\nsettings: {backup: {period: 7d, storage: vault}}\n"
+    site.apply(backup + "storages: {vault: {type: fs, path: '${FOLDER}/vault'}}")
+    site.diff(backup, "--prune", code=USAGE)
+    assert "the continuous backup uses it" in site.err
+
+
+def test_administrators_can_be_swapped_but_not_removed(site):
+    act_as_pipeline(site)
+    site.apply("users: {ann: {roles: [admin], initial_password: '${SECRET}'}}")
+    assert "administrator" in site.refused("users: {admin: {}, ann: {}}")
+    site.apply("users: {admin: {}, ann: {}, bob: {roles: [admin], initial_password: '${SECRET}'}}")
+
+
+def test_the_plan_names_its_server_and_its_consequences(site):
+    site.apply("source: s\nrepositories: {a: {type: file}}\nstorages: {b: {type: fs, path: '${FOLDER}/1'}}")
+    site.admin.put("/a/x", b"12345")
+    text = "source: s\nstorages: {b: {type: fs, path: '${FOLDER}/2'}}\nwebhooks: {w: {url: '${HOOK}'}}"
+    out = site.diff(text, "--prune", "--delete-files", code=DIFFERS, HOOK=f"{site.between.url}/{SECRET}")
+    assert f"{site.env['FOLDER']}/2" in out and f"{site.between.url}/***" in out
+    for expected in (site.cli.url, "destroys 1 file (5 bytes)", "another folder or bucket"):
+        assert expected in site.err
+
+
+def test_a_forbidden_receiver_is_found_before_any_change(make_node, tmp_path, between):
+    site = Site(make_node({"http_client": {"allow_upstreams": []}}), tmp_path / "home", between)
+    assert "'url'" in site.refused("roles: {a: {}}\nwebhooks: {w: {url: '${SERVER}'}}")
+
+
+def test_every_route_answers_in_a_plan_and_changes_nothing(full):
+    names = {"repositories": "own", "users": "007", "roles": "team", "service-accounts": "ci"}
+    names |= {"storages": "disk", "trust-rules": "release", "webhooks": "chat", "presets": "mirror"}
+    names |= {"settings": "cooldown", "auth-providers": "2"}
+    before, accepted = full.export(), 0
+    for pattern, methods in full.admin.must("GET", "/openapi.json")["paths"].items():
+        parts = pattern.split("/")[3:]
+        path = "".join("/" + (names.get(parts[0], "1") if "{" in part else part) for part in parts)
+        for method in {"put", "post", "delete"} & set(methods):
+            has_dry_run = '"name": "dry_run"' in json.dumps(methods[method])
+            shown = full.admin.api("GET", path) if has_dry_run and method == "put" else None
+            body = shown.json() if shown and shown.status == 200 else None
+            status = preview(full.admin, method.upper(), path, body)["status"]
+            assert status < 500 if has_dry_run else status == 400, (method, path)
+            accepted += status == 200
+    assert preview(full.admin, "PUT", "/repositories/own/move", {"new_name": "moved"})["status"] == 200
+    assert accepted > 20 and full.export() == before
+
+
+@pytest.mark.long
+def test_a_thousand_objects(site):
+    document = {"source": "s", "repositories": {f"r{n}": {"type": "file"} for n in range(500)}}
+    document["roles"] = {f"r{n}": {"permissions": {f"r{n}": ["read"]}} for n in range(500)}
+    site.refused(json.dumps(document | {"settings": {"prefixes": ["r499"]}}))
+    assert "1000 created" in site.apply(json.dumps(document))
+    assert site.diff(json.dumps(document), "--prune") == "1000 unchanged\n"
+    assert "1000 deleted" in site.apply("source: s\nroles: {}", "--prune")
+
+
+@pytest.mark.long
+def test_every_node_of_a_cluster_checks_plans(make_cluster, tmp_path, between):
+    for number, node in enumerate(make_cluster().nodes):
+        site = Site(node, tmp_path / f"home{number}", between)
+        text = f"source: s\nroles: {{r{number}: {{}}}}\nservice_accounts: {{ci: {{roles: [r{number}]}}}}\n"
+        assert "ci" in site.refused(text + "settings: {prefixes: [ci]}\nrepositories: {ci: {type: file}}")
+        assert f"created role r{number}" in site.apply(text, "--prune")
+        site.diff(text, "--prune")
+
+
+def random_document(rng, source):
+    """Few names, some shared between the sources, so that objects often meet."""
+
+    def some(items, chance=0.6):
+        return [item for item in items if rng.random() < chance]
+
+    def names(kind):
+        return some([f"{source}{kind}{n}" for n in range(3)]) + some([f"shared{kind}"], 0.2)
+
+    storages, roles, accounts, repositories = names("s"), names("o"), names("u"), {}
+    shuffled = names("r")
+    rng.shuffle(shuffled)
+    for name in shuffled:
+        kind = "npm" if rng.random() < 0.1 else "file"
+        if members := some(repositories, 0.4):
+            repositories[name] = {"type": f"{kind}-group", "members": members}
+            if targets := some(members, 0.3):
+                repositories[name]["upload_to"] = targets[-1]
+        else:
+            repositories[name] = {"type": kind, "storage": rng.choice([*storages, "default"])}
+    hosted = [name for name, value in repositories.items() if "storage" in value]
+    users = some(accounts)
+    settings = {
+        "prefixes": some([f"{source}r0", "free"]),
+        "cooldown": {"enabled": rng.random() < 0.5},
+        "password": {"min_length": rng.choice([10, 12, 60])},
+        "backup": {"storage": rng.choice([*storages, "default"])},
+    }
+    packages = [{"package": name, "reason": rng.choice("xy")} for name in names("p")]
+    return {
+        "source": source,
+        "settings": {key: settings[key] for key in some(settings, 0.2)},
+        "storages": {name: {"type": "fs", "path": "${FOLDER}/" + name} for name in storages},
+        "repositories": repositories,
+        "roles": {name: {"permissions": {r: ["read"] for r in some(repositories)}} for name in roles},
+        "users": {name: {"roles": some(roles), "initial_password": "${SECRET}"} for name in users},
+        "service_accounts": {name: {"roles": some(roles)} for name in accounts if name not in users},
+        "blocks": [item | {"format": "npm", "exempt": some(hosted)} for item in some(packages)],
+        "exemptions": some(packages),
+        "webhooks": {
+            name: {"url": "${SERVER}", "repositories": some(hosted), "enabled": False} for name in names("w")
+        },
+    }
+
+
+@pytest.mark.parametrize(
+    "seed, rounds", [(0, 10), *(pytest.param(seed, 50, marks=pytest.mark.long) for seed in range(1, 5))]
+)
+def test_what_diff_accepts_applies(site, seed, rounds):
+    rng, outcomes = random.Random(seed), set()
+    act_as_pipeline(site)
+
+    def state():
+        return site.export(), site.admin.must("GET", "/config/objects")
+
+    for _ in range(rounds):
+        text = json.dumps(random_document(rng, rng.choice("ab")))
+        chances = {"--prune": 0.8, "--take-over": 0.5, "--adopt": 0.2}
+        options = [option for option, chance in chances.items() if rng.random() < chance]
+        print(text, options)
+        before = state()
+        planned = json.loads(site.diff(text, "--json", *options, code=(OK, DIFFERS, USAGE)))
+        outcomes.add(site.code)
+        if site.code == USAGE:
+            site.apply(text, *options, code=USAGE)
+            assert state() == before
+        else:
+            assert json.loads(site.apply(text, "--json", *options)) == planned
+            assert json.loads(site.diff(text, "--json", *options))["changes"] == []
+    assert outcomes >= {DIFFERS, USAGE}
+
+
+# --- owners ---
+
+
+def test_an_object_that_is_older_than_its_file(site):
+    site.admin.put_user("leaver", roles=["admin"])
+    site.admin.must("POST", "/cooldown/exemptions", {"package": "a", "reason": "r"})
+    assert "user leaver\n" in site.config("unmanaged")
+    named = "source: s\nusers: {leaver: {roles: [admin]}}\nexemptions: [{package: a, reason: r}]"
+    removed = "source: s\nusers: {}"
+    site.apply(named)
+    assert "leaver" not in site.config("unmanaged")
+    site.diff(removed)
+    assert "user leaver has left the files but stays in force" in site.err
+    assert "2 to release" in site.diff(removed, "--prune", code=DIFFERS)
+    assert "2 to delete" in site.diff(removed, "--prune", "--adopt", code=DIFFERS)
+    site.apply(named, "--adopt")
+    assert "2 deleted" in site.apply(removed, "--prune")
+
+
+def test_objects_of_another_source(site):
+    block = "blocks: [{package: 'npm:a', reason: r}]\n"
+    site.apply("source: security\nsettings: {cooldown: {enabled: true}}\n" + block)
+    weaker = "source: web\nsettings: {cooldown: {release_contact: web}}"
+    assert "belongs to the source 'security'" in site.refused(weaker)
+    assert "1 updated" in site.apply(block + weaker.replace("{release", "{enabled: true, release"))
+    assert site.err.count("stays with the source 'security'") == 2
+    assert site.apply("source: web\nblocks: []", "--prune") == "0 unchanged\n"
+    site.apply(weaker, "--take-over")
+    assert site.admin.api("GET", "/cooldown/config").headers["pantera-source"] == "web"
+
+
+def test_changes_by_hand(site):
+    text = "source: s\nusers: {u: {initial_password: '${SECRET}'}}\nrepositories: {a: {type: file}}"
+    site.apply(text)
+    site.cli("user", "disable", "u", env=site.env)
+    assert "the source 's'" in site.cli.err
+    assert site.apply(text) == "2 unchanged\n" and "stays disabled" in site.err
+    assert "updated user u" in site.apply(text.replace("{initial", "{enabled: true, initial"))
+    site.cli("repo", "move", "a", "b", env=site.env)
+    assert "deleted repository b" in site.apply(text, "--prune") and "warning" not in site.err
+
+
+# --- checks of pull requests ---
+
+
+def test_validate_needs_no_server_and_no_variables(tmp_path):
+    cli = Cli(tmp_path)
+    assert "no mistakes" in cli("config", "validate", "-f", "-", stdin=EVERY_KIND)
+    cli("config", "validate", "-f", "-", stdin=MISTAKES, code=USAGE)
+    for expected in ("'quota'", "keep_deleted", "write_policy", "d -> e -> d", "raed", "min_length"):
+        assert expected in cli.err
+
+
+def test_a_reader_previews_every_kind_without_secrets_or_connections(site):
+    act_as_user(site, CONFIG_READER)
+    before = site.export()
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        url = f"http://127.0.0.1:{listener.getsockname()[1]}"
+        assert "create webhook chat" in site.diff(EVERY_KIND, code=DIFFERS, SECRET="", SERVER=url)
+        assert not select.select([listener], [], [], 0)[0]
+    assert "no permission" in site.refused(EVERY_KIND)
+    assert site.export() == before
+    site.apply(EVERY_KIND, PANTERA_USER_NAME="admin")
+    site.diff(EVERY_KIND, "--prune", SECRET="")
+
+
+def test_a_preview_answers_the_same_for_right_and_wrong_secrets(site):
+    site.apply(EVERY_KIND)
+    reader = act_as_user(site, CONFIG_READER)
+    for path, more in {
+        "/users/007": {"password": SECRET},
+        "/webhooks/chat": {"secret": SECRET},
+        "/repositories/proxy": {},
+        "/storages/bucket": {},
+        "/auth-providers/2": {},
+    }.items():
+        right = json.dumps(reader.must("GET", path) | more).replace(f"{SECRET[:2]}***{SECRET[-2:]}", SECRET)
+        wrong = right.replace(SECRET, SECRET.replace("FueS", "AAAA"))
+        answers = [preview(reader, "PUT", path, json.loads(body)) for body in (right, wrong)]
+        assert right != wrong and answers[0] == answers[1] and answers[0]["status"] == 200, path
+
+
+def test_a_preview_stays_within_the_rights_to_read(site):
+    reader = act_as_user(site, READER_OF_KINDS)
+    site.diff("repositories: {a: {type: file}}\nsettings: {cooldown: {enabled: true}}", code=DIFFERS)
+    assert preview(reader, "DELETE", "/webhooks/any")["status"] == 403
+    site.admin.put_role("limited", READER_OF_KINDS | {"*": []})
+    site.diff("repositories: {a: {type: file}}", code=USAGE)
+    assert "api_config_permissions" in site.err
+
+
+def test_a_job_needs_both_the_rule_and_the_role(site):
+    site.admin.put_repo("files")
+    site.admin.put("/files/a", b"a")
+    with Issuer() as issuer:
+
+        def status(method, path, roles, **rule):
+            site.admin.must("PUT", "/service-accounts/ci", {"roles": roles})
+            site.admin.must("PUT", "/trust-rules/ci", trust_rule(issuer.url, "ci", **rule))
+            port = site.node.api_port if path.startswith("/api/") else site.node.port
+            headers = {"Authorization": f"Bearer {issuer.token()}"}
+            return site.node.client().request(port, method, path, None, headers).status
+
+        reading = {"repositories": {}, "read_configuration": True}
+        assert status("GET", "/api/v1/users", ["admin"], repositories=["files"]) == 403
+        assert status("GET", "/api/v1/users", [], **reading) == 403
+        assert status("GET", "/api/v1/users", ["admin"], **reading) == 200
+        assert status("GET", "/api/v1/audit", ["admin"], **reading) == 403
+        assert status("DELETE", "/api/v1/repositories/files", ["admin"], **reading) == 403
+        assert status("GET", "/files/a", ["admin"], **reading) == 404
+
+
+# --- release 0.4.0 ---
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("old", ["server", "cluster version", "command line"])
+def test_with_release_0_4(make_node, tmp_path, between, old):
+    node = make_node({"http_client": {"allow_upstreams": ["127.0.0.0/8"]}}, start=False)
+    if old != "command line":
+        run_release(node, "0.4.0")
+    node.start()
+    if old == "cluster version":
+        replace(node, binary(), hold=True)
+    site = Site(node, tmp_path / "home", between)
+    if old == "command line":
+        os.remove(site.cli.program)
+        os.symlink(next(r for r in RELEASES if r.version == "0.4.0").program, site.cli.program)
+    before = site.export()
+    site.apply(EVERY_KIND)
+    site.diff(EVERY_KIND, "--prune")
+    site.refused(MISTAKES)
+    if old == "cluster version":
+        site.apply(EVERY_KIND.replace("lifetime: 20m", "read_configuration: true"), code=UNAVAILABLE)
+        assert "needs cluster version 0.5.0" in site.err
+    site.apply("source: everything\nroles: {}", "--prune")
+    assert site.export() == before
