@@ -9,7 +9,9 @@
 #include "api/internal.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
+#include "pantera/http/record.h"
 
+/* The texts of a line take at most 2,800 bytes, and its names and numbers fewer than 1,000. */
 enum { LINE = 4096 };
 
 struct line {
@@ -19,8 +21,7 @@ struct line {
 
 static void add(struct line *l, const char *s, size_t n)
 {
-    if (n > LINE - 64 - l->length)
-        n = LINE - 64 - l->length; /* keeps room for the end of the line */
+    check(n <= LINE - l->length);
     memcpy(l->text + l->length, s, n);
     l->length += n;
 }
@@ -37,23 +38,26 @@ static void add_number(struct line *l, uint64_t v)
     add(l, at, (size_t)(digits + sizeof digits - at));
 }
 
-/* Adds at most `most` bytes of `s` as a JSON string. Escapes every byte that is not printable
+/* Adds `s` as a JSON string, cut to `most` bytes of output. Escapes every byte that is not printable
  * ASCII, so that the line is valid JSON whatever the client has sent. */
 static void add_string(struct line *l, const char *s, size_t most)
 {
     static const char hex[] = "0123456789abcdef";
     ADD(l, "\"");
-    for (const char *end = s + strnlen(s, most); s < end && l->length < LINE - 128;) {
-        const char *run = s;
-        while (s < end && (unsigned char)*s >= 0x20 && (unsigned char)*s < 0x7f && *s != '"' && *s != '\\')
-            s++;
-        add(l, run, (size_t)(s - run));
-        if (s < end) {
-            unsigned char c = (unsigned char)*s++;
-            char escape[6] = { '\\', 'u', '0', '0', hex[c >> 4], hex[c & 15] };
-            add(l, escape, sizeof escape);
+    check(most <= LINE - l->length);
+    char *at = l->text + l->length;
+    for (const char *end = at + most; *s && at < end; s++) {
+        unsigned char c = (unsigned char)*s;
+        if (c >= 0x20 && c < 0x7f && c != '"' && c != '\\') {
+            *at++ = *s;
+            continue;
         }
+        char escape[6] = { '\\', 'u', '0', '0', hex[c >> 4], hex[c & 15] };
+        if ((size_t)(end - at) < sizeof escape)
+            break;
+        at = mempcpy(at, escape, sizeof escape);
     }
+    l->length = (size_t)(at - l->text);
     ADD(l, "\"");
 }
 
@@ -78,6 +82,46 @@ static void add_time(struct line *l)
     add(l, fraction, 5);
 }
 
+static void add_name(struct line *l, const char *name)
+{
+    ADD(l, ",\"");
+    add(l, name, strlen(name));
+    ADD(l, "\":");
+}
+
+static inline void add_optional(struct line *l, const char *name, const char *text, size_t most)
+{
+    if (!text)
+        return;
+    add_name(l, name);
+    add_string(l, text, most);
+}
+
+static void add_record(struct line *l, const struct http_record *r)
+{
+    static const char *const wait_names[WAIT_PLACES] = {
+        [WAIT_LEASE] = "pantera.wait.lease_us",   [WAIT_UPSTREAM] = "pantera.wait.upstream_us",
+        [WAIT_STORE] = "pantera.wait.store_us",   [WAIT_SANDBOX] = "pantera.wait.sandbox_us",
+        [WAIT_COMMIT] = "pantera.wait.commit_us",
+    };
+
+    if (r->error != OK)
+        add_optional(l, "error.code", err_name(r->error), 40);
+    add_optional(l, "error.message", r->reason, 768);
+    add_optional(l, "pantera.member", r->member, 200);
+    add_optional(l, "pantera.upstream", r->upstream, 160);
+    add_optional(l, "pantera.cache", r->cache, 16);
+    add_optional(l, "pantera.token.id", r->token_id, 96);
+    if (r->client_gave_up)
+        ADD(l, ",\"pantera.client_gave_up\":true");
+    for (unsigned place = WAIT_LEASE; r->waits && place < WAIT_PLACES; place++) {
+        if (!r->waits->us[place])
+            continue;
+        add_name(l, wait_names[place]);
+        add_number(l, r->waits->us[place]);
+    }
+}
+
 void access_log_write(struct http_request *req)
 {
     struct line l;
@@ -88,12 +132,12 @@ void access_log_write(struct http_request *req)
     add_time(&l);
     ADD(&l, "\",\"log.level\":\"info\",\"log.logger\":\"http.access\",\"service.name\":\"pantera\","
             "\"event.action\":\"http_request\",\"event.outcome\":\"");
-    if (req->status && req->status < 400)
+    if (req->status && req->status < 400 && !req->record.reason)
         ADD(&l, "success");
     else
         ADD(&l, "failure");
     ADD(&l, "\",\"http.request.id\":");
-    add_string(&l, req->id, 33);
+    add_string(&l, req->id, HTTP_ID_MOST);
     ADD(&l, ",\"http.request.method\":");
     add_string(&l, req->method_text ? req->method_text : "", 16);
     ADD(&l, ",\"url.path\":");
@@ -108,10 +152,9 @@ void access_log_write(struct http_request *req)
     add_number(&l, clock_mono_us() - req->started_us);
     ADD(&l, ",\"client.ip\":");
     add_string(&l, req->peer ? req->peer : "", 64);
-    if (req->user) {
-        ADD(&l, ",\"user.name\":");
-        add_string(&l, req->user, 255);
-    }
-    memcpy(l.text + l.length, "}\n", 2); /* fits: add() keeps room */
-    log_raw(l.text, l.length + 2);
+    add_optional(&l, "user.name", req->user, 255);
+    add_optional(&l, "trace.id", record_trace_id(req), 32);
+    add_record(&l, &req->record);
+    ADD(&l, "}\n");
+    log_raw(l.text, l.length);
 }

@@ -9,6 +9,7 @@
  * Each worker has its own list, oldest request first, and checks it every few milliseconds unless
  * it is empty. An entry is in its request's memory and leaves the list when the request ends. */
 #include "api/internal.h"
+#include "pantera/http/record.h"
 #include "pantera/registry/download_recorder.h"
 #include "pantera/base/clock.h"
 #include "pantera/registry.h"
@@ -68,6 +69,7 @@ static void look(uv_timer_t *timer)
            ((current && !writes_pending(gate->first->copies_us)) || gate->first->until_ms <= now)) {
         struct gate_waiter *w = gate->first;
         leave(w);
+        record_wait(w->req, WAIT_NONE);
         if (w->req->began_stale || !current)
             metrics_waited(w->req, current);
         w->req->began_stale = !current;
@@ -96,6 +98,7 @@ void gate_enter(struct http_request *req, bool needs_copies, void (*enter)(struc
         .until_ms = clock_mono_ms() + worker->config->wait_ms,
         .copies_us = copies_us,
     };
+    record_wait(req, req->began_stale ? WAIT_LEASE : WAIT_COMMIT);
     *gate->tail = w;
     gate->tail = &w->next;
     http_on_end(req, leave, w);

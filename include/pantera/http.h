@@ -52,6 +52,16 @@ struct reach;
 /* Writes the body of an error in the form that a protocol's clients expect: reply.h. */
 typedef void http_error_form(struct http_request *req, struct reply_error *e);
 
+enum { HTTP_ID_MOST = 128 };
+
+/* What the access log says about a request besides its status. Write it with http/record.h. */
+struct http_record {
+    enum err error;
+    const char *reason, *member, *upstream, *cache, *token_id; /* valid in on_finished; or NULL */
+    bool is_cut_short, client_gave_up;                         /* valid in on_finished */
+    struct http_waits *waits;                                  /* NULL: the request has no client */
+};
+
 struct http_request {
     struct arena arena;
     enum http_method method;
@@ -67,8 +77,8 @@ struct http_request {
     int64_t content_length; /* -1: chunked, 0: none */
     bool has_body;
     bool tls;
-    char id[33];      /* request id: a valid X-Request-Id, else a random one */
-    const char *peer; /* IP address as text */
+    char id[HTTP_ID_MOST + 1]; /* request id: a valid X-Request-Id, else a random one */
+    const char *peer;          /* IP address as text */
     const struct http_listener_options *listener;
     struct http_server *server;
     uint64_t started_us; /* clock_mono_us */
@@ -95,6 +105,7 @@ struct http_request {
     /* The result, for the access log and metrics; valid in on_finished. */
     int status;
     uint64_t bytes_in, bytes_out; /* of the bodies; bytes_out includes chunk frames */
+    struct http_record record;
 };
 
 struct http_listener_options {

@@ -149,6 +149,7 @@ void guard_finish(struct auth *a, struct http_request *req, enum permission need
         c->refs++;
         http_on_end(req, release, c);
         req->user = c->principal.anonymous ? NULL : c->principal.name;
+        req->record.token_id = c->principal.token_id;
         if (!e)
             req->principal = &c->principal;
         if (!e && !c->has_connected && c->principal.scope && scope_names_repositories(&c->principal))
@@ -318,6 +319,7 @@ enum err auth_check_refresh(struct auth *a, struct http_request *req, const char
         return fail(why, ERR_UNAUTHORIZED, "Refresh token expired or revoked");
     }
     req->user = c->principal.name;
+    req->record.token_id = c->principal.token_id;
     http_on_end(req, release, c);
     *ret = &c->principal;
     return OK;

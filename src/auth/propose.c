@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "pantera/auth/account.h"
+#include "pantera/http/record.h"
 #include "pantera/http/tether.h"
 #include "pantera/worker.h"
 #include "src/auth/internal.h"
@@ -34,6 +35,7 @@ static void call_done(struct proposal *p)
     struct call *c = container_of(p, struct call, proposal);
     if (!p->err && strncmp(p->op, "cluster.", 8) == 0)
         note_membership(c);
+    record_wait(c->req, WAIT_NONE);
     if (c->req)
         c->done(c->req, p->err, &p->why, p->result, c->arg);
     json_decref(p->result);
@@ -61,6 +63,7 @@ void propose_proven(struct http_request *req, const char *op, json_t *args, auth
     c->done = done;
     c->arg = arg;
     tether_tie(c, req, &c->req);
+    record_wait(req, WAIT_COMMIT);
     cluster_propose(worker_of(req)->cluster, &c->proposal);
 }
 

@@ -17,6 +17,7 @@
 
 #include "pantera/base/limits.h"
 #include "pantera/http.h"
+#include "pantera/http/record.h"
 #include "pantera/http/tls.h"
 
 enum {
@@ -213,6 +214,7 @@ struct hook {
 
 struct exchange {
     struct http_request req; /* first, because exchange_of casts */
+    struct http_waits waits;
     struct exchange *next_spare;
     struct http_conn *conn;
     struct hook *hooks;
@@ -323,5 +325,10 @@ const char *status_reason(int status);
 bool is_token_char(unsigned char c);
 bool is_token(const char *s);
 bool is_field_value(const char *s); /* no control characters but tab */
+
+/* --- record.c --- */
+/* Finds a reason for an error that was sent without reply_fail. `body` may be NULL. */
+void record_error_reply(struct http_request *req, const void *body, int64_t size);
+void record_finish(struct exchange *ex);
 
 #endif

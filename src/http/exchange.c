@@ -6,9 +6,10 @@
 
 #include "conn.h"
 #include "pantera/base/clock.h"
+#include "pantera/http/record.h"
 
 /* "prefix-counter": unique in a process and, by the random prefix, across processes. */
-static void make_id(struct http_server *s, char ret[33])
+static void make_id(struct http_server *s, char ret[HTTP_ID_MOST + 1])
 {
     static const char digits[] = "0123456789abcdef";
     memcpy(ret, s->id_prefix, 12);
@@ -34,6 +35,7 @@ struct exchange *exchange_new(struct http_conn *c)
     req->peer = c->peer;
     req->listener = c->listener;
     req->server = c->server;
+    req->record.waits = &ex->waits;
     req->started_us = clock_mono_us();
     return ex;
 }
@@ -95,6 +97,7 @@ void exchange_finish(struct exchange *ex)
     struct http_conn *c = ex->conn;
     /* Without the head. 100-continue and chunk frames count as body. */
     req->bytes_out -= req->bytes_out < ex->head_size ? req->bytes_out : ex->head_size;
+    record_finish(ex);
     if (req->id[0] && req->listener->on_finished)
         req->listener->on_finished(req);
     run_hooks(ex);

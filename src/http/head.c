@@ -145,7 +145,7 @@ static bool id_is_sane(const char *id)
     for (; id[n]; n++) {
         unsigned char c = (unsigned char)id[n];
         bool alnum = (c >= '0' && c <= '9') || ((c | 0x20) >= 'a' && (c | 0x20) <= 'z');
-        if (n == 32 || (!alnum && c != '.' && c != '_' && c != '-'))
+        if (n == HTTP_ID_MOST || (!alnum && !strchr("._-:=;+/@|{}", c)))
             return false;
     }
     return n > 0;

@@ -7,6 +7,7 @@
 
 #include "conn.h"
 #include "pantera/base/log.h"
+#include "pantera/http/record.h"
 
 /* --- headers --- */
 static bool made_here(const char *name)
@@ -159,12 +160,22 @@ static void end_rehearsal(struct exchange *ex, int status, const void *body, int
     http_instead_cb *instead = ex->instead;
     ex->instead = NULL;
     ex->rehearsed = true;
+    ex->req.record.reason = NULL;
+    ex->req.record.error = OK;
     ex->own_policy = false;
     ex->lifetime = NULL;
     ex->extras_tail = ex->kept_tail;
     *ex->extras_tail = NULL;
     ex->extras_size = ex->kept_size;
     instead(&ex->req, status, body, body ? (size_t)size : 0, ex->instead_arg);
+}
+
+/* The first write to a client that has closed succeeds, so only the end of its input shows that it left. */
+static void waiting_end(struct exchange *ex)
+{
+    record_wait(&ex->req, WAIT_NONE);
+    if (ex->conn->eof)
+        ex->req.record.client_gave_up = true;
 }
 
 /* False: the client is gone, this was a rehearsal, or the handler has replied already, which is a bug.
@@ -183,6 +194,9 @@ static bool begin(struct exchange *ex, int status, const void *body, int64_t len
     check(status >= 200 && status <= 599);
     ex->begun = true;
     req->status = status;
+    waiting_end(ex);
+    if (status >= 400)
+        record_error_reply(req, body, length);
     ex->length = length;
     if (bodyless(req, status))
         ex->framing = FRAMING_NONE;
@@ -308,6 +322,7 @@ static bool begin_piece(struct exchange *ex, int64_t size,
     ex->on_sent_arg = arg;
     if (ex->framing == FRAMING_NONE || size == 0)
         return false;
+    waiting_end(ex);
     ex->given += size;
     if (ex->framing == FRAMING_LENGTH && ex->given > ex->length) {
         log_error("http", "request %s: more body than its Content-Length", ex->req.id);

@@ -6,6 +6,7 @@
 #include "pantera/base/budget.h"
 #include "pantera/base/log.h"
 #include "pantera/base/work.h"
+#include "pantera/http/record.h"
 #include "pantera/packages/model.h"
 #include "pantera/registry/task.h"
 #include "pantera/sandbox.h"
@@ -134,6 +135,7 @@ static void on_loaded(enum err e, const struct why *why, const char *data, size_
     memcpy(k->data, data, size);
     k->data[size] = 0;
     k->size = size;
+    record_wait(k->task.req, WAIT_SANDBOX);
     work_submit_index((struct work_input){ .parsed = size }, &k->work, &k->task.worker->loop, about_run,
                       on_read);
 }

@@ -10,6 +10,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
+#include "pantera/http/record.h"
 #include "pantera/reply/explain.h"
 #include "pantera/worker.h"
 
@@ -43,9 +44,10 @@ void reply_fail(struct http_request *req, enum err e, const struct why *why)
 {
     struct reply_error r = { .err = e, .status = err_status(e), .text = why_text(why, e) };
     check(e != OK);
+    record_failure(req, e, r.text);
     /* src/upstream logs failures of other registries (502); a 503 ends by itself. */
     if (r.status >= 500 && r.status != 502 && r.status != 503)
-        log_error("reply", "request %s: %s: %s", req->id, err_name(e), r.text);
+        log_error("reply", "request %s: %s: %s", req->id, err_name(e), req->record.reason);
     if (http_reply_started(req)) {
         http_reply_abort(req);
         return;

@@ -9,18 +9,20 @@
 
 #include "internal.h"
 #include "pantera/base/clock.h"
+#include "pantera/base/histogram.h"
 #include "pantera/base/ids.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
 
-enum { BUCKETS = 256, STANDINGS = 512, LABEL_MOST = 300 };
+enum { BUCKETS = 256, STANDINGS = 512, LABEL_MOST = 300, LABEL_ROOM = 2 * LABEL_MOST + 16 };
 
 struct standing {
     struct standing *next;
     unsigned users;
     uint64_t used;
     struct breaker breaker;
-    uint64_t results[RESULTS], sent, us, finished;
+    uint64_t results[RESULTS], sent;
+    struct histogram took;
     char name[];
 };
 
@@ -134,8 +136,7 @@ void standing_count(struct standing *s, enum result result, uint64_t us)
     pthread_mutex_lock(&lock);
     s->results[result]++;
     if (result != RESULT_NOT_ASKED) {
-        s->finished++;
-        s->us += us;
+        histogram_add(&s->took, us);
     }
     pthread_mutex_unlock(&lock);
 }
@@ -149,15 +150,22 @@ static const char *result_name(unsigned result)
                                         : upstream_outcome_name((enum upstream_outcome)result);
 }
 
+static const char *remote_label(const struct standing *s, char ret[LABEL_ROOM])
+{
+    char *at = stpcpy(ret, "remote=\"");
+    for (const char *c = s->name; *c && c < s->name + LABEL_MOST; c++) {
+        if (*c == '"' || *c == '\\')
+            *at++ = '\\';
+        *at++ = *c;
+    }
+    memcpy(at, "\"", 2);
+    return ret;
+}
+
 static void line(struct buf *b, const char *name, const struct standing *s, const char *more)
 {
-    buf_printf(b, "%s{remote=\"", name);
-    for (const char *c = s->name; *c && c < s->name + LABEL_MOST; c++)
-        if (*c == '"' || *c == '\\')
-            buf_printf(b, "\\%c", *c);
-        else
-            buf_add(b, c, 1);
-    buf_printf(b, "\"%s} ", more);
+    char label[LABEL_ROOM];
+    buf_printf(b, "%s{%s%s} ", name, remote_label(s, label), more);
 }
 
 static void render_results(struct buf *b, const struct standing *s)
@@ -179,10 +187,8 @@ static void render_sent(struct buf *b, const struct standing *s)
 
 static void render_latency(struct buf *b, const struct standing *s)
 {
-    line(b, "pantera_upstream_request_duration_seconds_sum", s, "");
-    buf_printf(b, "%.6f\n", (double)s->us / 1e6);
-    line(b, "pantera_upstream_request_duration_seconds_count", s, "");
-    buf_printf(b, "%llu\n", (unsigned long long)s->finished);
+    char label[LABEL_ROOM];
+    histogram_put(b, "pantera_upstream_request_duration_seconds", remote_label(s, label), &s->took);
 }
 
 static void render_breaker(struct buf *b, const struct standing *s)
@@ -199,7 +205,7 @@ static const struct {
       render_results },
     { "pantera_upstream_http_requests_total", "counter",
       "What was sent for them: with redirects, token requests and repetitions.", render_sent },
-    { "pantera_upstream_request_duration_seconds", "summary",
+    { "pantera_upstream_request_duration_seconds", "histogram",
       "From the first byte sent to the last received.", render_latency },
     { "pantera_upstream_breaker_state", "gauge", "0: asked, 1: tried out, 2: left alone.", render_breaker },
 };

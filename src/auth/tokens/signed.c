@@ -129,6 +129,7 @@ enum err auth_signed(struct auth *a, struct http_request *req, const char *signa
     enum err e = signature_check(a, req, signature, &c, why);
     if (!e) {
         req->user = c->principal.anonymous ? NULL : c->principal.name;
+        req->record.token_id = c->principal.token_id;
         req->principal = &c->principal;
     }
     return e;

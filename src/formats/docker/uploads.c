@@ -10,6 +10,7 @@
 
 #include "pantera/base/ids.h"
 #include "pantera/base/text.h"
+#include "pantera/http/record.h"
 #include "pantera/http/tether.h"
 #include "pantera/registry/session.h"
 #include "pantera/worker.h"
@@ -104,6 +105,7 @@ static void upload_open(struct oci_call *c, const struct repo *repo)
     struct step *s = step_new(c, NULL);
 
     random_uuid(s->id);
+    record_wait(c->req, WAIT_COMMIT);
     session_open(s->worker, repo, s->id, c->image, c->req->user, on_opened, s);
 }
 
@@ -395,6 +397,7 @@ static void on_chunk(struct http_request *req, struct stage *stage, enum err e, 
         return;
     }
     s->size = session.size + stage_size(stage);
+    record_wait(c->req, WAIT_COMMIT);
     session_append(s->worker, repo, c->reference, session.size, stage, on_appended, s);
 }
 
@@ -422,6 +425,7 @@ static void upload_close(struct oci_call *c, const struct repo *repo, struct sta
 
     (void)oci_digest_parse(query_get(&c->req->arena, c->req->query, "digest"), &s->digest);
     memcpy(s->id, c->reference, strnlen(c->reference, sizeof s->id - 1));
+    record_wait(c->req, WAIT_STORE);
     session_join(s->worker, repo, s->id, last, s->digest.kind, on_joined, s);
 }
 

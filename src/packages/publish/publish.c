@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/http/record.h"
 #include "pantera/registry/origin.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
@@ -194,6 +195,19 @@ static const struct state states[STATES] = {
     [INDEX] = { "index", 0 }, /* the indexes of the whole repository (suite.h) */
 };
 
+static enum wait_place wait_place_of(enum publication_state state)
+{
+    switch (state) {
+    case SEAL:
+    case COMPARE:
+    case STORE: return WAIT_STORE;
+    case INSPECT: return WAIT_SANDBOX;
+    case COMMIT:
+    case INDEX: return WAIT_COMMIT;
+    default: return WAIT_NONE;
+    }
+}
+
 void publication_enter(struct publication *p, enum publication_state next)
 {
     static void (*const enter[STATES])(struct publication *) = {
@@ -202,6 +216,7 @@ void publication_enter(struct publication *p, enum publication_state next)
     };
 
     p->state = state_move(states, p->state, next);
+    record_wait(p->req, wait_place_of(next));
     enter[next](p);
 }
 
@@ -357,6 +372,8 @@ static void on_room(struct stage *s, void *arg)
 
     (void)s;
     p->paused = false;
+    if (p->state == RECEIVE)
+        record_wait(p->req, WAIT_NONE);
     if (p->req)
         http_body_resume(p->req);
 }
@@ -372,6 +389,7 @@ static enum err file_bytes(const void *data, size_t size, void *arg, struct why 
         p->file = stage_new(p->worker, repo, -1, p->kind->file_limit, p->kind->digests);
     if (!stage_write(p->file, data, size, on_room, p) && !p->paused) {
         p->paused = true;
+        record_wait(p->req, WAIT_STORE);
         http_body_pause(p->req);
     }
     return OK;

@@ -18,6 +18,7 @@
 #include "pantera/base/gen.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
+#include "pantera/http/record.h"
 #include "pantera/http/tether.h"
 #include "pantera/registry/download_recorder.h"
 #include "pantera/registry/reach.h"
@@ -31,6 +32,7 @@ enum { LEFT_OUT_MOST = 4096 };
 
 struct gather {
     struct http_request *req; /* NULL: it has ended */
+    bool has_proxy;
     struct worker *worker;
     struct arena arena;
     struct document document;
@@ -395,6 +397,7 @@ static void gather_make(struct gather *g)
         making->signer = g->signer;
         g->signer = NULL;
         making->partial = lost.length ? arena_strdup(&making->arena, lost.data) : NULL;
+        record_wait(g->req, WAIT_SANDBOX);
         gather_key(g); /* again: parts may have changed since they were opened */
         composed_make(making, g->worker, g->key, &g->document, g->repo_name, g->base, g->strict, g->sources,
                       g->count);
@@ -428,6 +431,7 @@ static void gather_read(struct gather *g)
 {
     unsigned count = g->count;
 
+    record_wait(g->req, WAIT_STORE);
     g->pending = count + 1; /* one more, so that on_read does not end it inside the loop */
     if (g->document.kind->is_signed) {
         g->pending++;
@@ -452,6 +456,38 @@ static void source_explain(struct http_request *req, const struct source *s, boo
                        : "has it");
 }
 
+/* Members are opened side by side. The request waits for an upstream as long as one of them does. */
+static void on_place(struct source *changed, void *arg)
+{
+    const struct gather *g = arg;
+    enum wait_place place = WAIT_NONE;
+
+    (void)changed;
+    for (unsigned i = 0; i < g->count && place != WAIT_UPSTREAM; i++)
+        if (g->sources[i]->place != WAIT_NONE)
+            place = g->sources[i]->place;
+    if (place == WAIT_NONE) /* A source reads the parts or the dates of its document. */
+        place = g->has_proxy ? WAIT_UPSTREAM : WAIT_STORE;
+    record_wait(g->req, place);
+}
+
+/* Names the first member whose fetch failed, or else the last one that fetched. */
+static void sources_record(const struct gather *g)
+{
+    record_wait(g->req, WAIT_NONE);
+    if (g->has_proxy && !g->req->record.cache)
+        record_member(g->req, NULL, "hit");
+    for (unsigned i = 0; i < g->count; i++) {
+        const struct source *s = g->sources[i];
+        if (!s->has_fetched)
+            continue;
+        record_member(g->req, s->repo.name, "miss");
+        record_upstream(g->req, s->asked_url);
+        if (s->err != OK && s->err != ERR_NOT_FOUND)
+            return;
+    }
+}
+
 static void gather_opened(struct gather *g)
 {
     struct why why = { "" };
@@ -462,6 +498,7 @@ static void gather_opened(struct gather *g)
         gather_free(g);
         return;
     }
+    sources_record(g);
     for (unsigned i = 0; g->req->explanation && i < g->count; i++)
         source_explain(g->req, g->sources[i], g->may_conceal);
     for (unsigned i = 0; i < g->count; i++)
@@ -479,13 +516,16 @@ static void gather_opened(struct gather *g)
         gather_end(g, c);
     else if (g->making)
         gather_read(g);
+    else
+        record_wait(g->req, WAIT_SANDBOX);
 }
 
 static void on_opened(struct source *s, void *arg)
 {
     struct gather *g = arg;
 
-    (void)s;
+    if (s)
+        s->on_place = NULL;
     if (--g->pending == 0)
         gather_opened(g);
 }
@@ -541,10 +581,16 @@ static void gather_open(struct gather *g, const struct repo *repo)
         if (!member || (holder < members.count && i != holder && !member_has_copy(g, &members.list[i])))
             continue;
         g->pending++;
+        g->has_proxy |= members.list[i].proxy;
         g->sources[n++] = source_open(g->worker, member, &g->document, on_opened, g);
     }
     g->count = n;
     registry_read_end(r);
+    for (unsigned i = 0; i < n; i++)
+        if (g->sources[i]->place != WAIT_NONE)
+            g->sources[i]->on_place = on_place;
+    if (g->pending > 1)
+        on_place(NULL, g);
     on_opened(NULL, g);
 }
 

@@ -9,11 +9,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "pantera/base/budget.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/digest.h"
 #include "pantera/base/resources.h"
 #include "pantera/base/text.h"
+#include "pantera/http/record.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "src/registry/index/derived.h"
 #include "src/registry/index/earlier.h"
@@ -433,8 +433,13 @@ static void on_wake(struct follower *f)
     struct flight_view v;
 
     flight_look(f, &v);
+    s->place = v.over ? WAIT_NONE : v.place;
+    if (s->on_place)
+        s->on_place(s, s->arg);
     if (!v.over)
         return;
+    if (v.asked_url)
+        s->asked_url = arena_strdup(&s->arena, v.asked_url);
     flight_leave(f);
     s->chase = NULL;
     if (!repo) {
@@ -489,6 +494,8 @@ static void ask_document(struct source *s, const struct repo *repo)
     s->chase->source = s;
     s->chase->follower.wake = on_wake;
     s->chase->follower.is_patient = s->is_patient;
+    s->has_fetched = true;
+    s->place = WAIT_COMMIT; /* of the claim; on_wake reports every other place */
     flight_join(s->worker, repo, &o, &s->chase->follower);
 }
 
@@ -770,22 +777,6 @@ void source_read_bare(struct worker *w, const struct repo *proxy, const struct d
     s->pub.proxied = s->is_bare = true;
     s->opened = d->path;
     source_read_stored(s, done, arg);
-}
-
-size_t source_size(const struct document_source *s)
-{
-    size_t size = s->size;
-
-    for (unsigned i = 0; i < s->part_count; i++)
-        size += source_size(&s->parts[i]);
-    return size;
-}
-
-void source_add_to_budget(const struct document_source *s)
-{
-    budget_add_input(s->size);
-    for (unsigned i = 0; i < s->part_count; i++)
-        source_add_to_budget(&s->parts[i]);
 }
 
 enum err source_blame(const struct document_source *s, enum err e)

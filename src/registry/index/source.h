@@ -5,6 +5,7 @@
 #ifndef REGISTRY_SOURCE_H
 #define REGISTRY_SOURCE_H
 
+#include "pantera/http/record.h"
 #include "src/registry/policy/policy_view.h"
 #include "src/registry/proxy/flight.h"
 
@@ -20,8 +21,12 @@ struct source {
     int64_t until_ms; /* when to ask upstream again for missing dates; 0: never */
     enum err err;     /* NOT_FOUND: the repository has no such document */
     struct why why;
-    bool concealed;     /* of an error: upstream refused in a way that may only mean NOT_FOUND */
-    const char *remote; /* the URL of the remote that gave the bytes, or NULL */
+    bool concealed;        /* of an error: upstream refused in a way that may only mean NOT_FOUND */
+    const char *remote;    /* the URL of the remote that gave the bytes, or NULL */
+    enum wait_place place; /* where its fetch waits */
+    bool has_fetched;
+    const char *asked_url; /* of the remote that was asked last; or NULL */
+    source_cb *on_place;   /* may be set after source_open; runs when `place` changes */
     /* private */
     struct arena arena;
     struct worker *worker;

@@ -584,6 +584,12 @@ static bool wants_gzip(const struct flight *f)
            upstream_decodes(url_at_remote(f));
 }
 
+static void change_asked(struct flight *f, void *arg)
+{
+    (void)arg;
+    f->view.asked_url = f->remote_url;
+}
+
 void flight_next(struct flight *f)
 {
     const struct repo *repo = flight_repo(f);
@@ -608,6 +614,7 @@ void flight_next(struct flight *f)
     if (f->reconnect.active && strcmp(f->remote_url, remote->url) != 0)
         f->reconnect.validator = NULL;
     f->remote_url = arena_strdup(&f->arena, remote->url);
+    flight_changed(f, change_asked, NULL);
     f->comparing = may_compare(f);
     if (f->order.accept)
         headers[n++] = arena_printf(&f->arena, "Accept: %s", f->order.accept);

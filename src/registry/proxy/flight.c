@@ -25,6 +25,7 @@
 #include "pantera/base/log.h"
 #include "pantera/base/state.h"
 #include "pantera/base/text.h"
+#include "pantera/http/record.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "src/registry/index/source.h"
 #include "src/registry/proxy/relay.h"
@@ -79,9 +80,29 @@ static const struct state claim_states[] = {
     [CLAIM_RENEWING] = { "renewing", STATE_TO(CLAIM_HELD) | STATE_TO(CLAIM_ASKED) },
 };
 
+static enum wait_place wait_place_of(enum flight_state state)
+{
+    switch (state) {
+    case FLIGHT_CLAIM:
+    case FLIGHT_COMMIT: return WAIT_COMMIT;
+    case FLIGHT_RECEIVED:
+    case FLIGHT_SEAL:
+    case FLIGHT_STAGED: return WAIT_STORE;
+    default: return WAIT_UPSTREAM;
+    }
+}
+
+static void change_place(struct flight *f, void *arg)
+{
+    (void)arg;
+    f->view.place = wait_place_of(f->state);
+}
+
 void flight_enter(struct flight *f, enum flight_state next)
 {
     f->state = state_move(flight_states, f->state, next);
+    if (next != FLIGHT_OVER && f->view.place != wait_place_of(next))
+        flight_changed(f, change_place, NULL);
 }
 
 static void claim_enter(struct flight *f, enum claim_state next)
@@ -163,6 +184,8 @@ void flight_look(struct follower *f, struct flight_view *ret)
     uv_mutex_lock(&lock);
     bool is_overdue = flight->overdue.over && !flight->view.over && !flight->begun;
     *ret = is_overdue && (flight->overdue.is_stale || !f->is_patient) ? flight->overdue : flight->view;
+    if (ret->place == WAIT_NONE) /* The flight is still in its first state. */
+        ret->place = wait_place_of(FLIGHT_CLAIM);
     uv_mutex_unlock(&lock);
 }
 

@@ -12,6 +12,7 @@
 #ifndef REGISTRY_FLIGHT_H
 #define REGISTRY_FLIGHT_H
 
+#include "pantera/http/record.h"
 #include "pantera/registry/document.h"
 #include "src/registry/internal.h"
 
@@ -67,9 +68,11 @@ struct flight_view {
     struct why why;
     /* Of an error: each remote lacks the path or may be concealing that (upstream_request.concealed). */
     enum concealment { NOT_CONCEALED, CONCEALED_BY_401, CONCEALED_BY_403 } concealed;
-    bool is_stale;    /* of an error: upstream fails, and gave this answer earlier */
-    int64_t until_ms; /* of an error: when a retry may help; 0: not known */
-    uint64_t judged;  /* stamp of the policy that judged it; 0: not judged yet */
+    bool is_stale;         /* of an error: upstream fails, and gave this answer earlier */
+    int64_t until_ms;      /* of an error: when a retry may help; 0: not known */
+    uint64_t judged;       /* stamp of the policy that judged it; 0: not judged yet */
+    enum wait_place place; /* where the flight waits */
+    const char *asked_url; /* of the remote that was asked last; or NULL */
     /* the scratch file; fd -1: there is none (yet) */
     int fd;
     const char *memory;       /* instead of the scratch file, when good; or NULL */

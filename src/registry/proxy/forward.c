@@ -7,6 +7,7 @@
 
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
+#include "pantera/http/record.h"
 #include "pantera/meta/repositories/repository.h"
 #include "pantera/registry/findings.h"
 #include "pantera/registry/reach.h"
@@ -84,7 +85,7 @@ static void on_sent(struct http_request *req, void *arg)
 {
     struct forward *w = arg;
 
-    (void)req;
+    record_wait(req, WAIT_UPSTREAM);
     w->writing = false;
     if (w->paused && w->asking) {
         w->paused = false;
@@ -162,6 +163,8 @@ static void on_done(struct upstream_request *r)
     if ((r->length >= 0 && w->req->method != HTTP_M_HEAD && w->received < r->length) ||
         (r->status / 100 == 2 && r->outcome != UPSTREAM_OK))
         w->broken = true;
+    if (w->broken)
+        record_failure(w->req, ERR_UPSTREAM, why_text(&r->why, ERR_UPSTREAM));
     forward_end(w);
 }
 
@@ -193,6 +196,8 @@ static void forward_ask(struct forward *w)
         .on_done = on_done,
         .arg = w,
     };
+    record_upstream(w->req, w->remote.url);
+    record_wait(w->req, WAIT_UPSTREAM);
     e = upstream_submit(w->worker->upstream, &w->request, &why);
     if (e)
         forward_fail(w, e, &why);

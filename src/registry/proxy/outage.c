@@ -11,6 +11,7 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/gen.h"
+#include "pantera/http/record.h"
 #include "pantera/registry/usage.h"
 #include "src/registry/proxy/flying.h"
 
@@ -156,6 +157,7 @@ void stale_answer_mark(struct http_request *req, const struct repo *proxy)
 {
     if (!proxy || req->explanation)
         return;
+    record_member(req, proxy->name, "stale");
     http_set_header(req, "X-Pantera-Stale", proxy->name);
     figure_add(proxy, FIGURE_STALE_ANSWERS, 1);
 }

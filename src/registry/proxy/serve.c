@@ -12,6 +12,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/gen.h"
 #include "pantera/base/text.h"
+#include "pantera/http/record.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/usage.h"
 #include "pantera/reply/explain.h"
@@ -107,6 +108,7 @@ static void on_index_answer(enum err e, const struct why *why, const struct file
     } else if (facts->digests.kinds && !s->promised && !s->want.named_by_index) {
         s->promised = arena_memdup(a, &facts->digests, sizeof facts->digests);
     }
+    record_wait(s->req, WAIT_NONE);
     q.resume(s);
 }
 
@@ -131,6 +133,7 @@ void serve_ask_index(struct serve *s, bool stored, void (*resume)(struct serve *
         index.forever = true;
         want.index = &index;
     }
+    record_wait(s->req, stored ? WAIT_SANDBOX : WAIT_UPSTREAM);
     identity_learn(s->worker, proxy, &want, on_index_answer, s->question);
 }
 
@@ -354,6 +357,7 @@ static bool serve_upstream(struct serve *s, const struct repo *proxy)
     if (want->index)
         absence_doubt_if_listed(s->worker, &s->req->arena, proxy, want->index, want->path);
     if (missing_known(proxy->id, want->path)) {
+        record_member(s->req, proxy->name, "negative");
         figure_add(proxy, FIGURE_NEGATIVE, 1);
         explain(s->req, "negative cache", proxy->name, EXPLAIN_SKIPPED,
                 "upstream did not have the file a short while ago, and is not asked again yet");
@@ -366,6 +370,7 @@ static bool serve_upstream(struct serve *s, const struct repo *proxy)
         return false;
     if (index_failed(s, proxy) || ((c->asked || !want->named_by_index) && serve_blocked(s, proxy)))
         return false;
+    record_member(s->req, proxy->name, "miss");
     if (serve_twin(s, proxy))
         return true;
     if (has_later_members(s))

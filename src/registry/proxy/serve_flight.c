@@ -8,6 +8,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/http/record.h"
 #include "pantera/meta/policy/block.h"
 #include "pantera/registry/download_recorder.h"
 #include "pantera/reply/explain.h"
@@ -28,8 +29,10 @@ void chase_end(struct serve *s)
 
     s->chase = NULL;
     s->refreshing = false;
-    if (c)
-        flight_leave(&c->follower);
+    if (!c)
+        return;
+    record_wait(s->req, WAIT_NONE);
+    flight_leave(&c->follower);
 }
 
 bool serve_flight_is_answered(const struct serve *s)
@@ -40,6 +43,13 @@ bool serve_flight_is_answered(const struct serve *s)
         return false;
     flight_look(&s->chase->follower, &v);
     return v.answered || v.over;
+}
+
+static void flight_record(const struct serve *s, const struct flight_view *v)
+{
+    record_upstream(s->req, v->asked_url ? v->asked_url : v->remote_url);
+    if (!s->begun)
+        record_wait(s->req, v->place);
 }
 
 static void serve_pump(struct serve *s, const struct flight_view *v);
@@ -78,12 +88,14 @@ static void serve_pump(struct serve *s, const struct flight_view *v)
 {
     if (s->sending || s->ended)
         return;
+    record_wait(s->req, v->place);
     int64_t end = sendable_end(s, v);
     if (s->offset == s->end || (v->good && s->offset == v->length)) {
         s->ended = true;
         http_reply_end(s->req);
     } else if (v->over && !v->good) {
         s->ended = true;
+        record_failure(s->req, v->err, why_text(&v->why, v->err));
         http_reply_abort(s->req);
     } else if (end > s->offset) {
         s->sending = true;
@@ -317,6 +329,7 @@ static void on_wake(struct follower *f)
     int64_t until_ms = 0;
 
     flight_look(f, &v);
+    flight_record(s, &v);
     bool may_stream = !v.over || (v.err && v.good); /* also good bytes that were not stored */
     if (s->begun) {
         serve_pump(s, &v);
@@ -385,5 +398,7 @@ void serve_join(struct serve *s, const struct repo *repo)
     check(s->chase != NULL);
     s->chase->serve = s;
     s->chase->follower.wake = on_wake;
+    record_member(s->req, s->members.list[s->at].name, "miss");
+    record_wait(s->req, WAIT_COMMIT); /* of the claim; on_wake reports every other place */
     flight_join(s->worker, repo, &o, &s->chase->follower);
 }

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "pantera/base/text.h"
+#include "pantera/http/record.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/stage.h"
 #include "pantera/reply/explain.h"
@@ -256,6 +257,15 @@ static enum stored stored_check(struct serve *s, const struct repo *member, stru
 
 /* --- sending --- */
 
+/* A copy that this request has refreshed, or has found stale, is no hit. */
+static void member_record(struct http_request *req, const struct repo *member)
+{
+    if (repository_kind(member) != REPO_PROXY)
+        record_member(req, member->name, NULL);
+    else if (!req->record.member || strcmp(req->record.member, member->name) != 0)
+        record_member(req, member->name, "hit");
+}
+
 /* `fetched`: the request has waited for the file, so it is not a hit. False: the file has just gone. */
 static bool stored_send(struct serve *s, const struct repo *member, int64_t size, bool fetched)
 {
@@ -267,6 +277,7 @@ static bool stored_send(struct serve *s, const struct repo *member, int64_t size
         resume_compare(s, member);
         return true;
     }
+    member_record(s->req, member);
     struct visit *saving = proxy && !fetched ? saving_begin(s->req, member) : NULL;
     if (wants_here(&s->want, size))
         sent = s->want.here(s->req, member);

@@ -6,6 +6,7 @@
 
 #include "pantera/base/budget.h"
 #include "pantera/base/work.h"
+#include "pantera/http/record.h"
 #include "pantera/registry/stage.h"
 #include "pantera/sandbox.h"
 #include "pantera/registry/task.h"
@@ -101,6 +102,7 @@ static void on_loaded(enum err e, const struct why *why, const char *data, size_
     }
     c->call.data = arena_memdup(&c->task.arena, data ? data : "", size + 1);
     c->call.size = size;
+    record_wait(c->task.req, WAIT_SANDBOX);
     work_submit_index((struct work_input){ .parsed = size }, &c->work, &c->task.worker->loop, descriptor_run,
                       descriptor_end);
 }

@@ -18,6 +18,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
+#include "pantera/http/record.h"
 #include "pantera/http/tether.h"
 #include "pantera/registry/download_recorder.h"
 #include "pantera/registry/reach.h"
@@ -121,6 +122,7 @@ static void get_fail(struct get *g, enum err e, const struct why *reason)
         return;
     if (g->begun) {
         log_warn("registry", "download of '%s' broke off: %s", g->path, why_text(why, e));
+        record_failure(g->req, e, why_text(why, e));
         http_reply_abort(g->req);
     } else if (e == ERR_STORE_DOWN && g->copy_of && g->otherwise.unreachable) {
         g->otherwise.unreachable(why, g->otherwise.arg);
@@ -174,7 +176,7 @@ static void on_piece_sent(struct http_request *req, void *arg)
 {
     struct get *g = arg;
 
-    (void)req;
+    record_wait(req, WAIT_STORE);
     blob_get_more(&g->blob);
 }
 
@@ -212,6 +214,7 @@ static void get_bytes(struct get *g)
         on_file(NULL, g->fd, g);
         return;
     }
+    record_wait(g->req, WAIT_STORE);
     if (!g->store)
         e = store_ref(g->registry, g->entry->row.store, &g->store, &why);
     if (!e)

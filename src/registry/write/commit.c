@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/http/record.h"
 #include "pantera/registry/origin.h"
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
@@ -50,6 +51,7 @@ struct commit *commit_new_as(struct worker *w, const struct repo *repo, const ch
 
 struct commit *commit_new(struct worker *w, const struct repo *repo, const struct http_request *req)
 {
+    record_wait(req, WAIT_COMMIT);
     return commit_new_as(w, repo, req ? req->user : NULL, req ? audit_envelope(req) : NULL);
 }
 

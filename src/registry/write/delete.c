@@ -3,6 +3,7 @@
  * any more. */
 #include <stdlib.h>
 
+#include "pantera/http/record.h"
 #include "pantera/registry/if_match.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/task.h"
@@ -46,6 +47,7 @@ static void remove_step(struct remove *d)
     d->proposal = (struct proposal){
         .op = op, .args = json_deep_copy(d->args), .home = &d->task.worker->loop, .on_done = on_removed
     };
+    record_wait(d->task.req, WAIT_COMMIT);
     cluster_propose(d->task.worker->cluster, &d->proposal);
 }
 

@@ -13,6 +13,7 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
+#include "pantera/http/record.h"
 #include "pantera/registry/put_stage.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/task.h"
@@ -85,6 +86,7 @@ static void put_commit(struct http_request *req, const struct receive *r, struct
     p->proposal = (struct proposal){
         .op = r->op, .args = args, .home = &p->task.worker->loop, .on_done = on_committed, .arg = p
     };
+    record_wait(req, WAIT_COMMIT);
     cluster_propose(p->task.worker->cluster, &p->proposal);
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Receives a request's body into a stage. If the client disconnects,
  * the stage is dropped and `done` does not run. */
+#include "pantera/http/record.h"
 #include "pantera/meta/repositories/read_only.h"
 #include "src/registry/write/staging.h"
 
@@ -37,6 +38,7 @@ static void receive_end(struct receive *r, enum err e, const struct why *why)
         stage_drop(s);
         s = NULL;
     }
+    record_wait(r->req, WAIT_NONE);
     r->done(r->req, s, e, &text, r->arg);
 }
 
@@ -52,6 +54,7 @@ static void on_room(struct stage *s, void *arg)
 
     (void)s;
     r->paused = false;
+    record_wait(r->req, WAIT_NONE);
     http_body_resume(r->req);
 }
 
@@ -69,9 +72,11 @@ static void on_chunk(struct http_request *req, const void *data, size_t size, en
         receive_end(r, e, &r->why);
     } else if (!size || stage_err(r->stage)) {
         r->finishing = true;
+        record_wait(req, WAIT_STORE);
         stage_finish(r->stage, on_staged, r);
     } else if (!r->paused && !stage_write(r->stage, data, size, on_room, r)) {
         r->paused = true;
+        record_wait(req, WAIT_STORE);
         http_body_pause(req);
     }
 }

@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Writes a request's record, and keeps secrets out of it. */
+#include "pantera/http/record.h"
+
+#include <jansson.h>
+#include <string.h>
+
+#include "conn.h"
+#include "pantera/base/clock.h"
+
+enum { SECRET_LEAST = 16, ERROR_BODY_MOST = 8192 };
+
+void record_wait(const struct http_request *req, enum wait_place place)
+{
+    struct http_waits *waits = req ? req->record.waits : NULL;
+
+    if (!waits || waits->place == place)
+        return;
+    uint64_t now = clock_mono_us();
+    if (waits->place != WAIT_NONE)
+        waits->us[waits->place] += now - waits->since_us;
+    waits->place = place;
+    waits->since_us = now;
+}
+
+static void text_remove(char *from, const char *to)
+{
+    memmove(from, to, strlen(to) + 1);
+}
+
+/* Removes "user:password@" and "?query" from each URL in `text`. */
+static char *urls_strip(char *text)
+{
+    for (char *at = text; (at = strstr(at, "://"));) {
+        at += strlen("://");
+        const char *user_end = memrchr(at, '@', strcspn(at, "/ "));
+        if (user_end)
+            text_remove(at, user_end + 1);
+    }
+    for (char *at = text; (at = strchr(at, '?')); at++)
+        text_remove(at + 1, at + strcspn(at, " "));
+    return text;
+}
+
+/* Looks only for the beginning of `secret`, because messages shorten what they quote. */
+static void secret_mask(char *text, const char *secret, size_t length)
+{
+    if (length < SECRET_LEAST)
+        return;
+    for (char *at = text; (at = memmem(at, strlen(at), secret, SECRET_LEAST));)
+        for (size_t i = 0; i < length && *at == secret[i]; i++)
+            *at++ = '*';
+}
+
+void record_failure(struct http_request *req, enum err e, const char *reason)
+{
+    if (req->record.reason)
+        return;
+    char *text = urls_strip(arena_strdup(&req->arena, reason));
+    if (req->path_key)
+        secret_mask(text, req->path_key, strlen(req->path_key));
+    for (const char *at = req->query; at && *at; at += strspn(at, "&=")) {
+        size_t length = strcspn(at, "&=");
+        secret_mask(text, at, length);
+        at += length;
+    }
+    req->record.error = e;
+    req->record.reason = text;
+}
+
+void record_member(struct http_request *req, const char *member, const char *cache)
+{
+    req->record.member = member ? arena_strdup(&req->arena, member) : NULL;
+    req->record.cache = cache;
+}
+
+/* Keeps only the origin, because some registries have a token in their path. */
+void record_upstream(struct http_request *req, const char *url)
+{
+    const char *host = url ? strstr(url, "://") : NULL;
+
+    if (!host)
+        return;
+    host += strlen("://");
+    size_t length = (size_t)(host - url) + strcspn(host, "/?#");
+    const char *known = req->record.upstream;
+    if (!known || strlen(known) != length || memcmp(known, url, length) != 0)
+        req->record.upstream = urls_strip(arena_strndup(&req->arena, url, length));
+}
+
+/* W3C Trace Context: version, trace id, parent id and flags, in hexadecimal digits. */
+const char *record_trace_id(const struct http_request *req)
+{
+    static const char hex[] = "0123456789abcdef";
+    static const size_t lengths[] = { 2, 32, 16 };
+    const char *header = http_header(req, "traceparent"), *at = header;
+
+    if (!header || strncmp(header, "ff", 2) == 0)
+        return NULL;
+    for (size_t i = 0; i < sizeof lengths / sizeof *lengths; i++) {
+        if (strspn(at, hex) != lengths[i] || at[lengths[i]] != '-')
+            return NULL;
+        at += lengths[i] + 1;
+    }
+    const char *id = header + lengths[0] + 1;
+    return strspn(at, hex) == 2 && strspn(id, "0") < lengths[1] ? id : NULL;
+}
+
+/* Takes only the message, because the rest of a body may hold a secret. */
+void record_error_reply(struct http_request *req, const void *body, int64_t size)
+{
+    static const char *const keys[] = { "message", "error_description", "detail", "error", "reason" };
+    const char *message = NULL;
+
+    if (req->record.reason)
+        return;
+    json_t *answer = body && size <= ERROR_BODY_MOST ? json_loadb(body, (size_t)size, 0, NULL) : NULL;
+    const json_t *first = json_array_get(json_object_get(answer, "errors"), 0);
+    for (size_t i = 0; !message && i < sizeof keys / sizeof *keys; i++)
+        message = json_string_value(json_object_get(first ? first : answer, keys[i]));
+    record_failure(req, OK, message ? message : status_reason(req->status));
+    json_decref(answer);
+}
+
+/* A client may close once it has the last byte, before the handler has ended the reply. */
+static bool reply_is_complete(struct exchange *ex)
+{
+    if (ex->replied)
+        return true;
+    return ex->begun && !ex->gave_up && ex->framing == FRAMING_LENGTH && ex->given == ex->length &&
+           !output_pending(ex);
+}
+
+void record_finish(struct exchange *ex)
+{
+    struct http_request *req = &ex->req;
+
+    record_wait(req, WAIT_NONE);
+    req->record.is_cut_short = !reply_is_complete(ex);
+    if (ex->gave_up)
+        record_failure(req, OK, "the server broke off the answer");
+    else if (req->record.is_cut_short && req->server->draining)
+        record_failure(req, OK, "the node is stopping");
+    else if (req->record.is_cut_short)
+        req->record.client_gave_up = true;
+    if (req->record.client_gave_up)
+        record_failure(req, OK, "the client left or stalled before the answer was complete");
+}
