@@ -5,6 +5,7 @@
 
 #include "api/webhooks/webhooks.h"
 #include "pantera/base/json.h"
+#include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 
 enum { LINE_BYTES = 500 }; /* Slack takes 3,000 characters, and escaping can make five of one */
@@ -22,7 +23,26 @@ static json_t *line_make(struct arena *a, const char *label, const char *value)
     return json_sprintf("%.*s%s", (int)length, line, line[length] ? "..." : "");
 }
 
-/* The title, and a line for each text in the event's data. */
+/* Empty for false, null and objects. */
+static const char *value_text(struct arena *a, const json_t *value)
+{
+    struct strbuf list = strbuf_in(a);
+    const json_t *item;
+    size_t i;
+
+    if (json_is_string(value))
+        return json_string_value(value);
+    if (json_is_true(value))
+        return "yes";
+    if (json_is_integer(value))
+        return arena_printf(a, "%lld", (long long)json_integer_value(value));
+    json_array_foreach (value, i, item)
+        if (json_string_length(item))
+            strbuf_printf(&list, "%s%s", list.length ? ", " : "", json_string_value(item));
+    return list.text;
+}
+
+/* The title, and a line for each value in the event's data. */
 static json_t *lines_make(struct arena *a, const json_t *event)
 {
     json_t *lines = json_in(a, json_array()), *value;
@@ -30,9 +50,11 @@ static json_t *lines_make(struct arena *a, const json_t *event)
 
     json_array_append_new(lines,
                           line_make(a, "Pantera", text_replace(a, json_get_text(event, "type"), "_", " ")));
-    json_object_foreach (json_object_get(event, "data"), key, value)
-        if (json_string_length(value))
-            json_array_append_new(lines, line_make(a, key, json_string_value(value)));
+    json_object_foreach (json_object_get(event, "data"), key, value) {
+        const char *text = value_text(a, value);
+        if (*text)
+            json_array_append_new(lines, line_make(a, key, text));
+    }
     return lines;
 }
 

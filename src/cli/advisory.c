@@ -63,6 +63,17 @@ int cli_advisory_sources(struct cli *cli, int argc, char **argv)
     return cli_get(cli, "/advisory-sources", "items", columns);
 }
 
+static json_t *match_relations(const json_t *match)
+{
+    static const char *const relations[] = { "stored", "downloaded", "contained", "hosted", NULL };
+    json_t *list = json_array();
+
+    for (const char *const *relation = relations; *relation; relation++)
+        if (json_flag_at(match, *relation))
+            json_array_append_new(list, json_string(*relation));
+    return list;
+}
+
 int cli_advisory_matches(struct cli *cli, int argc, char **argv)
 {
     static const char *const names[] = { "page", "size", NULL };
@@ -74,9 +85,15 @@ int cli_advisory_matches(struct cli *cli, int argc, char **argv)
                                            "VERSIONS:versions",
                                            "REPOSITORY:repository",
                                            "IN:name",
+                                           "HOW:how",
+                                           "ARRIVED:arrived",
                                            NULL };
     int code;
-    json_t *rows = cli_pages(cli, cli_query(cli, "/advisory-matches", names), &code);
+    json_t *rows = cli_pages(cli, cli_query(cli, "/advisory-matches", names), &code), *row;
+    size_t i;
 
+    if (!cli->json)
+        json_array_foreach (rows, i, row)
+            json_object_set_new(row, "how", match_relations(row));
     return rows ? cli_show(cli, rows, columns) : code;
 }

@@ -16,13 +16,14 @@ static const char *path_of(struct cli *cli, const char *repository, const char *
                         percent_encode(&cli->arena, value, true));
 }
 
-/* Shows a list whose pages continue after a marker, or after the last name. */
-static int list_show(struct cli *cli, const char *path, const char *parameter, const char *const columns[])
+/* Reads a list whose pages continue after a marker, or after the last name. NULL: the error was printed. */
+static json_t *list_fetch(struct cli *cli, const char *path, const char *parameter, int *ret_exit)
 {
     json_t *rows = json_in(&cli->arena, json_array());
-    int code = CLI_OK;
     for (const char *next = path; next;) {
-        json_t *page = json_in(&cli->arena, cli_must(cli, "GET", next, NULL, &code));
+        json_t *page = json_in(&cli->arena, cli_must(cli, "GET", next, NULL, ret_exit));
+        if (!page)
+            return NULL;
         json_array_extend(rows, json_object_get(page, "items"));
         const json_t *marker = json_object_get(page, "marker"),
                      *last = json_array_get(rows, json_array_size(rows) - 1);
@@ -30,15 +31,7 @@ static int list_show(struct cli *cli, const char *path, const char *parameter, c
         bool more = after && json_is_true(json_object_get(page, "hasMore"));
         next = more ? arena_printf(&cli->arena, "%s&%s=%s", path, parameter, cli_escape(cli, after)) : NULL;
     }
-    return code ? code : cli_show(cli, json_incref(rows), columns);
-}
-
-int cli_package_list(struct cli *cli, int argc, char **argv)
-{
-    return list_show(cli, path_of(cli, argv[0], "/packages?limit=1000&prefix=", argc > 1 ? argv[1] : ""),
-                     "after",
-                     (const char *const[]){ "NAME:name", "LATEST:latest", "UPDATED:updated",
-                                            "SEVERITY:severity", "FIXED:fixed", NULL });
+    return json_incref(rows);
 }
 
 static json_t *blocked_text(const json_t *blocked)
@@ -47,22 +40,104 @@ static json_t *blocked_text(const json_t *blocked)
     return json_sprintf("%s%s%s", json_get_text(blocked, "reason"), *until ? ", until " : "", until);
 }
 
+/* A plain 0 is only for contents that were checked in full. */
+static json_t *findings_text(const json_t *version)
+{
+    const json_t *contents = json_object_get(version, "contents");
+    long long count = json_integer_value(json_object_get(version, "finding_count"));
+
+    if (!count && !contents)
+        return json_null();
+    if (!count && !json_flag_at(contents, "known"))
+        return json_string("unknown");
+    bool has_gaps = json_array_size(json_object_get(contents, "unchecked")) > 0;
+    return json_sprintf("%lld%s", count, has_gaps ? ", incomplete" : "");
+}
+
+/* Prints a table of versions or packages, and each of their gaps once. */
+static void versions_print(struct cli *cli, const json_t *rows, const char *const columns[])
+{
+    json_t *gaps = json_in(&cli->arena, json_object()), *row, *gap;
+    const char *text;
+    size_t i, k;
+
+    json_array_foreach (rows, i, row) {
+        json_object_set_new(row, "found", findings_text(row));
+        if (json_is_object(json_object_get(row, "blocked")))
+            json_object_set_new(row, "blocked", blocked_text(json_object_get(row, "blocked")));
+        json_array_foreach (json_get_nested(row, "contents.unchecked"), k, gap)
+            json_object_set_new(gaps, json_string_value(gap), json_null());
+    }
+    cli_table(rows, columns);
+    fflush(stdout);
+    json_object_foreach (gaps, text, gap) {
+        char *line = arena_printf(&cli->arena, "not checked: %s", text);
+        cli_tame(line);
+        cli_say("%s", line);
+    }
+}
+
+static void findings_print(struct cli *cli, const json_t *version)
+{
+    const json_t *contents = json_object_get(version, "contents");
+    json_t *findings = json_object_get(version, "findings"), *finding;
+    const char *tool = json_get_text(contents, "tool"), *scanned = json_string_at(contents, "scanned");
+    size_t i;
+
+    if (*tool)
+        cli_print_line(arena_printf(&cli->arena, "Tool: %s", tool));
+    if (scanned)
+        cli_print_line(arena_printf(&cli->arena, "Scanned: %s", scanned));
+    if (!json_array_size(findings))
+        return;
+    json_array_foreach (findings, i, finding)
+        if (!json_string_at(finding, "contained_version"))
+            json_object_set(finding, "contained_version", json_object_get(version, "version"));
+    putchar('\n');
+    cli_table(findings, (const char *const[]){ "FINDING:id", "SEVERITY:severity", "FORMAT:format",
+                                               "PACKAGE:package", "VERSION:contained_version", "FIXED:fixed",
+                                               "WAIVED:waived", "SUMMARY:summary", NULL });
+}
+
+int cli_package_list(struct cli *cli, int argc, char **argv)
+{
+    int code = CLI_OK;
+    const char *path = path_of(cli, argv[0], "/packages?limit=1000&prefix=", argc > 1 ? argv[1] : "");
+    const json_t *rows = json_in(&cli->arena, list_fetch(cli, path, "after", &code));
+
+    if (!rows)
+        return code;
+    if (cli->json)
+        cli_print_json(rows);
+    else
+        versions_print(cli, rows,
+                       (const char *const[]){ "NAME:name", "LATEST:latest", "UPDATED:updated",
+                                              "SEVERITY:severity", "FIXED:fixed", "FINDINGS:found", NULL });
+    return CLI_OK;
+}
+
 int cli_package_show(struct cli *cli, int argc, char **argv)
 {
     int code;
-    size_t i;
-    json_t *package =
-        json_in(&cli->arena, cli_must(cli, "GET", path_of(cli, argv[0], "/packages/", argv[1]), NULL, &code));
-    json_t *rows = json_object_get(package, "versions"), *row;
+    const char *path = path_of(cli, argv[0], "/packages/", argv[1]);
+
+    if (argc > 2)
+        path = arena_printf(&cli->arena, "%s?version=%s", path, cli_escape(cli, argv[2]));
+    const json_t *package = json_in(&cli->arena, cli_must(cli, "GET", path, NULL, &code));
+    const json_t *rows = json_object_get(package, "versions");
     if (!rows)
         return code;
-    json_array_foreach (rows, i, row)
-        if (!cli->json && json_is_object(json_object_get(row, "blocked")))
-            json_object_set_new(row, "blocked", blocked_text(json_object_get(row, "blocked")));
-    return cli_show(cli, json_incref(rows),
-                    (const char *const[]){ "VERSION:version", "PUBLISHED:published", "BY:by",
-                                           "DOWNLOADS:downloads", "STATE:state", "SEVERITY:severity",
-                                           "FIXED:fixed", "BLOCKED:blocked", NULL });
+    if (cli->json) {
+        cli_print_json(rows);
+        return CLI_OK;
+    }
+    versions_print(cli, rows,
+                   (const char *const[]){ "VERSION:version", "PUBLISHED:published", "BY:by",
+                                          "DOWNLOADS:downloads", "STATE:state", "SEVERITY:severity",
+                                          "FIXED:fixed", "FINDINGS:found", "BLOCKED:blocked", NULL });
+    if (argc > 2)
+        findings_print(cli, json_array_get(rows, 0));
+    return CLI_OK;
 }
 
 int cli_package_delete(struct cli *cli, int argc, char **argv)
@@ -100,9 +175,12 @@ int cli_package_unyank(struct cli *cli, int argc, char **argv)
 
 int cli_file_list(struct cli *cli, int argc, char **argv)
 {
-    return list_show(
-        cli, path_of(cli, argv[0], "/tree?path=", argc > 1 ? argv[1] : ""), "marker",
-        (const char *const[]){ "NAME:name", "TYPE:type", "SIZE:size", "MODIFIED:modified", NULL });
+    static const char *const columns[] = { "NAME:name", "TYPE:type", "SIZE:size", "MODIFIED:modified", NULL };
+    int code = CLI_OK;
+    json_t *rows =
+        list_fetch(cli, path_of(cli, argv[0], "/tree?path=", argc > 1 ? argv[1] : ""), "marker", &code);
+
+    return rows ? cli_show(cli, rows, columns) : code;
 }
 
 int cli_file_delete(struct cli *cli, int argc, char **argv)

@@ -8,6 +8,7 @@ from urllib.parse import quote
 
 import pytest
 
+from command_line import NOT_FOUND, Cli
 from format_bench import bench_fixture, shared_node
 from images import INDEX, pushed
 from oci import make_proxy, make_repo, manifest, push_blob
@@ -15,6 +16,7 @@ from osv_feeds import CRITICAL, osv_record
 from pantera import PASSWORD, USER, wait_until
 from sboms import CONFIG, attach, cyclonedx
 from upgrades import TODAY, replace, run_previous, wait_state
+from webhook_receiver import Receiver
 
 __all__ = ["bench_fixture", "shared_node"]
 
@@ -100,6 +102,25 @@ def test_each_image_that_follows_its_advisory_shows_it_and_gives_a_match(bench):
     assert shown["contents"]["unchecked"] == ["no source of advisories and no scan covers: apk"]
     assert admin.must("GET", f"/repositories/{repo}/packages")["items"][0]["severity"] == "critical"
     assert "apk" in gaps(admin, advisory)["ecosystems"]
+
+
+def test_commands_and_chats_show_findings_and_gaps(bench, tmp_path):
+    admin, repo = bench.admin, bench.repository("docker")
+    cli = Cli(tmp_path, f"http://127.0.0.1:{bench.node.api_port}").login()
+    advisory, described = advise(admin, "printed"), image(admin, f"{repo}/web")
+    assert cli("package", "list", repo).split()[-1] == "unknown"
+    assert "not checked: " in cli.err
+    with Receiver() as chat:
+        cli("webhook", "put", "chat", chat.url, "--format", "slack", "--event", "advisory_matched")
+        scan(admin, described, "pkg:npm/printed@1.0.0", "pkg:apk/a/b@1-r0")
+        wait_until("the message", lambda: "finding_count: 1" in str(chat.taken))
+        admin.must("DELETE", "/webhooks/chat")
+    assert "versions: 1.0.0" in str(chat.taken) and "contained: yes" in str(chat.taken)
+    shown = " ".join(cli("package", "show", repo, "web", "1").split())
+    assert f"{advisory} critical npm printed 1.0.0 2.0.0" in shown
+    assert "1, incomplete" in shown and "Tool: grype 1" in shown and "apk" in cli.err
+    assert f"web contained {described['digest']}" in " ".join(cli("advisory", "matches").split())
+    cli("package", "show", repo, "web", "2", code=NOT_FOUND)
 
 
 def test_only_the_pullers_of_an_affected_platform_are_named_also_after_the_deletion(bench):
