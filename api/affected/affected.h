@@ -50,7 +50,7 @@ struct affected {
     json_t *users[LISTS];    /* as keys, from all pages */
     bool is_contained;       /* for certain, and not only by a declared range */
     const char *unreachable; /* for download_period_get */
-    struct download_period period;
+    json_t *period;          /* "complete" of the answer */
     bool are_contents_ready;
     struct affected_gaps gaps;
     json_t *unchecked; /* [{kind, message}] */

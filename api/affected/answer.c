@@ -9,26 +9,6 @@
 
 enum { USUAL_PAGE_SIZE = 100 };
 
-/* Pool thread. All lists come from one state, or an SBOM that is read meanwhile would be in none of them. */
-static void affected_find(struct search_job *j, struct meta_reader *r)
-{
-    struct affected *f = j->arg;
-
-    f->reader = r;
-    sql_snapshot_begin(r);
-    f->contents = contents_search_new(r, f->arena);
-    j->err = affected_questions_read(f, &j->why);
-    if (j->err == OK) {
-        f->period = download_period_get(r, f->arena, clock_wall_ms(), f->unreachable);
-        f->are_contents_ready = contents_ready(r);
-        affected_lists_make(f);
-        affected_gaps_describe(f);
-        if (!f->totals[LIST_STORED] && !f->totals[LIST_DOWNLOADS] && !f->totals[LIST_CONTAINED])
-            j->err = f->name_err;
-    }
-    sql_snapshot_end(r);
-}
-
 /* Times are shown in whole seconds, and cutting off the rest must not make the period longer. */
 static int64_t second_after(int64_t ms)
 {
@@ -49,6 +29,27 @@ static json_t *period_json(const struct download_period *period)
     return json_pack("{s:o, s:o, s:o}", "from", api_time(from_ms), "until", api_time(until_ms), "gaps", gaps);
 }
 
+/* Pool thread. All lists come from one state, or an SBOM that is read meanwhile would be in none of them. */
+static void affected_find(struct search_job *j, struct meta_reader *r)
+{
+    struct affected *f = j->arg;
+
+    f->reader = r;
+    sql_snapshot_begin(r);
+    f->contents = contents_search_new(r, f->arena);
+    j->err = affected_questions_read(f, &j->why);
+    if (j->err == OK) {
+        struct download_period period = download_period_get(r, f->arena, clock_wall_ms(), f->unreachable);
+        f->period = json_in(f->arena, period_json(&period));
+        f->are_contents_ready = contents_ready(r);
+        affected_lists_make(f);
+        affected_gaps_describe(f);
+        if (!f->totals[LIST_STORED] && !f->totals[LIST_DOWNLOADS] && !f->totals[LIST_CONTAINED])
+            j->err = f->name_err;
+    }
+    sql_snapshot_end(r);
+}
+
 static const char *verdict_of(const struct affected *f)
 {
     if (f->totals[LIST_STORED] || f->totals[LIST_DOWNLOADS] || f->is_contained)
@@ -67,7 +68,7 @@ static json_t *list_json(const struct affected *f, enum affected_list list)
     json_t *json = json_pack("{s:O, s:I}", "items", f->items[list], "total", (json_int_t)f->totals[list]);
     if (has_downloads) {
         json_object_set_new(json, "users", json_integer((json_int_t)json_object_size(f->users[list])));
-        json_object_set_new(json, "complete", period_json(&f->period));
+        json_object_set(json, "complete", f->period);
     }
     return json;
 }

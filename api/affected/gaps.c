@@ -164,26 +164,28 @@ static void content_gaps(struct affected *f)
 
 static void download_gaps(struct affected *f)
 {
-    const struct download_period *period = &f->period;
+    const json_t *gap;
+    size_t i;
     json_t *nodes = json_in(f->arena, json_object());
 
     if (!f->sees_downloads) {
         gap_add(f, "downloads", "downloads, because you lack 'read' of api_download_permissions");
         return;
     }
-    if (!period->from_ms) {
+    if (!json_is_object(f->period)) {
         gap_add(f, "downloads", "downloads, whose record begins when the cluster has finished its upgrade");
         return;
     }
-    gap_add(f, "period", "downloads before %s and after %s", date_text(f, period->from_ms),
-            date_text(f, period->until_ms));
-    for (const struct download_gap *gap = period->gaps; gap; gap = gap->next)
-        json_object_set_new(nodes,
-                            arena_printf(f->arena, "node %lld from %s until %s", (long long)gap->node,
-                                         date_text(f, gap->from_ms),
-                                         gap->until_ms ? date_text(f, gap->until_ms) : "now"),
-                            json_null());
-    if (period->gaps)
+    gap_add(f, "period", "downloads before %s and after %s", json_get_text(f->period, "from"),
+            json_get_text(f->period, "until"));
+    json_array_foreach (json_object_get(f->period, "gaps"), i, gap) {
+        long long node = json_integer_value(json_object_get(gap, "node"));
+        const char *until = json_string_at(gap, "until");
+        const char *text = arena_printf(f->arena, "node %lld from %s until %s", node,
+                                        json_get_text(gap, "from"), until ? until : "now");
+        json_object_set_new(nodes, text, json_null());
+    }
+    if (json_object_size(nodes))
         gap_add(f, "nodes", "downloads that a node has not reported: %s", names_text(f, nodes));
 }
 
