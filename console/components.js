@@ -170,9 +170,14 @@ export function action(label, work, {name = null, kind = ''} = {}) {
 }
 
 export function dialog(title, ...content) {
+  function onclose() {
+    box.remove();
+    // The button that opened it is gone if the screen was shown again.
+    if (document.activeElement === document.body) document.querySelector('main').focus({preventScroll: true});
+  }
   const box = h(
       'dialog',
-      {'aria-labelledby': 'dialog-title', onclose: () => box.remove()},
+      {'aria-labelledby': 'dialog-title', onclose},
       h('h2', {id: 'dialog-title'}, title),
       content,
   );

@@ -8,8 +8,8 @@ import {readme} from './readme.js';
 import {aboutCard, stateTag} from './screens/package/about.js';
 import {versionActions} from './screens/package/actions.js';
 import {imageFacts, imageParts, shortName} from './screens/package/image.js';
-import {releaseDialog, waiverDialog} from './screens/policy/exceptions.js';
-import {findingsCard, severityTag} from './screens/policy/findings.js';
+import {promotionWaiverDialog, releaseDialog, waiverDialog} from './screens/policy/exceptions.js';
+import {briefFindingTags, findingsCard} from './screens/policy/findings.js';
 import {dateTime, number, size, t, translated, when} from './texts.js';
 import {command, copyField} from './ui/copy.js';
 import {formatBadge, formatOf} from './ui/formats.js';
@@ -79,7 +79,7 @@ function versionsCard(repository, about, shown) {
         shortName(v.version) || t('no version')),
       v.version === about.latest && about.versions.length > 1 && tag(t('package.latest'), 'info'),
       cached.length > 0 && isStored(v) && tag(t('package.cached'), 'good'),
-      v.tags?.filter((text) => text !== 'latest').map((text) => tag(text)), stateTag(v), severityTag(v),
+      v.tags?.filter((text) => text !== 'latest').map((text) => tag(text)), stateTag(v), briefFindingTags(v),
       time(v.published));
   const always = [shown, about.latest, ...cached.slice(0, VERSIONS_AT_FIRST).map((v) => v.version)];
   const first = about.versions.filter((v, i) => i < VERSIONS_AT_FIRST || always.includes(v.version));
@@ -126,8 +126,11 @@ export async function packagePage([repository, name], query, reader) {
   const about = {...all, repository: member, actions, title};  // a group's versions can be in several members
   const version = {...listed, ...(image && imageFacts(image))};
   const release = () => releaseDialog(reader, member, name, shown);
+  const isHosted = about.type === formatOf(about.type);
   const waive = reader.may('api_cooldown_permissions', 'write') &&
-      ((advisory) => waiverDialog(reader, {advisory, repo: member}));
+      ((advisory, isOfContents) =>
+           (isOfContents ? promotionWaiverDialog(reader, advisory, formatOf(about.type)) :
+                           waiverDialog(reader, {advisory, repo: member})));
   const {main, side} =
       image ? imageParts(repository, about, image, query) : await packageParts(repository, about, version);
   const explain = !reader.me.anonymous &&
@@ -151,5 +154,5 @@ export async function packagePage([repository, name], query, reader) {
             card({title: t('install'), actions: explain}, command(version.install.join('\n'))) :
             h('p', null, explain),
         h('aside', {'aria-label': t('package.about')}, aboutCard(repository, about, version), side),
-        h('div', null, findingsCard(version, waive), main)));
+        h('div', null, findingsCard(version, waive, isHosted), main)));
 }

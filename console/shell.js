@@ -103,7 +103,7 @@ function identity(reader) {
   };
   return [
     h('a', {href: '/console/account', class: 'account', 'aria-label': name},
-      h('span', {class: 'avatar', 'aria-hidden': 'true'}, [...name][0]), h('span', {class: 'name'}, name)),
+      h('span', {class: 'avatar', 'data-initial': [...name][0]}), h('span', {class: 'name'}, name)),
     action(icon('exit'), leave, {kind: 'quiet', name: t('sign out')}),
   ];
 }

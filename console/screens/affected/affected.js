@@ -8,6 +8,8 @@ import {dateTime, number, t} from '../../texts.js';
 import {formatBadge} from '../../ui/formats.js';
 import {card, notice} from '../../ui/parts.js';
 import {sortableTable} from '../../ui/table.js';
+import {shortName} from '../package/image.js';
+import {gapList} from '../policy/findings.js';
 
 import {exportCsv} from './csv.js';
 
@@ -21,9 +23,10 @@ const column = (name, cell = (item) => item[name], more = {}) =>
     ({title: t(`affected.${name}`), cell, sort: (item) => item[name] ?? '', ...more});
 
 /** @param {Json} item */
-function packageCell({repository, package: name, version, tags}) {
-  const href = version && packageUrl(repository, name, tags?.[0] ?? version);
-  return stack(href ? h('a', {href}, name) : name, tags?.join(', ') || version);
+function packageCell({repository, package: name, version, tags, deleted, platform, platforms = [platform]}) {
+  const href = repository && version && !deleted && packageUrl(repository, name, tags?.[0] ?? version);
+  const notes = [tags?.join(', ') || shortName(version ?? ''), ...platforms, deleted && t('affected.gone')];
+  return stack(href ? h('a', {href}, name) : name, notes.filter(Boolean).join(' · '));
 }
 
 /** @param {Json} item */
@@ -50,6 +53,19 @@ function listCard(name, {items, total}, columns, lead, warning) {
 const gapLine = ({reason, node, from, until}) =>
     h('p', null, t(`affected.gap.${reason}`, {node, from: dateTime(from), until: until && dateTime(until)}));
 
+const useColumns = () =>
+    [column('address', undefined, {minor: true}),
+     column('first', (item) => time(item.first), {minor: true}),
+     column('last', (item) => time(item.last)),
+     column('count', (item) => number(item.count), {numeric: true, minor: true}),
+];
+
+/** A node before 0.5.0 gives no verdict. @param {Json} answer */
+const verdictNotice = ({verdict, unchecked}) => verdict &&
+    notice(verdict === 'affected' ? 'bad' : 'warn',
+           h('p', null, h('strong', null, t(`affected.verdict.${verdict}`))),
+           gapList(unchecked.map((/** @type {Json} */ gap) => gap.message)));
+
 /** @param {Json} downloads */
 function downloadsCard(downloads) {
   if (!downloads?.complete) {
@@ -62,10 +78,7 @@ function downloadsCard(downloads) {
     column(
         'version',
         (item) => stack(`${item.package} ${item.version}`, item.repository ?? t('affected.deleted'))),
-    column('address', undefined, {minor: true}),
-    column('first', (item) => time(item.first), {minor: true}),
-    column('last', (item) => time(item.last)),
-    column('count', (item) => number(item.count), {numeric: true, minor: true}),
+    ...useColumns(),
   ];
   return listCard(
       'downloads', downloads, columns, t('affected.period', {from: dateTime(from), until: dateTime(until)}),
@@ -84,14 +97,20 @@ function blockButton(subject) {
   return action(t('affected.block'), () => formDialog(name, fields, submit, t('affected.block')), {name});
 }
 
-/** @type {(answer: Json, path: string, reader: Reader) => Content} */
-function answerCards(answer, path, reader) {
-  const place = [column('package', packageCell), column('repository')];
+/** @type {(answer: Json, path: string, reader: Reader) => Promise<Content>} */
+async function answerCards(answer, path, reader) {
+  // SBOMs also name types of packages that no repository serves.
+  const blockable =
+      reader.may('api_cooldown_permissions', 'write') ? (await get('/repository-types')).types : [];
+  const place = [
+    column('package', packageCell), column('repository', (item) => item.repository ?? t('affected.deleted'))
+  ];
   const subjectRow = (/** @type {Json} */ subject) =>
       row(formatBadge(subject.format),
           stack(subject.package, subject.versions === '*' ? t('block.all versions') : subject.versions),
-          reader.may('api_cooldown_permissions', 'write') && blockButton(subject));
+          blockable.includes(subject.format) && blockButton(subject));
   return [
+    verdictNotice(answer),
     card(
         {
           title: answer.advisory ?? t('affected.package'),
@@ -101,8 +120,13 @@ function answerCards(answer, path, reader) {
     downloadsCard(answer.downloads),
     listCard(
         'contained', answer.contained, [...place, column('relation', relationCell)],
-        t('affected.contained.why'), !answer.contents_ready && notice('warn', t('affected.unread'))),
+        t('affected.contained.why')),
+    answer.pulls?.total > 0 &&
+        listCard(
+            'pulls', answer.pulls, [column('user', userCell), ...place, ...useColumns()],
+            t('affected.pulls.why')),
     listCard('stored', answer.stored, place, t('affected.stored.why')),
+    answer.hosted?.total > 0 && listCard('hosted', answer.hosted, place, t('affected.hosted.why')),
     answer.unknown.total > 0 &&
         listCard('unknown', answer.unknown, [...place, column('reason')], t('affected.unknown.why')),
   ];

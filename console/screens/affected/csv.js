@@ -3,9 +3,10 @@
 import {get} from '../../api.js';
 import {h} from '../../dom.js';
 
-const COLUMNS = ('kind repository package version tags user erased token_id token_label job address ' +
-                 'first last count dependency dependency_versions node reason')
-                    .split(' ');
+const COLUMNS =
+    ('kind repository package version tags user erased token_id token_label job address ' +
+     'first last count dependency dependency_versions node reason digest platform platforms deleted')
+        .split(' ');
 const LARGEST_PAGE = 5000;
 const SAVE_MS = 60000;
 
@@ -25,10 +26,12 @@ const line = (kind, item) =>
     `${COLUMNS.map((name) => cell(name === 'kind' ? kind : item?.[name])).join(',')}\r\n`;
 
 /** The file says what it can lack, as the screen does. @type {(answer: Json) => string[]} */
-function limitLines({downloads, contents_ready: isReady}) {
+function limitLines({verdict, unchecked = [], downloads, contents_ready: isReady}) {
   const period = downloads?.complete;
   const span = (/** @type {Json} */ part) => ({...part, first: part.from, last: part.until});
-  const lines = isReady ? [] : [line('contents_incomplete')];
+  const lines = [line('verdict', {reason: verdict})];
+  for (const gap of unchecked) lines.push(line('unchecked', {reason: gap.message}));
+  if (!isReady) lines.push(line('contents_incomplete'));
   if (!period) return [...lines, line('downloads_unavailable')];
   return [
     ...lines, line('complete', span(period)),
@@ -42,7 +45,7 @@ export async function exportCsv(path) {
   for (let page = 0, hasMore = true; hasMore; page++) {
     const answer = await get(`${path}&size=${LARGEST_PAGE}&page=${page}`);
     if (page === 0) lines.push(...limitLines(answer));
-    for (const list of ['stored', 'downloads', 'contained', 'unknown']) {
+    for (const list of ['stored', 'hosted', 'downloads', 'contained', 'pulls', 'unknown']) {
       for (const item of answer[list]?.items ?? []) lines.push(line(item.relation ?? list, item));
     }
     hasMore = answer.hasMore;

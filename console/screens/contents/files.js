@@ -1,7 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 // The tab with a repository's files: folders, downloads, uploads and deletion.
 import {call, get, upload} from '../../api.js';
-import {carefully, downloadUrl, endless, filesUrl, path, row, tag, tell, time} from '../../components.js';
+import {
+  carefully,
+  downloadUrl,
+  endless,
+  filesUrl,
+  path,
+  repositoryUrl,
+  row,
+  tag,
+  tell,
+  time
+} from '../../components.js';
 import {h} from '../../dom.js';
 import {size, t} from '../../texts.js';
 import {kindOf} from '../../ui/formats.js';
@@ -58,6 +69,9 @@ function uploader(name, folder, reload) {
   );
 }
 
+/** A time of zero keeps nothing. @type {(repo: Json) => boolean} */
+const keepsDeleted = (repo) => /[1-9]/.test(repo.keep_deleted ?? '');
+
 // Deletes what is hosted here, or forgets what a proxy has cached.
 /** @type {(name: string, repo: Json, reader: Reader) => (item: Json) => Content} */
 function remover(name, repo, reader) {
@@ -65,13 +79,14 @@ function remover(name, repo, reader) {
       repo.type.endsWith('-group'))
     return () => null;
   const cached = repo.type.endsWith('-proxy');
-  const [label, question] = cached ? [t('forget'), 'ask.forget'] : [t('delete'), 'ask.delete'];
+  const deletion = keepsDeleted(repo) ? 'deleted.ask' : 'ask.delete';
+  const [label, question] = cached ? [t('forget'), 'ask.forget'] : [t('delete'), deletion];
   // Versions consist of internal files, so people delete those on the page of the package.
   return (item) => item.internal && !cached ?
       tag(t('internal'), '', t('about internal')) :
       carefully(
              label,
-             t(question, {name: item.path}),
+             t(question, {name: item.path, time: repo.keep_deleted}),
              async () => {
                const tree = item.type === 'directory';
                if (cached)
@@ -126,6 +141,8 @@ export async function files([name, folder], query, reader) {
               ...steps.map((step, i) => [step, filesUrl(name, steps.slice(0, i + 1).join('/'))]),
               ),
       kindOf(repo.type) === 'hosted' && reader.mayRepo(name, 'write') && uploader(name, at, reader.reload),
+      keepsDeleted(repo) &&
+          h('p', null, h('a', {href: `${repositoryUrl(name)}/deleted`}, t('deleted.files'))),
       list.element,
   );
 }

@@ -7,6 +7,7 @@ import {copyField} from '../../ui/copy.js';
 import {icon} from '../../ui/icons.js';
 import {card} from '../../ui/parts.js';
 import {sortableTable} from '../../ui/table.js';
+import {briefFindingTags} from '../policy/findings.js';
 
 /**
  * The beginning of a digest is enough to tell images apart.
@@ -44,17 +45,18 @@ function imagesCard(repository, about, shown) {
       h('a', {href: packageUrl(repository, about.title, version)}, text);
   const isBlocked = (/** @type {Json} */ image) =>
       about.versions.some((/** @type {Json} */ v) => v.digest === image.digest && v.blocked);
+  const versionOf = new Map(about.versions.map((/** @type {Json} */ v) => [v.digest, v]));
   /** @type {import('../../ui/table.js').Column[]} */
   const columns = [
     {
       title: t('image.tags'),
-      cell: (image) =>
-          h('span', {class: 'chips', 'aria-current': image.digest === shown.digest && 'true'},
-            image.tags.length ? image.tags.map((/** @type {string} */ name) => link(name, name)) :
-                                link(image.digest, t('image.untagged')),
-            image.referrers?.some((/** @type {Json} */ r) => r.kind === 'signature') &&
-                tag([icon('shield'), t('referrer.signature')]),
-            isBlocked(image) && tag(t('blocked'), 'bad')),
+      cell: (image) => h(
+          'span', {class: 'chips', 'aria-current': image.digest === shown.digest && 'true'},
+          image.tags.length ? image.tags.map((/** @type {string} */ name) => link(name, name)) :
+                              link(image.digest, t('image.untagged')),
+          image.referrers?.some((/** @type {Json} */ r) => r.kind === 'signature') &&
+              tag([icon('shield'), t('referrer.signature')]),
+          isBlocked(image) && tag(t('blocked'), 'bad'), briefFindingTags(versionOf.get(image.digest) ?? {})),
     },
     {
       title: t('image.digest'),

@@ -8,10 +8,16 @@ import {notice} from '../../ui/parts.js';
 
 const TERMS = [{name: 'reason', type: 'text', required: true}, {name: 'expires', type: 'time'}];
 
-/** @type {() => Promise<string[]>} */
-export const proxyNames = async () => (await allPages('/repositories'))
-                                          .filter((/** @type {Json} */ r) => r.type.endsWith('-proxy'))
-                                          .map((/** @type {Json} */ r) => r.name);
+const TARGET_TYPES = ['docker', 'maven', 'gradle'];  // these can refuse a promotion
+
+/** @type {(fits: (type: string) => boolean) => Promise<string[]>} */
+const repositoryNames = async (fits) =>
+    (await allPages('/repositories')).filter((r) => fits(r.type)).map((r) => r.name);
+
+/** @param {string} type */
+const isProxy = (type) => type.endsWith('-proxy');
+
+export const proxyNames = () => repositoryNames(isProxy);
 
 /** @type {(reader: Reader, repo: string, artifact: string, version: string) => void} */
 export function releaseDialog(reader, repo, artifact, version) {
@@ -41,9 +47,26 @@ export function releaseDialog(reader, repo, artifact, version) {
 export async function waiverDialog(reader, given) {
   const subject = given ? [] : [
     {name: 'advisory', type: 'text', required: true},
-    {name: 'repo', type: 'word', none: t('all repositories'), values: await proxyNames()},
+    {
+      name: 'repo',
+      type: 'word',
+      none: t('all repositories'),
+      values: await repositoryNames((type) => isProxy(type) || TARGET_TYPES.includes(type))
+    },
   ];
   formDialog(
       given ? `${t('waive')}: ${given.advisory} (${given.repo})` : t('new waiver'), [...subject, ...TERMS],
       (/** @type {Json} */ value) => reader.send('POST', '/waivers', {...given, ...value}));
+}
+
+/**
+ * The rule that refuses a version's contents belongs to the repository that it is copied to.
+ * @type {(reader: Reader, advisory: string, type: string) => Promise<void>}
+ */
+export async function promotionWaiverDialog(reader, advisory, type) {
+  const values = await repositoryNames((other) => other === type);
+  const target = {name: 'repo', type: 'word', label: t('waiver.target'), required: true, values};
+  formDialog(
+      `${t('waive')}: ${advisory}`, [target, ...TERMS],
+      (/** @type {Json} */ value) => reader.send('POST', '/waivers', {advisory, ...value}));
 }

@@ -2,29 +2,64 @@
 // Findings, as package pages and lists show them.
 import {action, row, tag} from '../../components.js';
 import {h} from '../../dom.js';
-import {t} from '../../texts.js';
-import {card} from '../../ui/parts.js';
+import {dateTime, t} from '../../texts.js';
+import {card, notice} from '../../ui/parts.js';
 
 /** @type {(item: Json) => string} */
 const fixText = ({fixed}) => (fixed ? t('finding.fixed in', {version: fixed}) : t('finding.no fix'));
 
+/** @type {(gaps: string[]) => Content} */
+export const gapList = (gaps) => gaps.map((text) => h('p', null, t('finding.unchecked', {text})));
+
 /** @type {(item: Json) => Content} */
-export const severityTag = (item) => item.severity &&
+const gapTag = ({contents}) => contents?.unchecked.length > 0 &&
+    tag(t(contents.known ? 'finding.incomplete' : 'finding.unknown'), '', contents.unchecked.join('\n'));
+
+/** The components of an image have no common fix. @type {(item: Json) => string} */
+const detailText = (item) => (item.contents ? t('findings', {n: item.finding_count}) : fixText(item));
+
+/** @type {(item: Json) => Content} */
+const severityTag = (item) => item.severity &&
     tag(t(`value.${item.severity}`), ['high', 'critical'].includes(item.severity) ? 'bad' : 'warn',
-        fixText(item));
+        detailText(item));
 
 /** @type {(item: Json) => Content} */
-export const findingTags = (item) => item.severity && [severityTag(item), tag(fixText(item))];
+export const briefFindingTags = (item) => [severityTag(item), gapTag(item)];
 
-/** @type {(version: Json, waive: false | ((id: string) => Promise<void>)) => Content} */
-export function findingsCard({findings}, waive) {
-  const name = (/** @type {Json} */ f) =>
-      (/^https?:\/\//.test(f.link) ? h('a', {href: f.link, rel: 'noreferrer'}, f.id) : f.id);
-  const line = (/** @type {Json} */ f) =>
-      row(h('span', {class: 'stack grow'}, h('span', null, name(f), ' ', f.summary),
-            h('small', null, [...f.aliases, f.source].join(' · '))),
-          findingTags(f), f.waived && tag(t('waived')),
-          waive && !f.waived && !f.malware &&
-              action(t('waive'), () => waive(f.id), {kind: 'quiet', name: `${t('waive')}: ${f.id}`}));
-  return findings && card(t('findings', {n: findings.length}), h('ul', {class: 'rows'}, findings.map(line)));
+/** @type {(item: Json) => Content} */
+export const findingTags =
+    (item) => [severityTag(item), item.severity && tag(detailText(item)), gapTag(item)];
+
+/** @typedef {false | ((id: string, isOfContents: boolean) => Promise<void>)} Waive */
+
+/** @type {(id: string, isOfContents: boolean, waive: Waive) => Content} */
+const waiveButton = (id, isOfContents, waive) =>
+    waive && action(t('waive'), () => waive(id, isOfContents), {kind: 'quiet', name: `${t('waive')}: ${id}`});
+
+/** @type {(f: Json, waive: Waive) => Content} */
+function findingRow(f, waive) {
+  const name = /^https?:\/\//.test(f.link) ? h('a', {href: f.link, rel: 'noreferrer'}, f.id) : f.id;
+  const component = 'contained_version' in f && `${f.format}:${f.package} ${f.contained_version}`;
+  return row(
+      h('span', {class: 'stack grow'}, h('span', null, name, ' ', f.summary),
+        h('small', null, [component, ...f.aliases, f.source].filter(Boolean).join(' · '))),
+      findingTags(f), f.waived && tag(t('waived')),
+      !f.waived && !f.malware && f.source !== 'block' && waiveButton(f.id, Boolean(component), waive));
+}
+
+/** @type {(version: Json, waive: Waive, isHosted: boolean) => Content} */
+export function findingsCard({findings = [], contents, digest, version}, waive, isHosted) {
+  if (!findings.length && !contents) return null;
+  const {known = true, unchecked = [], tool, scanned} = contents ?? {};
+  const origin =
+      [tool && t('finding.tool', {tool}), scanned && t('finding.scanned', {date: dateTime(scanned)})];
+  return card(
+      {
+        title: known || findings.length ? t('findings', {n: findings.length}) : t('finding.unknown'),
+        lead: origin.filter(Boolean).join(' · '),
+        actions: !known && isHosted && waiveButton(digest ?? version, true, waive),
+      },
+      unchecked.length > 0 && notice('warn', gapList(unchecked)),
+      findings.length > 0 &&
+          h('ul', {class: 'rows'}, findings.map((/** @type {Json} */ f) => findingRow(f, waive))));
 }

@@ -64,7 +64,7 @@ export async function inspect(name) {
     const wide = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
     if (wide > 0) problems.push(`${look}: ${wide} px too wide`);
     if (!(await page.evaluate(() => 'axe' in window))) await page.evaluate(axe);
-    const { violations } = await page.evaluate(() => axe.run());
+    const { violations } = await page.evaluate(() => axe.run({ rules: { 'label-content-name-mismatch': { enabled: true } } }));
     problems.push(...violations.map((v) => `${look}: ${v.id}: ${v.nodes.map((n) => `${n.html} ${n.failureSummary}`).join('; ')}`));
   }
   await page.setViewportSize({ width: 1280, height: 800 });

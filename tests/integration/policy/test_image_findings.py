@@ -2,15 +2,18 @@
 """The findings of what images contain: pages, matches, scans, pulls, gaps, and the gate of a promotion."""
 
 import contextlib
+import csv
 import json
 import sqlite3
 from urllib.parse import quote
 
 import pytest
 
+from browser import use
 from command_line import NOT_FOUND, Cli
 from format_bench import bench_fixture, shared_node
 from images import INDEX, pushed
+from npm_kit import publish, put_npm
 from oci import make_proxy, make_repo, manifest, push_blob
 from osv_feeds import CRITICAL, osv_record
 from pantera import PASSWORD, USER, wait_until
@@ -226,6 +229,35 @@ def test_a_hosted_copy_is_reported(bench):
     wait_until(
         "the match", lambda: any(m.get("hosted") for m in admin.must("GET", "/advisory-matches")["items"])
     )
+
+
+@pytest.mark.long
+def test_the_console(make_node, tmp_path):
+    node, export = make_node(), tmp_path / "affected.csv"
+    admin = node.admin()
+    make_repo(admin, "production", advisories={"refuse_from": "high", "refuse_unknown_contents": True})
+    for repo in "staging", "old":
+        make_repo(admin, repo)
+        _, amd, arm = two_platforms(admin, f"{repo}/{repo}-web")
+        scan(admin, amd, "pkg:apk/a/b@1-r0")
+        scan(admin, arm, "pkg:npm/shown@1.0.0")
+        pull(admin, f"{repo}/{repo}-web", repo, "1", arm["digest"])
+    advisory, bare = advise(admin, "shown"), image(admin, "staging/bare")
+    put_npm(admin)
+    publish(admin, "shown", "1.0.0")
+    wait_until(
+        "the pulls",
+        lambda: [p["platform"] for p in ask(admin, advisory)["pulls"]["items"]] == ["linux/arm64"] * 2,
+    )
+    admin.must("DELETE", "/repositories/old")
+    use("findings", [node], tmp_path, advisory=advisory, bare=bare["digest"], csv=str(export))
+    rows = {row["kind"]: row for row in csv.DictReader(export.read_text("utf-8-sig").splitlines())}
+    assert (rows["verdict"]["reason"], rows["hosted"]["package"]) == ("affected", "shown")
+    assert rows["pulls"]["platform"] == rows["contains"]["platforms"] == "linux/arm64"
+    for name in "staging-web", "bare":
+        admin.must(
+            "POST", "/repositories/staging/copy", {"to": "production", "package": name, "version": "1"}
+        )
 
 
 @pytest.mark.long

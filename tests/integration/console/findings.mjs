@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+// An administrator follows an advisory to an image, and waives it and unknown contents for a promotion.
+import assert from 'node:assert/strict';
+import { fill, follow, home, inspect, order, page, press, run, see, signIn } from './browser.mjs';
+
+async function waive(id) {
+  await press(`Waive: ${id}`);
+  await page.getByLabel('Target of the promotion').selectOption('production');
+  await fill('Reason', 'accepted');
+  await press('Create');
+  await page.getByRole('dialog').waitFor({ state: 'hidden' });
+}
+
+await run(async () => {
+  await page.goto(`${home}/console/affected?q=${order.advisory}`);
+  await signIn();
+  for (const text of [/^Affected\.$/, 'Not checked: 1 image', 'Pulled: 2', 'same name: 1', 'old-web']) await see(text);
+  assert.equal(await page.getByRole('link', { name: 'old-web' }).count(), 0);
+  await inspect('affected-images');
+  const [download] = await Promise.all([page.waitForEvent('download'), press('Export as CSV')]);
+  await download.saveAs(order.csv);
+  await page.getByRole('link', { name: 'staging-web' }).first().click();
+  for (const text of ['npm:shown 1.0.0', 'fixed in 2.0.0', 'Tool: grype 1 · Scanned', 'covers: apk']) await see(text);
+  await inspect('image-findings');
+  await waive(order.advisory);
+  await page.goto(`${home}/console/repositories/staging`);
+  for (const text of ['Findings: 1', 'Not fully checked', 'Unknown contents']) await see(text);
+  await inspect('list-findings');
+  await follow('bare');
+  await waive(order.bare);
+  await inspect('image-unknown');
+});
