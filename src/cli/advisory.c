@@ -77,17 +77,10 @@ static json_t *match_relations(const json_t *match)
 int cli_advisory_matches(struct cli *cli, int argc, char **argv)
 {
     static const char *const names[] = { "page", "size", NULL };
-    static const char *const columns[] = { "TIME:time",
-                                           "ADVISORY:advisory",
-                                           "BLOCK:block",
-                                           "SEVERITY:severity",
-                                           "PACKAGE:package",
-                                           "VERSIONS:versions",
-                                           "REPOSITORY:repository",
-                                           "IN:name",
-                                           "HOW:how",
-                                           "ARRIVED:arrived",
-                                           NULL };
+    static const char *const columns[] = { "TIME:time",         "ADVISORY:advisory",     "BLOCK:block",
+                                           "SEVERITY:severity", "PACKAGE:package",       "VERSIONS:versions",
+                                           "FIXED:fixed",       "REPOSITORY:repository", "IN:name",
+                                           "HOW:how",           "ARRIVED:arrived",       NULL };
     int code;
     json_t *rows = cli_pages(cli, cli_query(cli, "/advisory-matches", names), &code), *row;
     size_t i;

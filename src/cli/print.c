@@ -9,7 +9,7 @@
 #include "pantera/base/limits.h"
 #include "src/cli/cli.h"
 
-enum { COLUMNS = 10 };
+enum { COLUMNS = 12 };
 
 static bool json_printed;
 

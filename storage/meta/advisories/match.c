@@ -190,7 +190,19 @@ static json_t *places_find(struct meta_reader *r, struct arena *a, const struct 
     return s.places;
 }
 
-static void matches_append(json_t *matches, json_t *places, const struct finding *f, int64_t block_id)
+/* Several versions can have different first fixes, so they get the highest fix. */
+static void match_fix_add(struct arena *a, json_t *data, const struct finding *f)
+{
+    const json_t *versions = json_object_get(data, "versions");
+    const char *only = json_array_size(versions) == 1 ? json_string_value(json_array_get(versions, 0)) : NULL;
+    const char *fix = finding_first_fix(a, f, only);
+
+    if (fix)
+        json_object_set_new(data, "fixed", json_string(fix));
+}
+
+static void matches_append(struct arena *a, json_t *matches, json_t *places, const struct finding *f,
+                           int64_t block_id)
 {
     const char *key;
     json_t *place;
@@ -202,6 +214,8 @@ static void matches_append(json_t *matches, json_t *places, const struct finding
                                          block, "format", f->family, "package", f->package, "severity",
                                          severity_name(f->severity), "malware", f->is_malware, "summary",
                                          f->summary));
+        if (!block_id)
+            match_fix_add(a, json_object_get(place, "data"), f);
         if (json_array_size(matches) < MATCHES_MOST)
             json_array_append(matches, place);
     }
@@ -233,7 +247,7 @@ static void record_search(struct meta_reader *r, struct arena *a, struct sql *ro
         return;
     struct findings all = findings_of_advisory(r, a, id);
     for (unsigned i = 0; i < all.count; i++)
-        matches_append(matches, places_find(r, a, &all.items[i], NULL), &all.items[i], 0);
+        matches_append(a, matches, places_find(r, a, &all.items[i], NULL), &all.items[i], 0);
 }
 
 static void block_search(struct meta_reader *r, struct arena *a, struct sql *row, json_t *matches)
@@ -248,7 +262,7 @@ static void block_search(struct meta_reader *r, struct arena *a, struct sql *row
                                .versions = sql_str(row, 5, NULL),
                                .summary = sql_str(row, 6, NULL) };
 
-    matches_append(matches, places_find(r, a, &f, &b), &f, b.id);
+    matches_append(a, matches, places_find(r, a, &f, &b), &f, b.id);
 }
 
 /* --- searching for what has arrived after its advisories --- */
@@ -287,7 +301,7 @@ static void arrival_match(const struct contents_holder *h, void *arg)
         if (i == 0 && holder_is_recent(arrivals->reader, h))
             json_object_update_new(
                 data, json_pack("{s:s, s:i}", "arrived", h->version, "finding_count", (int)report.count));
-        matches_append(arrivals->matches, places, &cause, found->block_id);
+        matches_append(h->arena, arrivals->matches, places, &cause, found->block_id);
     }
 }
 

@@ -122,7 +122,8 @@ def test_commands_and_chats_show_findings_and_gaps(bench, tmp_path):
     shown = " ".join(cli("package", "show", repo, "web", "1").split())
     assert f"{advisory} critical npm printed 1.0.0 2.0.0" in shown
     assert "1, incomplete" in shown and "Tool: grype 1" in shown and "apk" in cli.err
-    assert f"web contained {described['digest']}" in " ".join(cli("advisory", "matches").split())
+    match = f"printed 1.0.0 2.0.0 {repo} web contained {described['digest']}"
+    assert match in " ".join(cli("advisory", "matches").split())
     cli("package", "show", repo, "web", "2", code=NOT_FOUND)
 
 
