@@ -100,11 +100,11 @@ void members_show(const struct principal *p, json_t *repo)
     }
 }
 
-/* Readers see only type, description, members and upload_to. Storage, remotes and their user names need the
+/* Readers see only the keys in `shown`. Storage, remotes and their user names need the
  * permission to read configurations. */
 void repositories_get(struct http_request *req)
 {
-    static const char *const shown[] = { "type", "description", "members", "upload_to" };
+    static const char *const shown[] = { "type", "description", "members", "upload_to", "keep_deleted" };
     struct repository_row row;
     json_t *config, *repo, *brief;
 

@@ -15,3 +15,7 @@ def test_a_file_and_a_folder_come_back(make_node, tmp_path):
         admin.put(path, b"text")
     use("deleted", [node], tmp_path)
     assert [admin.get(path).body for path in paths] == [b"text"] * 3
+    admin.put_role("readers", {"kept": ["read"]})
+    admin.put_user("rita", roles=["readers"])
+    reader = node.client().login("rita")
+    assert reader.must("GET", "/repositories/kept")["repo"] == {"type": "file", "keep_deleted": "14d"}
