@@ -24,6 +24,7 @@
 #include "pantera/base/ids.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
+#include "writeback.h"
 
 enum { NAME_BYTES = 104, SUFFIX_BYTES = 10, PATH_BYTES = 1200, FIRST_BUCKETS = 256 };
 
@@ -43,6 +44,7 @@ struct entry {
 struct cache_fill {
     struct cache_fill *next;
     struct blob_cache *cache;
+    struct writeback *writeback;
     uint64_t size, written;
     int fd;
     bool begun, failed, reserved;
@@ -594,6 +596,7 @@ static void fill_begin(struct cache_fill *f)
     if (f->reserved)
         f->fd = fill_create(c, path);
     f->failed = f->fd < 0;
+    f->writeback = f->failed ? NULL : writeback_begin(f->fd, f->size);
 }
 
 void cache_fill_write(struct cache_fill *f, const void *data, size_t size)
@@ -601,6 +604,11 @@ void cache_fill_write(struct cache_fill *f, const void *data, size_t size)
     const char *at = data;
     if (!f->begun)
         fill_begin(f);
+    if (!f->failed && !writeback_add(f->writeback, size)) {
+        f->failed = true;
+        if (ftruncate(f->fd, 0) != 0) /* drops its pages now, and not at the end of the download */
+            log_debug("store", "cannot empty %s: %s", f->temporary, strerror(errno));
+    }
     while (size > 0 && !f->failed) {
         errno = fault("cache.write");
         ssize_t n = errno ? -1 : write(f->fd, at, size);
@@ -626,6 +634,7 @@ static void fill_end(struct cache_fill *f, bool good)
     good = good && rename(from, to) == 0;
     if (!good && f->fd >= 0)
         unlink(from);
+    writeback_end(f->writeback, good);
     pthread_mutex_lock(&c->lock);
     struct entry *e = good ? entry_add(c, f->name, f->suffix, f->size) : NULL;
     if (e)

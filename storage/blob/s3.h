@@ -91,6 +91,7 @@ struct s3_call {
     size_t answer_limit;    /* of an XML answer, in bytes; 0: S3_ANSWER_BYTES */
     unsigned patience;      /* multiplies the store's time limits; 0: 1 */
     bool ranged;            /* GET of the part at offset, length */
+    bool continues;         /* it is a later part of a download */
     int64_t offset, length; /* of a GET: a retry continues where the last attempt ended */
     /* A GET's bytes; false: not taken, they come again after s3_call_resume. */
     bool (*on_data)(struct s3_call *c, const void *data, size_t size);

@@ -92,7 +92,8 @@ static void call_measure(struct s3_call *c)
 /* A download that has begun and a multipart upload keep their retries, because they have much to lose. */
 static bool may_fail_fast(const struct s3_call *c)
 {
-    return c->store->fails_fast && c != c->store->probe && !c->received && !strstr(c->query, "uploadId=");
+    return c->store->fails_fast && c != c->store->probe && !c->received && !c->continues &&
+           !strstr(c->query, "uploadId=");
 }
 
 static void on_probed(struct s3_call *c, enum err e, const struct why *why)

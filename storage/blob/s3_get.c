@@ -3,13 +3,15 @@
  * server. An interrupted answer continues at the byte where it stopped (s3_call.c). There are two
  * buffers: the sink holds one while the other fills, and when both are full the connection is
  * paused. The first reader of a whole object also writes it into the cache: then a buffer is free
- * when both the sink and the cache have finished with it. */
+ * when both the sink and the cache have finished with it.
+ *
+ * Of a large object, this call reads only the first range, and what s3_ahead.c leaves at the end. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "s3.h"
+#include "s3_ahead.h"
 
 enum {
     PIECE_BYTES = 128 << 10,
@@ -24,6 +26,7 @@ struct piece {
 
 struct s3_get {
     struct s3_call call;
+    struct s3_ahead ahead;
     struct task later;
     struct s3_delay poll; /* another loop may run the comparison that the reader waits for */
     unsigned waited_ms;
@@ -132,8 +135,14 @@ static void wind_down(struct s3_get *g)
         get_free(g);
 }
 
+static void rest_read(struct s3_get *g);
+
 static void pump(struct s3_get *g)
 {
+    if (g->calling && g->call.received > 0) /* the object exists, so further requests are worth their cost */
+        s3_ahead_start(&g->ahead);
+    if (g->get && !g->calling && g->fill.size == 0)
+        rest_read(g);
     while (g->get && g->fd < 0 && !g->sink_has && !g->cache_has && g->fill.size > 0)
         deliver(g);
     if (!g->get) {
@@ -145,7 +154,7 @@ static void pump(struct s3_get *g)
         g->called = true;
         if (first)
             g->sink->on_file(g->get, g->fd, g->arg); /* may close, and so free */
-    } else if (g->calling || g->sink_has || g->cache_has || g->fill.size > 0 || g->ended) {
+    } else if (g->calling || g->ahead.first || g->sink_has || g->cache_has || g->fill.size > 0 || g->ended) {
         return;
     } else if (g->tee) {
         tee_submit(g, g->err == OK ? TEE_COMMIT : TEE_DISCARD);
@@ -183,10 +192,51 @@ static void on_done(struct s3_call *c, enum err e, const struct why *why)
     g->calling = false;
     g->err = e;
     g->why = *why;
+    if (e != OK)
+        s3_ahead_stop(&g->ahead);
     if (g->get)
         post_pump(g);
     else
         wind_down(g);
+}
+
+static void on_ahead_ready(struct s3_ahead *ahead)
+{
+    post_pump(container_of(ahead, struct s3_get, ahead));
+}
+
+/* Goes on after the first range: with the ranges that were read ahead, and then with one more call. */
+static void rest_read(struct s3_get *g)
+{
+    struct s3_ahead *a = &g->ahead;
+    if (a->first) {
+        if (!g->fill.data)
+            g->fill.data = malloc(PIECE_BYTES);
+        check(g->fill.data != NULL);
+        g->err = s3_ahead_read(a, g->fill.data, PIECE_BYTES, &g->fill.size, &g->why);
+    }
+    if (a->first || a->next == a->end)
+        return;
+    const struct s3_call earlier = g->call;
+    s3_call_prepare(&g->call, g->store, "GET", earlier.key, on_done);
+    g->call.ranged = g->call.continues = true;
+    g->call.offset = a->next;
+    g->call.length = a->end - a->next;
+    g->call.on_data = on_data;
+    a->next = a->end;
+    g->calling = true;
+    s3_call_start(&g->call);
+}
+
+static void call_divide(struct s3_get *g)
+{
+    g->ahead = (struct s3_ahead){ .store = g->store,
+                                  .key = g->call.key,
+                                  .next = g->call.offset + S3_RANGE_BYTES,
+                                  .end = g->call.offset + g->call.length,
+                                  .on_ready = on_ahead_ready };
+    g->call.ranged = true;
+    g->call.length = S3_RANGE_BYTES;
 }
 
 /* --- the public side --- */
@@ -232,6 +282,8 @@ static void choose_source(struct s3_get *g)
     }
     if (cache && !g->call.ranged)
         g->tee = blob_cache_fill(cache, g->call.key, (uint64_t)g->size);
+    if (g->call.length >= S3_AHEAD_FROM)
+        call_divide(g);
     g->calling = true;
     s3_call_start(&g->call);
 }
@@ -271,6 +323,7 @@ void s3_get_close(struct blob_get *get)
     struct s3_get *g = get->impl;
     g->get = NULL;
     g->sink_has = false;
+    s3_ahead_stop(&g->ahead);
     if (g->polling)
         s3_delay_cancel(g->store, &g->poll);
     if (g->calling)

@@ -236,6 +236,20 @@ def test_interrupted_transfers_go_on(server, proxy, tmp_path):
     assert digest(out) == put.values["sha256"]
 
 
+@pytest.mark.long
+def test_a_large_object_arrives_in_several_ranges(server, proxy, tmp_path):
+    k, source, out = key(), tmp_path / "source", tmp_path / "out"
+    data = os.urandom(50 * MIB + 7)
+    source.write_bytes(data)
+    assert drive(server.storage(), "putfile", k, source).ok
+    for offset, length in ((0, len(data)), (3, 32 * MIB), (9 * MIB - 1, 41 * MIB + 8)):
+        proxy.recorded.clear()
+        proxy.set_mode("record")
+        line = drive(behind(server, proxy), "get", k, len(data), offset, length, out)
+        assert line.ok and digest(out) == hashlib.sha256(data[offset:offset + length]).hexdigest(), line.text
+        assert sum(sent.startswith(b"GET ") for sent in proxy.recorded.values()) >= 3
+
+
 # --- the disk cache ---
 
 
