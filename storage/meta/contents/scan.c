@@ -38,12 +38,21 @@ enum err op_scan_add(struct txn *t, const json_t *args, json_t **ret_result, str
     return OK;
 }
 
+static const char *scan_kind(const json_t *args)
+{
+    return json_flag_at(args, "vulnerabilities") ? CONTENT_VULNERABILITY_SCAN : CONTENT_SBOM;
+}
+
+static const char *scan_path(struct txn *t, const json_t *args)
+{
+    return arena_printf(txn_arena(t), "%s/%s", json_get_text(args, "digest"), scan_kind(args));
+}
+
 /* An image has one scan of each kind, so a list of packages does not replace a list of vulnerabilities. */
 enum err op_scan_store(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     int64_t id = arg_int(args, "id", 0);
-    const char *kind = json_flag_at(args, "vulnerabilities") ? CONTENT_VULNERABILITY_SCAN : CONTENT_SBOM;
-    const char *path = arena_printf(txn_arena(t), "%s/%s", json_get_text(args, "digest"), kind);
+    const char *kind = scan_kind(args), *path = scan_path(t, args);
     enum err e = scan_check_open(t, id, why);
 
     if (e != OK)
@@ -64,7 +73,13 @@ static const char *scan_name(struct txn *t, const json_t *args)
 
 static json_t *scan_read(struct txn *t, const json_t *args, bool after)
 {
-    return after ? json_pack("{s:s}", "tool", json_get_text(args, "tool")) : NULL;
+    if (after)
+        return json_pack("{s:s}", "tool", json_get_text(args, "tool"));
+    struct sql *q = sql_txn(t, "SELECT 1 FROM content_file WHERE repo_id = ? AND path = ?");
+    sql_bind(q, "is", SCANS_REPO_ID, scan_path(t, args));
+    bool exists = sql_row(q);
+    sql_end(q);
+    return exists ? json_object() : NULL;
 }
 
 const struct audit_family audit_family_scan = { scan_name, scan_read };
