@@ -114,8 +114,8 @@ enum err api_expiry(const json_t *value, int64_t *ret_ms, struct why *why)
     if (!value || json_is_null(value) || (text && clock_parse_rfc3339(text, ret_ms)))
         return OK;
     if (typed_duration(text, &ms) == TYPED_BAD)
-        return fail(
-            why, ERR_BAD_REQUEST,
+        return fail_input(
+            why, "expires",
             "'expires' must be null, a time like \"2026-12-31T00:00:00Z\" or a duration like \"30d\"");
     enum err e = typed_duration_check("expires", text, 1, COOLDOWN_AGE_MOST_MS, &ms, why);
     if (!e)

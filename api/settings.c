@@ -227,17 +227,17 @@ static enum err number_check(const struct row *row, json_t *value, int64_t *ret,
     if (text && row->kind <= SECONDS) {
         enum typed read = typed_duration(text, ret);
         if (read == TYPED_AMBIGUOUS)
-            return fail(why, ERR_BAD_REQUEST, "'%s.%s' is ambiguous. " TYPED_DURATION_DOUBT, row->section,
-                        row->key);
+            return fail_input(why, row->key, "'%s.%s' is ambiguous. " TYPED_DURATION_DOUBT, row->section,
+                              row->key);
         good = read == TYPED_GOOD && (row->kind != SECONDS || *ret % 1000 == 0);
         *ret /= row->kind == SECONDS ? 1000 : 1;
     }
     if (!good || *ret < row->least || *ret > row->most)
-        return fail(why, ERR_BAD_REQUEST, "'%s.%s' must be %s from %lld to %lld", row->section, row->key,
-                    row->kind == COUNT     ? "a number"
-                    : row->kind == SECONDS ? "a number of seconds"
-                                           : "a number of milliseconds, or a duration like \"PT60S\",",
-                    (long long)row->least, (long long)row->most);
+        return fail_input(why, row->key, "'%s.%s' must be %s from %lld to %lld", row->section, row->key,
+                          row->kind == COUNT     ? "a number"
+                          : row->kind == SECONDS ? "a number of seconds"
+                                                 : "a number of milliseconds, or a duration like \"PT60S\",",
+                          (long long)row->least, (long long)row->most);
     return OK;
 }
 
@@ -296,8 +296,8 @@ static enum err value_check(const struct worker *w, const struct row *row, json_
         bool same = json_equal(now, value);
         json_decref(now);
         return same ? OK
-                    : fail(why, ERR_BAD_REQUEST, "'%s.%s' can't be changed here: %s", row->section, row->key,
-                           row->why);
+                    : fail_input(why, row->key, "'%s.%s' can't be changed here: %s", row->section, row->key,
+                                 row->why);
     }
     if (row->kind == BOOL && typed_switch(text, &on) == TYPED_GOOD)
         value = json_boolean(on);
@@ -305,19 +305,19 @@ static enum err value_check(const struct worker *w, const struct row *row, json_
     if (json_is_null(value))
         return OK;
     if (row->kind == BOOL && !json_is_boolean(value))
-        e = fail(why, ERR_BAD_REQUEST, "'%s.%s' must be true or false", row->section, row->key);
+        e = fail_input(why, row->key, "'%s.%s' must be true or false", row->section, row->key);
     else if (row->kind == LEVEL && (!text || !log_level_parse(text, &level)))
-        e = fail(why, ERR_BAD_REQUEST, "'%s.%s' must be debug, info, warn or error", row->section, row->key);
+        e = fail_input(why, row->key, "'%s.%s' must be debug, info, warn or error", row->section, row->key);
     else if (row->kind == URLS && !urls_good(row, value))
-        e = fail(why, ERR_BAD_REQUEST,
-                 "'%s.%s' must be a list like [\"https://mirror.example/osv/all.zip\"], "
-                 "of at most %lld URLs without credentials or a query",
-                 row->section, row->key, (long long)row->most);
+        e = fail_input(why, row->key,
+                       "'%s.%s' must be a list like [\"https://mirror.example/osv/all.zip\"], "
+                       "of at most %lld URLs without credentials or a query",
+                       row->section, row->key, (long long)row->most);
     else if (row->kind == STORAGE && !storage_good(w, text))
-        e = fail(why, ERR_BAD_REQUEST, "'%s.%s' must be the name of a storage that exists", row->section,
-                 row->key);
+        e = fail_input(why, row->key, "'%s.%s' must be the name of a storage that exists", row->section,
+                       row->key);
     else if (row->kind == PATH && !path_good(row, text))
-        e = fail(why, ERR_BAD_REQUEST, "'%s.%s' must be a path like /metrics", row->section, row->key);
+        e = fail_input(why, row->key, "'%s.%s' must be a path like /metrics", row->section, row->key);
     else if (row->kind <= COUNT && !(e = number_check(row, value, &n, why))) {
         json_decref(value);
         *ret = json_integer(n);
@@ -336,7 +336,7 @@ static enum err section_check(const struct worker *w, const char *section, const
         const struct row *row = row_find(section, key);
         json_t *kept = NULL;
         if (!row)
-            return fail(why, ERR_BAD_REQUEST, "'%s.%.60s' has no effect here", section, key);
+            return fail_input(why, key, "'%s.%.60s' has no effect here", section, key);
         enum err e = value_check(w, row, value, &kept, why);
         if (e)
             return e;
@@ -374,7 +374,7 @@ static enum err backup_section_check(const struct http_request *req, const json_
     if (json_object_size(patch) && !may(req->principal, PERM_ADMIN))
         return fail(why, ERR_FORBIDDEN, "the section 'backup' needs api_admin_permissions:admin");
     if (period_ms > 0 && period_ms < 1000)
-        return fail(why, ERR_BAD_REQUEST, "'backup.period' needs a unit, like 7d; 0 turns it off");
+        return fail_input(why, "backup.period", "'backup.period' needs a unit, like 7d; 0 turns it off");
     return OK;
 }
 
@@ -389,7 +389,7 @@ static void section_unknown(struct http_request *req, const char *section)
     };
     for (size_t i = 0; i < sizeof elsewhere / sizeof *elsewhere; i++)
         if (strcmp(section, elsewhere[i][0]) == 0) {
-            reply_fail_text(req, ERR_BAD_REQUEST, "'%s' can't be changed here: %s", section, elsewhere[i][1]);
+            reply_fail_input(req, section, "'%s' can't be changed here: %s", section, elsewhere[i][1]);
             return;
         }
     reply_fail_text(req, ERR_BAD_REQUEST, "'%.100s' is not a section of the settings", section);
@@ -432,10 +432,10 @@ static enum err prefixes_check(const json_t *prefixes, struct why *why)
             return fail(why, ERR_BAD_REQUEST, "a prefix is one segment of a path, without / \\ %% ? # :");
         /* "api" and names that begin with a dot already have a meaning in paths (repository_port.c). */
         if (*name == '.' || strcmp(name, "api") == 0)
-            return fail(why, ERR_BAD_REQUEST, "'%.100s' can't be a prefix", name);
+            return fail_input(why, name, "'%.100s' can't be a prefix", name);
         for (size_t k = 0; k < i; k++)
             if (strcmp(name, json_string_value(json_array_get(prefixes, k))) == 0)
-                return fail(why, ERR_BAD_REQUEST, "'%.100s' is there twice", name);
+                return fail_input(why, name, "'%.100s' is there twice", name);
     }
     return OK;
 }

@@ -3,6 +3,7 @@
  * the result and the index of the log entry. The follower answers its client when its own replica
  * has applied that entry. An operation that was not sent yet waits for a leader. If an operation
  * was sent and no answer comes, its outcome is unknown. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -128,6 +129,10 @@ void forward_answer(struct cluster *c, struct proposal *p)
     buf_blob(&b, name, strlen(name)); /* names, not numbers: versions may differ */
     buf_blob(&b, p->why.text, strlen(p->why.text));
     buf_blob(&b, result ? result : "", result ? strlen(result) : 0);
+    if (p->err && *p->why.text) { /* 0.4.0 neither sends nor reads these */
+        buf_blob(&b, cause_name(p->why.cause), strlen(cause_name(p->why.cause)));
+        buf_blob(&b, p->why.culprit, strlen(p->why.culprit));
+    }
     if (!buf_err(&b))
         peer_send(c, r->from, FRAME_RESULT, b.data, b.length);
     buf_free(&b);
@@ -146,6 +151,21 @@ static enum err err_by_name(const char *name, size_t size)
         if (strlen(err_name((enum err)e)) == size && memcmp(err_name((enum err)e), name, size) == 0)
             return (enum err)e;
     return ERR_INTERNAL;
+}
+
+static void cause_read(struct cursor *at, struct why *why)
+{
+    size_t cause_size, culprit_size;
+    const char *cause = cursor_blob(at, &cause_size), *culprit = cursor_blob(at, &culprit_size);
+    char name[32];
+
+    if (at->bad) {
+        why->cause = cause_received(NULL, why->text);
+        return;
+    }
+    snprintf(name, sizeof name, "%.*s", (int)cause_size, cause);
+    why->cause = cause_received(name, why->text);
+    snprintf(why->culprit, sizeof why->culprit, "%.*s", (int)culprit_size, culprit);
 }
 
 static void unlink_forward(struct cluster *c, const struct forward *f)
@@ -193,6 +213,8 @@ bool forward_result(struct cluster *c, int from, const void *data, size_t size)
     if (why_size >= sizeof f->why.text)
         why_size = sizeof f->why.text - 1;
     memcpy(f->why.text, why, why_size);
+    if (f->err)
+        cause_read(&at, &f->why);
     f->result = result_size ? json_loadb(result, result_size, JSON_DECODE_ANY, NULL) : NULL;
     f->index = index;
     f->answered = true;

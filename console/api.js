@@ -3,8 +3,9 @@
 
 export class Failure extends Error {
   // `field`: the path of the faulty value in the request, such as "repo.remotes[0].url".
-  constructor(status, message, field) {
-    super(message);
+  // `cause`: a name from base/cause.def.
+  constructor(status, message, {field, cause} = {}) {
+    super(message, {cause});
     this.field = field;
     this.status = status;
   }
@@ -44,7 +45,7 @@ export async function exchange(method, path, body, headers) {
   }
   const type = response.headers.get('Content-Type') ?? '';
   const value = type.startsWith('application/json') ? await response.json() : await response.text();
-  if (!response.ok) throw new Failure(response.status, value?.message ?? response.statusText, value?.field);
+  if (!response.ok) throw new Failure(response.status, value?.message ?? response.statusText, value ?? {});
   reportWarnings(method, path, value, response.headers.get('Pantera-Warning'));
   return {value, headers: response.headers};
 }

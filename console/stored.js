@@ -104,7 +104,7 @@ export class Stored {
       const name = (keys.length > 1 ? keys.slice(this.root.length) : keys).join('.');
       return `${name}: ${JSON.stringify(value) ?? t('conflict.removed')}`;
     });
-    throw new Failure(412, t('conflict', {changes: lines.join('\n')}), conflicts[0].keys.join('.'));
+    throw new Failure(412, t('conflict', {changes: lines.join('\n')}), {field: conflicts[0].keys.join('.')});
   }
 
   /** @type {(present: Reading, next: Json) => Promise<void>} */

@@ -272,7 +272,7 @@ void auth_refresh_post(struct http_request *req)
     else if (token)
         refresh(req, token, NULL);
     else
-        reply_fail_text(req, ERR_BAD_REQUEST, "'refresh_token' is required");
+        reply_fail_missing(req, "refresh_token", "'refresh_token' is required");
 }
 
 /* --- signing out of the console --- */

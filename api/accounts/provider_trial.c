@@ -109,9 +109,9 @@ void providers_test(struct http_request *req)
     struct why why = { "" };
     enum err e;
     if (password && !name)
-        e = fail(&why, ERR_BAD_REQUEST, "'password' needs the 'name' of its user");
+        e = fail_input(&why, "password", "'password' needs the 'name' of its user");
     else if (name && strcmp(type, PROVIDER_LDAP) != 0)
-        e = fail(&why, ERR_BAD_REQUEST, "'name' and 'password' can be tested only with the type ldap");
+        e = fail_input(&why, "name", "'name' and 'password' can be tested only with the type ldap");
     else if (!config && !(e = provider_type_covered(req, type, &why)))
         e = provider_read(req, type, &p, &why);
     else if (config && !(e = provider_config_covered(req, type, config, &why)))

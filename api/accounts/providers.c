@@ -141,7 +141,7 @@ static void provider_change(struct http_request *req, const struct provider_row 
 {
     json_object_set_new(args, "id", json_integer(row->id));
     if (strcmp(row->type, PROVIDER_LOCAL) == 0)
-        reply_fail_text(req, ERR_BAD_REQUEST, "the provider 'local' has no configuration");
+        reply_fail_input(req, "local", "the provider 'local' has no configuration");
     else
         provider_save(req, "provider.config", row->type, args, configured);
 }
@@ -156,7 +156,7 @@ void providers_put(struct http_request *req)
     if (!json_object_get(changes, "config"))
         json_object_set(changes, "config", json_object_get(shown, "config"));
     if (json_object_get(changes, "type"))
-        reply_fail_text(req, ERR_BAD_REQUEST, "'type' cannot be changed; add another provider");
+        reply_fail_input(req, "type", "'type' cannot be changed; add another provider");
     else if (!is_local_as_read)
         provider_change(req, &row, changes);
     else if (req->call->is_dry_run)
@@ -211,9 +211,9 @@ static enum err directory_id_check(const struct provider *p, const char *id, str
         fits = is_dn;
     if (fits)
         return OK;
-    return fail(why, ERR_BAD_REQUEST,
-                "'subject' must be the person's %.60s, which the test of the provider shows as the id",
-                attribute);
+    return fail_input(why, "subject",
+                      "'subject' must be the person's %.60s, which the test of the provider shows as the id",
+                      attribute);
 }
 
 void identities_put(struct http_request *req)

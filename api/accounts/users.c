@@ -137,9 +137,9 @@ static enum err put_check(struct http_request *req, const char *name, const json
     if (!name_valid(name))
         return fail(why, ERR_BAD_REQUEST, "not a user name");
     if (!keeps_type && strcmp(type, "plain") != 0 && strcmp(type, "local") != 0)
-        return fail(why, ERR_BAD_REQUEST, "'type' must be \"plain\"");
+        return fail_input(why, "type", "'type' must be \"plain\"");
     if (!password && !old && !json_flag_at(body, "password_at_old_server"))
-        return fail(why, ERR_BAD_REQUEST, "'pass' is required: a new user needs a password");
+        return fail_missing(why, "pass", "'pass' is required: a new user needs a password");
     return password ? password_check(req, name, password, why) : OK;
 }
 

@@ -61,7 +61,7 @@ static enum err question_read(struct affected *f, const char *question, const ch
     if (strncasecmp(question, "sha256:", strlen("sha256:")) == 0)
         return fail(why, ERR_BAD_REQUEST, "a digest needs its image, written as FORMAT:IMAGE@DIGEST");
     if (!names_format && versions)
-        return fail(why, ERR_BAD_REQUEST, "'versions' needs a package, written as FORMAT:PACKAGE");
+        return fail_input(why, "versions", "'versions' needs a package, written as FORMAT:PACKAGE");
     if (!names_format)
         return advisory_read(f, typed_trim(f->arena, question), why);
     enum err e = component_question_read(f->arena, question, versions, &asked, why);

@@ -62,7 +62,7 @@ const char *artifacts_path(struct http_request *req, const char *text, enum arti
     size_t n;
 
     if (!text || (kind != PATH_ROOT_TOO && !*text)) {
-        reply_fail_text(req, ERR_BAD_REQUEST, "'path' is required");
+        reply_fail_missing(req, "path", "'path' is required");
         return NULL;
     }
     text = percent_encode(a, *text == '/' ? text + 1 : text, true);
@@ -78,8 +78,7 @@ const char *artifacts_path(struct http_request *req, const char *text, enum arti
             n = 0;
     }
     if ((kind != PATH_ROOT_TOO && !path[1]) || !n) {
-        reply_fail_text(req, ERR_BAD_REQUEST, "'path' must name %s",
-                        kind == PATH_FILE ? "a file" : "a folder");
+        reply_fail_input(req, "path", "'path' must name %s", kind == PATH_FILE ? "a file" : "a folder");
         return NULL;
     }
     return path + 1;
@@ -149,7 +148,7 @@ static const char *marker_read(struct http_request *req, bool *ret_given)
     name = base64_decode(&req->arena, text, strlen(text), &n);
     slash = name ? strchr(name, '/') : NULL;
     if (!name || !n || n != strlen(name) || !utf8_valid(name, n) || slash == name || (slash && slash[1])) {
-        reply_fail_text(req, ERR_BAD_REQUEST, "'marker' is not one of this API's");
+        reply_fail_input(req, "marker", "'marker' is not one of this API's");
         return NULL;
     }
     return name;
@@ -453,7 +452,7 @@ void cache_delete(struct http_request *req)
     if (!repo || !(path = artifacts_query_path(req, PATH_ROOT_TOO)))
         return;
     if (repository_kind(repo) != REPO_PROXY)
-        reply_refuse(req, fail(&why, ERR_BAD_REQUEST, "'%.200s' is not a proxy", repo->name), &why);
+        reply_refuse(req, fail_input(&why, repo->name, "'%.200s' is not a proxy", repo->name), &why);
     else
         registry_purge(req, repo, path, !*path || json_flag_at(req->call->query, "tree"), reply_changed);
 }

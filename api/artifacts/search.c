@@ -50,12 +50,12 @@ static enum err marker_read(struct search_job *j, const char *marker)
     if (!marker || !*marker)
         return OK;
     if (q->sort == SEARCH_BY_RELEVANCE)
-        return fail(&j->why, ERR_BAD_REQUEST, "'marker' needs sort=name, version or created_at");
+        return fail_input(&j->why, "marker", "'marker' needs sort=name, version or created_at");
     text = base64_decode(&j->arena, marker, strlen(marker), &size);
     if (text && size > 2 && text[0] == '0' + (int)q->sort && text[1] == '.')
         q->after.doc = strtoll(text + 2, &key, 10);
     if (q->after.doc <= 0 || *key != '.')
-        return fail(&j->why, ERR_BAD_REQUEST, "'marker' must come from an answer with the same 'sort'");
+        return fail_input(&j->why, "marker", "'marker' must come from an answer with the same 'sort'");
     q->after.key = q->sort == SEARCH_BY_CREATED ? "" : key + 1;
     return OK;
 }
@@ -275,7 +275,7 @@ void search_get(struct http_request *req)
 
     api_page(req, 20, &page);
     if (!page.q || !*page.q) {
-        reply_fail_text(req, ERR_BAD_REQUEST, "Missing 'q' parameter");
+        reply_fail_input(req, "q", "Missing 'q' parameter");
         return;
     }
     if (page.page * page.size > SEARCH_OFFSET) {

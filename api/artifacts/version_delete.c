@@ -115,9 +115,9 @@ void packages_version_delete(struct http_request *req)
     if (!repo)
         return;
     if (!version)
-        reply_fail_text(req, ERR_BAD_REQUEST, "'version' is required: the version to delete");
+        reply_fail_missing(req, "version", "'version' is required: the version to delete");
     else if (repository_kind(repo) != REPO_LOCAL)
-        reply_refuse(req, fail(&why, ERR_BAD_REQUEST, "'%.200s' is not a hosted repository", repo->name),
+        reply_refuse(req, fail_input(&why, repo->name, "'%.200s' is not a hosted repository", repo->name),
                      &why);
     else if (!(first = removal_next(req, repo)).path || is_unseen(req, repo, first.path))
         artifacts_missing(req, arena_printf(&req->arena, "%s %s", req->rest, version));

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds the `field` of errors that the schema cannot see: those of formats, stores and operations. Their
- * messages quote the key or the value that is wrong, also when a leader of an older release wrote them. */
-#include <stdlib.h>
+/* Finds the `field` of errors that the schema cannot see: those of formats, stores and operations. They know
+ * the key or the value that is wrong, but not where it stands in this request. */
 #include <string.h>
 
 #include "api/input/input.h"
@@ -11,8 +10,7 @@ enum { FIELD_PATH_MOST = 200 };
 
 struct field_search {
     const char *word;
-    bool is_key;    /* the word and the path have the same end; otherwise it is a value */
-    size_t ordinal; /* "rule 2:" names an entry of a list; 0 stands for any */
+    bool is_key; /* the word and the path have the same end; otherwise it is a value */
     char path[FIELD_PATH_MOST];
 };
 
@@ -42,32 +40,34 @@ static bool field_find(struct field_search *s, json_t *value)
     }
     json_array_foreach (value, i, member) {
         snprintf(s->path + length, room, "[%zu]", i);
-        if ((!s->ordinal || s->ordinal == i + 1) && field_find(s, member))
+        if (field_find(s, member))
             return true;
     }
     s->path[length] = '\0';
     return false;
 }
 
-/* A later word counts only if it narrows the place down, as in "'retention', rule 2: 'older_than'". */
-const char *input_field_named(struct arena *a, const struct api_call *call, const char *message)
+static const char *field_of_word(struct arena *a, const struct api_call *call, const char *word)
 {
-    const char *rule = strstr(message, ", rule "), *field = NULL;
-    bool is_of_storage = strncmp(message, "storage: ", strlen("storage: ")) == 0; /* "storage: KEY: reason" */
-    char *rest = arena_strdup(a, is_of_storage ? text_replace(a, message, ": ", "'")
-                                               : text_replace(a, message, "[].", "''"));
+    struct field_search key = { .word = word, .is_key = true }, value = { .word = word };
 
-    while (strsep(&rest, "'") && rest) {
-        struct field_search s = { .word = strsep(&rest, "'"), .is_key = true };
-        s.ordinal = rule ? strtoul(rule + strlen(", rule "), NULL, 10) : 0;
-        bool found = field_find(&s, call->body) || field_find(&s, call->query);
-        s.is_key = false;
-        found = found || field_find(&s, call->body);
-        if (found && *s.path && (!field || strncmp(s.path, field, strlen(field)) == 0))
-            field = arena_strdup(a, s.path);
-    }
-    if (!field && *message == '\'' && strstr(message, "' is required"))
-        return arena_printf(a, "%s%.*s", json_object_get(call->body, "repo") ? "repo." : "",
-                            (int)strcspn(message + 1, "'"), message + 1);
-    return field;
+    if ((field_find(&key, call->body) || field_find(&key, call->query)) && *key.path)
+        return arena_strdup(a, key.path);
+    if (field_find(&value, call->body) && *value.path)
+        return arena_strdup(a, value.path);
+    return NULL;
+}
+
+const char *input_field_of(struct arena *a, const struct api_call *call, const char *culprit,
+                           enum cause cause)
+{
+    const char *field = field_of_word(a, call, culprit), *entry_end = strstr(culprit, "].");
+
+    if (field)
+        return field;
+    if (entry_end) /* the entry of the list lacks this key */
+        return field_of_word(a, call, arena_strndup(a, culprit, (size_t)(entry_end + 1 - culprit)));
+    if (cause == CAUSE_KEY_MISSING)
+        return arena_printf(a, "%s%s", json_object_get(call->body, "repo") ? "repo." : "", culprit);
+    return NULL;
 }

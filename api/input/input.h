@@ -18,7 +18,8 @@ void input_dispatch(struct http_request *req, const json_t *description);
 bool input_admit(struct http_request *req);
 /* ignorable.c: `may_ignore` of an input_check. */
 bool input_may_ignore(struct schema_check *c, const struct schema_member *member);
-/* field.c: the path of the member that the message of an error names, or NULL. */
-const char *input_field_named(struct arena *a, const struct api_call *call, const char *message);
+/* field.c: the path in the request of the culprit of an error (struct why), or NULL. */
+const char *input_field_of(struct arena *a, const struct api_call *call, const char *culprit,
+                           enum cause cause);
 
 #endif

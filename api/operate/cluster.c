@@ -71,8 +71,8 @@ void cluster_members_post(struct http_request *req)
     if (endpoint_parse(json_get_text(req->call->body, "address"), &endpoint))
         api_propose(req, "cluster.add", json_copy(req->call->body), answered);
     else
-        reply_fail_text(req, ERR_BAD_REQUEST,
-                        "'address' must be host:port; an IPv6 address in brackets: [fd00::1]:7070");
+        reply_fail_input(req, "address",
+                         "'address' must be host:port; an IPv6 address in brackets: [fd00::1]:7070");
 }
 
 void cluster_members_delete(struct http_request *req)

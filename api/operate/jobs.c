@@ -163,14 +163,14 @@ void restore_post(struct http_request *req)
     int64_t time_ms;
 
     if (time && (!clock_parse_rfc3339(time, &time_ms) || !rfc3339_ms(time) || time_ms > clock_wall_ms()))
-        reply_fail_text(req, ERR_BAD_REQUEST,
-                        "'time' must be in the past, like 2026-03-22T10:00:00Z; mind the time zone");
+        reply_fail_input(req, "time",
+                         "'time' must be in the past, like 2026-03-22T10:00:00Z; mind the time zone");
     else if (time && json_flag_at(body, "without_secrets"))
-        reply_fail_text(req, ERR_BAD_REQUEST, "'time' needs the file cluster.key, because the log is sealed");
+        reply_fail_input(req, "time", "'time' needs the file cluster.key, because the log is sealed");
     else if (!has_key && !json_flag_at(body, "without_secrets"))
-        reply_fail_text(req, ERR_BAD_REQUEST,
-                        "'secret_key' is required: the content of the file cluster.key. Or send "
-                        "\"without_secrets\": true");
+        reply_fail_missing(req, "secret_key",
+                           "'secret_key' is required: the content of the file cluster.key. Or send "
+                           "\"without_secrets\": true");
     else if (!is_dry_run && meta_unused(worker_of(req)->reader, &why))
         reply_refuse(req, ERR_CONFLICT, &why);
     else if (storage_exists(req, json_get_text(body, "storage")))
@@ -259,7 +259,7 @@ void backups_list(struct http_request *req)
     enum err e;
 
     if (!storage)
-        reply_fail_text(req, ERR_BAD_REQUEST, "'storage' is required: the name of a storage");
+        reply_fail_missing(req, "storage", "'storage' is required: the name of a storage");
     if (!storage || !storage_exists(req, storage))
         return;
     e = registry_store_open(worker_of(req), storage, &store, &why);

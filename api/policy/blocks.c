@@ -269,7 +269,7 @@ void blocks_put(struct http_request *req)
 
     for (const char *const *key = subject; shown && *key; key++)
         if (json_object_get(changes, *key)) {
-            reply_fail_text(req, ERR_BAD_REQUEST, "'%s' cannot be changed; add another block", *key);
+            reply_fail_input(req, *key, "'%s' cannot be changed; add another block", *key);
             return;
         }
     json_object_set_new(changes, "id", json_integer(id));

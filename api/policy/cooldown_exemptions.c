@@ -96,10 +96,10 @@ static bool understood(struct http_request *req, const struct cooldown_exemption
         t.usable = !exemption_usable(&req->arena, type, e, &why);
     } else {
         format_each_type(type_try, &t);
-        fail(&why, ERR_BAD_REQUEST,
-             "no format understands '%.60s' with the versions '%.60s'; write 1.2.3, "
-             "1.* or >=1.2 <1.4.7",
-             e->package, e->version);
+        fail_input(&why, e->package,
+                   "no format understands '%.60s' with the versions '%.60s'; write 1.2.3, "
+                   "1.* or >=1.2 <1.4.7",
+                   e->package, e->version);
     }
     if (!t.usable)
         reply_refuse(req, ERR_BAD_REQUEST, &why);

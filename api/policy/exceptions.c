@@ -21,7 +21,7 @@ static bool end_read(struct http_request *req, int64_t *ret_ms)
     enum err e = api_expiry(expires, ret_ms, &why);
 
     if (e == OK && json_is_string(expires) && *ret_ms <= clock_wall_ms())
-        e = fail(&why, ERR_BAD_REQUEST, "'expires' is in the past");
+        e = fail_input(&why, "expires", "'expires' is in the past");
     if (e != OK)
         reply_fail(req, e, &why);
     return e == OK;
@@ -103,9 +103,9 @@ static enum err malware_refuse(struct http_request *req, const struct repository
     if (stem.name)
         blocks_of(worker_of(req)->reader, type_family(a, repo->type), stem.name, on_block, &s);
     if (s.reason)
-        return fail(why, ERR_CONFLICT,
-                    "this version is blocked as malware (%.100s), so its release needs a confirmation",
-                    s.reason);
+        return fail_because(
+            why, ERR_CONFLICT, CAUSE_MALWARE,
+            "this version is blocked as malware (%.100s), so its release needs a confirmation", s.reason);
     return OK;
 }
 
@@ -211,8 +211,8 @@ void waivers_post(struct http_request *req)
     json_object_set_new(body, "advisory", json_string(advisory));
     struct findings found = findings_of_advisory(worker_of(req)->reader, &req->arena, advisory);
     if (repo && !type_is_proxy(row.type) && !has_rule(req, repo))
-        reply_fail_text(req, ERR_BAD_REQUEST,
-                        "'repo' must be a proxy, or a target of promotions with a rule for advisories");
+        reply_fail_input(req, "repo",
+                         "'repo' must be a proxy, or a target of promotions with a rule for advisories");
     else if (found.count && found.items->is_malware)
         reply_fail_text(req, ERR_BAD_REQUEST,
                         "a waiver does not lift the block of malware; release the version");

@@ -28,7 +28,7 @@ void deleted_get(struct http_request *req)
         return;
     marker = marker ? base64_decode(&req->arena, marker, strlen(marker), &size) : "";
     if (!marker) {
-        reply_fail_text(req, ERR_BAD_REQUEST, "'marker' is not one of this API's");
+        reply_fail_input(req, "marker", "'marker' is not one of this API's");
         return;
     }
     n = deleted_list(worker_of(req)->reader, &req->arena, repo->id, path, marker, ROWS, rows);

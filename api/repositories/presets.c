@@ -41,8 +41,8 @@ void presets_put(struct http_request *req)
     } else if ((e = api_format_of(a, body, &format, &why))) {
         reply_fail(req, e, &why);
     } else if (remotes_understand(a, remotes, &why)) {
-        reply_fail_text(req, ERR_BAD_REQUEST,
-                        "'url' must be a URL like https://host/path, without credentials or a query");
+        reply_fail_input(req, "url",
+                         "'url' must be a URL like https://host/path, without credentials or a query");
     } else {
         json_object_set_new(body, "format", json_string(format->name));
         api_propose(req, "preset.put",

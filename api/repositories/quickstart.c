@@ -62,12 +62,12 @@ static enum err preset_read(struct http_request *req, struct quickstart *q, cons
     const json_t *preset = json_in(&req->arena, preset_get(worker_of(req)->reader, name));
 
     if (q->remotes)
-        return fail(why, ERR_BAD_REQUEST, "give 'remotes' or 'preset', not both");
+        return fail_input(why, "remotes", "give 'remotes' or 'preset', not both");
     if (!preset)
-        return fail(why, ERR_BAD_REQUEST, "there is no preset '%.100s'", name);
+        return fail_input(why, name, "there is no preset '%.100s'", name);
     if (strcmp(json_get_text(preset, "format"), q->format->name) != 0)
-        return fail(why, ERR_BAD_REQUEST, "the preset '%.100s' is for %s, not for %s", name,
-                    json_get_text(preset, "format"), q->format->name);
+        return fail_input(why, name, "the preset '%.100s' is for %s, not for %s", name,
+                          json_get_text(preset, "format"), q->format->name);
     q->remotes = json_in(&req->arena, json_pack("[{s:s}]", "url", json_get_text(preset, "url")));
     return OK;
 }
@@ -81,9 +81,9 @@ static enum err loops_check(struct http_request *req, const struct quickstart *q
 
     json_array_foreach (q->remotes, i, remote)
         if (strncmp(arena_printf(&req->arena, "%s/", json_get_text(remote, "url")), own, strlen(own)) == 0)
-            return fail(why, ERR_BAD_REQUEST,
-                        "%.100s is the address of the new group itself: name another upstream",
-                        json_get_text(remote, "url"));
+            return fail_input(why, "remotes",
+                              "%.100s is the address of the new group itself: name another upstream",
+                              json_get_text(remote, "url"));
     return OK;
 }
 
@@ -108,7 +108,7 @@ static enum err quickstart_read(struct http_request *req, json_t *body, struct q
     if (q->remotes)
         return (e = remotes_understand(a, q->remotes, why)) ? e : loops_check(req, q, why);
     if (repository_get(worker_of(req)->reader, a, q->proxy, &proxy))
-        return fail(why, ERR_BAD_REQUEST, "a new proxy needs an upstream: give 'remotes' or 'preset'");
+        return fail_input(why, "remotes", "a new proxy needs an upstream: give 'remotes' or 'preset'");
     return OK;
 }
 
@@ -160,7 +160,7 @@ static void on_tested(struct http_request *req, json_t *report)
 
     json_array_foreach (json_object_get(report, "remotes"), i, result) {
         if (!q->force && strcmp(json_get_text(result, "status"), "failed") == 0) {
-            reply_fail_text(req, ERR_BAD_REQUEST, "%s", json_get_text(result, "message"));
+            reply_fail_input(req, "remotes", "%s", json_get_text(result, "message"));
             return;
         }
         json_object_set(json_array_get(q->remotes, i), "url", json_object_get(result, "url"));

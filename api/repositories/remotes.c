@@ -200,7 +200,7 @@ void remotes_test_post(struct http_request *req)
 
     type = type ? text_lower(&req->arena, type) : NULL;
     if (type && !format_of_type(type, NULL))
-        e = fail(&why, ERR_BAD_REQUEST, "'type' must be a format, or a format with -proxy");
+        e = fail_input(&why, "type", "'type' must be a format, or a format with -proxy");
     else if (name && !may(req->principal, PERM_REPO_UPDATE)) /* the test uses the repository's secrets */
         e = refusal(req->principal, PERM_REPO_UPDATE, &why);
     if (e)

@@ -44,7 +44,7 @@ enum err api_format_of(struct arena *a, const json_t *body, const struct format 
     const struct format *format = format_find(text_lower(a, json_get_text(body, "format")));
 
     if (!format)
-        return fail(why, ERR_BAD_REQUEST, "'format' must be one of %s", format_types(a));
+        return fail_input(why, "format", "'format' must be one of %s", format_types(a));
     *ret = format;
     return OK;
 }
@@ -136,13 +136,13 @@ enum err repository_body_check(struct arena *a, const json_t *body, const char *
     enum err e;
 
     if (!type)
-        return fail(why, ERR_BAD_REQUEST, "'type' is required and must be a string");
+        return fail_missing(why, "type", "'type' is required and must be a string");
     format = format_of_type(type, NULL);
     if (!format)
-        return fail(why, ERR_BAD_REQUEST,
-                    "repository type '%.40s' is not supported: use one of %s, or one "
-                    "of them with -proxy or -group",
-                    type, format_types(a));
+        return fail_input(why, type,
+                          "repository type '%.40s' is not supported: use one of %s, or one "
+                          "of them with -proxy or -group",
+                          type, format_types(a));
     *ret_type = type;
     repository_understand(a, repo, format->fields);
     e = repository_check(repo, format->fields, why);

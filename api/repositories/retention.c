@@ -55,7 +55,7 @@ void retention_get(struct http_request *req)
         return;
     marker = marker ? base64_decode(&req->arena, marker, strlen(marker), &size) : "";
     if (!marker)
-        reply_fail_text(req, ERR_BAD_REQUEST, "'marker' is not one of this API's");
+        reply_fail_input(req, "marker", "'marker' is not one of this API's");
     else if (rules && !may(req->principal, PERM_REPO_UPDATE))
         reply_fail_text(req, ERR_FORBIDDEN, "trying other rules needs the permission to change repositories");
     else if (rules && retention_check(draft ? draft : json_null(), &why))

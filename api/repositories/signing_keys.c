@@ -100,8 +100,8 @@ void signing_keys_post(struct http_request *req)
     struct repository_row row;
 
     if (passphrase && !imported) {
-        reply_fail_text(
-            req, ERR_BAD_REQUEST,
+        reply_fail_input(
+            req, "passphrase",
             "'passphrase' needs a 'private_key': PEM, or the output of gpg --export-secret-keys --armor");
         return;
     }

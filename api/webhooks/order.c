@@ -34,10 +34,11 @@ static enum err events_check(struct arena *a, json_t *events, struct why *why)
     json_array_foreach (events, i, item) {
         json_string_set(item, typed_word(a, json_string_value(item)));
         if (!json_has_text(types, json_string_value(item)))
-            return fail(why, ERR_BAD_REQUEST,
-                        "'events': '%.40s' is not a type of events, like artifact_published or block_added; "
-                        "GET /api/v1/webhooks lists them all",
-                        json_string_value(item));
+            return fail_input(
+                why, CULPRIT("events[%zu]", i),
+                "'events': '%.40s' is not a type of events, like artifact_published or block_added; "
+                "GET /api/v1/webhooks lists them all",
+                json_string_value(item));
     }
     return OK;
 }
@@ -55,10 +56,12 @@ static enum err repositories_check(struct http_request *req, const json_t *repos
         if (!type && call_assumes(req, "repository", name))
             continue;
         if (!type || !may_repo(req->principal, name, REPO_READ))
-            return fail(why, ERR_BAD_REQUEST, "'repositories': repository '%.100s' not found", name);
+            return fail_input(why, CULPRIT("repositories[%zu]", i),
+                              "'repositories': repository '%.100s' not found", name);
         if (text_has_suffix(type, "-group"))
-            return fail(why, ERR_BAD_REQUEST,
-                        "'repositories': '%.100s' is a group, which holds no files; name its members", name);
+            return fail_input(why, CULPRIT("repositories[%zu]", i),
+                              "'repositories': '%.100s' is a group, which holds no files; name its members",
+                              name);
     }
     return OK;
 }
@@ -70,7 +73,7 @@ static enum err url_read(struct arena *a, const json_t *body, const char **ret, 
 
     *ret = typed_trim(a, json_get_text(body, "url"));
     if (client_url(a, NULL, *ret, &url, &cause))
-        return fail(why, ERR_BAD_REQUEST, "'url' must be like https://host/path: %.200s", cause.text);
+        return fail_input(why, "url", "'url' must be like https://host/path: %.200s", cause.text);
     return OK;
 }
 
@@ -81,8 +84,9 @@ static enum err secret_read(struct arena *a, const json_t *body, const char **re
 
     *ret = typed_trim(a, json_string_at(body, "secret"));
     if (*ret && !webhook_secret_key(a, *ret, &size))
-        return fail(why, ERR_BAD_REQUEST,
-                    "'secret' must be whsec_ and 24 to 64 bytes in base64; leave it out to get a new one");
+        return fail_input(
+            why, "secret",
+            "'secret' must be whsec_ and 24 to 64 bytes in base64; leave it out to get a new one");
     return OK;
 }
 

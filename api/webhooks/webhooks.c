@@ -106,7 +106,7 @@ static void put_done(struct http_request *req, json_t *result)
 static void put_probed(struct http_request *req, const struct post *p)
 {
     if (p->forbidden) {
-        reply_fail_text(req, ERR_BAD_REQUEST, "'url': %s", p->message);
+        reply_fail_input(req, "url", "'url': %s", p->message);
         return;
     }
     if (*p->message)

@@ -22,6 +22,8 @@ struct reply_error {
     enum err err;
     int status;       /* the form may replace it */
     const char *text; /* for people: one line, never empty, not always valid UTF-8 */
+    enum cause cause;
+    const char *culprit; /* that of struct why, or NULL */
 
     const char *type; /* the body's content type; NULL: no body */
     const char *body; /* borrowed until the request ends */
@@ -45,6 +47,9 @@ json_t *reply_error_message(const struct reply_error *e);
  * begun. `why` may be NULL. */
 void reply_fail(struct http_request *req, enum err e, const struct why *why);
 void reply_fail_text(struct http_request *req, enum err e, const char *fmt, ...) PRINTF_LIKE(3, 4);
+/* Like fail_input and fail_missing. */
+void reply_fail_input(struct http_request *req, const char *culprit, const char *fmt, ...) PRINTF_LIKE(3, 4);
+void reply_fail_missing(struct http_request *req, const char *key, const char *fmt, ...) PRINTF_LIKE(3, 4);
 /* For an error that follows from data in the replica, such as NOT_FOUND: 503 instead if this node
  * cannot prove that its replica is current. */
 void reply_refuse(struct http_request *req, enum err e, const struct why *why);

@@ -81,7 +81,7 @@ enum err roles_covered(struct http_request *req, const json_t *roles, struct why
             return fail(why, ERR_BAD_REQUEST, "roles must be an array of strings");
         enum err e = role_covered(req, name, why);
         if (e && !(e == ERR_NOT_FOUND && call_assumes(req, "role", name)))
-            return e == ERR_NOT_FOUND ? fail(why, ERR_BAD_REQUEST, "Role '%.100s' not found", name) : e;
+            return e == ERR_NOT_FOUND ? fail_input(why, name, "Role '%.100s' not found", name) : e;
     }
     return OK;
 }
@@ -184,7 +184,7 @@ static enum err judge_link(const struct change *c, const struct rule *r, struct 
     size_t i;
     enum err e = judge(c, r, why);
     if (!e && is_service(c))
-        return fail(why, ERR_BAD_REQUEST, "'%.100s' is a service account; nobody signs in as it", c->user);
+        return fail_input(why, c->user, "'%.100s' is a service account; nobody signs in as it", c->user);
     if (e || !type || provider_get(c->reader, &c->req->arena, type, &row, NULL))
         return e;
     const json_t *config = json_in(&c->req->arena, json_loads(row.config, 0, NULL));

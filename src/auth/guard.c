@@ -9,7 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/auth/erased.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/digest.h"
 #include "pantera/base/ids.h"
@@ -111,7 +110,8 @@ enum err credential_renew(struct auth *a, struct credential *c, struct why *why)
         return OK;
     }
     if (!i->enabled && user_awaits_erasure(a->o.reader, p->name))
-        return fail(why, ERR_UNAUTHORIZED, USER_ERASED);
+        return fail_because(why, ERR_UNAUTHORIZED, CAUSE_USER_ERASED,
+                            "The account of this token was deleted at its user's request");
     if (c->secret) /* a new epoch revokes the row of such a token */
         p->epoch_ms = i->epoch_ms;
     keyring_refresh(&a->keyring, a->o.reader, cluster_seal_key(a->o.cluster));

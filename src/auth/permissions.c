@@ -128,13 +128,14 @@ static enum err words_copy(const char *type, const char *place, const json_t *in
     const json_t *item;
     char word[64];
     if (!json_is_array(in))
-        return fail(why, ERR_BAD_REQUEST, "'%.100s': expected an array of actions", place);
+        return fail_input(why, place, "'%.100s': expected an array of actions", place);
     json_array_foreach (in, i, item) {
         if (!json_is_string(item))
-            return fail(why, ERR_BAD_REQUEST, "'%.100s': actions are strings", place);
+            return fail_input(why, place, "'%.100s': actions are strings", place);
         word_read(json_string_value(item), word, sizeof word);
         if (!known(type, word))
-            return fail(why, ERR_BAD_REQUEST, "unknown action '%.40s' in '%.100s'", word, place);
+            return fail_input(why, CULPRIT("%s[%zu]", place, i), "unknown action '%.40s' in '%.100s'", word,
+                              place);
         for (j = 0; j < json_array_size(ret); j++)
             if (strcmp(json_string_value(json_array_get(ret, j)), word) == 0)
                 break;
@@ -182,7 +183,7 @@ static enum err part_check(const char *key, struct why *why)
     (void)snprintf(repo, sizeof repo, "%.*s", (int)length, key);
     if (!key_valid(repo, false))
         mistake = "write REPOSITORY/PATTERN, with the name of a repository or * before the first slash";
-    return mistake ? fail(why, ERR_BAD_REQUEST, "'%.100s': %s", key, mistake) : OK;
+    return mistake ? fail_input(why, key, "'%.100s': %s", key, mistake) : OK;
 }
 
 /* Copies {name: [actions]}, or with `deeper` {name: {image: [actions]}}. */
@@ -192,18 +193,18 @@ static enum err map_copy(const char *type, const json_t *in, bool deeper, bool i
     const char *key;
     json_t *value;
     if (!json_is_object(in))
-        return fail(why, ERR_BAD_REQUEST, "'%.100s': expected an object", type);
+        return fail_input(why, type, "'%.100s': expected an object", type);
     json_object_foreach ((json_t *)in, key, value) {
         bool part = known == repo_word && strchr(key, '/');
         if (part && part_check(key, why))
             return ERR_BAD_REQUEST;
         if (image && strchr(key, '*') && key[1])
-            return fail(why, ERR_BAD_REQUEST,
-                        "'%.60s': '%.60s' is not the name of an image; write a pattern as "
-                        "\"REPOSITORY/PATTERN\": [\"read\"]",
-                        type, key);
+            return fail_input(why, key,
+                              "'%.60s': '%.60s' is not the name of an image; write a pattern as "
+                              "\"REPOSITORY/PATTERN\": [\"read\"]",
+                              type, key);
         if (!part && !key_valid(key, image))
-            return fail(why, ERR_BAD_REQUEST, "'%.60s': '%.100s' is not a name", type, key);
+            return fail_input(why, key, "'%.60s': '%.100s' is not a name", type, key);
         json_t *copy = deeper ? json_object() : json_array();
         json_object_set_new(ret, key, copy);
         enum err e = deeper ? map_copy(type, value, false, true, known, copy, why)
@@ -226,7 +227,7 @@ static enum err member_copy(const char *key, const json_t *value, json_t *ret, s
     json_t *copy;
     if (strcmp(key, "all_permission") == 0) {
         if (!json_is_object(value) && !json_is_true(value))
-            return fail(why, ERR_BAD_REQUEST, "'all_permission': expected {}");
+            return fail_input(why, "all_permission", "'all_permission': expected {}");
         json_object_set_new(ret, key, json_object());
         return OK;
     }
@@ -250,9 +251,9 @@ static enum err member_copy(const char *key, const json_t *value, json_t *ret, s
     if (part && part_check(key, why))
         return ERR_BAD_REQUEST;
     if (!part && type_shaped(key))
-        return fail(why, ERR_BAD_REQUEST, "unknown permission type '%.100s'", key);
+        return fail_input(why, key, "unknown permission type '%.100s'", key);
     if (!part && !key_valid(key, false))
-        return fail(why, ERR_BAD_REQUEST, "'%.100s' is neither a permission type nor a repository", key);
+        return fail_input(why, key, "'%.100s' is neither a permission type nor a repository", key);
     json_object_set_new(ret, key, copy = json_array());
     return words_copy(key, key, value, repo_word, copy, why);
 }

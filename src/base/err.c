@@ -69,16 +69,64 @@ static void make_text(char *s)
     }
 }
 
+void why_fill(struct why *why, enum cause cause, const char *culprit, const char *fmt, va_list args)
+{
+    if (!why)
+        return;
+    vsnprintf(why->text, sizeof why->text, fmt, args);
+    make_text(why->text);
+    why->cause = cause;
+    snprintf(why->culprit, sizeof why->culprit, "%s", culprit);
+}
+
 enum err fail(struct why *why, enum err e, const char *fmt, ...)
 {
-    if (why) {
-        va_list args;
-        va_start(args, fmt);
-        vsnprintf(why->text, sizeof why->text, fmt, args);
-        va_end(args);
-        make_text(why->text);
-    }
+    va_list args;
+    va_start(args, fmt);
+    why_fill(why, CAUSE_NONE, "", fmt, args);
+    va_end(args);
     return e;
+}
+
+enum err fail_because(struct why *why, enum err e, enum cause cause, const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    why_fill(why, cause, "", fmt, args);
+    va_end(args);
+    return e;
+}
+
+enum err fail_input(struct why *why, const char *culprit, const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    why_fill(why, CAUSE_NONE, culprit, fmt, args);
+    va_end(args);
+    return ERR_BAD_REQUEST;
+}
+
+enum err fail_missing(struct why *why, const char *key, const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    why_fill(why, CAUSE_KEY_MISSING, key, fmt, args);
+    va_end(args);
+    return ERR_BAD_REQUEST;
+}
+
+const char *culprit_print(char ret[CULPRIT_BYTES], const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    vsnprintf(ret, CULPRIT_BYTES, fmt, args);
+    va_end(args);
+    return ret;
+}
+
+enum cause why_cause(const struct why *why)
+{
+    return why && why->text[0] ? why->cause : CAUSE_NONE;
 }
 
 const char *why_text(const struct why *why, enum err e)

@@ -32,17 +32,18 @@ enum err repo_name_check(const char *name, struct why *why)
         n++;
     if (!n || name[n] || !name_valid(name)) {
         repo_name_suggest(name, better, sizeof better);
-        return fail(why, ERR_BAD_REQUEST,
-                    "'%.60s' can't be the name of a repository: use letters, digits, "
-                    "'.', '_' and '-', for example '%s'",
-                    name, better);
+        return fail_input(why, name,
+                          "'%.60s' can't be the name of a repository: use letters, digits, "
+                          "'.', '_' and '-', for example '%s'",
+                          name, better);
     }
     if (*name == '.')
-        return fail(why, ERR_BAD_REQUEST, "'%.60s' is a reserved name: remove the dot at its start", name);
+        return fail_input(why, name, "'%.60s' is a reserved name: remove the dot at its start", name);
     if (repo_name_reserved(name))
-        return fail(why, ERR_BAD_REQUEST,
-                    "'%s' is a reserved name, because the server has addresses of its own below /%s/; use "
-                    "'%s-main', for example",
-                    name, name, name);
+        return fail_input(
+            why, name,
+            "'%s' is a reserved name, because the server has addresses of its own below /%s/; use "
+            "'%s-main', for example",
+            name, name, name);
     return OK;
 }

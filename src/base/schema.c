@@ -59,7 +59,7 @@ static enum err type_check(struct schema_check *c, const json_t *schema, const j
                 strbuf_printf(&expected, "%s%s", expected.length ? " or " : "", schema_types[type].phrase);
     }
     if (expected.length)
-        return fail(&c->why, ERR_BAD_REQUEST, "'%.100s' must be %s", c->field, expected.text);
+        return fail_input(&c->why, c->field, "'%.100s' must be %s", c->field, expected.text);
     return OK;
 }
 
@@ -73,14 +73,14 @@ static enum err bounds_check(struct schema_check *c, const json_t *schema, const
     const char *verb = is_number ? "be" : "have";
 
     if (most && amount > json_integer_value(most))
-        return fail(&c->why, ERR_BAD_REQUEST, "'%.100s' may %s at most %lld%s", c->field, verb,
-                    json_integer_value(most), type->unit);
+        return fail_input(&c->why, c->field, "'%.100s' may %s at most %lld%s", c->field, verb,
+                          json_integer_value(most), type->unit);
     if (!least || amount >= json_integer_value(least))
         return OK;
     if (!is_number && !amount)
-        return fail(&c->why, ERR_BAD_REQUEST, "'%.100s' must not be empty", c->field);
-    return fail(&c->why, ERR_BAD_REQUEST, "'%.100s' must %s at least %lld%s", c->field, verb,
-                json_integer_value(least), type->unit);
+        return fail_input(&c->why, c->field, "'%.100s' must not be empty", c->field);
+    return fail_input(&c->why, c->field, "'%.100s' must %s at least %lld%s", c->field, verb,
+                      json_integer_value(least), type->unit);
 }
 
 static bool is_read_only(const json_t *schema)
@@ -117,7 +117,7 @@ static enum err unknown_refuse(struct schema_check *c, const struct schema_membe
     json_object_foreach ((json_t *)unknown->properties, known, schema)
         if (!meant && !is_read_only(schema))
             strbuf_printf(&advice, "%s%s", advice.length ? ", " : "; use ", known);
-    return fail(&c->why, ERR_BAD_REQUEST, "'%.60s' is not a key of this request%s", c->field, advice.text);
+    return fail_input(&c->why, c->field, "'%.60s' is not a key of this request%s", c->field, advice.text);
 }
 
 static const char *member_path(struct arena *a, const char *above, const char *key)
@@ -163,7 +163,7 @@ static enum err object_check(struct schema_check *c, const json_t *schema, json_
     json_array_foreach (json_object_get(schema, "required"), i, value) {
         c->field = member_path(c->arena, above, json_string_value(value));
         if (!json_object_get(object, json_string_value(value)))
-            return fail(&c->why, ERR_BAD_REQUEST, "'%.100s' is required", c->field);
+            return fail_missing(&c->why, c->field, "'%.100s' is required", c->field);
     }
     return OK;
 }

@@ -172,13 +172,12 @@ enum err typed_duration_check(const char *key, const char *text, int64_t least_m
     enum typed result = typed_duration(text, &ms);
 
     if (result == TYPED_AMBIGUOUS)
-        return fail(why, ERR_BAD_REQUEST, "'%s' is ambiguous. " TYPED_DURATION_DOUBT, key);
+        return fail_input(why, key, "'%s' is ambiguous. " TYPED_DURATION_DOUBT, key);
     if (result == TYPED_BAD)
-        return fail(why, ERR_BAD_REQUEST, "'%s' must be a duration like \"7d\", \"12 hours\" or \"PT30M\"",
-                    key);
+        return fail_input(why, key, "'%s' must be a duration like \"7d\", \"12 hours\" or \"PT30M\"", key);
     if (ms < least_ms || ms > most_ms)
-        return fail(why, ERR_BAD_REQUEST, "'%s' must be a duration from %s to %s", key,
-                    typed_duration_text(least_ms, least), typed_duration_text(most_ms, most));
+        return fail_input(why, key, "'%s' must be a duration from %s to %s", key,
+                          typed_duration_text(least_ms, least), typed_duration_text(most_ms, most));
     *ret_ms = ms;
     return OK;
 }
@@ -270,5 +269,5 @@ enum err typed_name_check(const char *name, struct why *why)
 {
     if (*name != ' ' && length_before_spaces(name) == strlen(name))
         return OK;
-    return fail(why, ERR_BAD_REQUEST, "the name '%.60s' begins or ends with a space; remove it", name);
+    return fail_input(why, name, "the name '%.60s' begins or ends with a space; remove it", name);
 }

@@ -185,13 +185,13 @@ static enum err value_check(const struct checking *c, const struct repo_field *f
     if (f->type == FIELD_DURATION)
         return typed_duration_check(f->name, json_string_value(v), 0, COOLDOWN_AGE_MOST_MS, &ignored, c->why);
     if (f->type == FIELD_BYTES && typed_size(json_string_value(v), &ignored) == TYPED_AMBIGUOUS)
-        return fail(c->why, ERR_BAD_REQUEST, "'%s' is ambiguous. " TYPED_SIZE_DOUBT, f->name);
+        return fail_input(c->why, f->name, "'%s' is ambiguous. " TYPED_SIZE_DOUBT, f->name);
     if (!wanted)
         return OK;
     if (f->type == FIELD_NUMBER)
         snprintf(number, sizeof number, "%lld", (long long)f->most);
-    return fail(c->why, ERR_BAD_REQUEST, "'%s' must be %s%s%s", f->name, wanted,
-                f->type == FIELD_WORD ? f->words : "", number);
+    return fail_input(c->why, f->name, "'%s' must be %s%s%s", f->name, wanted,
+                      f->type == FIELD_WORD ? f->words : "", number);
 }
 
 /* --- what people type --- */
@@ -264,16 +264,14 @@ static enum err object_check(const struct checking *c, const json_t *object, con
         if (snprintf(key, sizeof key, "%s%s%s", inside, *inside ? "." : "", name) < KEY_MOST)
             f = field_find(c, key, &inner);
         if ((f || inner) && strchr(name, '.')) /* nobody would read it */
-            e = fail(c->why, ERR_BAD_REQUEST,
-                     "'%s' must be written with nested objects, like {\"%.*s\": {...}}", key,
-                     (int)strcspn(name, "."), name);
+            e = fail_input(c->why, key, "'%s' must be written with nested objects, like {\"%.*s\": {...}}",
+                           key, (int)strcspn(name, "."), name);
         else if (f)
             e = value_check(c, f, value);
         else if (!inner)
-            e = fail(c->why, ERR_BAD_REQUEST, "'%.100s' is not a key of a repository of type %.60s", key,
-                     c->type);
+            e = fail_input(c->why, key, "'%.100s' is not a key of a repository of type %.60s", key, c->type);
         else if (!json_is_object(value))
-            e = fail(c->why, ERR_BAD_REQUEST, "'%s' must be an object", key);
+            e = fail_input(c->why, key, "'%s' must be an object", key);
         else
             e = object_check(c, value, key);
         if (e)
@@ -287,7 +285,7 @@ static enum err required_check(const struct checking *c, const json_t *repo)
     for (unsigned t = 0; t < 2; t++)
         for (const struct repo_field *f = c->tables[t]; f && f->name; f++)
             if (f->required && f->kinds & c->kind && !json_object_get(repo, f->name))
-                return fail(c->why, ERR_BAD_REQUEST, "'%s' is required", f->name);
+                return fail_missing(c->why, f->name, "'%s' is required", f->name);
     return OK;
 }
 
@@ -298,8 +296,8 @@ static enum err accepted_check(json_t *files, struct why *why)
 
     json_object_foreach (files, path, hex)
         if (json_string_length(hex) != 64 || !digests_of_sha256(json_string_value(hex)).kinds)
-            return fail(why, ERR_BAD_REQUEST, "'accept_files': '%.150s' must have a SHA-256 of 64 hex digits",
-                        path);
+            return fail_input(why, "accept_files",
+                              "'accept_files': '%.150s' must have a SHA-256 of 64 hex digits", path);
     return OK;
 }
 
@@ -320,7 +318,7 @@ enum err repository_check(const json_t *repo, const struct repo_field *more, str
     if (e || c.kind != IN_PROXY)
         return e;
     if (json_is_false(cached))
-        return fail(why, ERR_BAD_REQUEST, "'cache.enabled' can only be true: a proxy caches");
+        return fail_input(why, "cache.enabled", "'cache.enabled' can only be true: a proxy caches");
     e = upstream_check(repo, why);
     if (!e)
         e = accepted_check(json_object_get(repo, "accept_files"), why);

@@ -42,7 +42,11 @@ static void send_error(struct http_request *req, const struct reply_error *r)
 
 void reply_fail(struct http_request *req, enum err e, const struct why *why)
 {
-    struct reply_error r = { .err = e, .status = err_status(e), .text = why_text(why, e) };
+    struct reply_error r = { .err = e,
+                             .status = err_status(e),
+                             .text = why_text(why, e),
+                             .cause = why_cause(why),
+                             .culprit = why && *why->text ? why->culprit : NULL };
     check(e != OK);
     record_failure(req, e, r.text);
     /* src/upstream logs failures of other registries (502); a 503 ends by itself. */
@@ -69,12 +73,32 @@ void reply_fail(struct http_request *req, enum err e, const struct why *why)
 
 void reply_fail_text(struct http_request *req, enum err e, const char *fmt, ...)
 {
-    struct why why;
+    struct why why = { "" };
     va_list args;
     va_start(args, fmt);
     vsnprintf(why.text, sizeof why.text, fmt, args);
     va_end(args);
     reply_fail(req, e, &why);
+}
+
+void reply_fail_input(struct http_request *req, const char *culprit, const char *fmt, ...)
+{
+    struct why why;
+    va_list args;
+    va_start(args, fmt);
+    why_fill(&why, CAUSE_NONE, culprit, fmt, args);
+    va_end(args);
+    reply_fail(req, ERR_BAD_REQUEST, &why);
+}
+
+void reply_fail_missing(struct http_request *req, const char *key, const char *fmt, ...)
+{
+    struct why why;
+    va_list args;
+    va_start(args, fmt);
+    why_fill(&why, CAUSE_KEY_MISSING, key, fmt, args);
+    va_end(args);
+    reply_fail(req, ERR_BAD_REQUEST, &why);
 }
 
 void reply_refuse(struct http_request *req, enum err e, const struct why *why)

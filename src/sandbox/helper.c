@@ -87,6 +87,8 @@ static bool job_serve(struct arena *a)
     message_begin(HELPER_DONE);
     PARCEL_NUMBER(&parcel, e);
     parcel_chars(&parcel, why.text, sizeof why.text);
+    PARCEL_NUMBER(&parcel, why.cause);
+    parcel_chars(&parcel, why.culprit, sizeof why.culprit);
     head.job->results(&parcel, call, e);
     return parcel_turn(&parcel);
 }

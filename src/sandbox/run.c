@@ -54,6 +54,8 @@ static enum err exchange(struct parcel *p, struct job_head *head, void *call, st
     PARCEL_NUMBER(p, e);
     parcel_require(p, !e || err_valid((int)e));
     parcel_chars(p, why->text, sizeof why->text);
+    PARCEL_BELOW(p, why->cause, CAUSE_END);
+    parcel_chars(p, why->culprit, sizeof why->culprit);
     for (char *at = why->text; *at; at++) /* some formats put the text into the status line */
         if (*at == '\r' || *at == '\n')
             *at = ' ';

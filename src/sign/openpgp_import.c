@@ -151,7 +151,7 @@ static enum err unlock(struct reader *r, const char *passphrase, unsigned char *
             why, ERR_BAD_REQUEST,
             "the private key is protected in a way that is not supported: export it with AES and SHA");
     if (!passphrase)
-        return fail(why, ERR_BAD_REQUEST, "the private key needs its 'passphrase'");
+        return fail_input(why, "passphrase", "the private key needs its 'passphrase'");
     const unsigned char *salt = take(r, 8);
     size_t coded = take_number(r, 1), count = (16 + (coded & 15)) << ((coded >> 4) + 6);
     const unsigned char *iv = take(r, BLOCK);

@@ -92,8 +92,8 @@ enum err upstream_allow_aws(const char *const *urls, struct why *why)
     arena_init(&a);
     for (const char *const *url = urls; url && *url && e == OK; url++)
         if (!registry_parse(&a, *url, &registry))
-            e = fail(
-                why, ERR_BAD_REQUEST,
+            e = fail_input(
+                why, *url,
                 "'%.120s' must be https:// and the host of a registry of ECR or CodeArtifact, without a path",
                 *url);
     arena_release(&a);

@@ -17,14 +17,14 @@ static enum err url_check(const char *url, struct why *why)
     struct client_url parsed;
     enum err e = OK;
     if (!url || !*url || strlen(url) > TEXT_MOST)
-        return fail(why, ERR_BAD_REQUEST, "'remotes[].url' is required and must be a URL");
+        return fail_input(why, "url", "'remotes[].url' is required and must be a URL");
     arena_init(&a);
     if (client_url(&a, NULL, url, &parsed, why) != OK)
-        e = fail(why, ERR_BAD_REQUEST,
-                 "'remotes[].url' must be a URL like https://host/path, without user "
-                 "and password (they are keys of their own)");
+        e = fail_input(why, "url",
+                       "'remotes[].url' must be a URL like https://host/path, without user "
+                       "and password (they are keys of their own)");
     else if (strpbrk(url, "?#"))
-        e = fail(why, ERR_BAD_REQUEST, "'remotes[].url' must have no query and no fragment");
+        e = fail_input(why, "url", "'remotes[].url' must have no query and no fragment");
     arena_release(&a);
     return e;
 }
@@ -42,17 +42,17 @@ static enum err text_check(const char *key, const json_t *value, struct why *why
 {
     const char *text = json_string_value(value);
     if (!text || strlen(text) > TOKEN_TEXT_MOST)
-        return fail(why, ERR_BAD_REQUEST, "'remotes[].%s' must be a string of at most %d bytes", key,
-                    TOKEN_TEXT_MOST);
+        return fail_input(why, key, "'remotes[].%s' must be a string of at most %d bytes", key,
+                          TOKEN_TEXT_MOST);
     if (strcmp(key, "password") == 0 && is_key_file(text))
         return OK;
     for (const char *c = text; *c; c++)
         if ((unsigned char)*c < ' ' || *c == 0x7f)
-            return fail(why, ERR_BAD_REQUEST, "'remotes[].%s' holds a control character", key);
+            return fail_input(why, key, "'remotes[].%s' holds a control character", key);
     if (strcmp(key, "username") == 0 && strchr(text, ':')) /* RFC 7617 §2 */
-        return fail(why, ERR_BAD_REQUEST, "'remotes[].username' must not hold a colon");
+        return fail_input(why, "username", "'remotes[].username' must not hold a colon");
     if (strcmp(key, "token") == 0 && !header_text(text))
-        return fail(why, ERR_BAD_REQUEST, "'remotes[].token' must be visible ASCII");
+        return fail_input(why, "token", "'remotes[].token' must be visible ASCII");
     return OK;
 }
 
@@ -67,17 +67,17 @@ static enum err host_check(const char *key, const json_t *value, struct why *why
                 strcmp(url.host, host) == 0;
     arena_release(&a);
     return good ? OK
-                : fail(why, ERR_BAD_REQUEST,
-                       "'remotes[].auth_host' must be the name of a host in lower "
-                       "case, like auth.example.com");
+                : fail_input(why, "auth_host",
+                             "'remotes[].auth_host' must be the name of a host in lower "
+                             "case, like auth.example.com");
 }
 
 static enum err cache_check(const char *key, const json_t *cache, struct why *why)
 {
     if (json_object_size(cache) == 1 && json_is_true(json_object_get(cache, "enabled")))
         return OK;
-    return fail(why, ERR_BAD_REQUEST,
-                "'remotes[].cache' can only be {\"enabled\": true}: what is proxied is kept");
+    return fail_input(why, "cache",
+                      "'remotes[].cache' can only be {\"enabled\": true}: what is proxied is kept");
 }
 
 static enum err address_check(const char *key, const json_t *value, struct why *why)
@@ -87,15 +87,14 @@ static enum err address_check(const char *key, const json_t *value, struct why *
 
 static enum err switch_check(const char *key, const json_t *value, struct why *why)
 {
-    return json_is_boolean(value) ? OK
-                                  : fail(why, ERR_BAD_REQUEST, "'remotes[].%s' must be true or false", key);
+    return json_is_boolean(value) ? OK : fail_input(why, key, "'remotes[].%s' must be true or false", key);
 }
 
 static enum err priority_check(const char *key, const json_t *value, struct why *why)
 {
     if (!json_is_integer(value) || llabs(json_integer_value(value)) > PRIORITY_MOST)
-        return fail(why, ERR_BAD_REQUEST, "'remotes[].priority' must be a number from -%d to %d",
-                    PRIORITY_MOST, PRIORITY_MOST);
+        return fail_input(why, "priority", "'remotes[].priority' must be a number from -%d to %d",
+                          PRIORITY_MOST, PRIORITY_MOST);
     return OK;
 }
 
@@ -116,7 +115,7 @@ static enum err key_check(const char *key, const json_t *value, struct why *why)
     for (const struct remote_key *row = remote_keys; row->name; row++)
         if (strcmp(row->name, key) == 0)
             return row->value_check(key, value, why);
-    return fail(why, ERR_BAD_REQUEST, "'remotes[].%.60s' has no effect here", key);
+    return fail_input(why, key, "'remotes[].%.60s' has no effect here", key);
 }
 
 void upstream_needs(const json_t *repo, struct version_need *need)
@@ -143,30 +142,39 @@ static enum err remote_check(const json_t *remote, struct why *why)
     if (!json_object_get(remote, "url"))
         return url_check(NULL, why);
     if (json_object_get(remote, "password") && !json_object_get(remote, "username"))
-        return fail(why, ERR_BAD_REQUEST, "'remotes[].password' needs a 'username'");
+        return fail_input(why, "password", "'remotes[].password' needs a 'username'");
     if (json_object_get(remote, "token") && json_object_get(remote, "username"))
-        return fail(why, ERR_BAD_REQUEST, "a remote has a 'token' or a 'username', not both");
+        return fail_input(why, "token", "a remote has a 'token' or a 'username', not both");
     if (json_flag_at(remote, "aws") &&
         (json_object_get(remote, "token") || json_object_get(remote, "username") ||
          json_object_get(remote, "auth_host")))
-        return fail(why, ERR_BAD_REQUEST, "a remote with 'aws' has no 'username', 'token' or 'auth_host'");
+        return fail_input(why, "aws", "a remote with 'aws' has no 'username', 'token' or 'auth_host'");
     return OK;
+}
+
+/* Since 0.4.0, the `field` for a wrong URL of a further remote is that remote itself. */
+static enum err remote_refuse(size_t index, const struct why *mistake, struct why *why)
+{
+    if (index == 0)
+        return fail_input(why, CULPRIT("remotes[0].%s", mistake->culprit), "%s", mistake->text);
+    const char *key = strcmp(mistake->culprit, "url") == 0 ? "" : mistake->culprit;
+    return fail_input(why, CULPRIT("remotes[%zu].%s", index, key), "'remotes[%zu]': %s", index,
+                      mistake->text);
 }
 
 enum err upstream_check(const json_t *repo, struct why *why)
 {
     const json_t *remotes = json_object_get(repo, "remotes"), *remote;
     size_t i;
-    enum err e;
     if (!json_is_array(remotes) || !json_array_size(remotes))
-        return fail(why, ERR_BAD_REQUEST, "'remotes' is required: a list of {\"url\": ...}");
+        return fail_missing(why, "remotes", "'remotes' is required: a list of {\"url\": ...}");
     if (json_array_size(remotes) > UPSTREAM_REMOTES)
         return fail(why, ERR_BAD_REQUEST, "there may be at most %d remotes", UPSTREAM_REMOTES);
     json_array_foreach ((json_t *)remotes, i, remote) {
         const char *url;
         struct why cause = { "" };
-        if ((e = remote_check(remote, &cause)))
-            return i ? fail(why, e, "'remotes[%zu]': %s", i, cause.text) : fail(why, e, "%s", cause.text);
+        if (remote_check(remote, &cause))
+            return remote_refuse(i, &cause, why);
         /* The URL tells which remote a masked secret belongs to (meta/secret.h). */
         url = json_string_value(json_object_get(remote, "url"));
         for (size_t k = 0; k < i; k++)

@@ -595,9 +595,9 @@ enum err credentials_check(const json_t *config, struct why *why)
 {
     const struct kind *kind = kind_of(config);
     if (!kind)
-        return fail(why, ERR_BAD_REQUEST,
-                    "storage: credentials.type: expected basic, default, "
-                    "profile, web-identity, container or imds");
+        return fail_input(why, "credentials.type",
+                          "storage: credentials.type: expected basic, default, "
+                          "profile, web-identity, container or imds");
     return config ? blob_config_check(config, "credentials.", kind->keys, why) : OK;
 }
 

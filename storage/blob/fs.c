@@ -31,11 +31,11 @@ static enum err fs_check(const json_t *config, bool clustered, struct why *why)
     if (e != OK)
         return e;
     if (json_string_length(json_object_get(config, "path")) > PATH_BYTES - 128)
-        return fail(why, ERR_BAD_REQUEST, "storage: path: too long");
+        return fail_input(why, "path", "storage: path: too long");
     if (clustered && !json_is_true(json_object_get(config, "shared")))
-        return fail(why, ERR_BAD_REQUEST,
-                    "storage: type fs in a cluster needs a folder that every node mounts, and "
-                    "\"shared\": true to say so");
+        return fail_input(why, "type fs in a cluster needs a folder that every node mounts, and \"shared\"",
+                          "storage: type fs in a cluster needs a folder that every node mounts, and "
+                          "\"shared\": true to say so");
     return OK;
 }
 

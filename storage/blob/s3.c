@@ -54,16 +54,16 @@ static enum err check_names(const json_t *config, struct why *why)
     const char *bucket = text_of(config, "bucket", ""), *region = text_of(config, "region", "r");
     const char *prefix = text_of(config, "prefix", "p");
     if (!made_of(bucket, MIXED) || strlen(bucket) < 3 || strlen(bucket) > 63)
-        return fail(why, ERR_BAD_REQUEST,
-                    "storage: bucket: expected 3 to 63 letters, digits, '-', "
-                    "'.'");
+        return fail_input(why, "bucket",
+                          "storage: bucket: expected 3 to 63 letters, digits, '-', "
+                          "'.'");
     if (!made_of(region, MIXED) || strlen(region) >= S3_REGION_BYTES)
-        return fail(why, ERR_BAD_REQUEST, "storage: region: expected a name such as eu-central-1");
+        return fail_input(why, "region", "storage: region: expected a name such as eu-central-1");
     if (!made_of(prefix, MIXED "/") || strlen(prefix) > 512 || prefix[0] == '/' ||
         prefix[strlen(prefix) - 1] == '/' || strstr(prefix, "..") || strstr(prefix, "//"))
-        return fail(why, ERR_BAD_REQUEST,
-                    "storage: prefix: expected a path such as a/b, without "
-                    "'/' at its ends");
+        return fail_input(why, "prefix",
+                          "storage: prefix: expected a path such as a/b, without "
+                          "'/' at its ends");
     return OK;
 }
 
@@ -78,7 +78,7 @@ static enum err check_endpoint(const json_t *config, struct why *why)
                                                       : "";
     size_t n = strspn(host, MIXED ":[]");
     if (n == 0 || n > 255 || (host[n] && strcmp(host + n, "/") != 0))
-        return fail(why, ERR_BAD_REQUEST, "storage: endpoint: expected http[s]://host[:port]");
+        return fail_input(why, "endpoint", "storage: endpoint: expected http[s]://host[:port]");
     return OK;
 }
 
@@ -94,13 +94,13 @@ static enum err check_numbers(const json_t *config, struct why *why)
         return e;
     part = json_object_get(multipart, "part-size");
     if (part && (json_integer_value(part) < S3_PART_LEAST || json_integer_value(part) > S3_PART_MOST))
-        return fail(why, ERR_BAD_REQUEST, "storage: multipart.part-size: expected %d to %d bytes",
-                    S3_PART_LEAST, S3_PART_MOST);
+        return fail_input(why, "multipart.part-size", "storage: multipart.part-size: expected %d to %d bytes",
+                          S3_PART_LEAST, S3_PART_MOST);
     for (size_t i = 0; i < sizeof times / sizeof times[0]; i++) {
         const json_t *value = json_object_get(http, times[i]);
         if (value && (json_integer_value(value) < 100 || json_integer_value(value) > 600000))
-            return fail(why, ERR_BAD_REQUEST, "storage: http.%s: expected 100 to 600000 milliseconds",
-                        times[i]);
+            return fail_input(why, CULPRIT("http.%s", times[i]),
+                              "storage: http.%s: expected 100 to 600000 milliseconds", times[i]);
     }
     return OK;
 }
@@ -113,14 +113,14 @@ static enum err check_encryption(const json_t *encryption, struct why *why)
     if (e != OK)
         return e;
     if (!kms && strcmp(type, "AES256") != 0)
-        return fail(why, ERR_BAD_REQUEST,
-                    "storage: encryption.type: expected AES256, aws:kms or aws:kms:dsse");
+        return fail_input(why, "encryption.type",
+                          "storage: encryption.type: expected AES256, aws:kms or aws:kms:dsse");
     if (!kms && json_object_size(encryption) > 1)
-        return fail(why, ERR_BAD_REQUEST,
-                    "storage: encryption: kms-key-id and bucket-key need the type aws:kms");
+        return fail_input(why, "encryption",
+                          "storage: encryption: kms-key-id and bucket-key need the type aws:kms");
     if (key && (!made_of(key, MIXED ":/") || strlen(key) > 2048))
-        return fail(why, ERR_BAD_REQUEST,
-                    "storage: encryption.kms-key-id: expected the id or the ARN of a key");
+        return fail_input(why, "encryption.kms-key-id",
+                          "storage: encryption.kms-key-id: expected the id or the ARN of a key");
     return OK;
 }
 
@@ -131,10 +131,11 @@ static enum err check_redirect(const json_t *redirect, struct why *why)
     if (e != OK)
         return e;
     if (json_integer_value(json_object_get(redirect, "min-size")) < BLOB_REDIRECT_BYTES_LEAST)
-        return fail(why, ERR_BAD_REQUEST, "storage: redirect.min-size: expected at least %d bytes",
-                    BLOB_REDIRECT_BYTES_LEAST);
+        return fail_input(why, "redirect.min-size", "storage: redirect.min-size: expected at least %d bytes",
+                          BLOB_REDIRECT_BYTES_LEAST);
     if (seconds && (json_integer_value(seconds) < 1 || json_integer_value(seconds) > LINK_SECONDS_MOST))
-        return fail(why, ERR_BAD_REQUEST, "storage: redirect.seconds: expected 1 to %d", LINK_SECONDS_MOST);
+        return fail_input(why, "redirect.seconds", "storage: redirect.seconds: expected 1 to %d",
+                          LINK_SECONDS_MOST);
     return OK;
 }
 

@@ -110,6 +110,7 @@ struct s3_call {
     struct s3_delay delay;
     struct arena arena;            /* of one attempt */
     uint64_t started_ms, tried_ms; /* tried_ms: when the last attempt began */
+    enum cause cause;              /* of the last refusal */
     struct why head_why;           /* why a GET's head was refused */
     struct work md5_work;
     char md5[25];                 /* of the body, in base64; "": not computed */

@@ -43,7 +43,7 @@ static void call_end(struct s3_call *c, enum err e, const struct why *why)
 static void call_fail(struct s3_call *c, enum err e, const char *text)
 {
     struct why why;
-    call_end(c, fail(&why, e, "S3 %s: %s", c->method, text), &why);
+    call_end(c, fail_because(&why, e, c->cause, "S3 %s: %s", c->method, text), &why);
 }
 
 static unsigned patience(const struct s3_call *c)
@@ -248,6 +248,7 @@ static void judge_refusal(struct s3_call *c)
     const char *text = arena_printf(&c->arena, "the server answers %d %.60s%s%.100s", c->status,
                                     code ? code : otherwise, message ? ": " : "", message ? message : "");
     c->denied = c->status == 403 && code_is(code, "AccessDenied");
+    c->cause = code_is(code, "InvalidObjectState") ? CAUSE_ARCHIVED : CAUSE_NONE;
     if (!retryable(c, code))
         blob_outage_end(c->store->base.figures);
     if (refusal_mended(c, code)) {

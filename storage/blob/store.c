@@ -17,7 +17,7 @@ static const struct blob_ops *kind_of(const json_t *config, struct why *why)
     for (size_t i = 0; type && i < sizeof kinds / sizeof kinds[0]; i++)
         if (strcmp(kinds[i]->type, type) == 0)
             return kinds[i];
-    fail(why, ERR_BAD_REQUEST, "storage: type: expected \"fs\" or \"s3\"");
+    fail_input(why, "type", "storage: type: expected \"fs\" or \"s3\"");
     return NULL;
 }
 
@@ -53,16 +53,19 @@ enum err blob_config_check(const json_t *config, const char *where, const struct
     json_object_foreach ((json_t *)config, name, value) {
         const struct blob_config_key *key = find_key(keys, name);
         if (!key)
-            return fail(why, ERR_BAD_REQUEST, "storage: %s%.60s: unknown key", where, name);
+            return fail_input(why, CULPRIT("%s%s", where, name), "storage: %s%.60s: unknown key", where,
+                              name);
         if (!type_fits(value, key->type))
-            return fail(why, ERR_BAD_REQUEST, "storage: %s%s: expected %s", where, name,
-                        type_name(key->type));
+            return fail_input(why, CULPRIT("%s%s", where, name), "storage: %s%s: expected %s", where, name,
+                              type_name(key->type));
         if (key->type == JSON_STRING && !json_string_value(value)[0])
-            return fail(why, ERR_BAD_REQUEST, "storage: %s%s: must not be empty", where, name);
+            return fail_input(why, CULPRIT("%s%s", where, name), "storage: %s%s: must not be empty", where,
+                              name);
     }
     for (const struct blob_config_key *key = keys; key->name; key++)
         if (key->required && !json_object_get(config, key->name))
-            return fail(why, ERR_BAD_REQUEST, "storage: %s%s: missing", where, key->name);
+            return fail_input(why, CULPRIT("%s%s", where, key->name), "storage: %s%s: missing", where,
+                              key->name);
     return OK;
 }
 

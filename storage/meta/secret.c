@@ -169,7 +169,7 @@ static enum err walk(const struct walk *w, json_t *at, struct before old, unsign
             e = walk(w, value, before, depth + 1);
         } else if (!(e = w->visit(w, name, json_string_value(value), before, &text))) {
             if (json_string_set(value, text))
-                e = fail(w->why, ERR_BAD_REQUEST, "'%s' is not valid UTF-8", name);
+                e = fail_input(w->why, name, "'%s' is not valid UTF-8", name);
         }
         if (e)
             return e;
@@ -185,14 +185,15 @@ static enum err secret_keep(const struct walk *w, const char *name, const char *
 
     if (!sealed || open_one(w->arena, w->key, w->aad, sealed, &clear, NULL) ||
         strcmp(secret_mask(w->arena, clear), mask) != 0)
-        return fail(w->why, ERR_BAD_REQUEST,
-                    "'%s' is masked and there is no such secret to keep for this address: give it again",
-                    name);
+        return fail_input(
+            w->why, name,
+            "'%s' is masked and there is no such secret to keep for this address: give it again", name);
     if (old.moved)
-        return fail(w->why, ERR_BAD_REQUEST,
-                    "'%.60s' has changed, and a stored secret goes only to the address for which it was "
-                    "stored: give '%.60s' again",
-                    old.moved, name);
+        return fail_input(
+            w->why, old.moved,
+            "'%.60s' has changed, and a stored secret goes only to the address for which it was "
+            "stored: give '%.60s' again",
+            old.moved, name);
     *ret = arena_strdup(w->arena, sealed);
     return OK;
 }

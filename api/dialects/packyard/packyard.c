@@ -34,7 +34,7 @@ static void packyard_error(struct http_request *req, struct reply_error *e)
 void packyard_refuse(struct http_request *req, int status, const char *code, json_t *more, const char *fmt,
                      ...)
 {
-    struct why why;
+    struct why why = { "" };
     va_list args;
     va_start(args, fmt);
     vsnprintf(why.text, sizeof why.text, fmt, args);

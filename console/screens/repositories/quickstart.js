@@ -4,7 +4,7 @@
 import {call, create, get} from '../../api.js';
 import {action, carefully, repositoryUrl, row, rows, screen, tell} from '../../components.js';
 import {h} from '../../dom.js';
-import {FieldError, form, formDialog} from '../../form.js';
+import {form, formDialog} from '../../form.js';
 import {sourceTags} from '../../stored.js';
 import {t} from '../../texts.js';
 import {copyField} from '../../ui/copy.js';
@@ -57,11 +57,7 @@ function quickstartForm({format, upstream_command: command}, presets, name, read
   ];
   /** @param {Json} value */
   async function submit(value) {
-    const made = await call('POST', '/quickstart', value).catch((error) => {
-      throw error.message.includes(value.remotes[0].url.replace(/\/+$/, '')) ?
-          new FieldError('remotes', error.message) :
-          error;
-    });
+    const made = await call('POST', '/quickstart', value);
     await reader.go(`${repositoryUrl(made.group)}/setup`);
     tell(made.created.length ? t('created', {names: made.created.join(', ')}) : t('nothing created'));
   }

@@ -28,7 +28,7 @@ struct token_policy {
 MUST_USE enum err token_policy_now(struct http_request *req, struct token_policy *ret, struct why *why);
 
 /* Makes an API token for a name and a password. `code` is the second factor, or NULL. If it is
- * missing or wrong: UNAUTHORIZED with a text that contains "one-time password". */
+ * missing or wrong: UNAUTHORIZED with CAUSE_SECOND_FACTOR. */
 enum { DAYS_LONGEST = 0, DAYS_FOR_EVER = -1 }; /* as long as the token policy allows; never expires */
 struct account_sign_in {
     const char *name, *password, *code, *label;

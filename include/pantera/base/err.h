@@ -11,6 +11,7 @@
 #ifndef PANTERA_ERR_H
 #define PANTERA_ERR_H
 
+#include <stdarg.h>
 #include <stdbool.h>
 
 #define MUST_USE __attribute__((warn_unused_result))
@@ -25,8 +26,21 @@ enum err {
     ERR_END
 };
 
+enum cause {
+    CAUSE_NONE,
+#define CAUSE(name, words) CAUSE_##name,
+#include "pantera/base/cause.def"
+#undef CAUSE
+    CAUSE_END
+};
+
+enum { CULPRIT_BYTES = 124 };
+
+/* The text is for people alone. Code decides by the other members, which count only if there is a text. */
 struct why {
     char text[256]; /* no newline, no full stop; "" if err_text says enough */
+    enum cause cause;
+    char culprit[CULPRIT_BYTES]; /* the wrong part of the input: a key, the end of its path, or its value */
 };
 
 bool err_valid(int e);
@@ -38,6 +52,21 @@ const char *err_text(enum err e);
 /* Sets the text and returns `e`: `return fail(why, ERR_NOT_FOUND, "user '%s' not found", name);`
  * `why` may be NULL. */
 enum err fail(struct why *why, enum err e, const char *fmt, ...) PRINTF_LIKE(3, 4);
+enum err fail_because(struct why *why, enum err e, enum cause cause, const char *fmt, ...) PRINTF_LIKE(4, 5);
+/* These return BAD_REQUEST. The management API finds the `field` of its answer from their second argument. */
+enum err fail_input(struct why *why, const char *culprit, const char *fmt, ...) PRINTF_LIKE(3, 4);
+enum err fail_missing(struct why *why, const char *key, const char *fmt, ...) PRINTF_LIKE(3, 4);
+/* Prints a culprit that lives until the end of the block: CULPRIT("remotes[%zu]", i). */
+#define CULPRIT(...) culprit_print((char[CULPRIT_BYTES]){ "" }, __VA_ARGS__)
+const char *culprit_print(char ret[CULPRIT_BYTES], const char *fmt, ...) PRINTF_LIKE(2, 3);
+/* What all of the above do, for functions with their own variable arguments. */
+void why_fill(struct why *why, enum cause cause, const char *culprit, const char *fmt, va_list args)
+    PRINTF_LIKE(4, 0);
+
+enum cause why_cause(const struct why *why); /* `why` may be NULL */
+const char *cause_name(enum cause cause);    /* "" for CAUSE_NONE */
+/* The cause in another program's answer. `name` is NULL if the answer has none. */
+enum cause cause_received(const char *name, const char *message);
 /* `why`'s text, or the error's own. */
 const char *why_text(const struct why *why, enum err e);
 /* errno → err: ENOSPC, EDQUOT → NO_SPACE; ENOENT → NOT_FOUND; ... ; else IO. */

@@ -131,7 +131,9 @@ static void entrance_asked(struct http_request *req, enum err e, const struct wh
 {
     struct why text;
     if (e == ERR_UNAUTHORIZED)
-        entrance_end(req, fail(&text, e, "the one-time password is wrong, or was used"), &text);
+        entrance_end(
+            req, fail_because(&text, e, CAUSE_SECOND_FACTOR, "the one-time password is wrong, or was used"),
+            &text);
     else if (e)
         entrance_end(req, e, why);
     else
@@ -148,7 +150,9 @@ static void entered(struct http_request *req, enum err e, const struct why *why,
     else if (principal_of(req)->must_change_password)
         entrance_end(req, fail(&text, ERR_FORBIDDEN, "the password must be changed first"), &text);
     else if (principal_of(req)->second_factor && !s->asked.code)
-        entrance_end(req, fail(&text, ERR_UNAUTHORIZED, "a one-time password is needed"), &text);
+        entrance_end(
+            req, fail_because(&text, ERR_UNAUTHORIZED, CAUSE_SECOND_FACTOR, "a one-time password is needed"),
+            &text);
     else if (principal_of(req)->second_factor)
         account_second_factor(req, s->asked.code, entrance_asked);
     else

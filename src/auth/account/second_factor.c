@@ -48,7 +48,7 @@ static void ask_totp(struct http_request *req, const char *name, const struct mf
     enum err e = totp_check(&req->arena, cluster_seal_key(worker_of(req)->cluster), name, mfa->secret, code,
                             &step, &why);
     if (!e && step <= mfa->last_step)
-        e = fail(&why, ERR_UNAUTHORIZED, "mfa_code is wrong or was used");
+        e = fail_because(&why, ERR_UNAUTHORIZED, CAUSE_SECOND_FACTOR, "mfa_code is wrong or was used");
     if (e)
         ask_refuse(req, e, &why);
     else
@@ -68,8 +68,9 @@ void account_second_factor(struct http_request *req, const char *code, account_d
     s->name = name;
     s->context = req->context;
     req->context = s;
-    enum err e =
-        code && *code ? auth_attempt(req, name, &why) : fail(&why, ERR_UNAUTHORIZED, "mfa_code required");
+    enum err e = code && *code
+                     ? auth_attempt(req, name, &why)
+                     : fail_because(&why, ERR_UNAUTHORIZED, CAUSE_SECOND_FACTOR, "mfa_code required");
     if (!e && (mfa_get(worker_of(req)->reader, &req->arena, name, &mfa) || !mfa.confirmed))
         e = fail(&why, ERR_UNAUTHORIZED, "the second factor was taken away: sign in again");
     if (e)

@@ -83,7 +83,7 @@ enum err totp_check(struct arena *a, const struct seal_key *key, const char *use
     int64_t step = totp_step(secret, size, code, clock_wall_ms());
     explicit_bzero(secret, size);
     if (!step)
-        return fail(why, ERR_UNAUTHORIZED, "mfa_code is wrong or was used");
+        return fail_because(why, ERR_UNAUTHORIZED, CAUSE_SECOND_FACTOR, "mfa_code is wrong or was used");
     *ret_step = step;
     return OK;
 }

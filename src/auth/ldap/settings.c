@@ -98,11 +98,10 @@ static enum err texts_check(struct arena *a, const json_t *config, struct why *w
         const json_t *value = json_object_get(config, name);
         struct texts texts = texts_of(config, name);
         if (value && (!texts.count || json_array_size(value) > DIRECTORY_LIST))
-            return fail(why, ERR_BAD_REQUEST, "'%s' must have 1 to %d values", name, DIRECTORY_LIST);
+            return fail_input(why, name, "'%s' must have 1 to %d values", name, DIRECTORY_LIST);
         for (unsigned n = 0; n < texts.count; n++)
             if ((expected = text_mistake(a, syntaxes[i].syntax, texts.items[n])))
-                return fail(why, ERR_BAD_REQUEST, "'%s' must be %s, not '%.80s'", name, expected,
-                            texts.items[n]);
+                return fail_input(why, name, "'%s' must be %s, not '%.80s'", name, expected, texts.items[n]);
     }
     return OK;
 }
@@ -113,8 +112,8 @@ static enum err numbers_check(const json_t *config, struct why *why)
     for (const struct number *const *n = numbers; *n; n++) {
         const json_t *value = json_object_get(config, (*n)->name);
         if (value && (json_integer_value(value) < (*n)->least || json_integer_value(value) > (*n)->most))
-            return fail(why, ERR_BAD_REQUEST, "'%s' must be from %u to %u", (*n)->name, (*n)->least,
-                        (*n)->most);
+            return fail_input(why, (*n)->name, "'%s' must be from %u to %u", (*n)->name, (*n)->least,
+                              (*n)->most);
     }
     return OK;
 }
@@ -140,17 +139,17 @@ static enum err combinations_check(const json_t *config, struct why *why)
     const char *value = text_or(config, "member-value", "dn");
     for (size_t i = 0; i < sizeof needs / sizeof *needs; i++)
         if (json_object_get(config, needs[i][0]) && !json_object_get(config, needs[i][1]))
-            return fail(why, ERR_BAD_REQUEST, "'%s' needs '%s'", needs[i][0], needs[i][1]);
+            return fail_input(why, needs[i][0], "'%s' needs '%s'", needs[i][0], needs[i][1]);
     if (json_object_get(config, "groups-attribute") && json_object_get(config, "group-base"))
-        return fail(why, ERR_BAD_REQUEST,
-                    "'groups-attribute' and 'group-base' are two ways to find groups: "
-                    "give only one");
+        return fail_input(why, "groups-attribute",
+                          "'groups-attribute' and 'group-base' are two ways to find groups: "
+                          "give only one");
     if (strcmp(value, "dn") != 0 && strcmp(value, "name") != 0)
-        return fail(why, ERR_BAD_REQUEST, "'member-value' must be dn or name");
+        return fail_input(why, "member-value", "'member-value' must be dn or name");
     if (member_is_name(config) && json_is_true(json_object_get(config, "nested-groups")))
-        return fail(why, ERR_BAD_REQUEST, "'nested-groups' needs groups that list their members by DN");
+        return fail_input(why, "nested-groups", "'nested-groups' needs groups that list their members by DN");
     return schema_of(config) ? OK
-                             : fail(why, ERR_BAD_REQUEST, "'schema' must be openldap or active-directory");
+                             : fail_input(why, "schema", "'schema' must be openldap or active-directory");
 }
 
 /* Copies the value of group-roles or allowed-groups with normalised DNs. The roles become an array of
@@ -183,10 +182,11 @@ static enum err groups_check(struct arena *a, const json_t *config, struct why *
         const char *bad = NULL;
         json_decref(groups_normalise(a, json_object_get(config, *name), &bad));
         if (bad)
-            return fail(why, ERR_BAD_REQUEST,
-                        "'%s' must name each group by its whole DN, because two groups can have the same "
-                        "cn; '%.80s' is not a DN",
-                        *name, bad);
+            return fail_input(
+                why, *name,
+                "'%s' must name each group by its whole DN, because two groups can have the same "
+                "cn; '%.80s' is not a DN",
+                *name, bad);
     }
     return OK;
 }

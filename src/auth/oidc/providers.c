@@ -123,7 +123,7 @@ static enum err member_check(const char *name, unsigned type, struct why *why)
     for (size_t i = 0; i < sizeof members / sizeof *members; i++)
         if (strcmp(members[i].name, name) == 0 && (members[i].types & type))
             return OK;
-    return fail(why, ERR_BAD_REQUEST, "'%.100s' is not a setting of this provider", name);
+    return fail_input(why, name, "'%.100s' is not a setting of this provider", name);
 }
 
 /* Plain HTTP is allowed only on this machine or with "allow-http" (`plain`), because anybody on the
@@ -148,13 +148,13 @@ enum err provider_config_check(const char *type, const json_t *config, struct wh
     json_t *value;
     enum err e = OK;
     if (!bit)
-        return fail(why, ERR_BAD_REQUEST, "'type' must be okta, keycloak, oidc or ldap");
+        return fail_input(why, "type", "'type' must be okta, keycloak, oidc or ldap");
     json_object_foreach ((json_t *)(uintptr_t)config, name, value)
         if ((e = member_check(name, bit, why)))
             return e;
     for (size_t i = 0; i < sizeof members / sizeof *members; i++)
         if ((members[i].required & bit) && !json_object_get(config, members[i].name))
-            return fail(why, ERR_BAD_REQUEST, "'%s' is missing", members[i].name);
+            return fail_input(why, members[i].name, "'%s' is missing", members[i].name);
     if (bit == LDAP)
         return directory_config_check(config, why);
     const char *base = json_get_text(config, bit == KEYCLOAK ? "url" : "issuer");

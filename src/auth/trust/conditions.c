@@ -209,8 +209,9 @@ enum err conditions_check(const char *issuer, const json_t *conditions, struct w
             continue;
         json_array_foreach (json_object_get(conditions, form->claim), i, pattern)
             if (!form->fits(json_string_value(pattern)))
-                return fail(why, ERR_BAD_REQUEST, "'claims': '%s' is never '%.100s'; it looks like %s",
-                            form->claim, json_string_value(pattern), form->example);
+                return fail_input(why, CULPRIT("claims.%s", form->claim),
+                                  "'claims': '%s' is never '%.100s'; it looks like %s", form->claim,
+                                  json_string_value(pattern), form->example);
     }
     return OK;
 }

@@ -53,14 +53,15 @@ static enum err keys_read(const struct reading *r)
     bool good = jwks_parse(text, strlen(text), parsed, NULL) == OK && parsed->count;
     jwks_free(parsed);
     if (!good)
-        return fail(r->why, ERR_BAD_REQUEST,
-                    "'keys' must be a key set like {\"keys\": [...]}, with a public key for signatures");
+        return fail_input(
+            r->why, "keys",
+            "'keys' must be a key set like {\"keys\": [...]}, with a public key for signatures");
     json_object_set_new(r->config, "keys", json_loads(text, 0, NULL));
     json_t *key;
     size_t i;
     json_array_foreach (json_object_get(json_object_get(r->config, "keys"), "keys"), i, key)
         if (json_object_get(key, "d") || json_object_get(key, "k"))
-            return fail(r->why, ERR_BAD_REQUEST, "'keys' has a private key; give only the public ones");
+            return fail_input(r->why, "keys", "'keys' has a private key; give only the public ones");
     return OK;
 }
 
@@ -76,11 +77,11 @@ static enum err issuer_read(const struct reading *r)
     json_object_set_new(r->config, "audience", audience);
     if (!*issuer || strlen(issuer) > ISSUER_MOST || strpbrk(issuer, "?# ") ||
         (!json_object_get(r->config, "keys") && !issuer_address_good(r->arena, issuer)))
-        return fail(r->why, ERR_BAD_REQUEST,
-                    "'issuer' must be the claim iss of the platform's tokens: an https address");
+        return fail_input(r->why, "issuer",
+                          "'issuer' must be the claim iss of the platform's tokens: an https address");
     if (!audience || strchr(json_text(r->arena, json_incref(audience)), '*'))
-        return fail(
-            r->why, ERR_BAD_REQUEST,
+        return fail_input(
+            r->why, "audience",
             "'audience' must be a text without '*', such as this server's host name, or a list of them");
     return OK;
 }
@@ -94,12 +95,13 @@ static enum err claims_copy(const struct reading *r, const json_t *given, const 
     json_object_foreach ((json_t *)given, key, value) {
         const char *name = arena_printf(r->arena, "%s%s%s", above, *above ? "." : "", key);
         if (strlen(name) > TEXT_MOST || json_object_size(to) >= TEXTS_MOST)
-            return fail(r->why, ERR_BAD_REQUEST, "'claims' may have %d names of %d bytes", TEXTS_MOST,
-                        TEXT_MOST);
+            return fail_input(r->why, "claims", "'claims' may have %d names of %d bytes", TEXTS_MOST,
+                              TEXT_MOST);
         if (json_object_size(value) && claims_copy(r, value, name, to))
             return ERR_BAD_REQUEST;
         if (!json_object_size(value) && json_object_set_new(to, name, texts_of(r->arena, value)) != 0)
-            return fail(r->why, ERR_BAD_REQUEST, "'claims': '%.60s' must be a text or a list of texts", name);
+            return fail_input(r->why, CULPRIT("claims.%s", name),
+                              "'claims': '%.60s' must be a text or a list of texts", name);
     }
     return OK;
 }
@@ -114,8 +116,8 @@ static enum err claims_read(const struct reading *r)
         return ERR_BAD_REQUEST;
     enum owner_named owner = conditions_owner(conditions);
     if (owner == OWNER_MISSING)
-        return fail(
-            r->why, ERR_BAD_REQUEST,
+        return fail_input(
+            r->why, "claims",
             "'claims' must name an owner or a project, or everybody on the platform could publish: use "
             "repository_id, repository_owner_id, project_id, namespace_id, or sub without '*' in the owner");
     if (owner == OWNER_BY_NAME)
@@ -185,7 +187,7 @@ static enum err repositories_read(const struct reading *r, const struct principa
             continue;
         if (!may_see(r->req->principal, name) ||
             repository_get(worker_of(r->req)->reader, r->arena, name, &row))
-            return fail(r->why, ERR_BAD_REQUEST, "'repositories': repository '%.100s' not found", name);
+            return fail_input(r->why, name, "'repositories': repository '%.100s' not found", name);
         if (account && !may_repo(account, name, writes ? REPO_WRITE : REPO_READ))
             json_array_append_new(r->warnings,
                                   json_sprintf("the roles of '%s' do not grant '%s' on all of '%s'",
@@ -213,7 +215,8 @@ static enum err disabled_account_check(const struct reading *r, const char *name
 
     if (user_get(worker_of(r->req)->reader, r->arena, name, &user, NULL) != OK ||
         strcmp(user.provider, PROVIDER_SERVICE) != 0)
-        return fail(r->why, ERR_BAD_REQUEST, "'service_account': there is no service account '%.100s'", name);
+        return fail_input(r->why, "service_account",
+                          "'service_account': there is no service account '%.100s'", name);
     json_array_append_new(
         r->warnings, json_sprintf("the service account '%.100s' is disabled, so jobs get no tokens", name));
     return OK;

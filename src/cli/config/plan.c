@@ -91,7 +91,8 @@ static bool refusal_report(struct config_run *run, struct config_item *o)
     const char *message = config_without_secrets(run, o, json_get_text(o->verdict.body, "message"));
 
     if (o->change == CONFIG_DELETE) {
-        if (o->kind == CONFIG_REPOSITORY && strstr(message, "is not empty"))
+        if (o->kind == CONFIG_REPOSITORY &&
+            cause_received(json_string_at(o->verdict.body, "cause"), message) == CAUSE_NOT_EMPTY)
             config_mistake(run, o, NULL,
                            "it has files, so --prune deletes it only together with --delete-files");
         else

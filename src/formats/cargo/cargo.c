@@ -332,9 +332,10 @@ static enum err cargo_check(const json_t *config, struct why *why)
 
     if (!address || (strstr(address, "://") && strncmp(address, "registry+", 9) != 0))
         return OK;
-    return fail(why, ERR_BAD_REQUEST,
-                "'default_registry' must be the address of an index, as 'source' in a Cargo.lock has it "
-                "after 'registry+'");
+    return fail_input(
+        why, "default_registry",
+        "'default_registry' must be the address of an index, as 'source' in a Cargo.lock has it "
+        "after 'registry+'");
 }
 
 /* --- trusted publishing, as the action rust-lang/crates-io-auth-action asks for it --- */

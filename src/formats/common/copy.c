@@ -14,7 +14,7 @@ static enum err repo_permitted(struct http_request *req, const char *name, enum 
     if (!*ret || !may_repo(req->principal, name, action))
         return refusal_repo(req->principal, name, *ret != NULL, action, why);
     if (repository_kind(*ret) != REPO_LOCAL)
-        return fail(why, ERR_BAD_REQUEST, "'%.200s' is not a hosted repository", name);
+        return fail_input(why, name, "'%.200s' is not a hosted repository", name);
     return OK;
 }
 
@@ -78,8 +78,8 @@ void format_copy(struct http_request *req, const struct copy_order *order, copy_
     if (!e)
         e = repo_permitted(req, order->to, REPO_WRITE, &to, &why);
     if (!e && !types_fit(from->type, to->type))
-        e = fail(&why, ERR_BAD_REQUEST, "'%.80s' is a %.20s repository, but '%.80s' is a %.20s repository",
-                 from->name, from->type, to->name, to->type);
+        e = fail_input(&why, from->name, "'%.80s' is a %.20s repository, but '%.80s' is a %.20s repository",
+                       from->name, from->type, to->name, to->type);
     if (!e)
         e = order_check(order, format_find(from->format), &why);
     if (e)

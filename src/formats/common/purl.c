@@ -218,12 +218,12 @@ enum err format_written_subject(struct arena *a, const char *format, const char 
         package = colon + 1;
     }
     if (!format && !is_purl)
-        return fail(why, ERR_BAD_REQUEST,
-                    "the format is missing: give 'format', or write npm:left-pad or pkg:npm/left-pad");
+        return fail_input(why, "format",
+                          "the format is missing: give 'format', or write npm:left-pad or pkg:npm/left-pad");
     const char *known = format ? format_named(a, format) : NULL;
     if (format && !known)
-        return fail(why, ERR_BAD_REQUEST, "'%.40s' is not a format of packages; the formats are %s", format,
-                    format_types(a));
+        return fail_input(why, format, "'%.40s' is not a format of packages; the formats are %s", format,
+                          format_types(a));
     if (is_purl)
         return purl_written(a, known, text, ret, why);
     *ret = json_in(a, json_pack("{s:s, s:s}", "format", known, "package", package));

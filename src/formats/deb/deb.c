@@ -170,12 +170,13 @@ static enum err deb_check(const json_t *config, struct why *why)
     size_t i;
 
     if (strpbrk(json_get_text(config, "origin"), "\r\n") || strpbrk(json_get_text(config, "label"), "\r\n"))
-        return fail(why, ERR_BAD_REQUEST, "'origin' and 'label' must be one line each");
+        return fail_input(why, "origin", "'origin' and 'label' must be one line each");
     if (suite && !deb_word(json_string_value(suite)))
-        e = fail(why, ERR_BAD_REQUEST, "'suite' must be a name of letters, digits, '.', '_', '+' and '-'");
+        e = fail_input(why, "suite", "'suite' must be a name of letters, digits, '.', '_', '+' and '-'");
     json_array_foreach ((json_t *)list, i, one)
         if (!e && !deb_word(json_string_value(one)))
-            e = fail(why, ERR_BAD_REQUEST, "'architectures' must be a list such as [\"amd64\", \"arm64\"]");
+            e = fail_input(why, "architectures",
+                           "'architectures' must be a list such as [\"amd64\", \"arm64\"]");
     return e;
 }
 

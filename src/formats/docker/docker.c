@@ -53,7 +53,7 @@ static void oci_error(struct http_request *req, struct reply_error *e)
 
 void oci_fail(struct http_request *req, int status, const char *code, const char *fmt, ...)
 {
-    struct why why;
+    struct why why = { "" };
     va_list args;
 
     va_start(args, fmt);

@@ -224,11 +224,11 @@ static void refuse(struct http_request *req, enum err e, const struct why *why)
         oci_fail(req, 403, "DENIED", "%s", why_text(why, e));
     else if (e == ERR_TOO_BIG)
         oci_fail(req, 413, "SIZE_INVALID", "a manifest has at most %zu bytes", MANIFEST_LIMIT);
-    else if (e == ERR_CONFLICT && strstr(why_text(why, e), "write_policy"))
+    else if (e == ERR_CONFLICT && why_cause(why) == CAUSE_WRITE_ONCE)
         oci_fail(req, 403, "DENIED",
                  "the tag exists, and the repository's write_policy is once; write_policy_except can free "
                  "tags, such as cosign's sha256-*");
-    else if (e == ERR_CONFLICT && strstr(why_text(why, e), "exists"))
+    else if (e == ERR_CONFLICT && why_cause(why) == CAUSE_FILE_FINAL)
         oci_fail(req, 403, "DENIED", "the tag exists, and you may not overwrite it");
     else if (e != ERR_NOT_FOUND || oci_repo(req->context))
         oci_fail_as(req, e, why, "MANIFEST_BLOB_UNKNOWN");

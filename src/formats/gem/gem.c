@@ -260,7 +260,7 @@ static void owners(struct http_request *req, const struct repo *repo, const char
 static void on_key(struct http_request *req, enum err e, const struct why *why,
                    const struct token_order *token)
 {
-    if (e && strstr(why->text, "one-time")) { /* these words make gem ask for the code */
+    if (e && why_cause(why) == CAUSE_SECOND_FACTOR) { /* these words make gem ask for the code */
         reply_fail_text(req, e, "You have enabled multifactor authentication: %s", why->text);
     } else if (e) {
         reply_fail(req, e, why);

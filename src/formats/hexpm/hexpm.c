@@ -418,7 +418,8 @@ static enum err hexpm_check(const json_t *config, struct why *why)
 
     if (!name || name_valid(name))
         return OK;
-    return fail(why, ERR_BAD_REQUEST, "'repository' must be the name by which clients know the repository");
+    return fail_input(why, "repository",
+                      "'repository' must be the name by which clients know the repository");
 }
 
 static void hexpm_import(struct imported *m)

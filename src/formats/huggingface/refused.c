@@ -69,10 +69,11 @@ enum err refused_check_config(const json_t *config, struct why *why)
         const char *pattern = json_is_string(item) ? json_string_value(item) : "";
         if (!hub_path_valid(pattern) || strpbrk(pattern, ",{|") || strstr(pattern, " *") ||
             hub_after(pattern, "**/"))
-            return fail(why, ERR_BAD_REQUEST,
-                        "'%.80s' in refuse_files is not understood: write one pattern in each item, such as "
-                        "'*.pkl' for names in any folder, or 'scripts/*' for paths",
-                        pattern);
+            return fail_input(
+                why, pattern,
+                "'%.80s' in refuse_files is not understood: write one pattern in each item, such as "
+                "'*.pkl' for names in any folder, or 'scripts/*' for paths",
+                pattern);
     }
     return OK;
 }

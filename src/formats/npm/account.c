@@ -23,7 +23,7 @@ static void sign_in_error(struct http_request *req, struct reply_error *e)
 {
     reply_error_json(req, e);
     e->challenged = true;
-    if (e->status == 401 && strstr(e->text, "one-time"))
+    if (e->cause == CAUSE_SECOND_FACTOR)
         http_set_header(req, "WWW-Authenticate", "OTP");
 }
 

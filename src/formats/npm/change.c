@@ -81,7 +81,7 @@ static enum err edit_tags(json_t *doc, struct upload *u, struct why *why)
     json_object_foreach (edit->body, tag, version)
         if (!e)
             e = json_is_string(version) ? npm_doc_tag(doc, tag, json_string_value(version), why)
-                                        : fail(why, ERR_BAD_REQUEST, "'%.70s' is no version", tag);
+                                        : fail_input(why, tag, "'%.70s' is no version", tag);
     return e;
 }
 
@@ -185,7 +185,8 @@ static enum err unpublish_apply(const struct releases_edit *edit, struct release
         return fail(why, ERR_NOT_FOUND, "package '%.200s' not found", all->package);
     enum err e = npm_doc_revision(all->document, unpublish->revision, why);
     if (e == OK && unpublish->version && !releases_find(all, unpublish->version, NULL))
-        e = fail(why, ERR_NOT_FOUND, "version not found: %.100s", unpublish->version);
+        e = fail_because(why, ERR_NOT_FOUND, CAUSE_VERSION_MISSING, "version not found: %.100s",
+                         unpublish->version);
     if (e == OK && all->count)
         e = releases_remove(edit, all, u, why);
     if (u->again)

@@ -459,7 +459,7 @@ static enum err put_one(const struct composing *c, struct buf *b, const char *wa
         return fail(why, ERR_FORBIDDEN, "%.80s %.60s is blocked here (%s)", c->q->package, wanted,
                     c->wanted_reason);
     if (!place)
-        return fail(why, ERR_NOT_FOUND, "version not found: %.100s", wanted);
+        return fail_because(why, ERR_NOT_FOUND, CAUSE_VERSION_MISSING, "version not found: %.100s", wanted);
     struct manifest manifest = manifest_read(&c->list[json_integer_value(place)]);
     put_manifest(c, b, &manifest, false);
     return OK;
@@ -545,7 +545,8 @@ enum err npm_locate(const struct document_source *index, const struct file_want 
         e = fail(why, ERR_UPSTREAM, "the upstream's answer about '%.100s' is no package document",
                  want->package);
     } else if (!url) {
-        e = fail(why, ERR_NOT_FOUND, "version not found: %.100s@%.100s", want->package, want->version);
+        e = fail_because(why, ERR_NOT_FOUND, CAUSE_VERSION_MISSING, "version not found: %.100s@%.100s",
+                         want->package, want->version);
     } else {
         ret->url = arena_strdup(a, url);
         ret->released_ms = released_ms(text.times, want->version);

@@ -293,7 +293,7 @@ enum err npm_doc_tag(json_t *doc, const char *tag, const char *version, struct w
         return json_object_del(tags, tag) ? fail(why, ERR_NOT_FOUND, "there is no tag '%.70s'", tag) : OK;
     }
     if (!json_object_get(json_object_get(doc, "versions"), version))
-        return fail(why, ERR_NOT_FOUND, "version not found: %.100s", version);
+        return fail_because(why, ERR_NOT_FOUND, CAUSE_VERSION_MISSING, "version not found: %.100s", version);
     json_object_set_new(tags, tag, json_string(version));
     return OK;
 }
@@ -306,7 +306,7 @@ enum err npm_doc_remove(json_t *doc, const char *version, struct why *why)
     bool latest = false;
 
     if (json_object_del(object_of(doc, "versions"), version))
-        return fail(why, ERR_NOT_FOUND, "version not found: %.100s", version);
+        return fail_because(why, ERR_NOT_FOUND, CAUSE_VERSION_MISSING, "version not found: %.100s", version);
     json_object_del(object_of(doc, "time"), version);
     if (!json_object_size(object_of(doc, "versions")))
         json_object_del(doc, "_moved");

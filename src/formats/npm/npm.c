@@ -19,13 +19,10 @@
 void npm_missing(struct http_request *req, enum err e, const struct why *why)
 {
     const struct npm_path *path = req->context;
-    const char *doubt = why ? strstr(why->text, "; '") : NULL; /* a group's member that did not answer */
 
-    /* An error about a version comes from compose.c and is precise. Other NOT_FOUND errors name
-     * only the document's path, so name the package instead. */
-    if (e == ERR_NOT_FOUND && !(why && strncmp(why->text, "version", 7) == 0) &&
-        (path->what == NPM_PACKAGE || path->what == NPM_MANIFEST))
-        reply_fail_text(req, e, "package '%.200s' not found%s", path->package, doubt ? doubt : "");
+    /* An error with a cause is precise. Others name only the document's path, so name the package instead. */
+    if (e == ERR_NOT_FOUND && !why_cause(why) && (path->what == NPM_PACKAGE || path->what == NPM_MANIFEST))
+        reply_fail_text(req, e, "package '%.200s' not found", path->package);
     else
         reply_fail(req, e, why);
 }

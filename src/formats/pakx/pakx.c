@@ -7,7 +7,6 @@
 #include <string.h>
 #include <strings.h>
 
-#include "pantera/auth/erased.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
@@ -24,7 +23,7 @@ enum { URL_SECONDS = 300, DESCRIPTION_LIMIT = 1024, SPONSORS_MOST = 5 };
 
 static const char *error_word(struct http_request *req, const struct reply_error *e)
 {
-    if (e->status == 401 && strcmp(e->text, USER_ERASED) == 0)
+    if (e->cause == CAUSE_USER_ERASED)
         return "user-deleted";
     switch (e->status) {
     case 400: return "invalid";

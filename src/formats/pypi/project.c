@@ -229,7 +229,7 @@ static enum err set_status(json_t *project, struct upload *u, struct why *why)
     while (i < sizeof all / sizeof *all && strcmp(all[i], s->status) != 0)
         i++;
     if (i == sizeof all / sizeof *all)
-        return fail(why, ERR_BAD_REQUEST, "'status' is active, archived, quarantined or deprecated");
+        return fail_input(why, "status", "'status' is active, archived, quarantined or deprecated");
     if (i == 0)
         json_object_del(project, "project-status");
     else

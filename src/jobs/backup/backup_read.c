@@ -12,13 +12,10 @@
 #include "pantera/meta/scrub.h"
 #include "src/jobs/backup/backup.h"
 
-#define S3_ARCHIVED "InvalidObjectState"
-
-/* Downloads must treat an archived object like a store that is down, so only S3's code in the text tells the
- * two apart. */
+/* Downloads must treat an archived object like a store that is down, so only the cause tells the two apart. */
 bool err_is_archived(enum err e, const struct why *why)
 {
-    return e == ERR_STORE_DOWN && strstr(why_text(why, e), S3_ARCHIVED) != NULL;
+    return e == ERR_STORE_DOWN && why_cause(why) == CAUSE_ARCHIVED;
 }
 
 struct loading {
@@ -84,10 +81,10 @@ enum err catalog_load_bases(struct job *j, struct blob_store *s, struct catalog 
 static enum err manifest_usable(const struct backup_entry *b, struct why *why)
 {
     if (b->archived)
-        return fail(why, ERR_STORE_DOWN,
-                    "backup %s is archived (" S3_ARCHIVED
-                    "): retrieve its objects from the archive, or name another backup",
-                    b->name);
+        return fail_because(why, ERR_STORE_DOWN, CAUSE_ARCHIVED,
+                            "backup %s is archived (InvalidObjectState): "
+                            "retrieve its objects from the archive, or name another backup",
+                            b->name);
     if (b->foreign_format)
         return fail(why, ERR_NOT_IMPLEMENTED, "backup %s has a format that this version does not know",
                     b->name);

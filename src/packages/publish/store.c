@@ -37,8 +37,9 @@ static enum err release_repeated(struct upload *u, struct release *known, struct
             return ERR_AGAIN;
     if (p->kind->extend)
         return p->kind->extend(u, known, why);
-    return fail(why, ERR_CONFLICT, "%.120s %.60s exists with other content, and a release never changes",
-                u->package, r->version);
+    return fail_because(why, ERR_CONFLICT, CAUSE_FILE_FINAL,
+                        "%.120s %.60s exists with other content, and a release never changes", u->package,
+                        r->version);
 }
 
 static enum err releases_change(struct upload *u, const char *data, size_t size, struct buf *ret,
@@ -125,14 +126,15 @@ static enum err file_compare(struct publication *p, const struct repo *repo, str
     n->held = !registry_stat(p->worker->registry, &p->upload.arena, repo, f->path, &stat);
     /* Another large upload may have written the file ahead, and takes it back if it fails. */
     if (n->held && p->name_count > BATCH_FILES && f->rule == FILE_FINAL && !batches_wrote(p, f->path, NULL))
-        return fail(why, ERR_CONFLICT, "'%.200s' already exists", f->path);
+        return fail_because(why, ERR_CONFLICT, CAUSE_FILE_FINAL, "'%.200s' already exists", f->path);
     if (!n->held || memcmp(stat.digests.sha256, n->sha256, 32) == 0 || f->rule == FILE_KEEP)
         return OK;
     n->held = false;
     if (f->rule == FILE_REPLACE)
         return OK;
-    return fail(why, ERR_CONFLICT, "%.150s already exists with other content, and %.80s",
-                path_file_name(f->path), f->reason ? f->reason : "a release never changes");
+    return fail_because(why, ERR_CONFLICT, CAUSE_FILE_FINAL,
+                        "%.150s already exists with other content, and %.80s", path_file_name(f->path),
+                        f->reason ? f->reason : "a release never changes");
 }
 
 static void expected_add(struct commit *c, const struct expected *x)

@@ -370,8 +370,9 @@ static enum err gather_sift(struct gather *g, struct buf *left_out, struct why *
     if (n)
         return OK;
     if (!worst)
-        worst = fail(why, ERR_NOT_FOUND, "'%.200s' not found%s",
-                     g->document.package ? g->document.package : g->document.path, doubt.text);
+        worst = fail_because(why, ERR_NOT_FOUND, *doubt.text ? CAUSE_MEMBER_SILENT : CAUSE_NONE,
+                             "'%.200s' not found%s",
+                             g->document.package ? g->document.package : g->document.path, doubt.text);
     if (cluster_current(g->worker->cluster))
         return worst;
     why->text[0] = 0; /* it may be wrong, as the replica may be behind */

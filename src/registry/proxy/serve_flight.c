@@ -221,8 +221,9 @@ static void serve_failed(struct serve *s, const struct flight_view *v)
         serve_members(s); /* sends the old copy */
     } else if (v->concealed && asked && members_may_conceal(asked)) {
         serve_note_unlisted(s);
-        fail(&why, ERR_NOT_FOUND, "'%.100s' not found; '%.40s' does not say whether it has it: %s",
-             s->want.path, s->members.list[s->at].name, v->why.text);
+        fail_because(&why, ERR_NOT_FOUND, CAUSE_MEMBER_SILENT,
+                     "'%.100s' not found; '%.40s' does not say whether it has it: %s", s->want.path,
+                     s->members.list[s->at].name, v->why.text);
         serve_next(s, ERR_NOT_FOUND, &why, 0);
     } else {
         serve_next(s, v->err, &v->why, v->until_ms);

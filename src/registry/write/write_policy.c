@@ -19,10 +19,11 @@ static bool has_exceptions(const json_t *repo)
 enum err write_policy_check(const json_t *repo, struct why *why)
 {
     if (has_exceptions(repo) && !key_is(repo, "write_policy", "once"))
-        return fail(why, ERR_BAD_REQUEST, "'write_policy_except' needs 'write_policy' to be once");
+        return fail_input(why, "write_policy_except",
+                          "'write_policy_except' needs 'write_policy' to be once");
     if (key_is(repo, "redeploy", "deny") && (key_is(repo, "write_policy", "allow") || has_exceptions(repo)))
-        return fail(why, ERR_BAD_REQUEST,
-                    "'redeploy' is deny, but 'write_policy' lets files change: remove 'redeploy'");
+        return fail_input(why, "redeploy",
+                          "'redeploy' is deny, but 'write_policy' lets files change: remove 'redeploy'");
     return OK;
 }
 

@@ -76,7 +76,7 @@ static enum err step_take(struct txn *t, const json_t *args, const char *user, c
 {
     int64_t step = arg_int(args, "step", 0);
     if (!e->found || e->created_ms != arg_int(args, "created_ms", -1) || step <= e->last_step)
-        return fail(why, ERR_UNAUTHORIZED, "mfa_code is wrong or was used");
+        return fail_because(why, ERR_UNAUTHORIZED, CAUSE_SECOND_FACTOR, "mfa_code is wrong or was used");
     return sql_do(t, "UPDATE user_mfa SET last_step = ? WHERE user = ?", "is", step, user);
 }
 
@@ -155,7 +155,7 @@ enum err op_mfa_backup(struct txn *t, const json_t *args, json_t **ret_result, s
         return fail(why, ERR_BAD_REQUEST, "user or hash is missing");
     enum err e = sql_do(t, "DELETE FROM user_mfa_code WHERE user = ? AND hash = ?", "ss", user, hash);
     if (!e && sql_changes(t) == 0)
-        e = fail(why, ERR_UNAUTHORIZED, "mfa_code is wrong or was used");
+        e = fail_because(why, ERR_UNAUTHORIZED, CAUSE_SECOND_FACTOR, "mfa_code is wrong or was used");
     return e;
 }
 

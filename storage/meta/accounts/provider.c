@@ -183,7 +183,7 @@ static enum err row_read(struct txn *t, const json_t *args, struct provider_row 
     sql_bind(q, "i", arg_int(args, "id", 0));
     enum err e = found_one(q, txn_arena(t), ret, why);
     if (!e && strcmp(ret->type, PROVIDER_LOCAL) == 0)
-        e = fail(why, ERR_BAD_REQUEST, "the provider 'local' is always there, and has no configuration");
+        e = fail_input(why, "local", "the provider 'local' is always there, and has no configuration");
     return e;
 }
 

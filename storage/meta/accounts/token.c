@@ -231,7 +231,7 @@ static enum err token_shorten(struct txn *t, const char *user, const char *id, i
                               struct why *why)
 {
     if (!token_is_unrevoked(t, user, id, "api"))
-        return fail(why, ERR_BAD_REQUEST, "'replaces': there is no token '%.70s'", id);
+        return fail_input(why, "replaces", "'replaces': there is no token '%.70s'", id);
     return sql_do(t,
                   "UPDATE token SET expires_ms = min(ifnull(expires_ms, ?3), ?3) WHERE user = ?1 AND id = ?2",
                   "ssi", user, id, txn_now(t) + left_ms);

@@ -113,7 +113,8 @@ enum err op_trust_put(struct txn *t, const json_t *args, json_t **ret_result, st
     if (!name || !account || !json_is_object(config))
         return fail(why, ERR_BAD_REQUEST, "trust.put: bad arguments");
     if (!is_service_account(t, account))
-        return fail(why, ERR_BAD_REQUEST, "'service_account': there is no service account '%.100s'", account);
+        return fail_input(why, "service_account", "'service_account': there is no service account '%.100s'",
+                          account);
     const char *text = json_text(txn_arena(t), json_incref(config));
     struct sql *q = sql_txn(t, "SELECT 1 + (account = ? AND config = ?) FROM trust_rule WHERE name = ?");
     sql_bind(q, "sss", account, text, name);

@@ -188,7 +188,7 @@ static enum err roles_replace(struct txn *t, const char *user, const json_t *rol
         bool exists = sql_row(q);
         sql_end(q);
         if (!exists)
-            return fail(why, ERR_BAD_REQUEST, "Role '%s' not found", name);
+            return fail_input(why, name, "Role '%s' not found", name);
         if ((e = sql_do(t, "INSERT OR IGNORE INTO user_role (user, role) VALUES (?, ?)", "ss", user, name)))
             return e;
     }
@@ -232,16 +232,16 @@ static enum err user_update(struct txn *t, const json_t *args, const char *name)
 static enum err password_prepare(struct txn *t, const char *old_hash, const char *name, struct why *why)
 {
     if (is_service_account(t, name))
-        return fail(why, ERR_BAD_REQUEST, "'%.100s' is a service account, which has tokens and no password",
-                    name);
+        return fail_input(why, name, "'%.100s' is a service account, which has tokens and no password", name);
     if (sql_exists(t,
                    "SELECT 1 FROM user WHERE name = ?1 AND provider <> 'local' "
                    "AND (?2 IS NOT NULL OR name IN (SELECT user FROM user_link))",
                    "ss", name, old_hash))
-        return fail(why, ERR_BAD_REQUEST,
-                    "'%.100s' signs in with a provider, and has no password here. To make the user local, "
-                    "unlink the identity, then set the password",
-                    name);
+        return fail_input(
+            why, name,
+            "'%.100s' signs in with a provider, and has no password here. To make the user local, "
+            "unlink the identity, then set the password",
+            name);
     return sql_do(t, "UPDATE user SET provider = 'local' WHERE name = ? AND provider <> 'local'", "s", name);
 }
 
@@ -265,8 +265,8 @@ enum err op_user_put(struct txn *t, const json_t *args, json_t **ret_result, str
     if (json_is_true(json_object_get(args, "must_change")) &&
         sql_exists(t, "SELECT 1 FROM user WHERE name = ? AND provider <> ? AND NOT must_change", "ss", name,
                    "local"))
-        return fail(why, ERR_BAD_REQUEST,
-                    "'must_change_password' would lock '%.100s' out, who has no password here", name);
+        return fail_input(why, "must_change_password",
+                          "'must_change_password' would lock '%.100s' out, who has no password here", name);
     bool had_admin = admin_remains(t);
     e = old.found ? user_update(t, args, name) : user_insert(t, args, name);
     if (!e && old.found && arg_text(args, "password"))

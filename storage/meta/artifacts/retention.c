@@ -66,10 +66,10 @@ static enum err rule_read(const json_t *rule, struct retention_rule *ret, struct
                     "a rule has older_than, unused_for or keep_versions, and perhaps match");
     ret->match = json_string_value(match);
     if (match && (!ret->match || !*ret->match || strlen(ret->match) > LIMIT_PATH))
-        return fail(why, ERR_BAD_REQUEST, "match must be a pattern like \"*-SNAPSHOT/*\"");
+        return fail_input(why, "match", "match must be a pattern like \"*-SNAPSHOT/*\"");
     ret->keep_versions = json_integer_value(keep);
     if (keep && (ret->keep_versions < 1 || ret->keep_versions > INT32_MAX))
-        return fail(why, ERR_BAD_REQUEST, "keep_versions must be a number from 1");
+        return fail_input(why, "keep_versions", "keep_versions must be a number from 1");
     e = duration_read(rule, "older_than", 36500 * DAY_MS, &ret->older_than, &ret->older_ms, why);
     return e ? e
              : duration_read(rule, "unused_for", UNUSED_DAYS_MOST * DAY_MS, &ret->unused_for, &ret->unused_ms,
@@ -84,11 +84,12 @@ static enum err rules_read(const json_t *rules, struct retention *ret, struct wh
     size_t i;
 
     if (!json_is_array(rules) || json_array_size(rules) > RETENTION_RULES)
-        return fail(why, ERR_BAD_REQUEST, "'retention' must be an array of at most %d rules",
-                    RETENTION_RULES);
+        return fail_input(why, "retention", "'retention' must be an array of at most %d rules",
+                          RETENTION_RULES);
     json_array_foreach ((json_t *)rules, i, rule)
         if (!e && (e = rule_read(rule, &ret->rules[ret->count++], &cause)))
-            fail(why, e, "'retention', rule %zu: %s", i + 1, cause.text);
+            fail_input(why, CULPRIT("retention[%zu].%s", i, cause.culprit), "'retention', rule %zu: %s",
+                       i + 1, cause.text);
     return e;
 }
 

@@ -44,9 +44,9 @@ enum err write_policy_refuses(struct txn *t, const struct written_file *f, struc
             e = fail(why, ERR_FORBIDDEN, "repository '%.100s' takes no files: its write_policy is never",
                      name);
         else if (strcmp(policy, "once") == 0 && f->replaces && !may_change(t, sql_str(q, 2, NULL), f))
-            e = fail(why, ERR_CONFLICT,
-                     "'%.120s' exists with other content, and the write_policy of '%.60s' is once", f->path,
-                     name);
+            e = fail_because(why, ERR_CONFLICT, CAUSE_WRITE_ONCE,
+                             "'%.120s' exists with other content, and the write_policy of '%.60s' is once",
+                             f->path, name);
     }
     sql_end(q);
     return e;

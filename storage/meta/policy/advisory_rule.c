@@ -219,7 +219,7 @@ enum err op_waiver_add(struct txn *t, const json_t *args, json_t **ret_result, s
     const char *repo = arg_text(args, "repo");
 
     if (!advisory || !reason)
-        return fail(why, ERR_BAD_REQUEST, "'advisory' and 'reason' are required");
+        return fail_input(why, "advisory", "'advisory' and 'reason' are required");
     struct sql *q = sql_txn(t, "SELECT (SELECT id FROM repository WHERE name = ?), count(*) FROM waiver");
     sql_bind(q, "s", repo);
     check(sql_row(q));

@@ -54,7 +54,7 @@ enum err block_check(struct arena *a, const struct block *b, struct why *why)
     enum err e = package_read(a, b->kind, b->package, NULL, &w, why);
 
     if (!e && strcmp(package_key(a, b->kind, w.name), package_key(a, b->kind, b->key)) != 0)
-        e = fail(why, ERR_BAD_REQUEST, "no package has the name '%.100s'", b->package);
+        e = fail_input(why, b->package, "no package has the name '%.100s'", b->package);
     return e ? e : range_check(a, package_rules(a, b->kind, b->key), b->versions, why);
 }
 
@@ -183,7 +183,7 @@ static enum err digest_read(struct arena *a, const char *text, struct block_subj
     if (strncmp(text, "sha256:", 7) == 0)
         text += 7;
     if (strlen(text) != 64 || !hex_decode(text, 64, digest))
-        return fail(why, ERR_BAD_REQUEST, "'digest' must be a SHA-256 in hex, as in \"sha256:9f86d0...\"");
+        return fail_input(why, "digest", "'digest' must be a SHA-256 in hex, as in \"sha256:9f86d0...\"");
     ret->key = text_lower(a, text);
     ret->package = arena_printf(a, "sha256:%s", ret->key);
     return OK;
@@ -195,8 +195,9 @@ static enum err upstream_read(const char *url, struct block_subject *ret, struct
 
     if (!host || (strncmp(url, "http://", 7) != 0 && strncmp(url, "https://", 8) != 0) || !host[3] ||
         strlen(url) > LIMIT_PATH || strpbrk(url, " \t\r\n"))
-        return fail(why, ERR_BAD_REQUEST,
-                    "'upstream' must be the beginning of the URLs to block, as in \"https://evil.example/\"");
+        return fail_input(
+            why, "upstream",
+            "'upstream' must be the beginning of the URLs to block, as in \"https://evil.example/\"");
     ret->key = ret->package = url;
     return OK;
 }
@@ -204,7 +205,8 @@ static enum err upstream_read(const char *url, struct block_subject *ret, struct
 static enum err format_check(const char *format, struct why *why)
 {
     if (!format || !type_exists(format) || format[type_format_length(format)])
-        return fail(why, ERR_BAD_REQUEST, "'%.40s' is not a format of packages", format ? format : "");
+        return fail_input(why, format ? format : "", "'%.40s' is not a format of packages",
+                          format ? format : "");
     return OK;
 }
 
@@ -220,9 +222,9 @@ static enum err named_read(struct arena *a, const json_t *args, bool plain, stru
     if (e)
         return e;
     if (!package || !*package || strlen(package) > LIMIT_PATH)
-        return fail(why, ERR_BAD_REQUEST, "'package' is required: the name of a package");
+        return fail_missing(why, "package", "'package' is required: the name of a package");
     if (versions && strlen(versions) > RANGE_MOST)
-        return fail(why, ERR_BAD_REQUEST, "'versions' is longer than %d bytes", RANGE_MOST);
+        return fail_input(why, "versions", "'versions' is longer than %d bytes", RANGE_MOST);
     if (!plain && (e = package_read(a, format, package, versions, &w, why)))
         return e;
     *ret =
@@ -237,7 +239,7 @@ enum err block_subject_read(struct arena *a, const json_t *args, struct block_su
 
     *ret = (struct block_subject){ .kind = digest ? BLOCK_DIGEST : BLOCK_UPSTREAM, .versions = "*" };
     if ((digest != NULL) + (upstream != NULL) + (arg_text(args, "package") != NULL) != 1)
-        return fail(why, ERR_BAD_REQUEST, "exactly one of 'package', 'digest' and 'upstream' is required");
+        return fail_input(why, "package", "exactly one of 'package', 'digest' and 'upstream' is required");
     return digest     ? digest_read(a, digest, ret, why)
            : upstream ? upstream_read(upstream, ret, why)
                       : named_read(a, args, false, ret, why);
@@ -279,7 +281,7 @@ void block_needs(const json_t *args, struct version_need *need)
 static enum err reason_check(const char *reason, struct why *why)
 {
     if (!reason || !*reason || strlen(reason) > REASON_MOST || strpbrk(reason, "\r\n"))
-        return fail(why, ERR_BAD_REQUEST, "'reason' is required: one line of at most %d bytes", REASON_MOST);
+        return fail_missing(why, "reason", "'reason' is required: one line of at most %d bytes", REASON_MOST);
     return OK;
 }
 
@@ -310,7 +312,7 @@ static enum err until_check(struct txn *t, int64_t *until, struct why *why)
 {
     if (!*until)
         *until = COOLDOWN_FOREVER_MS;
-    return *until > txn_now(t) ? OK : fail(why, ERR_BAD_REQUEST, "'expires' is in the past");
+    return *until > txn_now(t) ? OK : fail_input(why, "expires", "'expires' is in the past");
 }
 
 /* The id of the block that `source` has for this subject, or 0. source NULL: any user. */

@@ -200,7 +200,7 @@ static enum err names_check(const char *package, const char *version, struct why
 {
     if (!package || !*package || strlen(package) > LIMIT_PATH || !version || !*version ||
         strlen(version) > VERSION_MOST)
-        return fail(why, ERR_BAD_REQUEST, "'artifact' and 'version' are required and must be strings");
+        return fail_input(why, "artifact", "'artifact' and 'version' are required and must be strings");
     return OK;
 }
 
@@ -454,19 +454,20 @@ static enum err decided_read(struct arena *a, const char *type, const json_t *ar
     struct written w = package_split(a, type, package ? package : "");
 
     if (version && w.versions)
-        return fail(why, ERR_BAD_REQUEST, "'%.80s' already names a version; give it only once", package);
+        return fail_input(why, package, "'%.80s' already names a version; give it only once", package);
     w.versions = version ? version : w.versions;
     enum err e = names_check(w.name, w.versions, why);
     if (e)
         return e;
     const struct meta_format *rules = package_rules(a, type, w.name);
     if (type_rules(type) && rules != type_rules(type))
-        return fail(why, ERR_BAD_REQUEST, "'%.80s' stands for several packages; name one as in %s", package,
-                    type_rules(type)->notation->name_example);
+        return fail_input(why, package, "'%.80s' stands for several packages; name one as in %s", package,
+                          type_rules(type)->notation->name_example);
     const char *single = version_single(a, rules, w.versions);
     if (!single && !range_read(a, rules, w.versions, &plain, NULL))
-        return fail(why, ERR_BAD_REQUEST,
-                    "'%.80s' stands for several versions; unblock one, or add an exemption", w.versions);
+        return fail_input(why, w.versions,
+                          "'%.80s' stands for several versions; unblock one, or add an exemption",
+                          w.versions);
     *ret = (struct written){ w.name, single ? single : w.versions };
     return OK;
 }

@@ -67,7 +67,7 @@ enum err exemption_usable(struct arena *a, const char *type, const struct cooldo
     const char *range;
 
     if (rules->notation && strpbrk(w.name, " ,=<>"))
-        return fail(why, ERR_BAD_REQUEST, "'%.80s' is not a name or a pattern of names", e->package);
+        return fail_input(why, e->package, "'%.80s' is not a name or a pattern of names", e->package);
     if (strpbrk(w.versions, "*?") && !strpbrk(w.versions, " ,|<>=^"))
         return OK;
     return range_read(a, rules, w.versions, &range, why);
@@ -193,12 +193,12 @@ static enum err exemption_check(const json_t *args, struct why *why)
     const char *reason = arg_text(args, "reason");
 
     if (!pattern_good(arg_text(args, "package"), LIMIT_PATH))
-        return fail(why, ERR_BAD_REQUEST, "'package' is required: a name, or a pattern with * and ?");
+        return fail_missing(why, "package", "'package' is required: a name, or a pattern with * and ?");
     if (!pattern_good(arg_text(args, "version"), VERSION_MOST))
-        return fail(why, ERR_BAD_REQUEST, "'version' must be a version, or a pattern with * and ?");
+        return fail_input(why, "version", "'version' must be a version, or a pattern with * and ?");
     if (!reason || !*reason || strlen(reason) > REASON_MOST)
-        return fail(why, ERR_BAD_REQUEST, "'reason' is required: why this may pass, at most %d bytes",
-                    REASON_MOST);
+        return fail_missing(why, "reason", "'reason' is required: why this may pass, at most %d bytes",
+                            REASON_MOST);
     return OK;
 }
 
@@ -221,7 +221,7 @@ enum err op_cooldown_exempt(struct txn *t, const json_t *args, json_t **ret_resu
     if ((e = exemption_check(args, why)))
         return e;
     if (until && until <= txn_now(t))
-        return fail(why, ERR_BAD_REQUEST, "'expires' is in the past");
+        return fail_input(why, "expires", "'expires' is in the past");
     if (repo) {
         q = sql_txn(t, "SELECT id FROM repository WHERE name = ?");
         sql_bind(q, "s", repo);

@@ -32,7 +32,7 @@ static enum err age_check(const char *where, const char *key, const char *text, 
     snprintf(name, sizeof name, "%s%s", where, key);
     enum err e = typed_duration_check(name, text, MINUTE_MS, COOLDOWN_AGE_MOST_MS, &ms, why);
     if (!e && ms % MINUTE_MS)
-        return fail(why, ERR_BAD_REQUEST, "'%s' must be a duration of whole minutes", name);
+        return fail_input(why, name, "'%s' must be a duration of whole minutes", name);
     return e;
 }
 
@@ -81,16 +81,17 @@ static enum err key_check(const char *key, json_t *value, const char *where, boo
     *ret_known = true;
     if (strcmp(key, "enabled") == 0) {
         if (!json_is_boolean(value))
-            return fail(why, ERR_BAD_REQUEST, "'%senabled' must be true or false", where);
+            return fail_input(why, CULPRIT("%senabled", where), "'%senabled' must be true or false", where);
     } else if (strcmp(key, "unknown") == 0) {
         if (!unknown_parse(text, &unknown))
-            return fail(why, ERR_BAD_REQUEST, "'%sunknown' must be first_seen, allow or block", where);
+            return fail_input(why, CULPRIT("%sunknown", where),
+                              "'%sunknown' must be first_seen, allow or block", where);
     } else if (strcmp(key, "frozen_at") == 0) {
         if (!json_is_null(value) && (!text || !clock_parse_rfc3339(text, &ms) || ms <= 0))
-            return fail(why, ERR_BAD_REQUEST,
-                        "'%sfrozen_at' must be null, a date like \"2026-03-22\" or a "
-                        "time like \"2026-03-22T10:00:00Z\"",
-                        where);
+            return fail_input(why, CULPRIT("%sfrozen_at", where),
+                              "'%sfrozen_at' must be null, a date like \"2026-03-22\" or a "
+                              "time like \"2026-03-22T10:00:00Z\"",
+                              where);
         if (text && strchr(text, ' ')) /* older nodes need the T */
             time_blank_replace(value);
     } else if (strcmp(key, "minimum_allowed_age") == 0 || strcmp(key, "duration") == 0) {
@@ -115,12 +116,12 @@ static enum err rule_check(const json_t *rule, const char *where, const char *ag
             return e;
         if (global && strcmp(key, "release_contact") == 0) {
             if (!json_is_null(value) && !contact_good(json_string_value(value)))
-                return fail(why, ERR_BAD_REQUEST,
-                            "'release_contact' must be null or a line of at most %d "
-                            "bytes",
-                            CONTACT_MOST);
+                return fail_input(why, "release_contact",
+                                  "'release_contact' must be null or a line of at most %d "
+                                  "bytes",
+                                  CONTACT_MOST);
         } else if ((!known && (!global || strcmp(key, "repo_types") != 0)) || strcmp(key, not_here) == 0) {
-            return fail(why, ERR_BAD_REQUEST, "unknown key '%s%.60s'", where, key);
+            return fail_input(why, CULPRIT("%s%s", where, key), "unknown key '%s%.60s'", where, key);
         }
     }
     return OK;
@@ -131,7 +132,7 @@ enum err cooldown_own_check(const json_t *own, struct why *why)
     if (!own)
         return OK;
     if (!json_is_object(own))
-        return fail(why, ERR_BAD_REQUEST, "'cooldown' must be an object");
+        return fail_input(why, "cooldown", "'cooldown' must be an object");
     return rule_check(own, "cooldown.", "duration", false, why);
 }
 
@@ -153,12 +154,12 @@ enum err cooldown_config_check(const json_t *body, struct why *why)
     if ((e = rule_check(body, "", AGE, true, why)))
         return e;
     if (by_type && !json_is_object(by_type))
-        return fail(why, ERR_BAD_REQUEST, "'repo_types' must be an object");
+        return fail_input(why, "repo_types", "'repo_types' must be an object");
     json_object_foreach ((json_t *)by_type, type, rule) {
         if (!type_is_proxy(type) || !type_exists(type))
-            return fail(why, ERR_BAD_REQUEST, "'%.60s' is not a proxy repository type", type);
+            return fail_input(why, type, "'%.60s' is not a proxy repository type", type);
         if (!json_is_object(rule))
-            return fail(why, ERR_BAD_REQUEST, "'repo_types.%s' must be an object", type);
+            return fail_input(why, CULPRIT("repo_types.%s", type), "'repo_types.%s' must be an object", type);
         snprintf(where, sizeof where, "repo_types.%s.", type);
         if ((e = rule_check(rule, where, AGE, false, why)))
             return e;

@@ -85,13 +85,13 @@ enum err package_read(struct arena *a, const char *type, const char *text, const
     struct written w = package_split(a, type, text);
 
     if (!*w.name)
-        return fail(why, ERR_BAD_REQUEST, "'package' is required: the name of a package");
+        return fail_missing(why, "package", "'package' is required: the name of a package");
     if (n && !is_name(a, type, w.name))
-        return fail(why, ERR_BAD_REQUEST, "'%.80s' is not the name of one package; write it as in %s", text,
-                    n->name_example);
+        return fail_input(why, text, "'%.80s' is not the name of one package; write it as in %s", text,
+                          n->name_example);
     if (w.versions && versions)
-        return fail(why, ERR_BAD_REQUEST,
-                    "'%.80s' already names versions; give them either there or in 'versions'", text);
+        return fail_input(why, text,
+                          "'%.80s' already names versions; give them either there or in 'versions'", text);
     const char *range = w.versions ? w.versions : versions ? trimmed(a, versions) : "*";
     enum err e = range_read(a, package_rules(a, type, w.name), range, &w.versions, why);
     if (!e)

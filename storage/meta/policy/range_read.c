@@ -429,13 +429,13 @@ enum err range_read(struct arena *a, const struct meta_format *rules, const char
         if (r.needs_order)
             return fail(why, ERR_BAD_REQUEST, "these versions have no order: name them one by one, as in %s",
                         example);
-        return fail(why, ERR_BAD_REQUEST,
-                    "'%.80s' is not a version or a range of this format%s%.30s%s; write %s", text,
-                    *r.bad ? " (at '" : "", r.bad, *r.bad ? "')" : "", example);
+        return fail_input(why, text, "'%.80s' is not a version or a range of this format%s%.30s%s; write %s",
+                          text, *r.bad ? " (at '" : "", r.bad, *r.bad ? "')" : "", example);
     }
     if (!r.plain.length)
-        return fail(why, ERR_BAD_REQUEST,
-                    "no version can satisfy all conditions of '%.80s'; write || between alternatives", text);
+        return fail_input(why, text,
+                          "no version can satisfy all conditions of '%.80s'; write || between alternatives",
+                          text);
     *ret = strchr(r.plain.text, '*') ? "*" : r.plain.text;
     return OK;
 }

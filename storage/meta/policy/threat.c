@@ -202,9 +202,9 @@ static enum err indicator_open(struct txn *t, const json_t *args, struct indicat
     if ((e = block_subject_read(txn_arena(t), args, &s, why)))
         return e;
     if (!value || strlen(value) > VALUE_MOST || strpbrk(value, "\r\n"))
-        return fail(why, ERR_BAD_REQUEST, "'value' must be one line of at most %d bytes", VALUE_MOST);
+        return fail_input(why, "value", "'value' must be one line of at most %d bytes", VALUE_MOST);
     if (category && !category_valid(category))
-        return fail(why, ERR_BAD_REQUEST, "'category' must be a word in lower case, such as \"typosquat\"");
+        return fail_input(why, "category", "'category' must be a word in lower case, such as \"typosquat\"");
     block_subject_to_store(t, &s);
     if (find(sql_txn(t, BY_SUBJECT), txn_arena(t), &s, 0, ret))
         return OK;
@@ -224,9 +224,9 @@ static enum err report_add(struct txn *t, const char *reporter, const json_t *re
     int64_t risk = arg_int(report, "risk", -1);
 
     if (risk < 0 || risk > 100)
-        return fail(why, ERR_BAD_REQUEST, "'risk' must be a whole number from 0 to 100");
+        return fail_input(why, "risk", "'risk' must be a whole number from 0 to 100");
     if (details && strlen(details) > DETAILS_MOST)
-        return fail(why, ERR_BAD_REQUEST, "'details' may have %d bytes", DETAILS_MOST);
+        return fail_input(why, "details", "'details' may have %d bytes", DETAILS_MOST);
     enum err e = indicator_open(t, report, ret, why);
     return e ? e
              : sql_do(t,
@@ -263,8 +263,8 @@ enum err op_threat_judge(struct txn *t, const json_t *args, json_t **ret_result,
     struct indicator i = { 0 };
 
     if (!verdict || (*verdict && strcmp(verdict, "malicious") != 0 && strcmp(verdict, "benign") != 0))
-        return fail(why, ERR_BAD_REQUEST,
-                    "'verdict' must be \"malicious\", \"benign\", or \"\" to let the reports decide");
+        return fail_input(why, "verdict",
+                          "'verdict' must be \"malicious\", \"benign\", or \"\" to let the reports decide");
     enum err e = indicator_open(t, args, &i, why);
     if (e)
         return e;

@@ -118,12 +118,12 @@ enum err range_check(struct arena *a, const struct meta_format *rules, const cha
         bool consistent = true;
         for (; (piece = piece_next(&at, &c)) == PIECE_CONDITION; previous = c) {
             if (!version_read(a, rules, c.version))
-                return fail(why, ERR_BAD_REQUEST, "'%.80s' is not a version", c.version);
+                return fail_input(why, c.version, "'%.80s' is not a version", c.version);
             consistent = consistent && !(*previous.version && conflict(rules, &previous, &c));
         }
         possible = possible || (consistent && *previous.version);
     }
-    return possible ? OK : fail(why, ERR_BAD_REQUEST, "no version can satisfy '%.80s'", range);
+    return possible ? OK : fail_input(why, range, "no version can satisfy '%.80s'", range);
 }
 
 /* Compares the first alternative of each range. */

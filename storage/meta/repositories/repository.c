@@ -135,17 +135,17 @@ static enum err members_check(struct txn *t, const char *self, const char *type,
 
     for (i = 0; i < group.names.count; i++)
         if (strcmp(group.names.list[i], self) == 0)
-            return fail(why, ERR_BAD_REQUEST, "group '%s' would be a member of itself", self);
+            return fail_input(why, self, "group '%s' would be a member of itself", self);
     json_array_foreach (members_of(config), i, member) {
         const char *name = json_string_value(member);
         struct current row;
         if (!name)
-            return fail(why, ERR_BAD_REQUEST, "'members' must be an array of repository names");
+            return fail_input(why, "members", "'members' must be an array of repository names");
         if (!current_get(t, name, &row))
             return fail(why, ERR_BAD_REQUEST, NO_MEMBER, name);
         if (!types_fit(type, row.type))
-            return fail(why, ERR_BAD_REQUEST, "member '%.100s' is of type %s, which a %s can't hold", name,
-                        row.type, type);
+            return fail_input(why, name, "member '%.100s' is of type %s, which a %s can't hold", name,
+                              row.type, type);
     }
     return OK;
 }
@@ -170,14 +170,15 @@ static enum err upload_to_check(struct txn *t, const char *self, const char *typ
     json_array_foreach (members_of(config), i, member)
         is_member = is_member || strcmp(json_string_value(member), name) == 0;
     if (!is_member || !current_get(t, name, &row))
-        return fail(
-            why, ERR_BAD_REQUEST,
+        return fail_input(
+            why, "upload_to",
             "'upload_to' is '%.100s', which is not in 'members': add it there, or name another hosted "
             "member, or remove 'upload_to'",
             name);
     if (row.type[type_format_length(row.type)])
-        return fail(why, ERR_BAD_REQUEST, "'upload_to' must name a hosted member, but '%.100s' is of type %s",
-                    name, row.type);
+        return fail_input(why, "upload_to",
+                          "'upload_to' must name a hosted member, but '%.100s' is of type %s", name,
+                          row.type);
     return OK;
 }
 
@@ -190,7 +191,7 @@ static enum err storage_check(struct txn *t, int64_t id, const char *storage, st
                                "AND deleted_ms IS NULL",
                                "ss", scope, storage))
         return OK;
-    return fail(why, ERR_BAD_REQUEST, "storage alias '%s' does not exist", storage);
+    return fail_input(why, storage, "storage alias '%s' does not exist", storage);
 }
 
 static bool has_artifacts(struct txn *t, int64_t id)
@@ -390,7 +391,7 @@ enum err op_repo_delete(struct txn *t, const json_t *args, json_t **ret_result, 
         return e;
     if (json_is_true(json_object_get(args, "if_empty")) &&
         (has_artifacts(t, row.id) || has_restorable_files(t, name)))
-        return fail(why, ERR_CONFLICT, "'%s' is not empty", name);
+        return fail_because(why, ERR_CONFLICT, CAUSE_NOT_EMPTY, "'%s' is not empty", name);
     check(!sql_do(t, "DELETE FROM repository WHERE id = ?", "i", row.id));
     check(!sql_do(t, "INSERT INTO repo_sweep (repo_id, deleted_ms) VALUES (?, ?)", "ii", row.id, txn_now(t)));
     stats_drop(t, row.id);

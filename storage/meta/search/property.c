@@ -142,9 +142,10 @@ static enum err values_check(const char *key, json_t *values, struct why *why)
         good = good && json_is_string(value) && json_string_length(value) <= PROPERTY_VALUE_BYTES &&
                !has_control_bytes(json_string_value(value));
     return good ? OK
-                : fail(why, ERR_BAD_REQUEST,
-                       "property '%.100s' needs 1 to %d values, each one line of text with at most %d bytes",
-                       key, PROPERTY_VALUES, PROPERTY_VALUE_BYTES);
+                : fail_input(
+                      why, key,
+                      "property '%.100s' needs 1 to %d values, each one line of text with at most %d bytes",
+                      key, PROPERTY_VALUES, PROPERTY_VALUE_BYTES);
 }
 
 static enum err change_check(json_t *set, json_t *remove, struct why *why)
@@ -156,8 +157,8 @@ static enum err change_check(json_t *set, json_t *remove, struct why *why)
 
     if ((set && !json_is_object(set)) || (remove && !json_is_array(remove)) ||
         json_object_size(set) + json_array_size(remove) == 0)
-        return fail(why, ERR_BAD_REQUEST,
-                    "expected 'set' like {\"key\": [\"value\"]}, or 'remove' like [\"key\"]");
+        return fail_input(why, "set",
+                          "expected 'set' like {\"key\": [\"value\"]}, or 'remove' like [\"key\"]");
     json_object_foreach (set, key, value)
         if ((e = key_check(key, why)) || (e = values_check(key, value, why)))
             return e;
@@ -165,8 +166,8 @@ static enum err change_check(json_t *set, json_t *remove, struct why *why)
         if ((e = key_check(json_string_value(value), why)))
             return e;
         if (json_object_get(set, json_string_value(value)))
-            return fail(why, ERR_BAD_REQUEST, "property '%.100s' is both set and removed",
-                        json_string_value(value));
+            return fail_input(why, json_string_value(value), "property '%.100s' is both set and removed",
+                              json_string_value(value));
     }
     return OK;
 }
@@ -211,7 +212,7 @@ static enum err file_change(struct change *c, const char *path, struct why *why)
     bool too_many = sql_row(q) && sql_int(q, 0) > PROPERTY_VALUES;
     sql_end(q);
     if (too_many)
-        return fail(why, ERR_BAD_REQUEST, "'%.150s' would have more than %d values", path, PROPERTY_VALUES);
+        return fail_input(why, path, "'%.150s' would have more than %d values", path, PROPERTY_VALUES);
     if (c->bytes > PROPERTY_CHANGE_BYTES)
         return fail(why, ERR_BAD_REQUEST, "too many files for one change: name smaller folders");
     return OK;

@@ -67,7 +67,7 @@ static struct value short_term(struct compile *c, const struct search_node *n)
     char text[64] = START;
 
     if (!*from) {
-        c->err = fail(c->why, ERR_BAD_REQUEST, "'%s' is too short to search for", n->text);
+        c->err = fail_input(c->why, n->text, "'%s' is too short to search for", n->text);
         return (struct value){ NOTHING, "" };
     }
     for (size_t at = strlen(text); *from && at + 8 < sizeof text; from++) {

@@ -241,7 +241,7 @@ enum err search_parse(struct arena *a, const char *query, const struct search_no
         return fail(why, ERR_BAD_REQUEST, "the query is not valid UTF-8");
     advance(&p);
     if (p.token.kind == T_END && !p.err)
-        return fail(why, ERR_BAD_REQUEST, "Missing 'q' parameter");
+        return fail_input(why, "q", "Missing 'q' parameter");
     *ret = parse_or(&p);
     if (!p.err && p.token.kind != T_END)
         parse_error(&p, "a parenthesis too many");

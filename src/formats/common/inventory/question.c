@@ -51,9 +51,9 @@ static enum err subject_add(struct arena *a, struct component_question *q, const
     enum err e = OK;
 
     if (!*w.name || strlen(w.name) > LIMIT_PATH)
-        return fail(why, ERR_BAD_REQUEST, "'package' is required: the name of a package");
+        return fail_missing(why, "package", "'package' is required: the name of a package");
     if (w.versions && strlen(w.versions) > RANGE_MOST)
-        return fail(why, ERR_BAD_REQUEST, "'versions' is longer than %d bytes", RANGE_MOST);
+        return fail_input(why, "versions", "'versions' is longer than %d bytes", RANGE_MOST);
     if (format_find(type))
         e = package_read(a, type, w.name, w.versions, &w, why);
     else if (w.versions)
@@ -71,8 +71,8 @@ static enum err name_check(struct arena *a, const struct component_subject *s, b
         return format_name_check(s->family, s->package, is_purl, why);
     if (purl_foreign_family(s->family))
         return OK;
-    return fail(why, ERR_BAD_REQUEST, "'%.40s' is not a known type of package URL; the formats are %s",
-                s->family, format_types(a));
+    return fail_input(why, s->family, "'%.40s' is not a known type of package URL; the formats are %s",
+                      s->family, format_types(a));
 }
 
 enum err component_question_read(struct arena *a, const char *text, const char *versions,
@@ -91,7 +91,7 @@ enum err component_question_read(struct arena *a, const char *text, const char *
     if (e != OK)
         return e;
     if (versions && p.version)
-        return fail(why, ERR_BAD_REQUEST, "'%.80s' already names a version; give it only once", text);
+        return fail_input(why, text, "'%.80s' already names a version; give it only once", text);
     if (versions)
         p.version = versions;
     purl_respell(a, &p);

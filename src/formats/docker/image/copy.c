@@ -118,8 +118,8 @@ enum err oci_copy(struct copy_plan *plan, struct why *why)
     if (by_digest && (o->move || strcmp(o->version, o->to_version) != 0))
         return fail(why, ERR_BAD_REQUEST, "name a tag: a digest can be copied, but not moved or tagged");
     if (!oci_name_valid(o->to_package) || (!by_digest && !oci_tag_valid(o->to_version)))
-        return fail(why, ERR_BAD_REQUEST, "'%.100s:%.100s' is not the name and tag of an image",
-                    o->to_package, o->to_version);
+        return fail_input(why, o->to_package, "'%.100s:%.100s' is not the name and tag of an image",
+                          o->to_package, o->to_version);
     if (!oci_may(plan->req, o->from, o->package, OCI_PULL) ||
         !oci_may(plan->req, o->to, o->to_package, OCI_PUSH) ||
         (o->move && !oci_may(plan->req, o->from, o->package, OCI_DELETE)))
