@@ -28,6 +28,7 @@ CREATE TABLE content_unmatched (
 );
 
 -- The names with capital letters that advisories use, because some tools write SBOMs in lower case.
+-- Names with a group are also here without it, because some tools guess the group.
 CREATE TABLE advisory_spelling (
     family TEXT NOT NULL,
     lower_key TEXT NOT NULL,
@@ -39,6 +40,10 @@ INSERT INTO rewrite (name, subject, statement, condition) VALUES
     ('spellings of advisories', 'advisory_package',
      'INSERT OR IGNORE INTO advisory_spelling SELECT family, lower(key), key FROM advisory_package',
      'key <> lower(key)'),
+    ('artifacts of advisories', 'advisory_package',
+     'INSERT OR IGNORE INTO advisory_spelling SELECT family, lower(substr(key, instr(package, '':''))), key
+      FROM advisory_package',
+     'instr(package, '':'')'),
     ('contents of images', 'content_file', 'UPDATE content_file SET due_ms = -id',
      'kind <> ''package'' AND due_ms IS NULL AND path NOT NULL AND families IS NULL'),
     ('contents of cached images', 'upstream',

@@ -135,9 +135,14 @@ static void archive_gaps(struct affected *f)
             text = arena_printf(f->arena, "%s (%lld%s)", repo->name, (long long)count, has_more ? "+" : "");
         json_object_set_new(counts, text, json_null());
     }
+    /* A deleted package can still be running, but its SBOM went with it. */
+    bool lacks_deleted = f->sees_downloads && f->sees_all_repos && json_is_object(f->period) &&
+                         contents_may_lack_downloaded(f->reader, FILES_COUNTED_MAX);
     if (json_object_size(counts))
-        gap_add(f, "archives", "what is bundled inside the versions without an SBOM in %s",
-                names_text(f, counts));
+        gap_add(f, "archives", "what is bundled inside the versions without an SBOM in %s%s",
+                names_text(f, counts), lacks_deleted ? ", and inside deleted versions" : "");
+    else if (lacks_deleted)
+        gap_add(f, "archives", "what was bundled inside deleted versions that somebody has downloaded");
 }
 
 static void content_gaps(struct affected *f)

@@ -221,7 +221,7 @@ static bool part_contains(const struct holder_visit *v, const struct contents_pa
     for (; *hit; hit++)
         if (wanted ? strcmp((*hit)->package, wanted->package) == 0 &&
                          strcmp((*hit)->versions, wanted->versions) == 0
-                   : (*hit)->contains || v->holder->is_image)
+                   : (*hit)->contains || (*hit)->is_group_unknown || v->holder->is_image)
             return true;
     return false;
 }

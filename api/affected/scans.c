@@ -256,6 +256,8 @@ void scans_put(struct http_request *req)
 {
     const struct api_route *route = req->route;
 
+    if (!may_everywhere(req)) /* the report holds for every copy of the image */
+        return;
     if (!is_digest(req->params[0], "sha256:", 64) && !is_digest(req->params[0], "sha512:", 128)) {
         reply_fail_text(req, ERR_NOT_FOUND, "expected the digest of a manifest: sha256: and 64 hex digits");
         return;

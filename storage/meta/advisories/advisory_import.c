@@ -129,7 +129,9 @@ static void record_insert(struct import *im, const json_t *record, int64_t revis
     if (txn_has(im->txn, "advisory_spelling"))
         check(sql_do(im->txn,
                      "INSERT OR IGNORE INTO advisory_spelling SELECT family, lower(key), key "
-                     "FROM advisory_package WHERE id = ? AND key <> lower(key)",
+                     "FROM advisory_package WHERE id = ?1 AND key <> lower(key) "
+                     "UNION ALL SELECT family, lower(substr(key, instr(package, ':'))), key "
+                     "FROM advisory_package WHERE id = ?1 AND instr(package, ':')",
                      "s", id) == OK);
 }
 

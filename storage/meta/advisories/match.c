@@ -142,9 +142,11 @@ static void match_contained(const struct contents_holder *h, void *arg)
     const struct contents_hit *const *hit =
         contents_search_hits(s->contents, h->arena, h->parts, h->part_count);
 
-    for (; *hit; hit++)
-        if ((*hit)->contains && !finding_is_namesake(s->reader, h->arena, s->finding, (*hit)->versions))
+    for (; *hit; hit++) {
+        bool is_listed = (*hit)->contains || ((*hit)->is_group_unknown && !s->finding->is_malware);
+        if (is_listed && !finding_is_namesake(s->reader, h->arena, s->finding, (*hit)->versions))
             place_note(s->places, h->repo_id, h->name, (*hit)->versions, "contained");
+    }
 }
 
 static void digest_search(struct match_search *s)
@@ -170,7 +172,7 @@ static json_t *places_find(struct meta_reader *r, struct arena *a, const struct 
         r, a, f, block, json_in(a, json_object()), json_in(a, json_object()), contents_search_new(r, a)
     };
     const struct block_subject wanted = {
-        .kind = f->family, .key = f->key, .package = f->key, .versions = f->versions
+        .kind = f->family, .key = f->key, .package = f->package, .versions = f->versions
     };
 
     if (block && strcmp(block->kind, BLOCK_DIGEST) == 0) {
@@ -224,7 +226,8 @@ static void matches_append(struct arena *a, json_t *matches, json_t *places, con
 /* Nearly all records match nothing, and this is much cheaper than merging their aliases. */
 static bool record_may_match(struct meta_reader *r, struct arena *a, const char *id)
 {
-    struct sql *q = sql_read(r, "SELECT family, key, versions, registry FROM advisory_package WHERE id = ?");
+    struct sql *q =
+        sql_read(r, "SELECT family, key, versions, registry, package FROM advisory_package WHERE id = ?");
     bool found = false;
 
     sql_bind(q, "s", id);
@@ -232,7 +235,8 @@ static bool record_may_match(struct meta_reader *r, struct arena *a, const char 
         const struct finding part = { .family = sql_str(q, 0, NULL),
                                       .key = sql_str(q, 1, NULL),
                                       .versions = sql_str(q, 2, NULL),
-                                      .registry = sql_str(q, 3, NULL) };
+                                      .registry = sql_str(q, 3, NULL),
+                                      .package = sql_str(q, 4, NULL) };
         found = json_object_size(places_find(r, a, &part, NULL)) > 0;
     }
     sql_end(q);

@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
@@ -164,7 +165,7 @@ static void block_add(const struct block *b, void *arg)
     struct arena *a = c->cache->arena;
 
     if (block_is_from_feed(b) || b->until_ms <= clock_wall_ms() ||
-        !range_contains(package_rules(a, c->family, c->key), b->versions, c->version))
+        !range_has_component(package_rules(a, c->family, c->key), b->versions, c->version))
         return;
     struct finding f = finding_named(a, c->family, arena_strdup(a, b->package));
     finding_id_add(a, &f, arena_printf(a, "BLOCK-%lld", (long long)b->id));
@@ -176,17 +177,24 @@ static void block_add(const struct block *b, void *arg)
                   arena_strdup(a, b->exempt));
 }
 
+/* Malware copies the name of a known artifact into another group. No waiver lifts it or a block, so both
+ * need the whole name. */
 static void spelling_evaluate(struct component *c, const char *key)
 {
     struct meta_reader *r = c->cache->reader;
     struct arena *a = c->cache->arena;
     struct findings all = findings_of_version(r, a, c->family, key, c->version);
+    bool is_whole_name = strcasecmp(key, c->key) == 0;
 
-    for (unsigned i = 0; i < all.count; i++)
+    for (unsigned i = 0; i < all.count; i++) {
+        if (all.items[i].is_malware && !is_whole_name)
+            continue;
         if (!finding_is_namesake(r, a, &all.items[i], c->version))
             component_add(c, (struct component_finding){ .finding = all.items[i], .version = c->version },
                           NULL);
-    blocks_of(r, c->family, key, block_add, c);
+    }
+    if (is_whole_name)
+        blocks_of(r, c->family, key, block_add, c);
 }
 
 /* The case of a component's name does not count, but that of an advisory's key does. */
@@ -243,27 +251,38 @@ static bool family_is_covered(struct findings_cache *cache, const char *family)
     return json_flag_at(cache->is_covered, family);
 }
 
-static bool part_is_scanned(const struct contents_part *part)
+/* A scanner says nothing about a kind of packages that it does not list, such as those of a distribution
+ * that it does not know. */
+static bool part_is_scanned(struct arena *a, const struct contents_part *part, const char *family)
 {
     for (const struct contents_document *d = part->documents; d; d = d->next)
-        if (d->has_vulnerabilities)
+        if (d->has_vulnerabilities &&
+            strstr(arena_printf(a, " %s ", d->families), arena_printf(a, " %s ", family)))
             return true;
     return false;
+}
+
+/* The packages that an index itself lists can be in each of its platforms. */
+static bool family_is_scanned(const struct contents_holder *h, unsigned part, const char *family)
+{
+    if (part > 0 || h->part_count == 1)
+        return part_is_scanned(h->arena, &h->parts[part], family);
+    for (unsigned p = 1; p < h->part_count; p++)
+        if (!part_is_scanned(h->arena, &h->parts[p], family))
+            return false;
+    return true;
 }
 
 void contents_uncovered(struct findings_cache *cache, const struct contents_holder *holder, json_t *scanned,
                         json_t *unchecked)
 {
-    bool is_scanned = true;
-
-    for (unsigned p = holder->part_count > 1 ? 1 : 0; p < holder->part_count; p++)
-        is_scanned = is_scanned && part_is_scanned(&holder->parts[p]);
     for (unsigned p = 0; p < holder->part_count; p++)
         for (const struct contents_document *d = holder->parts[p].documents; d; d = d->next)
             for (char *rest = arena_strdup(holder->arena, d->families); rest && *rest;) {
                 const char *family = strsep(&rest, " ");
                 if (!family_is_covered(cache, family))
-                    json_object_set_new(is_scanned ? scanned : unchecked, family, json_null());
+                    json_object_set_new(family_is_scanned(holder, p, family) ? scanned : unchecked, family,
+                                        json_null());
             }
 }
 

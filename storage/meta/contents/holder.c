@@ -198,6 +198,27 @@ int64_t contents_count_without_sbom(struct meta_reader *r, int64_t repo_id, int6
     return count;
 }
 
+bool contents_may_lack_downloaded(struct meta_reader *r, int64_t limit)
+{
+    struct sql *families = sql_read(r, SELECT_DOWNLOADED_FAMILIES);
+    bool may_lack = false;
+
+    while (!may_lack && sql_row(families)) {
+        const char *family = sql_str(families, 0, NULL);
+        if (*type_versions(family))
+            continue;
+        struct sql *q =
+            sql_read(r, "SELECT count(*) = ?2 OR count(*) > count(a.path) FROM "
+                        "(SELECT repo_id, path FROM downloaded_version WHERE family = ?1 LIMIT ?2) d "
+                        "LEFT JOIN artifact a ON a.repo_id = d.repo_id AND a.path = d.path");
+        sql_bind(q, "si", family, limit);
+        may_lack = sql_row(q) && sql_int(q, 0);
+        sql_end(q);
+    }
+    sql_end(families);
+    return may_lack;
+}
+
 /* --- both --- */
 
 bool contents_of_file(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *type,

@@ -59,6 +59,13 @@ bool image_describe(struct meta_reader *r, struct contents_holder *h);
 bool image_is_listed_by_index(struct meta_reader *r, const struct contents_holder *h);
 void part_document_add(struct meta_reader *r, struct arena *a, struct contents_part *part, int64_t id);
 
+/* --- search.c --- */
+
+/* Like range_contains, but advisories and blogs give upstream's versions, without the epoch that a
+ * distribution has put before them. */
+struct meta_format;
+bool range_has_component(const struct meta_format *rules, const char *range, const char *version);
+
 /* --- for operations --- */
 
 bool path_has_row(struct txn *t, const char *query, int64_t repo_id, const char *path);

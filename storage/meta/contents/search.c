@@ -43,9 +43,7 @@ static void hit_add(struct contents_search *s, int64_t package_id, struct conten
     sql_end(q);
 }
 
-/* Advisories and blogs give upstream's versions, without the epoch that a distribution has put before
- * them. */
-static bool range_has_component(const struct meta_format *rules, const char *range, const char *version)
+bool range_has_component(const struct meta_format *rules, const char *range, const char *version)
 {
     int mark = rules->notation ? rules->notation->epoch_mark : 0;
     const char *epoch_end = mark && !strchr(range, mark) ? strchr(version, mark) : NULL;
@@ -53,27 +51,39 @@ static bool range_has_component(const struct meta_format *rules, const char *ran
     return range_contains(rules, range, epoch_end ? epoch_end + 1 : version);
 }
 
-void contents_search_package(struct contents_search *s, const struct block_subject *wanted,
-                             json_t *other_versions)
+static void key_search(struct contents_search *s, const struct block_subject *wanted, const char *key,
+                       json_t *other_versions)
 {
     const struct meta_format *rules = package_rules(s->arena, wanted->kind, wanted->key);
     struct sql *q =
         sql_read(s->reader, "SELECT id, versions, exact FROM content_package WHERE family = ? AND key = ?");
 
-    sql_bind(q, "ss", wanted->kind, wanted->key);
+    sql_bind(q, "ss", wanted->kind, key);
     while (sql_row(q)) {
+        bool is_exact = sql_int(q, 2) != 0, is_whole_name = strcmp(key, wanted->key) == 0;
         const struct contents_hit hit = { .family = wanted->kind,
                                           .package = wanted->package,
-                                          .contains = sql_int(q, 2) != 0,
+                                          .contains = is_exact && is_whole_name,
+                                          .is_group_unknown = is_exact && !is_whole_name,
                                           .versions = sql_str(q, 1, s->arena) };
-        bool is_wanted = hit.contains ? range_has_component(rules, wanted->versions, hit.versions)
-                                      : ranges_overlap(rules, wanted->versions, hit.versions);
+        bool is_wanted = is_exact ? range_has_component(rules, wanted->versions, hit.versions)
+                                  : ranges_overlap(rules, wanted->versions, hit.versions);
         if (is_wanted)
             hit_add(s, sql_int(q, 0), hit);
         else
             json_object_set_new(other_versions, hit.versions, json_null());
     }
     sql_end(q);
+}
+
+void contents_search_package(struct contents_search *s, const struct block_subject *wanted,
+                             json_t *other_versions)
+{
+    const char *without_group = strchr(wanted->package, ':');
+
+    key_search(s, wanted, wanted->key, other_versions);
+    if (without_group)
+        key_search(s, wanted, package_key(s->arena, wanted->kind, without_group), other_versions);
 }
 
 bool contents_search_advisory(struct contents_search *s, const char *id)
@@ -152,6 +162,16 @@ static int hit_compare(const void *left, const void *right)
     return order ? order : b->contains - a->contains;
 }
 
+/* A group that was guessed right gives two hits, and the certain one is sorted first. */
+static bool hit_repeats(struct contents_hit hit, const struct contents_hit *previous)
+{
+    const struct contents_hit *compared = &hit;
+
+    if (hit.is_group_unknown)
+        hit.contains = previous->contains;
+    return hit_compare(&compared, &previous) == 0;
+}
+
 const struct contents_hit *const *contents_search_hits(struct contents_search *s, struct arena *a,
                                                        const struct contents_part *parts, unsigned count)
 {
@@ -169,7 +189,7 @@ const struct contents_hit *const *contents_search_hits(struct contents_search *s
     hits = arena_grow(a, hits, total, size);
     qsort(hits, total, size, hit_compare);
     for (size_t i = 0; i < total; i++)
-        if (i == 0 || hit_compare(&hits[i], &hits[different - 1]) != 0)
+        if (i == 0 || !hit_repeats(*hits[i], hits[different - 1]))
             hits[different++] = hits[i];
     hits[different] = NULL;
     return hits;

@@ -3,8 +3,10 @@
 
 import contextlib
 import csv
+import io
 import json
 import sqlite3
+import zipfile
 from urllib.parse import quote
 
 import pytest
@@ -17,7 +19,7 @@ from npm_kit import publish, put_npm
 from oci import make_proxy, make_repo, manifest, push_blob
 from osv_feeds import CRITICAL, osv_record
 from pantera import PASSWORD, USER, wait_until
-from sboms import CONFIG, attach, cyclonedx
+from sboms import CONFIG, attach, cyclonedx, layer_of, push_layer_image, syft_scan
 from upgrades import TODAY, replace, run_previous, wait_state
 from webhook_receiver import Receiver
 
@@ -232,6 +234,116 @@ def test_a_hosted_copy_is_reported(bench):
     )
 
 
+def plain_jar(manifest_lines="", properties=None):
+    data = io.BytesIO()
+    with zipfile.ZipFile(data, "w") as archive:
+        archive.writestr("META-INF/MANIFEST.MF", f"Manifest-Version: 1.0\n{manifest_lines}")
+        if properties:
+            archive.writestr("META-INF/maven/g/a/pom.properties", properties)
+    return data.getvalue()
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("output", ["cyclonedx-json", "cyclonedx-xml"])
+def test_a_jar_is_found_although_syft_has_guessed_its_group(make_node, output):
+    admin = make_node().admin()
+    make_repo(admin, "images")
+    jars = {
+        "bare_2.12-1.0.jar": plain_jar(),
+        "Wrong-1.0.jar": plain_jar("Bundle-SymbolicName: com.other.module\n"),
+        "right-1.0.jar": plain_jar("Implementation-Vendor-Id: org.real\n"),
+        "stated-1.0.jar": plain_jar(properties="groupId=stated\nartifactId=stated\nversion=1.0\n"),
+    }
+    described, blobs = push_layer_image(admin, "images/web", layer_of(jars), "1")
+    attach(admin, "images/web", syft_scan(described, blobs, output), subject=described)
+    wait_until("it is read", lambda: ask(admin, "maven:stated:stated")["contained"]["total"])
+    wanted = {
+        "Wrong": ["may_resolve_to"],
+        "bare_2.12": ["may_resolve_to"],
+        "right": ["contains"],
+        "stated": [],
+    }
+    records = [osv_record(f"GHSA-{name[:4]}", f"org.real:{name}", ecosystem="Maven") for name in wanted]
+    records.append(osv_record("MAL-2099-1", "org.imitation:right", ecosystem="Maven"))
+    admin.must("POST", "/advisory-imports", {"records": records})
+    for name, relations in wanted.items():
+        assert [i["relation"] for i in ask(admin, f"GHSA-{name[:4]}")["contained"]["items"]] == relations
+    assert ask(admin, "maven:org.real:Wrong@2.0")["verdict"] == "none_found"
+    ids = ["GHSA-Wron", "GHSA-bare", "GHSA-righ"]
+    assert sorted(finding["id"] for finding in version(admin, "images")["findings"]) == ids
+    wait_until(
+        "the matches",
+        lambda: {m["advisory"] for m in admin.must("GET", "/advisory-matches")["items"]} == set(ids),
+    )
+
+
+@pytest.mark.long
+def test_a_blocked_range_finds_a_component_with_an_epoch(bench):
+    admin, repo = bench.admin, bench.repository("docker")
+    scan(admin, image(admin, f"{repo}/web"), "pkg:deb/debian/openssh@1:9.2p1-2")
+    block = {"format": "deb", "package": "openssh", "versions": ">=8.5 <9.8", "reason": "flaw"}
+    admin.must("POST", "/blocks", block)
+    assert version(admin, repo).get("severity") == "critical"
+
+
+@pytest.mark.long
+def test_a_scan_covers_only_the_types_that_it_lists(bench):
+    admin, repo = bench.admin, bench.repository("docker")
+    described = image(admin, f"{repo}/web")
+    scan(admin, described, "pkg:rpm/rare/a@1-1", "pkg:pub/b@1.0.0")
+    admin.must("PUT", f"/scans/{described['digest']}?vulnerabilities=true", cyclonedx("pkg:pub/b@1.0.0"))
+    [gap] = version(admin, repo)["contents"]["unchecked"]
+    assert gap == "no source of advisories and no scan covers: rpm"
+
+
+@pytest.mark.long
+def test_the_scanner_of_one_team_cannot_declare_the_image_of_another_clean(bench, tmp_path):
+    admin, repo = bench.admin, bench.repository("docker")
+    described = image(admin, f"{repo}/web")
+    scan(admin, described, "pkg:pub/b@1.0.0", vulnerability="CVE-2099-7")
+    cli = Cli(tmp_path, f"http://127.0.0.1:{bench.node.api_port}").login()
+    cli("role", "put", "team", "api_scan_permissions=write", f"{bench.repository('docker')}=read")
+    admin.put_user("team", roles=["team"])
+    team, path = bench.node.client().login("team"), f"/scans/{described['digest']}?vulnerabilities=true"
+    assert team.api("PUT", path, cyclonedx("pkg:pub/b@1.0.0")).status == 403
+    assert version(admin, repo)["finding_count"] == 1
+
+
+@pytest.mark.long
+def test_a_deleted_jar_that_was_downloaded_leaves_a_gap(make_node):
+    admin, question = make_node().admin(), "npm:bundled"
+    admin.must("PUT", "/repositories/jars", {"repo": {"type": "maven", "storage": "default"}})
+    admin.put("/jars/g/app/1/app-1.jar", b"jar")
+    admin.put("/jars/g/app/1/app-1-cyclonedx.json", json.dumps(cyclonedx("pkg:npm/bundled@1.0.0")).encode())
+    admin.get("/jars/g/app/1/app-1.jar")
+    wait_until("the download", lambda: pullers(admin, question))
+    assert "archives" not in gaps(admin, question)
+    admin.must("DELETE", "/repositories/jars")
+    wait_until("the gap", lambda: "deleted versions" in gaps(admin, question).get("archives", ""))
+
+
+@pytest.mark.long
+def test_what_is_taken_away_later_leaves_a_gap(make_node):
+    admin = make_node().admin()
+    make_repo(admin, "images")
+    advisory = advise(admin, "taken")
+    sbom = attach(admin, "images/web", cyclonedx("pkg:npm/taken@1.0.0"), subject=image(admin, "images/web"))
+    wait_until("it is read", lambda: ask(admin, advisory)["contained"]["total"])
+    later = "2026-01-01T00:00:00Z"
+    withdrawn = osv_record(advisory, "taken") | {"modified": later, "withdrawn": later}
+    admin.must("POST", "/advisory-imports", {"records": [withdrawn]})
+    assert "severity" not in version(admin, "images")
+    assert admin.repo("DELETE", f"/v2/images/web/manifests/{sbom['digest']}").status == 202
+    assert "images" in gaps(admin, "npm:taken")
+
+    whole, _, _ = two_platforms(admin, "images/brief")
+    pull(admin, "images/brief", "cached", "1")
+    admin.must("DELETE", "/repositories/images")
+    wait_until("the gap", lambda: "deleted" in gaps(admin, "npm:taken"))
+    [download] = ask(admin, f"docker:brief@{whole['digest']}")["downloads"]["items"]
+    assert download["token_label"] == "cached"
+
+
 @pytest.mark.long
 def test_the_console(make_node, tmp_path):
     node, export = make_node(), tmp_path / "affected.csv"
@@ -294,7 +406,9 @@ def test_the_upgrade_reads_sboms_and_cached_images_again(make_cluster):
     make_repo(admin, "images")
     _, amd, _ = two_platforms(admin, "images/web")
     purls = "pkg:apk/alpine/xz-libs@5.6.1-r0", "pkg:golang/a.example/jwt@v4.5.0#v4", "pkg:npm/old@1.0.0"
-    attach(admin, "images/web", cyclonedx(*purls), subject=amd)
+    attach(admin, "images/web", cyclonedx(*purls, "pkg:maven/lib/lib@1.0"), subject=amd)
+    guessed = osv_record("GHSA-guessed", "org.real:lib", ecosystem="Maven")
+    admin.must("POST", "/advisory-imports", {"records": [guessed]})
     advisory = advise(admin, "Old")
     mirror(admin, cluster.nodes[0].port, "mirror")
     pull(admin, "mirror/images/web", "cluster", "1", amd["digest"])
@@ -313,4 +427,4 @@ def test_the_upgrade_reads_sboms_and_cached_images_again(make_cluster):
         "the platforms",
         lambda: (due(admin, "mirror"), due(admin, "images")) == (["linux/amd64"], ["linux/arm64"]),
     )
-    assert [finding["id"] for finding in version(admin, "images")["findings"]] == [advisory]
+    assert [finding["id"] for finding in version(admin, "images")["findings"]] == [advisory, guessed["id"]]

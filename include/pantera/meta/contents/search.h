@@ -15,6 +15,7 @@ struct contents_hit {
     /* True: a document lists the version `versions`. False: the holder may resolve to a wanted version,
      * because it depends on the plain range `versions`. */
     bool contains;
+    bool is_group_unknown; /* a document lists the version, but its group is a guess; `contains` is false */
     const char *versions;
 };
 

@@ -114,11 +114,25 @@ static json_t *package_describe(struct sbom *s, const struct purl *p)
                      "version", version ? version : p->version);
 }
 
+/* The jars of Gradle and sbt do not say their group, so syft takes a word of the manifest, or repeats the
+ * artifact. Returns ":ARTIFACT", which stands for that artifact in any group. NULL: the name is no guess. */
+static const char *name_without_guessed_group(const struct component *c, const char *name)
+{
+    const char *colon = name ? strchr(name, ':') : NULL;
+
+    if (!colon || c->states_group)
+        return NULL;
+    size_t length = (size_t)(colon - name);
+    bool repeats_artifact = strlen(colon + 1) == length && strncmp(name, colon + 1, length) == 0;
+    return c->is_from_syft || repeats_artifact ? colon : NULL;
+}
+
 static bool names_index(struct sbom *s, const struct component *c, const struct purl *p)
 {
     if (!package_index(s, p->type, p->name, p->version))
         return false;
     package_index(s, p->type, p->longer_name, p->version);
+    package_index(s, p->type, name_without_guessed_group(c, p->name), p->version);
     package_index(s, p->type, p->source.name, p->source.versions);
     if (s->references && c->reference)
         json_object_set_new(s->references, c->reference, package_describe(s, p));

@@ -110,6 +110,10 @@ static void properties_read(struct sbom *s, struct component *c, struct span lis
             version = member_text(s, property, "value");
         else if (span_is(name, TRIVY_PROPERTY("SrcRelease")))
             release = member_text(s, property, "value");
+        else if (span_is(name, "\"syft:package:type\""))
+            c->is_from_syft = true;
+        else if (span_is(name, "\"syft:metadata:-:groupID\""))
+            c->states_group = true;
     }
     if (version && epoch && *epoch)
         version = arena_printf(s->arena, "%s:%s", epoch, version);
@@ -135,6 +139,8 @@ static void field_read(struct sbom *s, struct component *c, struct span key, str
         c->reference = span_text(s->arena, value);
     else if (span_is(key, "name"))
         c->name = span_text(s->arena, value);
+    else if (span_is(key, "group"))
+        c->states_group = true;
     else if (key_is_among(key, versions))
         c->version = span_text(s->arena, value);
     else if (key_is_among(key, purposes) || (span_is(key, "type") && !c->type))

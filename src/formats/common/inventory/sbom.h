@@ -21,6 +21,8 @@ struct component {
     unsigned purl_count;
     struct written source; /* the package that it was built from */
     bool is_no_package;    /* so it needs no package URL */
+    bool is_from_syft;
+    bool states_group; /* apart from its package URL */
 };
 
 /* --- component.c --- */
