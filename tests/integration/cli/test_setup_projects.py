@@ -295,6 +295,8 @@ FILES = [  # the client, its format, a file, its text, and where that leads
     ("cargo", "cargo", ".cargo/config.toml", f'registry = "sparse+{OLD}"', "old.example"),
     ("maven", "maven", ".mvn/maven.config", "--settings=ours.xml", "other sources"),
     ("gradle", "maven", "build.gradle.kts", "repositories { exclusiveContent {} }", "other sources"),
+    ("npm", "npm", "package-lock.json", '"https://old.example/download/@o/a/1.0.0/ab12"', "old.example"),
+    ("npm", "npm", "yarn.lock", 'resolved "https://old.example/a/download/a-1.0.0.tgz"', "old.example"),
 ]
 
 
