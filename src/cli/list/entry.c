@@ -68,6 +68,16 @@ static bool is_range(const char *name, const char *text)
     return *text == '(' && strchr(text, ']');
 }
 
+/* People write "1.0.0-1.0.3" for a range, but it is a valid pre-release too, which would match nothing. */
+static bool may_be_range(struct arena *a, const char *word)
+{
+    if (word[strspn(word, DIGITS ".-vx")] || fnmatch("*.*.*-*.*.*", word, 0) != 0)
+        return false;
+    char *last = arena_strdup(a, word);
+    const char *first = strsep(&last, "-");
+    return strverscmp(first + (*first == 'v'), last + (*last == 'v')) < 0;
+}
+
 static enum err versions_join(struct arena *a, const char *name, char *text, const char **ret,
                               struct why *why)
 {
@@ -83,6 +93,10 @@ static enum err versions_join(struct arena *a, const char *name, char *text, con
             fnmatch("20[0-9][0-9]-[01][0-9]-[0-3][0-9]*", word, 0) == 0)
             return fail(why, ERR_BAD_REQUEST,
                         "'%.40s' looks like a date; save versions as text, below the title Version", word);
+        if (may_be_range(a, word))
+            return fail(why, ERR_BAD_REQUEST,
+                        "'%.40s' is ambiguous; write a range with >= and <=, or a version as a package URL",
+                        word);
         if (word_is_among(word, everything))
             is_everything = true;
         else if (begins_like_version(word + (*word == '^')) || strncmp(word, "sha256:", 7) == 0)

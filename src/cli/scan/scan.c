@@ -3,6 +3,7 @@
 #include "src/cli/scan/scan.h"
 
 #include <string.h>
+#include <unistd.h>
 
 #include "pantera/base/typed.h"
 #include "src/cli/migrate/migrate.h"
@@ -52,9 +53,22 @@ static int permission_check(struct cli *cli)
 
 /* --- choosing --- */
 
+/* Until the server has read a manifest, it cannot tell an image from an index or a signature. */
+static bool has_unread(const json_t *due)
+{
+    const json_t *item;
+    size_t i;
+
+    json_array_foreach (json_object_get(due, "items"), i, item)
+        if (strcmp(json_get_text(item, "reason"), "not read yet") == 0)
+            return true;
+    return false;
+}
+
 /* A negative age leaves the choice to the server. */
 static int due_targets_add(const struct scanner *s, int64_t age_ms, json_t *targets)
 {
+    enum { READING_WAIT_S = 20 };
     struct cli *cli = s->cli;
     const char *path = arena_printf(&cli->arena, "/scans/due?%s", tool_query(s));
     const char *repository = cli_option(cli, "repository");
@@ -65,6 +79,10 @@ static int due_targets_add(const struct scanner *s, int64_t age_ms, json_t *targ
     if (age_ms >= 0)
         path = arena_printf(&cli->arena, "%s&max_age=%lld", path, (long long)(age_ms / SECOND_MS));
     const json_t *due = json_in(&cli->arena, cli_must(cli, "GET", path, NULL, &code));
+    for (int waited = 0; waited < READING_WAIT_S && has_unread(due); waited++) {
+        sleep(1);
+        due = json_in(&cli->arena, cli_must(cli, "GET", path, NULL, &code));
+    }
     json_array_extend(targets, json_object_get(due, "items"));
     return code;
 }

@@ -104,6 +104,19 @@ def test_a_failed_scan_leaves_its_image_due_and_the_others_go_on(bench, cli):
     cli("scan", "--repository", "misspelt", code=NOT_FOUND)
 
 
+@pytest.mark.long
+def test_a_pipeline_scans_right_after_its_push_and_checks_a_list(bench, cli, tmp_path):
+    repo = bench.repository("docker")
+    push_index(bench.admin, f"{repo}/web", amd64=report("fresh-intel"), arm64=report("fresh-arm"))
+    assert len(cli.json("scan", "--repository", repo)) == 2
+    for versions in "0.9.0-1.0.3", "v0.9.0-0.10.0":
+        (tmp_path / "list").write_text(f"npm:fresh-arm {versions}\n")
+        cli("affected", "--from", "list", code=USAGE)
+        assert "ambiguous" in cli.err
+    (tmp_path / "list").write_text("npm:fresh-arm 1.9.0-1.0.13, 1.0.0-2\n")
+    assert cli("affected", "--from", "list").startswith("None found")
+
+
 def test_a_named_image_is_scanned_on_each_platform(bench, cli, tmp_path):
     repo = bench.repository("docker")
     finding = {"id": "CVE-2026-1", "affects": [{"ref": "pkg:npm/b@1.0.0"}]}
