@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The access log: one JSON line per request, with the field names of the Elastic Common Schema. It
- * runs for every request, so it writes into a buffer on the stack and does not allocate. The query
+ * runs for every request, so it writes into a buffer on the stack and allocates only for failures. The query
  * string is left out because it may hold tokens. */
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
 
 #include "api/internal.h"
+#include "pantera/auth/token_mask.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
 #include "pantera/http/record.h"
@@ -128,6 +129,11 @@ void access_log_write(struct http_request *req)
     l.length = 0;
     if (!log_enabled(LOG_INFO))
         return;
+    const char *path = req->target ? req->target : "";
+    if (req->record.reason) { /* routes that expect a token in the path have removed it */
+        path = tokens_mask(&req->arena, path);
+        req->record.reason = tokens_mask(&req->arena, req->record.reason);
+    }
     ADD(&l, "{\"@timestamp\":\"");
     add_time(&l);
     ADD(&l, "\",\"log.level\":\"info\",\"log.logger\":\"http.access\",\"service.name\":\"pantera\","
@@ -141,7 +147,7 @@ void access_log_write(struct http_request *req)
     ADD(&l, ",\"http.request.method\":");
     add_string(&l, req->method_text ? req->method_text : "", 16);
     ADD(&l, ",\"url.path\":");
-    add_string(&l, req->target ? req->target : "", 1024);
+    add_string(&l, path, 1024);
     ADD(&l, ",\"http.response.status_code\":");
     add_number(&l, (uint64_t)(req->status > 0 ? req->status : 0));
     ADD(&l, ",\"http.request.body.bytes\":");

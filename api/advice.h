@@ -18,6 +18,9 @@ void advise_storage_change(struct http_request *req, const char *name, const cha
 void advise_block(struct http_request *req, const json_t *args);
 /* `repo` is NULL for an exemption in all proxies. */
 void advise_exemption(struct http_request *req, const char *repo);
+/* Warns if `op` changes an object that comes from a file. Dialects need this, because no schema names the
+ * objects of their routes (config_objects.c). */
+void advise_dialect_change(struct http_request *req, const char *op, const json_t *args);
 
 /* The consequences of a change, for its dry run. */
 void advise_repository_deletion(struct http_request *req, const char *name);

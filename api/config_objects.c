@@ -4,6 +4,7 @@
  * (pantera/meta/config_object.h). */
 #include <string.h>
 
+#include "api/advice.h"
 #include "api/config/plan.h"
 #include "api/internal.h"
 #include "pantera/base/limits.h"
@@ -131,16 +132,37 @@ void dry_run_reply(struct http_request *req, const char *change)
     reply_done(req, 200, json_pack("{s:b, s:s}", "dry_run", true, "change", change));
 }
 
-static void owner_warn(struct http_request *req)
+/* `source` is "" if the caller may not see it. */
+static void owner_warn(struct http_request *req, const char *source)
 {
     const char *owner = "a configuration file";
 
-    if (*req->call->owner)
-        owner = arena_printf(&req->arena, "the source '%.200s'", req->call->owner);
+    if (*source)
+        owner = arena_printf(&req->arena, "the source '%.200s'", source);
     reply_warn(req,
                "this object comes from %s; its next `pantera config apply` can undo this change, unless the "
                "files have it too",
                owner);
+}
+
+void advise_dialect_change(struct http_request *req, const char *op, const json_t *args)
+{
+    static const struct {
+        const char *op, *kind, *name_argument;
+    } changes[] = {
+        { "repo.put", "repository", "name" }, { "repo.delete", "repository", "name" },
+        { "user.delete", "user", "name" },    { "user.delete", "service-account", "name" },
+        { "project.member", "user", "user" }, { "project.member", "service-account", "user" },
+    };
+
+    for (size_t i = 0; i < sizeof changes / sizeof *changes; i++) {
+        if (strcmp(changes[i].op, op) != 0)
+            continue;
+        const char *kind = changes[i].kind, *name = json_get_text(args, changes[i].name_argument);
+        const char *source = config_object_get(worker_of(req)->reader, &req->arena, kind, name).source;
+        if (source)
+            owner_warn(req, may_read_object(req, kind, name) ? source : "");
+    }
 }
 
 bool config_object_changed(struct http_request *req, json_t *result)
@@ -152,7 +174,7 @@ bool config_object_changed(struct http_request *req, json_t *result)
         return false;
     }
     if (outcome && req->call && req->call->owner && strcmp(json_get_text(outcome, "change"), "none") != 0)
-        owner_warn(req);
+        owner_warn(req, req->call->owner);
     if (json_string_at(outcome, "tag"))
         http_set_header(req, "ETag", json_string_at(outcome, "tag"));
     json_object_del(result, "_object");

@@ -2,6 +2,7 @@
 /* Proposes an operation for a handler, and answers if it fails. */
 #include <string.h>
 
+#include "api/advice.h"
 #include "api/config/plan.h"
 #include "api/internal.h"
 #include "pantera/base/json.h"
@@ -76,6 +77,8 @@ void api_propose(struct http_request *req, const char *op, json_t *args,
 {
     struct proposing *p = arena_alloc(&req->arena, sizeof *p);
     p->then = then;
+    if (!req->call)
+        advise_dialect_change(req, op, args);
     if (req->call && req->call->object) {
         json_object_set(args, "_object", req->call->object);
         req->call->object = NULL; /* later operations only finish what this one begins */

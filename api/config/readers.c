@@ -72,7 +72,9 @@ static void on_identified(struct http_request *req, enum err e, const struct why
     struct why denied = { "" };
 
     if (e == OK && may_read_configuration(req->principal)) {
-        if (route->method == HTTP_M_GET)
+        /* These two hide the address from callers who are no administrators. */
+        bool needs_real_caller = route->handler == webhooks_get || route->handler == webhooks_list;
+        if (route->method == HTTP_M_GET && !needs_real_caller)
             principal_widen(req);
     } else if (e == OK && !may(req->principal, route->permission)) {
         e = refusal(req->principal, route->permission, &denied);

@@ -13,6 +13,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
+#include "pantera/base/url_mask.h"
 #include "pantera/registry/task.h"
 
 #define OVERLAP_MS (24LL * 3600 * 1000)
@@ -60,13 +61,15 @@ static struct post *trial_new(struct http_request *req,
 
 /* --- reading --- */
 
-static json_t *webhook_json(const struct webhook *hook)
+/* The address of a chat is enough to post there, so readers of the configuration see only its host. */
+static json_t *webhook_json(struct http_request *req, const struct webhook *hook)
 {
+    const char *url = may(req->principal, PERM_ADMIN) ? hook->url : url_mask(&req->arena, hook->url);
     /* Clients send this object back, perhaps to an older node, which refuses the key. */
     const char *format = strcmp(hook->format, WEBHOOK_STANDARD) != 0 ? hook->format : NULL;
 
     return json_pack("{s:s, s:s*, s:s, s:O, s:O, s:b, s:I, s:I, s:s?, s:o}", "name", hook->name, "format",
-                     format, "url", hook->url, "events", hook->events, "repositories", hook->repositories,
+                     format, "url", url, "events", hook->events, "repositories", hook->repositories,
                      "enabled", hook->enabled, "waiting", (json_int_t)hook->waiting, "failures",
                      (json_int_t)hook->failures, "problem", *hook->problem ? hook->problem : NULL, "created",
                      api_time(hook->created_ms));
@@ -79,7 +82,7 @@ void webhooks_list(struct http_request *req)
     unsigned count = webhook_list(worker_of(req)->reader, &req->arena, NULL, &hooks);
 
     for (unsigned i = 0; i < count; i++)
-        json_array_append_new(items, webhook_json(&hooks[i]));
+        json_array_append_new(items, webhook_json(req, &hooks[i]));
     reply_json(req, 200, json_pack("{s:o, s:o}", "items", items, "event_types", event_types()));
 }
 
@@ -88,7 +91,7 @@ void webhooks_get(struct http_request *req)
     const struct webhook *hook = webhook_of(req);
 
     if (hook)
-        reply_json(req, 200, webhook_json(hook));
+        reply_json(req, 200, webhook_json(req, hook));
 }
 
 /* --- saving: check → connect to the receiver → webhook.put --- */
@@ -126,12 +129,23 @@ static bool needs_probe(struct http_request *req, const char *url)
            strcmp(old->url, url) != 0;
 }
 
+/* The address as a reader sees it stands for the stored one. */
+static void url_unmask(struct http_request *req, json_t *body)
+{
+    struct webhook *old;
+
+    if (webhook_list(worker_of(req)->reader, &req->arena, req->params[0], &old) &&
+        strcmp(json_get_text(body, "url"), url_mask(&req->arena, old->url)) == 0)
+        json_object_set_new(body, "url", json_string(old->url));
+}
+
 void webhooks_put(struct http_request *req)
 {
     json_t *args;
     struct why why;
-    enum err e = webhook_order_read(req, req->call->body, &args, &why);
 
+    url_unmask(req, req->call->body);
+    enum err e = webhook_order_read(req, req->call->body, &args, &why);
     if (e) {
         reply_refuse(req, e, &why);
         return;

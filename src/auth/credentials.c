@@ -4,8 +4,10 @@
 #include <string.h>
 #include <strings.h>
 
+#include "pantera/auth/token_mask.h"
 #include "pantera/parse/charset.h"
 #include "pantera/base/limits.h"
+#include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 #include "src/auth/internal.h"
 
@@ -117,6 +119,35 @@ static const char *key_of_segment(struct arena *a, const char *text, size_t leng
     char *token = arena_alloc(a, length / 2 + 1);
     token[length / 2] = '\0';
     return length % 2 == 0 && hex_decode(text, length, token) ? token : "";
+}
+
+/* The length of the token that begins at `at`, or 0. Digits without a prefix are more often a digest. */
+static size_t token_length(const char *at, bool follows_prefix)
+{
+    if (strncmp(at, TOKEN_START, strlen(TOKEN_START)) == 0 ||
+        strncasecmp(at, HEX_START, strlen(HEX_START)) == 0)
+        return strcspn(at, "/ '\"");
+    if (follows_prefix && strspn(at, "0123456789abcdef") == SECRET_DIGITS)
+        return SECRET_DIGITS;
+    return 0;
+}
+
+const char *tokens_mask(struct arena *a, const char *text)
+{
+    struct strbuf masked = strbuf_in(a);
+    const char *uncopied = text;
+
+    for (const char *at = text; *at;) {
+        size_t length = token_length(at, at > text && at[-1] == '_');
+        if (!length) {
+            at++;
+            continue;
+        }
+        strbuf_printf(&masked, "%.*s***", (int)(at - uncopied), uncopied);
+        uncopied = at += length;
+    }
+    strbuf_puts(&masked, uncopied);
+    return masked.text;
 }
 
 static void path_key_hide(struct http_request *req)

@@ -15,6 +15,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url_mask.h"
 
 enum { HOPS = 6, DRAIN_MOST = 64 << 10, HEADERS_MOST = 24, SWEEP_MS = 100 };
 
@@ -309,7 +310,8 @@ static void blocked(struct upstream_private *p)
     log_event(LOG_WARN, "upstream",
               p->led ? "a remote leads to an address that is not allowed for it"
                      : "not in meta.http_client.allow_upstreams",
-              "url", "s", call->url, "address", "s", call->refused, "remote", "s", p->remote_url, NULL);
+              "url", "s", url_mask(&p->arena, call->url), "address", "s", call->refused, "remote", "s",
+              url_mask(&p->arena, p->remote_url), NULL);
     request_end(p, UPSTREAM_BLOCKED, ERR_UPSTREAM_REFUSED,
                 p->led ? "it leads to an address in a network that meta.http_client.allow_upstreams does not "
                          "list, or that is nearer than the upstream itself (the log names it)"

@@ -10,6 +10,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url_mask.h"
 
 enum { SIGN_INS = 3, HINT_LIFE_MS = 3600 * 1000, WARN_EVERY_MS = 60 * 1000, TOKEN_HEADER_BASIC = 2 };
 
@@ -135,8 +136,8 @@ void signin_refusal_log(struct upstream_private *p)
         tokens_get(&p->arena, key, &unused))
         return;
     tokens_put(key, "yes", WARN_EVERY_MS);
-    log_event(LOG_WARN, "upstream", "a remote refuses its credentials", "remote", "s", p->remote_url,
-              "reason", "s", refusal_reason(p), NULL);
+    log_event(LOG_WARN, "upstream", "a remote refuses its credentials", "remote", "s",
+              url_mask(&p->arena, p->remote_url), "reason", "s", refusal_reason(p), NULL);
 }
 
 /* --- the token service --- */

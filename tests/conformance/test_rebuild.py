@@ -4,6 +4,7 @@
 Each test publishes into repositories of its own, and then loses or damages every object that the server has
 written for them."""
 import gzip
+import http.client
 import io
 import json
 import os
@@ -23,7 +24,7 @@ from drivers import FORMATS, SIMPLE_JSON
 from npm_clients import Home
 from npm_kit import api_token, tgz
 from oci import EMPTY, manifest, push_blob, push_image, push_manifest, referrers, sha
-from pantera import PASSWORD, Cluster, Node, import_file
+from pantera import PASSWORD, Cluster, Node, import_file, wait_until
 from places import Place
 from pydist import Tools, index, wheel
 from pypi_kit import form
@@ -359,6 +360,18 @@ def test_a_single_part_of_a_suite_is_lost(site, name, like):
         assert listed == {(p, v) for p in kind.packages[:2] for v in VERSIONS} | {("lib", "1.2.0")}
     else:
         assert kind.versions(site.admin, repo, kind.packages[1]) == set(VERSIONS)
+
+
+@pytest.mark.long
+def test_the_log_says_why_an_index_broke_off(site):
+    kind, node = KINDS["deb"], site.nodes[0]
+    repo = site.filled(kind, kind.packages[:1])
+    assert site.harm(lose, repo, ".suites/shards/%")
+    path = f"/{repo}/dists/stable/main/binary-amd64/Packages.gz"
+    with pytest.raises(http.client.IncompleteRead):
+        node.admin().repo("GET", path)
+    wait_until("the reason", lambda: any(path.encode() in line and b'"error.code"' in line
+                                         for line in node.log().splitlines()))
 
 
 @pytest.mark.parametrize("suites, found", [(["stable"], "stable"), (["stable", "testing"], "recovered")])

@@ -135,6 +135,36 @@ def test_a_password_as_the_name_stays_out(site):
     client.assert_reasons()
 
 
+@pytest.mark.long
+def test_a_token_in_the_wrong_place_stays_out(site):
+    client, repo = traced(site), site.repository(NPM)
+    for token in (site.api_token, site.api_token.encode().hex(), "pakx_v1_" + "5e" * 32):
+        assert client.line("DELETE", f"/{repo}/-/npm/v1/tokens/token/{token}")["url.path"].endswith("***")
+        client.line("GET", f"/{repo}/{token}/a")
+        assert token[10:50].encode() not in client.node.log(client.since)
+
+
+@pytest.mark.long
+def test_the_path_of_a_remote_stays_out(site, up):
+    up.every = Upstream.status(401)
+    client, remote = traced(site), {"url": f"{up.url.rstrip('/')}/t/{SECRET}", "token": "expired"}
+    repo = {"type": "file-proxy", "storage": "default", "remotes": [remote]}
+    site.admin.must("PUT", "/repositories/vendor", {"repo": repo})
+    client.repo("GET", "/vendor/a")
+    client.assert_reasons()
+    assert b"refuses its credentials" in client.node.log(client.since)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name, path", [("deb", "dists/stable/main/binary-amd64/Packages"),
+                                        ("rpm", "repodata/primary.xml")])
+def test_a_missing_index_is_named(site, name, path):
+    kind = KINDS[name]
+    repo = site.repository(kind)
+    kind.publish(site.admin, repo, kind.packages[0], "1.0.0")
+    assert path in traced(site).line("GET", f"/{repo}/{path}")["error.message"]
+
+
 def test_member_cache_and_token(site, up):
     up.add("a", b"bytes")
     client, proxy = traced(site), proxy_of(site.admin, up)

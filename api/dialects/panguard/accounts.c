@@ -2,6 +2,7 @@
 /* Panguard's Auth Server: what people do with their own account. A session is one of our access tokens. */
 #include <string.h>
 
+#include "api/advice.h"
 #include "api/accounts/mfa.h"
 #include "api/dialects/panguard/panguard.h"
 #include "pantera/base/clock.h"
@@ -347,7 +348,10 @@ static void erased(struct http_request *req, enum err e, const struct why *why, 
 
 static void erase(struct http_request *req)
 {
-    auth_propose(req, "user.delete", json_pack("{s:s}", "name", principal_of(req)->name), erased, NULL);
+    json_t *args = json_pack("{s:s}", "name", principal_of(req)->name);
+
+    advise_dialect_change(req, "user.delete", args);
+    auth_propose(req, "user.delete", args, erased, NULL);
 }
 
 static void erase_body(struct http_request *req, json_t *body)

@@ -2,6 +2,7 @@
 /* Lists the keys in which an object differs, for people to read. The judge has decided that it differs. */
 #include <string.h>
 
+#include "pantera/base/url_mask.h"
 #include "src/cli/config/config.h"
 
 struct comparison {
@@ -33,18 +34,22 @@ static bool node_has_reference(struct arena *a, json_t *node)
 
 /* A value from a reference can be a secret, as the path of a chat's webhook is. A reviewer must still see to
  * which server or folder it leads. Returns a new reference. */
-static json_t *referenced_value_show(const char *key, json_t *value)
+static json_t *referenced_value_show(struct arena *a, const char *key, json_t *value)
 {
-    const char *text = json_is_string(value) ? json_string_value(value) : "";
-    const char *host = text + strspn(text, "abcdefghijklmnopqrstuvwxyz");
+    const char *text = json_string_value(value);
 
     if (strcmp(key, "path") == 0 || strcmp(key, "bucket") == 0)
         return json_incref(value);
-    if (strncmp(host, "://", strlen("://")) != 0 || strchr(host, '@'))
+    if (!text || strchr(text, '@')) /* a password with a slash would pass as a host */
         return json_string("***");
-    host += strlen("://");
-    const char *rest = host + strcspn(host, "/?#");
-    return json_sprintf("%.*s%s", (int)(rest - text), text, *rest ? "/***" : "");
+    return json_string(url_mask(a, text));
+}
+
+/* A reader gets only the mask of a webhook's address. */
+static bool url_fits_mask(struct arena *a, struct compared at)
+{
+    return strcmp(at.key, "url") == 0 && json_is_string(at.from) && json_is_string(at.to) &&
+           strcmp(json_string_value(at.from), url_mask(a, json_string_value(at.to))) == 0;
 }
 
 static json_t *value_show(struct comparison *c, struct compared at, json_t *value)
@@ -53,8 +58,10 @@ static json_t *value_show(struct comparison *c, struct compared at, json_t *valu
         return NULL;
     if (config_is_secret(c->object, at.key) && (json_is_string(at.from) || json_is_string(at.to)))
         return json_string("***");
-    if (node_has_reference(c->run->arena, at.written))
-        return referenced_value_show(at.key, value);
+    /* The files no longer tell whether the old address came from a reference. */
+    bool is_old_url = value == at.from && strcmp(at.key, "url") == 0;
+    if (is_old_url || node_has_reference(c->run->arena, at.written))
+        return referenced_value_show(c->run->arena, at.key, value);
     return json_incref(value);
 }
 
@@ -98,6 +105,8 @@ static void values_compare(struct comparison *c, struct compared at)
         return;
     if (!c->exact &&
         (cli_value_means(c->run->arena, at.to, at.from) || (unseen && strcmp(unseen, at.path) == 0)))
+        return;
+    if (!c->exact && url_fits_mask(c->run->arena, at))
         return;
     if (!has_parts(at.from) && !has_parts(at.to)) {
         if (c->object->current || at.written)

@@ -125,6 +125,17 @@ static json_t *literal_read(struct arena *a, const json_t *schema, const char *t
     return value;
 }
 
+/* An address can be a secret, which the check of a pull request does not have. A preview never connects. */
+static json_t *unknown_url_read(struct config_item *o, struct value_place at, const struct why *why)
+{
+    int line = yaml_place_of(&o->file->yaml, at.node).line;
+
+    cli_say("%s:%d: note: %s, so this address is not compared", o->file->path, line, why->text);
+    if (at.current)
+        return json_incref(at.current);
+    return json_string("https://unknown.invalid");
+}
+
 static json_t *scalar_read(struct config_run *run, struct config_item *o, struct value_place at)
 {
     const char *written = json_string_value(at.node), *text = "";
@@ -138,6 +149,8 @@ static json_t *scalar_read(struct config_run *run, struct config_item *o, struct
         return NULL; /* a webhook keeps its own */
     if (is_secret && !needs_secrets && e == ERR_NOT_FOUND && !config_schema_allows(at.schema, "boolean"))
         return json_string(SECRET_STAND_IN);
+    if (e == ERR_NOT_FOUND && run->judge == CONFIG_PREVIEW && strcmp(at.key, "url") == 0)
+        return unknown_url_read(o, at, &why);
     if (e == ERR_NOT_FOUND && run->judge == CONFIG_OFFLINE) {
         cli_say("%s:%d: note: %s, so only the keys and types of this object are checked", o->file->path,
                 place.line, why.text);

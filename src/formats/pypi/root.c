@@ -121,7 +121,7 @@ static void on_sent(struct http_request *req, void *arg)
     }
     buf_clear(&r->out);
     if (r->more && !read_more(r)) {
-        http_reply_abort(req);
+        reply_fail(req, ERR_NOT_CURRENT, NULL);
         return;
     }
     if (!r->out.length && !r->more) {

@@ -10,6 +10,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
+#include "pantera/http/record.h"
 #include "pantera/http/tether.h"
 #include "src/packages/suite/suite_build.h"
 
@@ -97,6 +98,7 @@ static void on_open(enum err e, const struct why *why, int fd, int64_t size, voi
         sending_free(s);
     } else if (e) {
         log_warn("packages", "an index of repository '%s' broke off: %s", s->repo.name, why_text(why, e));
+        record_failure(req, e, why_text(why, e));
         http_reply_abort(req);
     } else {
         int64_t skip, length = piece_begin(s, &skip);
@@ -117,6 +119,7 @@ static void send_next(struct sending *s)
         int64_t skip, size = piece_begin(s, &skip);
         http_reply_write(s->req, frame->packed + skip, (size_t)size, on_sent, s);
     } else if (!repo) {
+        record_failure(s->req, ERR_NOT_FOUND, "the repository was deleted or renamed during the answer");
         http_reply_abort(s->req);
     } else {
         s->waiting = true;

@@ -336,6 +336,17 @@ static const struct source *gather_unknown(const struct gather *g)
     return NULL;
 }
 
+/* What the client has asked for. The indexes of a suite are files beside or below its root. */
+static const char *requested_name(const struct document *d)
+{
+    if (d->package)
+        return d->package;
+    size_t folder_length = (size_t)(path_file_name(d->path) - d->path);
+    if (d->file && folder_length && strncmp(d->file, d->path, folder_length) == 0)
+        return d->file;
+    return d->path;
+}
+
 /* Removes members that failed or do not have the document. An error if none is left, or if one
  * failed in a strict group. */
 static enum err gather_sift(struct gather *g, struct buf *left_out, struct why *why)
@@ -371,8 +382,7 @@ static enum err gather_sift(struct gather *g, struct buf *left_out, struct why *
         return OK;
     if (!worst)
         worst = fail_because(why, ERR_NOT_FOUND, *doubt.text ? CAUSE_MEMBER_SILENT : CAUSE_NONE,
-                             "'%.200s' not found%s",
-                             g->document.package ? g->document.package : g->document.path, doubt.text);
+                             "'%.200s' not found%s", requested_name(&g->document), doubt.text);
     if (cluster_current(g->worker->cluster))
         return worst;
     why->text[0] = 0; /* it may be wrong, as the replica may be behind */

@@ -227,7 +227,50 @@ def test_changes_by_hand(site):
     assert "deleted repository b" in site.apply(text, "--prune") and "warning" not in site.err
 
 
+@pytest.mark.long
+def test_changes_through_a_dialect(site):
+    def warns(method, path, body=None):
+        data, headers = body and json.dumps(body).encode(), {"Content-Type": "application/json"}
+        answer = site.admin.request(site.node.api_port, method, f"/denia/v1{path}", data, headers)
+        assert answer.status < 300, answer.body
+        return b"the source 's'" in answer.body
+
+    assert not warns("POST", "/projects", {"name": "shop"})
+    site.apply("source: s\nusers: {u: {initial_password: '${SECRET}'}}\nrepositories: {shop: {type: docker}}")
+    assert warns("PUT", "/projects/shop", {"description": "by hand"})
+    assert warns("POST", "/projects/shop/members", {"user_id": "u", "role": "viewer"})
+    assert warns("DELETE", "/users/u")
+    assert warns("DELETE", "/projects/shop")
+
+
 # --- checks of pull requests ---
+
+
+@pytest.mark.long
+def test_a_reader_neither_needs_nor_sees_the_address_of_a_chat(site):
+    text = "webhooks: {chat: {url: '${HOOK}', format: slack, enabled: false}}"
+    hook = f"{site.between.url}/a@b/{SECRET}"
+    reader = act_as_user(site, CONFIG_READER)
+    assert "create webhook chat" in site.diff(text, code=DIFFERS)
+    site.apply(text, HOOK=hook, PANTERA_USER_NAME="admin")
+    for path in ("/webhooks", "/webhooks/chat"):
+        assert SECRET not in json.dumps(reader.must("GET", path))
+    site.diff(text)
+    assert "this address is not compared" in site.err
+    site.diff(text, HOOK=hook)
+    assert "url" in site.diff(text, HOOK=hook + "2", code=DIFFERS)
+    for known in ("", hook):
+        assert "url" not in site.diff(text.replace("slack", "teams"), HOOK=known, code=DIFFERS)
+    site.apply(site.config("export"), "--keep-secrets", PANTERA_USER_NAME="admin")
+    assert site.admin.must("GET", "/webhooks/chat")["url"] == hook
+
+
+@pytest.mark.long
+def test_differences_hide_the_path_of_an_old_address(site):
+    public, vendor = {"url": site.between.url}, {"url": "${SERVER}/${SECRET}"}
+    for remotes in ([vendor], [public, vendor], [vendor]):
+        text = json.dumps({"repositories": {"p": {"type": "npm-proxy", "remotes": remotes}}})
+        assert SECRET not in site.apply(text)
 
 
 def test_validate_needs_no_server_and_no_variables(tmp_path):

@@ -1,0 +1,11 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Shows where a URL leads without its path and query, in which chats and some registries keep a token. */
+#ifndef PANTERA_BASE_URL_MASK_H
+#define PANTERA_BASE_URL_MASK_H
+
+#include "pantera/base/arena.h"
+
+/* Replaces all after the host by three stars. Gives only the stars if `url` has a user, or is no URL. */
+const char *url_mask(struct arena *a, const char *url);
+
+#endif
