@@ -43,6 +43,7 @@ class Workload:
     format: str
     count: int
     path: object  # of the package with a number; {group} stands before it at Pantera
+    status: int = 200
 
     def requests(self, port, group, tokens=("X-No-Token: 1",)):
         return ["\r\n".join([f"GET {self.path(n).replace('{group}', group)} HTTP/1.1",
@@ -58,9 +59,15 @@ WORKLOADS = [
     Workload("blobs", "docker", 2_000,
              lambda n: f"/v2{{group}}/team/p{n}/blobs/{digest(content(f'team/p{n}'))}"),
 ]
+BUILD_WORKLOADS = [
+    Workload("poms", "build", 3_000, lambda n: f"{{group}}/org/example/b{n}/1.0/b{n}-1.0.pom"),
+    Workload("checksums", "build", 3_000, lambda n: f"{{group}}/org/example/b{n}/1.0/b{n}-1.0.pom.sha1"),
+    Workload("metadata", "build", 3_000, lambda n: f"{{group}}/org/example/b{n}/maven-metadata.xml"),
+    Workload("absent", "build", 3_000, lambda n: f"{{group}}/org/example/b{n}/1.0/b{n}-1.0.module", 404),
+]
 
 
-def read_each(port, requests):
+def read_each(port, requests, status=200):
     """Sends each request once. The mean size of the bodies on the wire."""
     async def client(share):
         (reader, writer), total = await asyncio.open_connection("127.0.0.1", port), 0
@@ -68,7 +75,7 @@ def read_each(port, requests):
             writer.write(request.encode())
             head = await reader.readuntil(b"\r\n\r\n")
             body = await reader.readexactly(int(re.search(rb"Content-Length: (\d+)", head)[1]))
-            assert head.startswith(b"HTTP/1.1 200"), (request.split()[1], head, body)
+            assert head.startswith(b"HTTP/1.1 %d" % status), (request.split()[1], head, body)
             total += len(body)
         writer.close()
         return total
@@ -79,10 +86,10 @@ def read_each(port, requests):
     return asyncio.run(clients()) // len(requests)
 
 
-def read_randomly(port, requests):
+def read_randomly(port, requests, status=200):
     path = pathlib.Path(DIR, "requests.txt")
     path.write_text("".join(request.replace("\r\n", "\t") + "\n" for request in requests), encoding="ascii")
-    return wrk(port, CLIENTS, script=SCRIPT % path)
+    return wrk(port, CLIENTS, script=SCRIPT % path, any_status=status != 200)
 
 
 @contextlib.contextmanager
@@ -91,6 +98,7 @@ def nginx_cache(upstream):
     folder.mkdir(exist_ok=True)
     text = NGINX.format(dir=folder, port=port, origin=upstream).replace(
         "access_log off;", f"access_log {folder}/access; tcp_nopush on; proxy_cache_key $uri;")
+    text = text.replace("proxy_cache_valid ", "proxy_cache_valid 404 1d; proxy_cache_valid ")
     (folder / "conf").write_text(("" if os.getuid() else "user root;") + text, encoding="ascii")
     with subprocess.Popen(["nginx", "-c", folder / "conf", "-p", folder], stderr=subprocess.DEVNULL) as nginx:
         try:
@@ -110,6 +118,16 @@ def make_groups(admin, upstream):
                  "all": {"type": f"{kind}-group", "members": [f"{kind}-own", f"{kind}-public"]}}
         for name, repo in repos.items():
             admin.must("PUT", f"/repositories/{kind}-{name}", {"repo": repo})
+
+
+def make_build_group(admin, upstream):
+    """Two proxies that have nothing come before the one that has the files."""
+    for name in ("vendor", "plugins"):
+        admin.must("PUT", f"/repositories/{name}", {"repo": {
+            "type": "maven-proxy", "storage": "default", "cooldown": {"duration": "7d"},
+            "remotes": [{"url": f"http://127.0.0.1:{upstream}/{name}"}]}})
+    admin.must("PUT", "/repositories/build-all", {"repo": {
+        "type": "maven-group", "members": ["maven-own", "vendor", "plugins", "maven-public"]}})
 
 
 def import_feed(admin):
@@ -162,14 +180,14 @@ def measure(workload, node, nginx, tokens, meanwhile):
 
     def run():
         with meanwhile():
-            result = with_cost([node.process.pid], lambda: read_randomly(node.port, ours))
+            result = with_cost([node.process.pid], lambda: read_randomly(node.port, ours, workload.status))
         return {**result, "memory_mib": resident_mib(node)}
 
     say(f"{len(ours)} {workload.name}, {len(tokens)} tokens")
-    sizes = read_each(node.port, ours), read_each(nginx, theirs)
-    read_each(node.port, ours)  # the first download of a day is noted with a write
+    sizes = read_each(node.port, ours, workload.status), read_each(nginx, theirs, workload.status)
+    read_each(node.port, ours, workload.status)  # the first download of a day is noted with a write
     os.sync()
-    result = beside("nginx", run, lambda: read_randomly(nginx, theirs))
+    result = beside("nginx", run, lambda: read_randomly(nginx, theirs, workload.status))
     result["pantera"]["body_bytes"], result["nginx"]["body_bytes"] = sizes
     return result
 
@@ -183,6 +201,10 @@ def many():
         tokens = [bearer(admin)]
         for workload in WORKLOADS:
             if wanted(name := f"many_{workload.name}"):
+                result[name] = measure(workload, node, nginx, tokens, contextlib.nullcontext)
+        make_build_group(admin, upstream)
+        for workload in BUILD_WORKLOADS:
+            if wanted(name := f"build_{workload.name}"):
                 result[name] = measure(workload, node, nginx, tokens, contextlib.nullcontext)
         if wanted("busy_"):
             import_feed(admin)

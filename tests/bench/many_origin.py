@@ -64,6 +64,16 @@ def image_manifest(name):
     return body, f"Content-Type: {MANIFEST}\r\nDocker-Content-Digest: {digest(body)}"
 
 
+def pom(name):
+    return (f"<project><groupId>org.example</groupId><artifactId>{name}</artifactId><version>1.0</version>"
+            f"<description>{'words ' * 400}</description></project>").encode()
+
+
+def maven_metadata(name):
+    return (f"<metadata><groupId>org.example</groupId><artifactId>{name}</artifactId><versioning>"
+            "<versions><version>1.0</version></versions></versioning></metadata>").encode()
+
+
 def plain(body):
     return body, "Content-Type: application/octet-stream"
 
@@ -75,6 +85,9 @@ def image_blob(name, wanted):
 ROUTES = {
     r"/org/(.*\.jar)": lambda path: plain(content(path)),
     r"/org/(.*\.jar)\.sha1": lambda path: plain(hashlib.sha1(content(path)).hexdigest().encode()),
+    r"/org/example/(\w+)/.*\.pom": lambda name: plain(pom(name)),
+    r"/org/example/(\w+)/.*\.pom\.sha1": lambda name: plain(hashlib.sha1(pom(name)).hexdigest().encode()),
+    r"/org/example/(\w+)/maven-metadata\.xml": lambda name: plain(maven_metadata(name)),
     r"/(p\d+)": npm_document,
     r"/simple/(p\d+)/": pypi_page,
     r"/v2/(.*)/manifests/.*": image_manifest,
