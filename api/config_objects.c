@@ -94,9 +94,9 @@ bool config_object_enter(struct http_request *req)
     const char *kind = arena_strndup(a, described, strcspn(described, "/")), *name = config_object_name(req);
     const char *if_match = http_header(req, "if-match"), *source = http_header(req, "pantera-source");
     bool is_shown = name && may_read_object(req, kind, name);
-    /* The tag is read before the handler reads the object, so it is never newer than the answer. */
-    struct config_object object = config_object_get(r, a, kind, name);
     if (req->method == HTTP_M_GET || req->method == HTTP_M_HEAD) {
+        /* The tag is read before the handler reads the object, so it is never newer than the answer. */
+        struct config_object object = config_object_get(r, a, kind, name);
         if (is_shown && object.tag)
             http_set_header(req, "ETag", object.tag);
         if (is_shown && object.source)
@@ -108,14 +108,18 @@ bool config_object_enter(struct http_request *req)
         return false;
     }
     /* A leader of 0.3.0 ignores the condition, so this node answers for what it sees. */
-    if (is_shown && meta_reader_schema(r) < V0_4 && config_object_matches(&object, if_match, &why) != OK) {
-        reply_refuse(req, ERR_PRECONDITION, &why);
-        return false;
+    if (is_shown && meta_reader_schema(r) < V0_4) {
+        struct config_object object = config_object_get(r, a, kind, name);
+        if (config_object_matches(&object, if_match, &why) != OK) {
+            reply_refuse(req, ERR_PRECONDITION, &why);
+            return false;
+        }
     }
-    if (!object.source && strcmp(kind, "user") == 0) /* the routes of users also change service accounts */
-        object = config_object_get(r, a, "service-account", name);
-    if (object.source && !call->is_dry_run && (!source || strcmp(source, object.source) != 0))
-        call->owner = is_shown ? object.source : "";
+    const char *owner = config_object_source(r, a, kind, name);
+    if (!owner && strcmp(kind, "user") == 0) /* the routes of users also change service accounts */
+        owner = config_object_source(r, a, "service-account", name);
+    if (owner && !call->is_dry_run && (!source || strcmp(source, owner) != 0))
+        call->owner = is_shown ? owner : "";
     call->object = json_in(a, json_pack("{s:s, s:s*, s:s*}", "kind", kind, "name", name, "source", source));
     if (source && may(req->principal, PERM_ADMIN))
         json_object_set(call->object, "hands_over", json_true());

@@ -127,6 +127,18 @@ struct config_object config_object_get(struct meta_reader *r, struct arena *a, c
     return object;
 }
 
+const char *config_object_source(struct meta_reader *r, struct arena *a, const char *kind, const char *name)
+{
+    if (!reader_has(r, "object_mark"))
+        return NULL;
+    struct sql *q = sql_read(r, "SELECT 1 FROM object_mark WHERE kind = ? AND name = ?");
+
+    sql_bind(q, "ss", kind, name);
+    bool has_mark = sql_row(q);
+    sql_end(q);
+    return has_mark ? config_object_get(r, a, kind, name).source : NULL;
+}
+
 json_t *config_objects_marked(struct meta_reader *r, struct arena *a)
 {
     struct sql *q = sql_read(r, "SELECT kind, name FROM object_mark ORDER BY kind, name");

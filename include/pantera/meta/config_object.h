@@ -32,6 +32,8 @@ struct config_object {
 
 struct config_object config_object_get(struct meta_reader *r, struct arena *a, const char *kind,
                                        const char *name);
+/* The `source` of config_object_get, without the cost of a tag for the usual object that has none. */
+const char *config_object_source(struct meta_reader *r, struct arena *a, const char *kind, const char *name);
 /* PRECONDITION unless `if_match` is NULL or fits the object. */
 enum err config_object_matches(const struct config_object *object, const char *if_match, struct why *why);
 /* All marked objects as a new list of {kind, name, source, made}. */
