@@ -220,7 +220,7 @@ static void to_repository(struct http_request *req, const char *whole)
     req->dates_can_go_back = repository_kind(repo) != REPO_LOCAL;
     /* Never up to the slash behind the repository's name: a proxy in front of this server must see the
      * same repository. */
-    if (!slash_refused(req, format->encoded_slashes ? strlen(req->base) + strlen("%2F") : SIZE_MAX))
+    if (!slash_refused(req, format->encoded_slashes ? strlen(req->base) + strlen("%2F") : PTRDIFF_MAX))
         stand_in_serve(req, repo, path);
 }
 
@@ -243,12 +243,12 @@ static void guarded(struct http_request *req, enum err e, const struct why *why,
     const struct format *format = root_of(req, whole - 1, &base, &path);
     if (format) {
         req->error_form = format->error;
-        if (!slash_refused(req, SIZE_MAX))
+        if (!slash_refused(req, PTRDIFF_MAX))
             format_serve_root(req, format, base, path);
     } else if (principal_of(req)->scope && !scope_names_repositories(principal_of(req))) {
         reply_fail_text(req, ERR_UNAUTHORIZED, "this token is for images only");
     } else if (strncmp(whole, ".import/", 8) == 0) {
-        if (!slash_refused(req, SIZE_MAX))
+        if (!slash_refused(req, PTRDIFF_MAX))
             import_handle(req, whole + 8);
     } else if (*(whole = unprefixed(req, whole))) {
         to_repository(req, whole);
