@@ -10,7 +10,7 @@
 #include "pantera/registry/task.h"
 
 /* Each parser occupies a pool thread, which uploads and sign-ins need too. */
-enum { PARSERS_MOST = 2 };
+enum { PARSERS_MAX = 2 };
 static atomic_uint parser_count;
 
 struct parsing {
@@ -44,10 +44,10 @@ static void parsing_done(struct work *work)
 void markdown_post(struct http_request *req)
 {
     const json_t *text = json_object_get(req->call->body, "text");
-    if (atomic_fetch_add(&parser_count, 1) >= PARSERS_MOST) {
+    if (atomic_fetch_add(&parser_count, 1) >= PARSERS_MAX) {
         atomic_fetch_sub(&parser_count, 1);
         http_set_header(req, "Retry-After", "1");
-        reply_fail_text(req, ERR_TOO_MANY, "this node parses %d texts already; try again", PARSERS_MOST);
+        reply_fail_text(req, ERR_TOO_MANY, "this node parses %d texts already; try again", PARSERS_MAX);
         return;
     }
     struct parsing *p = task_new(sizeof *p + json_string_length(text), req, NULL);

@@ -291,7 +291,7 @@ static void ballots_confirm(struct cluster *c)
     }
 }
 
-static void ballots_judge(struct cluster *c, struct round *round)
+static void ballots_evaluate(struct cluster *c, struct round *round)
 {
     struct comparison *cmp = c->comparison;
     const struct ballot *majority = majority_ballot(c);
@@ -385,7 +385,7 @@ static void question_end(struct cluster *c)
     struct round *round = cmp->waiting;
 
     cmp->waiting = NULL;
-    ballots_judge(c, round);
+    ballots_evaluate(c, round);
     if (round == &cmp->whole)
         ballots_confirm(c);
     cmp->next_us = clock_mono_us();

@@ -12,7 +12,7 @@
 #include "cluster/internal.h"
 
 enum {
-    HANDSHAKES_MOST = 4, /* Each one takes a moment of the other node's cluster thread. */
+    HANDSHAKES_MAX = 4, /* Each one takes a moment of the other node's cluster thread. */
     LENGTH_BYTES = 4,
     DIALLED_GONE_MS = 5000,
     ACCEPTED_GONE_MS = 60000, /* The kernel also counts the time in which the other side does not read. */
@@ -40,8 +40,8 @@ static struct peer_stream *stream_new(int fd, struct tls *tls, unsigned gone_ms)
     check(s != NULL);
     s->fd = fd;
     s->tls = tls;
-    buf_init(&s->in, PEER_MESSAGE_MOST + LENGTH_BYTES);
-    buf_init(&s->out, PEER_MESSAGE_MOST + LENGTH_BYTES);
+    buf_init(&s->in, PEER_MESSAGE_MAX + LENGTH_BYTES);
+    buf_init(&s->out, PEER_MESSAGE_MAX + LENGTH_BYTES);
     link_socket_tune(fd, gone_ms);
     return s;
 }
@@ -92,7 +92,7 @@ static struct stream_route *route_take(struct cluster *c, int node, struct strea
 
     pthread_mutex_lock(&routes_lock);
     for (unsigned i = 0; i < MOST_MEMBERS; i++)
-        if (c->stream_routes[i].node == node && c->stream_routes[i].handshakes < HANDSHAKES_MOST)
+        if (c->stream_routes[i].node == node && c->stream_routes[i].handshakes < HANDSHAKES_MAX)
             found = &c->stream_routes[i];
     if (found) {
         found->handshakes++;

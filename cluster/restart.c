@@ -9,12 +9,12 @@
 #include "cluster/internal.h"
 #include "pantera/base/log.h"
 
-enum { MOST_ARGUMENTS = 63 };
+enum { MAX_ARGUMENTS = 63 };
 
 /* Returns only if it fails. A signal handler may call it. */
 static void execute_again(void)
 {
-    char *argv[MOST_ARGUMENTS + 1] = { NULL }, text[8192];
+    char *argv[MAX_ARGUMENTS + 1] = { NULL }, text[8192];
     size_t count = 0;
     sigset_t none;
     int fd = open("/proc/self/cmdline", O_RDONLY | O_CLOEXEC);
@@ -26,7 +26,7 @@ static void execute_again(void)
     if (size <= 0)
         return;
     text[size] = 0;
-    for (char *at = text; at < text + size && count < MOST_ARGUMENTS; at += strlen(at) + 1)
+    for (char *at = text; at < text + size && count < MAX_ARGUMENTS; at += strlen(at) + 1)
         argv[count++] = at;
     sigemptyset(&none);
     pthread_sigmask(SIG_SETMASK, &none, NULL); /* the program would inherit this thread's mask */

@@ -27,7 +27,7 @@
 #define FORGET_RETURNS_US (24ULL * 3600 * 1000 * 1000)
 enum {
     HEAD_START_US = 5000000, /* of the preferred way */
-    PAUSE_LEAST_US = 1000000,
+    PAUSE_MIN_US = 1000000,
     PAUSE_IN_INSPECTIONS = 10,
     RETURNS_UNTIL_DISTRUST = 3, /* inspections miss some damage, such as a lost column */
 };
@@ -194,7 +194,7 @@ static void inspection_done(struct work *work)
         node_restart("on the node's own replica, which has passed an inspection");
     }
     recover_cancel(c, c->inspection.why.text);
-    s->inspect_at_us = now + PAUSE_LEAST_US + PAUSE_IN_INSPECTIONS * (now - c->inspection.began_us);
+    s->inspect_at_us = now + PAUSE_MIN_US + PAUSE_IN_INSPECTIONS * (now - c->inspection.began_us);
     s->has_failed_again = true;
 }
 

@@ -15,7 +15,7 @@
 #include "pantera/client.h"
 
 enum {
-    MOST_NODES = 5, /* the chart's certificate names no more */
+    MAX_NODES = 5, /* the chart's certificate names no more */
     TOKEN_BYTES = 8192,
     ANSWER_BYTES = 65536,
     ROUND_MS = 2000,
@@ -83,7 +83,7 @@ static const char *pod_address(struct scaler *s, int id)
 static struct difference difference_find(struct scaler *s, const json_t *members)
 {
     struct difference found = { 0 };
-    bool is_member[MOST_NODES + 1] = { false };
+    bool is_member[MAX_NODES + 1] = { false };
     const json_t *member;
     size_t i;
 
@@ -178,8 +178,8 @@ static enum err replicas_read(struct scaler *s, struct why *why)
     const json_t *scale = json_in(&s->arena, json_loadb(s->answer.data, s->answer.length, 0, NULL));
     const json_t *spec = json_object_get(scale, "spec");
     json_int_t replicas = json_integer_value(json_object_get(spec, "replicas")); /* 0 is left out */
-    if (!spec || replicas < 0 || replicas > MOST_NODES)
-        return fail(why, ERR_UPSTREAM, "expected 0 to %d replicas", MOST_NODES);
+    if (!spec || replicas < 0 || replicas > MAX_NODES)
+        return fail(why, ERR_UPSTREAM, "expected 0 to %d replicas", MAX_NODES);
     if (replicas != s->replicas) {
         log_info("scaler", "the StatefulSet has %d replicas", (int)replicas);
         s->replicas = (int)replicas;

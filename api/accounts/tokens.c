@@ -9,7 +9,7 @@
 #include "pantera/meta/accounts/token.h"
 
 #define DAY (24LL * 3600 * 1000)
-enum { OVERLAP_MOST_DAYS = 30 };
+enum { OVERLAP_MAX_DAYS = 30 };
 
 static void generated(struct http_request *req, enum err e, const struct why *why,
                       const struct token_order *token)
@@ -51,7 +51,7 @@ static enum err replaced_read(struct http_request *req, const json_t *body, cons
     asked->days = old.expires_ms ? (old.expires_ms - old.created_ms + DAY / 2) / DAY : DAYS_FOR_EVER;
     asked->days = asked->days ? asked->days : 1;
     return typed_duration_check("overlap", overlap ? json_string_value(overlap) : "24h", 0,
-                                OVERLAP_MOST_DAYS * DAY, &asked->overlap_ms, why);
+                                OVERLAP_MAX_DAYS * DAY, &asked->overlap_ms, why);
 }
 
 /* Without "expiry_days": 30, or fewer if the policy says so. */

@@ -16,7 +16,7 @@
 #include "pantera/registry/reach.h"
 #include "pantera/registry/search_job.h"
 
-enum { LIST_MOST = 1000, READ_MOST = 20000 }; /* packages of a page, and of a member that are read for it */
+enum { LIST_MAX = 1000, READ_MAX = 20000 }; /* packages of a page, and of a member that are read for it */
 
 struct member_row {
     int64_t member_id;
@@ -120,7 +120,7 @@ static void member_read(struct package_listing *l, int64_t member_id)
     struct member_row m = { member_id, { .name = l->after } };
     unsigned end = l->count + l->limit + 1;
 
-    for (unsigned read = 0; read < READ_MOST && l->count < end; read++) {
+    for (unsigned read = 0; read < READ_MAX && l->count < end; read++) {
         if (!package_list(l->reader, l->arena, member_id, l->prefix, m.row.name, 1, &m.row))
             return;
         if (row_is_shown(l, &m) && is_first_spelling(l, &m))
@@ -222,7 +222,7 @@ void packages_list(struct http_request *req)
         .prefix = prefix ? prefix : "",
         .after = after && *after ? after : NULL,
         .members = arena_alloc(a, (group->member_count + 1) * sizeof *l->members),
-        .limit = limit < 1 || limit > LIST_MOST ? LIST_MOST / 10 : (unsigned)limit,
+        .limit = limit < 1 || limit > LIST_MAX ? LIST_MAX / 10 : (unsigned)limit,
         .items = json_in(a, json_array()),
     };
     for (; l->member_count < group->member_count; l->member_count++)

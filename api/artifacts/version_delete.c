@@ -86,11 +86,11 @@ static bool is_unseen(struct http_request *req, const struct repo *repo, const c
 static enum err name_check(struct http_request *req, const struct repo *repo, const char *version,
                            struct why *why)
 {
-    enum { FILES_MOST = 1000 };
-    struct package_file_row *files = arena_alloc(&req->arena, FILES_MOST * sizeof *files);
+    enum { FILES_MAX = 1000 };
+    struct package_file_row *files = arena_alloc(&req->arena, FILES_MAX * sizeof *files);
     const char *name = req->rest;
     unsigned count = package_files(worker_of(req)->reader, &req->arena, repo->id, repo->type, &name, &version,
-                                   FILES_MOST, files);
+                                   FILES_MAX, files);
 
     return package_files_unambiguous(&req->arena, repo->type, name, files, count, why);
 }

@@ -11,7 +11,7 @@
 #include "pantera/base/work.h"
 #include "pantera/http/tether.h"
 
-enum { ROUNDS_MOST = 8, DRAFTS_MOST = 16 };
+enum { ROUNDS_MAX = 8, DRAFTS_MAX = 16 };
 
 static atomic_int open_drafts;
 
@@ -68,7 +68,7 @@ static void step_take(struct plan *plan)
 /* Moves to the next step that is not accepted yet. False: trying again would not help. */
 static bool step_find(struct plan *plan)
 {
-    for (; plan->round < ROUNDS_MOST; plan->round++) {
+    for (; plan->round < ROUNDS_MAX; plan->round++) {
         for (; plan->position < json_array_size(plan->steps); plan->position++)
             if (answer_status(json_array_get(plan->answers, plan->position)) != 200)
                 return true;
@@ -133,7 +133,7 @@ void config_plan_post(struct http_request *req)
         reply_refuse(req, ERR_FORBIDDEN, &why);
         return;
     }
-    if (atomic_fetch_add(&open_drafts, 1) >= DRAFTS_MOST) {
+    if (atomic_fetch_add(&open_drafts, 1) >= DRAFTS_MAX) {
         atomic_fetch_sub(&open_drafts, 1);
         reply_fail_text(req, ERR_UNAVAILABLE, "this node is checking too many plans; try again");
         return;

@@ -6,12 +6,12 @@
 #include "api/input/input.h"
 #include "pantera/base/text.h"
 
-enum { FIELD_PATH_MOST = 200 };
+enum { FIELD_PATH_MAX = 200 };
 
 struct field_search {
     const char *word;
     bool is_key; /* the word and the path have the same end; otherwise it is a value */
-    char path[FIELD_PATH_MOST];
+    char path[FIELD_PATH_MAX];
 };
 
 static bool path_ends_with(const char *path, const char *key)

@@ -10,7 +10,7 @@
 #include "pantera/base/typed.h"
 
 /* Routes without a body read one of this size, because a limit in it must not go unnoticed. */
-#define UNEXPECTED_BODY_MOST KIB(64)
+#define UNEXPECTED_BODY_MAX KIB(64)
 
 json_t *api_parameters(struct arena *a, const char *query)
 {
@@ -127,5 +127,5 @@ void input_dispatch(struct http_request *req, const json_t *description)
     else if (route->body_limit)
         api_body(req, handler_call);
     else
-        http_body_collect(req, UNEXPECTED_BODY_MOST, on_unexpected_body, NULL);
+        http_body_collect(req, UNEXPECTED_BODY_MAX, on_unexpected_body, NULL);
 }

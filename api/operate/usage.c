@@ -14,7 +14,7 @@
 
 enum { HOUR_MS = 3600000 };
 /* Counting packages runs on the loop, so a page ends once it has counted this many. */
-enum { PACKAGES_MOST = 10000, PAGE_REPOSITORIES = 200 };
+enum { PACKAGES_MAX = 10000, PAGE_REPOSITORIES = 200 };
 
 /* --- traffic --- */
 
@@ -112,8 +112,8 @@ static json_t *item_json(struct http_request *req, const struct repository_figur
                              f->type, "url", url, "description", json_object_get(repo, "description"),
                              "members", json_object_get(repo, "members"), "size", (json_int_t)f->bytes,
                              "artifact_count", (json_int_t)f->artifact_count, "package_count",
-                             (json_int_t)(packages > PACKAGES_MOST ? PACKAGES_MOST : packages),
-                             "more_packages", packages > PACKAGES_MOST);
+                             (json_int_t)(packages > PACKAGES_MAX ? PACKAGES_MAX : packages), "more_packages",
+                             packages > PACKAGES_MAX);
     if (json_object_get(repo, "order"))
         json_object_set(item, "order", json_object_get(repo, "order"));
     if (json_object_get(repo, "remotes"))
@@ -130,10 +130,10 @@ static void overview_add(const struct repository_figures *f, void *arg)
 
     if (o->more || strcmp(f->name, o->after) <= 0 || !may_repo(o->req->principal, f->name, REPO_READ))
         return;
-    o->more = o->packages >= PACKAGES_MOST || json_array_size(o->items) == PAGE_REPOSITORIES;
+    o->more = o->packages >= PACKAGES_MAX || json_array_size(o->items) == PAGE_REPOSITORIES;
     if (o->more)
         return;
-    int64_t packages = usage_packages(worker_of(o->req)->reader, f->id, PACKAGES_MOST + 1);
+    int64_t packages = usage_packages(worker_of(o->req)->reader, f->id, PACKAGES_MAX + 1);
     o->packages += packages;
     json_array_append_new(o->items, item_json(o->req, f, packages));
 }

@@ -12,7 +12,7 @@
 #include "pantera/registry/document.h"
 #include "pantera/registry/search_job.h"
 
-enum { VERSIONS_MOST = 1000, DOWNLOADERS_MOST = 100, DEFAULT_DAYS = 30, DAY_MS = 24 * 3600 * 1000 };
+enum { VERSIONS_MAX = 1000, DOWNLOADERS_MAX = 100, DEFAULT_DAYS = 30, DAY_MS = 24 * 3600 * 1000 };
 
 struct preview {
     const char *unreachable; /* for download_period_get */
@@ -27,7 +27,7 @@ struct preview {
     json_t *by_version; /* its item, or null if the version passes */
 };
 
-static json_t *version_judge(struct preview *p, const struct download_record *d)
+static json_t *version_evaluate(struct preview *p, const struct download_record *d)
 {
     json_t *ids = json_in(&p->scratch, json_array());
 
@@ -39,7 +39,7 @@ static json_t *version_judge(struct preview *p, const struct download_record *d)
     }
     if (!json_array_size(ids))
         return json_null();
-    p->has_more = json_array_size(p->items) == VERSIONS_MOST;
+    p->has_more = json_array_size(p->items) == VERSIONS_MAX;
     if (p->has_more)
         return json_null();
     json_t *item =
@@ -70,11 +70,11 @@ static bool on_download(const struct download_record *d, void *arg)
     if (d->repo_id != p->rule.repo_id || d->last_ms < p->since_ms)
         return true;
     if (!json_object_get(p->by_version, d->version))
-        json_object_set_new(p->by_version, d->version, version_judge(p, d));
+        json_object_set_new(p->by_version, d->version, version_evaluate(p, d));
     json_t *item = json_object_get(p->by_version, d->version);
     json_t *count = json_object_get(item, "downloads"), *names = json_object_get(item, "downloaders");
     json_integer_set(count, json_integer_value(count) + d->count);
-    if (names && json_array_size(names) < DOWNLOADERS_MOST)
+    if (names && json_array_size(names) < DOWNLOADERS_MAX)
         downloader_add(p, names, d);
     return !p->has_more;
 }

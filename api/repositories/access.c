@@ -11,7 +11,7 @@
 #include "pantera/meta/accounts/user.h"
 #include "pantera/registry/document.h"
 
-enum { ROLES_MOST = 1000, USERS_SHOWN = 20 };
+enum { ROLES_MAX = 1000, USERS_SHOWN = 20 };
 
 static void group_note(const char *name, const char *type, void *groups)
 {
@@ -108,8 +108,8 @@ void repositories_access(struct http_request *req)
         return;
     const json_t *groups = groups_of(req, repo);
     json_t *list = json_array();
-    role_list(worker_of(req)->reader, &req->arena, &(struct role_query){ .limit = ROLES_MOST }, &roles,
-              &count, &total);
+    role_list(worker_of(req)->reader, &req->arena, &(struct role_query){ .limit = ROLES_MAX }, &roles, &count,
+              &total);
     for (unsigned i = 0; i < count; i++)
         if (roles[i].enabled)
             json_array_append_new(list, role_describe(req, &roles[i], repo, groups));

@@ -17,7 +17,7 @@
 #include "pantera/registry/document.h"
 #include "pantera/reply/explain.h"
 
-enum { STEPS_MOST = 50, LONG_AGO_MS = 1 };
+enum { STEPS_MAX = 50, LONG_AGO_MS = 1 };
 
 struct inquiry {
     struct http_request *req;
@@ -27,7 +27,7 @@ struct inquiry {
     struct {
         const char *version;
         int64_t released_ms; /* The date is 0 if it is unknown, or if the cooldown's row has it. */
-    } held[STEPS_MOST];      /* by the index, or by a row of the cooldown */
+    } held[STEPS_MAX];       /* by the index, or by a row of the cooldown */
     unsigned held_count;
 };
 
@@ -54,7 +54,7 @@ struct written explain_package(struct http_request *req, const struct repo *repo
 
 static void held_add(struct inquiry *q, const char *version, int64_t released_ms)
 {
-    if (q->held_count == STEPS_MOST ||
+    if (q->held_count == STEPS_MAX ||
         (q->version && !version_is(format_rules(q->member->type), version, q->version)))
         return;
     for (unsigned i = 0; i < q->held_count; i++)
@@ -160,7 +160,7 @@ static void on_block(const struct block *b, void *arg)
     struct written stem = package_stem(a, q->member->type, q->name);
 
     if (b->until_ms <= clock_wall_ms() || !block_applies(b, q->member->id, q->member->type) ||
-        q->req->explanation->count >= STEPS_MOST || block_check(a, b, NULL))
+        q->req->explanation->count >= STEPS_MAX || block_check(a, b, NULL))
         return;
     if (stem.name && strcmp(stem.name, b->key) == 0 &&
         !range_contains(package_rules(a, b->kind, b->key), b->versions, stem.versions))
@@ -182,7 +182,7 @@ static void package_explain(struct inquiry *q, const char *key)
     struct advisory_rule rule = advisory_rule_read(q->member->id, q->member->type,
                                                    json_get_nested(q->member->config, "repo.advisories"));
     struct advisory_refusals refusals = advisory_refusals_of(r, a, &rule, key);
-    for (unsigned i = 0; i < refusals.count && i < STEPS_MOST; i++) {
+    for (unsigned i = 0; i < refusals.count && i < STEPS_MAX; i++) {
         const struct advisory_refusal *f = &refusals.items[i];
         explain(q->req, "policy", q->member->name, EXPLAIN_REFUSED,
                 "the rule for advisories holds back the versions %s%s%s: %s", f->versions,

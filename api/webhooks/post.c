@@ -13,7 +13,7 @@
 
 #define SECRET_PREFIX "whsec_"
 enum { KEY_LEAST = 24, KEY_BYTES = 32, KEY_MOST = 64 };
-enum { ANSWER_MS = 20000, PROBE_MS = 3000, ANSWER_MOST = 64 * 1024, PAUSE_MOST_MS = 3600 * 1000 };
+enum { ANSWER_MS = 20000, PROBE_MS = 3000, ANSWER_MAX = 64 * 1024, PAUSE_MAX_MS = 3600 * 1000 };
 
 /* --- secrets and signatures --- */
 
@@ -61,7 +61,7 @@ static bool on_data(struct client_request *r, const void *data, size_t size)
 
     for (size_t i = 0; i < size && p->received + i < sizeof p->reason - 1; i++)
         p->reason[p->received + i] = (char)(bytes[i] >= ' ' && bytes[i] <= '~' ? bytes[i] : ' ');
-    if ((p->received += size) > ANSWER_MOST)
+    if ((p->received += size) > ANSWER_MAX)
         client_cancel(r);
     return true;
 }
@@ -97,7 +97,7 @@ static void on_done(struct client_request *r)
 
     p->status = r->status;
     if (r->status) {
-        p->wait_ms = client_pause_ms(r, PAUSE_MOST_MS);
+        p->wait_ms = client_pause_ms(r, PAUSE_MAX_MS);
         if (r->status < 200 || r->status > 299)
             refusal_note(p);
     } else if (r->err) {

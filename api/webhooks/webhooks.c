@@ -17,7 +17,7 @@
 #include "pantera/registry/task.h"
 
 #define OVERLAP_MS (24LL * 3600 * 1000)
-#define OVERLAP_MOST_MS (30 * OVERLAP_MS)
+#define OVERLAP_MAX_MS (30 * OVERLAP_MS)
 enum { DELIVERIES_SHOWN = 200 };
 
 /* The webhook that the path names. NULL: the 404 has been sent. */
@@ -176,7 +176,7 @@ void webhooks_secret_post(struct http_request *req)
     struct why why;
 
     if (overlap &&
-        typed_duration_check("overlap", json_string_value(overlap), 0, OVERLAP_MOST_MS, &overlap_ms, &why)) {
+        typed_duration_check("overlap", json_string_value(overlap), 0, OVERLAP_MAX_MS, &overlap_ms, &why)) {
         reply_fail(req, ERR_BAD_REQUEST, &why);
     } else {
         char *secret = req->context = webhook_secret_new(&req->arena);

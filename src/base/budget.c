@@ -10,7 +10,7 @@
 #include "pantera/base/limits.h"
 
 #define MEMORY_BASE MIB(64)
-#define MEMORY_MOST MIB(768)
+#define MEMORY_MAX MIB(768)
 enum { MEMORY_PER_BYTE = 32, TIME_BASE_US = 500000, TIME_PER_FILE_US = 30000000, BYTES_PER_US = 2 };
 
 /* Sanitizers make our code about ten times slower. */
@@ -51,7 +51,7 @@ void budget_add_unpacked(size_t bytes)
 
 void budget_add_input(size_t bytes)
 {
-    size_t room = MEMORY_MOST - budget.memory_allowed;
+    size_t room = MEMORY_MAX - budget.memory_allowed;
 
     budget.memory_allowed += bytes < room / MEMORY_PER_BYTE ? bytes * MEMORY_PER_BYTE : room;
     budget_add_unpacked(bytes);

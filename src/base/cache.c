@@ -12,7 +12,7 @@
 #include "pantera/base/resources.h"
 
 #define USUAL_BUDGET MIB(120)
-enum { FIRST_SLOTS = 64, SECOND_CHANCES_MOST = 64, LINE_BYTES = 64, LINES_MOST = 12 };
+enum { FIRST_SLOTS = 64, SECOND_CHANCES_MAX = 64, LINE_BYTES = 64, LINES_MAX = 12 };
 enum { ENTRY_OVERHEAD = 48 }; /* of malloc, and of two slots */
 
 struct cache_slot {
@@ -235,7 +235,7 @@ void cache_remove(struct cache *c, struct cache_entry *e)
  * order. */
 static void oldest_evict(struct cache *c, const struct cache_entry *spared)
 {
-    for (unsigned turns = 0; turns < SECOND_CHANCES_MOST || c->oldest == spared; turns++) {
+    for (unsigned turns = 0; turns < SECOND_CHANCES_MAX || c->oldest == spared; turns++) {
         struct cache_slot *slot = slot_find(c, &c->oldest->key);
         check(slot->entry != NULL);
         if (!slot->was_used && slot->entry != spared)
@@ -260,7 +260,7 @@ void cache_add(struct cache *c, struct cache_entry *e, size_t bytes)
     size_t lines = bytes / LINE_BYTES + 2;
     *slot_find(c, &e->key) = (struct cache_slot){ .entry = e,
                                                   .hash = e->key.hash,
-                                                  .lines = lines < LINES_MOST ? (uint8_t)lines : LINES_MOST };
+                                                  .lines = lines < LINES_MAX ? (uint8_t)lines : LINES_MAX };
     order_add(c, e);
     c->count++;
     bytes_add(c, (int64_t)e->bytes);

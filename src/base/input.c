@@ -19,7 +19,7 @@ static void window_show(struct input *in)
 void input_init(struct input *in, const char *data, int fd, size_t size)
 {
     *in = (struct input){ .data = data, .fd = fd, .size = size };
-    buf_init(&in->window, INPUT_WINDOW_MOST);
+    buf_init(&in->window, INPUT_WINDOW_MAX);
     (void)buf_puts(&in->window, "");
     window_show(in);
 }
@@ -75,7 +75,7 @@ bool input_more(struct input *in)
     in->err = in->filter ? read_filtered(in, wanted) : read_stored(in, wanted);
     if (buf_err(&in->window))
         in->err = fail(&in->why, ERR_TOO_BIG, "one entry of the index has more than %zu MiB",
-                       INPUT_WINDOW_MOST >> 21);
+                       INPUT_WINDOW_MAX >> 21);
     in->end_offset += in->window.length - unread;
     window_show(in);
     return !in->err && in->window.length > unread;

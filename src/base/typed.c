@@ -10,7 +10,7 @@
 
 #define SPACES " \t\r\n"
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-#define DURATION_MOST (1LL << 53) /* sums of times cannot overflow, and JavaScript reads them exactly */
+#define DURATION_MAX (1LL << 53) /* sums of times cannot overflow, and JavaScript reads them exactly */
 
 #define SECOND 1000LL
 #define MINUTE (60 * SECOND)
@@ -149,7 +149,7 @@ static enum typed duration_read(const char *text, struct duration *ret)
     for (at += ret->iso; at && *at;)
         if ((at = duration_add(ret, at)))
             at += strspn(at, ret->iso ? SPACES : SPACES ",");
-    if (!at || ret->ms > DURATION_MOST)
+    if (!at || ret->ms > DURATION_MAX)
         return TYPED_BAD;
     return ret->doubt ? TYPED_AMBIGUOUS : TYPED_GOOD;
 }

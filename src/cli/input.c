@@ -13,7 +13,7 @@
 #include "pantera/parse/charset.h"
 #include "src/cli/cli.h"
 
-enum { DAY = 24 * 3600 * 1000, DAYS_MOST = 36500 };
+enum { DAY = 24 * 3600 * 1000, DAYS_MAX = 36500 };
 
 bool cli_option_days(const struct cli *cli, json_int_t *ret_days)
 {
@@ -27,7 +27,7 @@ bool cli_option_days(const struct cli *cli, json_int_t *ret_days)
         *ret_days = strtoll(text, NULL, 10);
         return true;
     }
-    if (typed_duration_check("--days", text, DAY, (int64_t)DAYS_MOST * DAY, &ms, &why)) {
+    if (typed_duration_check("--days", text, DAY, (int64_t)DAYS_MAX * DAY, &ms, &why)) {
         cli_say("%s. A plain number means days, and 0 means for ever", why.text);
         return false;
     }

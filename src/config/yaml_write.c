@@ -6,7 +6,7 @@
 
 #include "pantera/config/yaml.h"
 
-enum { FLOW_ITEMS_MOST = 4 };
+enum { FLOW_ITEMS_MAX = 4 };
 
 /* Quotes every text that some reader of YAML, such as Helm, could take for another type. */
 static int text_add(yaml_document_t *yaml, const char *text)
@@ -37,7 +37,7 @@ static int node_add(yaml_document_t *yaml, json_t *value)
     }
     if (json_is_array(value)) {
         bool in_one_line =
-            json_is_string(json_array_get(value, 0)) && json_array_size(value) <= FLOW_ITEMS_MOST;
+            json_is_string(json_array_get(value, 0)) && json_array_size(value) <= FLOW_ITEMS_MAX;
         int list = yaml_document_add_sequence(
             yaml, NULL, in_one_line ? YAML_FLOW_SEQUENCE_STYLE : YAML_BLOCK_SEQUENCE_STYLE);
         json_array_foreach (value, i, child)

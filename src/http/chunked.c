@@ -7,7 +7,7 @@
  */
 #include "conn.h"
 
-enum { SIZE_DIGITS_MOST = 32 }; /* with leading zeros, which some clients write */
+enum { SIZE_DIGITS_MAX = 32 }; /* with leading zeros, which some clients write */
 
 enum state {
     SIZE_START, /* must be 0: parser_start clears the decoder */
@@ -69,7 +69,7 @@ static enum state size_step(struct chunked *body, unsigned char c)
         body->digit_count = 0;
     if (digit < 0)
         return body->digit_count ? after_item(c) : MALFORMED;
-    if (++body->digit_count > SIZE_DIGITS_MOST || body->left_bytes > INT64_MAX / 16)
+    if (++body->digit_count > SIZE_DIGITS_MAX || body->left_bytes > INT64_MAX / 16)
         return MALFORMED;
     body->left_bytes = body->left_bytes * 16 + (unsigned)digit;
     return SIZE;

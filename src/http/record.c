@@ -8,7 +8,7 @@
 #include "conn.h"
 #include "pantera/base/clock.h"
 
-enum { SECRET_LEAST = 16, ERROR_BODY_MOST = 8192 };
+enum { SECRET_MIN = 16, ERROR_BODY_MAX = 8192 };
 
 void record_wait(const struct http_request *req, enum wait_place place)
 {
@@ -45,9 +45,9 @@ static char *urls_strip(char *text)
 /* Looks only for the beginning of `secret`, because messages shorten what they quote. */
 static void secret_mask(char *text, const char *secret, size_t length)
 {
-    if (length < SECRET_LEAST)
+    if (length < SECRET_MIN)
         return;
-    for (char *at = text; (at = memmem(at, strlen(at), secret, SECRET_LEAST));)
+    for (char *at = text; (at = memmem(at, strlen(at), secret, SECRET_MIN));)
         for (size_t i = 0; i < length && *at == secret[i]; i++)
             *at++ = '*';
 }
@@ -114,7 +114,7 @@ void record_error_reply(struct http_request *req, const void *body, int64_t size
 
     if (req->record.reason)
         return;
-    json_t *answer = body && size <= ERROR_BODY_MOST ? json_loadb(body, (size_t)size, 0, NULL) : NULL;
+    json_t *answer = body && size <= ERROR_BODY_MAX ? json_loadb(body, (size_t)size, 0, NULL) : NULL;
     const json_t *first = json_array_get(json_object_get(answer, "errors"), 0);
     for (size_t i = 0; !message && i < sizeof keys / sizeof *keys; i++)
         message = json_string_value(json_object_get(first ? first : answer, keys[i]));

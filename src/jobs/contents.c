@@ -18,7 +18,7 @@
 #include "pantera/registry.h"
 #include "pantera/registry/stage.h"
 
-#define FILE_MOST MIB(256)
+#define FILE_MAX MIB(256)
 enum {
     ROWS_AT_ONCE = 500, /* in one operation */
     ROUND_FILES = 200,
@@ -161,7 +161,7 @@ static void file_open_next(void)
                                                      .repo = file->repo,
                                                      .path = file->path };
         registry_fd(current.worker, repo, contents_source(current.worker->reader, current.arena, file),
-                    (int64_t)FILE_MOST, on_file_open, NULL);
+                    (int64_t)FILE_MAX, on_file_open, NULL);
         return;
     }
     results_store(current.run);

@@ -136,8 +136,8 @@ static void result_store(struct rebuilding *b)
     const struct repo *repo = rebuilding_repo(b);
 
     if (repo)
-        registry_mend(b->worker, repo, &r->lost, data, b->result.length,
-                      suite_kind_of(repo) ? releases_package(&r->arena, r->lost.path) : NULL, on_stored, b);
+        registry_repair(b->worker, repo, &r->lost, data, b->result.length,
+                        suite_kind_of(repo) ? releases_package(&r->arena, r->lost.path) : NULL, on_stored, b);
 }
 
 /* --- NOTE: it is stored first, so that no index changes without a report --- */

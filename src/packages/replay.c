@@ -13,7 +13,7 @@
 #include "src/packages/publish/publication.h"
 #include "src/packages/rebuilding.h"
 
-enum { NAMED_MOST = 5 }; /* files that the report names; it counts the others */
+enum { NAMED_MAX = 5 }; /* files that the report names; it counts the others */
 
 struct replay {
     struct rebuilding *rebuilding;
@@ -117,7 +117,7 @@ static void upload_end(struct replay *y, enum err e, const struct why *why)
         free(y);
         return;
     }
-    if (e && ++b->left_out <= NAMED_MOST)
+    if (e && ++b->left_out <= NAMED_MAX)
         rebuild_note(&b->rebuild, "'%s' is left out: %s", y->upload->file->path,
                      e == ERR_DIGEST_MISMATCH ? "its content is lost too, so upload it again"
                                               : why_text(why, e));
@@ -182,8 +182,8 @@ static void replay_next(struct replay *y)
     free(y);
     if (!repo)
         return;
-    if (b->left_out > NAMED_MOST)
-        rebuild_note(&b->rebuild, "%u more files are left out", b->left_out - NAMED_MOST);
+    if (b->left_out > NAMED_MAX)
+        rebuild_note(&b->rebuild, "%u more files are left out", b->left_out - NAMED_MAX);
     rebuilding_replayed(b);
 }
 

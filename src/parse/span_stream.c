@@ -8,7 +8,7 @@ struct span_stream span_stream_of(struct input *in)
 {
     struct span_stream s = { .in = in };
 
-    buf_init(&s.key, INPUT_WINDOW_MOST);
+    buf_init(&s.key, INPUT_WINDOW_MAX);
     return s;
 }
 

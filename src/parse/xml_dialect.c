@@ -11,7 +11,7 @@
 
 #define BLANKS " \t\r\n"
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
-enum { DECLARATION_MOST = 1024, ENTITY_MOST = 40, ENTITY_TEXT_MOST = 128 };
+enum { DECLARATION_MAX = 1024, ENTITY_MAX = 40, ENTITY_TEXT_MAX = 128 };
 
 static bool begins(const char *text, const char *start)
 {
@@ -27,7 +27,7 @@ static enum charset charset_of(struct arena *a, const char *data, size_t size)
 
     if (detected != CHARSET_UTF8 || typed_mark(data, size))
         return detected;
-    const char *head = arena_strndup(a, data, size < DECLARATION_MOST ? size : DECLARATION_MOST);
+    const char *head = arena_strndup(a, data, size < DECLARATION_MAX ? size : DECLARATION_MAX);
     head += strspn(head, BLANKS);
     const char *name = strstr(head, "encoding");
     if (!begins(head, "<?xml") || !name || name > head + strcspn(head, ">"))
@@ -77,12 +77,12 @@ static const char *entity_translate(const char *at, struct strbuf *out)
     size_t length = 1 + strspn(at + 1, NAME_CHARACTERS);
     struct buf plain, escaped;
 
-    if (length > ENTITY_MOST || at[length] != ';') {
+    if (length > ENTITY_MAX || at[length] != ';') {
         strbuf_add(out, at, length);
         return at + length;
     }
-    buf_init(&plain, ENTITY_TEXT_MOST);
-    buf_init(&escaped, ENTITY_TEXT_MOST);
+    buf_init(&plain, ENTITY_TEXT_MAX);
+    buf_init(&escaped, ENTITY_TEXT_MAX);
     entity_add(&plain, at, ++length);
     if (plain.length && strncmp(plain.data, at, length) != 0)
         xml_puts(&escaped, plain.data);

@@ -18,9 +18,9 @@
 
 #define MEMORY_USUAL MIB(1536)
 #define MEMORY_LARGE MIB(3072)
-enum { DESCRIPTORS_MOST = 4096, INSTRUCTIONS_MOST = 512 };
+enum { DESCRIPTORS_MAX = 4096, INSTRUCTIONS_MAX = 512 };
 
-static struct sock_filter instructions[INSTRUCTIONS_MOST];
+static struct sock_filter instructions[INSTRUCTIONS_MAX];
 static struct sock_fprog filter = { .filter = instructions };
 
 /* libseccomp leaves out the calls that an architecture lacks. */
@@ -103,7 +103,7 @@ bool confine_prepare(void)
     if (fd >= 0)
         close(fd);
     filter.len = (unsigned short)(size / (ssize_t)sizeof *instructions);
-    return size > 0 && filter.len < INSTRUCTIONS_MOST;
+    return size > 0 && filter.len < INSTRUCTIONS_MAX;
 }
 
 static bool limit(unsigned resource, rlim_t most)
@@ -125,7 +125,7 @@ bool confine(bool large, uint64_t memory_bytes)
         return false;
     /* Sanitizers reserve terabytes of addresses. pool.c gives them a limit of their own. */
     return (SANITIZED || limit(RLIMIT_AS, large ? MEMORY_LARGE : MEMORY_USUAL)) && limit(RLIMIT_CORE, 0) &&
-           limit(RLIMIT_FSIZE, SPOOL_MOST) && limit(RLIMIT_NOFILE, DESCRIPTORS_MOST) &&
+           limit(RLIMIT_FSIZE, SPOOL_MOST) && limit(RLIMIT_NOFILE, DESCRIPTORS_MAX) &&
            limit(RLIMIT_NPROC, 0) && !sigaction(SIGSYS, &on_trap, NULL) &&
            !prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) &&
            (!filter.len || !prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter, 0, 0));

@@ -10,7 +10,7 @@
 #include "pantera/base/clock.h"
 #include "src/sandbox/internal.h"
 
-enum { TICK_MS = 50, LEAST_MS = 1000 };
+enum { TICK_MS = 50, MIN_MS = 1000 };
 
 static struct parcel parcel = { .socket = STDIN_FILENO };
 static volatile sig_atomic_t running, follows_budget, used_ms, allowed_ms;
@@ -61,7 +61,7 @@ static enum err job_run(const struct job_head *head, void *call, struct why *why
     clock_wall_follow(head->wall_ms);
     used_ms = 0;
     follows_budget = !head->cpu_ms;
-    allowed_ms = follows_budget ? LEAST_MS : (sig_atomic_t)head->cpu_ms;
+    allowed_ms = follows_budget ? MIN_MS : (sig_atomic_t)head->cpu_ms;
     running = true;
     fault_commit(head->fault);
     enum err e = head->job->run(call, why);

@@ -5,8 +5,8 @@
 #include "pantera/base/json.h"
 #include "src/sandbox/internal.h"
 
-enum { DEPTH_MOST = 2100 }; /* jansson reads 2048 levels, and formats wrap values in a few more */
-enum { VALUE_BYTES = 64 };  /* about the memory of one value, without its text */
+enum { DEPTH_MAX = 2100 }; /* jansson reads 2048 levels, and formats wrap values in a few more */
+enum { VALUE_BYTES = 64 }; /* about the memory of one value, without its text */
 
 static void text_send(struct parcel *p, const char *text, size_t size)
 {
@@ -68,7 +68,7 @@ static json_t *value_receive(struct parcel *p, unsigned depth)
     size_t size = 0;
 
     PARCEL_NUMBER(p, type);
-    if (depth > DEPTH_MOST || !parcel_spend(p, VALUE_BYTES))
+    if (depth > DEPTH_MAX || !parcel_spend(p, VALUE_BYTES))
         return NULL;
     switch (type) {
     case JSON_OBJECT: return members_receive(p, json_object(), depth);

@@ -20,12 +20,12 @@
 #include "pantera/base/resources.h"
 #include "src/sandbox/internal.h"
 
-enum { IDLE_MOST = 8, IDLE_MS = 20000, STARTER_PATIENCE_MS = 60000, NOTES_BYTES = 8192 };
+enum { IDLE_MAX = 8, IDLE_MS = 20000, STARTER_PATIENCE_MS = 60000, NOTES_BYTES = 8192 };
 
 static pthread_mutex_t starter_lock = PTHREAD_MUTEX_INITIALIZER, idle_lock = PTHREAD_MUTEX_INITIALIZER;
 static pid_t starter_pid; /* 0: it does not run */
 static struct parcel starter = { .in_server = true };
-static struct helper *idle[IDLE_MOST]; /* the longest idle first */
+static struct helper *idle[IDLE_MAX]; /* the longest idle first */
 static unsigned idle_count;
 static _Atomic uint64_t helper_count, started_count, peak_bytes;
 
@@ -278,7 +278,7 @@ void helper_return(struct helper *h)
     h->used = true;
     h->idle_since_ms = clock_mono_ms();
     pthread_mutex_lock(&idle_lock);
-    struct helper *surplus = idle_count == IDLE_MOST ? idle_remove(0) : NULL;
+    struct helper *surplus = idle_count == IDLE_MAX ? idle_remove(0) : NULL;
     idle[idle_count++] = h;
     pthread_mutex_unlock(&idle_lock);
     if (surplus)

@@ -13,7 +13,7 @@
 /* A job with more input gets a helper of its own, whose end returns all its memory to the system. */
 #define LARGE_FROM MIB(4)
 /* A helper watches its own processor time. This limit is for one that has been taken over. */
-enum { WALL_MS_MOST = 5 * 60 * 1000, QUESTIONS_MOST = 256 };
+enum { WALL_MS_MAX = 5 * 60 * 1000, QUESTIONS_MAX = 256 };
 
 static bool enabled, filtered; /* set before the threads start */
 static _Atomic uint64_t job_count;
@@ -34,7 +34,7 @@ static void questions_serve(struct parcel *p, const struct sandbox_job *job, voi
         PARCEL_BELOW(p, message, HELPER_MESSAGES);
         if (message == HELPER_DONE)
             return;
-        parcel_require(p, job->serve && count < QUESTIONS_MOST);
+        parcel_require(p, job->serve && count < QUESTIONS_MAX);
         if (!p->state && job->serve)
             job->serve(p, call);
     }
@@ -115,7 +115,7 @@ enum err sandbox_run(const struct sandbox_job *job, void *call, const struct san
         return ERR_UNAVAILABLE;
     struct job_head head = { .job = job, .cpu_ms = o->cpu_ms, .fault = fault_choose(job, o->repo) };
     job_count++;
-    parcel_begin(&h->parcel, o->arena, job->result_most, WALL_MS_MOST);
+    parcel_begin(&h->parcel, o->arena, job->result_most, WALL_MS_MAX);
     e = exchange(&h->parcel, &head, call, why);
     enum parcel_state state = h->parcel.state;
     if (state)

@@ -14,8 +14,8 @@
 #include "private.h"
 
 enum {
-    LIFE_LEAST_MS = 1000,
-    LIFE_MOST_MS = 12 * 3600 * 1000,
+    LIFE_MIN_MS = 1000,
+    LIFE_MAX_MS = 12 * 3600 * 1000,
     RETRY_MS = 2000,         /* after a failure of AWS */
     DISTRUST_MS = 60 * 1000, /* a registry's refusals replace the token at most so often */
     ANSWER_MS = 10000,
@@ -210,10 +210,10 @@ static bool token_keep(struct aws_login *login, const json_t *answer)
 
     if (!*token || !header_text(token))
         return false;
-    if (!json_is_number(expiry) || life_ms > LIFE_MOST_MS)
-        life_ms = LIFE_MOST_MS;
-    if (life_ms < LIFE_LEAST_MS)
-        life_ms = LIFE_LEAST_MS;
+    if (!json_is_number(expiry) || life_ms > LIFE_MAX_MS)
+        life_ms = LIFE_MAX_MS;
+    if (life_ms < LIFE_MIN_MS)
+        life_ms = LIFE_MIN_MS;
     free(login->token);
     login->token = strdup(token);
     check(login->token != NULL);
@@ -269,8 +269,8 @@ static const char *endpoint_of(struct arena *a, const struct aws_registry *regis
 static const char *const *headers_sign(struct arena *a, struct sigv4_request request, const char *body,
                                        const struct sigv4_keys *keys)
 {
-    enum { HEADERS_MOST = 7 };
-    const char **headers = arena_alloc(a, (HEADERS_MOST + 1) * sizeof *headers), **next = headers;
+    enum { HEADERS_MAX = 7 };
+    const char **headers = arena_alloc(a, (HEADERS_MAX + 1) * sizeof *headers), **next = headers;
     unsigned char digest[32];
     char hash[65], date[17];
 

@@ -16,13 +16,13 @@
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
 
-enum { GROUP_MOST = 32 }; /* a full group starts at once, on another thread of the pool */
+enum { GROUP_MAX = 32 }; /* a full group starts at once, on another thread of the pool */
 
 struct sync_group {
     struct work work;
     struct fs_store *store;
     unsigned count;
-    struct fs_sync *files[GROUP_MOST];
+    struct fs_sync *files[GROUP_MAX];
 };
 
 /* --- on the pool --- */
@@ -138,7 +138,7 @@ static void on_group_ran(struct work *work);
 static void start_if_due(struct fs_store *s)
 {
     struct sync_group *g = s->next_group;
-    if (!g || (s->running_groups && g->count < GROUP_MOST))
+    if (!g || (s->running_groups && g->count < GROUP_MAX))
         return;
     s->next_group = NULL;
     s->running_groups++;

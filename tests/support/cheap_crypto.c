@@ -16,14 +16,14 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { PREPARED_KEYS = 32, LEAST_MEMORY_KIB = 8 };
+enum { PREPARED_KEYS = 32, MIN_MEMORY_KIB = 8 };
 
 /* A hash names its own costs, so argon2id_verify is cheap for it too, with or without this library. */
 int argon2id_hash_encoded(const uint32_t t_cost, const uint32_t m_cost, const uint32_t parallelism,
                           const void *pwd, const size_t pwdlen, const void *salt, const size_t saltlen,
                           const size_t hashlen, char *encoded, const size_t encodedlen)
 {
-    return argon2_hash(1, LEAST_MEMORY_KIB, 1, pwd, pwdlen, salt, saltlen, NULL, hashlen, encoded, encodedlen,
+    return argon2_hash(1, MIN_MEMORY_KIB, 1, pwd, pwdlen, salt, saltlen, NULL, hashlen, encoded, encodedlen,
                        Argon2_id, ARGON2_VERSION_NUMBER);
 }
 

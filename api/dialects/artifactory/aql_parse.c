@@ -9,7 +9,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 
-enum { DEPTH_MOST = 32 };
+enum { DEPTH_MAX = 32 };
 #define DEFAULT_FIELDS ((1u << AQL_DEPTH) - 1) /* those before `depth` */
 #define ALL_FIELDS ((1u << AQL_FIELD_COUNT) - 1)
 #define DAY_MS (24LL * 3600 * 1000)
@@ -271,8 +271,8 @@ static void condition_read(struct parser *p, struct aql_node *parent, const char
 /* The members of an object become children of `parent`. So in "$or" they are alternatives. */
 static void object_read(struct parser *p, struct aql_node *parent, unsigned depth)
 {
-    if (depth > DEPTH_MOST)
-        refuse(p, "$and and $or are nested more than %d deep", DEPTH_MOST);
+    if (depth > DEPTH_MAX)
+        refuse(p, "$and and $or are nested more than %d deep", DEPTH_MAX);
     expect(p, "{");
     for (bool is_first = true; more(p, "}", &is_first);) {
         const char *key = string_read(p);

@@ -20,7 +20,7 @@
 #include "pantera/registry/stage.h"
 #include "pantera/registry/task.h"
 
-enum { PLACES_MOST = 64 }; /* files with the same bytes, among which one is looked for */
+enum { PLACES_MAX = 64 }; /* files with the same bytes, among which one is looked for */
 
 struct deploy {
     struct http_request *req;
@@ -161,14 +161,14 @@ static void on_imported(struct http_request *req, enum err e, const struct why *
     struct deploy *d = req->context;
     struct registry *registry = worker_of(req)->registry;
     const struct repo *repo = repo_ref_get(registry, &d->repo);
-    struct registry_place places[PLACES_MOST];
+    struct registry_place places[PLACES_MAX];
 
     if (e) {
         reply_fail(req, e, why);
         return;
     }
     unsigned count =
-        repo ? registry_places(registry, &req->arena, repo, &result->digests, PLACES_MOST, places) : 0;
+        repo ? registry_places(registry, &req->arena, repo, &result->digests, PLACES_MAX, places) : 0;
     for (unsigned i = 0; i < count; i++)
         if (strcmp(places[i].repo, repo->name) == 0)
             d->path = places[i].path;
@@ -279,13 +279,13 @@ static void link_upload(struct deploy *d)
     struct http_request *req = d->req;
     struct worker *w = worker_of(req);
     const struct repo *to = upload_repo(req, d->asked_repo);
-    struct registry_place places[PLACES_MOST];
+    struct registry_place places[PLACES_MAX];
     struct digest_values digests;
 
     if (!to || !reach_admits(req, d->path, NULL, reply_fail))
         return;
     unsigned count = digest_read(req, &digests)
-                         ? registry_places(w->registry, &req->arena, to, &digests, PLACES_MOST, places)
+                         ? registry_places(w->registry, &req->arena, to, &digests, PLACES_MAX, places)
                          : 0;
     for (unsigned i = 0; i < count; i++) {
         const struct repo *from = registry_repo(w->registry, places[i].repo);

@@ -6,7 +6,7 @@ import {t, when} from '../../texts.js';
 /** @typedef {import('../home/attention.js').Problem} Problem */
 
 const MATCHES_READ = 100;
-const LINES_MOST = 5;
+const LINES_MAX = 5;
 const VERSIONS_LISTED = 20;  // a match names no more
 
 /** @param {Json} match */
@@ -48,7 +48,7 @@ export async function recentMatches() {
     const cause = match.advisory ?? match.block;
     causes.set(cause, [...causes.get(cause) ?? [], match]);
   }
-  const shown = [...causes.values()].slice(0, LINES_MOST);
+  const shown = [...causes.values()].slice(0, LINES_MAX);
   const lines = shown.map(causeLine);
   const n = total - shown.flat().length;
   if (n)

@@ -3,7 +3,7 @@
  * What:    the unread bytes of the window are `at` to `end`. The reader may change them, and moves `at` over
  *          those that it has used. There is always a NUL at `end`.
  * Errors:  the first one stays in `err`, and the input then behaves as if it had ended. So check
- *          input_end once. TOO_BIG: the window would pass INPUT_WINDOW_MOST, or the budget is spent.
+ *          input_end once. TOO_BIG: the window would pass INPUT_WINDOW_MAX, or the budget is spent.
  * Threads: reading a descriptor blocks, so do that on a pool thread. The descriptor's offset is not used.
  *
  *     struct input in;
@@ -18,7 +18,7 @@
 #include "pantera/base/digest.h"
 #include "pantera/base/limits.h"
 
-#define INPUT_WINDOW_MOST MIB(128)
+#define INPUT_WINDOW_MAX MIB(128)
 
 struct input;
 /* Turns the stored bytes into the text (pantera/archive/stream.h). */

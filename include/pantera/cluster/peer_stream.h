@@ -11,7 +11,7 @@
 #include "pantera/base/buf.h"
 #include "pantera/cluster.h"
 
-enum { PEER_MESSAGE_MOST = 1 << 20 };
+enum { PEER_MESSAGE_MAX = 1 << 20 };
 
 struct peer_stream;
 

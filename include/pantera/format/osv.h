@@ -16,8 +16,8 @@
 
 enum {
     OSV_FILE_MOST = 16 << 20,
-    OSV_RECORD_MOST = 900 << 10, /* without its prose */
-    OSV_BATCH_BYTES = 32 << 10,  /* other writes wait while the leader stores a batch */
+    OSV_RECORD_MAX = 900 << 10, /* without its prose */
+    OSV_BATCH_BYTES = 32 << 10, /* other writes wait while the leader stores a batch */
 };
 
 struct osv_reading {

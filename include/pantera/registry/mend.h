@@ -48,8 +48,8 @@ void stored_files_each(struct worker *w, int64_t repo_id, const char *path,
  * the row does not change at all. `data` NULL deletes the row. `queue`: as for commit_queue, or NULL. Works
  * in read-only and full repositories. PRECONDITION: the row has other bytes by now. Copies `data`; borrows
  * `lost` and `queue` until `done`. */
-void registry_mend(struct worker *w, const struct repo *repo, const struct stored_file *lost,
-                   const char *data, size_t size, const char *queue, commit_cb *done, void *arg);
+void registry_repair(struct worker *w, const struct repo *repo, const struct stored_file *lost,
+                     const char *data, size_t size, const char *queue, commit_cb *done, void *arg);
 
 /* As commit_queue, for each package that has a document at `before`PACKAGE`after`. */
 void commit_queue_all(struct commit *c, const char *before, const char *after);

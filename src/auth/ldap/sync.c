@@ -23,7 +23,7 @@ enum {
     RETRY_MAX_MS = 30000, /* the longest back-off after a pass that could not compare at all */
     FEW = 5,
     UPDATES_PER_TURN = 50,
-    UNANSWERED_MOST = 20,
+    UNANSWERED_MAX = 20,
     REPORT_AFTER_FAILURES = 2
 };
 
@@ -278,7 +278,7 @@ static void batch_run(struct work *work)
     arena_init(&scratch);
     p->is_stuck = false;
     p->err = directory_visit(&c, talk, p, &p->why);
-    if (p->err && p->is_stuck && p->unanswered++ < UNANSWERED_MOST) {
+    if (p->err && p->is_stuck && p->unanswered++ < UNANSWERED_MAX) {
         problem_note(p, "the search for '%s' gets no answer: %s", p->links[p->looked++].user, p->why.text);
         p->err = OK;
     }

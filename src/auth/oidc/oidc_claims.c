@@ -8,7 +8,7 @@
 #include "pantera/base/text.h"
 #include "src/auth/oidc/oidc.h"
 
-enum { EMAIL_BYTES_MOST = 320 };
+enum { EMAIL_BYTES_MAX = 320 };
 
 /* A dot in `path` is part of a member's name ("https://example.org/groups") or leads into a nested object
  * ("realm_access.roles"). The whole name is tried first. A null counts as absent (§5.3.2). */
@@ -119,7 +119,7 @@ struct sso_identity claims_identity(struct arena *a, const struct provider *p,
         .issuer = p->issuer,
         .subject = subject,
         .name = text_lower(a, name ? name : subject),
-        .email = email && !unverified && strlen(email) <= EMAIL_BYTES_MOST ? email : NULL,
+        .email = email && !unverified && strlen(email) <= EMAIL_BYTES_MAX ? email : NULL,
         .groups = groups_read(a, p, claims),
         .name_unverified = unverified && name_needs_proof(p, claims),
     };

@@ -37,7 +37,7 @@ struct issuer {
     struct client *client;
     struct client_request call;
     struct buf answer;
-    char discovery_url[ISSUER_MOST + 64];
+    char discovery_url[ISSUER_MAX + 64];
     char *keys_url; /* NULL: the first of the two requests runs */
 };
 

@@ -14,7 +14,7 @@
 #include "pantera/worker.h"
 #include "src/auth/trust/trust.h"
 
-enum { LIFETIME_LEAST_MS = 60 * 1000, LIFETIME_MOST_MS = 12 * 3600 * 1000, TEXTS_MOST = 64, TEXT_MOST = 500 };
+enum { LIFETIME_MIN_MS = 60 * 1000, LIFETIME_MAX_MS = 12 * 3600 * 1000, TEXTS_MAX = 64, TEXT_MAX = 500 };
 
 struct reading {
     struct http_request *req;
@@ -34,11 +34,11 @@ static json_t *texts_of(struct arena *a, const json_t *value)
         json_t *one =
             json_in(a, json_pack("{s:O?}", "value", json_is_array(value) ? json_array_get(value, i) : value));
         const char *text = typed_trim(a, claim_text(a, one, "value"));
-        if (!text || !*text || strlen(text) > TEXT_MOST)
+        if (!text || !*text || strlen(text) > TEXT_MAX)
             return NULL;
         json_array_append_new(texts, json_string(text));
     }
-    return count && count <= TEXTS_MOST ? json_incref(texts) : NULL;
+    return count && count <= TEXTS_MAX ? json_incref(texts) : NULL;
 }
 
 static enum err keys_read(const struct reading *r)
@@ -75,7 +75,7 @@ static enum err issuer_read(const struct reading *r)
         issuer[n - 1] = '\0';
     json_object_set_new(r->config, "issuer", json_string(issuer));
     json_object_set_new(r->config, "audience", audience);
-    if (!*issuer || strlen(issuer) > ISSUER_MOST || strpbrk(issuer, "?# ") ||
+    if (!*issuer || strlen(issuer) > ISSUER_MAX || strpbrk(issuer, "?# ") ||
         (!json_object_get(r->config, "keys") && !issuer_address_good(r->arena, issuer)))
         return fail_input(r->why, "issuer",
                           "'issuer' must be the claim iss of the platform's tokens: an https address");
@@ -94,9 +94,9 @@ static enum err claims_copy(const struct reading *r, const json_t *given, const 
 
     json_object_foreach ((json_t *)given, key, value) {
         const char *name = arena_printf(r->arena, "%s%s%s", above, *above ? "." : "", key);
-        if (strlen(name) > TEXT_MOST || json_object_size(to) >= TEXTS_MOST)
-            return fail_input(r->why, "claims", "'claims' may have %d names of %d bytes", TEXTS_MOST,
-                              TEXT_MOST);
+        if (strlen(name) > TEXT_MAX || json_object_size(to) >= TEXTS_MAX)
+            return fail_input(r->why, "claims", "'claims' may have %d names of %d bytes", TEXTS_MAX,
+                              TEXT_MAX);
         if (json_object_size(value) && claims_copy(r, value, name, to))
             return ERR_BAD_REQUEST;
         if (!json_object_size(value) && json_object_set_new(to, name, texts_of(r->arena, value)) != 0)
@@ -201,8 +201,8 @@ static enum err lifetime_read(const struct reading *r)
     const json_t *given = json_object_get(r->body, "lifetime");
     char text[TYPED_DURATION_ROOM];
     int64_t ms = 0;
-    enum err e = typed_duration_check("lifetime", given ? json_string_value(given) : "15m", LIFETIME_LEAST_MS,
-                                      LIFETIME_MOST_MS, &ms, r->why);
+    enum err e = typed_duration_check("lifetime", given ? json_string_value(given) : "15m", LIFETIME_MIN_MS,
+                                      LIFETIME_MAX_MS, &ms, r->why);
 
     json_object_set_new(r->config, "lifetime", json_string(typed_duration_text(ms, text)));
     return e;

@@ -41,7 +41,7 @@ enum owner_named conditions_owner(const json_t *conditions);
 json_t *claims_origin(struct arena *a, const json_t *claims);
 
 /* --- issuer.c --- */
-enum { ISSUER_MOST = 500 }; /* bytes */
+enum { ISSUER_MAX = 500 }; /* bytes */
 /* The keys that this worker has, or NULL; valid until control returns to the loop. *ret_may_fetch: it has not
  * asked the issuer just now. *ret_old: the keys should be fetched again before they are used. */
 const struct jwks *issuer_keys(struct auth *a, const char *issuer, bool *ret_may_fetch, bool *ret_old);

@@ -9,7 +9,7 @@
 #include "pantera/meta/repositories/format.h"
 #include "src/cli/config/config.h"
 
-enum { WAIT_PAUSE_MS = 1000, WAIT_MOST_MS = 24 * 3600 * 1000 };
+enum { WAIT_PAUSE_MS = 1000, WAIT_MAX_MS = 24 * 3600 * 1000 };
 
 static const struct {
     const char *planned, *done;
@@ -223,7 +223,7 @@ static int sign_in_waiting(struct cli *cli)
     int64_t wait_ms = 0;
     struct why why;
 
-    if (wait && typed_duration_check("--wait", wait, 0, WAIT_MOST_MS, &wait_ms, &why) != OK) {
+    if (wait && typed_duration_check("--wait", wait, 0, WAIT_MAX_MS, &wait_ms, &why) != OK) {
         cli_say("%s", why.text);
         return CLI_USAGE;
     }

@@ -135,7 +135,7 @@ static void verdict_take(struct config_run *run, struct config_item *o, const js
         receiver_check(run, o);
 }
 
-static struct config_items plan_judge(struct config_run *run, struct config_items objects)
+static struct config_items plan_evaluate(struct config_run *run, struct config_items objects)
 {
     struct config_items sent = { 0 }, accepted = { 0 };
     json_t *steps = json_in(run->arena, json_array()), *position;
@@ -170,7 +170,7 @@ static struct config_items plan_judge(struct config_run *run, struct config_item
 struct config_items config_judge(struct config_run *run, struct config_items objects)
 {
     if (run->judge == CONFIG_PLAN || run->judge == CONFIG_PREVIEW)
-        return plan_judge(run, objects);
+        return plan_evaluate(run, objects);
     for (size_t i = 0; i < objects.count; i++) {
         struct config_item *o = objects.items[i];
         if (o->verdict.status != 200 && !o->is_given_up)

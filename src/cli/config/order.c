@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Which objects name which others, and the order of changes that follows from it. */
+/* Sorts the changes of a configuration by their dependencies: a storage comes before its repository, and a
+ * member before its group. The objects that an object refers to are its targets. */
 #include <string.h>
 
 #include "pantera/base/strbuf.h"
@@ -39,7 +40,8 @@ static void targets_collect(struct config_run *run, struct target_list *list, co
     }
 }
 
-/* Listing the own storages takes a request for each repository, so that waits until a name is not global. */
+/* The storage of the repository `o`, if it belongs to that repository alone; or NULL. Listing such storages
+ * takes a request for each repository, so it is done only if no global storage has the name. */
 struct config_item *config_own_storage(struct config_run *run, const struct config_item *o,
                                        const json_t *value)
 {
@@ -76,7 +78,7 @@ struct config_target *config_targets(struct config_run *run, const struct config
 struct ordering {
     struct config_run *run;
     bool deleting;
-    struct config_items trail, result; /* trail: the objects that wait for the present one */
+    struct config_items trail, result; /* trail: the path of the depth-first search, which reveals cycles */
 };
 
 static bool cycle_report(struct ordering *order, struct config_item *o)
@@ -132,7 +134,7 @@ static struct config_items objects_order(struct config_run *run, bool deleting)
     return order.result;
 }
 
-/* Deletions come last and backwards, when nothing names their objects any more. */
+/* Deletions come last and in reverse order, so that nothing refers to an object when it is deleted. */
 void config_order(struct config_run *run)
 {
     run->steps = objects_order(run, false);

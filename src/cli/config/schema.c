@@ -6,7 +6,7 @@
 #include "pantera/base/typed.h"
 #include "src/cli/config/config.h"
 
-enum { SCHEMA_DEPTH_MOST = 24 };
+enum { SCHEMA_DEPTH_MAX = 24 };
 
 bool config_schema_allows(const json_t *schema, const char *type)
 {
@@ -33,7 +33,7 @@ static void parts_merge(struct config_run *run, json_t *merged, const json_t *sc
     const json_t *part;
     size_t i;
 
-    if (depth > SCHEMA_DEPTH_MOST)
+    if (depth > SCHEMA_DEPTH_MAX)
         return;
     if (json_object_get(schema, "$ref"))
         parts_merge(run, merged, openapi_at(run, json_get_text(schema, "$ref")), depth + 1);

@@ -11,7 +11,7 @@
 
 #define FILE_PREFIX "file:"
 #define VARIABLE_BYTES "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_"
-enum { SECRET_PART_LEAST = 8 };
+enum { SECRET_PART_MIN = 8 };
 
 bool config_is_secret(const struct config_item *o, const char *key)
 {
@@ -99,7 +99,7 @@ static size_t secret_length(const json_t *secrets, const char *text)
             size_t n = 0;
             while (part[n] && tolower((unsigned char)part[n]) == tolower((unsigned char)text[n]))
                 n++;
-            if (n > longest && (n >= SECRET_PART_LEAST || n == json_string_length(secret)))
+            if (n > longest && (n >= SECRET_PART_MIN || n == json_string_length(secret)))
                 longest = n;
         }
     return longest;

@@ -13,7 +13,7 @@
     "Accept: application/vnd.oci.image.index.v1+json, application/vnd.oci.image.manifest.v1+json, "          \
     "application/vnd.docker.distribution.manifest.list.v2+json, "                                            \
     "application/vnd.docker.distribution.manifest.v2+json"
-enum { DEPTH_MOST = 16, TOKEN_MS = 30000 }; /* a registry's token lasts at least 60 seconds */
+enum { DEPTH_MAX = 16, TOKEN_MS = 30000 }; /* a registry's token lasts at least 60 seconds */
 
 /* --- requests --- */
 
@@ -233,8 +233,8 @@ static void manifest_read(struct image *image, const char *reference, const char
                         : !is_tag && strcmp(digest, reference) != 0 ? "the manifest does not have this digest"
                         : json_integer_value(json_object_get(manifest, "schemaVersion")) != 2
                             ? "manifests of schema 1 are obsolete; pull the image and push it again"
-                        : depth > DEPTH_MOST ? "the manifests are nested too deeply"
-                                             : NULL;
+                        : depth > DEPTH_MAX ? "the manifests are nested too deeply"
+                                            : NULL;
     if (error) {
         image_error(image, reference, error);
         return;

@@ -8,7 +8,7 @@
 #include "src/cli/migrate/migrate.h"
 
 #define REST "/service/rest/v1"
-enum { UNUSED_DAYS_MOST = 366 };
+enum { UNUSED_DAYS_MAX = 366 };
 
 /* Fields of a repository that this file translates, or lists with a reason of their own. */
 #define TRANSLATED                                                                                           \
@@ -37,7 +37,7 @@ static json_t *retention_rule(const json_t *policy, const json_t *entry)
     bool snapshots = strcmp(release_type, "PRERELEASES") == 0 && entry_is(entry, "maven");
 
     /* Nexus can retain by version order; keep_versions goes by date. */
-    if ((!older && !unused) || unused > UNUSED_DAYS_MOST || retain || (*release_type && !snapshots) ||
+    if ((!older && !unused) || unused > UNUSED_DAYS_MAX || retain || (*release_type && !snapshots) ||
         *json_get_text(policy, "criteriaAssetRegex"))
         return NULL;
     /* A file that was never downloaded counts from its upload there. */

@@ -7,7 +7,7 @@
 #include "src/cli/migrate/images.h"
 #include "src/cli/scan/scan.h"
 
-enum { INDEX_DEPTH_MOST = 4 };
+enum { INDEX_DEPTH_MAX = 4 };
 
 struct pull {
     struct cli *cli;
@@ -72,13 +72,13 @@ static const char *platform_name(struct arena *a, const json_t *platform)
                         json_get_text(platform, "architecture"), *variant ? "/" : "", variant);
 }
 
-/* NOLINTNEXTLINE(misc-no-recursion): INDEX_DEPTH_MOST limits the depth */
+/* NOLINTNEXTLINE(misc-no-recursion): INDEX_DEPTH_MAX limits the depth */
 static enum err platforms_add(const struct pull *p, const char *reference, const char *platform,
                               unsigned depth, json_t *targets, struct why *why)
 {
     struct pulled_manifest manifest;
 
-    if (depth > INDEX_DEPTH_MOST)
+    if (depth > INDEX_DEPTH_MAX)
         return fail(why, ERR_BAD_REQUEST, "the indexes are nested too deep");
     enum err e = manifest_pull(p, reference, &manifest, why);
     if (e != OK)

@@ -9,7 +9,7 @@
 #include "src/cli/migrate/migrate.h"
 
 enum { SECOND_MS = 1000, USUAL_TIMEOUT_MS = 15 * 60 * SECOND_MS };
-#define DURATION_MOST_MS (3650LL * 24 * 3600 * SECOND_MS)
+#define DURATION_MAX_MS (3650LL * 24 * 3600 * SECOND_MS)
 
 /* Leaves *ret_ms if the option is missing. */
 static enum err duration_read(struct cli *cli, const char *name, int64_t least_ms, int64_t *ret_ms,
@@ -17,7 +17,7 @@ static enum err duration_read(struct cli *cli, const char *name, int64_t least_m
 {
     const char *text = cli_option(cli, name), *label = arena_printf(&cli->arena, "--%s", name);
 
-    return text ? typed_duration_check(label, text, least_ms, DURATION_MOST_MS, ret_ms, why) : OK;
+    return text ? typed_duration_check(label, text, least_ms, DURATION_MAX_MS, ret_ms, why) : OK;
 }
 
 static enum err options_read(struct scanner *s, bool names_image, int64_t *ret_age_ms, struct why *why)

@@ -16,8 +16,8 @@
 #include "pantera/base/typed.h"
 #include "src/cli/scan/scan.h"
 
-#define REPORT_MOST MIB(64)
-enum { POLL_MS = 20, LOG_TAIL_BYTES = 2000, OPEN_FOLDERS_MOST = 16 };
+#define REPORT_MAX MIB(64)
+enum { POLL_MS = 20, LOG_TAIL_BYTES = 2000, OPEN_FOLDERS_MAX = 16 };
 
 const struct scan_tool *scan_tool_find(const char *name)
 {
@@ -45,7 +45,7 @@ static void folder_remove(struct scanner *s)
 {
     if (!s->folder)
         return;
-    (void)nftw(s->folder, entry_remove, OPEN_FOLDERS_MOST, FTW_DEPTH | FTW_PHYS);
+    (void)nftw(s->folder, entry_remove, OPEN_FOLDERS_MAX, FTW_DEPTH | FTW_PHYS);
     if (access(s->folder, F_OK) == 0)
         cli_say("warning: cannot remove %s", s->folder);
     s->folder = NULL;
@@ -95,8 +95,8 @@ void scanner_close(struct scanner *s)
 
 static char **tool_arguments(const struct scanner *s, struct arena *a, const char *layout)
 {
-    enum { OWN_MOST = 8 };
-    char **list = (char **)arena_alloc(a, (OWN_MOST + json_array_size(s->arguments)) * sizeof *list);
+    enum { OWN_MAX = 8 };
+    char **list = (char **)arena_alloc(a, (OWN_MAX + json_array_size(s->arguments)) * sizeof *list);
     char **next = list;
 
     *next++ = arena_strdup(a, s->program);
@@ -207,7 +207,7 @@ static enum err report_read(struct arena *a, const char *path, struct scan_repor
     if (stat(path, &status) != 0 || status.st_size == 0)
         return fail(why, ERR_IO, "the tool wrote no report to its standard output");
     size_t size = (size_t)status.st_size;
-    if (size > REPORT_MOST)
+    if (size > REPORT_MAX)
         return fail(why, ERR_TOO_BIG, "the report is larger than 64 MiB");
     FILE *file = fopen(path, "re");
     if (!file)

@@ -12,7 +12,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 
-enum { FILE_MOST = 1 << 20, SECRET_MODE = 0600, PUBLIC_MODE = 0644 };
+enum { FILE_MAX = 1 << 20, SECRET_MODE = 0600, PUBLIC_MODE = 0644 };
 
 /* --- finding --- */
 
@@ -114,7 +114,7 @@ static const char *obstacle(struct cli *cli, const char *path)
         return "it is a link to a missing file";
     if (exists && !S_ISREG(about.st_mode))
         return "it is not a regular file";
-    if (exists && about.st_size > FILE_MOST)
+    if (exists && about.st_size > FILE_MAX)
         return "it is larger than 1 MiB";
     if (exists && !(about.st_mode & S_IWUSR))
         return "it is read-only";
@@ -132,8 +132,8 @@ const char *setup_file_read(struct cli *cli, const char *path)
     if (!problem && !file && errno == ENOENT)
         return "";
     if (file) {
-        text = arena_alloc(&cli->arena, FILE_MOST + 1);
-        size_t size = fread(text, 1, FILE_MOST, file);
+        text = arena_alloc(&cli->arena, FILE_MAX + 1);
+        size_t size = fread(text, 1, FILE_MAX, file);
         text[size] = 0;
         if (ferror(file))
             problem = "it cannot be read";

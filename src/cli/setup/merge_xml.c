@@ -9,7 +9,7 @@
 
 #define BLANKS " \t\n"
 
-enum { TEXT_MOST = 1 << 20 };
+enum { TEXT_MAX = 1 << 20 };
 
 struct element {
     const char *begin, *end;
@@ -98,7 +98,7 @@ static const char *identity_of(struct arena *a, const struct element *e)
     struct why why;
 
     (void)xml_read(e->begin, (size_t)(e->end - e->begin),
-                   &(struct xml_reader){ on_open, on_close, &found, TEXT_MOST, XML_STRICT }, &why);
+                   &(struct xml_reader){ on_open, on_close, &found, TEXT_MAX, XML_STRICT }, &why);
     return found.text;
 }
 
@@ -158,7 +158,7 @@ static const char *children_set(const struct merge *m, const char *text, const s
 
 static bool is_xml(const struct merge *m, const char *text)
 {
-    return xml_read(text, strlen(text), &(struct xml_reader){ .text_limit = TEXT_MOST }, m->why) == OK;
+    return xml_read(text, strlen(text), &(struct xml_reader){ .text_limit = TEXT_MAX }, m->why) == OK;
 }
 
 const char *merge_xml(const struct merge *m, const char *old)

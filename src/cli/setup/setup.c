@@ -17,7 +17,7 @@
 #include "src/cli/setup/files.h"
 #include "src/cli/setup/merge.h"
 
-enum { WORDS_MOST = 32 };
+enum { WORDS_MAX = 32 };
 
 struct setup {
     struct cli *cli;
@@ -162,11 +162,11 @@ static bool file_apply(const struct setup *s, const json_t *step, const char *pa
 /* Runs a command's words without a shell. */
 static bool command_run(const struct setup *s, const char *command)
 {
-    char *rest = arena_strdup(&s->cli->arena, command), *words[WORDS_MOST + 1] = { 0 };
+    char *rest = arena_strdup(&s->cli->arena, command), *words[WORDS_MAX + 1] = { 0 };
     int status = 0, problem;
     pid_t child;
 
-    for (unsigned n = 0; rest && n < WORDS_MOST; n++)
+    for (unsigned n = 0; rest && n < WORDS_MAX; n++)
         words[n] = arena_strdup(&s->cli->arena, with_token(s, setup_path_expand(s->cli, strsep(&rest, " "))));
     cli_print_line(arena_printf(&s->cli->arena, "$ %s", command));
     (void)fflush(stdout);

@@ -9,7 +9,7 @@
 #include "pantera/base/strbuf.h"
 #include "src/formats/common/clients.h"
 
-enum { SUMMARY_MOST = 400, LICENSE_MOST = 120, LINK_MOST = 1000, FIELD_MOST = 24, LICENSES_MOST = 8 };
+enum { SUMMARY_MAX = 400, LICENSE_MAX = 120, LINK_MOST = 1000, FIELD_MAX = 24, LICENSES_MAX = 8 };
 
 /* Names are in lower case and have only letters. Each stands between blanks. */
 static const struct {
@@ -26,10 +26,10 @@ static const struct {
 
 static const char *fact_of(const char *field)
 {
-    char word[FIELD_MOST + 3] = " ";
+    char word[FIELD_MAX + 3] = " ";
     size_t n = 1;
 
-    for (; *field && n <= FIELD_MOST; field++)
+    for (; *field && n <= FIELD_MAX; field++)
         if (isalpha((unsigned char)*field))
             word[n++] = (char)tolower((unsigned char)*field);
     word[n] = ' ';
@@ -83,9 +83,9 @@ void contents_fact(struct package_contents *c, const char *field, const char *te
         return;
     text += strspn(text, " \t\r\n");
     if (strcmp(fact, "summary") == 0)
-        text = one_line(&c->arena, text, SUMMARY_MOST);
+        text = one_line(&c->arena, text, SUMMARY_MAX);
     else if (strcmp(fact, "license") == 0)
-        text = one_line(&c->arena, text, LICENSE_MOST);
+        text = one_line(&c->arena, text, LICENSE_MAX);
     else
         text = link_of(&c->arena, text);
     if (text && *text && strcmp(text, "UNKNOWN") != 0) /* old Python tools write that for a missing value */
@@ -109,7 +109,7 @@ void contents_fact_json(struct package_contents *c, const char *field, const jso
         contents_fact(c, field, text_in(value, is_license));
         return;
     }
-    for (size_t i = 0; fact && i < (is_license ? LICENSES_MOST : 1); i++) {
+    for (size_t i = 0; fact && i < (is_license ? LICENSES_MAX : 1); i++) {
         const char *text = text_in(json_array_get(value, i), is_license);
         if (text)
             strbuf_printf(&all, "%s%s", all.length ? ", " : "", text);
@@ -121,7 +121,7 @@ void contents_fact_line(struct package_contents *c, const char *line)
 {
     size_t n = strcspn(line, ": \t");
 
-    if (line[n] == ':' && n <= FIELD_MOST)
+    if (line[n] == ':' && n <= FIELD_MAX)
         contents_fact(c, arena_strndup(&c->arena, line, n), line + n + 1);
 }
 

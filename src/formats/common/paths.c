@@ -7,7 +7,7 @@
 #include "pantera/registry/document.h"
 #include "pantera/registry/stage.h"
 
-enum { VERSIONS_MOST = 10000 }; /* of one package, among which a file is looked for */
+enum { VERSIONS_MAX = 10000 }; /* of one package, among which a file is looked for */
 
 void identify_release(struct arena *a, const char *path, struct file_identity *ret)
 {
@@ -63,7 +63,7 @@ static const char *member_find(struct http_request *req, const struct repo *memb
     unsigned count;
     bool more;
 
-    if (path || registry_list(worker_of(req)->registry, &req->arena, member, package, NULL, VERSIONS_MOST,
+    if (path || registry_list(worker_of(req)->registry, &req->arena, member, package, NULL, VERSIONS_MAX,
                               &folders, &count, &more))
         return path;
     for (unsigned i = 0; i < count && !path; i++)

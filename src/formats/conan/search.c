@@ -16,7 +16,7 @@
 #include "src/formats/conan/conan.h"
 
 #define WILDCARDS "*?[]"
-enum { PATTERN_LIMIT = 400, NAME_LIMIT = 101, VERSIONS_CHECKED = 256, JUDGED_AT_ONCE = 8 };
+enum { PATTERN_LIMIT = 400, NAME_LIMIT = 101, VERSIONS_CHECKED = 256, READS_AT_ONCE = 8 };
 
 /* --- references --- */
 
@@ -245,16 +245,16 @@ static struct document search_document(struct http_request *req, const struct re
 struct search { /* the request's memory */
     struct repo_ref repo;
     struct document document;
-    const json_t *found; /* references */
-    size_t next;
-    unsigned pending;
-    bool starting;
+    const json_t *found;   /* references */
+    size_t next;           /* the first of them whose revisions have not been requested */
+    unsigned pending;      /* reads of revisions that have not answered yet */
+    bool is_in_loop;       /* filter_continue runs, so a read that answers at once must not repeat it */
     struct strbuf refused; /* a line break and a reference for each */
     enum err err;
     struct why why;
 };
 
-struct judged {
+struct revisions_request {
     struct search *search;
     const char *reference;
 };
@@ -268,12 +268,12 @@ static void search_fail(struct http_request *req, enum err e, const struct why *
         reply_fail(req, e, why);
 }
 
-static void judge_next(struct http_request *req, struct search *s);
+static void filter_continue(struct http_request *req, struct search *s);
 
 static void on_revisions(struct http_request *req, enum err e, const struct why *why, const char *data,
                          size_t size, void *arg)
 {
-    const struct judged *j = arg;
+    const struct revisions_request *j = arg;
     struct search *s = j->search;
 
     (void)data, (void)size;
@@ -282,16 +282,17 @@ static void on_revisions(struct http_request *req, enum err e, const struct why 
     else if (e && !s->err) /* without the reference, a range would silently take an older version */
         s->err = fail(&s->why, e, "%s", why_text(why, e));
     s->pending--;
-    judge_next(req, s);
+    filter_continue(req, s);
 }
 
 /* Reads the revisions of a reference, unless no policy applies to it. */
-static void judge_one(struct http_request *req, const struct repo *repo, struct search *s, const char *text)
+static void revisions_read(struct http_request *req, const struct repo *repo, struct search *s,
+                           const char *text)
 {
     struct arena *a = &req->arena;
     struct reference r = reference_read(a, text);
     const char *recipe = reference_folder(a, &r, r.version);
-    struct judged j = { s, text };
+    struct revisions_request j = { s, text };
 
     if (!registry_judges(worker_of(req), repo, recipe, NULL))
         return;
@@ -301,18 +302,20 @@ static void judge_one(struct http_request *req, const struct repo *repo, struct 
     registry_document_read(req, repo, &d, on_revisions, arena_memdup(a, &j, sizeof j));
 }
 
-static void judge_next(struct http_request *req, struct search *s)
+/* Keeps up to READS_AT_ONCE reads running. After the last one, it answers with the same search again, but
+ * without the references of which the policy allows no revision. */
+static void filter_continue(struct http_request *req, struct search *s)
 {
     const struct repo *repo = repo_ref_get(worker_of(req)->registry, &s->repo);
 
     if (!repo)
         s->err = ERR_NOT_FOUND;
-    if (s->starting) /* a document was read at once: the loop below goes on */
+    if (s->is_in_loop) /* a document was read at once: the loop below goes on */
         return;
-    s->starting = true;
-    while (!s->err && s->next < json_array_size(s->found) && s->pending < JUDGED_AT_ONCE)
-        judge_one(req, repo, s, json_string_value(json_array_get(s->found, s->next++)));
-    s->starting = false;
+    s->is_in_loop = true;
+    while (!s->err && s->next < json_array_size(s->found) && s->pending < READS_AT_ONCE)
+        revisions_read(req, repo, s, json_string_value(json_array_get(s->found, s->next++)));
+    s->is_in_loop = false;
     if (s->pending)
         return;
     s->document.variant = arena_printf(&req->arena, "%s%s", s->document.variant, s->refused.text);
@@ -322,7 +325,7 @@ static void judge_next(struct http_request *req, struct search *s)
         registry_document(req, repo, &s->document, search_fail);
 }
 
-#define JUDGED_BYTES KIB(256) /* of the results for one name: about ten thousand versions */
+#define FILTERED_BYTES_MAX KIB(256) /* of the results for one name: about ten thousand versions */
 
 static void on_found(struct http_request *req, enum err e, const struct why *why, const char *data,
                      size_t size, void *arg)
@@ -333,9 +336,9 @@ static void on_found(struct http_request *req, enum err e, const struct why *why
         search_fail(req, e, why);
         return;
     }
-    if (size <= JUDGED_BYTES)
+    if (size <= FILTERED_BYTES_MAX)
         s->found = json_object_get(json_in(&req->arena, json_read(data, size, 0, NULL)), "results");
-    judge_next(req, s);
+    filter_continue(req, s);
 }
 
 void conan_search(struct http_request *req, const struct repo *repo)

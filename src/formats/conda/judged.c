@@ -69,8 +69,8 @@ bool conda_record_allowed(const struct document_source *s, const struct conda_re
 }
 
 /* Appends the map of records at the cursor, without those that the policy refuses. */
-static void records_judge(const struct document_source *s, struct cursor *c, struct buf *ret,
-                          struct document_answer *answer)
+static void records_evaluate(const struct document_source *s, struct cursor *c, struct buf *ret,
+                             struct document_answer *answer)
 {
     struct msgpack_item map = msgpack_next(c);
     struct conda_record r;
@@ -108,7 +108,7 @@ static enum err shard_compose(const struct document_request *q, const struct doc
         struct cursor c = cursor_of(text.data, text.length);
         msgpack_text(&judged, *map);
         if (msgpack_enter(&c, *map))
-            records_judge(sources, &c, &judged, answer);
+            records_evaluate(sources, &c, &judged, answer);
         else
             msgpack_map(&judged, 0);
         if (c.bad)

@@ -10,7 +10,7 @@
 #include "src/formats/conda/conda.h"
 #include "src/formats/conda/msgpack.h"
 
-enum { DEPTH_MOST = 32 }; /* some clients stop at 128 levels for the whole document */
+enum { DEPTH_MAX = 32 }; /* some clients stop at 128 levels for the whole document */
 
 /* --- both forms --- */
 
@@ -134,9 +134,9 @@ static enum err field_check(struct span key, struct span value, bool upload, str
             return f->valid(value)
                        ? OK
                        : fail(why, ERR_BAD_REQUEST, "'%s' in index.json must be %s", f->name, f->expected);
-    return is_shallow(value, DEPTH_MOST)
+    return is_shallow(value, DEPTH_MAX)
                ? OK
-               : fail(why, ERR_BAD_REQUEST, "index.json may be nested at most %d levels deep", DEPTH_MOST);
+               : fail(why, ERR_BAD_REQUEST, "index.json may be nested at most %d levels deep", DEPTH_MAX);
 }
 
 static void word_read(char ret[CONDA_WORD_MOST + 1], struct span value)

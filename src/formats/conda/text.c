@@ -84,7 +84,7 @@ const char *repodata_base_url(struct repodata_reader *r, struct arena *a)
 void repodata_begin(struct repodata_writer *w, bool packed, struct buf *ret, struct spool *spool)
 {
     *w = (struct repodata_writer){ .text = packed ? &w->unpacked : ret, .ret = ret, .spool = spool };
-    buf_init(&w->unpacked, 2 * INPUT_WINDOW_MOST);
+    buf_init(&w->unpacked, 2 * INPUT_WINDOW_MAX);
     w->packer = packed ? archive_packer_new(ret) : NULL;
 }
 

@@ -11,7 +11,7 @@
 #include "pantera/reply.h"
 #include "src/formats/deb/deb.h"
 
-enum { FILES_MOST = 2000 };
+enum { FILES_MAX = 2000 };
 
 struct changes {
     const char *dsc;        /* the text of the .dsc that waits; or NULL */
@@ -48,7 +48,7 @@ static void changes_from_inspect(struct parcel *p, struct upload *u)
     struct changes *c = u->format;
 
     parcel_list(p, &c->files, &c->count, sizeof *c->files);
-    parcel_require(p, c->count <= FILES_MOST);
+    parcel_require(p, c->count <= FILES_MAX);
     for (unsigned i = 0; i < c->count; i++) {
         parcel_text(p, &c->files[i].name);
         parcel_text(p, &c->files[i].digest);
@@ -78,8 +78,8 @@ static enum err changes_inspect(struct upload *u, int fd, struct why *why)
         return fail(why, ERR_BAD_REQUEST, "this is not a .changes file: it has no list Checksums-Sha256");
     while (deb_release_next(a, &at, &file)) {
         const struct publish *kind = deb_upload_kind(file.name);
-        if (c->count == FILES_MOST)
-            return fail(why, ERR_TOO_BIG, "a .changes file can name at most %d packages", FILES_MOST);
+        if (c->count == FILES_MAX)
+            return fail(why, ERR_TOO_BIG, "a .changes file can name at most %d packages", FILES_MAX);
         if (kind == &deb_source && c->dsc && !names_dsc && has_digest(c->dsc, file.digest)) {
             names_dsc = true;
         } else if (kind == &deb_source || kind == &deb_binary) {

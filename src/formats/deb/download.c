@@ -10,7 +10,7 @@
 #include "pantera/reply.h"
 #include "src/formats/deb/deb.h"
 
-enum { CHILDREN_MOST = 256, DEPTH_MOST = 8, FOLDERS_MOST = 1024, NEIGHBOURS_MOST = 32 };
+enum { CHILDREN_MAX = 256, DEPTH_MAX = 8, FOLDERS_MAX = 1024, NEIGHBOURS_MAX = 32 };
 
 /* --- the name of a file --- */
 
@@ -126,8 +126,8 @@ static unsigned children_of(struct search *s, const char *folder, struct registr
     unsigned count;
     bool more;
 
-    if (s->folders++ >= FOLDERS_MOST ||
-        registry_list(s->registry, s->arena, s->proxy, name, NULL, CHILDREN_MOST, ret, &count, &more))
+    if (s->folders++ >= FOLDERS_MAX ||
+        registry_list(s->registry, s->arena, s->proxy, name, NULL, CHILDREN_MAX, ret, &count, &more))
         return 0;
     return count;
 }
@@ -161,7 +161,7 @@ static void suite_add(struct search *s, struct root root)
 static void dists_walk(struct search *s, const char *folder, struct root root, unsigned depth)
 {
     struct registry_entry *children;
-    unsigned count = depth < DEPTH_MOST ? children_of(s, folder, &children) : 0;
+    unsigned count = depth < DEPTH_MAX ? children_of(s, folder, &children) : 0;
     const char *outer = root.path;
     unsigned before = s->count;
 
@@ -193,7 +193,7 @@ static void flat_neighbours_add(struct search *s, const char *parent)
     struct registry_entry *children;
 
     for (unsigned i = 0, count = children_of(s, parent, &children), tried = 0;
-         i < count && tried < NEIGHBOURS_MOST; i++) {
+         i < count && tried < NEIGHBOURS_MAX; i++) {
         const char *folder = arena_printf(s->arena, "%s%s/", parent, children[i].name);
         if (!children[i].directory || strncmp(s->path, folder, strlen(folder)) == 0)
             continue;

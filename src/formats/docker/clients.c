@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* How people, clients and security tools name the packages of docker, and what their files tell. */
+/* Describes images for the code that all formats share: how users write their names, which files belong to
+ * them, and what other registries call this format. pantera/format/clients.h explains each member. */
 #include <string.h>
 
 #include "src/formats/common/clients.h"
@@ -23,8 +24,9 @@ const struct notation docker_notation = {
     .characters = ".-_:+",
 };
 
-/* Layers, and the folders with all layers or manifests, as long as the image has a manifest. A single
- * manifest is a part only if an index lists it (oci_index_of), because deleting it also deletes its tags. */
+/* True if deleting `path` would break an image. That holds for layers, and for the folders of all layers or
+ * manifests, while the image has a manifest. Deleting a single manifest also deletes its tags, so it can
+ * break only an index that lists it; oci_index_of checks that. */
 static bool is_part(struct registry *r, struct arena *a, const struct repo *repo, const char *path)
 {
     const char *own = strstr(path, "/_"), *image;

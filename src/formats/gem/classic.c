@@ -13,7 +13,7 @@
 #include "pantera/packages/gzip.h"
 #include "src/formats/gem/gem.h"
 
-enum { VERSIONS_MOST = DOCUMENT_PARTS - 1 }; /* of one gem in one list; the last ones count */
+enum { VERSIONS_MAX = DOCUMENT_PARTS - 1 }; /* of one gem in one list; the last ones count */
 /* Positions in the fields of a specification (marshal.c). */
 enum { FIELD_NEEDS_RUBY = 6, FIELD_NEEDS_RUBYGEMS = 7, FIELD_DEPENDENCIES = 9 };
 
@@ -61,8 +61,8 @@ static enum err list_read(const struct document_source *s, const char *wanted, s
         if (!budget_spent())
             entry_add(ret, entry, wanted, a);
     json_decref(entries);
-    if (wanted && ret->count > VERSIONS_MOST)
-        *ret = (struct list){ ret->gems + ret->count - VERSIONS_MOST, VERSIONS_MOST };
+    if (wanted && ret->count > VERSIONS_MAX)
+        *ret = (struct list){ ret->gems + ret->count - VERSIONS_MAX, VERSIONS_MAX };
     return readable
                ? OK
                : fail(why, ERR_UPSTREAM,

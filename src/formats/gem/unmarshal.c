@@ -13,7 +13,7 @@
 #include "pantera/base/json.h"
 #include "src/formats/gem/gem.h"
 
-enum { DEPTH_MOST = 32 };
+enum { DEPTH_MAX = 32 };
 
 struct reader {
     struct cursor c;
@@ -180,7 +180,7 @@ static json_t *typed_read(struct reader *r, uint8_t type)
 
 static json_t *value_read(struct reader *r)
 {
-    if (r->depth >= DEPTH_MOST || budget_spent())
+    if (r->depth >= DEPTH_MAX || budget_spent())
         return damaged(r);
     r->depth++;
     json_t *value = typed_read(r, cursor_u8(&r->c));

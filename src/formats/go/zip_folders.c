@@ -9,7 +9,7 @@
 #include "pantera/base/text.h"
 #include "src/formats/go/zip.h"
 
-#define REWRITTEN_MOST MIB(128) /* the file is rewritten in memory */
+#define REWRITTEN_MAX MIB(128) /* the file is rewritten in memory */
 enum { END_BYTES = 22, END_COUNT_HERE = 8, END_COUNT = 10, END_SIZE = 12, END_OFFSET = 16 };
 enum { ENTRY_BYTES = 46, ENTRY_NAME_SIZE = 28, ENTRY_EXTRA_SIZE = 30, ENTRY_COMMENT_SIZE = 32 };
 
@@ -95,7 +95,7 @@ static size_t folders_drop(struct arena *a, char *zip, size_t size, long minor)
 enum err go_zip_without_folders(int fd, size_t size, const char *mod, struct arena *a, const char **ret,
                                 size_t *ret_size, struct why *why)
 {
-    char *zip = size <= REWRITTEN_MOST ? arena_alloc(a, size + 1) : NULL;
+    char *zip = size <= REWRITTEN_MAX ? arena_alloc(a, size + 1) : NULL;
 
     if (zip && spool_read(&(struct spool){ .fd = fd, .size = size }, zip) != OK)
         return fail(why, ERR_IO, "the upload cannot be read");

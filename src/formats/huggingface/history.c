@@ -103,7 +103,7 @@ enum err history_change(struct upload *u, const char *data, size_t size, history
 enum err history_too_many_files(struct why *why)
 {
     return fail(why, ERR_TOO_BIG, "a hosted commit has at most %d files: pack small files into archives",
-                HOSTED_FILES_MOST);
+                HOSTED_FILES_MAX);
 }
 
 struct hub_commit *history_find(const struct history *h, const char *revision)
@@ -121,10 +121,10 @@ struct hub_commit *history_find(const struct history *h, const char *revision)
 
 const struct hub_commit *history_resolve(const struct history *h, const char *revision)
 {
-    enum { SHORT_ID_LEAST = 7 };
+    enum { SHORT_ID_MIN = 7 };
     const struct hub_commit *found = history_find(h, revision);
 
-    if (found || strlen(revision) < SHORT_ID_LEAST)
+    if (found || strlen(revision) < SHORT_ID_MIN)
         return found;
     for (unsigned i = 0; i < h->count; i++) {
         if (!hub_after(h->commits[i]->release.version, revision))
@@ -188,11 +188,11 @@ const char *record_name(struct arena *a, int64_t time_ms)
 
 int64_t record_time(const char *path)
 {
-    enum { DIGITS_MOST = 14 };
+    enum { DIGITS_MAX = 14 };
     const char *time = hub_after(path, RECORD_PREFIX);
     size_t digits = time ? strspn(time, "0123456789") : 0;
 
-    if (!digits || digits > DIGITS_MOST || strcmp(time + digits, RECORD_SUFFIX) != 0)
+    if (!digits || digits > DIGITS_MAX || strcmp(time + digits, RECORD_SUFFIX) != 0)
         return 0;
     return strtoll(time, NULL, 10);
 }

@@ -15,7 +15,7 @@
 #define REF_PULL "refs/pr/"
 
 /* Each commit writes a row for each of its files, so its time grows with their number. */
-enum { HOSTED_FILES_MOST = 10000 };
+enum { HOSTED_FILES_MAX = 10000 };
 
 struct hub_commit {
     struct release release;

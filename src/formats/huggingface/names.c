@@ -11,7 +11,7 @@
 #define HEX_DIGITS "0123456789abcdef"
 
 /* The longest name, a commit and the longest path together stay below LIMIT_PATH. */
-enum { NAME_MOST = 96, REVISION_MOST = 200, PATH_MOST = 760 };
+enum { NAME_MOST = 96, REVISION_MAX = 200, PATH_MOST = 760 };
 
 const char *hub_after(const char *text, const char *prefix)
 {
@@ -83,7 +83,7 @@ bool hub_path_valid(const char *path)
 /* These are the main rules of git-check-ref-format(1). */
 bool hub_revision_valid(const char *revision)
 {
-    return strlen(revision) <= REVISION_MOST && hub_path_valid(revision) && !strpbrk(revision, " ~^:?*[") &&
+    return strlen(revision) <= REVISION_MAX && hub_path_valid(revision) && !strpbrk(revision, " ~^:?*[") &&
            !strstr(revision, "..");
 }
 

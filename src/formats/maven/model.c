@@ -16,7 +16,7 @@
 #include "src/formats/maven/version.h"
 
 #define DESCRIPTOR "META-INF/maven/plugin.xml"
-#define DESCRIPTOR_MOST MIB(16)
+#define DESCRIPTOR_MAX MIB(16)
 
 static bool plan(struct rebuild *r)
 {
@@ -53,7 +53,7 @@ static enum err jar_inspect(struct upload *u, int fd, struct why *why)
     struct buf text;
 
     d->arena = &u->arena;
-    buf_init(&text, DESCRIPTOR_MOST);
+    buf_init(&text, DESCRIPTOR_MAX);
     enum err e = archive_find(fd, ARCHIVE_ZIP, NULL, archive_is_exactly, (char *)DESCRIPTOR, &text, why);
     if (!e)
         e = xml_read(text.data, text.length, &reader, why);

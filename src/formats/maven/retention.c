@@ -13,7 +13,7 @@
 #include "pantera/parse/xml.h"
 #include "src/formats/maven/maven.h"
 
-enum { EXPANSIONS_MOST = 16, VALUE_MOST = 512 }; /* properties can refer to each other in a circle */
+enum { EXPANSIONS_MAX = 16, VALUE_MAX = 512 }; /* properties can refer to each other in a circle */
 
 /* --- reading a POM --- */
 
@@ -74,13 +74,13 @@ static bool expand(const struct pom *pom, const char *text, unsigned *expansions
 {
     const char *open, *close;
 
-    if (strnlen(text, VALUE_MOST) == VALUE_MOST)
+    if (strnlen(text, VALUE_MAX) == VALUE_MAX)
         return false;
     for (; (open = strstr(text, "${")) && (close = strchr(open, '}')); text = close + 1) {
         const char *name = arena_strndup(ret->arena, open + 2, (size_t)(close - open - 2));
         const char *value = json_get_text(pom->properties, name);
         strbuf_add(ret, text, (size_t)(open - text));
-        if (!*value || ++*expansions > EXPANSIONS_MOST || !expand(pom, value, expansions, ret))
+        if (!*value || ++*expansions > EXPANSIONS_MAX || !expand(pom, value, expansions, ret))
             return false;
     }
     strbuf_puts(ret, text);

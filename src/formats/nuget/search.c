@@ -13,7 +13,7 @@
 #include "pantera/base/text.h"
 #include "src/formats/nuget/nuget.h"
 
-enum { UPSTREAM_MOST = 1000, UPSTREAM_SPARE = 20 }; /* results; spare ones replace those that are left out */
+enum { UPSTREAM_MAX = 1000, UPSTREAM_SPARE = 20 }; /* results; spare ones replace those that are left out */
 
 typedef void give_cb(enum err e, const struct why *why, const char *data, size_t size, void *arg);
 
@@ -210,7 +210,7 @@ static const char *upstream_query(struct arena *a, const struct nuget_query *q)
     unsigned take = q->skip + q->take + UPSTREAM_SPARE;
 
     return arena_printf(a, "q=%s&skip=0&take=%u&prerelease=%s%s%s%s", percent_encode(a, q->text, false),
-                        take < UPSTREAM_MOST ? take : UPSTREAM_MOST, q->prerelease ? "true" : "false",
+                        take < UPSTREAM_MAX ? take : UPSTREAM_MAX, q->prerelease ? "true" : "false",
                         q->semver2 ? "&semVerLevel=2.0.0" : "", *q->type ? "&packageType=" : "",
                         percent_encode(a, q->type, false));
 }

@@ -6,7 +6,7 @@
 #include "pantera/registry/reach.h"
 #include "src/formats/pakx/pakx.h"
 
-enum { VERSIONS_MOST = 200 }; /* any of them was published by somebody who was allowed to */
+enum { VERSIONS_MAX = 200 }; /* any of them was published by somebody who was allowed to */
 
 /* Who uploaded the oldest version. NULL: there is no version, or its publisher is not known. */
 static const char *first_publisher(struct http_request *req, const struct repo *repo, const char *package)
@@ -18,7 +18,7 @@ static const char *first_publisher(struct http_request *req, const struct repo *
     unsigned count;
     bool more;
 
-    if (registry_list(r, a, repo, package, NULL, VERSIONS_MOST, &versions, &count, &more))
+    if (registry_list(r, a, repo, package, NULL, VERSIONS_MAX, &versions, &count, &more))
         return NULL;
     for (unsigned i = 0; i < count; i++) {
         struct registry_stat stat;

@@ -17,7 +17,7 @@
 #include "src/formats/php/php.h"
 
 #define FORM_LIMIT MIB(1)
-enum { NAMES_MOST = 10000 };
+enum { NAMES_MAX = 10000 };
 
 struct audit { /* the request's memory */
     struct repo_ref repo;
@@ -201,8 +201,8 @@ static enum err form_read(json_t *names, struct arena *a, char *form, struct why
         const char *name = text_lower(a, decoded);
         if (!php_name_valid(name))
             continue;
-        if (json_object_size(names) == NAMES_MOST)
-            return fail(why, ERR_TOO_BIG, "the form may name at most %d packages", NAMES_MOST);
+        if (json_object_size(names) == NAMES_MAX)
+            return fail(why, ERR_TOO_BIG, "the form may name at most %d packages", NAMES_MAX);
         json_object_set_new(names, name, json_true());
     }
     return OK;

@@ -20,7 +20,7 @@
 #include "pantera/parse/span.h"
 #include "src/formats/php/php.h"
 
-enum { NESTED_MOST = 32 }; /* files that one included file may name */
+enum { NESTED_MAX = 32 }; /* files that one included file may name */
 
 /* --- the root. It can contain all packages, so only small values are parsed --- */
 
@@ -143,7 +143,7 @@ static unsigned included_parts(const struct document_source *s, const struct doc
                                struct document *ret, unsigned room)
 {
     struct listing l = {
-        .arena = a, .kind = &last_kind, .parts = ret, .room = room < NESTED_MOST ? room : NESTED_MOST
+        .arena = a, .kind = &last_kind, .parts = ret, .room = room < NESTED_MAX ? room : NESTED_MAX
     };
     json_t *file = json_read_foreign(s->data, s->size, 0, NULL);
     char *lines = arena_strdup(a, d->variant);

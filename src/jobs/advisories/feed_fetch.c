@@ -11,7 +11,7 @@
 #include "pantera/meta/policy/block.h"
 #include "src/jobs/advisories/advisories.h"
 
-enum { LOOK_MS = 5, FETCH_MS_MOST = 3600 * 1000 };
+enum { LOOK_MS = 5, FETCH_MS_MAX = 3600 * 1000 };
 
 struct feed_transfer {
     struct upstream_request request;
@@ -29,7 +29,7 @@ struct url_verdict {
     enum err err;
 };
 
-static void url_judge(const struct block *b, void *arg)
+static void url_evaluate(const struct block *b, void *arg)
 {
     struct url_verdict *v = arg;
 
@@ -42,7 +42,7 @@ static enum err feed_may_ask(struct upstream_request *r, const char *url, struct
     const struct feed_transfer *t = r->arg;
     struct url_verdict verdict = { url, why, OK };
 
-    blocks_of(t->job->worker.reader, BLOCK_UPSTREAM, NULL, url_judge, &verdict);
+    blocks_of(t->job->worker.reader, BLOCK_UPSTREAM, NULL, url_evaluate, &verdict);
     return verdict.err;
 }
 
@@ -84,7 +84,7 @@ static void feed_done(struct upstream_request *r)
 
 static enum err feed_wait(struct feed_transfer *t)
 {
-    uint64_t end_ms = clock_mono_ms() + FETCH_MS_MOST;
+    uint64_t end_ms = clock_mono_ms() + FETCH_MS_MAX;
     enum err e = OK;
 
     while (e == OK && !t->is_done && !t->is_stopped) {

@@ -20,9 +20,9 @@
 #include "pantera/meta/repositories/repository.h"
 #include "src/jobs/retention/verdict.h"
 
-#define LINKING_FILE_MOST MIB(16) /* a larger file is not what its name says */
-#define ANY_KEY "?"               /* needed by the files that cannot be understood */
-enum { REMEMBERED_MOST = 200000 };
+#define LINKING_FILE_MAX MIB(16) /* a larger file is not what its name says */
+#define ANY_KEY "?"              /* needed by the files that cannot be understood */
+enum { REMEMBERED_MAX = 200000 };
 
 /* --- the links of one file: {"needs": [key], "offers": [key], "problem"?: text} --- */
 
@@ -45,7 +45,7 @@ static void remember(const char *key, const char *text)
     pthread_mutex_lock(&remembered.lock);
     if (!remembered.texts)
         remembered.texts = json_object();
-    if (json_object_size(remembered.texts) < cache_limit(REMEMBERED_MOST))
+    if (json_object_size(remembered.texts) < cache_limit(REMEMBERED_MAX))
         json_object_set_new_nocheck(remembered.texts, key, json_string(text));
     pthread_mutex_unlock(&remembered.lock);
 }
@@ -73,7 +73,7 @@ static enum err links_of(struct judge *j, struct arena *a, const char *path, con
                          json_t **ret, struct why *why)
 {
     const char *key = arena_printf(a, "%s %s", row->key, path);
-    bool too_large = row->size > (int64_t)LINKING_FILE_MOST;
+    bool too_large = row->size > (int64_t)LINKING_FILE_MAX;
     struct buf text = { 0 };
 
     if ((*ret = json_in(a, recall(key))))

@@ -12,7 +12,7 @@
 #include "pantera/meta/time.h"
 #include "src/jobs/retention/parts_plan.h"
 
-enum { PREVIEWS_MOST = 8 };                                        /* of the process, at a time */
+enum { PREVIEWS_MAX = 8 };                                         /* of the process, at a time */
 enum { PAGE_PACKAGES = 2000, PAGE_GOING = 500, PAGE_KEPT = 2000 }; /* a page ends after a whole package */
 
 static atomic_uint running;
@@ -223,7 +223,7 @@ void retention_preview(struct http_request *req, const char *repo, const json_t 
     p->page.warnings = json_in(a, json_array());
     p->done = done;
     (void)tether_tie_until(p, req, &p->req, on_client_gone);
-    if (atomic_fetch_add(&running, 1) < PREVIEWS_MOST && pthread_create(&thread, NULL, thread_main, p) == 0) {
+    if (atomic_fetch_add(&running, 1) < PREVIEWS_MAX && pthread_create(&thread, NULL, thread_main, p) == 0) {
         pthread_detach(thread);
         return;
     }

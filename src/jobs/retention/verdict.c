@@ -536,7 +536,7 @@ static void builds_collect(struct trial *t, struct verdict version)
 }
 
 /* The rules judge the builds of a version that stays as they judge the versions of a package. */
-static void builds_judge(struct trial *t, unsigned version)
+static void builds_evaluate(struct trial *t, unsigned version)
 {
     unsigned first = t->all.count;
 
@@ -583,7 +583,7 @@ static void trial_run(struct trial *t)
     }
     for (unsigned i = 0; i < versions; i++)
         if (!t->all.list[i].goes)
-            builds_judge(t, i);
+            builds_evaluate(t, i);
 }
 
 enum err verdicts_of(struct judge *j, struct arena *a, const char *package, struct verdicts *ret,

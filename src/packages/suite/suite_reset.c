@@ -16,7 +16,7 @@
 #include "src/packages/rebuilding.h"
 #include "src/packages/suite/suite_build.h"
 
-#define STATE_MOST MIB(128)
+#define STATE_MAX MIB(128)
 
 struct reset {
     struct rebuilding *rebuilding;
@@ -169,5 +169,5 @@ void suite_reset(struct rebuilding *b)
     s->settled_ms = time_settled(b->worker->reader);
     const struct repo *repo = reset_repo(s);
     if (repo)
-        registry_load_intact(b->worker, repo, SUITE_STATE, STATE_MOST, on_state, s);
+        registry_load_intact(b->worker, repo, SUITE_STATE, STATE_MAX, on_state, s);
 }

@@ -9,7 +9,7 @@
 #include "pantera/sign.h"
 #include "src/registry/index/compose.h"
 
-enum { OWN_FILES_MOST = 128 }; /* each needs a descriptor */
+enum { OWN_FILES_MAX = 128 }; /* each needs a descriptor */
 
 /* The lock guards these, and all fields of a document that can still change. */
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
@@ -94,7 +94,7 @@ static struct result_file *file_least_used(bool only_own)
 
 static void files_trim(uint64_t limit)
 {
-    while (all.own_files > OWN_FILES_MOST)
+    while (all.own_files > OWN_FILES_MAX)
         file_evict(file_least_used(true));
     while (all.figures.file_bytes > limit)
         file_evict(file_least_used(false));
@@ -316,7 +316,7 @@ void composed_fail(struct composed *c, enum err e, const struct why *why)
 }
 
 /* A send from memory is as cheap as one from a file up to about this size. */
-#define IN_MEMORY_MOST KIB(2)
+#define IN_MEMORY_MAX KIB(2)
 
 void composed_take_bytes(struct composed *c, struct spool *spool, struct buf *out, const char *folder)
 {
@@ -326,7 +326,7 @@ void composed_take_bytes(struct composed *c, struct spool *spool, struct buf *ou
         spool->fd = -1;
         return;
     }
-    if (c->place == PLACE_ANY && c->size > IN_MEMORY_MOST)
+    if (c->place == PLACE_ANY && c->size > IN_MEMORY_MAX)
         c->file = result_file_append(folder, out->data, c->size, &c->offset);
     if (c->file)
         return;

@@ -13,7 +13,7 @@
 #include "pantera/meta/artifacts/upstream.h"
 #include "src/registry/index/readers.h"
 
-enum { READS_MOST = 128, DEPTH_MOST = 3 };
+enum { READS_MAX = 128, DEPTH_MAX = 3 };
 /* If clients use a part of the new content, the rest is awaited for so long. Nobody may need it any more. */
 #define CATCH_UP_MS (7LL * 24 * 3600 * 1000)
 
@@ -119,7 +119,7 @@ static void survey_continue(struct survey *v)
     while (v->at < v->count) {
         const struct document *d = &v->named[v->at];
         bool is_stored = survey_finds(v, d->path);
-        bool may_read = v->depth < DEPTH_MOST && v->comparison->reads < READS_MOST;
+        bool may_read = v->depth < DEPTH_MAX && v->comparison->reads < READS_MAX;
         bool matters = d->file || !d->optional || !v->has_chosen;
         if (is_stored && d->kind->parts && may_read && matters) {
             survey_begin(v->comparison, v->stock, v, d);

@@ -17,7 +17,7 @@
 #include "pantera/registry/reach.h"
 
 #define BLOCK_ID "BLOCK-" /* and its number: the id of a block that has no record */
-enum { TURN_NAMES = 300, TURN_MS = 5, RECORD_BLOCKS_MOST = 1000 };
+enum { TURN_NAMES = 300, TURN_MS = 5, RECORD_BLOCKS_MAX = 1000 };
 
 struct finding_search {
     struct arena *arena;
@@ -193,7 +193,7 @@ json_t *registry_finding_names(struct http_request *req, const struct repo *repo
         return names;
     int64_t number =
         strncmp(id, BLOCK_ID, strlen(BLOCK_ID)) == 0 ? strtoll(id + strlen(BLOCK_ID), NULL, 10) : 0;
-    block_list(r, a, number, id, true, 0, RECORD_BLOCKS_MOST, &blocks, &count, &total);
+    block_list(r, a, number, id, true, 0, RECORD_BLOCKS_MAX, &blocks, &count, &total);
     for (unsigned i = 0; i < count; i++) {
         json_object_set_new(names, blocks[i].block.key, json_true());
         json_decref(blocks[i].exempt);

@@ -10,7 +10,7 @@
 #include "pantera/meta/repositories/format.h"
 #include "pantera/registry/document.h"
 
-enum { DELETED_MOST = 20000 }; /* files that one deletion checks on the loop */
+enum { DELETED_MAX = 20000 }; /* files that one deletion checks on the loop */
 
 static const struct meta_format *rules_of(const char *type)
 {
@@ -174,12 +174,12 @@ struct folder_end { /* the first or last file below a folder that belongs to a p
 
 static bool end_take(const struct artifact_label *file, void *arg)
 {
-    enum { SKIPPED_MOST = 16 };
+    enum { SKIPPED_MAX = 16 };
     struct folder_end *end = arg;
     bool named = rules_of(end->reach->type)->pattern_subject == PATTERNS_NAME_PACKAGES;
 
     if (is_index(end->reach, file) || !file->name)
-        return ++end->skipped < SKIPPED_MOST;
+        return ++end->skipped < SKIPPED_MAX;
     end->within = reach_has_file(end->reach, file);
     end->name =
         normal_name(end->arena, end->reach->type, arena_strdup(end->arena, named ? file->name : file->path));
@@ -313,7 +313,7 @@ static bool tree_file_check(const struct artifact_label *file, void *arg)
     if (is_index(c->reach, file))
         return true;
     c->refused = !reach_has_file(c->reach, file);
-    return !c->refused && ++c->files <= DELETED_MOST;
+    return !c->refused && ++c->files <= DELETED_MAX;
 }
 
 /* Imports of metadata only go with their folder too. They belong to no package. */
@@ -322,7 +322,7 @@ static void tree_bare_labels_check(struct http_request *req, const struct repo *
 {
     const char *path = "";
 
-    while (!below->refused && below->files <= DELETED_MOST) {
+    while (!below->refused && below->files <= DELETED_MAX) {
         path = import_label_next_bare(worker_of(req)->reader, &req->arena, repo->id, folder, true, path);
         if (!path)
             return;
@@ -351,10 +351,10 @@ bool reach_admits_deletion(struct http_request *req, const struct repo *repo, co
         failed(req, reach_refusal(req->reach, req, path, &why), &why);
         return false;
     }
-    if (below.files > DELETED_MOST) {
+    if (below.files > DELETED_MAX) {
         fail(&why, ERR_FORBIDDEN,
              "with a right on some names, a deletion takes at most %d files: delete smaller folders",
-             DELETED_MOST);
+             DELETED_MAX);
         failed(req, ERR_FORBIDDEN, &why);
         return false;
     }

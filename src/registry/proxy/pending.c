@@ -7,9 +7,9 @@
 #include "pantera/base/limits.h"
 #include "src/registry/proxy/flying.h"
 
-#define PENDING_BYTES_MOST MIB(64)
+#define PENDING_BYTES_MAX MIB(64)
 enum {
-    PENDING_MOST = 128,        /* each has a descriptor or a connection to the store */
+    PENDING_MAX = 128,         /* each has a descriptor or a connection to the store */
     WORTH_WAITING_US = 1000000 /* a store that needs longer is failing, and must not stall the API */
 };
 
@@ -21,7 +21,7 @@ static int64_t bytes;
 bool pending_add(struct pending *p, int64_t size_bytes, bool if_room)
 {
     pthread_mutex_lock(&lock);
-    bool added = !if_room || (count < PENDING_MOST && bytes + size_bytes <= (int64_t)PENDING_BYTES_MOST);
+    bool added = !if_room || (count < PENDING_MAX && bytes + size_bytes <= (int64_t)PENDING_BYTES_MAX);
     if (added) {
         *p = (struct pending){
             .next = first, .at = &first, .size_bytes = size_bytes, .since_us = clock_mono_us()

@@ -14,10 +14,10 @@
 
 enum {
     OVERLAP_BYTES = 4096,
-    ATTEMPTS_MOST = 100,
-    REREADS_MOST = 2,
+    ATTEMPTS_MAX = 100,
+    REREADS_MAX = 2,
     UNPROVEN_ENDS_MAX = 4,
-    RETRY_AFTER_MOST_MS = 60000,
+    RETRY_AFTER_MAX_MS = 60000,
 };
 
 /* Each attempt without a new byte makes the next pause longer. The fetch fails after the last one. */
@@ -62,8 +62,8 @@ bool reconnect_later(struct flight *f)
         return false;
     r->fruitless = f->received > r->received ? 0 : r->fruitless + 1;
     r->received = f->received;
-    if (r->fruitless == sizeof pauses_ms / sizeof *pauses_ms || r->attempts == ATTEMPTS_MOST ||
-        r->rereads == REREADS_MOST || pause_ms > RETRY_AFTER_MOST_MS || (!f->scratch && !may_join_parts(f)))
+    if (r->fruitless == sizeof pauses_ms / sizeof *pauses_ms || r->attempts == ATTEMPTS_MAX ||
+        r->rereads == REREADS_MAX || pause_ms > RETRY_AFTER_MAX_MS || (!f->scratch && !may_join_parts(f)))
         return false;
     if (pause_ms < pauses_ms[r->fruitless])
         pause_ms = pauses_ms[r->fruitless];

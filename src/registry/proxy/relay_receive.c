@@ -34,7 +34,7 @@ void relay_connect(struct flight *f, uint64_t now_ms)
     int node = fetch_claim_node(f->worker->reader, f->repo.id, f->order.path, 0);
     if (!node || (node == r->node && (r->stream || now_ms - r->dialled_ms < REDIAL_MS)))
         return;
-    buf_init(&request, PEER_MESSAGE_MOST);
+    buf_init(&request, PEER_MESSAGE_MAX);
     buf_u8(&request, RELAY_VERSION);
     buf_u64(&request, (uint64_t)f->repo.id);
     buf_u64(&request, (uint64_t)f->received);

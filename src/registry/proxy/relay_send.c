@@ -131,7 +131,7 @@ void relay_accept(struct peer_stream *stream, struct cursor request)
 
     check(s != NULL);
     arena_init(&a);
-    buf_init(&s->message, PEER_MESSAGE_MOST);
+    buf_init(&s->message, PEER_MESSAGE_MAX);
     s->stream = stream;
     s->follower.wake = on_sender_wake;
     bool is_known = cursor_u8(&request) == RELAY_VERSION;

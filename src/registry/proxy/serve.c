@@ -138,7 +138,7 @@ void serve_ask_index(struct serve *s, bool stored, void (*resume)(struct serve *
 }
 
 /* The release date from the index of the current member. -1: it has none; 0: it was not asked. */
-int64_t serve_told_date(const struct serve *s)
+int64_t serve_reported_date(const struct serve *s)
 {
     const struct candidate *c = &s->candidates[s->at];
 
@@ -309,7 +309,7 @@ static bool serve_blocked(struct serve *s, const struct repo *repo)
     bool versioned = s->want.package && s->want.version;
     const char *package = versioned ? s->want.package : s->want.path;
     const char *version = versioned ? s->want.version : "";
-    int64_t told_ms = serve_told_date(s); /* another file of the version may be younger than this one */
+    int64_t told_ms = serve_reported_date(s); /* another file of the version may be younger than this one */
     struct cooldown_verdict verdict;
     struct policy_view *v;
     struct why why;

@@ -109,7 +109,7 @@ void serve_note(struct serve *s, enum err e, const struct why *why, int64_t unti
 void serve_fail(struct serve *s);
 /* `stored`: reads the copy of the index that is here, however old it is. */
 void serve_ask_index(struct serve *s, bool stored, void (*resume)(struct serve *s));
-int64_t serve_told_date(const struct serve *s);
+int64_t serve_reported_date(const struct serve *s);
 bool serve_as(struct serve *s, const char *package, const char *version);
 bool serve_identify(struct serve *s);
 bool serve_defer(struct serve *s);

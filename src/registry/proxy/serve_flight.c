@@ -15,8 +15,8 @@
 #include "src/registry/policy/policy_view.h"
 #include "src/registry/proxy/serve.h"
 
-#define BEGIN_LEAST KIB(32) /* begin a reply when so many bytes are here */
-enum { RESERVE_BYTES = 2048, SILENCE_MOST_MS = 2000 };
+#define BEGIN_MIN KIB(32) /* begin a reply when so many bytes are here */
+enum { RESERVE_BYTES = 2048, SILENCE_MAX_MS = 2000 };
 
 struct chase { /* links a flight to the request; flight_leave frees it */
     struct follower follower;
@@ -80,7 +80,7 @@ static int64_t sendable_end(const struct serve *s, const struct flight_view *v)
         return end;
     if (end - RESERVE_BYTES > s->offset)
         return end - RESERVE_BYTES;
-    return s->offset + (s->offset < end && clock_mono_ms() - s->sent_ms >= SILENCE_MOST_MS);
+    return s->offset + (s->offset < end && clock_mono_ms() - s->sent_ms >= SILENCE_MAX_MS);
 }
 
 /* The descriptor and the memory stay valid, because we follow the flight until the request ends. */
@@ -255,7 +255,7 @@ static bool judged_now(const struct serve *s, const struct flight_view *v)
 static bool worth_beginning(const struct flight_view *v, int64_t first)
 {
     return view_has_bytes(v) &&
-           (v->good || v->visible - first >= (int64_t)BEGIN_LEAST || (v->slow && v->visible > first));
+           (v->good || v->visible - first >= (int64_t)BEGIN_MIN || (v->slow && v->visible > first));
 }
 
 /* This begins the reply if the flight has got far enough, and says whether it did. */
@@ -302,8 +302,8 @@ static void serve_found(struct serve *s)
 }
 
 /* A block may be newer than the flight. */
-static enum err arriving_judge(const struct serve *s, const struct flight_view *v, struct why *why,
-                               int64_t *ret_until_ms)
+static enum err arriving_evaluate(const struct serve *s, const struct flight_view *v, struct why *why,
+                                  int64_t *ret_until_ms)
 {
     const struct repo *proxy = serve_member(s);
     struct digest_values digests = { .kinds = v->has_sha256 ? DIGEST_SHA256 : 0 };
@@ -334,7 +334,7 @@ static void on_wake(struct follower *f)
     bool may_stream = !v.over || (v.err && v.good); /* also good bytes that were not stored */
     if (s->begun) {
         serve_pump(s, &v);
-    } else if (arriving_judge(s, &v, &why, &until_ms) != OK) {
+    } else if (arriving_evaluate(s, &v, &why, &until_ms) != OK) {
         serve_next(s, ERR_FORBIDDEN, &why, until_ms);
     } else if (s->peeks || s->sizes) {
         if (v.over && v.err)

@@ -85,7 +85,7 @@ struct note_comparison {
     struct prefix_digest prefix;
 };
 
-static void note_judge(struct serve *s, const char *stored_sha256)
+static void note_evaluate(struct serve *s, const char *stored_sha256)
 {
     struct resume_check *c = &s->resume;
     struct why why;
@@ -115,7 +115,7 @@ static void on_digested(struct work *work)
     if (s) {
         s->question = NULL;
         s->resume.compares = false;
-        note_judge(s, n->prefix.sha256);
+        note_evaluate(s, n->prefix.sha256);
     }
     free(n);
 }

@@ -188,11 +188,11 @@ static enum stored copy_compare(struct serve *s, const struct repo *proxy, struc
 
 /* --- may it be sent? --- */
 
-static enum stored copy_judge(struct serve *s, const struct repo *proxy, struct warm_entry *entry,
-                              void (*resume)(struct serve *s))
+static enum stored copy_evaluate(struct serve *s, const struct repo *proxy, struct warm_entry *entry,
+                                 void (*resume)(struct serve *s))
 {
     const struct file_want *want = &s->want;
-    int64_t told_ms = serve_told_date(s), until_ms = 0;
+    int64_t told_ms = serve_reported_date(s), until_ms = 0;
     struct policy_download download = { .path = want->path,
                                         .package = want->package,
                                         .version = want->version,
@@ -217,7 +217,7 @@ static enum stored copy_judge(struct serve *s, const struct repo *proxy, struct 
 
 /* The group's index lists the next member's file in the place of a blocked one. The last member is judged
  * when its file is sent. */
-static enum stored blocks_judge(struct serve *s, const struct repo *member, struct warm_entry *entry)
+static enum stored blocks_evaluate(struct serve *s, const struct repo *member, struct warm_entry *entry)
 {
     struct registry *r = s->worker->registry;
     int64_t until_ms = 0;
@@ -242,7 +242,7 @@ static enum stored stored_check(struct serve *s, const struct repo *member, stru
         if (state == STORED_GOOD && !s->want.named_by_index)
             state = copy_refresh(s, member, entry);
         if (state == STORED_GOOD)
-            state = copy_judge(s, member, entry, serve_members);
+            state = copy_evaluate(s, member, entry, serve_members);
         if (state != STORED_GOOD)
             return state;
         if (try_copy(s, member, entry))
@@ -252,7 +252,7 @@ static enum stored stored_check(struct serve *s, const struct repo *member, stru
     } else if (s->want.named_by_index && !reach_has_stored(s->req->reach, s->worker, member, s->want.path)) {
         return STORED_NONE;
     }
-    return keeps_promise(s, entry) ? blocks_judge(s, member, entry) : STORED_NONE;
+    return keeps_promise(s, entry) ? blocks_evaluate(s, member, entry) : STORED_NONE;
 }
 
 /* --- sending --- */
@@ -335,7 +335,8 @@ void serve_landed(struct serve *s)
     chase_end(s);
     if (proxy && entry_get(s->worker->registry, proxy->id, s->want.path, &entry) == OK) {
         int64_t size = entry->row.size;
-        enum stored state = keeps_promise(s, entry) ? copy_judge(s, proxy, entry, serve_landed) : STORED_NONE;
+        enum stored state =
+            keeps_promise(s, entry) ? copy_evaluate(s, proxy, entry, serve_landed) : STORED_NONE;
         warm_release(entry);
         if (state == STORED_WAITS || (state == STORED_GOOD && stored_send(s, proxy, size, true)))
             return;

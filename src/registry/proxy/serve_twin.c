@@ -15,8 +15,8 @@
 #include "pantera/registry/task.h"
 #include "src/registry/proxy/serve.h"
 
-enum { VERSIONS_MOST = 256, TWINS_MOST = 4 };
-#define DIGESTED_MOST MIB(64) /* a client would wait too long for the digest of a larger file */
+enum { VERSIONS_MAX = 256, TWINS_MAX = 4 };
+#define DIGESTED_MAX MIB(64) /* a client would wait too long for the digest of a larger file */
 
 struct twin {
     const char *path;
@@ -26,7 +26,7 @@ struct twin {
 struct twin_search {
     struct request_task task;
     struct serve *serve; /* It is valid as long as task.req. */
-    struct twin twins[TWINS_MOST];
+    struct twin twins[TWINS_MAX];
     unsigned count, at;
     struct digest_values wanted;
     int64_t size;
@@ -130,7 +130,7 @@ static void on_twin_opened(enum err e, const struct why *why, int fd, int64_t si
 
 static void twin_open(struct twin_search *t, const struct repo *proxy)
 {
-    registry_fd(t->task.worker, proxy, t->twins[t->at].path, DIGESTED_MOST, on_twin_opened, t);
+    registry_fd(t->task.worker, proxy, t->twins[t->at].path, DIGESTED_MAX, on_twin_opened, t);
 }
 
 /* --- candidates --- */
@@ -158,10 +158,10 @@ static void namesakes_offer(struct twin_search *t, const struct repo *proxy, con
     bool more;
 
     if (strncmp(want->path, folder, strlen(folder)) != 0 ||
-        registry_list(t->task.worker->registry, a, proxy, want->package, NULL, VERSIONS_MOST, &versions,
+        registry_list(t->task.worker->registry, a, proxy, want->package, NULL, VERSIONS_MAX, &versions,
                       &count, &more) != OK)
         return;
-    for (unsigned i = 0; i < count && t->count < TWINS_MOST; i++)
+    for (unsigned i = 0; i < count && t->count < TWINS_MAX; i++)
         twin_offer(t,
                    arena_printf(a, "%s/%s/%s", want->package, versions[i].name, want->path + strlen(folder)));
 }

@@ -11,7 +11,7 @@
 #include "pantera/base/gen.h"
 #include "src/registry/index/result_file.h"
 
-enum { UNSTORED_MOST = 128, UNSTORED_BYTES_MOST = 1 << 30, UNSTORED_KEEP_MS = 60000 };
+enum { UNSTORED_MAX = 128, UNSTORED_BYTES_MAX = 1 << 30, UNSTORED_KEEP_MS = 60000 };
 
 struct unstored {
     struct unstored *older;
@@ -81,8 +81,8 @@ void unstored_sweep(void)
 
     pthread_mutex_lock(&lock);
     uint64_t now = clock_mono_ms();
-    for (unsigned kept = 0; *at && kept < UNSTORED_MOST; kept++, at = &(*at)->older) {
-        if (bytes >= UNSTORED_BYTES_MOST || now - (*at)->made_ms >= UNSTORED_KEEP_MS)
+    for (unsigned kept = 0; *at && kept < UNSTORED_MAX; kept++, at = &(*at)->older) {
+        if (bytes >= UNSTORED_BYTES_MAX || now - (*at)->made_ms >= UNSTORED_KEEP_MS)
             break;
         bytes += (*at)->row.size;
     }

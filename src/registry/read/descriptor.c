@@ -12,7 +12,7 @@
 #include "pantera/registry/task.h"
 #include "src/registry/internal.h"
 
-#define DESCRIPTOR_MOST MIB(16)
+#define DESCRIPTOR_MAX MIB(16)
 
 struct descriptor_call {
     const char *type, *path, *data;
@@ -124,5 +124,5 @@ void descriptor_check(struct http_request *req, const struct repo *repo, struct 
     c->done = done;
     c->arg = arg;
     entry->refs++;
-    registry_load(c->task.worker, repo, entry->path, DESCRIPTOR_MOST, on_loaded, c);
+    registry_load(c->task.worker, repo, entry->path, DESCRIPTOR_MAX, on_loaded, c);
 }

@@ -18,7 +18,7 @@
 #include "src/registry/proxy/unstored.h"
 #include "src/registry/read/warm_record.h"
 
-enum { DESCRIPTORS_MOST = 1024 };
+enum { DESCRIPTORS_MAX = 1024 };
 
 struct warm {
     struct cache files;
@@ -56,7 +56,7 @@ static uint64_t entry_progress(const struct warm_entry *e)
 static void on_dropped(struct cache_entry *cached)
 {
     struct warm_entry *e = container_of(cached, struct warm_entry, cached);
-    char record[RECORD_MOST];
+    char record[RECORD_MAX];
     size_t size = e->recorded != entry_progress(e) && entry_is_current(e) ? record_write(e, record) : 0;
 
     if (size)
@@ -214,7 +214,7 @@ enum err entry_get(struct registry *r, int64_t repo_id, const char *path, struct
     struct warm_entry loaded = {
         .cached.key = key, .refs = 1, .repo_id = repo_id, .path = path, .hash = hash, .stamp = stamp, .fd = -1
     };
-    char record[RECORD_MOST];
+    char record[RECORD_MAX];
     size_t size = shared_cache_get(CACHE_FILES, key, record, sizeof record);
     bool is_recorded = size && memcmp(record, &stamp, sizeof stamp) == 0;
 
@@ -240,7 +240,7 @@ enum err entry_get(struct registry *r, int64_t repo_id, const char *path, struct
 
 struct warm *warm_new(unsigned descriptors)
 {
-    unsigned ring_size = (unsigned)cache_limit(DESCRIPTORS_MOST);
+    unsigned ring_size = (unsigned)cache_limit(DESCRIPTORS_MAX);
 
     if (descriptors && descriptors < ring_size)
         ring_size = descriptors;

@@ -85,9 +85,9 @@ static void entry_move(struct record_cursor *c, struct warm_entry *e, bool *has_
         text_move(c, &e->url);
 }
 
-size_t record_write(struct warm_entry *e, char ret[RECORD_MOST])
+size_t record_write(struct warm_entry *e, char ret[RECORD_MAX])
 {
-    struct record_cursor c = { .at = ret, .room = RECORD_MOST, .writes = true };
+    struct record_cursor c = { .at = ret, .room = RECORD_MAX, .writes = true };
     size_t length = e->remote ? strlen(e->remote) : 0;
     bool has_usual_url = e->remote && e->url && strncmp(e->url, e->remote, length) == 0 &&
                          e->url[length] == '/' && strcmp(e->url + length + 1, e->path) == 0;
@@ -96,9 +96,9 @@ size_t record_write(struct warm_entry *e, char ret[RECORD_MOST])
     return c.room ? (size_t)(c.at - ret) : 0;
 }
 
-void record_read(char record[RECORD_MOST], struct arena *a, struct warm_entry *e)
+void record_read(char record[RECORD_MAX], struct arena *a, struct warm_entry *e)
 {
-    struct record_cursor c = { .at = record, .room = RECORD_MOST };
+    struct record_cursor c = { .at = record, .room = RECORD_MAX };
     bool has_usual_url = false;
 
     entry_move(&c, e, &has_usual_url);

@@ -6,10 +6,10 @@
 #include "src/registry/internal.h"
 
 /* A record begins with the entry's stamp. The stamp alone says that the path has no file. */
-enum { RECORD_MOST = 4096 };
+enum { RECORD_MAX = 4096 };
 
-size_t record_write(struct warm_entry *e, char ret[RECORD_MOST]); /* 0: the entry is too large */
+size_t record_write(struct warm_entry *e, char ret[RECORD_MAX]); /* 0: the entry is too large */
 /* Fills an entry that has its path. Its texts point into the record, or belong to the arena. */
-void record_read(char record[RECORD_MOST], struct arena *a, struct warm_entry *e);
+void record_read(char record[RECORD_MAX], struct arena *a, struct warm_entry *e);
 
 #endif

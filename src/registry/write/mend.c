@@ -111,7 +111,7 @@ struct mend {
     void *arg;
 };
 
-static void mend_end(struct mend *m, enum err e, const struct why *why)
+static void repair_end(struct mend *m, enum err e, const struct why *why)
 {
     struct why text = why ? *why : (struct why){ "" };
 
@@ -126,7 +126,7 @@ static void on_committed(enum err e, const struct why *why, void *arg)
 
     if (!e)
         m->stage = NULL; /* the commit took it */
-    mend_end(m, e, why);
+    repair_end(m, e, why);
 }
 
 /* The commit is not in the audit log. So it counts as upkeep, which read-only marks and quotas allow. */
@@ -158,7 +158,7 @@ static void on_replaced(struct proposal *p)
         stage_named(m->stage);
         m->stage = NULL;
     }
-    mend_end(m, p->err, &p->why);
+    repair_end(m, p->err, &p->why);
 }
 
 static void object_replace(struct mend *m)
@@ -181,15 +181,15 @@ static void on_staged(struct stage *s, enum err e, const struct why *why, void *
     const struct repo *repo = repo_ref_get(m->worker->registry, &m->repo);
 
     if (e || !repo)
-        mend_end(m, e ? e : ERR_NOT_FOUND, why);
+        repair_end(m, e ? e : ERR_NOT_FOUND, why);
     else if (s->missing[0] && memcmp(stage_digests(s)->sha256, m->lost->digests.sha256, 32) == 0)
         object_replace(m);
     else
         row_replace(m, repo);
 }
 
-void registry_mend(struct worker *w, const struct repo *repo, const struct stored_file *lost,
-                   const char *data, size_t size, const char *queue, commit_cb *done, void *arg)
+void registry_repair(struct worker *w, const struct repo *repo, const struct stored_file *lost,
+                     const char *data, size_t size, const char *queue, commit_cb *done, void *arg)
 {
     struct mend *m = malloc(sizeof *m);
 

@@ -8,7 +8,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 
-enum { ORIGIN_MOST = 255 };
+enum { ORIGIN_MAX = 255 };
 
 enum err origin_read(const struct http_request *req, struct arena *a, json_t **ret, struct why *why)
 {
@@ -19,9 +19,9 @@ enum err origin_read(const struct http_request *req, struct arena *a, json_t **r
     *ret = NULL;
     if (!from || !*from)
         return OK;
-    if (strlen(from) > ORIGIN_MOST || !utf8_valid(from, strlen(from)))
+    if (strlen(from) > ORIGIN_MAX || !utf8_valid(from, strlen(from)))
         return fail(why, ERR_BAD_REQUEST, "X-Pantera-Artifact-Origin must be valid text of at most %d bytes",
-                    ORIGIN_MOST);
+                    ORIGIN_MAX);
     if (word && !overwrite && strcasecmp(word, "false") != 0)
         return fail(why, ERR_BAD_REQUEST, "X-Pantera-Overwrite is true or false");
     *ret = json_in(a, json_pack("{s:s, s:b}", "from", from, "overwrite", overwrite));

@@ -15,7 +15,7 @@
 #include "storage/meta/sql.h"
 
 #define PUBLISHED "trust.publish"
-enum { RULES_MOST = 5000, JOB_TOKENS_MOST = 20000 };
+enum { RULES_MAX = 5000, JOB_TOKENS_MAX = 20000 };
 
 /* --- reading --- */
 
@@ -47,7 +47,7 @@ unsigned trust_rule_list(struct meta_reader *r, struct arena *a, const char *nam
 json_t *trust_origin_of(struct meta_reader *r, struct arena *a, const char *account, const char *repo,
                         const char *path, const unsigned char sha256[32])
 {
-    enum { PUBLICATIONS_MOST = 200 };
+    enum { PUBLICATIONS_MAX = 200 };
     struct audit_row *row;
     unsigned count;
     int64_t total;
@@ -57,7 +57,7 @@ json_t *trust_origin_of(struct meta_reader *r, struct arena *a, const char *acco
     struct audit_query query = { .actor = account,
                                  .action = PUBLISHED,
                                  .resource = arena_printf(a, "sha256:%s", hex),
-                                 .limit = PUBLICATIONS_MOST };
+                                 .limit = PUBLICATIONS_MAX };
     audit_list(r, a, &query, &row, &count, &total);
     /* Newest first. A file that was promoted or renamed goes back to the first upload of its bytes. */
     json_t *publication = NULL;
@@ -119,8 +119,8 @@ enum err op_trust_put(struct txn *t, const json_t *args, json_t **ret_result, st
     struct sql *q = sql_txn(t, "SELECT 1 + (account = ? AND config = ?) FROM trust_rule WHERE name = ?");
     sql_bind(q, "sss", account, text, name);
     enum { NEW, CHANGED, SAME } state = number_of(q);
-    if (state == NEW && number_of(sql_txn(t, "SELECT count(*) FROM trust_rule")) >= RULES_MOST)
-        return fail(why, ERR_BAD_REQUEST, "there are %d trust rules already; delete one first", RULES_MOST);
+    if (state == NEW && number_of(sql_txn(t, "SELECT count(*) FROM trust_rule")) >= RULES_MAX)
+        return fail(why, ERR_BAD_REQUEST, "there are %d trust rules already; delete one first", RULES_MAX);
     *ret_result = json_pack("{s:b}", "created", state == NEW);
     if (state == SAME)
         return OK;
@@ -178,8 +178,8 @@ enum err op_trust_exchange(struct txn *t, const json_t *args, json_t **ret_resul
     if (!number_of(q))
         return fail(why, ERR_UNAUTHORIZED,
                     "the token was revoked, or its trust rule or service account has changed");
-    if (tokens_count_valid(t, user, family) >= JOB_TOKENS_MOST)
-        return fail(why, ERR_TOO_MANY, "jobs hold %d tokens of this trust rule already", JOB_TOKENS_MOST);
+    if (tokens_count_valid(t, user, family) >= JOB_TOKENS_MAX)
+        return fail(why, ERR_TOO_MANY, "jobs hold %d tokens of this trust rule already", JOB_TOKENS_MAX);
     enum err e = sql_do(
         t,
         "INSERT OR IGNORE INTO token (user, id, type, label, family, created_ms, expires_ms, scope, origin) "

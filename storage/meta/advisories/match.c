@@ -20,8 +20,8 @@
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
 
-/* A step ends after the cause with which it has STEP_MATCHES, and never has more than MATCHES_MOST. */
-enum { STEP_CAUSES = 4000, STEP_MATCHES = 100, MATCHES_MOST = 1100, VERSIONS_MOST = 20 };
+/* A step ends after the cause with which it has STEP_MATCHES, and never has more than MATCHES_MAX. */
+enum { STEP_CAUSES = 4000, STEP_MATCHES = 100, MATCHES_MAX = 1100, VERSIONS_MAX = 20 };
 enum { ARRIVAL_FINDINGS_MAX = 20, RECENT_MS = 24 * 3600 * 1000 };
 enum { ROWS_KEPT = 50000, ROWS_LISTED = 5000 };
 
@@ -98,7 +98,7 @@ static json_t *place_note(json_t *places, int64_t repo_id, const char *name, con
     json_decref(key);
     json_t *data = json_object_get(place, "data"), *versions = json_object_get(data, "versions");
     json_object_set_new(data, how, json_true());
-    if (json_array_size(versions) < VERSIONS_MOST && !json_has_text(versions, version))
+    if (json_array_size(versions) < VERSIONS_MAX && !json_has_text(versions, version))
         json_array_append_new(versions, json_string(version));
     return data;
 }
@@ -218,7 +218,7 @@ static void matches_append(struct arena *a, json_t *matches, json_t *places, con
                                          f->summary));
         if (!block_id)
             match_fix_add(a, json_object_get(place, "data"), f);
-        if (json_array_size(matches) < MATCHES_MOST)
+        if (json_array_size(matches) < MATCHES_MAX)
             json_array_append(matches, place);
     }
 }

@@ -18,7 +18,7 @@
 #include "storage/meta/ops.h"
 #include "storage/meta/sql.h"
 
-enum { GAPS_MOST = 100, ERASED_DOWNLOADER = 0 };
+enum { GAPS_MAX = 100, ERASED_DOWNLOADER = 0 };
 
 /* Ends the query. 0: it has no row. */
 static int64_t first_number(struct sql *q)
@@ -50,7 +50,7 @@ static void period_begin_after(struct txn *t, int64_t ms)
                  "i", ms) == OK);
 }
 
-/* Gaps that nearly touch become one. Beyond GAPS_MOST, the period begins after the oldest gap. */
+/* Gaps that nearly touch become one. Beyond GAPS_MAX, the period begins after the oldest gap. */
 static void gap_add(struct txn *t, const struct download_gap *gap)
 {
     check(sql_do(t,
@@ -62,7 +62,7 @@ static void gap_add(struct txn *t, const struct download_gap *gap)
         return;
     check(sql_do(t, "INSERT INTO download_gap (node, from_ms, until_ms, reason) VALUES (?, ?, ?, ?)", "iiis",
                  gap->node, gap->from_ms, gap->until_ms, gap->reason) == OK);
-    int64_t last_old_id = sql_last_id(t) - GAPS_MOST;
+    int64_t last_old_id = sql_last_id(t) - GAPS_MAX;
     struct sql *q = sql_txn(t, "SELECT max(until_ms) FROM download_gap WHERE id <= ?");
     sql_bind(q, "i", last_old_id);
     period_begin_after(t, first_number(q));

@@ -77,11 +77,11 @@ static enum err id_find(struct txn *t, const json_t *args, int64_t *ret_id, stru
 static enum err row_add(struct txn *t, const char *name, int64_t *ret_id, struct why *why)
 {
     struct sql *q = sql_txn(t, "SELECT count(*) FROM webhook");
-    bool full = sql_row(q) && sql_int(q, 0) >= WEBHOOKS_MOST;
+    bool full = sql_row(q) && sql_int(q, 0) >= WEBHOOKS_MAX;
 
     sql_end(q);
     if (full)
-        return fail(why, ERR_BAD_REQUEST, "there are %d webhooks already; delete one first", WEBHOOKS_MOST);
+        return fail(why, ERR_BAD_REQUEST, "there are %d webhooks already; delete one first", WEBHOOKS_MAX);
     *ret_id = counter_next(t, "webhook");
     return sql_do(t,
                   "INSERT INTO webhook (id, name, url, events, repositories, enabled, secret, position, "

@@ -13,11 +13,11 @@
 
 enum {
     PAUSE_FIRST_MS = 500, /* of the webhook; it doubles with each failure in a row */
-    PAUSE_MOST_MS = 5 * 60 * 1000,
-    ASKED_PAUSE_MOST_MS = 3600 * 1000, /* by Retry-After */
-    WAIT_FIRST_MS = 2000,              /* of a refused event; it triples with each refusal */
-    WAIT_MOST_MS = 24 * 3600 * 1000,
-    REFUSALS_MOST = 14, /* so the last attempt is about four days after the first */
+    PAUSE_MAX_MS = 5 * 60 * 1000,
+    ASKED_PAUSE_MAX_MS = 3600 * 1000, /* by Retry-After */
+    WAIT_FIRST_MS = 2000,             /* of a refused event; it triples with each refusal */
+    WAIT_MAX_MS = 24 * 3600 * 1000,
+    REFUSALS_MAX = 14, /* so the last attempt is about four days after the first */
     DELIVERED_KEPT = 100,
     FAILED_KEPT = 1000,
 };
@@ -51,7 +51,7 @@ unsigned webhook_deliveries(struct meta_reader *r, struct arena *a, int64_t id, 
 
 bool webhook_is_paused(const struct webhook *hook, int64_t now_ms)
 {
-    return hook->resume_ms > now_ms && hook->resume_ms - now_ms < 2LL * ASKED_PAUSE_MOST_MS;
+    return hook->resume_ms > now_ms && hook->resume_ms - now_ms < 2LL * ASKED_PAUSE_MAX_MS;
 }
 
 /* An attempt is also due if only a wrong clock can have put it so far into the future. */
@@ -62,7 +62,7 @@ unsigned webhook_due(struct meta_reader *r, int64_t id, int64_t now_ms, unsigned
         sql_read(r, "SELECT event FROM webhook_delivery WHERE webhook_id = ? "
                     "AND state = 'waiting' AND (next_ms <= ? OR next_ms > ?) ORDER BY event LIMIT ?");
 
-    sql_bind(q, "iiii", id, now_ms, now_ms + 2LL * WAIT_MOST_MS, (int64_t)limit);
+    sql_bind(q, "iiii", id, now_ms, now_ms + 2LL * WAIT_MAX_MS, (int64_t)limit);
     while (sql_row(q))
         ret_events[count++] = sql_int(q, 0);
     sql_end(q);
@@ -106,8 +106,8 @@ static void delivery_note(struct txn *t, int64_t id, const json_t *attempt)
     sql_bind(q, "ii", id, event);
     int64_t refusals = (sql_row(q) ? sql_int(q, 0) : 0) + is_refusal(status);
     sql_end(q);
-    bool hopeless = refusals >= REFUSALS_MOST || json_is_true(json_object_get(attempt, "lost"));
-    int64_t wait_ms = is_refusal(status) ? backoff(t, WAIT_FIRST_MS, 3, refusals, WAIT_MOST_MS) : 0;
+    bool hopeless = refusals >= REFUSALS_MAX || json_is_true(json_object_get(attempt, "lost"));
+    int64_t wait_ms = is_refusal(status) ? backoff(t, WAIT_FIRST_MS, 3, refusals, WAIT_MAX_MS) : 0;
     const char *state = is_success(status) ? "delivered" : hopeless ? "failed" : "waiting";
     check(
         !sql_do(t,
@@ -129,8 +129,8 @@ static void webhook_note(struct txn *t, int64_t id, const json_t *attempt)
     sql_bind(q, "i", id);
     int64_t failures = sql_row(q) && !is_success(status) ? sql_int(q, 0) + 1 : 0;
     sql_end(q);
-    int64_t own_ms = backoff(t, PAUSE_FIRST_MS, 2, failures, PAUSE_MOST_MS);
-    int64_t asked_ms = at_most(arg_int(attempt, "wait_ms", 0), ASKED_PAUSE_MOST_MS);
+    int64_t own_ms = backoff(t, PAUSE_FIRST_MS, 2, failures, PAUSE_MAX_MS);
+    int64_t asked_ms = at_most(arg_int(attempt, "wait_ms", 0), ASKED_PAUSE_MAX_MS);
     check(!sql_do(t,
                   "UPDATE webhook SET failures = ?, resume_ms = ?, problem = ?, enabled = enabled AND ? "
                   "WHERE id = ?",

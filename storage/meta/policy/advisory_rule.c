@@ -12,7 +12,7 @@
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 
-enum { WAIVERS_MOST = 5000, PAGE_PACKAGES = 200 };
+enum { WAIVERS_MAX = 5000, PAGE_PACKAGES = 200 };
 
 struct advisory_rule advisory_rule_read(int64_t repo_id, const char *type, const json_t *keys)
 {
@@ -227,8 +227,8 @@ enum err op_waiver_add(struct txn *t, const json_t *args, json_t **ret_result, s
     sql_end(q);
     if (repo && !repo_id)
         return fail(why, ERR_NOT_FOUND, "Repository '%.200s' not found", repo);
-    if (count >= WAIVERS_MOST)
-        return fail(why, ERR_BAD_REQUEST, "there are %d waivers already; remove some", WAIVERS_MOST);
+    if (count >= WAIVERS_MAX)
+        return fail(why, ERR_BAD_REQUEST, "there are %d waivers already; remove some", WAIVERS_MAX);
     int64_t id = counter_next(t, "waiver");
     check(sql_do(t, "DELETE FROM waiver WHERE advisory = ? AND repo_id = ?", "si", advisory, repo_id) == OK);
     check(sql_do(t,

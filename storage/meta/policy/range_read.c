@@ -20,8 +20,8 @@
 
 #define DIGITS "0123456789"
 #define SIGNS "<>=!~^"
-enum { VERSION_MOST = 240 }; /* leaves room for a suffix in the 255 bytes that a plain range allows */
-enum { NUMBERS_MOST = 8, DIGITS_MOST = 18, INTERVALS_MOST = 64 };
+enum { VERSION_MAX = 240 }; /* leaves room for a suffix in the 255 bytes that a plain range allows */
+enum { NUMBERS_MAX = 8, DIGITS_MAX = 18, INTERVALS_MAX = 64 };
 
 struct end {
     const char *version; /* NULL: the interval is unlimited on this side */
@@ -31,7 +31,7 @@ struct interval {
     struct end low, high;
 };
 struct set {
-    struct interval list[INTERVALS_MOST];
+    struct interval list[INTERVALS_MAX];
     unsigned count;
 };
 
@@ -39,7 +39,7 @@ struct set {
 struct operand {
     const char *text;  /* in the format's spelling, with all its numbers */
     const char *epoch; /* with its mark, or "" */
-    unsigned long long numbers[NUMBERS_MOST];
+    unsigned long long numbers[NUMBERS_MAX];
     unsigned count;
     bool only_numbers, wildcard;
 };
@@ -80,10 +80,10 @@ static const char *numbers_read(struct arena *a, const char *text, struct operan
 
     o->epoch = digits && text[digits] && strchr(":!", text[digits]) ? arena_strndup(a, text, digits + 1) : "";
     text += strlen(o->epoch);
-    while (o->count < NUMBERS_MOST) {
+    while (o->count < NUMBERS_MAX) {
         const char *number = text + (o->count && *text == '.');
         digits = strspn(number, DIGITS);
-        if (!digits || digits > DIGITS_MOST)
+        if (!digits || digits > DIGITS_MAX)
             break;
         o->numbers[o->count++] = strtoull(number, NULL, 10);
         text = number + digits;
@@ -110,7 +110,7 @@ const char *version_read(struct arena *a, const struct meta_format *rules, const
 
     text = without_v(n, text);
     const char *rest = numbers_read(a, text, &o);
-    if (!(isalnum((unsigned char)*text) || *text == '_') || strlen(text) > VERSION_MOST ||
+    if (!(isalnum((unsigned char)*text) || *text == '_') || strlen(text) > VERSION_MAX ||
         (n->digit_first && !o.count) || (rules->version_compare && is_wildcard(n, rest, o.count)))
         return NULL;
     for (const char *c = text; *c; c++)
@@ -247,7 +247,7 @@ static bool intersect(struct reader *r, struct set *set, const struct interval *
         for (unsigned k = 0; k < count; k++) {
             struct interval both = { tighter(r, set->list[i].low, with[k].low, 1),
                                      tighter(r, set->list[i].high, with[k].high, -1) };
-            if (result.count == INTERVALS_MOST)
+            if (result.count == INTERVALS_MAX)
                 return refuse(r, "so many exceptions");
             if (!is_empty(r, &both))
                 result.list[result.count++] = both;

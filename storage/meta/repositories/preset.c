@@ -9,7 +9,7 @@
 #include "storage/meta/ops.h"
 
 #define SETTING "presets"
-enum { PRESETS_MOST = 200 };
+enum { PRESETS_MAX = 200 };
 
 json_t *preset_list(struct meta_reader *r)
 {
@@ -52,8 +52,8 @@ enum err op_preset_put(struct txn *t, const json_t *args, json_t **ret_result, s
 
     if (!name || !json_is_object(preset))
         return fail(why, ERR_BAD_REQUEST, "preset.put: bad arguments");
-    if (!json_object_get(all, name) && json_object_size(all) >= PRESETS_MOST)
-        return fail(why, ERR_BAD_REQUEST, "there may be at most %d presets; delete one first", PRESETS_MOST);
+    if (!json_object_get(all, name) && json_object_size(all) >= PRESETS_MAX)
+        return fail(why, ERR_BAD_REQUEST, "there may be at most %d presets; delete one first", PRESETS_MAX);
     return preset_write(t, args, preset, why);
 }
 

@@ -9,10 +9,10 @@
 #include "storage/meta/ops.h"
 #include "storage/meta/restrictions/rights.h"
 
-enum { STATEMENTS_MOST = 5, NO_FORK = -1 };
+enum { STATEMENTS_MAX = 5, NO_FORK = -1 };
 
 static const struct restriction_rule {
-    const char *table, *find, *apply[STATEMENTS_MOST];
+    const char *table, *find, *apply[STATEMENTS_MAX];
     meta_op *operation;
     int schema, newest_schema;
     bool can_lock_out, across_forks;
@@ -28,7 +28,7 @@ struct rule_run {
     const struct restriction_rule *rule;
     struct txn *txn;
     sqlite3 *db;
-    sqlite3_stmt *found, *apply[STATEMENTS_MOST];
+    sqlite3_stmt *found, *apply[STATEMENTS_MAX];
 };
 
 static enum err comparison_failed(sqlite3 *db, const char *subject, struct why *why)
@@ -49,7 +49,7 @@ static enum err restriction_apply(struct rule_run *run, struct why *why)
         json_decref(result);
         return e;
     }
-    for (size_t i = 0; i < STATEMENTS_MOST && run->apply[i]; i++) {
+    for (size_t i = 0; i < STATEMENTS_MAX && run->apply[i]; i++) {
         sqlite3_stmt *stmt = run->apply[i];
         for (int n = 1; n <= sqlite3_bind_parameter_count(stmt); n++)
             check(sqlite3_bind_value(stmt, n, sqlite3_column_value(run->found, n)) == SQLITE_OK);
@@ -102,7 +102,7 @@ static bool rule_prepare(struct rule_run *run)
     const char *query = arena_printf(txn_arena(run->txn),
                                      "WITH found AS MATERIALIZED (%s) SELECT * FROM found", run->rule->find);
 
-    for (size_t i = 0; i < STATEMENTS_MOST && run->rule->apply[i]; i++)
+    for (size_t i = 0; i < STATEMENTS_MAX && run->rule->apply[i]; i++)
         if (sqlite3_prepare_v2(run->db, run->rule->apply[i], -1, &run->apply[i], NULL) != SQLITE_OK)
             return false;
     return sqlite3_prepare_v2(run->db, query, -1, &run->found, NULL) == SQLITE_OK;
@@ -120,7 +120,7 @@ static enum err rule_carry(struct txn *t, const struct restriction_rule *rule, j
     if (e == OK && status != SQLITE_DONE)
         e = comparison_failed(run.db, rule->table, why);
     sqlite3_finalize(run.found);
-    for (size_t i = 0; i < STATEMENTS_MOST; i++)
+    for (size_t i = 0; i < STATEMENTS_MAX; i++)
         sqlite3_finalize(run.apply[i]);
     return e;
 }

@@ -7,7 +7,7 @@
 
 #include "pantera/meta/backup.h"
 
-enum { KEYS_MOST = 3 }; /* the type of permissions, the repository, the image */
+enum { KEYS_MAX = 3 }; /* the type of permissions, the repository, the image */
 
 static meta_rights_lost *judge_loss;
 
@@ -30,7 +30,7 @@ static bool rights_are_lost(json_t *before, json_t *after)
 
 struct intersection {
     json_t *one, *other, *shared;
-    const char *keys[KEYS_MOST]; /* the way to the list of actions that is being read */
+    const char *keys[KEYS_MAX]; /* the way to the list of actions that is being read */
     unsigned depth;
 };
 
@@ -55,7 +55,7 @@ static void right_keep_if_shared(struct intersection *in, const char *action)
     json_decref(right);
 }
 
-/* NOLINTNEXTLINE(misc-no-recursion): KEYS_MOST limits the depth */
+/* NOLINTNEXTLINE(misc-no-recursion): KEYS_MAX limits the depth */
 static void rights_visit(struct intersection *in, json_t *value)
 {
     /* These are tried everywhere, because the other role may grant only a part of "*". */
@@ -68,7 +68,7 @@ static void rights_visit(struct intersection *in, json_t *value)
         right_keep_if_shared(in, json_string_value(member));
     for (i = 0; json_is_array(value) && i < sizeof plain_actions / sizeof *plain_actions; i++)
         right_keep_if_shared(in, plain_actions[i]);
-    if (in->depth == KEYS_MOST)
+    if (in->depth == KEYS_MAX)
         return;
     json_object_foreach (value, key, member) {
         in->keys[in->depth++] = key;

@@ -10,7 +10,7 @@
 #include "tests/fuzz/harness/node.h"
 
 #define UPSTREAM "https://upstream.example/"
-enum { PARTS_MOST = 8, PART_DEPTH_MOST = 3, MEMBERS = 3 };
+enum { PARTS_MAX = 8, PART_DEPTH_MAX = 3, MEMBERS = 3 };
 
 struct reading {
     struct arena *arena;
@@ -54,11 +54,11 @@ static enum err derive(struct reading r, const struct document *d, struct docume
 
 static enum err parts_read(struct reading r, const struct document *d, struct document_source *s)
 {
-    struct document *documents = arena_alloc(r.arena, PARTS_MOST * sizeof *documents);
-    unsigned count = d->kind->parts(s, d, r.arena, documents, PARTS_MOST);
+    struct document *documents = arena_alloc(r.arena, PARTS_MAX * sizeof *documents);
+    unsigned count = d->kind->parts(s, d, r.arena, documents, PARTS_MAX);
     struct document_source *parts = arena_alloc(r.arena, (count + 1) * sizeof *parts);
 
-    check(count <= PARTS_MOST && ++r.depth <= PART_DEPTH_MOST);
+    check(count <= PARTS_MAX && ++r.depth <= PART_DEPTH_MAX);
     for (unsigned i = 0; i < count; i++)
         if (document_read(r, &documents[i], &parts[i]) ||
             (documents[i].composed && derive(r, &documents[i], &parts[i])))

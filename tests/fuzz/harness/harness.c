@@ -16,8 +16,8 @@
 #include "tests/fuzz/harness/node.h"
 
 #define REPO "libs"
-#define MEMORY_MOST ((int64_t)MIB(256))
-#define TICKS_MOST (2 * CLOCKS_PER_SEC)
+#define MEMORY_MAX ((int64_t)MIB(256))
+#define TICKS_MAX (2 * CLOCKS_PER_SEC)
 
 /* --- memory: the sanitizers report each allocation --- */
 
@@ -203,8 +203,8 @@ struct outcome harness_run(const uint8_t *data, size_t size)
     clock_t start = clock();
     for (char *lines = arena_strndup(&node.arena, (const char *)data, head - 2); lines;)
         request_run(strsep(&lines, "\n"));
-    check(clock() - start <= TICKS_MOST);
-    check(peak_bytes <= MEMORY_MOST);
+    check(clock() - start <= TICKS_MAX);
+    check(peak_bytes <= MEMORY_MAX);
     arena_release(&node.arena);
     return node.outcome;
 }

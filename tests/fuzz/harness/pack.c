@@ -14,8 +14,8 @@
 #include "pantera/base/text.h"
 #include "pantera/packages/gzip.h"
 
-enum { DEPTH_MOST = 8, STEPS_MOST = 4 };
-#define PACKED_MOST MIB(1)
+enum { DEPTH_MAX = 8, STEPS_MAX = 4 };
+#define PACKED_MAX MIB(1)
 #define BOUNDARY "fuzz-boundary"
 
 /* A file while its steps run. */
@@ -163,8 +163,8 @@ static void step_rpm(struct packing *p)
     static const char lead[96] = "\xed\xab\xee\xdb\x03", intro[16] = "\x8e\xad\xe8\x01";
     struct buf index, store;
 
-    buf_init(&index, PACKED_MOST);
-    buf_init(&store, PACKED_MOST);
+    buf_init(&index, PACKED_MAX);
+    buf_init(&store, PACKED_MAX);
     for (const struct packed *m = p->members; m; m = m->next) {
         char *rest;
         big_endian_add(&index, strtoul(m->name, &rest, 10), 4);
@@ -283,7 +283,7 @@ static unsigned line_depth(const struct outline *o)
 {
     unsigned depth = 0;
 
-    while (o->at + depth < o->end && o->at[depth] == '@' && depth < DEPTH_MOST)
+    while (o->at + depth < o->end && o->at[depth] == '@' && depth < DEPTH_MAX)
         depth++;
     return o->at + depth < o->end && o->at[depth] == ' ' ? depth : 0;
 }
@@ -323,13 +323,13 @@ static struct packed *file_read(struct outline *o, const struct packed *earlier)
     char *words = arena_strndup(o->arena, line, size_since(o, line));
     const char *text = o->at;
     p.file = packed_new(o->arena, strsep(&words, " "), NULL, 0);
-    buf_init(&p.out, PACKED_MOST);
+    buf_init(&p.out, PACKED_MAX);
     (void)buf_add(&p.out, text, content_skip(o));
     p.members = level_read(o, depth + 1);
     for (const struct packed *m = p.members; m; m = m->next)
         (void)buf_add(&p.out, m->data, m->size);
     packing_advance(&p);
-    for (unsigned i = 0; words && i < STEPS_MOST; i++)
+    for (unsigned i = 0; words && i < STEPS_MAX; i++)
         word_apply(&p, strsep(&words, " "));
     buf_free(&p.out);
     return p.file;

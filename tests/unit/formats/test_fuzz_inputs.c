@@ -14,7 +14,7 @@
 #include "tests/fuzz/harness/harness.h"
 
 #define FUZZ_CORPUS "tests/fuzz/corpus" /* the test runs in the root of the source tree */
-enum { INPUT_MOST = 1 << 16 };
+enum { INPUT_MAX = 1 << 16 };
 
 static const char *const formats[] = {
 #define FORMAT(name) #name,
@@ -25,7 +25,7 @@ enum { FORMATS = sizeof formats / sizeof *formats };
 
 static struct outcome input_run(const char *path)
 {
-    static uint8_t data[INPUT_MOST];
+    static uint8_t data[INPUT_MAX];
     FILE *file = fopen(path, "rb");
 
     assert_non_null(file);

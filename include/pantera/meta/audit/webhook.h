@@ -17,7 +17,7 @@
 #include "pantera/base/arena.h"
 #include "pantera/meta.h"
 
-enum { WEBHOOKS_MOST = 100 };
+enum { WEBHOOKS_MAX = 100 };
 
 /* A deleted repository stays in the list of a webhook as "deleted:NAME:ITS LAST EVENT", because its last
  * events are still to be sent, and because an empty list means all repositories. */

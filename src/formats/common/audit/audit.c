@@ -12,7 +12,7 @@
 #include "pantera/registry/task.h"
 #include "pantera/reply.h"
 
-#define ANSWER_MOST MIB(32)
+#define ANSWER_MAX MIB(32)
 
 /* --- looking up --- */
 
@@ -94,7 +94,7 @@ static json_t *upstream_parse(const char *data, size_t size)
 
     if (size < 2 || memcmp(data, "\x1f\x8b", 2) != 0)
         return json_read_foreign(data, size, 0, NULL);
-    buf_init(&plain, ANSWER_MOST);
+    buf_init(&plain, ANSWER_MAX);
     if (archive_unpack(data, size, &plain, &(struct why){ "" }) == OK)
         answer = json_read_foreign(plain.data, plain.length, 0, NULL);
     buf_free(&plain);

@@ -12,8 +12,8 @@
 #include "src/formats/common/clients.h"
 #include "src/formats/common/verbs.h"
 
-#define QUERIES_BYTES_MOST KIB(256)
-enum { QUERIES_MOST = 1000 }; /* as in OSV's own API */
+#define QUERIES_BYTES_MAX KIB(256)
+enum { QUERIES_MAX = 1000 }; /* as in OSV's own API */
 
 struct osv_query {
     const char *key, *version; /* version NULL: all */
@@ -165,8 +165,8 @@ static enum err queries_read(struct arena *a, const struct repo *repo, const jso
     const json_t *queries = json_object_get(body, "queries");
 
     call->count = call->is_batch ? json_array_size(queries) : 1;
-    if (call->is_batch && (!json_is_array(queries) || call->count > QUERIES_MOST))
-        return fail(why, ERR_BAD_REQUEST, "'queries' must be a list of at most %d queries", QUERIES_MOST);
+    if (call->is_batch && (!json_is_array(queries) || call->count > QUERIES_MAX))
+        return fail(why, ERR_BAD_REQUEST, "'queries' must be a list of at most %d queries", QUERIES_MAX);
     call->queries = arena_alloc(a, (call->count + 1) * sizeof *call->queries);
     for (size_t i = 0; i < call->count; i++) {
         enum err e =
@@ -205,7 +205,7 @@ static void queries_collect(struct http_request *req, const struct repo *repo, b
     const struct osv_call call = { .repo = repo_ref_of(repo), .is_batch = is_batch };
 
     req->context = arena_memdup(&req->arena, &call, sizeof call);
-    http_body_collect(req, QUERIES_BYTES_MOST, on_queries, NULL);
+    http_body_collect(req, QUERIES_BYTES_MAX, on_queries, NULL);
 }
 
 static void query_post(struct http_request *req, const struct repo *repo, const char *const *values)

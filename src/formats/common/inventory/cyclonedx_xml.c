@@ -9,12 +9,12 @@
 #include "pantera/parse/xml.h"
 #include "src/formats/common/inventory/sbom.h"
 
-enum { DEPTH_MOST = 64 }; /* more than xml_read allows */
+enum { DEPTH_MAX = 64 }; /* more than xml_read allows */
 enum shape { SHAPE_SKIPPED, SHAPE_OBJECT, SHAPE_LIST, SHAPE_TEXT, SHAPE_NUMBER };
 
 struct translation {
     struct strbuf json;
-    enum shape open[DEPTH_MOST];
+    enum shape open[DEPTH_MAX];
     unsigned depth;
 };
 
@@ -72,7 +72,7 @@ static void on_open(void *translation, const char *path, const char *const *attr
         return;
     }
     enum shape parent = t->open[t->depth], shape = shape_of(parent, element);
-    check(t->depth + 1 < DEPTH_MOST);
+    check(t->depth + 1 < DEPTH_MAX);
     t->open[++t->depth] = shape;
     if (shape == SHAPE_LIST)
         value_write(&t->json, element, "[");

@@ -12,8 +12,8 @@
 #include "src/formats/common/clients.h"
 #include "src/formats/common/inventory/readers.h"
 
-#define DOCUMENT_MOST MIB(64)
-enum { ITEMS_MOST = 100000, LINKS_MOST = 1000, TEXT_MOST = 600 };
+#define DOCUMENT_MAX MIB(64)
+enum { ITEMS_MAX = 100000, LINKS_MAX = 1000, TEXT_MAX = 600 };
 
 bool inventory_is_named_like_sbom(const char *path)
 {
@@ -44,11 +44,11 @@ bool inventory_item_add(struct file_inventory *v, const char *format, const char
 {
     const char *key = package_key(v->arena, format, package);
 
-    if (strlen(versions) > TEXT_MOST) {
+    if (strlen(versions) > TEXT_MAX) {
         versions = "*";
         exact = false;
     }
-    if (strlen(key) > TEXT_MOST)
+    if (strlen(key) > TEXT_MAX)
         return false;
     json_t *item = json_pack("[s, s, s, b]", type_family(v->arena, format), key, versions, exact);
     return json_array_append_new(v->items, item) == 0;
@@ -113,7 +113,7 @@ static enum err dependencies_read(struct file_inventory *v, struct why *why)
 
 static enum err document_read(struct file_inventory *v, struct why *why)
 {
-    if (v->size > DOCUMENT_MOST)
+    if (v->size > DOCUMENT_MAX)
         return fail(why, ERR_TOO_BIG, "the document is larger than 64 MiB");
     char *text = arena_alloc(v->arena, v->size + 1);
     if (pread(v->fd, text, v->size, 0) != (ssize_t)v->size)
@@ -148,9 +148,9 @@ static enum err inventory_run(void *call, struct why *why)
     v->tool = "";
     budget_begin(v->size);
     enum err e = is_document ? document_read(v, why) : dependencies_read(v, why);
-    if (e == OK && (json_array_size(v->items) > ITEMS_MOST || json_array_size(v->links) > LINKS_MOST))
+    if (e == OK && (json_array_size(v->items) > ITEMS_MAX || json_array_size(v->links) > LINKS_MAX))
         e = fail(why, ERR_TOO_BIG, "the file lists more than %d packages and findings, or %d parts",
-                 ITEMS_MOST, LINKS_MOST);
+                 ITEMS_MAX, LINKS_MAX);
     return budget_end(e, "the file", why);
 }
 
@@ -184,10 +184,10 @@ static void inventory_results(struct parcel *p, void *call, enum err e)
     parcel_json(p, &v->items);
     parcel_json(p, &v->links);
     parcel_json(p, &v->platforms);
-    parcel_require(p, json_is_object(v->platforms) && json_object_size(v->platforms) <= LINKS_MOST);
-    parcel_require(p, strlen(v->tool) <= INVENTORY_TOOL_MOST && utf8_valid(v->tool, strlen(v->tool)));
-    parcel_require(p, tuples_valid(v->items, ITEMS_MOST, 3, INVENTORY_DESCRIPTION_MOST));
-    parcel_require(p, tuples_valid(v->links, LINKS_MOST, 2, TEXT_MOST));
+    parcel_require(p, json_is_object(v->platforms) && json_object_size(v->platforms) <= LINKS_MAX);
+    parcel_require(p, strlen(v->tool) <= INVENTORY_TOOL_MAX && utf8_valid(v->tool, strlen(v->tool)));
+    parcel_require(p, tuples_valid(v->items, ITEMS_MAX, 3, INVENTORY_DESCRIPTION_MAX));
+    parcel_require(p, tuples_valid(v->links, LINKS_MAX, 2, TEXT_MAX));
 }
 
 static const struct sandbox_job inventory_job = {

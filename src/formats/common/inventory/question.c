@@ -10,7 +10,7 @@
 #include "pantera/format/component.h"
 #include "src/formats/common/purl.h"
 
-enum { RANGE_MOST = 4000 };
+enum { RANGE_MAX = 4000 };
 
 /* A generic name is free text, so only a sign ends it. */
 static struct written generic_split(struct arena *a, const char *text)
@@ -52,8 +52,8 @@ static enum err subject_add(struct arena *a, struct component_question *q, const
 
     if (!*w.name || strlen(w.name) > LIMIT_PATH)
         return fail_missing(why, "package", "'package' is required: the name of a package");
-    if (w.versions && strlen(w.versions) > RANGE_MOST)
-        return fail_input(why, "versions", "'versions' is longer than %d bytes", RANGE_MOST);
+    if (w.versions && strlen(w.versions) > RANGE_MAX)
+        return fail_input(why, "versions", "'versions' is longer than %d bytes", RANGE_MAX);
     if (format_find(type))
         e = package_read(a, type, w.name, w.versions, &w, why);
     else if (w.versions)

@@ -11,7 +11,7 @@
 #include "pantera/base/typed.h"
 #include "pantera/parse/charset.h"
 
-enum { NESTING_MOST = 32, WRAPPERS_MOST = 6 };
+enum { NESTING_MAX = 32, WRAPPERS_MAX = 6 };
 
 /* --- JSON values that can be missing --- */
 
@@ -57,7 +57,7 @@ static void tool_note(struct sbom *s, const char *name, const char *version)
     if (name && version)
         name = arena_printf(s->arena, "%s %s", name, version);
     if (name)
-        s->inventory->tool = sbom_excerpt(s, name, INVENTORY_TOOL_MOST);
+        s->inventory->tool = sbom_excerpt(s, name, INVENTORY_TOOL_MAX);
 }
 
 /* SPDX writes "Tool: syft-1.38.0". */
@@ -158,7 +158,7 @@ static void field_read(struct sbom *s, struct component *c, struct span key, str
 }
 
 /* Follows only the lists of contents, because tools and pedigrees have package URLs too. False: too deep. */
-/* NOLINTNEXTLINE(misc-no-recursion): NESTING_MOST limits the depth */
+/* NOLINTNEXTLINE(misc-no-recursion): NESTING_MAX limits the depth */
 static bool entry_read(struct sbom *s, struct span object, bool is_no_package, unsigned depth)
 {
     static const char *const lists[] = { "components", "packages", "artifacts", "@graph", NULL };
@@ -171,7 +171,7 @@ static bool entry_read(struct sbom *s, struct span object, bool is_no_package, u
             continue;
         for (struct span_walk items = span_items(value); span_next_item(&items, &item);) {
             bool is_other = span_is(key, "@graph") && !span_is(member(item, "type"), "\"software_Package\"");
-            if (depth == NESTING_MOST || !entry_read(s, item, is_other, depth + 1))
+            if (depth == NESTING_MAX || !entry_read(s, item, is_other, depth + 1))
                 return false;
         }
     }
@@ -310,7 +310,7 @@ enum err sbom_read(struct file_inventory *v, const char *text, struct why *why)
 
     if (v->is_scan)
         return scan_read(&s, document, why);
-    for (; wrappers < WRAPPERS_MOST; wrappers++) {
+    for (; wrappers < WRAPPERS_MAX; wrappers++) {
         enum err e = document_convert(v->arena, &document, why);
         if (e != OK)
             return e;

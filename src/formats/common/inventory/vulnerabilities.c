@@ -10,8 +10,8 @@
 #include "pantera/parse/cvss.h"
 #include "src/formats/common/inventory/sbom.h"
 
-/* Even if each byte needs an escape, these keep a description below INVENTORY_DESCRIPTION_MOST. */
-enum { ID_MOST = 64, DESCRIBED_IDS_MOST = 8, NAME_MOST = 300, VERSION_MOST = 100, SUMMARY_MOST = 160 };
+/* Even if each byte needs an escape, these keep a description below INVENTORY_DESCRIPTION_MAX. */
+enum { ID_MAX = 64, DESCRIBED_IDS_MAX = 8, NAME_MOST = 300, VERSION_MAX = 100, SUMMARY_MAX = 160 };
 
 struct vulnerability {
     json_t *ids; /* as keys; its own comes first */
@@ -29,7 +29,7 @@ static bool is_dismissed(const json_t *entry)
 
 static void id_add(struct sbom *s, json_t *ids, const json_t *object)
 {
-    const char *id = typed_trim(s->arena, sbom_excerpt(s, json_get_text(object, "id"), ID_MOST));
+    const char *id = typed_trim(s->arena, sbom_excerpt(s, json_get_text(object, "id"), ID_MAX));
 
     if (*id)
         json_object_set_new(ids, id, json_null());
@@ -129,11 +129,11 @@ static void target_index(struct sbom *s, const struct vulnerability *v, const js
     const char *id;
 
     json_object_foreach (v->ids, id, unused)
-        if (json_array_size(ids) < DESCRIBED_IDS_MOST)
+        if (json_array_size(ids) < DESCRIBED_IDS_MAX)
             json_array_append_new(ids, json_string(id));
     const char *package = sbom_excerpt(s, json_get_text(component, "package"), NAME_MOST);
-    const char *version = sbom_excerpt(s, json_get_text(component, "version"), VERSION_MOST);
-    const char *fix = sbom_excerpt(s, fix_find(s, v, target, component), VERSION_MOST);
+    const char *version = sbom_excerpt(s, json_get_text(component, "version"), VERSION_MAX);
+    const char *fix = sbom_excerpt(s, fix_find(s, v, target, component), VERSION_MAX);
     json_t *members = json_pack("{s:o, s:s, s:s, s:s, s:s, s:s, s:s}", "ids", ids, "format",
                                 json_get_text(component, "format"), "package", package, "version", version,
                                 "severity", severity_name(v->severity), "fixed", fix, "summary", v->summary);
@@ -154,7 +154,7 @@ static void vulnerability_index(struct sbom *s, const json_t *entry)
     const struct vulnerability v = {
         .ids = ids_read(s, entry),
         .severity = severity_choose(entry),
-        .summary = sbom_excerpt(s, *summary ? summary : json_get_text(entry, "detail"), SUMMARY_MOST),
+        .summary = sbom_excerpt(s, *summary ? summary : json_get_text(entry, "detail"), SUMMARY_MAX),
         .recommendation = json_get_text(entry, "recommendation"),
     };
     const json_t *targets = json_object_get(entry, "affects");

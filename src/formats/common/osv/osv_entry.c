@@ -10,7 +10,7 @@
 #include "pantera/meta/policy/notation.h"
 #include "src/formats/common/purl.h"
 
-enum { ENTRIES_COMPARED_MOST = 200 };
+enum { ENTRIES_COMPARED_MAX = 200 };
 
 struct mending {
     struct arena *arena;
@@ -19,7 +19,7 @@ struct mending {
 };
 
 /* A listed version is only compared for equality, but a bound needs a place in the format's order. */
-static void version_mend(struct mending *m, json_t *value, bool is_bound)
+static void version_repair(struct mending *m, json_t *value, bool is_bound)
 {
     if (!json_is_string(value)) {
         m->unreadable = "(not a text)";
@@ -38,7 +38,7 @@ static bool has_versions(const json_t *range)
     return strcmp(json_get_text(range, "type"), "GIT") != 0;
 }
 
-static void events_mend(struct mending *m, const json_t *events)
+static void events_repair(struct mending *m, const json_t *events)
 {
     json_t *event, *value;
     const char *kind;
@@ -47,7 +47,7 @@ static void events_mend(struct mending *m, const json_t *events)
     json_array_foreach (events, i, event)
         json_object_foreach (event, kind, value)
             if (strcmp(kind, "limit") != 0 || strcmp(json_get_text(event, kind), "*") != 0)
-                version_mend(m, value, true);
+                version_repair(m, value, true);
 }
 
 static bool has_fix_above(const struct mending *m, const json_t *entry, const char *version)
@@ -73,7 +73,7 @@ static void open_range_close(const struct mending *m, const json_t *entry, const
     size_t i;
 
     if (*bound != '<' || !has_versions(range) || json_array_size(events) != 1 ||
-        json_array_size(entries) > ENTRIES_COMPARED_MOST)
+        json_array_size(entries) > ENTRIES_COMPARED_MAX)
         return;
     const char *end = version_read(m->arena, m->rules, bound + strspn(bound, "<= "));
     json_array_foreach (entries, i, other)
@@ -85,7 +85,7 @@ static void open_range_close(const struct mending *m, const json_t *entry, const
         }
 }
 
-const char *osv_entry_mend(struct arena *a, json_t *entry, const json_t *entries)
+const char *osv_entry_repair(struct arena *a, json_t *entry, const json_t *entries)
 {
     const json_t *package = json_object_get(entry, "package");
     const char *ecosystem = json_get_text(package, "ecosystem");
@@ -99,10 +99,10 @@ const char *osv_entry_mend(struct arena *a, json_t *entry, const json_t *entries
     if (m.rules->notation && m.rules->notation->stem_rules)
         m.rules = m.rules->notation->stem_rules;
     json_array_foreach (json_object_get(entry, "versions"), i, item)
-        version_mend(&m, item, false);
+        version_repair(&m, item, false);
     json_array_foreach (json_object_get(entry, "ranges"), i, item)
         if (has_versions(item))
-            events_mend(&m, json_object_get(item, "events"));
+            events_repair(&m, json_object_get(item, "events"));
     open_range_close(&m, entry, entries);
     return m.unreadable;
 }

@@ -10,6 +10,6 @@
 #define OSV_LAST_KNOWN "last_known_affected_version_range"
 
 /* Changes `entry`, which is one of `entries`. Returns a version that stays unreadable, or NULL. */
-const char *osv_entry_mend(struct arena *a, json_t *entry, const json_t *entries);
+const char *osv_entry_repair(struct arena *a, json_t *entry, const json_t *entries);
 
 #endif

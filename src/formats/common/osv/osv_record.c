@@ -14,7 +14,7 @@
 #include "pantera/parse/cvss.h"
 #include "src/formats/common/osv/osv_entry.h"
 
-enum { SUMMARY_MOST = 200, DETAILS_MOST = 1000, LINK_MOST = 500, ALIASES_MOST = 100, RELATIONS_MOST = 500 };
+enum { SUMMARY_MAX = 200, DETAILS_MAX = 1000, LINK_MOST = 500, ALIASES_MAX = 100, RELATIONS_MAX = 500 };
 
 /* A record's file is named after its id, unlike the other YAML files of a repository. */
 static bool is_yaml_record(const char *path)
@@ -115,7 +115,7 @@ static void relations_copy(json_t *copy, const json_t *record, const char *membe
     size_t i;
 
     json_array_foreach (json_object_get(record, member), i, id)
-        if (i < RELATIONS_MOST && json_is_string(id))
+        if (i < RELATIONS_MAX && json_is_string(id))
             json_array_append(ids, id);
     if (json_array_size(ids))
         json_object_set(copy, member, ids);
@@ -135,9 +135,9 @@ static json_t *record_shorten(const json_t *record, bool is_malware)
 
     summary = *summary ? summary : details;
     summary += strspn(summary, " \r\n");
-    json_object_set_new(copy, "summary", text_shortened(summary, strcspn(summary, "\r\n"), SUMMARY_MOST));
+    json_object_set_new(copy, "summary", text_shortened(summary, strcspn(summary, "\r\n"), SUMMARY_MAX));
     if (*details && !is_malware)
-        json_object_set_new(copy, "details", text_shortened(details, strlen(details), DETAILS_MOST));
+        json_object_set_new(copy, "details", text_shortened(details, strlen(details), DETAILS_MAX));
     if (reference)
         json_object_set_new(copy, "references", json_pack("[O]", reference));
     json_array_foreach (json_object_get(record, "affected"), i, entry)
@@ -158,13 +158,13 @@ static bool names_commits(const json_t *entry)
 /* The stored record says what gives no finding, so that answers can name it. */
 static void left_out_note(json_t *record, const char *text)
 {
-    enum { NOTES_MOST = 20 };
+    enum { NOTES_MAX = 20 };
 
     json_object_update_missing_new(record, json_pack("{s:{}}", "database_specific"));
     json_t *specific = json_object_get(record, "database_specific");
     json_object_update_missing_new(specific, json_pack("{s:[]}", "left_out"));
     json_t *notes = json_object_get(specific, "left_out");
-    if (json_array_size(notes) < NOTES_MOST && !json_has_text(notes, text))
+    if (json_array_size(notes) < NOTES_MAX && !json_has_text(notes, text))
         json_array_append_new(notes, json_text_foreign(text, strlen(text)));
 }
 
@@ -184,7 +184,7 @@ static json_t *packages_read(struct arena *a, struct osv_reading *reading, json_
     size_t i;
 
     json_array_foreach (json_object_get(reading->shortened, "affected"), i, entry) {
-        const char *unreadable = osv_entry_mend(a, entry, json_object_get(reading->shortened, "affected"));
+        const char *unreadable = osv_entry_repair(a, entry, json_object_get(reading->shortened, "affected"));
         json_t *subjects = format_osv_subjects(a, entry), *first = json_array_get(subjects, 0);
         if (unreadable) {
             reading->warning =
@@ -223,7 +223,7 @@ static json_t *advisory_read(struct arena *a, const struct osv_reading *reading)
     size_t i;
 
     json_array_foreach (json_object_get(record, "aliases"), i, alias)
-        if (i < ALIASES_MOST && id_valid(a, json_string_value(alias)))
+        if (i < ALIASES_MAX && id_valid(a, json_string_value(alias)))
             json_array_append(aliases, alias);
     json_t *advisory = json_pack("{s:s, s:s, s:I, s:o, s:b}", "summary", json_get_text(record, "summary"),
                                  "link", json_get_text(reference_choose(record), "url"), "published_ms",
@@ -243,7 +243,7 @@ static void result_make(struct arena *a, struct osv_reading *reading)
     const char *date = json_get_text(record, json_object_get(record, "modified") ? "modified" : "withdrawn");
     bool is_withdrawn = *json_get_text(record, "withdrawn") != 0;
 
-    if (json_dumpb(record, NULL, 0, JSON_COMPACT) > OSV_RECORD_MOST) {
+    if (json_dumpb(record, NULL, 0, JSON_COMPACT) > OSV_RECORD_MAX) {
         reading->problem = "the record has too many versions";
         return;
     }

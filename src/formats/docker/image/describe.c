@@ -7,7 +7,7 @@
 #include "pantera/base/json.h"
 #include "src/formats/docker/image/image.h"
 
-enum { PLATFORMS_MOST = 64, LAYERS_MOST = 256, REFERRERS_MOST = 100 };
+enum { PLATFORMS_MAX = 64, LAYERS_MAX = 256, REFERRERS_MAX = 100 };
 #define SIZE_MOST (1ll << 40) /* so that no sum of claimed sizes overflows */
 
 struct describing {
@@ -76,7 +76,7 @@ static json_t *layers_describe(const json_t *manifest, const json_t *history)
     size_t step = 0, i;
 
     json_array_foreach (json_object_get(manifest, "layers"), i, layer) {
-        if (i == LAYERS_MOST)
+        if (i == LAYERS_MAX)
             break;
         while (json_is_true(json_object_get(json_array_get(history, step), "empty_layer")))
             step++;
@@ -146,7 +146,7 @@ static void referrer_add(struct describing *d, json_t *list, const char *digest,
                          const char *type)
 {
     json_object_set_new(d->parts, digest, json_true());
-    if (json_array_size(list) < REFERRERS_MOST)
+    if (json_array_size(list) < REFERRERS_MAX)
         json_array_append_new(list, json_pack("{s:s, s:s, s:s*}", "digest", digest, "kind", kind,
                                               "artifact_type", *type ? type : NULL));
 }
@@ -185,7 +185,7 @@ static void index_describe(struct describing *d, const json_t *index, json_t *pl
         json_object_set_new(d->parts, digest, json_true());
         if (*json_get_text(json_object_get(one, "annotations"), "vnd.docker.reference.type"))
             referrer_add(d, referrers, digest, "attestation", "");
-        else if (json_array_size(platforms) < PLATFORMS_MOST && !budget_spent())
+        else if (json_array_size(platforms) < PLATFORMS_MAX && !budget_spent())
             json_array_append_new(platforms, platform_describe(d, digest, file_of(d, manifest_path, digest),
                                                                json_object_get(one, "platform")));
     }

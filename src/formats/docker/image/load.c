@@ -15,8 +15,8 @@
 #include "pantera/registry/task.h"
 #include "src/formats/docker/image/image.h"
 
-enum { LISTED_MOST = 1000, OPENED_MOST = 200, LOADS_MOST = 2000, LOADS_AT_ONCE = 8 };
-#define LOADED_MOST MIB(16)
+enum { LISTED_MAX = 1000, OPENED_MAX = 200, LOADS_MAX = 2000, LOADS_AT_ONCE = 8 };
+#define LOADED_MAX MIB(16)
 
 struct loading {
     struct request_task task;
@@ -67,7 +67,7 @@ static void folder_add(struct loading *l, const struct repo *repo, struct stored
     unsigned count;
     bool more;
 
-    if (registry_list(l->task.worker->registry, a, repo, folder, NULL, LISTED_MOST, &entries, &count, &more))
+    if (registry_list(l->task.worker->registry, a, repo, folder, NULL, LISTED_MAX, &entries, &count, &more))
         return;
     for (unsigned i = 0; i < count; i++)
         stored_add(l, repo, all, arena_printf(a, "%s/%s", folder, entries[i].name),
@@ -182,7 +182,7 @@ static void loads_start(struct loading *l)
         if (!json_is_false(json_object_iter_value(l->next)))
             continue;
         json_object_iter_set_new(l->f.files, l->next, json_null());
-        if (!repo || l->loads++ >= LOADS_MOST || l->loaded_bytes > LOADED_MOST)
+        if (!repo || l->loads++ >= LOADS_MAX || l->loaded_bytes > LOADED_MAX)
             continue;
         struct load *load = arena_alloc(&l->f.arena, sizeof *load);
         *load = (struct load){ l, json_object_iter_key(l->next) };
@@ -204,7 +204,7 @@ void oci_images(struct http_request *req, const struct repo *repo, const char *n
     l->arg = arg;
     l->f.name = arena_strdup(a, name);
     l->f.detailed = reference != NULL;
-    l->f.opened = OPENED_MOST;
+    l->f.opened = OPENED_MAX;
     l->f.entries = json_in(a, json_array());
     l->f.tagged = json_in(a, json_object());
     l->f.files = json_in(a, json_object());

@@ -10,7 +10,7 @@
 #include "src/formats/huggingface/read/read.h"
 #include "src/formats/huggingface/read/snapshot.h"
 
-enum { PAGE_ENTRIES = 1000, PATHS_MOST = 2000 };
+enum { PAGE_ENTRIES = 1000, PATHS_MAX = 2000 };
 enum { HEADER_WARNING, HEADER_LINK }; /* These are places in document_answer.headers. */
 
 /* --- what the lists share --- */
@@ -210,7 +210,7 @@ static const json_t *paths_asked(const struct hub_call *call)
     if (call->json)
         return json_object_get(call->json, "paths");
     json_t *paths = json_in(call->arena, json_array());
-    for (char *rest = arena_strdup(call->arena, call->body); rest && json_array_size(paths) <= PATHS_MOST;) {
+    for (char *rest = arena_strdup(call->arena, call->body); rest && json_array_size(paths) <= PATHS_MAX;) {
         const char *path = query_get(call->arena, strsep(&rest, "&"), "paths");
         if (path)
             json_array_append_new(paths, json_string(path));
@@ -226,8 +226,8 @@ static void paths_send(const struct hub_found *found)
     struct snapshot_entry entry;
     size_t i;
 
-    if (!json_is_array(paths) || json_array_size(paths) > PATHS_MOST) {
-        reply_fail_text(call->req, ERR_BAD_REQUEST, "'paths' must be a list of at most %d paths", PATHS_MOST);
+    if (!json_is_array(paths) || json_array_size(paths) > PATHS_MAX) {
+        reply_fail_text(call->req, ERR_BAD_REQUEST, "'paths' must be a list of at most %d paths", PATHS_MAX);
         return;
     }
     json_t *entries = json_array();

@@ -170,7 +170,7 @@ static bool old_name_is_blocked(struct lookup *l)
                           &l->refused_until_ms) == ERR_FORBIDDEN;
 }
 
-static void commit_judge(struct lookup *l)
+static void commit_evaluate(struct lookup *l)
 {
     struct hub_call *call = l->call;
     const struct hub_model *model = &call->at.model;
@@ -242,7 +242,7 @@ static void on_revision(struct lookup *l, const char *data, size_t size)
     } else if (!l->needs_commit) {
         l->then(&l->found);
     } else if (l->found.commit) {
-        commit_judge(l);
+        commit_evaluate(l);
     } else {
         revision_missing(l);
     }

@@ -11,7 +11,7 @@
 #include "src/formats/huggingface/read/read.h"
 
 /* The hub has 1000 items on a page, and a proxy does not learn of the pages beyond its limit. */
-enum { ITEMS_MOST = DOCUMENT_PAGES * 1000 };
+enum { ITEMS_MAX = DOCUMENT_PAGES * 1000 };
 
 struct snapshot_builder {
     struct arena *arena;
@@ -143,7 +143,7 @@ static enum err upstream_files_add(struct snapshot_builder *b, const struct docu
                     "upstream hides the digests of the files: the token of '%.60s' does not open this model",
                     s->repo);
     if (b->upstream_files < json_array_size(json_object_get(info, "siblings")) ||
-        b->upstream_items >= ITEMS_MOST)
+        b->upstream_items >= ITEMS_MAX)
         return fail(why, ERR_UPSTREAM, "upstream's list of files is incomplete, or has %d pages or more",
                     DOCUMENT_PAGES);
     return OK;

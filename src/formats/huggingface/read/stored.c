@@ -16,8 +16,8 @@ static void on_model_shared(const struct hub_found *found)
     stored->allowed(found->call->req, found->member, stored->path);
 }
 
-void hub_stored_judge(struct http_request *req, const struct repo *asked, const struct repo *holder,
-                      const char *path, stored_send_fn *allowed)
+void hub_stored_evaluate(struct http_request *req, const struct repo *asked, const struct repo *holder,
+                         const char *path, stored_send_fn *allowed)
 {
     struct arena *a = &req->arena;
     struct registry_stat row;

@@ -125,7 +125,7 @@ static enum err files_add(struct attempt *t, struct why *why)
             file_add(t, &(struct file_edit){
                             .path = path, .size = file->size, .digests = file->digests, .from = file->path });
     }
-    return t->commit->release.file_count - 1 > HOSTED_FILES_MOST ? history_too_many_files(why) : OK;
+    return t->commit->release.file_count - 1 > HOSTED_FILES_MAX ? history_too_many_files(why) : OK;
 }
 
 /* The record is the first file, which the engine writes and deletes together with the history. */

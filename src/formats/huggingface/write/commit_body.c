@@ -8,7 +8,7 @@
 #include "pantera/base/text.h"
 #include "src/formats/huggingface/write/write.h"
 
-#define MESSAGE_MOST KIB(16)
+#define MESSAGE_MAX KIB(16)
 
 /* The id is random, because files are stored under it before the parent is certain. */
 struct commit_draft *draft_begin(struct upload *u, const struct hub_call *call)
@@ -51,9 +51,9 @@ static enum err header_read(struct upload *u, const json_t *header, struct why *
     const char *title = json_get_text(header, "summary"), *message = json_get_text(header, "description");
     const char *given_id = json_string_at(header, "commitOid");
 
-    if (!*title || strlen(title) + strlen(message) > MESSAGE_MOST)
+    if (!*title || strlen(title) + strlen(message) > MESSAGE_MAX)
         return fail(why, ERR_BAD_REQUEST, "a commit needs a summary, and its message has at most %zu bytes",
-                    MESSAGE_MOST);
+                    MESSAGE_MAX);
     if (given_id && !hub_is_git_id(given_id))
         return fail(why, ERR_BAD_REQUEST, "commitOid must have 40 hexadecimal digits in lower case");
     if (given_id)
@@ -154,7 +154,7 @@ enum err draft_read(struct upload *u, const char *body, struct why *why)
             json_object_set(files, json_get_text(json_object_get(line, "value"), "path"), line);
         else
             e = edit_read(u, line, why);
-        if (json_object_size(files) > HOSTED_FILES_MOST || number > 2 * HOSTED_FILES_MOST + 1)
+        if (json_object_size(files) > HOSTED_FILES_MAX || number > 2 * HOSTED_FILES_MAX + 1)
             return history_too_many_files(why);
     }
     json_object_foreach (files, path, line)

@@ -27,7 +27,7 @@ enum err hub_importable(const struct repo *repo, const char *path, struct why *w
     return e;
 }
 
-/* The release gets an entry only from a record. */
+/* Reads the commit's metadata file (record_name). No other file tells its branch, message and author. */
 static enum err record_read(struct upload *u, struct why *why)
 {
     json_t *record;
@@ -82,7 +82,8 @@ static enum err import_apply(struct history *h, struct upload *u, struct why *wh
     if (!json_flag_at(commit->entry, "imported"))
         return fail(why, ERR_CONFLICT, "the commit %.40s is complete, and a commit never changes",
                     imported->version);
-    if (commit->release.file_count > HOSTED_FILES_MOST) /* The record may be one more. */
+    /* The commit's metadata file does not count towards the limit. */
+    if (commit->release.file_count > HOSTED_FILES_MAX)
         return history_too_many_files(why);
     release_add_file(&commit->release, h->arena, imported->files);
     if (imported->entry) {

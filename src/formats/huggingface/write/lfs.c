@@ -8,7 +8,7 @@
 #include "src/formats/huggingface/write/write.h"
 
 /* The client asks for all URLs first, so the last one must outlast the uploads of the other files. */
-enum { URL_SECONDS = 12 * 3600, OBJECTS_MOST = 1000, EXPIRED_AT_ONCE = 100 };
+enum { URL_SECONDS = 12 * 3600, OBJECTS_MAX = 1000, EXPIRED_AT_ONCE = 100 };
 #define WAITING_MS (7LL * 24 * 3600 * 1000)
 
 /* --- the batch --- */
@@ -57,9 +57,9 @@ void hub_lfs_batch(struct hub_call *call, const struct repo *repo)
     size_t i;
 
     if (strcmp(json_get_text(call->json, "operation"), "upload") != 0 || !json_is_array(objects) ||
-        json_array_size(objects) > OBJECTS_MOST) {
+        json_array_size(objects) > OBJECTS_MAX) {
         reply_fail_text(call->req, ERR_BAD_REQUEST, "expected the operation 'upload' with at most %d objects",
-                        OBJECTS_MOST);
+                        OBJECTS_MAX);
         return;
     }
     json_t *answers = json_array();
@@ -116,7 +116,7 @@ void lfs_expire(struct upload *u, struct worker *w, const struct repo *repo)
     unsigned count, expired = 0;
     bool more;
 
-    if (registry_list(w->registry, &u->arena, repo, LFS_WAITING, NULL, OBJECTS_MOST, &files, &count, &more) !=
+    if (registry_list(w->registry, &u->arena, repo, LFS_WAITING, NULL, OBJECTS_MAX, &files, &count, &more) !=
         OK)
         return;
     for (unsigned i = 0; i < count && expired < EXPIRED_AT_ONCE; i++) {

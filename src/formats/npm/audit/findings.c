@@ -8,7 +8,7 @@
 #include "src/formats/common/audit/audit.h"
 #include "src/formats/npm/audit/audit.h"
 
-enum { PATHS_MOST = 100, PATH_BYTES_MOST = 500 };
+enum { PATHS_MAX = 100, PATH_BYTES_MAX = 500 };
 
 static bool finding_has(const json_t *finding, const char *version)
 {
@@ -77,11 +77,11 @@ static void places_find(const json_t *node, const char *above, const json_t *fin
     const char *name;
 
     json_object_foreach (json_object_get(node, "dependencies"), name, package) {
-        json_t *path = *above && strlen(above) < PATH_BYTES_MOST ? json_sprintf("%s>%s", above, name)
-                                                                 : json_string(name);
+        json_t *path =
+            *above && strlen(above) < PATH_BYTES_MAX ? json_sprintf("%s>%s", above, name) : json_string(name);
         if (json_object_get(findings, name)) {
             json_t *paths = audit_list_at(audit_object_at(places, name), json_get_text(package, "version"));
-            if (json_array_size(paths) < PATHS_MOST)
+            if (json_array_size(paths) < PATHS_MAX)
                 json_array_append(paths, path);
         }
         places_find(package, path ? json_string_value(path) : "", findings, places);

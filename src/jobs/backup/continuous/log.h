@@ -22,7 +22,7 @@
 #define LOG_FOLDER BACKUPS "/log"
 
 /* A piece ends with the entry that exceeds PIECE_BYTES. */
-enum { PIECE_BYTES = MIB(16), PIECE_BYTES_MOST = PIECE_BYTES + LIMIT_ENTRY + KIB(1) };
+enum { PIECE_BYTES = MIB(16), PIECE_BYTES_MAX = PIECE_BYTES + LIMIT_ENTRY + KIB(1) };
 
 /* --- line.c --- */
 /* Reads a field of a name, counted from 0 between its dashes. Returns 0 if that is no number. */

@@ -78,7 +78,7 @@ enum err piece_put(struct job *j, struct blob_store *s, const struct line *l, co
     struct buf b;
 
     memcpy(head + MAGIC_BYTES, key->id, KEY_ID_BYTES);
-    buf_init(&b, PIECE_BYTES_MOST);
+    buf_init(&b, PIECE_BYTES_MAX);
     buf_add(&b, head, sizeof head);
     buf_u64(&b, at->chain);
     for (size_t i = 0; i < shipment->count; i++) {

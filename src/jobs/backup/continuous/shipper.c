@@ -25,9 +25,9 @@ enum {
     PAUSE_STEP_MS = 50,
     REVIEW_EVERY_MS = 60000,
     FOREIGN_LOOK_EVERY_MS = 3000,
-    BASE_EVERY_MS_MOST = 24 * 3600 * 1000,
-    BASE_RETRY_MS_MOST = 15 * 60 * 1000,
-    BOOKKEEPING_BYTES_MOST = MIB(1),
+    BASE_EVERY_MS_MAX = 24 * 3600 * 1000,
+    BASE_RETRY_MS_MAX = 15 * 60 * 1000,
+    BOOKKEEPING_BYTES_MAX = MIB(1),
     TAIL_PIECES_TRIED = 4,
 };
 
@@ -133,7 +133,7 @@ static enum err continue_after_piece(struct shipper *s, const struct blob_entry 
     struct buf bytes;
     char key[96];
 
-    buf_init(&bytes, PIECE_BYTES_MOST);
+    buf_init(&bytes, PIECE_BYTES_MAX);
     enum err e =
         store_read(s->job, s->store, piece_key(&s->line, listed->name, key), listed->size, &bytes, why);
     if (e == OK && piece_open(key, cluster_seal_key(s->job->worker.cluster), &bytes, &piece, why) == OK) {
@@ -249,7 +249,7 @@ static enum err ship(struct shipper *s, bool is_last, struct why *why)
     enum err e = OK;
 
     s->has_line = outbox_lend(s->job->worker.cluster, &s->shipped, PIECE_BYTES, &shipment);
-    bool is_due = shipment.urgent_index || is_last || shipment.bytes > BOOKKEEPING_BYTES_MOST ||
+    bool is_due = shipment.urgent_index || is_last || shipment.bytes > BOOKKEEPING_BYTES_MAX ||
                   s->shipped.index < s->base.index;
     if (shipment.count && is_due)
         e = piece_put(s->job, s->store, &s->line, &shipment, &s->shipped, why);
@@ -265,7 +265,7 @@ static bool base_is_due(const struct shipper *s)
     int64_t age_ms =
         llabs(clock_wall_ms() - batch_id_time(s->base.batch_id)); /* The clock may have jumped. */
 
-    if (!s->base.index || age_ms > BASE_EVERY_MS_MOST)
+    if (!s->base.index || age_ms > BASE_EVERY_MS_MAX)
         return true;
     return age_ms > shipping_period_ms(&s->job->worker) && s->changed_index > s->base.index;
 }
@@ -294,8 +294,8 @@ static enum err base_tend(struct shipper *s, struct why *why)
             return e;
         s->base_job_ended_ms = last.ended_ms;
         s->base_retry_ms = last.failed ? 2 * s->base_retry_ms + ROUND_MS : 0;
-        if (s->base_retry_ms > BASE_RETRY_MS_MOST)
-            s->base_retry_ms = BASE_RETRY_MS_MOST;
+        if (s->base_retry_ms > BASE_RETRY_MS_MAX)
+            s->base_retry_ms = BASE_RETRY_MS_MAX;
         s->base_not_before_ms = clock_mono_ms() + s->base_retry_ms;
         if (last.failed)
             s->reviewed_ms = 0;

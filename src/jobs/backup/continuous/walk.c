@@ -69,7 +69,7 @@ static enum err fetch_ahead(struct walker *k, size_t first, struct why *why)
         t.size = k->pieces.entries[i].size;
         bytes += t.size;
         piece_key(&k->line, k->pieces.entries[i].name, t.from_key);
-        if (t.size > 0 && t.size <= PIECE_BYTES_MOST)
+        if (t.size > 0 && t.size <= PIECE_BYTES_MAX)
             e = transfers_add(all, &t, why);
     }
     enum err rest = transfers_end(all, e ? &ignored : why);
@@ -129,7 +129,7 @@ static enum err piece_follow(struct walker *k, size_t number, const struct piece
     if (w->has_later)
         return OK;
     piece_key(&k->line, k->pieces.entries[number].name, key);
-    buf_init(&bytes, PIECE_BYTES_MOST);
+    buf_init(&bytes, PIECE_BYTES_MAX);
     enum err e = piece_fetch(k, number, &bytes, why);
     e = e ? e : piece_open(key, w->keys, &bytes, &piece, why);
     e = e ? e : entries_follow(w, key, &piece, why);
