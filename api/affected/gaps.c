@@ -97,12 +97,10 @@ static void source_gaps(struct affected *f)
     if (json_object_size(f->gaps.scanned_families))
         gap_add(f, "scans", "only scans cover the packages of %s, and the oldest knows no advisory after %s",
                 names_text(f, f->gaps.scanned_families), date_text(f, f->gaps.oldest_scan_ms));
-    json_array_foreach (advisory_sources_followed(f->reader), i, url) {
-        struct advisory_source source = advisory_source_get(f->reader, f->arena, json_string_value(url));
-        if (*source.problem || !source.updated_ms)
-            gap_add(f, "sources", "the source %s is not up to date; see `pantera advisory sources`",
-                    source.name);
-    }
+    const json_t *outdated = advisory_sources_outdated(f->reader, f->arena);
+    json_array_foreach (outdated, i, url)
+        gap_add(f, "sources", "the source %s is not up to date; see `pantera advisory sources`",
+                json_string_value(url));
     if (json_object_size(f->gaps.hosted_repos))
         gap_add(f, "hosted",
                 "hosted packages with the same name and version may be copies or your own (%s stored, %s, in "

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A source covers a family if it was read to its end, and has a vulnerability of that ecosystem alone. A
  * record of several ecosystems is in the feed of each, so it does not show what the feed is meant for. */
+#include "pantera/base/json.h"
 #include "pantera/meta/advisories/advisory.h"
 #include "pantera/meta/repositories/format.h"
 #include "storage/meta/advisories/aliases.h"
@@ -78,4 +79,34 @@ json_t *advisory_source_families(struct meta_reader *r, const char *source)
         json_array_append_new(families, json_string(sql_str(q, 0, NULL)));
     sql_end(q);
     return families;
+}
+
+static bool families_include(const json_t *all, const json_t *some)
+{
+    for (size_t i = 0; i < json_array_size(some); i++)
+        if (!json_has_text(all, json_string_value(json_array_get(some, i))))
+            return false;
+    return true;
+}
+
+json_t *advisory_sources_outdated(struct meta_reader *r, struct arena *a)
+{
+    json_t *outdated = json_in(a, json_array()), *followed_families = json_in(a, json_array()), *url;
+    struct advisory_source *all;
+    size_t i;
+
+    json_array_foreach (advisory_sources_followed(r), i, url) {
+        struct advisory_source source = advisory_source_get(r, a, json_string_value(url));
+        json_array_extend(followed_families, json_in(a, advisory_source_families(r, source.name)));
+        if (*source.problem || !source.updated_ms)
+            json_array_append_new(outdated, json_string(source.name));
+    }
+    unsigned count = advisory_sources(r, a, &all);
+    for (i = 0; i < count; i++) {
+        bool was_followed = all[i].tried_ms != 0;
+        if (was_followed &&
+            !families_include(followed_families, json_in(a, advisory_source_families(r, all[i].name))))
+            json_array_append_new(outdated, json_string(all[i].name));
+    }
+    return outdated;
 }

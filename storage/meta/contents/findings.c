@@ -45,6 +45,7 @@ struct findings_cache {
     json_t *component_by_id, *identity_by_name; /* positions in the two arrays */
     json_t *is_covered;                         /* by family */
     unsigned reports;
+    const json_t *outdated_sources; /* NULL: not read yet */
 };
 
 struct findings_cache *findings_cache_new(struct meta_reader *r, struct arena *a)
@@ -251,6 +252,13 @@ static bool family_is_covered(struct findings_cache *cache, const char *family)
     return json_flag_at(cache->is_covered, family);
 }
 
+static bool has_outdated_source(struct findings_cache *cache)
+{
+    if (!cache->outdated_sources)
+        cache->outdated_sources = advisory_sources_outdated(cache->reader, cache->arena);
+    return json_array_size(cache->outdated_sources) > 0;
+}
+
 /* A scanner says nothing about a kind of packages that it does not list, such as those of a distribution
  * that it does not know. */
 static bool part_is_scanned(struct arena *a, const struct contents_part *part, const char *family)
@@ -362,6 +370,8 @@ static json_t *draft_gaps(const struct report_draft *d, json_t *uncovered)
     if (json_object_size(uncovered))
         json_array_append_new(gaps, json_sprintf("no source of advisories and no scan covers: %s",
                                                  json_keys_text(d->arena, uncovered, SIZE_MAX)));
+    if ((d->report.has_sbom || d->report.tool) && has_outdated_source(d->cache))
+        json_array_append_new(gaps, json_string("a source of advisories is not up to date"));
     if (d->dropped)
         json_array_append_new(gaps,
                               json_sprintf("components without a package URL: %lld", (long long)d->dropped));

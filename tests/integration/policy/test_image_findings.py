@@ -17,7 +17,7 @@ from format_bench import bench_fixture, shared_node
 from images import INDEX, pushed
 from npm_kit import publish, put_npm
 from oci import make_proxy, make_repo, manifest, push_blob
-from osv_feeds import CRITICAL, osv_record
+from osv_feeds import CRITICAL, osv_record, osv_zip
 from pantera import PASSWORD, USER, wait_until
 from sboms import CONFIG, attach, cyclonedx, layer_of, push_layer_image, syft_scan
 from upgrades import TODAY, replace, run_previous, wait_state
@@ -428,3 +428,18 @@ def test_the_upgrade_reads_sboms_and_cached_images_again(make_cluster):
         lambda: (due(admin, "mirror"), due(admin, "images")) == (["linux/amd64"], ["linux/arm64"]),
     )
     assert [finding["id"] for finding in version(admin, "images")["findings"]] == [advisory, guessed["id"]]
+
+
+@pytest.mark.long
+def test_a_source_that_fails_or_is_dropped_is_a_gap(bench, make_node):
+    admin = make_node().admin()
+    make_repo(admin, "images")
+    attach(admin, "images/web", cyclonedx("pkg:npm/clean@1.0.0"), subject=image(admin, "images/web"))
+    for name in "ab":
+        bench.up.files[f"{name}.zip"] = osv_zip([osv_record(f"GHSA-{name}", "other")])
+    outdated = ["a source of advisories is not up to date"]
+    for names, expected in ((["a"], []), ([], outdated), (["b"], []), (["b", "missing"], outdated)):
+        admin.must("PUT", "/settings/advisories", {"sources": [f"{bench.up.url}/{n}.zip" for n in names]})
+        wait_until(f"the gaps with {names}",
+                   lambda wanted=expected: version(admin, "images")["contents"]["unchecked"] == wanted)
+        assert ("sources" in gaps(admin, "GHSA-a")) == bool(expected)

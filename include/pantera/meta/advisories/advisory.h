@@ -87,6 +87,9 @@ bool advisories_ready(struct meta_reader *r); /* false: the replica has an older
 
 /* False: no source is meant for the vulnerabilities of the family, so "no finding" says nothing. */
 bool advisories_cover(struct meta_reader *r, const char *type);
+/* The names of the sources that fail, were never read, or are no longer followed while no other one covers
+ * their formats. `a` owns the list. */
+json_t *advisory_sources_outdated(struct meta_reader *r, struct arena *a);
 /* The families that a source covers, as a new array; JSON null during the upgrade. */
 json_t *advisory_source_families(struct meta_reader *r, const char *source);
 
