@@ -24,7 +24,7 @@ ARGUMENTS = "storage/meta/arguments.def"
 STORED_SETTINGS = "api/change_needs.c"
 GROUP_WALK = "storage/meta/repositories/group.c"  # it reads keys of repositories, which have their own marks
 # These describe the object of `_object`. Rows for "*" would cover them in every operation.
-OBJECT_IDENTITY = {"kind", "name", "id", "replaced", "resumed"}
+OBJECT_IDENTITY = {"kind", "name", "id", "replaced", "resumed", "url"}
 
 MARK = re.compile(r"\bV\d+_\d+\b")
 COMMENT_OR_LITERAL = re.compile(r"""/\*.*?\*/|"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)'""", re.S)
