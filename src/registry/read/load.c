@@ -19,7 +19,7 @@ enum err registry_stat(struct registry *r, struct arena *a, const struct repo *r
 {
     struct warm_entry *entry;
 
-    if (entry_get(r, repo->id, path, &entry) != OK)
+    if (!path || entry_get(r, repo->id, path, &entry) != OK)
         return ERR_NOT_FOUND;
     *ret = (struct registry_stat){ .size = entry->row.size,
                                    .created_ms = entry->row.created_ms,
