@@ -185,10 +185,21 @@ static void render_sent(struct buf *b, const struct standing *s)
     buf_printf(b, "%llu\n", (unsigned long long)s->sent);
 }
 
+static void render_duration(struct buf *b, const struct standing *s)
+{
+    uint64_t count = 0;
+    for (unsigned i = 0; i <= HISTOGRAM_BOUNDS; i++)
+        count += s->took.took[i];
+    line(b, "pantera_upstream_request_duration_seconds_sum", s, "");
+    buf_printf(b, "%.6f\n", (double)s->took.took_us / 1e6);
+    line(b, "pantera_upstream_request_duration_seconds_count", s, "");
+    buf_printf(b, "%llu\n", (unsigned long long)count);
+}
+
 static void render_latency(struct buf *b, const struct standing *s)
 {
     char label[LABEL_ROOM];
-    histogram_put(b, "pantera_upstream_request_duration_seconds", remote_label(s, label), &s->took);
+    histogram_put(b, "pantera_upstream_latency_seconds", remote_label(s, label), &s->took);
 }
 
 static void render_breaker(struct buf *b, const struct standing *s)
@@ -205,8 +216,10 @@ static const struct {
       render_results },
     { "pantera_upstream_http_requests_total", "counter",
       "What was sent for them: with redirects, token requests and repetitions.", render_sent },
-    { "pantera_upstream_request_duration_seconds", "histogram",
-      "From the first byte sent to the last received.", render_latency },
+    { "pantera_upstream_request_duration_seconds", "summary",
+      "From the first byte sent to the last received.", render_duration },
+    { "pantera_upstream_latency_seconds", "histogram", "From the first byte sent to the last received.",
+      render_latency },
     { "pantera_upstream_breaker_state", "gauge", "0: asked, 1: tried out, 2: left alone.", render_breaker },
 };
 

@@ -761,6 +761,9 @@ static void metrics(void **state)
     snprintf(line, sizeof line, "pantera_upstream_request_duration_seconds_count{remote=\"%s\"} 2\n",
              f->url[0]);
     assert_non_null(strstr(b.data, line));
+    snprintf(line, sizeof line, "pantera_upstream_latency_seconds_bucket{remote=\"%s\",le=\"+Inf\"} 2\n",
+             f->url[0]);
+    assert_non_null(strstr(b.data, line));
     snprintf(line, sizeof line, "pantera_upstream_breaker_state{remote=\"%s\"} 0\n", f->url[0]);
     assert_non_null(strstr(b.data, line));
     buf_free(&b);
