@@ -23,7 +23,7 @@ CROSSINGS = {
     "release": Crossing(INSPECT, "release_parcel", "shared hosted record"),
     "release_file": Crossing(INSPECT, "release_parcel", "url may_miss"),
     "document": Crossing(READERS, "document_parcel given_document_parcel",
-                         "link owns reach digest_folder signs takes_any_copy"),
+                         "link owns reach digest_folder signs takes_any_copy is_for_scan"),
     "document_source": Crossing(READERS, "source_parcel"),
     "document_date": Crossing(READERS, "date_parcel"),
     "document_request": Crossing(READERS, "compose_arguments", "arena spool"),

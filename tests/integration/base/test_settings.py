@@ -109,7 +109,7 @@ def silence_is_cut_off(a, b, c):
 def the_log_follows(a, c):
     def lines(path):
         with open(c.node.log_path, "rb") as f:
-            return f.read().count(path.encode())
+            return sum(path.encode() in line for line in f)
 
     c.api("GET", "/roles/seen-1")
     wait_until("a line", lambda: lines("seen-1") == 1)

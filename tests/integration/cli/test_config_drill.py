@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 import yaml
-from test_config_in_git import DIFFERS, SECRET, between, new_site
+from config_site import DIFFERS, SECRET, between, new_site
 
 from command_line import OK, USAGE
 from job_issuer import Issuer

@@ -4,8 +4,7 @@
 import json
 
 import pytest
-from test_config_in_git import EVERY_KIND, SECRET, between, new_site, site
-from test_config_plans import CONFIG_READER, act_as_user
+from config_site import CONFIG_READER, EVERY_KIND, SECRET, act_as_user, between, new_site, site
 
 __all__ = ["between", "new_site", "site"]
 

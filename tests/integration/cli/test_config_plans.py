@@ -8,16 +8,27 @@ import select
 import socket
 
 import pytest
-from test_config_in_git import DIFFERS, EVERY_KIND, MISTAKES, SECRET, Site, between, full, new_site, site
+from config_site import (
+    CONFIG_READER,
+    DIFFERS,
+    EVERY_KIND,
+    MISTAKES,
+    SECRET,
+    Site,
+    act_as_user,
+    between,
+    full,
+    new_site,
+    site,
+)
 
 from command_line import OK, UNAVAILABLE, USAGE, Cli
 from job_issuer import Issuer, trust_rule
-from pantera import PASSWORD, binary
+from pantera import binary
 from upgrades import RELEASES, replace, run_release
 
 __all__ = ["between", "full", "new_site", "site"]
 
-CONFIG_READER = {"api_config_permissions": ["read"]}
 READER_OF_KINDS = {"*": ["read"]} | {
     f"api_{kind}_permissions": ["read"] for kind in ("repository", "alias", "role", "user", "cooldown")
 }
@@ -28,13 +39,6 @@ def act_as_pipeline(site):
     token = site.admin.must("POST", "/service-accounts/gitops/tokens", {"label": "ci"})["token"]
     del site.env["PANTERA_USER_PASS"]
     site.env["PANTERA_TOKEN"] = token
-
-
-def act_as_user(site, permissions):
-    site.admin.put_role("limited", permissions)
-    site.admin.put_user("dora", roles=["limited"])
-    site.env["PANTERA_USER_NAME"] = "dora"
-    return site.node.client().login("dora", PASSWORD)
 
 
 def preview(client, method, path, body=None):

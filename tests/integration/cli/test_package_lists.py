@@ -18,7 +18,7 @@ LISTS = [
     "• @a/pad@1.0.1, @1.0.2\n• name: version 2.0.0\n",
     "name,2.0.0\n@a/pad,1.0.1,1.0.2\n",
     "\ufeffPackage,Version\n@a/pad,= 1.0.1 || = 1.0.2\nname,= 2.0.0\n",
-    'Wave 2;;\nFixed version;Package name;Affected version(s)\n3.0.0;@a/pad;"1.0.1\n1.0.2"\n;name;2.0.0\n;;\n',
+    'Wave;;\nFixed version;Package name;Affected version(s)\n3.0.0;@a/pad;"1.0.1\n1.0.2"\n;name;2.0.0\n;;\n',
     'package_name,package_type,versions,id\n@a/pad,NPM,"[1.0.1], [1.0.2]",X-1\nname,npm,[2.0.0],X-2\n',
     "Ecosystem\tNamespace\tName\tVersion\nnpm\t@a\tpad\t1.0.1 and 1.0.2\nnpm\t\tname\t2.0.0\n",
     "| # | Package | Versions |\n|---|:--|---|\n| 1 | @a/pad | 1.0.1 \\|\\| 1.0.2 |\n| 2 | name | 2.0.0 |\n",
