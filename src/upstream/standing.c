@@ -187,13 +187,13 @@ static void render_sent(struct buf *b, const struct standing *s)
 
 static void render_duration(struct buf *b, const struct standing *s)
 {
-    uint64_t count = 0;
+    uint64_t finished = 0;
     for (unsigned i = 0; i <= HISTOGRAM_BOUNDS; i++)
-        count += s->took.took[i];
+        finished += s->took.took[i];
     line(b, "pantera_upstream_request_duration_seconds_sum", s, "");
     buf_printf(b, "%.6f\n", (double)s->took.took_us / 1e6);
     line(b, "pantera_upstream_request_duration_seconds_count", s, "");
-    buf_printf(b, "%llu\n", (unsigned long long)count);
+    buf_printf(b, "%llu\n", (unsigned long long)finished);
 }
 
 static void render_latency(struct buf *b, const struct standing *s)

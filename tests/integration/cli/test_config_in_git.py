@@ -265,10 +265,10 @@ webhooks: {chat: {url: "${SERVER}"}}
     used, fresh = new_site("used"), new_site("fresh")
     used.apply(EVERY_KIND)
     exports = []
-    for site in (used, fresh):
-        site.apply(least, "--prune", "--source", "everything")
-        site.diff(least)
-        exports.append(site.export())
+    for each in (used, fresh):
+        each.apply(least, "--prune", "--source", "everything")
+        each.diff(least)
+        exports.append(each.export())
         del exports[-1]["storages"]["default"]
     assert exports[0] == exports[1]
 
