@@ -100,8 +100,8 @@ static void every_dialect_gives_sources_dropped_packages_and_the_tool(void **sta
         "PackageSourceInfo: <text>built package from: s 2:3-4</text>\rPackageName: b\rPackageVersion: 5\r"
         "PackageName: debian\rPrimaryPackagePurpose: OPERATING-SYSTEM",
 
-        "{'descriptor':{'name':'t','version':'1'},'artifacts':[{'purl':'pkg:deb/d/a@1?upstream=s%402:3-4'},"
-        "{'name':'b','version':'5','type':'binary','purl':''}]}",
+        ("{'descriptor':{'name':'t','version':'1'},'artifacts':[{'purl':'pkg:deb/d/a@1?upstream=s%402:3-4'},"
+         "{'name':'b','version':'5','type':'binary','purl':''}]}"),
     };
 
     for (size_t i = 0; i < sizeof documents / sizeof *documents; i++) {
