@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One request for who is affected. It lives in the arena of its search job. */
+/* This struct holds the state of one request to /affected. The arena of its search job owns it. */
 #ifndef API_AFFECTED_AFFECTED_H
 #define API_AFFECTED_AFFECTED_H
 

@@ -14,7 +14,8 @@ void import_label_copy(struct txn *t, int64_t from_repo, const char *from, int64
 void import_label_file_written(struct txn *t, int64_t repo_id, const char *path);
 /* A file of the path is gone for good. The label stays only if the path has another, restorable or not. */
 void import_label_file_gone(struct txn *t, int64_t repo_id, const char *path);
-/* Deletes one label without a file: that of `path`, or with `tree` one below it. False: there is none. */
+/* Deletes one label that has no file. It looks at `path`, or below that folder if `tree` is set.
+ * Returns false if it finds no such label. */
 bool import_label_delete_bare(struct txn *t, int64_t repo_id, const char *path, bool tree);
 /* Deletes labels of a deleted repository. True: more may be left. */
 bool import_labels_forget(struct txn *t, int64_t repo_id);
