@@ -336,10 +336,6 @@ def test_a_group_does_not_ask_upstream_for_denied_names(place, kind):
             assert kind.download(place.admin, group, there, "1.0.0").status == status, (package, denied)
 
 
-# The test packages of maven and gradle have no POM, and the models have no card.
-WITHOUT_DEPENDENCIES = {"docker", "file", "gradle", "huggingface", "maven"}
-
-
 def pages(place, repo, version):
     """What the console shows about all packages in a version. Generic files have it only in their names, and
     Go's modules may have another major version."""
@@ -367,7 +363,7 @@ def test_packages_have_a_page(place, kind):
                     assert release["install"] and release["by"] == "admin" and page["repository"] == repo
                     assert all(f["checksums"]["sha256"] and f["size"] for f in release["files"])
                     is_provider = release["files"][0]["path"].startswith("providers/")  # of terraform
-                    expected = kind.name not in WITHOUT_DEPENDENCIES and not is_provider
+                    expected = kind.has_manifest and not is_provider
                     assert ("dependencies" in release) == expected
 
 

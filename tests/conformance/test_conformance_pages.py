@@ -3,22 +3,22 @@
 
 import gzip
 import io
-import json
-import tarfile
 import zipfile
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from urllib.parse import quote, urlencode
 
 import pytest
 
-import drivers as d
+from drivers import FORMATS
+from format_examples import ABOUT, HOME, Sample, packed
+from format_examples.gem import GEM
+from format_examples.nuget import NUSPEC
+from npm_kit import tgz
 from pantera import wait_until
 from xml_dialects import ENCODINGS, POM_DIALECTS
 
 DEFAULT_CONDITION = "one node"
-HOME = "https://lib.example/home"
-ABOUT = {"summary": "Pads texts", "license": "MIT", "homepage": HOME}
-KINDS = {kind.name: kind for kind in d.FORMATS}
+KINDS = {kind.name: kind for kind in FORMATS}
 
 
 @pytest.fixture(scope="module")
@@ -26,136 +26,7 @@ def site(place):
     return place
 
 
-def packed(files, mode="w:gz"):
-    out = io.BytesIO()
-    with tarfile.open(fileobj=out, mode=mode) as t:
-        for path, text in files.items():
-            member = tarfile.TarInfo(path)
-            data = text if isinstance(text, bytes) else text.encode()
-            member.size = len(data)
-            t.addfile(member, io.BytesIO(data))
-    return out.getvalue()
-
-
-@dataclass
-class Sample:
-    """Version 1.0.0 of a package whose manifest says all that its format can."""
-
-    package: str
-    data: bytes
-    dependencies: dict
-    about: tuple = tuple(ABOUT)  # which of ABOUT it has
-    file: str = ""  # if the manifest is not in the driver's file: its path in the repository
-
-
-POM = f"""<project><groupId>org.example</groupId><artifactId>lib</artifactId><version>1.0.0</version>
-<description>Pads
-  texts</description><url>{HOME}</url><licenses><license><name>MIT</name><url>x</url></license></licenses>
-<properties><dep.version>2.1</dep.version></properties><dependencies>
-<dependency><groupId>${{project.groupId}}</groupId><artifactId>dep</artifactId>
-<version>${{dep.version}}</version></dependency>
-<dependency><groupId>junit</groupId><artifactId>junit</artifactId><scope>test</scope></dependency>
-</dependencies></project>"""
-RECIPE = f"""class Lib(ConanFile):
-    description = "Pads texts"
-    license = "MIT"
-    homepage = "{HOME}"
-    requires = "dep/2.1", "other/[>=1 <2]"
-    def requirements(self):
-        self.requires('third/3.0', transitive_headers=True)
-        self.tool_requires("cmake/3.30")
-"""
-MODULE = {
-    "main.tf": 'module "a" {\n  source  = "acme/dep/aws"\n  version = "2.1"\n}\n'
-    'module "b" {\n  source = "./b"\n}\n'
-    'resource "x" "y" {\n  source = "a file"\n}\n',
-    "b/main.tf": 'module "c" {\n  source = "not/at/top"\n}\n',
-    "versions.tf": 'terraform {\n  required_version = ">= 1"\n  required_providers {\n'
-    '    aws = { source = "hashicorp/aws", version = "~> 5.0" }\n  }\n}\n',
-}
-GEM = f"""name: lib
-version: {{version: 1.0.0}}
-description: A longer text
-summary: Pads texts
-licenses: [MIT]
-homepage: {HOME}
-dependencies:
-- {{name: dep, type: ':runtime', requirement: {{requirements: [['>=', {{version: '2.1'}}]]}}}}
-- {{name: rake, type: ':development', requirement: {{requirements: [['>=', {{version: '0'}}]]}}}}
-"""
-CARD = b"---\nlicense: MIT\nbase_model: [Acme/Dep]\n---\n# Lib\n"
-CARGO = (
-    '[package]\nname = "lib"\nversion = "1.0.0"\ndescription = "Pads texts"\n'
-    f'license = "MIT"\nhomepage = "{HOME}"\n'
-    '[dependencies.dep]\nversion = "2.1"\n'
-)
-PKG_INFO = (
-    "Metadata-Version: 2.1\nName: lib\nVersion: 1.0.0\nSummary: Pads texts\nLicense: UNKNOWN\n"
-    f"Classifier: License :: OSI Approved :: MIT\nProject-URL: Homepage, {HOME}\nRequires-Dist: dep>=2.1\n"
-)
-# The terms follow the value of "requirements", which the driver's package ends with "}.".
-HEX = (
-    '[{<<"dep">>,[{<<"requirement">>,<<"~> 2.1">>}]}]}.\n{<<"licenses">>,[<<"MIT">>]}.\n'
-    f'{{<<"links">>,[{{<<"Homepage">>,<<"{HOME}">>}}]'
-)
-NUSPEC = (
-    f'<license type="expression">MIT</license><projectUrl>{HOME}</projectUrl>'
-    '<dependencies><group><dependency id="dep" version="2.1"/></group></dependencies>'
-)
-CONDA = {
-    "info/index.json": json.dumps(
-        {"name": "lib", "version": "1.0.0", "build": "0", "build_number": 0, "subdir": "noarch"}
-        | {"depends": ["dep >=2.1"], "license": "MIT"}
-    ),
-    "info/about.json": json.dumps({"home": HOME, "description": "A longer text", "summary": "Pads texts"}),
-}
-RPM = {"t1014": b"MIT", "t1020": HOME.encode(), "t1048": [12, 8]}
-RPM |= {"t1049": [b"dep", b"rpmlib(FileDigests)"], "t1050": [b"2.1", b"4.6"]}
-MANIFEST = {"description": "Pads texts", "license": "MIT", "homepage": HOME}
-CHART = f"description: Pads texts\nhome: {HOME}\ndependencies:\n- name: dep\n  version: '2.1'\n"
-SKILL = "---\nname: lib\ndescription: Pads texts\nlicense: MIT\ndependencies: {team/dep: ^2.1}\n---\n# Lib\n"
-GO = "module example.com/lib\nrequire example.com/dep v1.1.0\n"
-MAVEN = Sample(
-    "org.example:lib", POM.encode(), {"org.example:dep": "2.1"}, file="org/example/lib/1.0.0/lib-1.0.0.pom"
-)
-SAMPLES = {
-    "cargo": Sample("lib", d.crate("lib", "1.0.0", {"Cargo.toml": CARGO}), {"dep": "2.1"}),
-    "conan": Sample("lib/1.0/_/_", RECIPE.encode(), {"dep": "2.1", "other": "[>=1 <2]", "third": "3.0"}),
-    "conda": Sample("lib", packed(CONDA, "w:bz2"), {"dep": ">=2.1"}),
-    "deb": Sample(
-        "lib",
-        d.small_deb("lib", "1.0.0", more=f"Homepage: {HOME}\nPre-Depends: early\nDepends: dep (>= 2.1)\n"),
-        {"early": "", "dep": "(>= 2.1)"},
-        ("homepage",),
-    ),
-    "gem": Sample("lib", d.gem("lib", "1.0.0", **{"metadata.gz": GEM}), {"dep": ">= 2.1"}),
-    "go": Sample(
-        "example.com/lib",
-        d.module_zip("example.com/lib", "v1.0.0", mod=GO),
-        {"example.com/dep": "v1.1.0"},
-        (),
-    ),
-    "gradle": MAVEN,
-    "helm": Sample("lib", d.chart("lib", "1.0.0", CHART), {"dep": "2.1"}, ("summary", "homepage")),
-    "hexpm": Sample(
-        "lib", d.hex_package("lib", "1.0.0", requirements=HEX), {"dep": "~> 2.1"}, ("license", "homepage")
-    ),
-    "huggingface": Sample("acme/lib", CARD, {"acme/dep": ""}, ("license",)),
-    "maven": MAVEN,
-    "npm": Sample("lib", d.tgz("lib", "1.0.0", dependencies={"dep": "^2.1"}, **MANIFEST), {"dep": "^2.1"}),
-    "nuget": Sample("lib", d.nupkg("lib", "1.0.0", more=NUSPEC), {"dep": "2.1"}, ("license", "homepage")),
-    "pakx": Sample("team/lib", d.bundle({"SKILL.md": SKILL}), {"team/dep": "^2.1"}, ("summary", "license")),
-    "php": Sample(
-        "acme/lib",
-        d.composer_package("acme/lib", "1.0.0", require={"acme/dep": "^2.1"}, **MANIFEST),
-        {"acme/dep": "^2.1"},
-    ),
-    "pypi": Sample("lib", packed({"lib-1.0.0/PKG-INFO": PKG_INFO}), {"dep": ">=2.1"}),
-    "rpm": Sample("lib", d.small_rpm("lib", "1.0.0", "Pads texts", **RPM), {"dep": ">= 2.1"}),
-    "terraform": Sample(
-        "modules/acme/lib/aws", packed(MODULE), {"acme/dep/aws": "2.1", "hashicorp/aws": "~> 5.0"}, ()
-    ),
-}
+SAMPLES = {kind.name: kind.examples.sample for kind in FORMATS if kind.examples.sample}
 WITHOUT_DEPENDENCIES = {"docker", "file"}  # an image contains what it needs, and a file has no manifest
 
 
@@ -170,16 +41,7 @@ def latest_of(client, repo, package):
 
 
 def publish(kind, client, repo, sample):
-    if kind.name == "conan":
-        for name, data in ("conanfile.py", sample.data), ("conanmanifest.txt", b"1"):
-            published = client.repo("PUT", kind.url(repo, sample.package, "1.0.0", name), data)
-    elif kind.name == "huggingface":
-        body = d.commit_body({"README.md": sample.data})
-        published = client.repo("POST", f"{d.api_path(repo, sample.package)}/commit/main", body)
-    elif sample.file:
-        published = client.repo("PUT", f"/{repo}/{sample.file}", sample.data)
-    else:
-        published = kind.publish_file(client, repo, sample.package, "1.0.0", sample.data)
+    published = kind.publish_sample(client, repo, sample)
     assert published.status < 300, published
 
 
@@ -210,7 +72,7 @@ def test_a_version_has_dependencies_licence_and_links(site, kind):
 )
 def test_fields_as_publishers_write_them(site, manifest, told):
     repo = site.repository(KINDS["npm"])
-    publish(KINDS["npm"], site.admin, repo, Sample("lib", d.tgz("lib", "1.0.0", **manifest), {}))
+    publish(KINDS["npm"], site.admin, repo, Sample("lib", tgz("lib", "1.0.0", **manifest), {}))
     version = latest_of(site.admin, repo, "lib")
     assert {key: version[key] for key in ("summary", "license", "links") if key in version} == told
 
@@ -221,8 +83,8 @@ def test_a_pom_is_shown_as_maven_reads_it(site, name):
     rest = "<dependencies><dependency><groupId>g</groupId><artifactId>a</artifactId></dependency>"
     rest += "</dependencies>"
     pom = dialect.document("project", "description", rest)
-    publish(KINDS["maven"], site.admin, repo, replace(MAVEN, data=pom))
-    version = latest_of(site.admin, repo, MAVEN.package)
+    publish(KINDS["maven"], site.admin, repo, replace(SAMPLES["maven"], data=pom))
+    version = latest_of(site.admin, repo, SAMPLES["maven"].package)
     assert version.get("summary") == (dialect.shown or dialect.text)
     assert [one["name"] for one in version["dependencies"]] == ["g:a"]
 
@@ -294,10 +156,9 @@ def with_versions(site, kind, *versions):
     return repo, kind.packages[0]
 
 
-@pytest.mark.parametrize("kind", [kind for kind in d.FORMATS if kind.has_versions], ids=str)
+@pytest.mark.parametrize("kind", [kind for kind in FORMATS if kind.has_versions], ids=str)
 def test_page_list_and_search_agree_on_the_latest_and_a_version_can_be_deleted(site, kind):
-    # Tags, revisions and commits have no order, and npm's client moves the tag "latest" to each upload.
-    ordered = kind.name not in ("docker", "conan", "huggingface", "npm")
+    ordered = kind.orders_versions and not kind.tags_last_upload
     repo, package = with_versions(site, kind, *(("1.10.0", "1.9.0") if ordered else ("1.9.0", "1.10.0")))
     shown = page(site.admin, repo, package).json()
     assert kind.spelled("1.10.0") in shown["latest"]

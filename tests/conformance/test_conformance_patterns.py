@@ -17,48 +17,6 @@ from helm_kit import chart, prov
 from pantera import PASSWORD
 
 DEFAULT_CONDITION = "one node"
-# The name of a package of the owner {}, and a pattern in another spelling if the format has one.
-NAMES = {
-    "cargo": ("{}_Lib", "TEAM-*"),
-    "conan": ("lib/1.0/{}/stable", "*/*@team/*"),
-    "conda": ("{}-lib", "Team-*"),
-    "deb": ("{}-lib", "Team-*"),
-    "docker": ("{}/app", "Team/*"),
-    "file": ("top/{}", "top/team/**"),
-    "gem": ("{}-lib", "team-*"),
-    "go": ("example.com/{}/Lib", "example.com/team/L*"),
-    "gradle": ("com.{}:lib", "com.team:*"),
-    "helm": ("{}-lib", "team-*"),
-    "hexpm": ("{}_lib", "Team_*"),
-    "huggingface": ("{}/Lib", "Team/*"),
-    "maven": ("com.{}:lib", "com/team/**"),
-    "npm": ("@{}/lib", "@team/*"),
-    "nuget": ("{}.Lib", "TEAM.*"),
-    "pakx": ("{}/lib", "team/*"),
-    "php": ("{}/lib", "Team/*"),
-    "pypi": ("{}.Lib", "Team_*"),
-    "rpm": ("{}-lib", "team-*"),
-    "terraform": ("modules/{}/lib/aws", "modules/Team/**"),
-}
-SIGNED_INDEXES = ("deb", "rpm")
-# What lists or finds packages with the format's own protocol.
-LISTS = {
-    "cargo": ["api/v1/crates?q=lib"],
-    "conan": ["v2/conans/search?q=*"],
-    "conda": ["noarch/repodata.json"],
-    "docker": ["/v2/_catalog"],
-    "file": ["top/"],
-    "gem": ["versions", "names", "specs.4.8.gz", "api/v1/search.json?query=lib"],
-    "go": ["example.com/"],
-    "helm": ["index.yaml", "api/charts", "charts/"],
-    "hexpm": ["api/packages?search=lib"],
-    "maven": ["com/"],
-    "npm": ["-/v1/search?text=lib"],
-    "nuget": ["query?q=lib"],
-    "pakx": ["api/v1/packages?q=lib"],
-    "php": ["search.json?q=lib", "list.json"],
-    "pypi": ["simple/"],
-}
 KINDS = {kind.name: kind for kind in FORMATS}
 every_format = pytest.mark.parametrize("kind", FORMATS, ids=str)
 
@@ -79,7 +37,7 @@ def grant(site, permissions):
 class Scene:
     def __init__(self, site, kind):
         self.site, self.kind, self.user = site, kind, site.user
-        name, self.pattern = NAMES[kind.name]
+        name, self.pattern = kind.examples.owned_name, kind.examples.team_pattern
         self.mine, self.other = name.format("team"), name.format("other")
         self.hosted = site.repository(kind)
         for package in (self.other, self.mine):
@@ -120,8 +78,8 @@ def check_reading(scene, repo, mine, other):
     assert kind.download(scene.site.admin, repo, other, "1.0.0").status == 200
     assert kind.download(user, repo, other, "1.0.0").status in (403, 404)
     assert kind.versions(user, repo, mine) == {"1.0.0"}
-    assert kind.versions(user, repo, other) == ({"1.0.0"} if kind.name in SIGNED_INDEXES else set())
-    for path in LISTS.get(kind.name, ()):
+    assert kind.versions(user, repo, other) == (set() if kind.index_is_filtered else {"1.0.0"})
+    for path in kind.examples.listings:
         listed = user.repo("GET", path if path.startswith("/") else f"/{repo}/{path}")
         assert "other" not in text_of(listed), (path, listed)
         assert repo != scene.hosted or only_mine(text_of(listed)), (path, listed)

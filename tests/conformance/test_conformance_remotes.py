@@ -6,13 +6,6 @@ from drivers import FORMATS
 
 DEFAULT_CONDITION = "one node"
 every_format = pytest.mark.parametrize("kind", FORMATS, ids=str)
-# Their protocols have no index with a fixed name, and the hosted repository lacks the well-known package.
-UNVERIFIED = {"go", "maven", "gradle", "huggingface"}
-# What people add to the right address, or leave out of it.
-SURPLUS = {"cargo": "/config.json", "nuget": "/index.json", "php": "/packages.json", "helm": "/index.yaml",
-           "docker": "/v2/", "rpm": "/repodata/repomd.xml", "conda": "/noarch", "pakx": "/api/v1",
-           "deb": "/dists/stable/Release", "terraform": "/.well-known/terraform.json"}
-FORGOTTEN = {"pypi": "/simple", "cargo": "/index"}
 
 
 def upstream(place, kind):
@@ -29,8 +22,8 @@ def test_the_test_finds_an_index_and_names_a_wrong_token(place, kind):
         body = {"type": f"{kind.name}-proxy", "remotes": [{"url": address, "token": token}]}
         return place.admin.must("POST", "/remotes/test", body)["remotes"][0]
 
-    expected = "unverified" if kind.name in UNVERIFIED else "ok"
-    too_long, too_short = url + SURPLUS.get(kind.name, ""), url.removesuffix(FORGOTTEN.get(kind.name, ""))
+    expected = "ok" if kind.is_recognizable else "unverified"
+    too_long, too_short = url + kind.examples.url_excess, url.removesuffix(kind.examples.url_omission)
     for typed in {url, f" {url}/", too_long, too_short}:
         result = test(typed)
         assert (result["status"], result["url"]) == (expected, url), (typed, result)

@@ -14,13 +14,18 @@ from typing import NamedTuple
 
 import pytest
 
-from cost_inputs import INPUTS, MIB, ODD_INDEXES, ODD_UPLOADS, cargo_upload, conda_upload
+import drivers
+from cost_inputs import ODD_INDEXES, ODD_UPLOADS
+from format_examples.cargo import cargo_upload
+from format_examples.conda import conda_upload
+from format_examples.cost import MIB
 from pantera import ROOT, Response, binary
 from upstream import Upstream
 
 FORMATS = re.findall(r"^FORMAT\((\w+)\)", Path(ROOT, "src/formats/formats.def").read_text("utf-8"), re.M)
 USUAL = 1000  # dependencies, files or versions
 HELPER_MIB = 6  # of a helper that has done nothing
+INPUTS = {kind.name: kind.examples.cost for kind in drivers.FORMATS}
 every_format = pytest.mark.parametrize("name", FORMATS)
 
 

@@ -12,9 +12,6 @@ from pantera import PASSWORD, Client, Node
 from stand_ins import BOTH
 
 KINDS = {kind.name: kind for kind in FORMATS}
-API_WORDS = {"php": "composer", "gem": "gems", "hexpm": "hex", "huggingface": "huggingfaceml"} | {
-    name: name for name in ("cargo", "conan", "conda", "go", "helm", "npm", "nuget", "pypi", "terraform")
-}
 
 
 class Below:
@@ -51,7 +48,8 @@ def hosted(admin, kind):
 def test_a_client_stays_below_the_old_address(admin, kind):
     repo, package = hosted(admin, kind), kind.packages[0]
     prefixes = ["/repository", "/nexus/repository", "/artifactory"]
-    prefixes += [f"/artifactory/api/{API_WORDS[kind.name]}"] if kind.name in API_WORDS else []
+    if kind.examples.artifactory_api:
+        prefixes.append(f"/artifactory/api/{kind.examples.artifactory_api}")
     for number, prefix in enumerate(prefixes):
         client, version = Below(admin, prefix, admin.folder), f"1.{number}.0"
         published = kind.publish(client, repo, package, version)

@@ -17,7 +17,6 @@ import pytest
 from drivers import FORMATS, sha256
 from pantera import PASSWORD, import_file
 from relays import Answer, Relay, days_ago
-from rpms import repodata
 
 DEFAULT_CONDITION = "one node"
 VERSIONS = ("1.0.0", "1.1.0", "1.2.0")
@@ -29,7 +28,6 @@ RUNS = [
     ("three nodes", 0),
     ("small_caches", 0),
 ]
-MAVEN = ("maven", "gradle")
 
 
 @dataclass
@@ -104,12 +102,12 @@ class World:
 
     def members(self, group):
         asked = self.asked_members(group)
-        if self.kind.name == "huggingface":  # a model comes from one member
+        if not self.kind.merges_members:
             return [member for member in asked if member.builds][:1]
         return asked
 
     def passed_over(self, group):
-        """huggingface.md: pages and searches also show what these members have stored."""
+        """Members that do not answer for the package. Pages and searches still show their files."""
         return [member for member in self.asked_members(group) if member not in self.members(group)]
 
     def asked_members(self, group):
@@ -167,7 +165,7 @@ class World:
         assert response.status < 300, response
         if member.relay:
             member.removed.add(version)
-            if not self.kind.index_has_digests or self.kind.name in (*MAVEN, "terraform", "huggingface"):
+            if not self.kind.index_has_digests or not self.kind.notices_new_bytes:
                 self.evict(member)  # no index tells the proxy that its copy is outdated
 
     def fetch(self, member, version):
@@ -254,21 +252,7 @@ class World:
 
 def digests_text(world, group, version):
     """The document in which a client reads the digest of a version."""
-    kind, admin = world.kind, world.admin
-    if kind.name in MAVEN:
-        return admin.repo("GET", f"/{group}/{kind.file(world.package, version)}.sha1").body
-    if kind.name == "terraform":
-        return admin.repo("GET", f"/{group}/v1/{world.package}/{version}/download/linux/amd64").body
-    if kind.name == "docker":
-        return world.download(group, version).headers["Docker-Content-Digest"].encode()
-    if kind.name == "huggingface":
-        return admin.repo("GET", f"/{group}/api/models/{world.package}/tree/{kind.spelled(version)}").body
-    if kind.name == "rpm":
-        return repodata(admin, group, "")["primary"]
-    if kind.name == "deb":
-        body = admin.repo("GET", f"/{group}/dists/stable/main/binary-amd64/Packages.gz").body
-    else:
-        body = kind.index(admin, group, world.package).body
+    body = world.kind.digests(world.admin, group, world.package, version)
     return gzip.decompress(body) if body.startswith(b"\x1f\x8b") else body
 
 
@@ -366,7 +350,7 @@ def check_latest(world, group):
         copies = [v for member in world.members(group) for v in member.removed if v not in world.blocks]
         copies += [v for m in world.passed_over(group) for v in (*m.builds, *m.removed)]
         assert latest in ("", *served, *copies), (path, items)
-        if served and world.kind.name not in ("conan", "docker", "huggingface"):  # they have no order
+        if served and world.kind.orders_versions:
             assert latest >= served[-1], (path, items)
 
 

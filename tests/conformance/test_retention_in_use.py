@@ -25,7 +25,7 @@ from xml_dialects import POM_DIALECTS
 
 __all__ = ["running_site_fixture", "site_fixture"]
 DEFAULT_CONDITION = "one node"
-UNORDERED = ("conan", "docker", "file", "huggingface")  # their versions have no order
+LATEST_IS_HIGHEST = [name for name, k in KINDS.items() if k.orders_versions and not k.tags_last_upload]
 EVERYTHING_OLD = [{"older_than": "5d"}]
 
 
@@ -89,7 +89,7 @@ def test_age_alone_spares_only_the_latest_version(site, name):
     site.create(name, retention=EVERYTHING_OLD)
     with site.long_ago():
         site.publish("1.0.0", "1.1.0")
-    named = name not in UNORDERED or name == "huggingface"  # the branch points to its newest commit
+    named = KINDS[name].orders_versions or KINDS[name].tags_last_upload
     assert len(site.spared()) == named
     site.run()
     if name == "file":
@@ -578,7 +578,7 @@ def test_the_last_version_that_is_not_blocked_stays(site, name):
     assert site.versions() == {"1.1.0", "1.2.0"}
 
 
-@pytest.mark.parametrize("name", [name for name in KINDS if name not in (*UNORDERED, "npm")])  # npm has a tag
+@pytest.mark.parametrize("name", LATEST_IS_HIGHEST)
 def test_the_highest_version_stays_behind_backports(site, name):
     site.create(name, retention=[{"keep_versions": 1}])
     site.publish("1.2.0", "1.0.0", "1.1.0")

@@ -4,97 +4,16 @@
 Every format is tried as hosted, proxy and group. A verdict is read from the download, the index, the package
 page and the explanation, which must agree."""
 
-from dataclasses import dataclass
 from urllib.parse import quote, urlencode
 
 import pytest
 
-from drivers import FORMATS, Huggingface
+from drivers import FORMATS
 from pantera import wait_until
 
 DEFAULT_CONDITION = "one node"
 PLAIN = ("1.2.0", "1.3.0", "2.0.0")
 
-
-@dataclass
-class Spelling:
-    package: str  # as it is published
-    name: str  # another spelling of the name
-    version: str  # with every part of the format's grammar, as it is published
-    written: str  # the package with this version, in another spelling
-    ranges: tuple = ()  # each has 1.2.0 and 1.3.0, but not 2.0.0
-    other: tuple = ("9.0.0", "9.1.0")  # versions that no block names
-
-
-NODE_RANGES = ("^1.2.0", "1.x", "1.2.0 - 1.9", ">=1.2.0,<2.0.0", "~1.2 || ~1.3")
-MAVEN = Spelling(
-    "org.example:lib",
-    "org.example.lib",
-    "3.0-RC-1",
-    "org.example:lib:jar:3.0.0-cr1",
-    ("[1.2,2.0)", "(,1.3]", "1.+"),
-)
-SPELLINGS = {
-    "cargo": Spelling(
-        "Mixed_Name", "mixed-name", "3.0.0-rc.1+b.7", "MIXED-name@3.0.0-rc.1", ("^1.2", "1.*", ">=1.2, <2")
-    ),
-    "conan": Spelling(
-        "lib/1.0/acme/stable", "lib/1.0@acme/stable", "0cca8b2c", "lib/1.0@acme/stable#0cca8b2c"
-    ),
-    "conda": Spelling("r-base.x", "R-Base.x", "1!3.0rc1+x_2", "R-base.x==1!3.0RC1+x.2", ("=1", "1.2.*|1.3")),
-    "deb": Spelling("libx++6", "LibX++6", "3.0~rc1+dfsg-1", "LIBX++6=0:3.0~rc1+dfsg-1", ("(>= 1.2, << 2)",)),
-    "docker": Spelling("team/app", "Team/App", "V3.0_rc-1", "Team/app:V3.0_rc-1"),
-    "file": Spelling("a/with space", "", "3.0", "/a/with space/with space-3.0.bin"),
-    "gem": Spelling(
-        "Lib_2.x", " Lib_2.x", "3.0.0.rc.1", "Lib_2.x (= 3.0.0.rc1)", ("~> 1.2", ">= 1.2, != 2, < 3")
-    ),
-    "go": Spelling(
-        "example.com/Upper/lib",
-        "example.com/!upper/lib",
-        "1.9.0-rc.1",
-        "example.com/!upper/lib@1.9.0-rc.1",
-        (">=v1.2 <v1.4", "v1.2, v1.3"),
-        ("1.20.0", "1.21.0"),
-    ),
-    "gradle": MAVEN,
-    "helm": Spelling("lib-2x", "lib-2x ", "v3.0.0-rc.1", "lib-2x:3.0.0-rc.1+b7", NODE_RANGES),
-    "hexpm": Spelling(
-        "lib_2x", "Lib_2x", "3.0.0-rc.1", "Lib_2x == 3.0.0-rc.1+b7", ("~> 1.2", ">= 1.2.0 and < 2.0.0")
-    ),
-    "huggingface": Spelling(
-        "datasets/Acme/Lib", "datasets/ACME/lib", "3", f"datasets/acme/LIB@{Huggingface().spelled('3')}"
-    ),
-    "maven": MAVEN,
-    "npm": Spelling("@scope/lib", " @scope/lib ", "3.0.0-rc.1", "@scope/lib@v3.0.0-rc.1+b7", NODE_RANGES),
-    "nuget": Spelling(
-        "Company.Product",
-        "COMPANY.product",
-        "3.0.0.1-beta.1",
-        "company.PRODUCT@3.00.0.1-BETA.1+b7",
-        ("[1.2,2.0)", "1.*"),
-    ),
-    "pakx": Spelling("team/lib", "team/lib ", "3.0.0-rc.1", "team/lib@v3.0.0-rc.1", NODE_RANGES),
-    "php": Spelling(
-        "acme/lib", "Acme/Lib", "3.0.0-RC1", "ACME/lib:v3.0-rc.1", ("~1.2", "^1.2", "1.2.* | 1.3.*")
-    ),
-    "pypi": Spelling(
-        "zope.interface",
-        "Zope_Interface",
-        "3.0rc1.post2.dev3",
-        "ZOPE-interface==3.0.0-C1-r2-dev3",
-        ("~=1.2", "==1.*", ">=1.2,!=2.0"),
-    ),
-    "rpm": Spelling(
-        "libX++6", "libX++6 ", "3.0~rc1^git1", "libX++6 = 0:3.0~rc1^git1-1", (">= 1.2, < 2", "1.*")
-    ),
-    "terraform": Spelling(
-        "modules/Acme/lib/aws",
-        "tf.example/acme/LIB/aws",
-        "3.0.0-rc.1",
-        "acme/lib/aws@v3.0.0-rc.1",
-        ("~> 1.2", ">= 1.2, < 2"),
-    ),
-}
 
 every_format = pytest.mark.parametrize("kind", FORMATS, ids=str)
 
@@ -116,7 +35,7 @@ class Scene:
     """A hosted repository with some versions, a proxy that has cached them, and a group of that proxy."""
 
     def __init__(self, site, kind, versions, **proxy_keys):
-        self.admin, self.kind, self.spelling = site.admin, kind, SPELLINGS[kind.name]
+        self.admin, self.kind, self.spelling = site.admin, kind, kind.examples.spelling
         self.hosted = site.repository(kind)
         for version in versions:
             published = kind.publish(self.admin, self.hosted, self.spelling.package, version)
@@ -172,12 +91,12 @@ class Scene:
 
 
 def test_every_format_has_its_spellings():
-    assert sorted(SPELLINGS) == sorted(kind.name for kind in FORMATS)
+    assert all(kind.examples.spelling for kind in FORMATS)
 
 
 @every_format
 def test_another_spelling_gets_the_same_verdict(site, kind):
-    s = SPELLINGS[kind.name]
+    s = kind.examples.spelling
     scene = Scene(site, kind, (s.version, s.other[0]))
     before = {repo: scene.listed(repo) for repo in scene.repos if kind.has_index}
     for repo in scene.repos:
@@ -199,9 +118,9 @@ def test_another_spelling_gets_the_same_verdict(site, kind):
             assert ["blocked" in v for v in scene.page(repo, s.written)] == [True], repo
 
 
-@pytest.mark.parametrize("kind", [k for k in FORMATS if SPELLINGS[k.name].ranges], ids=str)
+@pytest.mark.parametrize("kind", [k for k in FORMATS if k.examples.spelling.ranges], ids=str)
 def test_ranges_are_read_in_the_notation_of_the_client(site, kind):
-    s = SPELLINGS[kind.name]
+    s = kind.examples.spelling
     versions = (*PLAIN[:2], "1.20.0" if kind.name == "go" else PLAIN[2])  # Go's v2 is another module
     scene = Scene(site, kind, (versions[2], *versions[:2]))
     for text in s.ranges:
@@ -223,7 +142,7 @@ def test_ranges_are_read_in_the_notation_of_the_client(site, kind):
 @pytest.mark.parametrize("kind", [k for k in FORMATS if k.has_versions and k.proxy_has_versions], ids=str)
 @pytest.mark.parametrize("how", ["unblock", pytest.param("exempt", marks=pytest.mark.long)])
 def test_decisions_read_the_same_spellings(site, kind, how):
-    s = SPELLINGS[kind.name]
+    s = kind.examples.spelling
     scene = Scene(site, kind, (s.version, s.other[0]), cooldown={"enabled": True})
     assert scene.download(scene.group, s.version) == 403
     held = f"/cooldown/blocked?search={scene.proxy}&size=100"

@@ -142,7 +142,8 @@ def test_no_format_lacks_a_layout(pantera, artifactory):
     shown = pantera("migrate", "artifactory", artifactory.url, "--source-user", "admin")
     copied = {entry["repo"]["type"] for entry in pantera.plan()["repositories"] if entry["copy"]}
     assert copied == {*LAYOUTS["artifactory"], "docker"}
-    assert re.findall(r"content of repository any-(\w+)", shown) == ["conan", "terraform", "huggingface"]
+    left_behind = [driver.name for driver in FORMATS if not driver.is_migrated]
+    assert re.findall(r"content of repository any-(\w+)", shown) == left_behind
 
 
 @pytest.mark.parametrize("server", LAYOUTS)

@@ -10,6 +10,7 @@ from urllib.parse import quote
 import pytest
 
 from command_line import Cli
+from drivers import FORMATS
 from npm_kit import document, tgz
 from pantera import ROOT, Node, wait_until
 from upstream import Upstream
@@ -76,27 +77,7 @@ def test_other_text_is_refused_with_advice(client, path, body, advice):
     assert refused.status == 400 and advice in refused.json()["message"], refused
 
 
-FOREIGN_NAMES = {
-    "cargo": "serde-1.0.0.crate serde-1.0.0 serde/1.0.0",
-    "conan": "zlib/1.3/acme zlib-1.3.1",
-    "conda": "numpy-1.26.4-py312_0.conda numpy-1.26.4-py312_0 channel/numpy",
-    "deb": "hello_2.10-3_amd64.deb hello_2.10-3 hello/stable pool/main/h/hello",
-    "docker": "registry.example/team/app:1.0 app-1.0.tar",
-    "gem": "rack-2.gem rack-2.2.3 gems/rack",
-    "go": "example.com/lib:v1.2.3 example.com/lib/v1.2.3 example.com/lib/v1.2.3.zip",
-    "gradle": "log4j/log4j@1.2.17",
-    "helm": "nginx-1.3.0.tgz charts/nginx-1.3.0.tgz nginx-1.3.0",
-    "hexpm": "plug-1.3.0.tar plug/1.3.0",
-    "huggingface": "acme/bert/resolve/main hub.example/acme/bert acme/bert/model.safetensors",
-    "maven": "log4j/log4j@1.2.17 log4j@1.2.17 log4j:1.2.17 log4j-1.2.17.jar log4j/log4j/1.2.17",
-    "npm": "pad-1.3.0.tgz pad/-/pad-1.3.0.tgz pad/1.3.0 scope/pad pad-1.3.0",
-    "nuget": "Some.Lib.13.0.1.nupkg Some.Lib.13.0.1 Some.Lib/13.0.1",
-    "pakx": "skill team/skill/1.3.0 team/skill-1.3.0.tgz",
-    "php": "monolog monolog/monolog/1.3.0 monolog/monolog-1.3.0.zip",
-    "pypi": "six-1.16.0-py3-none-any.whl six-1.16.tar.gz six-1.16.0 six/1.16.0",
-    "rpm": "curl-7.76.1-26.el9.x86_64.rpm curl-7.76.1-26.el9 curl.x86_64 curl/7.76.1",
-    "terraform": "aws terraform-provider-aws_5.1.0_linux_amd64.zip hashicorp/aws/5.1.0",
-}
+FOREIGN_NAMES = {kind.name: kind.examples.foreign_names for kind in FORMATS if kind.examples.foreign_names}
 
 
 @pytest.mark.parametrize("name", FOREIGN_NAMES)

@@ -5,6 +5,7 @@ A driver sends what the format's real client sends, and knows nothing about rule
 test_conformance.py, once for all formats. A request is (method, path, body, headers)."""
 import gzip
 import hashlib
+import importlib
 import json
 import os
 import re
@@ -14,7 +15,7 @@ from urllib.parse import quote
 from condas import package as conda_package, records as conda_records
 from oci import EMPTY, OCI_MANIFEST, manifest, push_blob
 from pydist import sdist
-from rpms import packages as rpm_packages, small_rpm
+from rpms import packages as rpm_packages, repodata, small_rpm
 from cargo_kit import crate, frames, index_path
 from deb_kit import packages as deb_packages, small_deb
 from gem_kit import gem
@@ -61,6 +62,18 @@ class Format:
     index_is_catalog = False  # one index lists all packages
     is_released = True     # the last release has the format
     catalogs = ()          # paths that clients read even in the empty repository {hosted}
+    orders_versions = True # versions have an order, unlike tags, revisions and commits
+    tags_last_upload = False  # a tag or a branch moves to each new upload
+    has_manifest = True    # the packages of `requests` have a manifest, so pages show dependencies
+    merges_members = True  # a group joins its members' versions, instead of taking a package from one
+    notices_new_bytes = True  # with index_has_digests: a fresh index tells a proxy that its copy is outdated
+    is_recognizable = True # the test of a remote can verify a hosted repository by an index with a fixed name
+    client_reads_index = True  # the real client reads the list of versions when it installs
+    is_migrated = True     # `pantera migrate` copies the content of hosted repositories
+
+    @property
+    def examples(self):
+        return importlib.import_module(f"format_examples.{self.name}").EXAMPLES
 
     def __str__(self):
         return self.name
@@ -141,12 +154,23 @@ class Format:
     def delete(self, client, repo, package, version):
         return client.api("DELETE", f"/repositories/{repo}/artifacts", {"path": self.file(package, version)})
 
+    def publish_sample(self, client, repo, sample):
+        """Publishes a Sample of format_examples as version 1.0.0."""
+        if sample.file:
+            return client.repo("PUT", f"/{repo}/{sample.file}", sample.data)
+        return self.publish_file(client, repo, sample.package, "1.0.0", sample.data)
+
+    def digests(self, client, repo, package, version):
+        """The document in which a client reads the digest of a version. It may be packed with gzip."""
+        return self.index(client, repo, package).body
+
 
 class File(Format):
     name, immutable, has_index, has_versions = "file", False, False, False
     packages = ("lib", "a/b/with space", "Grün_+~")
     versions_accepted = ("2023.09.18", "final")
     index_has_digests, dated_by, reads_uploads, reads_names = False, None, False, False
+    orders_versions, has_manifest = False, False
 
     def file(self, package, version):
         return f"{package}/{package.split('/')[-1]}-{version}.bin"
@@ -175,6 +199,7 @@ class Maven(Format):
     packages = ("org.example:lib", "org.example.deep:Lib_2.13", "org.sbt:plugin")
     versions_accepted = ("Finchley.SR2", "1.0-alpha-1")
     dated_by, reads_uploads, reads_names = "header", False, False
+    has_manifest, notices_new_bytes, is_recognizable = False, False, False
 
     def folder(self, package):
         group, artifact = package.split(":")
@@ -192,12 +217,16 @@ class Maven(Format):
     def parse(self, body):
         return set(re.findall(r"<version>([^<]+)</version>", body.decode()))
 
+    def digests(self, client, repo, package, version):
+        return client.repo("GET", f"/{repo}/{self.file(package, version)}.sha1").body
+
 
 class Npm(Format):
     name = "npm"
     packages = ("lib", "@scope/lib", "@scope/lib.js_x")
     versions_accepted = ("1.0.0-rc.1", "0.0.0")
     foreign_texts = (rb"\ud83d", rb"\u0000")
+    tags_last_upload = True
 
     def file(self, package, version):
         return f"{package}/-/{package.split('/')[-1]}-{version}.tgz"
@@ -257,6 +286,7 @@ class Go(Format):
     name = "go"
     packages = ("example.com/lib", "example.com/Upper/lib", "example.com/new/v2")
     index_has_digests, dated_by = False, "header"  # the client compares with the checksum database
+    is_recognizable = False
 
     def tagged(self, package, version):
         """Go's versions: 'v' before them, and the major version of the path."""
@@ -307,6 +337,7 @@ class Docker(Format):
     packages = ("lib", "deep/er/lib", "a.b_c-d")
     versions_accepted = ("v1-latest", "2023.09.18")
     dated_by, reads_names, has_file_names = "header", False, False
+    orders_versions, has_manifest, client_reads_index = False, False, False
 
     def upstream(self, repo):
         return ""
@@ -344,6 +375,9 @@ class Docker(Format):
 
     def delete(self, client, repo, package, version):
         return client.repo("DELETE", f"/v2/{repo}/{package}/manifests/{version}")
+
+    def digests(self, client, repo, package, version):
+        return self.download(client, repo, package, version).headers["Docker-Content-Digest"].encode()
 
 
 class Cargo(Format):
@@ -426,6 +460,7 @@ class Conan(Format):
     index_has_digests, reads_uploads, reads_names = False, False, False
     packages = ("lib/1.0/_/_", "lib/1.0/company/stable", "a+b.c_d/2023.1/_/_")
     versions_accepted = ("0cca8b2cbdda0f1ae1a1a1b1f0a2c3d4",)
+    orders_versions, is_migrated = False, False
 
     def url(self, repo, package, version, name):
         return f"/{repo}/v2/conans/{quote(package)}/revisions/{version}/files/{name}"
@@ -448,6 +483,10 @@ class Conan(Format):
 
     def download(self, client, repo, package, version):
         return client.repo("GET", self.url(repo, package, version, "conanmanifest.txt"))
+
+    def publish_sample(self, client, repo, sample):
+        client.repo("PUT", self.url(repo, sample.package, "1.0.0", "conanfile.py"), sample.data)
+        return client.repo("PUT", self.url(repo, sample.package, "1.0.0", "conanmanifest.txt"), b"1")
 
 
 class Php(Format):
@@ -539,6 +578,9 @@ class Deb(Format):
         except FileNotFoundError:
             return set()
 
+    def digests(self, client, repo, package, version):
+        return client.repo("GET", f"/{repo}/dists/stable/main/binary-amd64/Packages.gz").body
+
 
 class Rpm(Format):
     name, index_is_filtered, keeps_age = "rpm", False, False  # the index is signed
@@ -583,6 +625,9 @@ class Rpm(Format):
         except FileNotFoundError:
             return set()
 
+    def digests(self, client, repo, package, version):
+        return repodata(client, repo, "")["primary"]
+
 
 class Conda(Format):
     name, keeps_age = "conda", False
@@ -619,6 +664,7 @@ class Conda(Format):
 class Terraform(Format):
     name = "terraform"
     packages = ("providers/acme/lib", "providers/a1/google-beta", "modules/acme/lib/aws", "modules/A/b_C-d/x")
+    notices_new_bytes, is_migrated = False, False
 
     def file(self, package, version):
         last = "-".join(package.split("/")[2:])
@@ -641,6 +687,9 @@ class Terraform(Format):
     def parse(self, body):
         found = json.loads(body)
         return {v["version"] for v in found.get("modules", [found])[0]["versions"]}
+
+    def digests(self, client, repo, package, version):
+        return client.repo("GET", f"/{repo}/v1/{package}/{version}/download/linux/amd64").body
 
 
 class Hexpm(Format):
@@ -669,6 +718,9 @@ class Huggingface(Format):
     name, is_released = "huggingface", False
     packages = ("acme/lib", "Some-One/a.b_C", "datasets/acme/tree")
     reads_uploads, reads_names = False, False
+    orders_versions, tags_last_upload, merges_members = False, True, False
+    has_manifest, notices_new_bytes, is_recognizable = False, False, False
+    client_reads_index, is_migrated = False, False
 
     def spelled(self, version):
         return version.encode().ljust(20).hex()
@@ -692,6 +744,13 @@ class Huggingface(Format):
 
     def download(self, client, repo, package, version):
         return client.repo("GET", f"/{repo}/{package}/resolve/{self.spelled(version)}/model.bin")
+
+    def publish_sample(self, client, repo, sample):
+        body = commit_body({"README.md": sample.data})
+        return client.repo("POST", f"{api_path(repo, sample.package)}/commit/main", body)
+
+    def digests(self, client, repo, package, version):
+        return client.repo("GET", f"/{repo}/api/models/{package}/tree/{self.spelled(version)}").body
 
 
 class Gradle(Maven):
