@@ -9,7 +9,7 @@
 #include "pantera/auth/patterns.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
-#include "pantera/format/pattern_doubt.h"
+#include "pantera/format/pattern_warning.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/repositories/alias.h"
 #include "pantera/meta/repositories/repository.h"
@@ -27,10 +27,10 @@ const char *api_repository_type(struct http_request *req, const char *name)
 static void pattern_advise(struct http_request *req, const char *field, const char *type,
                            enum pattern_use use, const char *prefix, const char *text)
 {
-    const char *doubt = pattern_doubt(&req->arena, type, use, prefix, text);
+    const char *warning = pattern_warning(&req->arena, type, use, prefix, text);
 
-    if (doubt)
-        reply_warn(req, "%s: %s", field, doubt);
+    if (warning)
+        reply_warn(req, "%s: %s", field, warning);
 }
 
 /* --- rights --- */

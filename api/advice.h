@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Warns, by reply_warn, of valid settings that will not do what their author expects. Call these functions
- * after the checks and before proposing, so that a dry run has the warnings too. */
+/* Warns of settings that are valid, but will not do what their author expects. The warnings go into the
+ * response (reply_warn). Call these functions after validating the input and before proposing the write, so
+ * that a dry run has the warnings too. */
 #ifndef API_ADVICE_H
 #define API_ADVICE_H
 

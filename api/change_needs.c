@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds the version of the cluster that the content of a change needs (ADR 0020). The tables of keys,
- * types and kinds have the marks; this file knows which argument of which operation carries them. It runs
- * on the cluster thread before the operation has checked its arguments, so any member may be missing. */
+/* Finds the lowest cluster version that supports the arguments of a write (ADR 0020). The tables of keys,
+ * types and kinds say which release has introduced each row; this file knows which argument of which
+ * operation to look up in them. It runs on the cluster thread before the operation has validated its
+ * arguments, so any member may be missing. */
 #include <string.h>
 
 #include "api/settings.h"

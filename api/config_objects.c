@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What all objects of the configuration have in common: ETag and If-Match, dry runs, and the mark of the file
- * from which they come. The schema of a route names its kind of objects; the leader does the work
- * (pantera/meta/config_object.h). */
+/* The HTTP features that the routes of all configuration objects (repositories, roles, users, ...) share:
+ * ETag and If-Match, dry runs, and the "mark" that records which source of `pantera config` manages an
+ * object. A route's schema names the kind of its object. The leader checks the conditions as part of the
+ * write (pantera/meta/config_object.h). */
 #include <string.h>
 
 #include "api/advice.h"

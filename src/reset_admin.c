@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Chooses the administrator and a new password, and leaves the order for the node
- * (pantera/auth/admin_reset.h). */
+/* `panterad --reset-admin`, for an operator who is locked out. It chooses the administrator, generates a
+ * password, and writes a request file into the data folder. The node carries the request out and appends its
+ * answer (pantera/auth/admin_reset.h). */
 #include "src/reset_admin.h"
 
 #include <errno.h>
@@ -20,9 +21,9 @@
 #include "pantera/meta/accounts/user.h"
 #include "src/process.h"
 
-enum { PASSWORD_BYTES = 18, ANSWER_WAIT_MS = 15000, LOOK_EVERY_US = 50000 };
+enum { PASSWORD_BYTES = 18, ANSWER_WAIT_MS = 15000, POLL_INTERVAL_US = 50000 };
 
-struct reset_order {
+struct reset_request {
     struct arena arena;
     struct config *config;
     struct stat replica;
@@ -35,7 +36,7 @@ struct reset_order {
 };
 
 /* A new user is the last resort, for a registry whose administrators all sign in with a provider. */
-static enum err admin_choose(struct reset_order *o, struct meta_reader *reader, struct why *why)
+static enum err admin_choose(struct reset_request *o, struct meta_reader *reader, struct why *why)
 {
     json_t *admins = json_in(&o->arena, local_admins(reader));
     struct user user;
@@ -60,7 +61,7 @@ static enum err admin_choose(struct reset_order *o, struct meta_reader *reader, 
     return OK;
 }
 
-static enum err replica_consult(struct reset_order *o, struct why *why)
+static enum err replica_consult(struct reset_request *o, struct why *why)
 {
     const char *path = arena_printf(&o->arena, "%s/" META_FILE, o->config->home);
 
@@ -81,7 +82,7 @@ static enum err replica_consult(struct reset_order *o, struct why *why)
     return e;
 }
 
-static enum err order_write(struct reset_order *o, struct why *why)
+static enum err request_write(struct reset_request *o, struct why *why)
 {
     const char *path = arena_printf(&o->arena, "%s/" ADMIN_RESET_FILE, o->config->home);
     char hash[160];
@@ -108,8 +109,8 @@ static enum err order_write(struct reset_order *o, struct why *why)
     return e;
 }
 
-/* AGAIN: the order still waits. */
-static enum err answer_await(const struct reset_order *o, struct why *why)
+/* AGAIN: the node has not carried the request out yet. */
+static enum err answer_await(const struct reset_request *o, struct why *why)
 {
     if (!process_runs_in(o->config->home))
         return fail(why, ERR_AGAIN, "this node is started");
@@ -122,12 +123,12 @@ static enum err answer_await(const struct reset_order *o, struct why *why)
                 return OK;
             return fail(why, ERR_CONFLICT, "the cluster refuses the reset: %s", answer);
         }
-        usleep(LOOK_EVERY_US);
+        usleep(POLL_INTERVAL_US);
     }
     return fail(why, ERR_AGAIN, "this node has a majority again (docs/operate/recovery.md)");
 }
 
-static int result_print(const struct reset_order *o, enum err e, const struct why *why)
+static int result_print(const struct reset_request *o, enum err e, const struct why *why)
 {
     if (e != OK && e != ERR_AGAIN) {
         fprintf(stderr, "panterad: %s\n", why_text(why, e));
@@ -144,7 +145,7 @@ static int result_print(const struct reset_order *o, enum err e, const struct wh
 
 int reset_admin(const char *config_file, const char *name)
 {
-    struct reset_order o = { .name = name, .fd = -1 };
+    struct reset_request o = { .name = name, .fd = -1 };
     struct why why = { "" };
 
     arena_init(&o.arena);
@@ -152,7 +153,7 @@ int reset_admin(const char *config_file, const char *name)
     if (e == OK)
         e = replica_consult(&o, &why);
     if (e == OK)
-        e = order_write(&o, &why);
+        e = request_write(&o, &why);
     if (e == OK)
         e = answer_await(&o, &why);
     int code = result_print(&o, e, &why);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Every node repeats a round: it reads its token, asks Kubernetes for the number of pods, and compares that
- * with the members. The leader then makes one change. Kubernetes ends surplus pods at once, so nodes delay
- * their stop until those members are removed (docs/adr/0029-members-follow-the-statefulset.md). */
+/* Keeps the cluster's members equal to the pods of its StatefulSet. Every node repeats a round: it reads its
+ * token, asks Kubernetes for the number of pods, and compares that with the members. The leader then makes
+ * one change. Kubernetes ends surplus pods at once, so nodes delay their stop until those members are removed
+ * (docs/adr/0029-members-follow-the-statefulset.md). */
 #include "src/scaler.h"
 
 #include <stdio.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Says in one line for each kind what an answer has not checked, so that 0 means "looked, and found none". */
+/* Adds to an answer of /affected what could not be checked, in one line for each kind of gap. Without these
+ * lines, a reader could not tell "nothing is affected" from "nothing is known". */
 #include <stdarg.h>
 #include <string.h>
 

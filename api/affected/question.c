@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Turns the questions of a request into packages with ranges of versions. */
+/* Resolves the packages and advisories that a request to /affected names into packages with version
+ * ranges. */
 #include <string.h>
 #include <strings.h>
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Shows the findings of what images and versions contain, on the page of a package and in lists. */
+/* Adds the vulnerabilities and blocks of the components inside an image or a version to package pages and
+ * lists. */
 #include "api/artifacts/package_contents.h"
 
 #include <string.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Adds the findings of their contents (pantera/meta/contents/findings.h) to versions in answers. */
+/* Adds to each version in a response the vulnerabilities and blocks of its components
+ * (pantera/meta/contents/findings.h). */
 #ifndef API_ARTIFACTS_PACKAGE_CONTENTS_H
 #define API_ARTIFACTS_PACKAGE_CONTENTS_H
 

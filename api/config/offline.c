@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The handlers' checks that need no node: pantera/api/offline.h. */
+/* Runs the API's validation of configuration objects without a running node, for `pantera config validate`
+ * (pantera/api/offline.h). */
 #include <string.h>
 
 #include "api/openapi.h"

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* POST /config/plan: tries steps on a draft, where each one sees the earlier ones. A refused step is tried
- * again after the others, because it may need a later one: the new administrator must come before the old one
- * goes. The loop serves other requests between any two steps. */
+/* POST /config/plan: a dry run of a whole list of changes ("steps"). They run on a draft, which is a private
+ * copy of the configuration, so each step sees the effects of the earlier ones. A refused step is tried again
+ * after the others, because it may need a later one: a new administrator must exist before the old one is
+ * deleted. The loop serves other requests between any two steps. */
 #include "api/config/plan.h"
 
 #include <stdatomic.h>

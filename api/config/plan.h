@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Plans, and the callers who may only read the configuration: README.md. */
+/* The internal interface of POST /config/plan, and of read-only access to the whole configuration. README.md
+ * describes both. */
 #ifndef API_CONFIG_PLAN_H
 #define API_CONFIG_PLAN_H
 

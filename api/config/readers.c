@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Callers who may read the whole configuration, but need not have any right on its objects. */
+/* Implements the permission to read the whole configuration, which checks of pull requests need. On a fixed
+ * list of read-only routes, such a caller gets wider rights until the request ends. */
 #include "api/config/plan.h"
 #include "pantera/auth/configuration.h"
 

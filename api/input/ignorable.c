@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Decides about input that a release has ignored. Programs may send it, so it gets only a warning, unless the
- * request would then delete or grant more than its sender has asked for. */
+/* Handles input that an earlier release accepted and ignored. Existing programs may still send it, so it gets
+ * only a warning. It is refused if ignoring it would delete or grant more than the sender has asked for. */
 #include <ctype.h>
 #include <string.h>
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Shows whether the cluster owns its storages, and takes the operator's orders after a restore or in a
- * dispute. The leader carries a takeover out with its next markers (src/registry/owner). */
+/* Shows whether this cluster owns its storages, and lets the operator take them over after a restore or when
+ * another cluster claims them too. The request only stores a setting; the leader acts on it when it next
+ * writes its ownership markers (src/registry/owner). */
 #include "api/operate/takeover.h"
 
 #include <string.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Applies a rule for advisories to the record of a proxy's downloads, on the thread pool. */
+/* Previews a proxy's rule against vulnerable versions: applies the rule to past downloads, to show which ones
+ * it would refuse. Runs on the thread pool. */
 #include <string.h>
 
 #include "api/internal.h"

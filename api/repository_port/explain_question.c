@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads what people paste into `explain`, and judges requests that must not be rehearsed. */
+/* Parses the error messages that users paste into `explain`. It also evaluates requests that would change
+ * something, which `explain` must not run as it runs downloads. */
 #include "api/repository_port/explain_question.h"
 
 #include <ctype.h>

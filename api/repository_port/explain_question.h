@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The parts of `explain` that need no rehearsal: reading pasted messages, and judging changes. */
+/* The parts of `explain` that do not run the request: parsing pasted error messages, and evaluating
+ * writes. */
 #ifndef API_EXPLAIN_QUESTION_H
 #define API_EXPLAIN_QUESTION_H
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Checks what an administrator sends as a webhook. A list that could never match is refused, because the
- * receiver would wait in vain. */
+/* Validates the definition of a webhook. A filter of events or repositories that could never match is
+ * refused, because the receiver would wait in vain. */
 #include <string.h>
 
 #include "api/advice.h"
@@ -13,7 +13,7 @@
 #include "pantera/registry/repo_field.h"
 
 #define NAME_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
-enum { NAME_MOST = 100 };
+enum { NAME_BYTES_MAX = 100 };
 
 /* Copies a list of texts without their margins. A missing list is empty. */
 static json_t *list_read(struct arena *a, const json_t *body, const char *key)
@@ -97,9 +97,9 @@ enum err webhook_order_read(struct http_request *req, const json_t *body, json_t
     json_t *events = list_read(a, body, "events"), *repositories = list_read(a, body, "repositories");
     const json_t *enabled = json_object_get(body, "enabled");
 
-    if (strlen(name) > NAME_MOST || name[strspn(name, NAME_BYTES)] || *name == '.')
+    if (strlen(name) > NAME_BYTES_MAX || name[strspn(name, NAME_BYTES)] || *name == '.')
         return fail(why, ERR_BAD_REQUEST,
-                    "the name of a webhook has up to %d letters, digits, '.', '_' and '-'", NAME_MOST);
+                    "the name of a webhook has up to %d letters, digits, '.', '_' and '-'", NAME_BYTES_MAX);
     enum err e = url_read(a, body, &url, why);
     e = e ? e : secret_read(a, body, &secret, why);
     e = e ? e : events_check(a, events, why);

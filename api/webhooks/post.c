@@ -12,7 +12,7 @@
 #include "pantera/base/text.h"
 
 #define SECRET_PREFIX "whsec_"
-enum { KEY_LEAST = 24, KEY_BYTES = 32, KEY_MOST = 64 };
+enum { KEY_BYTES_MIN = 24, KEY_BYTES = 32, KEY_BYTES_MAX = 64 };
 enum { ANSWER_MS = 20000, PROBE_MS = 3000, ANSWER_MAX = 64 * 1024, PAUSE_MAX_MS = 3600 * 1000 };
 
 /* --- secrets and signatures --- */
@@ -31,7 +31,7 @@ const void *webhook_secret_key(struct arena *a, const char *secret, size_t *ret_
         return NULL;
     secret += strlen(SECRET_PREFIX);
     const void *key = base64_decode(a, secret, strlen(secret), ret_size);
-    return key && *ret_size >= KEY_LEAST && *ret_size <= KEY_MOST ? key : NULL;
+    return key && *ret_size >= KEY_BYTES_MIN && *ret_size <= KEY_BYTES_MAX ? key : NULL;
 }
 
 /* "v1,BASE64". NULL: this cluster's key does not open the secret. */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the files of this folder need of each other. All of it runs on a worker's loop. */
+/* The internal interface of webhooks: validating, formatting and delivering. All of it runs on a worker's
+ * loop. */
 #ifndef API_WEBHOOKS_H
 #define API_WEBHOOKS_H
 

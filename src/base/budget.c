@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/base/budget.c: counts what the current thread spends on foreign bytes. Nothing is interrupted, because
- * a parser that is cut off would leak its memory: the work asks, and stops by itself. */
+/* Counts the memory and processor time that the current thread spends on untrusted input. Nothing is
+ * interrupted, because a parser that is cut off would leak its memory. Parsers poll budget_spent instead. */
 #include "pantera/base/budget.h"
 
 #include <stdint.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Each cache evicts only its own entries, so caches of different threads share nothing but a few counters. */
+/* The in-memory caches of pantera/base/cache.h. Each cache evicts only its own entries, so caches of
+ * different threads share nothing but a few counters. */
 #include "pantera/base/cache.h"
 
 #include <pthread.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The names of causes, for other nodes and for clients. */
+/* Converts the cause of an error (`enum cause`) to and from the name that other nodes and clients get. Older
+ * nodes send no name, so their causes are recognised by words in the message. */
 #include <string.h>
 
 #include "pantera/base/err.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads a text through a window (input.h). */
+/* A buffered reader over memory or a file, for texts that are too large to load (pantera/base/input.h). */
 #include "pantera/base/input.h"
 
 #include <errno.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Names the release of a schema, and collects what a change needs. */
+/* Maps schema numbers to releases of Pantera, and tracks the newest feature that a write uses. During a
+ * rolling upgrade, the leader can then refuse the write and name the release that it requires. */
 #include "pantera/base/release.h"
 
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Checks the moves of state machines. */
+/* Checks each transition of a state machine against its table, and aborts on an illegal one. */
 #include "pantera/base/state.h"
 
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/base/strbuf.c: a text in an arena that doubles its room, so all outgrown copies together are smaller
- * than the last one. */
+/* A string builder in an arena. It doubles its capacity, so all outgrown copies together are smaller than the
+ * last one. */
 #include "pantera/base/strbuf.h"
 
 #include <stdio.h>

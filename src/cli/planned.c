@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Compares planned values with stored ones, and names planned objects in dry runs. */
+/* Compares a value that `migrate` or `config` wants to store with the server's. Also writes the header that
+ * tells a dry run to assume objects which earlier steps will create. */
 #include "src/cli/planned.h"
 
 #include <string.h>

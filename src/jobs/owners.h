@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What jobs ask about the owners of a storage (pantera/registry/owner.h). All functions wait. */
+/* Lets jobs check that no other cluster uses a storage (pantera/registry/owner.h). All functions block. */
 #ifndef JOBS_OWNERS_H
 #define JOBS_OWNERS_H
 

@@ -2,7 +2,7 @@
 /* Rebuilds the files that consist of a lost object, if the server derived them from other files
  * (pantera/registry/mend.h). A worker does the work, because only workers have the formats:
  *
- *   errand → begin (worker) → registry_rebuild → rebuilt (worker) → back */
+ *   job → worker_call_begin (worker) → registry_rebuild → on_rebuilt (worker) → worker_call_back (job) */
 #include <stdio.h>
 #include <string.h>
 
@@ -19,13 +19,13 @@ enum {
     NOTES_SHOWN = 200,
     USERS = 64,
     ATTEMPTS = 3, /* for one file: a reset of its suite, a deletion, and one more for a race */
-    LOOK_EVERY_MS = 10,
-    PATIENCE_MS = 60000
+    POLL_INTERVAL_MS = 10,
+    WAIT_MAX_MS = 60000
 };
 
 /* --- one file --- */
 
-struct errand {
+struct worker_call {
     struct task task;
     struct job *job;
     struct repo_ref repo;
@@ -36,24 +36,24 @@ struct errand {
     volatile bool done;
 };
 
-static void errand_back(struct task *task)
+static void worker_call_back(struct task *task)
 {
-    container_of(task, struct errand, task)->done = true;
+    container_of(task, struct worker_call, task)->done = true;
 }
 
 static void on_rebuilt(enum err err, const struct why *why, void *arg)
 {
-    struct errand *e = arg;
+    struct worker_call *e = arg;
 
     e->err = err;
     e->why = *why;
-    e->task.run = errand_back;
+    e->task.run = worker_call_back;
     loop_post(&e->job->worker.loop, &e->task);
 }
 
-static void errand_begin(struct task *task)
+static void worker_call_begin(struct task *task)
 {
-    struct errand *e = container_of(task, struct errand, task);
+    struct worker_call *e = container_of(task, struct worker_call, task);
     const struct repo *repo = repo_ref_get(e->job->host->registry, &e->repo);
 
     if (repo)
@@ -75,10 +75,10 @@ static enum err suites_wait(struct job *j, int64_t repo_id, struct why *why)
     while (!e && index_queue_list(j->worker.reader, &a, repo_id, 1, &first)) {
         if (!before.package || first.serial != before.serial || strcmp(first.package, before.package) != 0)
             moved_ms = clock_mono_ms();
-        else if (clock_mono_ms() - moved_ms > PATIENCE_MS)
+        else if (clock_mono_ms() - moved_ms > WAIT_MAX_MS)
             break;
         before = first;
-        job_pause(j, LOOK_EVERY_MS);
+        job_pause(j, POLL_INTERVAL_MS);
         e = job_step(j, why);
     }
     arena_release(&a);
@@ -89,9 +89,11 @@ static enum err suites_wait(struct job *j, int64_t repo_id, struct why *why)
 static enum err rebuild_user(struct job *j, const struct blob_user *user, const unsigned char sha256[32],
                              bool *ret_done, struct why *why)
 {
-    struct errand e = {
-        .job = j, .repo.id = user->repo_id, .path = user->path, .sha256 = sha256, .task.run = errand_begin
-    };
+    struct worker_call e = { .job = j,
+                             .repo.id = user->repo_id,
+                             .path = user->path,
+                             .sha256 = sha256,
+                             .task.run = worker_call_begin };
 
     snprintf(e.repo.name, sizeof e.repo.name, "%s", user->repo);
     loop_post(&j->host->loop, &e.task);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Orders the jobs that the leader starts by itself. A job's own failure shows in its row, not here. */
+/* Queues the jobs that the leader starts by itself. If such a job fails, the list of jobs shows that; it does
+ * not count as a failure of this periodic work. */
 #include "pantera/base/clock.h"
 #include "pantera/jobs.h"
 #include "pantera/meta/artifacts/retention.h"

@@ -9,7 +9,7 @@
 
 #include "pantera/base/text.h"
 
-enum { REPLACEMENT = 0xfffd, ORDER_MARK = 0xfeff, NAME_MOST = 40 };
+enum { REPLACEMENT = 0xfffd, ORDER_MARK = 0xfeff, NAME_BYTES_MAX = 40 };
 
 /* --- which encoding --- */
 
@@ -30,9 +30,9 @@ static const struct {
 
 enum charset charset_named(const char *name, size_t length)
 {
-    char word[NAME_MOST + 1] = "";
+    char word[NAME_BYTES_MAX + 1] = "";
 
-    for (size_t i = 0, n = 0; i < length && n < NAME_MOST; i++)
+    for (size_t i = 0, n = 0; i < length && n < NAME_BYTES_MAX; i++)
         if (isalnum((unsigned char)name[i]))
             word[n++] = (char)tolower((unsigned char)name[i]);
     for (size_t row = 0; row < sizeof names / sizeof *names; row++)

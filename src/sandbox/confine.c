@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Takes from a helper everything that computing does not need. That needs neither root nor namespaces, so it
- * also works in a restricted pod and under a filter of systemd. */
+/* Drops a helper process's access to files, the network and everything else that parsing does not need. That
+ * requires neither root nor namespaces, so it also works in a restricted pod and under a system call filter
+ * of systemd. */
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/filter.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The values that a parcel can carry, and their checks. Both sides are the same build on the same machine, so
- * numbers travel as they are in memory. The server reads what a hostile helper may have written: every size
- * is checked before it is used. */
+/* Serializes and validates the values in a parcel, which is a message between the server and a sandboxed
+ * helper. Both sides are the same build on the same machine, so numbers are sent as they are in memory. The
+ * server reads what a hostile helper may have written: every size is checked before it is used. */
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
@@ -43,7 +43,7 @@ void parcel_bool(struct parcel *p, bool *value)
         *value = byte == 1;
 }
 
-/* Digests that are not set stay behind, because they could be any memory of the sender. */
+/* Digests that are not set are not sent, because they could hold uninitialized memory of the sender. */
 void parcel_digests(struct parcel *p, struct digest_values *d)
 {
     const struct {
@@ -164,9 +164,9 @@ bool parcel_struct(struct parcel *p, void *pointer, size_t size)
 
 void parcel_list(struct parcel *p, void *pointer, unsigned *count, size_t item_size)
 {
-    enum { LEAST = 8 }; /* as in arena_grow */
+    enum { CAPACITY_MIN = 8 }; /* as in arena_grow */
     void **place = pointer;
-    size_t capacity = LEAST;
+    size_t capacity = CAPACITY_MIN;
 
     PARCEL_NUMBER(p, *count);
     if (!p->arrives)
@@ -204,7 +204,7 @@ void parcel_output_file(struct parcel *p, int *fd)
     p->output_fd = *fd;
 }
 
-/* --- addresses, which travel as distances because each process loads the program elsewhere --- */
+/* --- addresses, which are sent as offsets because each process loads the program elsewhere --- */
 
 static uintptr_t distance_parcel(struct parcel *p, const void *pointer)
 {

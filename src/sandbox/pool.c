@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The server's side of the processes: starts the starter when the first job comes, gets helpers from it, and
- * keeps idle ones for a while. Each pool thread uses at most one helper, so their number needs no limit. */
+/* The server's pool of sandboxed helper processes. It launches the fork server (starter.c) for the first job,
+ * gets helpers from it, and keeps idle ones for a while. Each pool thread uses at most one helper, so their
+ * number needs no limit. */
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
@@ -20,7 +21,7 @@
 #include "pantera/base/resources.h"
 #include "src/sandbox/internal.h"
 
-enum { IDLE_MAX = 8, IDLE_MS = 20000, STARTER_PATIENCE_MS = 60000, NOTES_BYTES = 8192 };
+enum { IDLE_MAX = 8, IDLE_MS = 20000, STARTER_TIMEOUT_MS = 60000, NOTES_BYTES = 8192 };
 
 static pthread_mutex_t starter_lock = PTHREAD_MUTEX_INITIALIZER, idle_lock = PTHREAD_MUTEX_INITIALIZER;
 static pid_t starter_pid; /* 0: it does not run */
@@ -103,7 +104,7 @@ static enum err starter_start(struct why *why)
     }
     starter.socket = ends[0];
     starter.state = PARCEL_GOOD;
-    parcel_begin(&starter, NULL, 0, STARTER_PATIENCE_MS);
+    parcel_begin(&starter, NULL, 0, STARTER_TIMEOUT_MS);
     parcel_turn(&starter);
     PARCEL_NUMBER(&starter, fingerprint);
     if (fingerprint == program_fingerprint())
@@ -115,7 +116,7 @@ static enum err starter_start(struct why *why)
 
 static void request_begin(enum starter_request request)
 {
-    parcel_begin(&starter, NULL, 0, STARTER_PATIENCE_MS);
+    parcel_begin(&starter, NULL, 0, STARTER_TIMEOUT_MS);
     PARCEL_NUMBER(&starter, request);
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests a remote. For each candidate of its URL, it asks for each index of the layout, one request at a time,
- * until an answer fits. If no answer fits, it reports the most telling failure. */
+/* The connection test of a proxy's upstream. It tries the given URL and its usual corrections. For each one
+ * it requests the format's well-known indexes (pantera/upstream/layout.h), one at a time, until a response
+ * has the expected content. Otherwise it reports the most informative failure. */
 #include "pantera/upstream/trial.h"
 
 #include <ctype.h>

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The runner of periodic work. One timer starts the rows that are due, and notices those that hang. The
- * leader keeps each row's state in memory, and stores it when it changes notably. A new leader begins with
- * the stored states, so a row that was failing counts as failing until it succeeds. */
+/* The scheduler of periodic work. A "row" is one kind of work, from the table api/operate/periodic.def. One
+ * timer starts the rows that are due, and notices those that hang. The leader keeps each row's state in
+ * memory, and stores it when it changes notably. A new leader begins with the stored states, so a row that
+ * was failing counts as failing until it succeeds. */
 #include "pantera/worker/periodic.h"
 
 #include <stdatomic.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The paths, the table and the errors of Artifactory; its status and its repositories. */
+/* The entry point of the Artifactory-compatible API: its path prefixes, its route table and its form of
+ * errors. Also answers the routes for status and repositories. */
 #include "api/dialects/artifactory/artifactory.h"
 
 #include <stddef.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the files of this folder share. */
+/* The handlers and helpers of the Artifactory-compatible API. */
 #ifndef API_ARTIFACTORY_H
 #define API_ARTIFACTORY_H
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The addresses, the table and the errors of Nexus Repository; its status, repositories and HTML listing. */
+/* The entry point of the Nexus-compatible API: its path prefixes, its route table and its form of errors.
+ * Also answers the routes for status, repositories and HTML listings. */
 #include "api/dialects/nexus/nexus.h"
 
 #include <stddef.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the files of this folder share. Nexus calls a file an asset, and a version a component. */
+/* The handlers and helpers of the Nexus-compatible API. Nexus calls a file an asset, and a version a
+ * component. */
 #ifndef API_NEXUS_H
 #define API_NEXUS_H
 

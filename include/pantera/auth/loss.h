@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Compares two sets of roles without a server. Any thread. */
+/* Tells whether a change of roles takes a right away. It needs no server, so the command line can use it too.
+ * Any thread. */
 #ifndef PANTERA_AUTH_LOSS_H
 #define PANTERA_AUTH_LOSS_H
 

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The version of a cluster, which is the number of its last migration (ADR 0020).
- * What:    the marks with which rows of tables say since which release they exist, and the newest mark that
- *          a change needs.
- * Not:     refusing that change (cluster/upgrade.c).
+ * What:    a constant for each release, such as V0_5, called its mark. Tables of keys, formats and operations
+ *          use the marks to say which release has introduced a row. `struct version_need` finds the lowest
+ *          cluster version that supports everything in a write.
+ * Not:     refusing that write (cluster/upgrade.c).
  * Threads: any. */
 #ifndef PANTERA_RELEASE_H
 #define PANTERA_RELEASE_H

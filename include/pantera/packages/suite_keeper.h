@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The periodic work of suites (suite.h). */
+/* Periodic work of the leader: updates the indexes of whole repositories (suite.h) if the node that took an
+ * upload has failed to. */
 #ifndef PANTERA_PACKAGES_SUITE_KEEPER_H
 #define PANTERA_PACKAGES_SUITE_KEEPER_H
 

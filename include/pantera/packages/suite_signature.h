@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The detached signature of a suite that passes unchanged. It comes from the member with the root document,
- * and is cached under that document's digest. So each copy of the root has its own signature. */
+/* Serves the detached signature of a root index (Release, repomd.xml) that a proxy or group passes on
+ * unchanged. Clients fetch index and signature in two requests, and refuse a pair that does not match. So the
+ * signature comes from the same member as the index, and is cached under the digest of that index. */
 #ifndef PANTERA_SUITE_SIGNATURE_H
 #define PANTERA_SUITE_SIGNATURE_H
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Asks the guard's rules what a user with only one role could do in a repository. */
+/* Computes the rights that one role grants in a repository. It runs the real permission checks for a user who
+ * has only that role. */
 #include "pantera/auth/access.h"
 
 #include <string.h>

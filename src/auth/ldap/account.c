@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Makes a user agree with the person's entry, by the same operation as a sign-in with OpenID Connect. The
- * directory is asked far more often than people change, so an update without a change is left out. */
+/* Updates a user from the person's LDAP entry, by the same operation as a sign-in with OpenID Connect.
+ * Lookups are far more frequent than changes, so nothing is written if the user is up to date. */
 #include <string.h>
 
 #include "pantera/meta/accounts/link_state.h"

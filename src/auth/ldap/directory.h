@@ -88,17 +88,17 @@ unsigned entry_values(const struct entry *entry, const char *attribute, struct e
 /* True if the server has sent only a range of the attribute's values, as Active Directory does with many. */
 bool entry_is_cut(const struct entry *entry, const char *attribute);
 
-/* --- standing.c: what an entry says about its account; from good to bad --- */
-enum standing {
-    STANDING_ACTIVE,
-    STANDING_LOCKED, /* by wrong passwords, which anybody can send; so tokens stay */
-    STANDING_EXPIRED,
-    STANDING_DISABLED,
+/* --- account_state.c: what an entry says about its account; from good to bad --- */
+enum account_state {
+    ACCOUNT_ACTIVE,
+    ACCOUNT_LOCKED, /* by wrong passwords, which anybody can send; so tokens stay */
+    ACCOUNT_EXPIRED,
+    ACCOUNT_DISABLED,
 };
-enum { STANDING_ATTRIBUTES = 8 };
-void standing_attributes(const char *ret[STANDING_ATTRIBUTES]);
+enum { STATE_ATTRIBUTES = 8 };
+void account_state_attributes(const char *ret[STATE_ATTRIBUTES]);
 /* *ret_attribute gets the attribute that decides, unless the account is active. */
-enum standing standing_of(const struct entry *entry, const char **ret_attribute);
+enum account_state account_state_of(const struct entry *entry, const char **ret_attribute);
 
 /* --- people.c: blocks --- */
 struct person {
@@ -107,7 +107,7 @@ struct person {
     json_t *member_names;               /* all values of username-attribute */
     json_t *login_names;                /* those and the values of login-attributes, folded */
     const char *base;                   /* the narrowest user-base that has the entry */
-    enum standing standing;
+    enum account_state account_state;
 };
 /* Both functions give the verdict on a person for sign-ins, comparisons and tests. NOT_FOUND: the entry is
  * gone. FORBIDDEN: the account is disabled or has expired. CONFLICT: several entries match. Other errors say

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Counts what this process has asked the directory. */
+/* The metrics of this process's requests to LDAP servers. */
 #include "src/auth/ldap/directory.h"
 
 static _Atomic uint64_t counts[DIRECTORY_EVENTS];

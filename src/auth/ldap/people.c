@@ -95,7 +95,7 @@ struct finding {
     const char *base;      /* of the running search */
     unsigned matches;      /* in that base */
     struct person person;
-    const char *standing_attribute;
+    const char *state_attribute;
     bool spelled; /* the entry has `typed` in one of the attributes that were searched */
 };
 
@@ -148,9 +148,9 @@ static void names_add(json_t *names, const struct entry *entry, const char *attr
     }
 }
 
-static bool has_left(enum standing standing)
+static bool has_left(enum account_state account_state)
 {
-    return standing == STANDING_EXPIRED || standing == STANDING_DISABLED;
+    return account_state == ACCOUNT_EXPIRED || account_state == ACCOUNT_DISABLED;
 }
 
 static void person_read(struct connection *c, const struct entry *entry, struct finding *f)
@@ -164,7 +164,7 @@ static void person_read(struct connection *c, const struct entry *entry, struct 
         .member_names = json_in(c->arena, json_array()),
         .login_names = json_in(c->arena, json_array()),
         .base = f->base,
-        .standing = standing_of(entry, &f->standing_attribute),
+        .account_state = account_state_of(entry, &f->state_attribute),
     };
     names_add(f->person.member_names, entry, d->name_attribute, false);
     names_add(f->person.login_names, entry, d->name_attribute, true);
@@ -185,9 +185,9 @@ static enum err on_person(struct connection *c, const struct entry *entry, void 
     if (f->person.dn && strcmp(f->person.dn, dn) == 0) { /* bases may overlap */
         if (strlen(f->base) > strlen(f->person.base))
             f->person.base = f->base;
-    } else if (!f->person.dn || has_left(f->person.standing)) {
+    } else if (!f->person.dn || has_left(f->person.account_state)) {
         person_read(c, entry, f);
-    } else if (!has_left(standing_of(entry, &attribute))) {
+    } else if (!has_left(account_state_of(entry, &attribute))) {
         return fail(why, ERR_CONFLICT, "several entries match: %.100s and %.100s", f->person.dn, dn);
     }
     return OK;
@@ -228,9 +228,8 @@ static enum err person_find(struct connection *c, const char *condition, unsigne
                             struct why *why)
 {
     const struct directory *d = c->directory;
-    const char *attributes[3 + STANDING_ATTRIBUTES + DIRECTORY_LIST + 1] = { d->name_attribute,
-                                                                             d->id_attribute,
-                                                                             d->email_attribute };
+    const char *attributes[3 + STATE_ATTRIBUTES + DIRECTORY_LIST + 1] = { d->name_attribute, d->id_attribute,
+                                                                          d->email_attribute };
     struct search s = {
         .filter = arena_printf(c->arena, "(&%s%s)", d->user_filter, condition),
         .attributes = attributes,
@@ -238,8 +237,8 @@ static enum err person_find(struct connection *c, const char *condition, unsigne
         .on_entry = on_person,
         .arg = f,
     };
-    standing_attributes(attributes + 3);
-    memcpy(attributes + 3 + STANDING_ATTRIBUTES, d->login_attributes.items,
+    account_state_attributes(attributes + 3);
+    memcpy(attributes + 3 + STATE_ATTRIBUTES, d->login_attributes.items,
            d->login_attributes.count * sizeof *attributes);
     enum err e = bases_search(c, s, f, why);
     if (e)
@@ -247,10 +246,10 @@ static enum err person_find(struct connection *c, const char *condition, unsigne
     if (!f->person.id || !f->person.name)
         return fail(why, ERR_CONFLICT, "%.150s has no usable %.60s", f->person.dn,
                     f->person.id ? d->name_attribute : d->id_attribute);
-    if (has_left(f->person.standing))
+    if (has_left(f->person.account_state))
         return fail(why, ERR_FORBIDDEN, "the account %.150s %s (%s)", f->person.dn,
-                    f->person.standing == STANDING_EXPIRED ? "has expired" : "is disabled",
-                    f->standing_attribute);
+                    f->person.account_state == ACCOUNT_EXPIRED ? "has expired" : "is disabled",
+                    f->state_attribute);
     return OK;
 }
 

@@ -87,7 +87,7 @@ static void attempt_end(struct attempt *t, enum err e, const struct why *why, co
     /* Of the refusals, only a wrong password is remembered, because only that can lock an account. A new
      * colleague can thus sign in as soon as the entry or the group is there. OpenLDAP calls every
      * password of a locked account wrong. */
-    bool keep = !e || (e == ERR_UNAUTHORIZED && t->person.standing != STANDING_LOCKED);
+    bool keep = !e || (e == ERR_UNAUTHORIZED && t->person.account_state != ACCOUNT_LOCKED);
     directory_count(!e ? DIRECTORY_ACCEPTED : refused ? DIRECTORY_REFUSED : DIRECTORY_UNAVAILABLE);
     remote_answer(t->question,
                   &(struct remote_answer){ .err = refused ? ERR_UNAUTHORIZED : e,

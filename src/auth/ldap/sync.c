@@ -123,12 +123,12 @@ static periodic_fn apply_next, on_proposed;
 /* A wrong filter or a wrong clock gives these verdicts too, so apply_begin counts them. */
 static bool is_missing(const struct lookup *l)
 {
-    return l->err == ERR_NOT_FOUND || (l->err == ERR_FORBIDDEN && l->person.standing == STANDING_EXPIRED);
+    return l->err == ERR_NOT_FOUND || (l->err == ERR_FORBIDDEN && l->person.account_state == ACCOUNT_EXPIRED);
 }
 
 static bool is_disabled(const struct lookup *l)
 {
-    return l->err == ERR_FORBIDDEN && l->person.standing == STANDING_DISABLED;
+    return l->err == ERR_FORBIDDEN && l->person.account_state == ACCOUNT_DISABLED;
 }
 
 static void propose(struct pass *p, const char *op)
@@ -246,7 +246,7 @@ static enum err person_look_up(struct connection *c, struct pass *p, const char 
         e = person_groups(c, &found, why);
     if (!e)
         l->person = person_keep(p, &found);
-    l->person.standing = found.standing;
+    l->person.account_state = found.account_state;
     arena_reset(c->arena);
     return e;
 }

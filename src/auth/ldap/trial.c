@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tries settings for an administrator, with the functions that a sign-in uses, and records each step. */
+/* The connection test of an LDAP provider. It runs the steps of a real sign-in against each configured server
+ * and reports the result of each step, so that an administrator sees which setting is wrong. */
 #include <string.h>
 
 #include "pantera/meta/accounts/user.h"
@@ -41,7 +42,7 @@ static enum err roles_try(struct connection *c, const struct person *person, str
     return step_note(c, "roles", e, why, list_text(c->arena, json_in(c->arena, roles), none));
 }
 
-static enum err talk(struct connection *c, void *arg, struct why *why)
+static enum err server_test(struct connection *c, void *arg, struct why *why)
 {
     struct trial *t = arg;
     struct person person;
@@ -76,7 +77,7 @@ static void trial_run(struct work *work)
     t->ok = true;
     for (unsigned i = 0; i < t->directory.server_count; i++) {
         one.servers[0] = t->directory.servers[i];
-        enum err e = directory_visit(&c, talk, t, &why);
+        enum err e = directory_visit(&c, server_test, t, &why);
         t->ok = t->ok && !e;
         if (e == ERR_UNAUTHORIZED) /* more binds with a wrong password could lock the account */
             t->password = NULL;

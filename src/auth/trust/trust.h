@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the files of this folder and the guard need of each other. */
+/* The internal interface of trusted publishing (pantera/auth/trust.h), for this folder and for auth_guard. */
 #ifndef AUTH_TRUST_H
 #define AUTH_TRUST_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What log_queue.c needs of log_terminal.c. */
+/* Formats JSON log lines for a terminal. Only log_queue.c calls it. */
 #ifndef SRC_BASE_LOG_TERMINAL_H
 #define SRC_BASE_LOG_TERMINAL_H
 

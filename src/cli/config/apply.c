@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Carries out one step of the plan. After a stop at any request, the next plan has what is left to do. */
+/* Sends the writes of one step of the plan. If the command is interrupted between two requests, its next run
+ * plans the remaining changes. */
 #include "pantera/base/text.h"
 #include "src/cli/config/config.h"
 

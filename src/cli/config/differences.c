@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lists the keys in which an object differs, for people to read. The judge has decided that it differs. */
+/* Lists, for people to read, the keys in which a file's object differs from the server's. Whether the object
+ * differs at all is decided in judge.c. */
 #include <string.h>
 
 #include "pantera/base/url_mask.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Refuses plans that the server would accept, but whose effect the author cannot want. */
+/* Refuses plans that the server would accept but that are harmful, such as one that deletes a needed object
+ * or takes the caller's own access away. */
 #include <string.h>
 
 #include "pantera/auth/loss.h"

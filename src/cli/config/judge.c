@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Asks whether changes would be accepted, and writes nothing. */
+/* Finds out whether the planned changes would be accepted, without writing anything. The "judge" is the way
+ * of asking: a plan that the server tries as a whole, a dry run for each object, or the offline checks of
+ * `validate`. */
 #include <string.h>
 
 #include "pantera/api/offline.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The objects that one command knows, and the mistakes that it has found. */
+/* Keeps the list of objects that a run of `pantera config` has found in the files and on the server, and
+ * collects the errors to report. */
 #include <string.h>
 
 #include "src/cli/config/config.h"

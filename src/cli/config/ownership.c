@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A source owns its objects: which marks move, what --prune removes, and what needs --take-over. */
+/* Keeps several sets of configuration files ("sources") from changing each other's objects. The server marks
+ * each object with the source that manages it. This file decides when a mark changes, which objects --prune
+ * deletes, and which changes need --take-over. */
 #include <string.h>
 
 #include "src/cli/config/config.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Decides what happens to each object, and reports what the judge refuses. Writes nothing. */
+/* Decides for each object whether it is created, updated, deleted or left alone, and reports the changes that
+ * would be refused (judge.c). Writes nothing. */
 #include <stdlib.h>
 #include <string.h>
 

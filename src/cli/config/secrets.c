@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* References to variables and files, and how their values are kept out of messages. */
+/* Replaces references to environment variables and files by their values, and keeps these values out of
+ * messages, because they can be secrets. */
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>

@@ -83,14 +83,14 @@ static json_t *switch_read(const char *text)
 /* Refuses 010, which is 8 in YAML 1.1. Accepts 1e+10, which Helm writes for large numbers. */
 static json_t *integer_read(struct arena *a, const char *text)
 {
-    const double exact_most = 9e15;
+    const double exact_max = 9e15;
     json_t *number = json_in(a, json_loads(text, JSON_DECODE_ANY, NULL));
     double real = json_real_value(number);
 
     if (json_is_integer(number))
         return json_incref(number);
     bool has_exponent = json_is_real(number) && strstr(text, "e+");
-    if (has_exponent && real > 0 && real < exact_most && (double)(json_int_t)real >= real)
+    if (has_exponent && real > 0 && real < exact_max && (double)(json_int_t)real >= real)
         return json_integer((json_int_t)real);
     return NULL;
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Walks the manifests of an image, and pushes them in an order in which every part exists before its user. */
+/* Walks the manifests of an image, and pushes each blob and manifest before the manifest that refers to
+ * it. */
 #include "src/cli/migrate/images.h"
 
 #include <string.h>

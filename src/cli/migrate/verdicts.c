@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Counts what verify finds. A difference is named by its printed line, so the operator can accept that
- * line. */
+/* Counts the differences that `migrate verify` finds. The printed line identifies a difference, so the
+ * operator can accept it by adding that line to `accepted` in the plan. */
 #include <fnmatch.h>
 #include <stdarg.h>
 #include <string.h>

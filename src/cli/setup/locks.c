@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds lock files and settings in the current folder that lead a client around this server.
- * src/formats/common/setup.toml describes `locks` and `mark`. */
+/* Finds lock files and settings in the current folder that would make a client bypass this server.
+ * src/formats/common/setup.toml describes the keys `locks` and `mark`. */
 #include <glob.h>
 #include <regex.h>
 #include <stdlib.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Chooses the editor, and hides from it how the file's lines end. */
+/* Merges entries into a client's configuration file: chooses the editor for the file's syntax, and converts
+ * line endings so that no editor has to. */
 #include "src/cli/setup/merge.h"
 
 #include <stdarg.h>

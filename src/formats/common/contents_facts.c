@@ -9,7 +9,7 @@
 #include "pantera/base/strbuf.h"
 #include "src/formats/common/clients.h"
 
-enum { SUMMARY_MAX = 400, LICENSE_MAX = 120, LINK_MOST = 1000, FIELD_MAX = 24, LICENSES_MAX = 8 };
+enum { SUMMARY_MAX = 400, LICENSE_MAX = 120, LINK_BYTES_MAX = 1000, FIELD_MAX = 24, LICENSES_MAX = 8 };
 
 /* Names are in lower case and have only letters. Each stands between blanks. */
 static const struct {
@@ -69,7 +69,7 @@ static const char *link_of(struct arena *a, const char *text)
     else if (strncmp(link, "ssh://git@", 10) == 0)
         link = arena_printf(a, "https://%s", link + 10);
     if ((strncasecmp(link, "https://", 8) != 0 && strncasecmp(link, "http://", 7) != 0) ||
-        strlen(link) > LINK_MOST || strstr(link, "${"))
+        strlen(link) > LINK_BYTES_MAX || strstr(link, "${"))
         return NULL;
     const char *page = text_without_suffix(a, link, ".git");
     return page ? page : link;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Checks an order to copy or move, and lets the format complete its plan (pantera/format/copy.h). */
+/* Validates a request to copy or move, and lets the format add the files that belong to the version
+ * (pantera/format/copy.h). */
 #include "pantera/format/copy.h"
 
 #include <string.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Calls format.importable for a repository that is only planned. */
+/* Asks a format whether it would import a path into a repository that does not exist yet. `pantera migrate`
+ * needs the answer for its plan. */
 #include "pantera/format.h"
 #include "pantera/format/clients.h"
 #include "pantera/registry.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tells the name of a package from a file's name and from the notations of other tools. */
+/* Checks that a text is the name of a package, and not a file name or the syntax of another tool. A block
+ * with such a name would never match. */
 #include <fnmatch.h>
 #include <regex.h>
 

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads the layouts of paths that several formats have, and finds a file by its name. */
+/* Helpers for the layouts of paths that several formats share (clients.h). The identify_ functions derive a
+ * file's package and version from its path. foreign_find translates a path of Nexus or Artifactory, where a
+ * package's file can be in any folder, into the path under which a hosted repository stores that file. */
 #include "src/formats/common/clients.h"
 
 #include <string.h>
@@ -55,6 +57,7 @@ static const char *path_if_stored(struct http_request *req, const struct repo *m
     return registry_stat(worker_of(req)->registry, &req->arena, member, path, &stat) ? NULL : path;
 }
 
+/* Tries the folder `version`, and then those that have an epoch before it. NULL: there is no such file. */
 static const char *member_find(struct http_request *req, const struct repo *member, const char *package,
                                const char *version, const char *file)
 {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Some clients run their configuration as code, and anybody with the permission chooses a repository's name.
- * So these values have the name only percent-encoded or without special characters:
+/* Computes the placeholders of set-up texts and install commands. Some clients run their configuration as
+ * code, and anybody with the permission chooses a repository's name. So these values have the name only
+ * percent-encoded or without special characters:
  *
  *   {url}        https://host:8443         {scheme}, {host} with its port, {hostname} without it
  *   {repo_url}   https://host:8443/name    {address} without the scheme, {repo_path} the last segment

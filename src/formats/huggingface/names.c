@@ -11,7 +11,7 @@
 #define HEX_DIGITS "0123456789abcdef"
 
 /* The longest name, a commit and the longest path together stay below LIMIT_PATH. */
-enum { NAME_MOST = 96, REVISION_MAX = 200, PATH_MOST = 760 };
+enum { NAME_BYTES_MAX = 96, REVISION_MAX = 200, PATH_BYTES_MAX = 760 };
 
 const char *hub_after(const char *text, const char *prefix)
 {
@@ -33,7 +33,7 @@ static bool model_name_valid(const char *name)
 {
     size_t length = strspn(name, WORD_CHARACTERS);
 
-    return length > 0 && length <= NAME_MOST && !name[length] && !strchr(".-", *name) &&
+    return length > 0 && length <= NAME_BYTES_MAX && !name[length] && !strchr(".-", *name) &&
            !text_has_suffix(name, ".git") && !hub_is_git_id(name);
 }
 
@@ -63,7 +63,7 @@ enum err hub_model_check_hosted(const struct hub_model *model, struct why *why)
 
 bool hub_path_valid(const char *path)
 {
-    if (strlen(path) > PATH_MOST || !utf8_valid(path, strlen(path)))
+    if (strlen(path) > PATH_BYTES_MAX || !utf8_valid(path, strlen(path)))
         return false;
     for (const char *at = path; *at; at++)
         if (iscntrl((unsigned char)*at) || *at == '\\')

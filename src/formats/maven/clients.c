@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* How people, clients and security tools name the packages of maven, and what their files tell. */
+/* Describes the format `maven` to the code that all formats share: the syntax of names and versions, install
+ * commands, where a package lists its dependencies, and what other tools call the format.
+ * pantera/format/clients.h explains each member. */
 #include <ctype.h>
 #include <fnmatch.h>
 #include <string.h>

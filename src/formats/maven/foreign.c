@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Nexus' uploads, which name coordinates instead of paths (pantera/format/clients.h). */
+/* Supports uploads through the Nexus-compatible API, which give Maven coordinates instead of a path (struct
+ * foreign_form in pantera/format/clients.h). */
 #include "src/formats/common/clients.h"
 
 #include <string.h>

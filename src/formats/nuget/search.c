@@ -3,7 +3,7 @@
  *
  *   search the hosted packages → ask the upstreams, as for an index → join, without blocked versions
  *
- * A group does not send a query to upstream if one of its terms is a name of ours, and does not show
+ * A group does not send a query to upstream if one of its terms is a hosted name, and does not show
  * upstream's packages of such names. */
 #include <stdlib.h>
 #include <string.h>
@@ -15,13 +15,13 @@
 
 enum { UPSTREAM_MAX = 1000, UPSTREAM_SPARE = 20 }; /* results; spare ones replace those that are left out */
 
-typedef void give_cb(enum err e, const struct why *why, const char *data, size_t size, void *arg);
+typedef void source_done_cb(enum err e, const struct why *why, const char *data, size_t size, void *arg);
 
 /* --- the source of a hosted member: a JSON object with the ids of its packages as keys --- */
 
 struct ids {
     json_t *all;
-    give_cb *give;
+    source_done_cb *done;
     void *arg;
 };
 
@@ -42,25 +42,25 @@ static void on_listed(const struct repo *repo, enum err e, void *arg)
 
     arena_init(&a);
     const char *text = json_text(&a, ids->all);
-    ids->give(repo && e == ERR_NOT_FOUND ? OK : e, NULL, text, strlen(text), ids->arg);
+    ids->done(repo && e == ERR_NOT_FOUND ? OK : e, NULL, text, strlen(text), ids->arg);
     arena_release(&a);
     free(ids);
 }
 
 static void ids_source(struct worker *w, const struct repo *repo, const char *path, const char *package,
-                       give_cb *give, void *arg)
+                       source_done_cb *done, void *arg)
 {
     struct ids *ids = calloc(1, sizeof *ids);
 
     (void)path, (void)package;
     check(ids != NULL);
-    *ids = (struct ids){ json_object(), give, arg };
+    *ids = (struct ids){ json_object(), done, arg };
     registry_list_all(w, repo, ".packages", on_entries, on_listed, ids);
 }
 
-/* --- joining --- */
+/* --- merging the members' results --- */
 
-struct joining {
+struct search_merge {
     const struct document_request *request;
     struct document_answer *answer;
     struct nuget_query query;
@@ -73,7 +73,8 @@ struct joining {
 };
 
 /* Keeps the versions that the member `s` serves, and gives them our URLs. False: no version is left. */
-static bool result_filter(struct joining *j, const struct document_source *s, const char *id, json_t *result)
+static bool result_filter(struct search_merge *j, const struct document_source *s, const char *id,
+                          json_t *result)
 {
     struct arena *a = j->request->arena;
     const char *base = arena_printf(a, "%s/registrations/%s", j->request->base, id);
@@ -104,7 +105,7 @@ static bool result_filter(struct joining *j, const struct document_source *s, co
     return true;
 }
 
-static void hosted_add(struct joining *j, const struct document_source *sources, const json_t *found)
+static void hosted_add(struct search_merge *j, const struct document_source *sources, const json_t *found)
 {
     json_t *result;
     size_t i;
@@ -119,7 +120,7 @@ static void hosted_add(struct joining *j, const struct document_source *sources,
     }
 }
 
-static enum err upstream_add(struct joining *j, const struct document_source *s, struct why *why)
+static enum err upstream_add(struct search_merge *j, const struct document_source *s, struct why *why)
 {
     struct arena *a = j->request->arena;
     const json_t *json = json_in(a, json_read_foreign(s->data, s->size, 0, NULL));
@@ -146,7 +147,7 @@ static enum err upstream_add(struct joining *j, const struct document_source *s,
     return OK;
 }
 
-static void ids_add(struct joining *j, const struct document_source *s, unsigned number)
+static void ids_add(struct search_merge *j, const struct document_source *s, unsigned number)
 {
     json_t *ids = json_in(j->request->arena, json_read(s->data, s->size, 0, NULL)), *unused;
     const char *id;
@@ -163,12 +164,12 @@ static enum err search_compose(const struct document_request *q, const struct do
 {
     struct arena *a = q->arena;
     char *lines = arena_strdup(a, q->variant);
-    struct joining j = { .request = q,
-                         .answer = answer,
-                         .query = nuget_query_read(a, strsep(&lines, "\n")),
-                         .hosted = json_in(a, json_object()),
-                         .seen = json_in(a, json_object()),
-                         .page = json_in(a, json_array()) };
+    struct search_merge j = { .request = q,
+                              .answer = answer,
+                              .query = nuget_query_read(a, strsep(&lines, "\n")),
+                              .hosted = json_in(a, json_object()),
+                              .seen = json_in(a, json_object()),
+                              .page = json_in(a, json_array()) };
 
     j.rules = strsep(&lines, "\n");
     budget_add_input(strlen(lines));
@@ -255,7 +256,7 @@ static void on_hosted(struct http_request *req, json_t *found, int64_t total)
     hex_encode(digest, sizeof digest, hex);
     struct document d = { .kind = &search_kind,
                           .path = arena_printf(a, CACHED_SEARCHES "%s.json", hex),
-                          .package = private_word(req, repo, q.text), /* keeps the proxies out */
+                          .package = private_word(req, repo, q.text), /* if set, no proxy is asked */
                           .url_path = query,
                           .link = &link,
                           .variant = arena_printf(a, "%s\n%s\n%s", req->query, rules, hosted) };

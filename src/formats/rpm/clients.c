@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* How people, clients and security tools name the packages of rpm, and what their files tell. */
+/* Describes the format `rpm` to the code that all formats share: the syntax of names and versions, install
+ * commands, where a package lists its dependencies, and what other tools call the format.
+ * pantera/format/clients.h explains each member. */
 #include <string.h>
 
 #include "pantera/http.h"

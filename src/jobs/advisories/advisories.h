@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The leader's work for advisories. */
+/* The internal interface of the leader's work on security advisories: downloading feeds, and matching their
+ * records. */
 #ifndef JOBS_ADVISORIES_H
 #define JOBS_ADVISORIES_H
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Searches for matches of new records and blocks on the pool, one step in each run, and proposes them. */
+/* Finds the stored, downloaded or contained packages that new advisories and blocks affect. Each periodic run
+ * searches one step on the thread pool, and stores its matches (pantera/meta/advisories/match.h). */
 #include "pantera/base/work.h"
 #include "pantera/jobs.h"
 #include "pantera/meta/advisories/match.h"

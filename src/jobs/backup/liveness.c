@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds out before a restore whether the first cluster still runs. It watches for new markers and compares no
- * clocks. Release 0.4.0 writes no markers, so there the growth of the log is the only sign. */
+/* Finds out before a restore whether the cluster that made the backup still runs. It watches the storage for
+ * new ownership markers, and so compares no clocks. Release 0.4.0 writes no markers; there, a growing shipped
+ * log is the only sign. */
 #include <stdio.h>
 #include <string.h>
 

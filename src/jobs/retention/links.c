@@ -200,7 +200,7 @@ static enum err user_follow(struct search *s, const json_t *user, struct why *wh
     if (artifact_get(j->job->worker.reader, s->arena, repo_id, path, &row))
         return OK;
     bool is_here = repo_id == j->rules->repo_id;
-    if (is_here && judge_dooms(j, row.name, path))
+    if (is_here && judge_deletes(j, row.name, path))
         return offers_add(s, path, &row, false, why);
     if (doubt)
         return fail(why, ERR_BAD_REQUEST, "%s", doubt);

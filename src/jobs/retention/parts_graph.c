@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds out which parts of a package need which others (parts_plan.h). A mark stands in for a part that is
- * gone, so a run that was interrupted after deleting a manifest still finds its layers. */
+/* Builds the graph of references between the parts of a package, such as manifests and layers (parts_plan.h).
+ * A deleted manifest is represented by its hidden copy (RETENTION_MARKS), so the run after an interruption
+ * still finds its layers. */
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>

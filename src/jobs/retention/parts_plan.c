@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Decides which parts of a package go, and in which order (parts_plan.h). */
+/* Decides which parts of a package, such as manifests and layers, are deleted, and in which order
+ * (parts_plan.h). */
 #include "src/jobs/retention/parts_plan.h"
 
 #include <string.h>
@@ -269,7 +270,7 @@ void parts_plan_spare(struct parts_plan *plan, struct part_node *node)
     decide(plan);
 }
 
-bool parts_plan_dooms(const struct parts_plan *plan, const char *path)
+bool parts_plan_deletes(const struct parts_plan *plan, const char *path)
 {
     const struct part_node *node = parts_graph_find(plan, path);
 

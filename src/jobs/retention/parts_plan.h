@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Decides which parts of a package go, such as manifests without a tag and their layers, for the job and for
- * its preview.
+/* Decides which parts of a package retention deletes, such as manifests without a tag and their layers. The
+ * job and its preview share this plan.
  *
- * A part can go if it has rested, and either a rule fits it or retention has deleted a version that it
- * belonged to (RETENTION_MARKS). It does go unless a part or a version that stays needs it. A companion, such
- * as a signature, stays and goes with its subject. A deleted version releases only its own parts and their
- * companions.
+ * A part is a candidate if its grace period has passed, and either a rule matches it or retention has deleted
+ * a version that it belonged to (RETENTION_MARKS). A candidate is deleted unless a remaining part or version
+ * refers to it. A companion, such as a signature, is kept or deleted together with its subject. Deleting a
+ * version makes candidates only of its own parts and their companions.
  * Threads: a job's, because reading waits for the stores. */
 #ifndef JOBS_RETENTION_PARTS_PLAN_H
 #define JOBS_RETENTION_PARTS_PLAN_H
@@ -56,7 +56,7 @@ enum err parts_plan_make(struct parts_plan *plan, struct judge *j, struct arena 
                          const struct verdicts *going, struct why *why);
 /* Decides again, because somebody has just changed or used this part. */
 void parts_plan_spare(struct parts_plan *plan, struct part_node *node);
-bool parts_plan_dooms(const struct parts_plan *plan, const char *path);
+bool parts_plan_deletes(const struct parts_plan *plan, const char *path);
 /* True if the node has a mark, and no part depends on that any more. */
 bool part_mark_is_spent(const struct part_node *node);
 /* Calls `each` for the doomed parts that `path` leads to and that no earlier call has claimed. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lists the verdicts of retention for a request (pantera/jobs/retention_preview.h). A preview
- * has a thread and a loop as a job does, but no row. */
+/* A dry run of retention: lists which versions would be deleted or kept, and why
+ * (pantera/jobs/retention_preview.h). It runs the job's own code, so it has a `struct job` with a thread and
+ * a loop. It does not appear in the list of jobs. */
 #include "pantera/jobs/retention_preview.h"
 
 #include <pthread.h>
@@ -126,7 +127,7 @@ static void package_add(struct preview *p, struct judge *judge, const char *pack
         const struct verdict *v = &all.list[i];
         if (v->goes)
             going_add(p, &a, &plan, v);
-        else if ((v->spared || p->all_kept) && !parts_plan_dooms(&plan, v->facts.path))
+        else if ((v->spared || p->all_kept) && !parts_plan_deletes(&plan, v->facts.path))
             list_add(&p->kept, &a, verdict_json(v));
     }
     leftovers_add(p, &a, &plan);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Decides which versions of a package go (verdict.h).
+/* Decides which versions of a package retention deletes (verdict.h).
  *
  *   files → versions → rank → rules → spare what has a name → spare what others need → the same for builds */
 #include "src/jobs/retention/verdict.h"
@@ -403,7 +403,7 @@ static void spare_companion(struct trial *t, struct verdict *v)
         v->goes = false;
         v->spared = true;
         v->reason = reason;
-    } else if (v->goes && !judge_dooms(t->judge, whole.name, v->belongs_to)) {
+    } else if (v->goes && !judge_deletes(t->judge, whole.name, v->belongs_to)) {
         spare(t, v, reason);
     }
 }
@@ -596,7 +596,7 @@ enum err verdicts_of(struct judge *j, struct arena *a, const char *package, stru
     return t.err ? fail(why, t.err, "%s", why_text(&t.why, t.err)) : OK;
 }
 
-bool judge_dooms(struct judge *j, const char *package, const char *path)
+bool judge_deletes(struct judge *j, const char *package, const char *path)
 {
     json_t *doomed = json_object_get(j->doomed, package);
     struct arena a;

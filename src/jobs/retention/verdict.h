@@ -77,7 +77,7 @@ enum err judge_read(struct judge *j, const char *path, const struct artifact_row
 /* The path of the file that a version's file accompanies, or NULL. It may read the file. */
 const char *judge_belongs_to(struct judge *j, struct arena *a, const char *path);
 /* True if this file of the judged repository goes, unless another package needs it. */
-bool judge_dooms(struct judge *j, const char *package, const char *path);
+bool judge_deletes(struct judge *j, const char *package, const char *path);
 
 /* --- links.c --- */
 /* Sets *ret_reason, in the arena, if a file that stays needs the version; otherwise to NULL. */

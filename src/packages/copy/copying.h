@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One copy, from its plan to the answer. */
+/* The state of one copy or move between repositories, shared by the files of this folder. */
 #ifndef PACKAGES_COPYING_H
 #define PACKAGES_COPYING_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lists the files that an order to copy names. */
+/* Lists the files of the version or folder that is to be copied. */
 #include <string.h>
 
 #include "pantera/base/json.h"

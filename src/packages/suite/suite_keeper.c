@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The node that took an upload writes the sets. If a change still waits after a whole interval, that node has
- * failed or given up, so the leader writes them. */
+/* Catches up on the indexes of whole repositories (pantera/packages/suite.h). Normally the node that took an
+ * upload writes them. If a change is still queued after a whole interval, that node has failed or given up,
+ * so the leader writes them. */
 #include "pantera/packages/suite_keeper.h"
 
 #include "src/packages/suite/suite_build.h"

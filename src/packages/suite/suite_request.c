@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Answers requests for the suites of proxies and groups: collects what suite_join.c needs besides the
- * members' indexes, as the lines of the document's variant. */
+/* Answers requests for the repository-wide indexes of proxies and groups. suite_join.c merges the members'
+ * indexes; this file collects its other inputs, and passes them as lines in `document.variant`. */
 #include <stdlib.h>
 #include <string.h>
 

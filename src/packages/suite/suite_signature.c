@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Serves the detached signature that belongs to the root document which clients get. */
+/* Serves a detached signature, such as Release.gpg, that matches the root index (Release) which this
+ * repository serves. It reads the root index first, to learn its digest and the member that it comes from,
+ * and then asks that member for the signature (pantera/packages/suite_signature.h). */
 #include "pantera/packages/suite_signature.h"
 
 #include <string.h>
@@ -12,7 +14,7 @@
 
 enum { HEX_LENGTH = 64 };
 
-struct signature_request { /* the request's memory */
+struct signature_request { /* in the request's arena */
     const struct suite_signature *kind;
     const char *root_path, *path;
     struct repo_ref member;
@@ -40,7 +42,7 @@ const char *suite_signature_path(struct arena *a, const struct document_source *
     return stored_path(a, root_digest(a, root), path);
 }
 
-/* The result is "DIGEST MEMBER". */
+/* Identifies the root index that clients get, as the text "DIGEST MEMBER" that on_root reads. */
 enum err suite_signed_compose(const struct document_request *q, const struct document_source *sources,
                               unsigned count, struct buf *ret, struct document_answer *answer,
                               struct why *why)

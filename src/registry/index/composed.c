@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The cache of composed documents. Memory limits how many it knows, and meta.cache.index_bytes how many files
- * they fill. The disk is freed a file at a time. */
+/* The cache of rendered ("composed") documents. Memory limits the number of its entries, and
+ * meta.cache.index_bytes the size of their files on disk. Disk space is freed a file at a time. */
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Sources whose reader wants the result of `compose` instead of the stored bytes (document.composed). */
+/* A derived source is an input of a document that is itself computed from a stored index (document.composed).
+ * Its reader gets the cached result of `compose` instead of the stored bytes. */
 #ifndef REGISTRY_DERIVED_H
 #define REGISTRY_DERIVED_H
 

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The earlier copy of a proxy's document whose kind has `content`. Threads: the worker's loop. */
+/* Keeps the previous copy of a proxy's index, as a fallback while upstream fails: the current copy may name
+ * files that are not cached yet. Only for kinds of documents with a `content` function.
+ * Threads: the worker's loop. */
 #ifndef REGISTRY_EARLIER_H
 #define REGISTRY_EARLIER_H
 

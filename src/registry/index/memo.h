@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Remembers the digests of what document_kind.source gave, by generation. Any thread. */
+/* Caches the digest of an index that a format generates from the metadata (document_kind.source), so a
+ * request can find the rendered document without generating the index again. Keys include the generation
+ * (gen.h), so a write invalidates them. Any thread. */
 #ifndef REGISTRY_MEMO_H
 #define REGISTRY_MEMO_H
 

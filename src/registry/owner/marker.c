@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Writes and reads the names of markers. */
+/* Formats and parses the names of ownership markers: the objects by which a cluster announces that it uses a
+ * storage (ADR 0028). */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Asks the index what a proxy's file is, and makes the cached copy agree with it. */
+/* Looks a proxy's file up in upstream's index, to get its package, version, date and digest. A cached copy
+ * that disagrees with the index is corrected or deleted. */
 #ifndef REGISTRY_IDENTITY_H
 #define REGISTRY_IDENTITY_H
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Judges stored rows with a reader alone, because lists and searches run on the thread pool. */
+/* Decides whether a repository would serve a stored file, for lists and searches (pantera/registry/offer.h).
+ * They run on the thread pool, so this file uses only a reader of the metadata, and no state of a worker. */
 #include "pantera/registry/offer.h"
 
 #include <string.h>

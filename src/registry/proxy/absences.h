@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What upstreams lack, as the whole cluster remembers it (pantera/meta/artifacts/absence.h). Any worker. */
+/* The replicated negative cache: the paths that upstreams do not have (pantera/meta/artifacts/absence.h). Any
+ * worker. */
 #ifndef REGISTRY_ABSENCES_H
 #define REGISTRY_ABSENCES_H
 

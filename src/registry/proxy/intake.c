@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The bytes of a fetch go into a stage, which digests and stores them. Those of files also go into a scratch
- * file, if it fits on its volume. Upstream pauses while the buffer of either is full.
- * If the store fails, the scratch file becomes an unstored copy (unstored.h). */
+/* Receives the body of a fetch from upstream. The bytes go into a stage, which digests and stores them. A
+ * package's file also goes into a scratch file for waiting clients, if it fits on the volume. Upstream pauses
+ * while the buffer of either is full. If the store fails, the scratch file serves as a temporary copy
+ * (unstored.h). */
 #include <string.h>
 
 #include "pantera/base/log.h"

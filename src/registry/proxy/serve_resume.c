@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keeps a range from completing bytes that are not the file's (unverified.h). If the stored file begins with
- * the noted bytes, the break was an ordinary one, and the note goes. Otherwise the client must begin
- * again. */
+/* Checks a Range request that may resume a download which broke off before its digest was verified
+ * (unverified.h). If the stored file begins with the bytes that were sent then, the download continues and
+ * the note is deleted. Otherwise the client must begin again, because it would assemble a corrupt file. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The list of unstored copies. It is empty while the stores work, and then costs readers one load. */
+/* The list of temporary copies that proxies serve while their store fails (unstored.h). It is empty while the
+ * stores work, and a lookup then costs one read of memory. */
 #include "src/registry/proxy/unstored.h"
 
 #include <fcntl.h>

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A note is a claim of no node, because such a claim is replicated, outlasts restarts and expires. Its key is
- * "//unverified/FILE <tab> SIZE <tab> SHA-256", which no file can have as its path. */
+/* Stores the notes of unverified.h. They reuse the rows by which nodes claim a fetch, without an owning node,
+ * because those rows are replicated, outlast restarts and expire. A note's key is "//unverified/FILE <tab>
+ * SIZE <tab> SHA-256", which no file can have as its path. */
 #include "src/registry/proxy/unverified.h"
 
 #include <stdlib.h>

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One description of a record serves both directions. A record leaves out the digests that the file lacks,
- * and a URL that follows from its path. */
+/* Serializes the cached metadata of a file (a "warm entry", warm.c). The same functions encode and decode, so
+ * the two cannot disagree. A record leaves out the digests that the file lacks, and a URL that follows from
+ * its path. */
 #include "src/registry/read/warm_record.h"
 
 #include <string.h>

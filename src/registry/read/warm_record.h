@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Warm entries in a compact form, for the cache that all workers share. */
+/* Encodes the cached metadata of a file (warm.c) in a compact form, for the cache that all workers share. */
 #ifndef REGISTRY_WARM_RECORD_H
 #define REGISTRY_WARM_RECORD_H
 

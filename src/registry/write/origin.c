@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads the origin of an import from its request. */
+/* Reads from an import's request where the file comes from and when it was changed there
+ * (pantera/registry/origin.h). */
 #include "pantera/registry/origin.h"
 
 #include <string.h>

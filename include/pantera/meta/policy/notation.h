@@ -124,7 +124,7 @@ struct pattern {
 };
 
 /* Says what a pattern is compared with, and in which spelling. The code that applies a rule and the code that
- * warns of it (format/pattern_doubt.h) both ask here, so they cannot disagree.
+ * warns of it (format/pattern_warning.h) both ask here, so they cannot disagree.
  * `type`: of the repository; "" stands for files outside of packages. */
 struct pattern pattern_read(struct arena *a, const char *type, enum pattern_use use, const char *text);
 /* Removes the characters without width that come with copied text, and makes no-break spaces ordinary. */

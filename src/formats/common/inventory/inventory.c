@@ -155,7 +155,7 @@ static enum err inventory_run(void *call, struct why *why)
 }
 
 /* Each tuple is `texts` short strings and a flag. */
-static bool tuples_valid(const json_t *tuples, size_t most, size_t texts, size_t text_most)
+static bool tuples_valid(const json_t *tuples, size_t most, size_t texts, size_t text_max)
 {
     const json_t *tuple;
     size_t i;
@@ -165,7 +165,7 @@ static bool tuples_valid(const json_t *tuples, size_t most, size_t texts, size_t
             return false;
         for (size_t k = 0; k < texts; k++)
             if (!json_is_string(json_array_get(tuple, k)) ||
-                json_string_length(json_array_get(tuple, k)) > text_most)
+                json_string_length(json_array_get(tuple, k)) > text_max)
                 return false;
     }
     return json_is_array(tuples) && json_array_size(tuples) <= most;

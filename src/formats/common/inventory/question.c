@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads a question about a package: pantera/format/component.h. */
+/* Parses and normalizes a package that a user looks for in SBOMs (pantera/format/component.h). */
 #include <string.h>
 #include <strings.h>
 

@@ -11,7 +11,7 @@
 #include "src/formats/common/inventory/sbom.h"
 
 /* Even if each byte needs an escape, these keep a description below INVENTORY_DESCRIPTION_MAX. */
-enum { ID_MAX = 64, DESCRIBED_IDS_MAX = 8, NAME_MOST = 300, VERSION_MAX = 100, SUMMARY_MAX = 160 };
+enum { ID_MAX = 64, DESCRIBED_IDS_MAX = 8, NAME_BYTES_MAX = 300, VERSION_MAX = 100, SUMMARY_MAX = 160 };
 
 struct vulnerability {
     json_t *ids; /* as keys; its own comes first */
@@ -131,7 +131,7 @@ static void target_index(struct sbom *s, const struct vulnerability *v, const js
     json_object_foreach (v->ids, id, unused)
         if (json_array_size(ids) < DESCRIBED_IDS_MAX)
             json_array_append_new(ids, json_string(id));
-    const char *package = sbom_excerpt(s, json_get_text(component, "package"), NAME_MOST);
+    const char *package = sbom_excerpt(s, json_get_text(component, "package"), NAME_BYTES_MAX);
     const char *version = sbom_excerpt(s, json_get_text(component, "version"), VERSION_MAX);
     const char *fix = sbom_excerpt(s, fix_find(s, v, target, component), VERSION_MAX);
     json_t *members = json_pack("{s:o, s:s, s:s, s:s, s:s, s:s, s:s}", "ids", ids, "format",

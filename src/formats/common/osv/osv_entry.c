@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Trims versions, and closes the ranges whose end GitHub gives outside of their events. */
+/* Normalizes an entry of an OSV record: trims its versions, and adds the upper bound of a range if GitHub
+ * gives that bound outside of the range's `events`. */
 #include "src/formats/common/osv/osv_entry.h"
 
 #include <string.h>
@@ -12,14 +13,14 @@
 
 enum { ENTRIES_COMPARED_MAX = 200 };
 
-struct mending {
+struct entry_repair {
     struct arena *arena;
     const struct meta_format *rules;
     const char *unreadable;
 };
 
 /* A listed version is only compared for equality, but a bound needs a place in the format's order. */
-static void version_repair(struct mending *m, json_t *value, bool is_bound)
+static void version_repair(struct entry_repair *m, json_t *value, bool is_bound)
 {
     if (!json_is_string(value)) {
         m->unreadable = "(not a text)";
@@ -38,7 +39,7 @@ static bool has_versions(const json_t *range)
     return strcmp(json_get_text(range, "type"), "GIT") != 0;
 }
 
-static void events_repair(struct mending *m, const json_t *events)
+static void events_repair(struct entry_repair *m, const json_t *events)
 {
     json_t *event, *value;
     const char *kind;
@@ -50,7 +51,7 @@ static void events_repair(struct mending *m, const json_t *events)
                 version_repair(m, value, true);
 }
 
-static bool has_fix_above(const struct mending *m, const json_t *entry, const char *version)
+static bool has_fix_above(const struct entry_repair *m, const json_t *entry, const char *version)
 {
     const json_t *range, *event;
     size_t i, k;
@@ -65,7 +66,7 @@ static bool has_fix_above(const struct mending *m, const json_t *entry, const ch
 }
 
 /* Without a higher fix, the bound only says which version was the newest when the record was written. */
-static void open_range_close(const struct mending *m, const json_t *entry, const json_t *entries)
+static void open_range_close(const struct entry_repair *m, const json_t *entry, const json_t *entries)
 {
     const char *bound = json_get_text(json_object_get(entry, "database_specific"), OSV_LAST_KNOWN);
     const json_t *range = json_array_get(json_object_get(entry, "ranges"), 0), *other;
@@ -95,7 +96,7 @@ const char *osv_entry_repair(struct arena *a, json_t *entry, const json_t *entri
 
     if (!format)
         return NULL;
-    struct mending m = { .arena = a, .rules = format_rules(format) };
+    struct entry_repair m = { .arena = a, .rules = format_rules(format) };
     if (m.rules->notation && m.rules->notation->stem_rules)
         m.rules = m.rules->notation->stem_rules;
     json_array_foreach (json_object_get(entry, "versions"), i, item)

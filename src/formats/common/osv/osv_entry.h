@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Mends one entry of a record's `affected`, before it is translated. */
+/* Normalizes one entry of an OSV record's `affected` list, before its ranges are translated. */
 #ifndef FORMATS_COMMON_OSV_ENTRY_H
 #define FORMATS_COMMON_OSV_ENTRY_H
 

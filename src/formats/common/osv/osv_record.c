@@ -14,7 +14,7 @@
 #include "pantera/parse/cvss.h"
 #include "src/formats/common/osv/osv_entry.h"
 
-enum { SUMMARY_MAX = 200, DETAILS_MAX = 1000, LINK_MOST = 500, ALIASES_MAX = 100, RELATIONS_MAX = 500 };
+enum { SUMMARY_MAX = 200, DETAILS_MAX = 1000, LINK_BYTES_MAX = 500, ALIASES_MAX = 100, RELATIONS_MAX = 500 };
 
 /* A record's file is named after its id, unlike the other YAML files of a repository. */
 static bool is_yaml_record(const char *path)
@@ -76,7 +76,8 @@ static json_t *reference_choose(const json_t *record)
 
     json_array_foreach (json_object_get(record, "references"), i, reference) {
         const char *url = json_get_text(reference, "url");
-        if (strlen(url) > LINK_MOST || (strncmp(url, "https://", 8) != 0 && strncmp(url, "http://", 7) != 0))
+        if (strlen(url) > LINK_BYTES_MAX ||
+            (strncmp(url, "https://", 8) != 0 && strncmp(url, "http://", 7) != 0))
             continue;
         if (strcmp(json_get_text(reference, "type"), "ADVISORY") == 0)
             return reference;

@@ -8,7 +8,7 @@
 #include "src/formats/docker/image/image.h"
 
 enum { PLATFORMS_MAX = 64, LAYERS_MAX = 256, REFERRERS_MAX = 100 };
-#define SIZE_MOST (1ll << 40) /* so that no sum of claimed sizes overflows */
+#define CLAIMED_SIZE_MAX (1ll << 40) /* so that no sum of claimed sizes overflows */
 
 struct describing {
     struct image_files *f;
@@ -45,7 +45,7 @@ static json_int_t size_of(const json_t *descriptor)
 {
     json_int_t size = json_integer_value(json_object_get(descriptor, "size"));
 
-    return size > 0 && size <= SIZE_MOST ? size : 0;
+    return size > 0 && size <= CLAIMED_SIZE_MAX ? size : 0;
 }
 
 /* Copies a member if it has the expected type. */

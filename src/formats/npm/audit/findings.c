@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Adds this server's findings to both kinds of answers. Pure. */
+/* Adds this server's advisories and malware blocks to both kinds of responses to `npm audit`. Pure. */
 #include <string.h>
 
 #include "pantera/base/json.h"

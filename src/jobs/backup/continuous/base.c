@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The job `base` backs the metadata up for the newest line of the shipped log, and then deletes the bases and
- * pieces that the period no longer needs. */
+/* The job `base` makes a base backup: a copy of the metadata, onto which a restore replays the shipped log.
+ * It then deletes the bases and log segments ("pieces", log.h) that the retention period no longer needs. */
 #include <stdlib.h>
 
 #include "pantera/base/clock.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Announces, finds and deletes the lines of the shipped log, and decides whose log a storage holds. */
+/* Creates, finds and deletes the "lines" of the continuous backup, which are sequences of log entries without
+ * a gap (log.h). Also decides which cluster's log a storage holds. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -21,57 +21,56 @@ static int64_t number_read(const char *text)
     return *end ? 0 : number;
 }
 
-static enum standing ends_at(int64_t time_s)
+static enum account_state ends_at(int64_t time_s)
 {
-    return time_s <= clock_wall_ms() / 1000 ? STANDING_EXPIRED : STANDING_ACTIVE;
+    return time_s <= clock_wall_ms() / 1000 ? ACCOUNT_EXPIRED : ACCOUNT_ACTIVE;
 }
 
-static enum standing by_control_bits(const char *value)
+static enum account_state by_control_bits(const char *value)
 {
-    return number_read(value) & ACCOUNT_DISABLED_BIT ? STANDING_DISABLED : STANDING_ACTIVE;
+    return number_read(value) & ACCOUNT_DISABLED_BIT ? ACCOUNT_DISABLED : ACCOUNT_ACTIVE;
 }
 
-static enum standing by_switch(const char *value)
+static enum account_state by_switch(const char *value)
 {
-    return strcasecmp(value, "true") == 0 ? STANDING_DISABLED : STANDING_ACTIVE;
+    return strcasecmp(value, "true") == 0 ? ACCOUNT_DISABLED : ACCOUNT_ACTIVE;
 }
 
-static enum standing by_lock_time(const char *value)
+static enum account_state by_lock_time(const char *value)
 {
-    return strncmp(value, LOCKED_FOR_GOOD, strlen(LOCKED_FOR_GOOD)) == 0 ? STANDING_DISABLED
-                                                                         : STANDING_LOCKED;
+    return strncmp(value, LOCKED_FOR_GOOD, strlen(LOCKED_FOR_GOOD)) == 0 ? ACCOUNT_DISABLED : ACCOUNT_LOCKED;
 }
 
-static enum standing by_filetime(const char *value)
+static enum account_state by_filetime(const char *value)
 {
     int64_t filetime = number_read(value);
-    return filetime > 0 ? ends_at(filetime / FILETIME_PER_S - FILETIME_1970_S) : STANDING_ACTIVE;
+    return filetime > 0 ? ends_at(filetime / FILETIME_PER_S - FILETIME_1970_S) : ACCOUNT_ACTIVE;
 }
 
-static enum standing by_day(const char *value)
+static enum account_state by_day(const char *value)
 {
     int64_t day = number_read(value);
-    return day > 0 && day < INT32_MAX ? ends_at(day * DAY_S) : STANDING_ACTIVE;
+    return day > 0 && day < INT32_MAX ? ends_at(day * DAY_S) : ACCOUNT_ACTIVE;
 }
 
 /* RFC 4517 §3.3.13: minutes, seconds and a fraction are optional. */
-static enum standing by_generalized_time(const char *value)
+static enum account_state by_generalized_time(const char *value)
 {
     char digits[] = "00000000000000";
     size_t length = strspn(value, "0123456789");
     struct tm date = { 0 }, zone = { 0 };
     if (length < strlen("YYYYMMDDHH") || length >= sizeof digits)
-        return STANDING_ACTIVE;
+        return ACCOUNT_ACTIVE;
     memcpy(digits, value, length);
     if (!strptime(digits, "%Y%m%d%H%M%S", &date) || !strptime(value + strcspn(value, "Z+-"), "%z", &zone))
-        return STANDING_ACTIVE;
+        return ACCOUNT_ACTIVE;
     return ends_at(timegm(&date) - zone.tm_gmtoff);
 }
 
 static const struct {
     const char *attribute;
-    enum standing (*read)(const char *value);
-} signs[STANDING_ATTRIBUTES] = {
+    enum account_state (*read)(const char *value);
+} signs[STATE_ATTRIBUTES] = {
     { "userAccountControl", by_control_bits },         /* Active Directory */
     { "accountExpires", by_filetime },                 /* Active Directory */
     { "msDS-UserAccountDisabled", by_switch },         /* AD LDS */
@@ -82,22 +81,22 @@ static const struct {
     { "krbPrincipalExpiration", by_generalized_time }, /* FreeIPA */
 };
 
-void standing_attributes(const char *ret[STANDING_ATTRIBUTES])
+void account_state_attributes(const char *ret[STATE_ATTRIBUTES])
 {
-    for (unsigned i = 0; i < STANDING_ATTRIBUTES; i++)
+    for (unsigned i = 0; i < STATE_ATTRIBUTES; i++)
         ret[i] = signs[i].attribute;
 }
 
-enum standing standing_of(const struct entry *entry, const char **ret_attribute)
+enum account_state account_state_of(const struct entry *entry, const char **ret_attribute)
 {
-    enum standing worst = STANDING_ACTIVE;
-    for (unsigned i = 0; i < STANDING_ATTRIBUTES; i++) {
+    enum account_state worst = ACCOUNT_ACTIVE;
+    for (unsigned i = 0; i < STATE_ATTRIBUTES; i++) {
         struct entry_value *value;
         if (!entry_values(entry, signs[i].attribute, &value))
             continue;
-        enum standing standing = signs[i].read(value->bytes);
-        if (standing > worst) {
-            worst = standing;
+        enum account_state account_state = signs[i].read(value->bytes);
+        if (account_state > worst) {
+            worst = account_state;
             *ret_attribute = signs[i].attribute;
         }
     }

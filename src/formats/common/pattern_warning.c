@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Judges a pattern by the names that it could match, with the check that the names in blocks get. */
-#include "pantera/format/pattern_doubt.h"
+/* Writes the warning for a pattern that is valid but probably a mistake, such as a regular expression, or a
+ * folder without a wildcard for its contents. It tests the names that the pattern could match with the same
+ * check as the names in blocks. */
+#include "pantera/format/pattern_warning.h"
 
 #include <string.h>
 
@@ -61,8 +63,8 @@ static bool can_match_package(struct arena *a, const char *type, enum pattern_us
     return found;
 }
 
-const char *pattern_doubt(struct arena *a, const char *type, enum pattern_use use, const char *prefix,
-                          const char *text)
+const char *pattern_warning(struct arena *a, const char *type, enum pattern_use use, const char *prefix,
+                            const char *text)
 {
     static const char *const subjects[] = {
         [SUBJECT_PACKAGE] = "packages",
