@@ -10,16 +10,15 @@
 #include "pantera/base/json.h"
 #include "pantera/base/release.h"
 #include "pantera/base/work.h"
-#include "pantera/http/tether.h"
+#include "pantera/registry/task.h"
 
 enum { ROUNDS_MAX = 8, DRAFTS_MAX = 16 };
 
 static atomic_int open_drafts;
 
 struct plan {
+    struct request_task task; /* The JSON below belongs to the request, and is gone once task.req is NULL. */
     struct work work;
-    struct worker *worker;
-    struct http_request *req; /* NULL: the client has gone, and with it the JSON below */
     struct meta_draft *draft;
     struct why why; /* why there is no draft */
     bool is_preview;
@@ -43,7 +42,7 @@ static json_t *step_try(struct plan *plan, const json_t *requests)
     meta_draft_begin(plan->draft);
     json_array_foreach (requests, i, request) {
         json_decref(answer);
-        answer = trial_run(plan->req, plan->draft, plan->is_preview, request);
+        answer = trial_run(plan->task.req, plan->draft, plan->is_preview, request);
         if (answer_status(answer) != 200)
             break;
     }
@@ -88,27 +87,28 @@ static void draft_prepare(struct work *work)
     struct plan *plan = container_of(work, struct plan, work);
 
     if (!plan->draft)
-        plan->draft = meta_draft_open(cluster_data_dir(plan->worker->cluster), plan->is_preview, &plan->why);
+        plan->draft =
+            meta_draft_open(cluster_data_dir(plan->task.worker->cluster), plan->is_preview, &plan->why);
 }
 
 static void plan_continue(struct work *work)
 {
     struct plan *plan = container_of(work, struct plan, work);
 
-    if (plan->req && plan->draft && step_find(plan)) {
+    if (plan->task.req && plan->draft && step_find(plan)) {
         step_take(plan);
-        work_submit(work, &plan->worker->loop, draft_prepare, plan_continue);
+        work_submit(work, &plan->task.worker->loop, draft_prepare, plan_continue);
         return;
     }
-    if (plan->req && plan->draft)
-        reply_json(plan->req, 200,
+    if (plan->task.req && plan->draft)
+        reply_json(plan->task.req, 200,
                    json_pack("{s:b, s:O, s:O}", "preview", plan->is_preview, "answers", plan->answers,
                              "order", plan->order));
-    else if (plan->req)
-        reply_fail(plan->req, ERR_IO, &plan->why);
+    else if (plan->task.req)
+        reply_fail(plan->task.req, ERR_IO, &plan->why);
     meta_draft_close(plan->draft);
     atomic_fetch_sub(&open_drafts, 1);
-    tether_free(plan);
+    task_free(&plan->task);
 }
 
 void config_plan_post(struct http_request *req)
@@ -139,14 +139,10 @@ void config_plan_post(struct http_request *req)
         reply_fail_text(req, ERR_UNAVAILABLE, "this node is checking too many plans; try again");
         return;
     }
-    struct plan *plan = tether_new(sizeof *plan);
-    *plan = (struct plan){
-        .worker = worker,
-        .is_preview = is_preview,
-        .steps = steps,
-        .answers = json_in(&req->arena, json_array()),
-        .order = json_in(&req->arena, json_array()),
-    };
-    tether_tie(plan, req, &plan->req);
+    struct plan *plan = task_new(sizeof *plan, req, NULL);
+    plan->is_preview = is_preview;
+    plan->steps = steps;
+    plan->answers = json_in(&req->arena, json_array());
+    plan->order = json_in(&req->arena, json_array());
     work_submit_to(WORK_SEARCHES, &plan->work, &worker->loop, draft_prepare, plan_continue);
 }
