@@ -7,7 +7,10 @@
  *   a majority has one other chain     → the leader joins again; its write was never acknowledged
  *   neither                            → writes wait, and nothing is discarded
  *
- * A node joins again only if that majority consists of independent witnesses (witness.c). */
+ * A node joins again only if that majority consists of independent witnesses (witness.c).
+ *
+ * A chain is a running hash of the changes that a replica has applied (ADR 0008). To join again means to
+ * give up the replica and fetch a copy. */
 #include "cluster/internal.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
@@ -38,7 +41,7 @@ void agreement_elected(struct cluster *c)
     agreement_applied(c);
 }
 
-/* The last change up to the entry `index`. NULL: that was too long ago. */
+/* Returns the last change at or before the entry `index`, or NULL if the ring buffer no longer has it. */
 static const struct trail_entry *trail_at(const struct agreement *a, uint64_t index)
 {
     for (uint64_t back = 1; back <= a->trail_count && back <= TRAIL_ENTRIES; back++) {
@@ -63,7 +66,7 @@ void agreement_report_read(struct cluster *c, struct peer *p, struct cursor *at)
 {
     uint64_t index = cursor_u64(at), chain = cursor_u64(at), own_index = node_applied(c);
 
-    if (at->bad || !c->leader || !guard_own_applied(&c->guard)) /* bad: older versions do not send it */
+    if (at->bad || !c->leader || !guard_own_applied(&c->guard)) /* older releases send no chain */
         return;
     const struct trail_entry *own = index ? trail_at(&c->agreement, index) : NULL;
     if (!own) {
@@ -93,7 +96,8 @@ bool agreement_reaches(struct cluster *c, uint64_t index)
     return true;
 }
 
-/* A complete log does not prove it: a damaged replica may have skipped acknowledged entries. */
+/* True once a majority has confirmed the leader's chain in this term. Winning the election proves only
+ * that the leader's log is complete: a damaged replica may have skipped acknowledged entries. */
 bool agreement_confirms_leader(struct cluster *c)
 {
     return guard_own_applied(&c->guard) && agreement_reaches(c, guard_own_index(&c->guard));
@@ -135,7 +139,7 @@ static bool fork_is_outvoted(struct cluster *c, const struct peer *forked)
     for (const struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++)
         if (p->id == c->options->id || (p->chain.matched >= forked->chain.forked_at && peer_is_voter(c, p)))
             witnesses_add(&witnesses, c, p);
-    if (!peer_is_voter(c, forked)) /* it is no witness itself */
+    if (!peer_is_voter(c, forked)) /* only voters count as witnesses */
         return agreement_reaches(c, forked->chain.forked_at);
     return witnesses_outvote(&witnesses, c, forked->id);
 }

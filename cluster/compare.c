@@ -1,13 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Compares the rows of all replicas, a few at a time, without the log.
+/* Finds damaged replicas. Raft keeps the logs equal, but does not notice when a disk changes a stored row.
+ * So the leader compares digests of all members' rows, one small range at a time (ADR 0021). The two
+ * messages do not go through the log:
  *
  *   leader → member  COMPARE  a table, a key, and the entry that last changed the leader's replica
- *   member → leader  DIGEST   of the rows behind that key, taken when it has applied exactly that entry
+ *   member → leader  DIGEST   of the rows after that key, taken when it has applied exactly that entry
  *
- * Frames keep their order and a leader applies each entry first, so a member is never past that entry when it
- * is asked. Two rounds take turns: one over the urgent tables, and one over all. A member that a majority
- * outvotes stands aside at once. It fetches a copy after a whole round in a hurry, which proves the others'
- * replicas. Another such round confirms a new copy, which is no witness until then (witness.c). */
+ * Frames keep their order and a leader applies each entry first, so a member is never past that entry when
+ * COMPARE arrives.
+ *
+ *   question  the COMPARE for one range of rows
+ *   ballot    one member's answer to the current question
+ *   round     one pass over a list of tables. The `urgent` round covers a few, such as users, tokens and
+ *             blocks, and the `whole` round covers all. Their questions alternate
+ *   hurry     a whole round from the first table, without the pauses that limit the load
+ *   dispute   a difference that cannot be settled; it is reported, and no replica is discarded
+ *
+ * A member whose digest differs from the majority's is outvoted, and stops serving at once. It fetches a
+ * copy only after a hurry has shown that the other replicas agree. The copy counts as an independent
+ * replica after one more whole round has confirmed it (witness.c). */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -35,25 +46,27 @@ struct round {
     char dispute[DISPUTE_BYTES], last_dispute[DISPUTE_BYTES]; /* of this round, and of the one before */
 };
 
-struct ballot { /* of the member in the same place of cluster.peers */
+struct ballot { /* ballots[i] belongs to cluster.peers[i] */
     enum { NOT_ASKED, ASKED, ANSWERED } state;
     uint64_t digest;
-    bool took_part;         /* when the leader last looked */
-    bool is_confirmed;      /* by every question since the whole round began */
-    bool skipped, differed; /* since the last hurry began; since the last command */
+    bool took_part;    /* takes_part() at the last members_review */
+    bool is_confirmed; /* all its answers in this whole round were right */
+    /* `skipped`: the member has missed a question since the last hurry began. `differed`: it was found
+     * wrong since the command "cluster.compare" last began a check. */
+    bool skipped, differed;
 };
 
 struct comparison {
     struct round urgent, whole;
-    /* the leader's */
-    struct round *waiting; /* its question is out; or NULL */
+    /* Only the leader uses these fields. */
+    struct round *waiting; /* the round whose question awaits answers, or NULL */
     bool urgent_is_next, hurries;
     uint64_t question_id, next_us, repair_at_us;
     uint64_t hurried_rows;
     struct arena own_memory;
     struct scrub_digest own;
     struct ballot ballots[MOST_MEMBERS];
-    /* a member's: the question that waits for its entry */
+    /* On a follower: the question to answer once the entry `index` is applied. */
     struct {
         int from; /* 0: none */
         uint64_t id, index, chain;
@@ -90,7 +103,7 @@ static void round_move(struct round *round, size_t table, const char *after, siz
     round->after = after_size ? strndup(after, after_size) : NULL;
 }
 
-/* Sees to it that a round begins from the first table soon. */
+/* Ends the rest after a round. A round that is past its first table finishes, and then runs again at once. */
 static void round_wake(struct round *round)
 {
     round->rest_until_us = 0;
@@ -240,7 +253,8 @@ const char *compare_dispute(const struct cluster *c)
     return "";
 }
 
-/* False: the member goes on serving, because no other one could. */
+/* Tells a member with a wrong replica to stop serving. Returns false, and lets the member continue, if no
+ * other voter is fit to serve. */
 static bool outvote(struct cluster *c, const struct peer *p, const char *where)
 {
     ballot_of(c, p)->differed = true;
@@ -279,7 +293,9 @@ static struct witnesses ballot_witnesses(struct cluster *c, const struct ballot 
     return witnesses;
 }
 
-/* Rows are right if most witnesses have them, or all voters: in a new cluster, all have one origin. */
+/* Clears `is_confirmed` of each member whose answer is missing or unproven. A digest is proven if a
+ * majority of independent replicas has it. Agreement of all voters is enough too, because in a new cluster
+ * all replicas are copies of the first one. */
 static void ballots_confirm(struct cluster *c)
 {
     for (const struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++) {
@@ -318,7 +334,8 @@ static void ballots_evaluate(struct cluster *c, struct round *round)
     }
 }
 
-/* An outvoted member that can fetch a copy now, or 0. Members do that one at a time, beside a majority. */
+/* Returns the id of an outvoted member that can fetch a copy now, or 0. A member leaves raft while it
+ * fetches, so only one is repaired at a time, and only while the others form a majority. */
 static int repairable_member(struct cluster *c)
 {
     int found = 0;
@@ -435,8 +452,8 @@ bool compare_answered(struct cluster *c, int from, const void *data, size_t size
 
 /* --- the leader's turn --- */
 
-/* Returns how many other members take part. A member that returns may have had its disk repaired or changed,
- * so it ends the rests. */
+/* Returns how many other members take part, and outvotes those whose own inspection has found damage. When
+ * a member reconnects, both rounds start soon, because its disk may have been repaired or replaced. */
 static unsigned members_review(struct cluster *c)
 {
     struct comparison *cmp = c->comparison;

@@ -148,7 +148,8 @@ void damage_step(struct cluster *c)
 
 /* --- verdicts --- */
 
-/* A verdict can reach a node that has been repaired meanwhile, so the node checks that it is meant. */
+/* Carries out the leader's verdict on this replica. The node may have been repaired since the leader sent
+ * the verdict, so it checks that the verdict still applies. */
 static void verdict_obey(struct cluster *c, unsigned verdict, uint64_t chain)
 {
     struct meta_history own = c->replica.history;

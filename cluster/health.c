@@ -124,7 +124,8 @@ static bool would_lead_sooner(const struct peer *p, const struct peer *other)
     return p->pace.slow != other->pace.slow ? !p->pace.slow : p->applied > other->applied;
 }
 
-/* libraft would choose by the log, which stays current even if a member's writer stands still. */
+/* Returns the voter that should lead next, or 0. libraft would choose by the log alone, but a member's log
+ * stays current even if its writer hangs and applies nothing. */
 int successor_choose(struct cluster *c)
 {
     const struct peer *best = NULL;
@@ -141,8 +142,10 @@ int successor_choose(struct cluster *c)
 
 /* --- standing aside --- */
 
-/* This is patient with silent members, because the log can end the process of a full one. Followers do not
- * talk to each other, so a new leader has not heard them yet. */
+/* True if most voters have enough disk space. A silent voter still counts for several election timeouts,
+ * because otherwise a full member would get the log again, which can end its process. Right after an
+ * election the timeout does not apply: followers do not talk to each other, so the new leader has no
+ * recent message from them. */
 static bool majority_has_room(struct cluster *c)
 {
     uint64_t patience_ms = (uint64_t)ELECTIONS_UNTIL_GONE * c->options->election_ms;

@@ -62,7 +62,7 @@ static const char *key_line_add(struct key_list *list, const char *line)
     return NULL;
 }
 
-/* Blocks. */
+/* Does blocking file I/O. */
 static enum err key_file_read(const char *path, struct key_list *ret, struct why *why)
 {
     char line[128];

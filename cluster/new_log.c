@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Recovery on a node whose replica no log continues: it was about to take a copy when the others were lost,
- * or the operator has removed a damaged log. The node founds a new log on that replica, as after a restore.
- * recover.c then does the rest. */
+/* Recovers a node that has a replica but no matching raft log. That happens if the node was about to fetch
+ * a copy when the other members were lost, or if the operator has removed a damaged log. The node starts a
+ * new log from that replica, as after a restore. recover.c then does the rest. */
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
@@ -30,7 +30,7 @@ static void old_log_remove(struct cluster *c)
     folder_sync(c->options);
 }
 
-/* The folder of the log goes first, so that all steps are repeated after a crash. */
+/* Removes the log's folder first, so that the next start repeats all steps after a crash. */
 void new_log_if_asked(struct cluster *c)
 {
     const struct cluster_options *o = c->options;

@@ -227,7 +227,8 @@ void outbox_status(struct cluster *c, struct shipping_report *ret)
 
     pthread_mutex_lock(&o->lock);
     *ret = o->report;
-    /* Before a report names an entry, the outbox may hold repeated ones that were shipped long ago. */
+    /* After a start, raft replays entries that may have been shipped long ago. So entries count as waiting
+     * only once a report says how far the backup has come. */
     int64_t waiting_ms = ret->index ? waiting_since_ms(o) : 0;
     pthread_mutex_unlock(&o->lock);
     if (waiting_ms && (!ret->unsafe_since_ms || waiting_ms < ret->unsafe_since_ms))

@@ -12,7 +12,7 @@
 #include "cluster/internal.h"
 
 enum {
-    HANDSHAKES_MAX = 4, /* Each one takes a moment of the other node's cluster thread. */
+    HANDSHAKES_MAX = 4, /* Each TLS handshake costs time on the other node's cluster thread. */
     LENGTH_BYTES = 4,
     DIALLED_GONE_MS = 5000,
     ACCEPTED_GONE_MS = 60000, /* The kernel also counts the time in which the other side does not read. */
@@ -21,7 +21,7 @@ enum {
 struct peer_stream {
     int fd, node;
     struct tls *tls;
-    struct stream_route *handshaking; /* It is NULL once the other side has proved who it is. */
+    struct stream_route *handshaking; /* NULL once the peer is authenticated */
     uv_poll_t poll;
     int events;
     bool is_polled, is_broken, has_message;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Executes the program again in the same process: sockets close on exec, and the pid stays. */
+/* Restarts the node without a supervisor, for repairs that run only at a start, such as replacing a
+ * damaged replica. The process executes the program again: sockets close on exec, and the pid stays. */
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -49,6 +50,7 @@ enum { CRASH_SIGNALS = sizeof crash_signals / sizeof *crash_signals };
 static struct sigaction usual_actions[CRASH_SIGNALS];
 static const char *crash_marker;
 
+/* libraft crashes on some damaged logs. The marker file tells the next start about the crash (damage.c). */
 static void on_crash(int number)
 {
     if (open(crash_marker, O_WRONLY | O_CREAT | O_CLOEXEC, 0600) >= 0)

@@ -26,7 +26,8 @@
 
 #define FORGET_RETURNS_US (24ULL * 3600 * 1000 * 1000)
 enum {
-    HEAD_START_US = 5000000, /* of the preferred way */
+    /* The preferred way, inspection or copy, runs for this long before the other begins. */
+    HEAD_START_US = 5000000,
     PAUSE_MIN_US = 1000000,
     PAUSE_IN_INSPECTIONS = 10,
     RETURNS_UNTIL_DISTRUST = 3, /* inspections miss some damage, such as a lost column */
@@ -55,7 +56,8 @@ void suspect_outvoted(struct cluster *c)
 
 /* --- at the start --- */
 
-/* The log continues any copy that is not older than the last one. */
+/* Returns the lowest index that a new copy must have. This node's log can bring any copy up to date that
+ * is not older than the node's previous copy. */
 static uint64_t oldest_useful_index(const struct cluster *c)
 {
     return c->copied.index ? c->copied.index : 1;
@@ -85,7 +87,7 @@ static void suspect_move_out(struct cluster *c, const char *name)
 
     folder_move_replica(c->options, SUSPECT_FILE, name);
     folder_path(c->options, SUSPECT_FOLDER, path);
-    (void)rmdir(path); /* a folder without the replica means nothing */
+    (void)rmdir(path); /* harmless if it fails: only the replica in it marks a suspect */
 }
 
 static void failed_replica_remove(struct cluster *c)
@@ -95,7 +97,7 @@ static void failed_replica_remove(struct cluster *c)
         resync_mark(c, oldest_useful_index(c));
     } else if (folder_replica_is_blank(c->options, META_FILE)) {
         folder_drop_replica(c->options, META_FILE);
-    } else { /* no log continues it */
+    } else { /* the node has no log that could bring this replica up to date */
         folder_move_replica(c->options, META_FILE, ASIDE_FILE);
     }
     folder_drop(c->options, FAILED_MARKER);
@@ -127,7 +129,7 @@ void suspect_begin(struct cluster *c)
     }
     if (folder_has(o, FAILED_MARKER))
         failed_replica_remove(c);
-    if (c->alone && folder_has(o, SUSPECT_FILE) && resync_marked(c)) /* no copy can come */
+    if (c->alone && folder_has(o, SUSPECT_FILE) && resync_marked(c)) /* no peer can send a copy */
         folder_must_mark(o, PASSED_MARKER);
     if (folder_has(o, PASSED_MARKER)) {
         suspect_move_out(c, META_FILE);

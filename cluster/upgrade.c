@@ -31,8 +31,9 @@ struct obstacles {
 
 enum { REASON_BYTES = 128 };
 
-/* A member that returns with an empty folder leaves the configuration for a moment. So every node counts that
- * can join without the operator's command. */
+/* True if an upgrade must wait for the node `id`. That includes every node that can join without the
+ * operator's command, because a member that returns with an empty folder briefly leaves raft's
+ * configuration. */
 bool upgrade_counts_node(struct cluster *c, int id)
 {
     if (node_is_member(c, id, NULL))

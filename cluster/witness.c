@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Counts independent replicas. A copy has every wrong row of its origin, so the two are one witness against a
- * third member. The copy becomes a witness of its own after a whole round of comparing has confirmed it
- * (compare.c). Until then, the node keeps its origin in a file, and tells it in HELLO. */
+/* Counts independent replicas, called witnesses. A copy inherits every wrong row of the replica that it
+ * came from, its origin. So the two count as one witness, or they could outvote a correct third member.
+ * The copy counts separately after a whole round of compare.c has confirmed it. Until then, the node
+ * stores the id of its origin in a file, and sends it in HELLO. */
 #include "cluster/internal.h"
 #include "pantera/base/log.h"
 

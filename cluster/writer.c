@@ -18,7 +18,8 @@
 #include "pantera/base/log.h"
 #include "pantera/base/work.h"
 
-/* Writes wait for ten seconds, so most of those behind a hanging one still reach the next leader. */
+/* Shorter than the ten seconds after which a write times out, so that most writes that are queued behind a
+ * hanging one still reach the next leader. */
 enum { HANGS_AFTER_US = 8000000 };
 #define BACKLOG_BYTES_MAX MIB(32)
 
@@ -168,7 +169,8 @@ void writer_step(struct cluster *c)
 
     if (w->job)
         return;
-    /* libraft keeps barriers and configurations to itself. */
+    /* libraft does not pass barriers and configurations to the state machine. A no-op moves the replica's
+     * applied index past them. */
     if (writer_is_free(c) && last_committed > c->replica.applied && !c->diverged)
         writer_add_entry(c, last_committed, &(struct entry){ .kind = ENTRY_NOOP });
     if (w->backlog) {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds the `field` of errors that the schema cannot see: those of formats, stores and operations. They know
- * the key or the value that is wrong, but not where it stands in this request. */
+/* Finds the `field` of an error answer: the JSON path of the wrong input, such as "repo.remotes[0].url",
+ * which lets a client point to it. Schema validation knows that path. Formats, stores and operations
+ * report only the wrong key or value (the culprit), so this file searches the request for it. */
 #include <string.h>
 
 #include "api/input/input.h"
@@ -10,7 +11,7 @@ enum { FIELD_PATH_MAX = 200 };
 
 struct field_search {
     const char *word;
-    bool is_key; /* the word and the path have the same end; otherwise it is a value */
+    bool is_key; /* `word` is a key or a path of keys; otherwise it is a value */
     char path[FIELD_PATH_MAX];
 };
 
@@ -20,7 +21,8 @@ static bool path_ends_with(const char *path, const char *key)
            (text_has_suffix(path, key) && path[strlen(path) - strlen(key) - 1] == '.');
 }
 
-/* s->path is that of `value`. True: s->path has become that of the first match. */
+/* Searches `value`, whose path is in s->path, depth first. If it returns true, s->path is that of the
+ * first match. */
 static bool field_find(struct field_search *s, json_t *value)
 {
     size_t length = strlen(s->path), room = sizeof s->path - length, i;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Writes a request's record, and keeps secrets out of it. */
+/* Fills in a request's record, from which the access log shows why the request ended and where it waited.
+ * Removes secrets from the texts, because messages can quote URLs and credentials. */
 #include "pantera/http/record.h"
 
 #include <jansson.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Each range is a call with a buffer. When the reader has taken a whole range, its buffer gets the next. */
+/* Reads ahead in a large S3 object with parallel range requests. Each request fills its own buffer. When
+ * the reader has consumed a buffer, that buffer is reused for the next range. */
 #include "s3_ahead.h"
 
 #include <stdlib.h>
@@ -8,14 +9,14 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/resources.h"
 
-/* Downloads use the memory of uploads' parts, and leave a quarter of it. */
+/* Read-ahead shares its memory budget with multipart uploads, and leaves them at least a quarter. */
 enum { AHEAD_BYTES_MAX = S3_BUFFERED_BYTES / 4 * 3 };
 /* A reader that leaves a whole range waiting for so long gains nothing from further ones. */
 enum { SLOW_READER_MS = 1000 };
 
 struct s3_range {
     struct s3_call call;
-    struct s3_ahead *owner; /* NULL: it has stopped */
+    struct s3_ahead *owner; /* NULL: the read-ahead has stopped */
     struct s3_range *next;
     size_t filled, taken;
     uint64_t ended_ms; /* 0: the call is running */

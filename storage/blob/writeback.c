@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One thread writes a step of one file, and pauses. It finds the volume's rate as TCP finds that of a
- * network: the pause shrinks slowly while steps are quick, and doubles after a slow one. */
+/* Flushes the cache's large files gradually, so that they do not delay the raft log. One thread flushes
+ * STEP_BYTES of a file, and pauses. It finds the volume's rate as TCP finds that of a network: the pause
+ * shrinks slowly while steps are quick, and doubles after a slow one. */
 #include "writeback.h"
 
 #include <fcntl.h>
@@ -13,9 +14,9 @@
 #include "pantera/base/limits.h"
 
 #define STEP_BYTES MIB(1)
-/* Each waiting file has a descriptor, so small files stay out. */
+/* Smaller files are left to the kernel, because each queued file holds a descriptor. */
 #define FILE_BYTES_MIN MIB(4)
-/* A volume of 125 MiB/s takes this much before the kernel would begin by itself. */
+/* A volume of 125 MiB/s can write this backlog before the kernel starts its own write-back. */
 #define BACKLOG_BYTES_MAX MIB(1024)
 enum { SLOW_STEP_US = 12000, PAUSE_MIN_US = 200, PAUSE_MAX_US = 16000 };
 

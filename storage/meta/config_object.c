@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tags, marks and dry runs of the configuration's objects: pantera/meta/config_object.h. */
+/* Implements ETags, dry runs and marks for the objects of the configuration. A mark names the source that
+ * manages an object. See pantera/meta/config_object.h. */
 #include "pantera/meta/config_object.h"
 
 #include <stdlib.h>

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A draft is a read-only connection whose temporary tables hide those of the replica, because SQLite looks
- * for a name among the temporary ones first. So the usual statements run unchanged. */
+/* Lets a node try changes of the configuration without writing to its replica. A draft is a read-only
+ * connection with temporary tables that have the names of the replica's tables. SQLite looks for a name
+ * among the temporary tables first, so the usual statements run unchanged. */
 #include "pantera/meta/draft.h"
 
 #include <stdlib.h>

@@ -7,7 +7,7 @@
 #include "storage/meta/ops.h"
 #include "storage/meta/row_range.h"
 
-enum { RANGE_ROWS = 50 }; /* one statement rewrites so many, because each is prepared anew */
+enum { RANGE_ROWS = 50 }; /* rows per statement, to spread the cost of preparing it */
 
 struct upgrade_decision meta_upgrade_decision(struct meta_reader *r)
 {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The entrance to every format. It finds a request's row in the format's
- * routes.def and checks the row's permission, so that no handler has to. Other requests go to the format. */
+/* Dispatches each request to its format. Account routes, such as a client's login, are rows of the
+ * format's routes.def: this file checks the row's permission, so that no handler has to. All other
+ * requests go to the format's `handle`. */
 #include "src/formats/common/account_routes.h"
 
 #include <string.h>

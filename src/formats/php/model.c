@@ -8,7 +8,8 @@
 #include "src/formats/common/clients.h"
 #include "src/formats/php/php.h"
 
-/* Most archives do not contain their version, but the row has it. */
+/* Replays a stored file as an upload, to rebuild the index. Most archives do not contain their version, so
+ * the query passes the version from the file's row. */
 static void uploads(struct rebuild *r, struct rebuild_upload *upload)
 {
     upload->query =

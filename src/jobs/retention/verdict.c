@@ -1,7 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Decides which versions of a package retention deletes (verdict.h).
+/* Decides which versions of a package retention deletes (verdict.h). The rules select by age, use and
+ * count, so this file also spares the selected versions that clients still need. trial_run has the steps:
  *
- *   files → versions → rank → rules → spare what has a name → spare what others need → the same for builds */
+ *   1. Group the package's files into versions, and count the newer versions of each.
+ *   2. Apply the rules, which set `goes` on the versions to delete.
+ *   3. Spare the latest version, the newest of each suite or platform, and those with a tag or an alias.
+ *   4. Spare versions that other packages need, such as parent POMs.
+ *   5. Evaluate the builds of each version that stays, such as those of a Maven snapshot.
+ *
+ * A judge has the state of a run over one repository, a trial that of one package, and a verdict the
+ * result for one version or build. A companion is a file that accompanies another, such as a signature. */
 #include "src/jobs/retention/verdict.h"
 
 #include <stdlib.h>
@@ -81,8 +89,9 @@ static struct file_identity role_of(const struct judge *j, struct arena *a, cons
     return identity;
 }
 
-/* An image can have the tag of a signature, so the content decides. A missing mark proves nothing, because
- * the leader sets some marks later. A file that cannot be read keeps the role that its name gives it. */
+/* Returns the path of the file that `path` accompanies, or NULL. An ordinary image can have a tag that
+ * looks like a signature's, so the content decides unless the file is already marked as an attachment; the
+ * leader sets some of those marks late. If the file cannot be read, its name decides. */
 const char *judge_belongs_to(struct judge *j, struct arena *a, const char *path)
 {
     const char *subject = role_of(j, a, path).belongs_to;
@@ -127,7 +136,7 @@ static enum err releases_load(struct judge *j, struct arena *a, const char *pack
     return e;
 }
 
-/* {place: its newest version}, without yanked releases, because clients do not choose them. */
+/* Returns {suite or platform: its newest version}. Skips yanked releases, which clients do not choose. */
 static json_t *newest_by_place(const struct judge *j, const struct releases *all)
 {
     json_t *newest = json_in(all->arena, json_object());
@@ -320,8 +329,9 @@ static void rank_by(struct verdicts *all, int (*order)(const void *, const void 
     }
 }
 
-/* A version has two dates: an import keeps that of the first publication, and a tag that moves changes late.
- * Only a version that is old by both has newer ones. A companion has no newer ones. */
+/* Counts the newer versions of each version, for `keep_versions`. The order of publication can differ from
+ * that of the last change: an import keeps the original date, and a tag can move. The lower of the two
+ * counts is used, so a version stays if it is recent in either order. Companions get 0. */
 static void rank(struct verdicts *all)
 {
     for (unsigned i = 0; i < all->count; i++)
@@ -628,7 +638,8 @@ static void arrival_note(const char *package, const struct retention_file *file,
                                 json_integer(file->serial));
 }
 
-/* A new build does not save an old one. */
+/* Returns false if a file of the version was added or changed since the verdict. The verdict on a build
+ * ignores added files, because a new build is no reason to keep an old one. */
 bool verdict_holds(struct judge *j, const struct verdict *v)
 {
     int64_t serial = retention_serial(j->job->worker.reader);

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Collects the paths that upstreams lack, and stores them in batches. No request waits for that. A note that
- * is lost is made again when upstream is next asked. */
+/* Remembers the paths that upstreams lack, so that a proxy can still answer "not found" while its upstream
+ * is down. Builds need those answers too, for example to go on to the next member of a group. The notes
+ * wait in memory and are stored in batches, so no request waits for a write. A lost note is made again
+ * when upstream is next asked. */
 #include "src/registry/proxy/absences.h"
 
 #include <pthread.h>

@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A sender relays a flight's scratch file to one other node. It follows the flight as a client's request
- * does, so a slow node delays nobody. It runs on the flight's loop, and may therefore read its inside. */
+/* Streams a file to another node while this node is still fetching it from upstream. The cluster thus
+ * fetches the file once, and the other node's clients need not wait for the end (ADR 0006).
+ *
+ * A sender reads the scratch file of the fetch (the flight) at its own pace, as a client's request does,
+ * so a slow node delays nobody. It runs on the flight's loop, and can therefore read the flight's fields
+ * without a lock. */
 #include <stdlib.h>
 
 #include "src/registry/proxy/relay.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads the states of links, and keeps the failure of the comparison with a directory. */
+/* Reads the state of the link between a user and a sign-in provider, and stores why the periodic
+ * comparison of users with the LDAP directory has failed. */
 #include "pantera/meta/accounts/link_state.h"
 
 #include "pantera/base/json.h"

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Ends many tokens with one row. A busy service account has hundreds of thousands of tokens, and its access
- * must end at once. So each token carries the value that a counter had when the token was made. An end raises
- * the counter, and stores the new value for the user or the trust rule: all tokens below it are revoked.
- * token_sweep.c changes the rows of the tokens later. */
+/* Revokes many tokens by writing one row. A busy service account has hundreds of thousands of tokens, too
+ * many to update in one transaction, and its access must end at once. So each token carries the value that
+ * a counter had when the token was made. A revocation (an "end") raises the counter, and stores the new
+ * value for the user or the trust rule: their tokens with a lower value are invalid. token_sweep.c updates
+ * the rows of those tokens later. */
 #include "storage/meta/accounts/token_end.h"
 
 #include "storage/meta/artifacts/objects.h"
@@ -18,7 +19,8 @@ struct sql *token_query_txn(struct txn *t, const char *text, const char *old_tex
     return sql_txn(t, txn_has(t, "token_end") ? text : old_text);
 }
 
-/* While an upgrade is held, older nodes know no ends. A restore has no budget, and compares plain rows. */
+/* True if each token's row must be updated at once. During an upgrade, older nodes do not read the table
+ * token_end. A restore compares the rows of tokens directly, and has no write budget to keep. */
 static bool changes_each_row(struct txn *t)
 {
     return !txn_has(t, "token_end") || !t->meta;
@@ -33,7 +35,7 @@ void tokens_end(struct txn *t, const char *user, const char *family)
                      "iss", txn_now(t), user, family) == OK);
         return;
     }
-    /* A job's token always expires, so the end of a trust rule leaves nothing to the sweep. */
+    /* Tokens of a trust rule always expire, so only a user's revocation is pending for the sweep. */
     check(sql_do(t,
                  "INSERT INTO token_end (user, family, generation, ended_ms, deleted_below, is_pending) "
                  "VALUES (?1, ?2, ?3, ?4, 0, ?2 = '') "

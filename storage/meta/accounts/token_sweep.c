@@ -8,7 +8,8 @@
 
 /* How long a revoked permanent token is kept, to find out why a job fails. */
 #define KEEP_REVOKED_MS (30LL * 24 * 3600 * 1000)
-/* Longer than the settled time doubts a wrong clock (meta/time.h). */
+/* Longer than the period for which meta/time.h distrusts a jump of the clock, so that a wrong clock does
+ * not delete valid tokens. */
 #define KEEP_EXPIRED_MS (14LL * 24 * 3600 * 1000)
 
 static bool has_row(struct sql *q, const char *kinds, int64_t value)

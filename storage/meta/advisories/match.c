@@ -20,7 +20,8 @@
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
 
-/* A step ends after the cause with which it has STEP_MATCHES, and never has more than MATCHES_MAX. */
+/* A cause is a new record, block or SBOM. Once a step has STEP_MATCHES matches, it finishes the current
+ * cause and ends. MATCHES_MAX is the hard limit. */
 enum { STEP_CAUSES = 4000, STEP_MATCHES = 100, MATCHES_MAX = 1100, VERSIONS_MAX = 20 };
 enum { ARRIVAL_FINDINGS_MAX = 20, RECENT_MS = 24 * 3600 * 1000 };
 enum { ROWS_KEPT = 50000, ROWS_LISTED = 5000 };
@@ -181,7 +182,8 @@ static json_t *places_find(struct meta_reader *r, struct arena *a, const struct 
     }
     package_find(r, a, f->family, f->key, match_stored, &s);
     download_records_each(r, f->family, f->key, f->versions, match_downloaded, &s);
-    if (!json_object_size(s.places)) /* no proxy raises the alert, for example without internet */
+    /* Hosted packages count only if no proxy has a match, as on a site without internet. */
+    if (!json_object_size(s.places))
         json_object_update(s.places, s.hosted);
     contents_search_package(s.contents, &wanted, NULL);
     const char *documents = contents_search_documents(s.contents);
@@ -321,7 +323,7 @@ static void arrival_search(struct meta_reader *r, struct arena *a, struct sql *r
 
 struct cause_kind {
     const char *counter, *cursor;
-    const char *rows; /* between two numbers, which are the first column */
+    const char *rows; /* SQL for the rows between two cursor values; column 0 is the cursor */
     void (*search)(struct meta_reader *r, struct arena *a, struct sql *row, json_t *matches);
 };
 
@@ -346,7 +348,7 @@ static json_int_t causes_search(struct meta_reader *r, const struct cause_kind *
     return json_array_size(matches) < STEP_MATCHES ? end : cursor;
 }
 
-/* The blocks of feeds are left out, because their records speak for them. */
+/* Skips the blocks that came from feeds, because their advisories already give the same matches. */
 json_t *matches_search(struct meta_reader *r)
 {
     static const struct cause_kind blocks = {
@@ -396,7 +398,7 @@ static bool match_is_new(struct txn *t, const json_t *match, const char *data)
     return is_new;
 }
 
-/* False: the match is no news. */
+/* Returns false if the match is already known. */
 static bool match_store(struct txn *t, const json_t *match)
 {
     json_t *data = json_object_get(match, "data");

@@ -8,7 +8,8 @@
 #define MARKS_IN(folder, condition)                                                                          \
     "SELECT " condition " FROM artifact a WHERE repo_id = ?1 "                                               \
     "AND path > ?2 || '/" folder "/' AND path < ?2 || '/" folder "0'"
-/* The copy of a public image begins with its platforms, while it still needs upstream for the others. */
+/* True for a path that a proxy has fetched too. A client copies a public image platform by platform, and
+ * still needs upstream for the remaining platforms after it has pushed the first. */
 #define IS_UPSTREAMS                                                                                         \
     "EXISTS (SELECT 1 FROM repository r CROSS JOIN upstream u ON u.repo_id = r.id AND u.path = a.path)"
 

@@ -32,7 +32,7 @@ struct cache_size *cache_sizes(struct meta_reader *r, struct arena *a, unsigned 
     return list;
 }
 
-/* The mark on a copy holds only while its proxy has the option that made it. */
+/* A file that upstream has removed is protected from eviction only while its proxy has `keep_vanished`. */
 #define KEEPING_PROXIES "SELECT id FROM repository WHERE json_extract(config, '$.repo.cache.keep_vanished')"
 
 struct cache_copy *eviction_candidates(struct meta_reader *r, struct arena *a, const char *repo_ids,

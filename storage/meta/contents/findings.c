@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Joins the packages in a holder with advisories and blocks: pantera/meta/contents/findings.h. */
+/* Finds the advisories and blocks that apply to the packages inside an image or another package, which is
+ * called their holder: pantera/meta/contents/findings.h. */
 #include "pantera/meta/contents/findings.h"
 
 #include <stdlib.h>
@@ -159,7 +160,7 @@ static void vulnerability_add(struct component *c)
     component_add(c, (struct component_finding){ f, f.versions, .is_from_scan = true }, NULL);
 }
 
-/* The blocks of feeds are left out, because their records speak for them. */
+/* Skips the blocks that came from feeds, because their advisories already give the same findings. */
 static void block_add(const struct block *b, void *arg)
 {
     struct component *c = arg;

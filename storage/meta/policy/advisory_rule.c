@@ -98,7 +98,8 @@ static void refusal_add(struct meta_reader *r, struct arena *a, const struct adv
         return;
     }
     struct strbuf spared = strbuf_in(a);
-    /* Beside a name with a stem stand revisions, which cannot be compared with a fix. */
+    /* If the name contains the version, as in conan, the package's "versions" are revisions, which cannot
+     * be compared with a fixed version. */
     if (rule->only_fixed && !package_stem(a, rule->type, key).name) {
         const char *last_fix = finding_first_fix(a, f, NULL);
         if (!last_fix)

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads the name of a package, and versions that are written with it
- * (pantera/meta/policy/notation.h). Blocks, exemptions, decisions, package pages and explanations
- * all read names
- * here. */
+/* Parses a package as users write it, such as "left-pad@^1.3", into a name and versions
+ * (pantera/meta/policy/notation.h). Blocks, exemptions, decisions, package pages and explanations all use
+ * this parser, so that one text means the same package everywhere. */
 #include <string.h>
 
 #include "pantera/meta/policy/notation.h"

@@ -98,7 +98,8 @@ json_t *storage_claim_json(const struct storage_claim *claim)
                      "rival", claim->rival);
 }
 
-/* A takeover that was ordered after the verdict gets a verdict of its own. */
+/* Marks this cluster as a copy, unless the operator has ordered another takeover since that was decided.
+ * The claims are then evaluated again. */
 static enum err become_copy(struct txn *t, int64_t takeover, struct why *why)
 {
     if (arg_int(json_in(txn_arena(t), setting_of(t, TAKEOVER_SETTING)), "id", 0) != takeover)
@@ -142,7 +143,7 @@ struct takeover takeover_get(struct meta_reader *r)
 
 json_t *takeover_order(bool is_copy)
 {
-    json_int_t id = (json_int_t)(random_u64() >> 16) + 1; /* The audit log shows it to JavaScript. */
+    json_int_t id = (json_int_t)(random_u64() >> 16) + 1; /* 48 bits fit a JavaScript number */
 
     return json_pack("{s:I, s:b}", "id", id, "copy", is_copy);
 }
