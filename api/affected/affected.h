@@ -34,6 +34,7 @@ struct affected {
     struct arena *arena;
     struct meta_reader *reader;
     bool sees_downloads, sees_all_repos;
+    json_t *closed_groups; /* as keys: the caller may read these groups, but not all their members */
     int64_t page, size;
 
     json_t *questions;  /* [{q, versions?}] */

@@ -6,6 +6,9 @@
 #include "api/internal.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
+#include "pantera/auth/patterns.h"
+#include "pantera/meta/repositories/repository.h"
+#include "pantera/registry/document.h"
 
 enum { USUAL_PAGE_SIZE = 100 };
 
@@ -106,6 +109,40 @@ static void affected_answer(struct search_job *j)
     reply_json(j->req, 200, answer);
 }
 
+/* See repository_each. */
+static void name_collect(const char *name, const char *type, void *names)
+{
+    json_array_append_new(names, json_string(name));
+}
+
+/* True if the caller gets packages through this group from a member that the answer leaves out. */
+static bool group_is_closed(struct http_request *req, const char *name)
+{
+    const struct principal *p = principal_of(req);
+    struct registry *registry = worker_of(req)->registry;
+    const struct repo *group = may_part(p, name, REPO_READ) ? registry_repo(registry, name) : NULL;
+
+    if (!group)
+        return false;
+    bool reads_whole_group = may_repo(p, name, REPO_READ);
+    for (const struct repo **m = registry_members(registry, &req->arena, group, REPO_GROUP); *m; m++)
+        if (!may_part(p, (*m)->name, REPO_READ) || (reads_whole_group && !may_repo(p, (*m)->name, REPO_READ)))
+            return true;
+    return false;
+}
+
+static void closed_groups_find(struct http_request *req, struct affected *f)
+{
+    json_t *names = json_in(&req->arena, json_array()), *name;
+    size_t i;
+
+    f->closed_groups = json_in(f->arena, json_object());
+    repository_each(worker_of(req)->reader, "-group", NULL, name_collect, names);
+    json_array_foreach (names, i, name)
+        if (group_is_closed(req, json_string_value(name)))
+            json_object_set(f->closed_groups, json_string_value(name), json_true());
+}
+
 /* Takes `questions`. */
 static void affected_begin(struct http_request *req, json_t *questions, bool is_list)
 {
@@ -140,6 +177,8 @@ static void affected_begin(struct http_request *req, json_t *questions, bool is_
         f->items[list] = json_in(a, json_array());
         f->users[list] = json_in(a, json_object());
     }
+    if (!f->sees_all_repos)
+        closed_groups_find(req, f);
     search_job_start(j, req, affected_find, affected_answer);
 }
 

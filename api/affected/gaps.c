@@ -205,4 +205,9 @@ void affected_gaps_describe(struct affected *f)
     download_gaps(f);
     if (!f->sees_all_repos)
         gap_add(f, "rights", "the hosted repositories and proxies that your roles do not name");
+    if (json_object_size(f->closed_groups))
+        gap_add(f, "access", "packages that you get through %s, because you lack 'read' on the members",
+                names_text(f, f->closed_groups));
+    else if (!f->sees_all_repos && !f->job->repo_count)
+        gap_add(f, "access", "all packages, because you may read no repository");
 }

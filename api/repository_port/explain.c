@@ -33,7 +33,8 @@ struct asked { /* the request as it came, and the explained one */
     const char *method;               /* of a change; NULL: GET */
     const char *user, *token;         /* for whom the caller asks, or NULL */
     struct principal *caller;
-    const char *proof; /* describes `token` */
+    const char *proof;         /* describes `token` */
+    const char *missing_right; /* can be the reason for a 404; or NULL */
     struct policy_outcome policy;
 };
 
@@ -122,6 +123,9 @@ static json_t *steps_json(struct http_request *req, const struct asked *asked, i
     bool refused = false;
 
     json_array_append_new(steps, identity(req, asked, status));
+    if (asked->missing_right)
+        json_array_append_new(steps,
+                              step_json("permission", EXPLAIN_REFUSED, NULL, asked->missing_right, NULL));
     if (e->count && !asked->method)
         json_array_append_new(steps,
                               step_json("permission", EXPLAIN_PASSED, NULL,
@@ -194,10 +198,14 @@ static void explained(struct http_request *req, int status, const void *body, si
     req->principal = asked->caller;
     if (asked->method && status < 400)
         status = 0;
+    if (status != 404 || e->count) /* a step shows that the permission was enough */
+        asked->missing_right = NULL;
     json_t *steps = steps_json(req, asked, status, readable(&req->arena, text));
     if (may_read)
         policy_steps_add(req, asked, steps);
     const char *summary = readable(&req->arena, explain_summary(req, status, text, &asked->policy));
+    if (asked->missing_right)
+        summary = arena_printf(&req->arena, "The request gets 404, and %s.", asked->missing_right);
     req->explanation = NULL;
     reach_lift(req);
     req->error_form = NULL;
@@ -298,6 +306,8 @@ static void rehearse(struct http_request *req, enum err e, const struct why *why
     }
     if (asked->token)
         e = token_assume(req, asked, &reason);
+    if (e == OK && asked->user)
+        asked->missing_right = readable(&req->arena, explain_missing_right(req, asked->caller));
     if (e == OK && asked->method)
         e = explain_change(req, strcmp(asked->method, "DELETE") == 0, &reason);
     if (e != OK)

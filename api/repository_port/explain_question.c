@@ -195,3 +195,36 @@ enum err explain_change(struct http_request *req, bool deletes, struct why *why)
             "stop it");
     return OK;
 }
+
+/* --- questions for another user or a token --- */
+
+const char *explain_missing_right(struct http_request *req, struct principal *caller)
+{
+    struct arena *a = &req->arena;
+    struct principal *subject = req->principal;
+    struct strbuf names = strbuf_in(a);
+    struct request_place place;
+    struct why why;
+
+    req->principal = caller;
+    enum err e = api_repository_locate(req, &place, &why);
+    req->principal = subject;
+    if (e != OK)
+        return NULL;
+    const char *repo = place.repo->name;
+    struct principal unlimited = *subject;
+    unlimited.scope = NULL;
+    if (!may_see(&unlimited, repo))
+        return arena_printf(a, "the roles of '%s' grant no right on '%s'", subject->name, repo);
+    if (!may_see(subject, repo))
+        return arena_printf(a, "the token's limits do not include '%s'", repo);
+    if (may_repo(subject, repo, REPO_READ) || !may_part(subject, repo, REPO_READ))
+        return NULL;
+    const char *name = pattern_subject_of(a, place.repo, &place);
+    if (name && reach_has(reach_of(a, subject, repo, place.repo->type, REPO_READ), name, name))
+        return NULL;
+    for (const char **pattern = may_patterns(a, subject, repo, REPO_READ); *pattern; pattern++)
+        strbuf_printf(&names, " %s", *pattern);
+    return arena_printf(a, "the roles of '%s' grant 'read' on '%s' only for:%s", subject->name, repo,
+                        names.text);
+}

@@ -4,6 +4,7 @@
 #ifndef API_EXPLAIN_QUESTION_H
 #define API_EXPLAIN_QUESTION_H
 
+#include "pantera/auth.h"
 #include "pantera/registry.h"
 
 struct explain_question {
@@ -24,5 +25,9 @@ struct request_place {
 };
 /* repository_port.c: where req->target leads. */
 enum err api_repository_locate(struct http_request *req, struct request_place *ret, struct why *why);
+
+/* A missing right to read gives 404, which misleads a `caller` who asks for another user or for a token.
+ * Returns what the request's principal lacks on a repository that `caller` sees, or NULL. */
+const char *explain_missing_right(struct http_request *req, struct principal *caller);
 
 #endif

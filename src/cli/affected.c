@@ -231,6 +231,18 @@ static bool has_hit(const json_t *answer)
            strcmp(json_get_text(answer, "verdict"), "possibly_affected") == 0;
 }
 
+/* The reason why the caller's rights hide even the caller's own packages, or NULL. */
+static const char *access_gap(const json_t *answer)
+{
+    const json_t *gap;
+    size_t i;
+
+    json_array_foreach (json_object_get(answer, "unchecked"), i, gap)
+        if (strcmp(json_get_text(gap, "kind"), "access") == 0)
+            return json_get_text(gap, "message");
+    return NULL;
+}
+
 int cli_affected(struct cli *cli, int argc, char **argv)
 {
     int code = CLI_FAILED;
@@ -252,5 +264,9 @@ int cli_affected(struct cli *cli, int argc, char **argv)
         answer_print(cli, answer);
     if (cli_option(cli, "fail-on-hit") && has_hit(answer))
         return CLI_DIFFERS;
+    if (cli_option(cli, "fail-on-hit") && access_gap(answer)) {
+        cli_say("--fail-on-hit cannot rule out a hit. Not checked: %s", access_gap(answer));
+        return CLI_FAILED;
+    }
     return list.problems ? CLI_FAILED : CLI_OK;
 }
