@@ -171,6 +171,11 @@ void advise_repository(struct http_request *req, const json_t *repo)
     const json_t *rule;
     size_t i;
 
+    if (req->call->draft && !may_repo(req->principal, req->params[0], REPO_READ))
+        reply_warn(req,
+                   "your roles don't grant 'read' on '%s'. Until they do, your next apply fails with "
+                   "\"already exists\", and --prune cannot see this repository",
+                   req->params[0]);
     advisory_rule_advise(req, repo);
     patterns_advise(req, repo, "deny_upstream", PATTERN_OF_GROUP);
     patterns_advise(req, repo, "allow_upstream", PATTERN_OF_GROUP);

@@ -17,6 +17,7 @@ void trial_propose(struct http_request *req, const char *op, json_t *args, auth_
 /* --- readers.c --- */
 bool route_reads_configuration(const struct api_route *route);
 void configuration_guard(struct http_request *req); /* replaces auth_guard for those routes */
+void principal_widen(struct http_request *req);     /* gives all rights until the request ends */
 bool may_change_objects(const struct principal *p); /* of any kind */
 bool caller_gets_preview(const struct principal *p);
 

@@ -59,7 +59,7 @@ static void principal_restore(void *arg)
     widening->req->principal = widening->original;
 }
 
-static void principal_widen(struct http_request *req)
+void principal_widen(struct http_request *req)
 {
     struct widening widening = { req, req->principal };
 
@@ -73,8 +73,9 @@ static void on_identified(struct http_request *req, enum err e, const struct why
     struct why denied = { "" };
 
     if (e == OK && may_read_configuration(req->principal)) {
-        /* These two hide the address from callers who are no administrators. */
-        bool needs_real_caller = route->handler == webhooks_get || route->handler == webhooks_list;
+        /* These handlers mask addresses, unless the caller has another right to see them. */
+        bool needs_real_caller = route->handler == webhooks_get || route->handler == webhooks_list ||
+                                 route->handler == repositories_get;
         if (route->method == HTTP_M_GET && !needs_real_caller)
             principal_widen(req);
     } else if (e == OK && !may(req->principal, route->permission)) {

@@ -6,6 +6,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/meta/accounts/name_uses.h"
 #include "pantera/api.h"
+#include "pantera/auth/configuration.h"
 #include "pantera/auth/patterns.h"
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
@@ -16,6 +17,8 @@
 #include "pantera/meta/secret.h"
 #include "pantera/registry/document.h"
 #include "api/advice.h"
+#include "api/config/addresses.h"
+#include "api/config/plan.h"
 #include "api/internal.h"
 #include "api/repositories/remotes.h"
 #include "api/repositories/repositories.h"
@@ -107,12 +110,17 @@ void repositories_get(struct http_request *req)
     static const char *const shown[] = { "type", "description", "members", "upload_to", "keep_deleted" };
     struct repository_row row;
     json_t *config, *repo, *brief;
+    bool sees_addresses = may_read_object(req, "repository", req->params[0]);
 
+    if (may_read_configuration(req->principal))
+        principal_widen(req);
     if (!repository_find(req, req->params[0], may_part, &row))
         return;
     config = json_loads(row.config, 0, NULL);
     repo = json_object_get(config, "repo");
     members_show(req->principal, repo);
+    if (!sees_addresses)
+        addresses_mask(&req->arena, json_object_get(repo, "remotes"));
     if (may(req->principal, PERM_REPO_GET) && may_repo(req->principal, req->params[0], REPO_READ)) {
         secrets_mask(&req->arena, cluster_seal_key(worker_of(req)->cluster),
                      repository_aad(&req->arena, row.id), config);
@@ -197,15 +205,29 @@ static bool is_emptied_group(struct http_request *req, const json_t *body)
            json_equal(body, json_in(&req->arena, json_loads(row.config, 0, NULL)));
 }
 
+static enum err remotes_unmask(struct http_request *req, json_t *body, struct why *why)
+{
+    struct arena *a = &req->arena;
+    json_t *remotes = json_object_get(json_object_get(body, "repo"), "remotes"), *stored = NULL;
+    struct repository_row row;
+
+    if (may_repo(req->principal, req->params[0], REPO_READ) &&
+        repository_get(worker_of(req)->reader, a, req->params[0], &row) == OK)
+        stored = json_in(a, json_loads(row.config, 0, NULL));
+    return addresses_unmask(a, remotes, json_get_nested(stored, "repo.remotes"), why);
+}
+
 static void put_body(struct http_request *req, json_t *body)
 {
     struct put *put = req->context;
     const struct principal *p = req->principal;
     struct why why = { "" };
     const char *type = NULL;
-    enum err e = repository_body_check(&req->arena, body, &type, &why);
+    enum err e = remotes_unmask(req, body, &why);
     json_t *args;
 
+    if (e == OK)
+        e = repository_body_check(&req->arena, body, &type, &why);
     if (e && !is_emptied_group(req, body)) {
         reply_fail(req, e, &why);
         return;

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/config/addresses.h"
 #include "api/internal.h"
 #include "api/operate/events.h"
 #include "pantera/base/clock.h"
@@ -64,15 +65,19 @@ static struct post *trial_new(struct http_request *req,
 /* The address of a chat is enough to post there, so readers of the configuration see only its host. */
 static json_t *webhook_json(struct http_request *req, const struct webhook *hook)
 {
-    const char *url = may(req->principal, PERM_ADMIN) ? hook->url : url_mask(&req->arena, hook->url);
+    const char *url = hook->url, *problem = *hook->problem ? hook->problem : NULL;
     /* Clients send this object back, perhaps to an older node, which refuses the key. */
     const char *format = strcmp(hook->format, WEBHOOK_STANDARD) != 0 ? hook->format : NULL;
 
+    if (!may(req->principal, PERM_ADMIN)) {
+        url = url_mask(&req->arena, url);
+        if (problem) /* the receiver's refusal often repeats the path */
+            problem = "a delivery has failed; an administrator can see why";
+    }
     return json_pack("{s:s, s:s*, s:s, s:O, s:O, s:b, s:I, s:I, s:s?, s:o}", "name", hook->name, "format",
                      format, "url", url, "events", hook->events, "repositories", hook->repositories,
                      "enabled", hook->enabled, "waiting", (json_int_t)hook->waiting, "failures",
-                     (json_int_t)hook->failures, "problem", *hook->problem ? hook->problem : NULL, "created",
-                     api_time(hook->created_ms));
+                     (json_int_t)hook->failures, "problem", problem, "created", api_time(hook->created_ms));
 }
 
 void webhooks_list(struct http_request *req)
@@ -130,13 +135,15 @@ static bool needs_probe(struct http_request *req, const char *url)
 }
 
 /* The address as a reader sees it stands for the stored one. */
-static void url_unmask(struct http_request *req, json_t *body)
+static enum err url_unmask(struct http_request *req, json_t *body, struct why *why)
 {
+    struct arena *a = &req->arena;
+    json_t *stored = NULL;
     struct webhook *old;
 
-    if (webhook_list(worker_of(req)->reader, &req->arena, req->params[0], &old) &&
-        strcmp(json_get_text(body, "url"), url_mask(&req->arena, old->url)) == 0)
-        json_object_set_new(body, "url", json_string(old->url));
+    if (webhook_list(worker_of(req)->reader, a, req->params[0], &old))
+        stored = json_in(a, json_pack("[{s:s}]", "url", old->url));
+    return addresses_unmask(a, json_in(a, json_pack("[O]", body)), stored, why);
 }
 
 void webhooks_put(struct http_request *req)
@@ -144,8 +151,9 @@ void webhooks_put(struct http_request *req)
     json_t *args;
     struct why why;
 
-    url_unmask(req, req->call->body);
-    enum err e = webhook_order_read(req, req->call->body, &args, &why);
+    enum err e = url_unmask(req, req->call->body, &why);
+    if (e == OK)
+        e = webhook_order_read(req, req->call->body, &args, &why);
     if (e) {
         reply_refuse(req, e, &why);
         return;

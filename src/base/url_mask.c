@@ -16,3 +16,8 @@ const char *url_mask(struct arena *a, const char *url)
         return "***";
     return arena_printf(a, "%.*s%s", (int)(rest - url), url, *rest ? "/***" : "");
 }
+
+bool url_is_masked(struct arena *a, const char *url)
+{
+    return strstr(url, "/***") && strcmp(url, url_mask(a, url)) == 0;
+}

@@ -7,6 +7,7 @@
 
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
+#include "pantera/base/url_mask.h"
 
 bool texts_have(const json_t *texts, const char *text)
 {
@@ -33,7 +34,7 @@ static bool text_means(struct arena *a, const char *planned, const json_t *found
         return false;
     if (typed_duration(planned, &number) == TYPED_GOOD && typed_duration(text, &other) == TYPED_GOOD)
         return number == other;
-    bool masked = strstr(text, "***") != NULL;
+    bool masked = strstr(text, "***") && !url_is_masked(a, text);
     return masked || strcmp(planned, text) == 0 || strcmp(typed_trim(a, planned), text) == 0 ||
            strcmp(typed_word(a, planned), text) == 0;
 }

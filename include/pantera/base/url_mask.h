@@ -3,9 +3,13 @@
 #ifndef PANTERA_BASE_URL_MASK_H
 #define PANTERA_BASE_URL_MASK_H
 
+#include <stdbool.h>
+
 #include "pantera/base/arena.h"
 
 /* Replaces all after the host by three stars. Gives only the stars if `url` has a user, or is no URL. */
 const char *url_mask(struct arena *a, const char *url);
+/* True if url_mask has replaced the path of `url`. */
+bool url_is_masked(struct arena *a, const char *url);
 
 #endif

@@ -46,13 +46,6 @@ static json_t *referenced_value_show(struct arena *a, const char *key, json_t *v
     return json_string(url_mask(a, text));
 }
 
-/* A reader gets only the mask of a webhook's address. */
-static bool url_fits_mask(struct arena *a, struct compared at)
-{
-    return strcmp(at.key, "url") == 0 && json_is_string(at.from) && json_is_string(at.to) &&
-           strcmp(json_string_value(at.from), url_mask(a, json_string_value(at.to))) == 0;
-}
-
 static json_t *value_show(struct comparison *c, struct compared at, json_t *value)
 {
     if (!value)
@@ -106,8 +99,6 @@ static void values_compare(struct comparison *c, struct compared at)
         return;
     if (!c->exact &&
         (cli_value_means(c->run->arena, at.to, at.from) || (unseen && strcmp(unseen, at.path) == 0)))
-        return;
-    if (!c->exact && url_fits_mask(c->run->arena, at))
         return;
     if (!has_parts(at.from) && !has_parts(at.to)) {
         if (c->object->current || at.written)

@@ -170,6 +170,26 @@ static void unset_settings_drop(struct config_run *run, struct config_item *o)
         }
 }
 
+/* Only the server can compare a masked address. Keeps the member `key` out of the differences if that member
+ * alone changes nothing. */
+static void masked_member_compare(struct config_run *run, struct config_item *o, const char *key)
+{
+    struct arena *a = run->arena;
+    json_t *wanted = json_object_get(o->wanted, key), *current = json_object_get(o->current, key);
+    struct config_item probe = { .kind = o->kind, .name = o->name, .change = CONFIG_UPDATE };
+    struct config_items probes = { 0 };
+
+    if (!wanted || !current || !strstr(json_text(a, json_pack("[O, O]", wanted, current)), "/***"))
+        return;
+    probe.current = o->current;
+    probe.wanted = json_in(a, json_copy(o->current));
+    json_object_set(probe.wanted, key, wanted);
+    config_items_add(a, &probes, &probe);
+    config_judge(run, probes);
+    if (changes_nothing(probe.verdict))
+        json_object_set(o->current, key, wanted);
+}
+
 /* Sets the change that the values suggest. True: the judge must see it. */
 static bool change_propose(struct config_run *run, struct config_item *o)
 {
@@ -197,6 +217,7 @@ static void change_settle(struct config_run *run, struct config_item *o)
     }
     if (o->kind == CONFIG_SETTING)
         unset_settings_drop(run, o);
+    masked_member_compare(run, o, o->kind == CONFIG_WEBHOOK ? "url" : "remotes");
     config_differences(run, o);
 }
 
