@@ -93,6 +93,7 @@ struct s3_call {
     bool ranged;            /* GET of the part at offset, length */
     bool continues;         /* it is a later part of a download */
     int64_t offset, length; /* of a GET: a retry continues where the last attempt ended */
+    int64_t object_size;    /* an answer to a range must not name another size; 0: any */
     /* A GET's bytes; false: not taken, they come again after s3_call_resume. */
     bool (*on_data)(struct s3_call *c, const void *data, size_t size);
     s3_call_done *on_done;

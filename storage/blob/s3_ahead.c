@@ -21,7 +21,6 @@ struct s3_range {
     size_t filled, taken;
     uint64_t ended_ms; /* 0: the call is running */
     enum err err;
-    struct why why;
     char data[];
 };
 
@@ -63,7 +62,6 @@ static void on_range_done(struct s3_call *call, enum err e, const struct why *wh
     }
     r->ended_ms = clock_mono_ms();
     r->err = e;
-    r->why = *why;
     r->owner->on_ready(r->owner);
 }
 
@@ -77,6 +75,7 @@ static void range_start(struct s3_ahead *a, struct s3_range *r)
     *last = r;
     s3_call_prepare(&r->call, a->store, "GET", a->key, on_range_done);
     r->call.ranged = r->call.continues = true;
+    r->call.object_size = a->object_size;
     r->call.offset = a->next;
     r->call.length = a->end - a->next < S3_RANGE_BYTES ? a->end - a->next : S3_RANGE_BYTES;
     r->call.on_data = on_range_data;
@@ -90,17 +89,16 @@ void s3_ahead_start(struct s3_ahead *a)
         range_start(a, r);
 }
 
-enum err s3_ahead_read(struct s3_ahead *a, char *ret, size_t room, size_t *ret_size, struct why *why)
+size_t s3_ahead_read(struct s3_ahead *a, char *ret, size_t room)
 {
     struct s3_range *r;
 
-    *ret_size = 0;
     while ((r = a->first) && r->ended_ms && r->taken == r->filled) {
-        enum err e = r->err;
-        if (e != OK) {
-            *why = r->why;
+        if (r->err != OK) { /* The failure may be long past, or caused by the number of connections. */
+            int64_t first_missing = r->call.offset + (int64_t)r->filled;
             s3_ahead_stop(a);
-            return e;
+            a->next = first_missing;
+            return 0;
         }
         a->first = r->next;
         if (a->next < a->end && clock_mono_ms() - r->ended_ms < SLOW_READER_MS)
@@ -109,11 +107,11 @@ enum err s3_ahead_read(struct s3_ahead *a, char *ret, size_t room, size_t *ret_s
             range_free(r);
     }
     if (!r)
-        return OK;
-    *ret_size = r->filled - r->taken < room ? r->filled - r->taken : room;
-    memcpy(ret, r->data + r->taken, *ret_size);
-    r->taken += *ret_size;
-    return OK;
+        return 0;
+    size_t size = r->filled - r->taken < room ? r->filled - r->taken : room;
+    memcpy(ret, r->data + r->taken, size);
+    r->taken += size;
+    return size;
 }
 
 void s3_ahead_stop(struct s3_ahead *a)

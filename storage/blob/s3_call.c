@@ -286,6 +286,7 @@ static void on_answered(struct client_request *r)
 {
     struct s3_call *c = r->arg;
     const char *etag = client_header(r, "etag");
+    bool has_all_bytes = c->received > 0 && c->received == c->length; /* a retry would ask for nothing */
     c->in_flight = c->denied = false;
     if (r->err == OK)
         call_measure(c);
@@ -296,7 +297,7 @@ static void on_answered(struct client_request *r)
         call_fail(c, ERR_IO, c->head_why.text);
     else if (c->canceled || r->err == ERR_CANCELED)
         call_fail(c, ERR_CANCELED, "canceled");
-    else if (r->err != OK)
+    else if (r->err != OK && !has_all_bytes)
         judge_unanswered(c);
     else if (c->status / 100 != 2 || lacks_result(c))
         judge_refusal(c);
@@ -311,6 +312,17 @@ static void on_answered(struct client_request *r)
 
 /* --- a try --- */
 
+/* A gateway's cache can answer with another range of the same length, and an object can be overwritten. */
+static bool content_range_fits(const struct s3_call *c, const char *range)
+{
+    int64_t first = strtoll(range + strcspn(range, "0123456789"), NULL, 10);
+    const char *slash = strchr(range, '/');
+    int64_t size = slash ? strtoll(slash + 1, NULL, 10) : 0; /* 0 for "*" */
+    if (size && c->object_size && size != c->object_size)
+        return false;
+    return first == c->offset + c->received;
+}
+
 /* A GET's head must promise exactly the bytes that were asked for. */
 static void on_head(struct client_request *r)
 {
@@ -321,10 +333,15 @@ static void on_head(struct client_request *r)
         return;
     blob_outage_end(c->store->base.figures);
     bool partial = c->ranged || c->received > 0;
+    const char *range = client_header(r, "content-range");
     if (r->status != (partial ? 206 : 200) || (r->length >= 0 && r->length != expected)) {
         c->wrong_head = true;
         fail(&c->head_why, ERR_IO, "asked for %lld bytes, the server offers %lld with status %d",
              (long long)expected, (long long)r->length, r->status);
+        client_cancel(r);
+    } else if (partial && range && !content_range_fits(c, range)) {
+        c->wrong_head = true;
+        fail(&c->head_why, ERR_IO, "the server offers '%.80s': another range, or an object of another size", range);
         client_cancel(r);
     }
 }

@@ -194,6 +194,9 @@ static void on_done(struct s3_call *c, enum err e, const struct why *why)
     g->why = *why;
     if (e != OK)
         s3_ahead_stop(&g->ahead);
+    bool ignores_range = c->ranged && c->status == 200 && c->received == 0;
+    if (ignores_range && c->offset == 0 && g->ahead.end == g->size)
+        g->ahead.next = 0; /* rest_read asks for the whole object, which needs no range */
     if (g->get)
         post_pump(g);
     else
@@ -213,13 +216,15 @@ static void rest_read(struct s3_get *g)
         if (!g->fill.data)
             g->fill.data = malloc(PIECE_BYTES);
         check(g->fill.data != NULL);
-        g->err = s3_ahead_read(a, g->fill.data, PIECE_BYTES, &g->fill.size, &g->why);
+        g->fill.size = s3_ahead_read(a, g->fill.data, PIECE_BYTES);
     }
     if (a->first || a->next == a->end)
         return;
     const struct s3_call earlier = g->call;
     s3_call_prepare(&g->call, g->store, "GET", earlier.key, on_done);
-    g->call.ranged = g->call.continues = true;
+    g->call.ranged = a->end - a->next != g->size;
+    g->call.continues = true;
+    g->call.object_size = g->size;
     g->call.offset = a->next;
     g->call.length = a->end - a->next;
     g->call.on_data = on_data;
@@ -232,6 +237,7 @@ static void call_divide(struct s3_get *g)
 {
     g->ahead = (struct s3_ahead){ .store = g->store,
                                   .key = g->call.key,
+.object_size = g->size,
                                   .next = g->call.offset + S3_RANGE_BYTES,
                                   .end = g->call.offset + g->call.length,
                                   .on_ready = on_ahead_ready };
@@ -304,6 +310,7 @@ enum err s3_get_open(struct blob_store *s, struct blob_get *get, const char *key
     get->impl = g;
     s3_call_prepare(&g->call, g->store, "GET", key, on_done);
     g->call.ranged = offset != 0 || length != size;
+    g->call.object_size = size;
     g->call.offset = offset;
     g->call.length = length;
     g->call.on_data = on_data;
