@@ -293,6 +293,13 @@ uint64_t disk_shortage(const struct disk *d, uint64_t size)
     return unused < needed ? needed - unused : 0;
 }
 
+bool disk_cache_can_grow(const struct disk *d, int fd, uint64_t size)
+{
+    struct statvfs v;
+
+    return fstatvfs(fd, &v) != 0 || (uint64_t)v.f_bavail * v.f_frsize >= d->reserve + d->reserve / 2 + size;
+}
+
 void disk_on_shortage(struct disk *d, void (*relieve)(uint64_t bytes, void *arg), void *arg)
 {
     pthread_mutex_lock(&d->measuring);

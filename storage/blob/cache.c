@@ -30,6 +30,9 @@ enum { NAME_BYTES = 104, SUFFIX_BYTES = 10, PATH_BYTES = 1200, FIRST_BUCKETS = 2
 
 enum { COMPARE_PIECE_BYTES = 64 << 10, PIECES_OF_A_STEP = 128 };
 
+/* A larger file is compared after its download, because hashing would limit the download's rate. */
+enum { HASHED_FILL_BYTES_MAX = 32 << 20 };
+
 enum trust { COPY_DOUBTED, COPY_COMPARING, COPY_TRUSTED };
 
 struct entry {
@@ -47,7 +50,9 @@ struct cache_fill {
     struct writeback *writeback;
     uint64_t size, written;
     int fd;
-    bool begun, failed, reserved;
+    struct digester *digester; /* or NULL */
+    unsigned char sha256[32];
+    bool begun, failed, reserved, needs_comparison;
     char name[NAME_BYTES], suffix[SUFFIX_BYTES], temporary[NAME_BYTES];
 };
 
@@ -563,6 +568,14 @@ struct cache_fill *blob_cache_fill(struct blob_cache *c, const char *key, uint64
     return f;
 }
 
+void cache_fill_expect(struct cache_fill *f, const unsigned char sha256[32])
+{
+    memcpy(f->sha256, sha256, sizeof f->sha256);
+    f->needs_comparison = f->size > HASHED_FILL_BYTES_MAX;
+    if (!f->needs_comparison)
+        f->digester = digester_new(DIGEST_SHA256);
+}
+
 /* An operator who needs room may have deleted the whole folder. */
 static int fill_create(const struct blob_cache *c, const char *path)
 {
@@ -604,11 +617,12 @@ void cache_fill_write(struct cache_fill *f, const void *data, size_t size)
     const char *at = data;
     if (!f->begun)
         fill_begin(f);
-    if (!f->failed && !writeback_add(f->writeback, size)) {
-        f->failed = true;
-        if (ftruncate(f->fd, 0) != 0) /* drops its pages now, and not at the end of the download */
-            log_debug("store", "cannot empty %s: %s", f->temporary, strerror(errno));
-    }
+    if (f->failed)
+        return;
+    /* Other fills may have taken the room that fill_begin saw, and evicted files may still be open. */
+    f->failed = !disk_cache_can_grow(f->cache->disk, f->fd, size) || !writeback_add(f->writeback, size);
+    if (f->digester)
+        digester_update(f->digester, data, size);
     while (size > 0 && !f->failed) {
         errno = fault("cache.write");
         ssize_t n = errno ? -1 : write(f->fd, at, size);
@@ -619,6 +633,21 @@ void cache_fill_write(struct cache_fill *f, const void *data, size_t size)
         size -= n < 0 ? 0 : (size_t)n;
         f->written += n < 0 ? 0 : (uint64_t)n;
     }
+    if (f->failed && ftruncate(f->fd, 0) != 0) /* frees its room now, and not at the end of the download */
+        log_debug("store", "cannot empty %s: %s", f->temporary, strerror(errno));
+}
+
+static bool fill_has_wrong_digest(struct cache_fill *f)
+{
+    struct digest_values got;
+    if (!f->digester)
+        return false;
+    digester_final(f->digester, &got);
+    if (memcmp(got.sha256, f->sha256, sizeof f->sha256) == 0)
+        return false;
+    damaged_copies++;
+    log_warn("store", "%s is not cached: the store has sent bytes with another digest", f->name);
+    return true;
 }
 
 static void fill_end(struct cache_fill *f, bool good)
@@ -631,21 +660,22 @@ static void fill_end(struct cache_fill *f, bool good)
     good = good && !f->failed && f->fd >= 0 && f->written == f->size && fstat(f->fd, &file) == 0;
     if (f->fd >= 0 && close(f->fd) != 0)
         good = false;
-    good = good && rename(from, to) == 0;
+    good = good && !fill_has_wrong_digest(f) && rename(from, to) == 0;
     if (!good && f->fd >= 0)
         unlink(from);
     writeback_end(f->writeback, good);
     pthread_mutex_lock(&c->lock);
     struct entry *e = good ? entry_add(c, f->name, f->suffix, f->size) : NULL;
-    if (e)
+    if (e && !f->needs_comparison)
         entry_trust(e, &file);
-    else if (f->reserved)
+    if (!e && f->reserved)
         c->bytes -= f->size;
     struct cache_fill **at = &c->fills;
     while (*at != f)
         at = &(*at)->next;
     *at = f->next;
     pthread_mutex_unlock(&c->lock);
+    digester_free(f->digester);
     free(f);
 }
 

@@ -341,7 +341,8 @@ static void on_head(struct client_request *r)
         client_cancel(r);
     } else if (partial && range && !content_range_fits(c, range)) {
         c->wrong_head = true;
-        fail(&c->head_why, ERR_IO, "the server offers '%.80s': another range, or an object of another size", range);
+        fail(&c->head_why, ERR_IO, "the server offers '%.80s': another range, or an object of another size",
+             range);
         client_cancel(r);
     }
 }

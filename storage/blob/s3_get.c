@@ -72,12 +72,24 @@ static void tee_run(struct work *work)
         cache_fill_discard(g->tee);
 }
 
+/* Begins while the new copy is still in memory, so that its next reader need not wait. */
+static void tee_compare(struct s3_get *g)
+{
+    struct cache_comparison *comparison = NULL;
+    if (g->get && g->get->sha256)
+        (void)blob_cache_undecided(g->store->cache, g->call.key, g->get->sha256, &comparison);
+    if (comparison)
+        s3_compare(g->store, comparison);
+}
+
 static void on_teed(struct work *work)
 {
     struct s3_get *g = container_of(work, struct s3_get, work);
     g->cache_has = false;
     if (g->tee_job != TEE_WRITE)
         g->tee = NULL;
+    if (g->tee_job == TEE_COMMIT)
+        tee_compare(g);
     pump(g);
 }
 
@@ -237,7 +249,7 @@ static void call_divide(struct s3_get *g)
 {
     g->ahead = (struct s3_ahead){ .store = g->store,
                                   .key = g->call.key,
-.object_size = g->size,
+                                  .object_size = g->size,
                                   .next = g->call.offset + S3_RANGE_BYTES,
                                   .end = g->call.offset + g->call.length,
                                   .on_ready = on_ahead_ready };
@@ -288,6 +300,8 @@ static void choose_source(struct s3_get *g)
     }
     if (cache && !g->call.ranged)
         g->tee = blob_cache_fill(cache, g->call.key, (uint64_t)g->size);
+    if (g->tee && g->get->sha256)
+        cache_fill_expect(g->tee, g->get->sha256);
     if (g->call.length >= S3_AHEAD_FROM)
         call_divide(g);
     g->calling = true;

@@ -39,6 +39,9 @@ void disk_wrote(struct disk *d, uint64_t size);
 /* For caches, which leave twice the reserve free, so that they never cause DISK_LOW: how many bytes must be
  * freed before `size` more are written. */
 uint64_t disk_shortage(const struct disk *d, uint64_t size);
+/* For caches too: measures the volume of `fd` now, and may block. False: `size` more bytes would approach
+ * the reserve. */
+bool disk_cache_can_grow(const struct disk *d, int fd, uint64_t size);
 /* Calls `relieve`, which may block, on the measuring thread after each measurement that finds a shortage.
  * NULL ends that, and waits for a running call. */
 void disk_on_shortage(struct disk *d, void (*relieve)(uint64_t bytes, void *arg), void *arg);
