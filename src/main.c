@@ -439,8 +439,8 @@ static void run_until_stopped(struct program *p)
 static bool settled(struct program *p)
 {
     uint64_t until = clock_mono_ms() + SETTLE_MS;
-    while (!suite_waits_idle() || !periodic_idle() || !jobs_idle() || !owner_idle() || !work_pool_idle() ||
-           !cluster_idle(p->cluster) || p->bootstrapping) {
+    while (registry_fetches_end() || !suite_waits_idle() || !periodic_idle() || !jobs_idle() ||
+           !owner_idle() || !work_pool_idle() || !cluster_idle(p->cluster) || p->bootstrapping) {
         if (clock_mono_ms() > until)
             return false;
         uv_run(&p->loop.uv, UV_RUN_NOWAIT);

@@ -213,5 +213,7 @@ bool registry_copies_pending(uint64_t before_us);
 /* For the stop of the process: ends the fetches whose unverified bytes clients have got, so that the cluster
  * notes those bytes. True: some have not ended yet. Any thread. */
 bool registry_fetches_abandon(void);
+/* The same for all other fetches, once nothing can be stored: their clean-up needs the loops and the pool. */
+bool registry_fetches_end(void);
 
 #endif

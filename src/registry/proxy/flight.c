@@ -297,7 +297,13 @@ void flight_end(struct flight *f, enum err e, const struct why *why)
                           f->view.visible, on_unverified_noted, f);
 }
 
-static _Atomic bool is_abandoning;
+static _Atomic bool is_abandoning, is_ending_all;
+
+bool registry_fetches_end(void)
+{
+    is_ending_all = true;
+    return flights_count() > 0;
+}
 
 bool registry_fetches_abandon(void)
 {
@@ -431,8 +437,9 @@ static void change_slow(struct flight *f, void *arg)
 static void flight_tick(struct flight *f, uint64_t now)
 {
     bool pulses = now >= f->pulse_ms;
+    bool is_abandoned = is_abandoning && !f->view.good && flight_has_begun(f);
 
-    if (is_abandoning && !f->view.good && flight_has_begun(f)) {
+    if (is_abandoned || (is_ending_all && f->state != FLIGHT_COMMIT)) {
         flight_end(f, ERR_UNAVAILABLE, &(struct why){ "this node is stopping" });
         return;
     }
