@@ -16,6 +16,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/fault.h"
 #include "pantera/base/limits.h"
+#include "pantera/base/endpoint.h"
 #include "pantera/base/log.h"
 #include "pantera/base/resources.h"
 #include "pantera/base/stall.h"
@@ -88,6 +89,20 @@ static unsigned connections_of(const struct program *p)
     return most > 16 ? most : 16;
 }
 
+/* The workers share each port, and the kernel would let another process of this user share it too, which
+ * would then get half of the requests. So the first worker tries to have the port alone. */
+static enum err listen_port(struct listeners *l, const struct http_listener_options *options, int *ret_port)
+{
+    if (l->worker.loop.index == 0) {
+        int fd = -1;
+        enum err e = endpoint_listen(options->host, options->port, ENDPOINT_BIND_ONLY, &fd, &l->why);
+        if (e)
+            return e;
+        close(fd);
+    }
+    return http_listen(l->worker.http, options, ret_port, &l->why);
+}
+
 static enum err listen_dialects(struct listeners *l)
 {
     enum err e = OK;
@@ -98,7 +113,7 @@ static enum err listen_dialects(struct listeners *l)
                                                          .on_finished = api_on_finished,
                                                          .context = &l->worker };
         if (api_dialect_listener(l->program->config, i, &l->dialects[i]))
-            e = http_listen(l->worker.http, &l->dialects[i], NULL, &l->why);
+            e = listen_port(l, &l->dialects[i], NULL);
     }
     return e;
 }
@@ -111,7 +126,7 @@ static enum err listen_roots(struct listeners *l)
     for (unsigned i = 0; roots && roots[i] && !e; i++) {
         l->roots[i] = l->options[0];
         l->roots[i].port = (int)strtol(roots[i], NULL, 10);
-        e = http_listen(l->worker.http, &l->roots[i], NULL, &l->why);
+        e = listen_port(l, &l->roots[i], NULL);
     }
     return e;
 }
@@ -138,7 +153,7 @@ static enum err listen_all(struct listeners *l)
                                                         .on_finished = api_on_finished,
                                                         .context = &l->worker,
                                                         .max_connections = i == 2 ? METRICS_CONNECTIONS : 0 };
-        enum err e = http_listen(l->worker.http, &l->options[i], &p->ports[i], &l->why);
+        enum err e = listen_port(l, &l->options[i], &p->ports[i]);
         if (e)
             return e;
     }

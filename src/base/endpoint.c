@@ -55,7 +55,8 @@ static int listen_on(const struct addrinfo *a, unsigned flags)
     if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one) == 0 &&
         (!(flags & ENDPOINT_SHARED) || setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &one, sizeof one) == 0) &&
         (a->ai_family != AF_INET6 || setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &both, sizeof both) == 0) &&
-        bind(fd, a->ai_addr, a->ai_addrlen) == 0 && listen(fd, BACKLOG) == 0)
+        bind(fd, a->ai_addr, a->ai_addrlen) == 0 &&
+        ((flags & ENDPOINT_BIND_ONLY) || listen(fd, BACKLOG) == 0))
         return fd;
     int e = errno;
     close(fd);

@@ -30,7 +30,10 @@ static void take_error(char *ret, size_t size, const char *what)
 static enum err context_fail(struct why *why, const char *what, const char *file)
 {
     char text[160];
+    unsigned long first = ERR_peek_error();
     take_error(text, sizeof text, what);
+    if (file && ERR_SYSTEM_ERROR(first)) /* OpenSSL's own reason is only "system lib" */
+        return fail(why, ERR_BAD_REQUEST, "%s %s: %s", what, file, strerror(ERR_GET_REASON(first)));
     return fail(why, ERR_BAD_REQUEST, "%s%s%s", text, file ? " in " : "", file ? file : "");
 }
 

@@ -20,7 +20,10 @@ struct endpoint {
  * brackets. */
 bool endpoint_parse(const char *text, struct endpoint *ret);
 
-enum { ENDPOINT_SHARED = 1 }; /* other sockets of this process may listen on the same port */
+enum {
+    ENDPOINT_SHARED = 1,    /* other sockets of this process may listen on the same port */
+    ENDPOINT_BIND_ONLY = 2, /* tests whether the port is free, and lets no client connect */
+};
 /* Opens a non-blocking listening socket. "::" also accepts IPv4, and works on a machine without
  * IPv6. `port` 0: any free port. BAD_REQUEST: `host` is unknown; otherwise a system error, with
  * a text for the operator. */
