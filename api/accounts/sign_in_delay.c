@@ -2,29 +2,28 @@
 /* Hides where a password was checked. A local user's password costs one hash; an unknown name costs a request
  * to each provider that takes passwords. The time of the refusal would tell strangers which names are local,
  * so both refusals wait until a whole number of seconds has passed since the request began. */
-#include <stdlib.h>
-
 #include "api/accounts/sign_in.h"
 #include "api/internal.h"
 #include "pantera/base/clock.h"
+#include "pantera/worker/task.h"
 
 enum { STEP_MS = 1000 };
 
 struct delay { /* outlives its request until the timer is closed */
+    struct request_task task;
     uv_timer_t timer;
-    struct http_request *req;
     void (*refuse)(struct http_request *req);
 };
 
 static void on_due(uv_timer_t *timer)
 {
     const struct delay *d = timer->data;
-    d->refuse(d->req);
+    d->refuse(d->task.req);
 }
 
 static void on_closed(uv_handle_t *timer)
 {
-    free(timer->data);
+    task_free(timer->data);
 }
 
 static void on_request_end(void *arg)
@@ -37,13 +36,11 @@ void sign_in_refuse_later(struct http_request *req, void (*refuse)(struct http_r
 {
     uv_loop_t *loop = &worker_of(req)->loop.uv;
     uint64_t passed_ms = (clock_mono_us() - req->started_us) / 1000;
-    struct delay *d = malloc(sizeof *d);
+    struct delay *d = task_begin(sizeof *d, req, on_request_end);
 
-    check(d != NULL);
-    *d = (struct delay){ .req = req, .refuse = refuse };
+    d->refuse = refuse;
     check(uv_timer_init(loop, &d->timer) == 0);
     d->timer.data = d;
-    http_on_end(req, on_request_end, d);
     uv_update_time(loop);
     check(uv_timer_start(&d->timer, on_due, STEP_MS - passed_ms % STEP_MS, 0) == 0);
 }

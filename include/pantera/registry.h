@@ -14,6 +14,7 @@
 #include "pantera/blob.h"
 #include "pantera/http.h"
 #include "pantera/worker.h"
+#include "pantera/worker/task.h"
 
 struct imported;
 
@@ -35,12 +36,6 @@ void registry_free(struct registry *r);
 void registry_count(struct http_request *req, const struct repo *repo);
 const struct repo *registry_repo(struct registry *r, const char *name);
 
-/* Refers to a repository across callbacks. Meanwhile the repository may be deleted and another
- * one may get its name. The id makes sure that work for the first does not end up in the second. */
-struct repo_ref {
-    int64_t id;
-    char name[LIMIT_NAME + 1];
-};
 struct repo_ref repo_ref_of(const struct repo *repo);
 /* As registry_repo; NULL: the repository no longer exists. */
 const struct repo *repo_ref_get(struct registry *r, const struct repo_ref *ref);

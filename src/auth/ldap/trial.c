@@ -7,14 +7,12 @@
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/work.h"
-#include "pantera/http/tether.h"
-#include "pantera/worker.h"
+#include "pantera/worker/task.h"
 #include "src/auth/ldap/directory.h"
 
 struct trial {
+    struct request_task task;
     struct work work;
-    struct http_request *req; /* NULL: the client has gone */
-    struct arena arena;
     struct directory directory;
     const char *name, *password; /* each may be NULL */
     struct person person;        /* has an id if the name was found */
@@ -71,7 +69,7 @@ static void trial_run(struct work *work)
 {
     struct trial *t = container_of(work, struct trial, work);
     struct directory one = t->directory;
-    struct connection c = { .arena = &t->arena, .directory = &one, .steps = t->steps };
+    struct connection c = { .arena = &t->task.arena, .directory = &one, .steps = t->steps };
     struct why why = { "" };
     one.server_count = 1;
     t->ok = true;
@@ -87,12 +85,12 @@ static void trial_run(struct work *work)
 /* The directory may accept a person whose user here is disabled, or whose name belongs to somebody else. */
 static enum err user_check(struct trial *t, struct why *why)
 {
-    struct meta_reader *r = worker_of(t->req)->reader;
-    struct sso_identity who = person_identity(&t->arena, &t->directory, &t->person);
+    struct meta_reader *r = t->task.worker->reader;
+    struct sso_identity who = person_identity(&t->task.arena, &t->directory, &t->person);
     struct provider_link link;
     struct user user;
-    bool is_linked = provider_link_get(r, &t->arena, who.issuer, who.subject, &link);
-    if (user_get(r, &t->arena, is_linked ? link.user : who.name, &user, NULL) != OK)
+    bool is_linked = provider_link_get(r, &t->task.arena, who.issuer, who.subject, &link);
+    if (user_get(r, &t->task.arena, is_linked ? link.user : who.name, &user, NULL) != OK)
         return OK;
     if (!is_linked)
         return fail(why, ERR_CONFLICT,
@@ -107,26 +105,23 @@ static void trial_end(struct work *work)
 {
     struct trial *t = container_of(work, struct trial, work);
     struct why why;
-    if (t->req && t->person.id && user_check(t, &why) != OK) {
+    if (t->task.req && t->person.id && user_check(t, &why) != OK) {
         step_note(&(struct connection){ .steps = t->steps }, "user", ERR_FORBIDDEN, &why, NULL);
         t->ok = false;
     }
-    if (t->req)
-        t->done(t->req, t->ok, t->steps);
-    arena_release(&t->arena);
-    tether_free(t);
+    if (t->task.req)
+        t->done(t->task.req, t->ok, t->steps);
+    task_free(&t->task);
 }
 
 void directory_test(struct http_request *req, const struct provider *p, const char *name,
                     const char *password, directory_tested_cb *done)
 {
-    struct trial *t = tether_new(sizeof *t);
-    arena_init(&t->arena);
-    tether_tie(t, req, &t->req);
-    directory_of(&t->arena, p, &t->directory);
-    t->name = arena_strdup_or_null(&t->arena, name);
-    t->password = arena_strdup_or_null(&t->arena, password);
-    t->steps = json_in(&t->arena, json_array());
+    struct trial *t = task_begin(sizeof *t, req, NULL);
+    directory_of(&t->task.arena, p, &t->directory);
+    t->name = arena_strdup_or_null(&t->task.arena, name);
+    t->password = arena_strdup_or_null(&t->task.arena, password);
+    t->steps = json_in(&t->task.arena, json_array());
     t->done = done;
     if (work_try_submit(WORK_DIRECTORY, &t->work, &worker_of(req)->loop, trial_run, trial_end))
         return;

@@ -12,15 +12,14 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
-#include "pantera/http/tether.h"
-#include "pantera/worker.h"
+#include "pantera/worker/task.h"
 #include "src/auth/trust/trust.h"
 
 enum { KEPT_MS = 3600 * 1000, AGAIN_MS = 60 * 1000, AFTER_FAILURE_MS = 5000, FETCH_MS = 10000 };
 
 struct waiter {
+    struct request_task task;
     struct waiter *next;
-    struct http_request *req; /* NULL: it has ended */
     void (*then)(struct http_request *req, void *arg);
     void *arg;
 };
@@ -108,9 +107,9 @@ static void fetch_end(struct issuer *i)
     i->keys_url = NULL;
     for (struct waiter *w = waiters, *next; w; w = next) {
         next = w->next;
-        if (w->req && !i->abandoned)
-            w->then(w->req, w->arg);
-        tether_free(w);
+        if (w->task.req && !i->abandoned)
+            w->then(w->task.req, w->arg);
+        task_free(&w->task);
     }
     if (i->abandoned)
         issuer_free(i);
@@ -197,11 +196,12 @@ void issuer_fetch(struct http_request *req, const char *issuer,
                   void (*then)(struct http_request *req, void *arg), void *arg)
 {
     struct issuer *i = issuer_of(worker_of(req)->auth, issuer);
-    struct waiter *w = tether_new(sizeof *w);
+    struct waiter *w = task_begin(sizeof *w, req, NULL);
 
-    *w = (struct waiter){ .next = i->waiters, .then = then, .arg = arg };
+    w->then = then;
+    w->arg = arg;
+    w->next = i->waiters;
     i->waiters = w;
-    tether_tie(w, req, &w->req);
     if (i->fetching)
         return;
     i->fetching = true;

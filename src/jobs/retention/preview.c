@@ -9,8 +9,8 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
-#include "pantera/http/tether.h"
 #include "pantera/meta/time.h"
+#include "pantera/worker/task.h"
 #include "src/jobs/retention/parts_plan.h"
 
 enum { PREVIEWS_MAX = 8 };                                         /* of the process, at a time */
@@ -24,10 +24,10 @@ struct item_list { /* as text, so that a long list costs the worker's loop only 
 };
 
 struct preview {
+    struct request_task task; /* only for the worker's loop */
     struct job job;
     struct task back;
-    struct http_request *req; /* NULL: the client is gone. Only for the worker's loop */
-    atomic_bool abandoned;    /* the same for the preview's thread */
+    atomic_bool abandoned; /* tells the preview's thread that the client is gone */
     const char *repo, *after;
     json_t *draft;
     bool all_kept;
@@ -191,10 +191,10 @@ static void on_back(struct task *task)
 
     p->page.going = p->going.text.text;
     p->page.kept = p->kept.text.text;
-    if (p->req)
-        p->done(p->req, p->err, &p->why, &p->page);
+    if (p->task.req)
+        p->done(p->task.req, p->err, &p->why, &p->page);
     arena_release(&p->job.arena);
-    tether_free(p);
+    task_free(&p->task);
     atomic_fetch_sub(&running, 1);
 }
 
@@ -206,7 +206,7 @@ static void on_client_gone(void *preview)
 void retention_preview(struct http_request *req, const char *repo, const json_t *draft, const char *after,
                        bool all_kept, retention_page_cb *done)
 {
-    struct preview *p = tether_new(sizeof *p);
+    struct preview *p = task_begin(sizeof *p, req, on_client_gone);
     struct arena *a = &p->job.arena;
     pthread_t thread;
 
@@ -223,7 +223,6 @@ void retention_preview(struct http_request *req, const char *repo, const json_t 
     p->kept.text = strbuf_in(a);
     p->page.warnings = json_in(a, json_array());
     p->done = done;
-    (void)tether_tie_until(p, req, &p->req, on_client_gone);
     if (atomic_fetch_add(&running, 1) < PREVIEWS_MAX && pthread_create(&thread, NULL, thread_main, p) == 0) {
         pthread_detach(thread);
         return;
