@@ -1,0 +1,112 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Three nodes with S3 under a steady load, with retention, eviction and the continuous backup. All caches are
+small and all periods short, so that whatever keeps growing is a leak."""
+import collections
+import contextlib
+import http.client
+import itertools
+import json
+import os
+import random
+import subprocess
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+from load import DIR, bearer, option, say
+from many import HEADERS, WORKLOADS, make_groups, resident_mib
+from many_origin import Registry, content
+from npm_kit import document, tgz
+from origin import origin
+from s3 import S3
+from shipping import shipping_status
+from writes import direct_cluster
+
+MINUTES = int(option("minutes", 60))
+CLIENTS, REQUESTS_A_SECOND, POPULAR_PACKAGES, OWN_PACKAGES = 6, 30, 200, 20
+CONFIG = {"cache": {"bytes": "8MiB", "index_bytes": "64MiB", "memory": "2MiB"}, "proxies": {"quota": "32MiB"},
+          "gc": {"grace": "1m", "interval": "10s"}, "backup": {"period": "5m"}}
+READ_HEADERS = dict(header.split(": ") for header in HEADERS)
+
+
+def read(client, _):
+    """Every tenth read is of a new package, which pushes others out of the caches."""
+    workload = random.choice(WORKLOADS)
+    number = random.randrange(POPULAR_PACKAGES if random.random() < 0.9 else 10 ** 9)
+    path = workload.path(number).replace("{group}", f"/{workload.format}-all")
+    answer = client.repo("GET", path, headers=READ_HEADERS)
+    assert answer.status == 200, f"GET {path}: {answer}"
+
+
+def deploy_jar(client, number):
+    name = f"own{random.randrange(OWN_PACKAGES)}"
+    path = f"com/example/{name}/1.{number}/{name}-1.{number}.jar"
+    client.put(f"/maven-own/{path}", content(path))
+    assert client.get(f"/maven-all/{path}").body == content(path)
+
+
+def publish_npm(client, number):
+    name, version = f"own{random.randrange(OWN_PACKAGES)}", f"1.0.{number}"
+    client.put(f"/npm-own/{name}", json.dumps(document(name, version, tgz(name, version))).encode())
+    assert version in client.get(f"/npm-all/{name}").json()["versions"]
+
+
+def send_requests(client, numbers, end):
+    """How many steps have succeeded and failed. Nothing is tried again."""
+    outcomes = collections.Counter()
+    while time.monotonic() < end:
+        (step,) = random.choices([read, deploy_jar, publish_npm], [94, 3, 3])
+        try:
+            step(client, next(numbers))
+            outcomes["succeeded"] += 1
+        except (AssertionError, OSError, http.client.HTTPException) as error:
+            say(f"{time.strftime('%T')} {step.__name__} failed on node {client.node.id}: {error!r}")
+            outcomes["failed"] += 1
+        if random.random() < 0.05:
+            client.close()
+        time.sleep(CLIENTS / REQUESTS_A_SECOND)
+    return outcomes
+
+
+def disk_mib(folder):
+    """du fails if a file goes while it counts, but still prints the sum."""
+    return int(subprocess.run(["du", "-sm", folder], capture_output=True, check=False).stdout.split()[0])
+
+
+def sample(nodes, s3):
+    return {"memory_mib": [resident_mib(node) for node in nodes],
+            "descriptors": [len(os.listdir(f"/proc/{node.process.pid}/fd")) for node in nodes],
+            "disk_mib": [disk_mib(node.data) for node in nodes], "bucket_mib": disk_mib(s3.dir)}
+
+
+def prepare(cluster, upstream):
+    """An administrator whose token outlasts the run."""
+    for node in cluster.nodes:
+        node.config |= CONFIG | {"log": {"access": True}}
+    admin = cluster.start().nodes[0].admin()
+    admin.authorization = bearer(admin).removeprefix("Authorization: ")
+    make_groups(admin, upstream)
+    for kind in ("maven", "npm"):
+        admin.must("PUT", f"/repositories/{kind}-own",
+                   {"repo": {"type": kind, "storage": "default", "retention": [{"keep_versions": 5}]}})
+    admin.must("PUT", "/settings/downloads", {"max_rows": 10_000})
+    return admin
+
+
+def soak():
+    with origin(Registry) as upstream, contextlib.ExitStack() as stack, ThreadPoolExecutor(CLIENTS) as pool:
+        s3 = S3(os.path.join(DIR, "soak-s3"), "strict")
+        stack.callback(s3.stop)
+        cluster = direct_cluster("soak", storage=s3.storage())
+        stack.callback(cluster.stop)
+        admin, numbers, samples = prepare(cluster, upstream), itertools.count(), []
+        began = time.monotonic()
+        clients = [pool.submit(send_requests, admin.at(cluster.nodes[n % 3]), numbers, began + 60 * MINUTES)
+                   for n in range(CLIENTS)]
+        for minute in range(1, MINUTES + 1):
+            time.sleep(max(0, began + 60 * minute - time.monotonic()))
+            samples.append({"minute": minute, **sample(cluster.nodes, s3),
+                            "backup": shipping_status(admin)["state"],
+                            "retention": admin.api("POST", "/retention", {}).status})
+            say(json.dumps(samples[-1]))
+        outcomes = sum((client.result() for client in clients), collections.Counter())
+    return {"soak": {"succeeded": outcomes["succeeded"], "failed": outcomes["failed"], "samples": samples}}
