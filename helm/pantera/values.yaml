@@ -6,7 +6,7 @@ followScale: true
 # Begins the name of every object, instead of the release's name. Set it at the installation: another name means other volumes.
 fullnameOverride: ""
 image:
-  # The image without its tag. `packaging/image` builds it; push it to a registry that your nodes can reach.
+  # The image without its tag. The chart of a release names its own image.
   repository: "localhost/pantera"
   # Default: the chart's `appVersion`.
   tag: ""
