@@ -21,6 +21,7 @@ enum affected_list {
 /* What the lists have come across and could not check. The objects are sets of their keys. */
 struct affected_gaps {
     int64_t images, platforms, deleted_images, files; /* with unknown contents */
+    int64_t images_without_base;
     int64_t dropped, dropped_images;
     int64_t hosted_downloads;
     int64_t oldest_scan_ms;

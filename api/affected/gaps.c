@@ -156,6 +156,9 @@ static void content_gaps(struct affected *f)
     if (gaps->platforms)
         gap_add(f, "platforms", "%s with a platform whose contents are unknown; run `pantera scan`",
                 count_text(f, gaps->platforms, "image"));
+    if (gaps->images_without_base)
+        gap_add(f, "bases", "%s whose SBOM lists no package of a base image; run `pantera scan`",
+                count_text(f, gaps->images_without_base, "image"));
     if (gaps->deleted_images)
         gap_add(f, "deleted", "%s with unknown contents, pulled before the deletion",
                 count_text(f, gaps->deleted_images, "deleted image"));

@@ -17,7 +17,7 @@
 #include "pantera/registry/reach.h"
 #include "pantera/registry/task.h"
 
-enum { USUAL_MAX_AGE_S = 7 * 24 * 3600, ITEMS_AT_ONCE = 500 };
+enum { ITEMS_AT_ONCE = 500 };
 
 /* --- which images are due --- */
 
@@ -31,7 +31,8 @@ struct due_search {
 };
 
 /* An attached SBOM does not grow old, but a scanner's knowledge does. NULL: the part needs no scan. */
-static const char *part_due_reason(const struct due_search *s, const struct contents_part *part)
+static const char *part_due_reason(const struct due_search *s, const struct contents_holder *h,
+                                   const struct contents_part *part)
 {
     int64_t scanned_ms = 0;
 
@@ -42,6 +43,8 @@ static const char *part_due_reason(const struct due_search *s, const struct cont
         return scanned_ms <= s->oldest_ms ? "the scan is outdated" : NULL;
     if (part->problem)
         return part->problem;
+    if (contents_part_lacks_base(h, part))
+        return CONTENTS_NO_BASE;
     return s->wants_vulnerabilities ? "no scanner has looked for vulnerabilities" : NULL;
 }
 
@@ -55,7 +58,7 @@ static void on_image(const struct contents_holder *h, void *arg)
         return;
     for (unsigned p = h->part_count > 1 ? 1 : 0; p < h->part_count; p++) {
         const struct contents_part *part = &h->parts[p];
-        const char *reason = part_due_reason(s, part);
+        const char *reason = part_due_reason(s, h, part);
         bool is_available = part->is_stored || type_is_proxy(repo->type);
         if (!reason || !is_available || json_object_get(s->digests, part->digest))
             continue;
@@ -110,7 +113,7 @@ void scans_due_get(struct http_request *req)
     struct search_job *j = search_job_within_reach(req);
     if (!j)
         return;
-    int64_t max_age_s = max_age ? json_integer_value(max_age) : USUAL_MAX_AGE_S;
+    int64_t max_age_s = max_age ? json_integer_value(max_age) : SCAN_MAX_AGE_S;
     const struct due_search s = { .job = j,
                                   .repo = arena_strdup_or_null(&j->arena, repo),
                                   .image = arena_strdup_or_null(&j->arena, json_string_at(query, "image")),

@@ -302,6 +302,9 @@ struct report_draft {
     struct arena *arena;
     struct contents_report report;
     int64_t dropped, unversioned;
+    int64_t oldest_scan_ms;      /* for vulnerabilities, or 0 */
+    const char *unproven_family; /* of a distribution in which a scanner has found nothing, or NULL */
+    bool lacks_base;
 };
 
 static int finding_compare(const void *left, const void *right)
@@ -340,6 +343,19 @@ static void draft_add(struct report_draft *d, const struct cached_finding *cache
     }
 }
 
+/* A scanner without data for a release of a distribution writes the same report as for a clean image. Only a
+ * finding proves that it has the data. `reported` has the families of its findings as keys. */
+static void draft_note_scan(struct report_draft *d, const struct contents_document *scan,
+                            const json_t *reported)
+{
+    const char *family = document_distribution_family(d->arena, scan);
+
+    if (family && !json_object_get(reported, family))
+        d->unproven_family = family;
+    if (!d->oldest_scan_ms || scan->scanned_ms < d->oldest_scan_ms)
+        d->oldest_scan_ms = scan->scanned_ms;
+}
+
 static void draft_read(struct report_draft *d, int64_t repo_id, const struct contents_document *document)
 {
     if (!document->is_sbom && !document->scanned_ms)
@@ -350,16 +366,38 @@ static void draft_read(struct report_draft *d, int64_t repo_id, const struct con
         d->report.tool = document->tool;
         d->report.scanned_ms = document->scanned_ms;
     }
+    json_t *reported = json_in(d->arena, json_object());
     struct sql *q = sql_read(d->cache->reader, "SELECT package_id FROM content_item WHERE file_id = ?");
     sql_bind(q, "i", document->id);
     while (sql_row(q)) {
         const struct component *c = component_get(d->cache, sql_str(q, 0, NULL));
         d->unversioned += c->version == NULL;
+        if (c->findings && c->findings->found.is_from_scan)
+            json_object_set_new(reported, c->findings->found.finding.family, json_null());
         for (const struct cached_finding *f = c->findings; f; f = f->next)
             if (!f->exempt || !block_exempts(&(struct block){ .exempt = f->exempt }, repo_id))
                 draft_add(d, f);
     }
     sql_end(q);
+    if (document->has_vulnerabilities)
+        draft_note_scan(d, document, reported);
+}
+
+/* `scanned` has the families that only scans cover. */
+static void scan_gaps_add(const struct report_draft *d, json_t *scanned, json_t *gaps)
+{
+    enum { DAY_S = 24 * 3600 };
+    long long age_s = (clock_wall_ms() - d->oldest_scan_ms) / 1000;
+
+    if (d->lacks_base)
+        json_array_append_new(gaps, json_string(CONTENTS_NO_BASE "; run `pantera scan`"));
+    if (d->unproven_family)
+        json_array_append_new(gaps, json_sprintf("the scan reports nothing for %s: these packages are clean, "
+                                                 "or the scanner has no data for the distribution",
+                                                 d->unproven_family));
+    if (json_object_size(scanned) && age_s > SCAN_MAX_AGE_S)
+        json_array_append_new(gaps, json_sprintf("the scan is %lld days old, and nothing else covers: %s",
+                                                 age_s / DAY_S, json_keys_text(d->arena, scanned, SIZE_MAX)));
 }
 
 static json_t *draft_gaps(const struct report_draft *d, json_t *uncovered)
@@ -386,13 +424,14 @@ struct contents_report contents_report(struct findings_cache *cache, struct aren
                                        const struct contents_holder *holders, unsigned count)
 {
     struct report_draft d = { .cache = cache, .arena = a };
-    json_t *uncovered = json_in(a, json_object());
+    json_t *uncovered = json_in(a, json_object()), *scanned = json_in(a, json_object());
 
     cache->reports++;
     for (const struct contents_holder *h = holders; h < holders + count; h++) {
         if (h->problem)
             d.report.problem = h->problem;
-        contents_uncovered(cache, h, NULL, uncovered);
+        d.lacks_base |= contents_lack_base(h);
+        contents_uncovered(cache, h, scanned, uncovered);
         for (unsigned p = 0; p < h->part_count; p++)
             for (const struct contents_document *next = h->parts[p].documents; next; next = next->next)
                 draft_read(&d, h->repo_id, next);
@@ -400,6 +439,7 @@ struct contents_report contents_report(struct findings_cache *cache, struct aren
     if (d.report.count)
         qsort(d.report.findings, d.report.count, sizeof(const struct component_finding *), finding_compare);
     d.report.unchecked = draft_gaps(&d, uncovered);
+    scan_gaps_add(&d, scanned, d.report.unchecked);
     return d.report;
 }
 

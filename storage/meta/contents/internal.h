@@ -78,4 +78,7 @@ void content_file_forget(struct txn *t, int64_t repo_id, const char *path);
 /* Keeps the contents of a path without a file, until the sweep finds that nobody needs them. */
 void content_file_keep(struct txn *t, int64_t repo_id, const char *path);
 
+/* base_image.c: the family of a Linux distribution's packages that the document lists, or NULL. */
+const char *document_distribution_family(struct arena *a, const struct contents_document *document);
+
 #endif

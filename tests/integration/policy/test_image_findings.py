@@ -434,7 +434,7 @@ def test_the_upgrade_reads_sboms_and_cached_images_again(make_cluster):
 def test_a_source_that_fails_or_is_dropped_is_a_gap(bench, make_node):
     admin = make_node().admin()
     make_repo(admin, "images")
-    attach(admin, "images/web", cyclonedx("pkg:npm/clean@1.0.0"), subject=image(admin, "images/web"))
+    scan(admin, image(admin, "images/web"), "pkg:npm/clean@1.0.0")
     for name in "ab":
         bench.up.files[f"{name}.zip"] = osv_zip([osv_record(f"GHSA-{name}", "other")])
     outdated = ["a source of advisories is not up to date"]

@@ -10,6 +10,8 @@
 #include "pantera/meta/advisories/advisory.h"
 #include "pantera/meta/contents/holder.h"
 
+enum { SCAN_MAX_AGE_S = 7 * 24 * 3600 }; /* an older scan is outdated */
+
 struct component_finding {
     struct finding finding;
     const char *version; /* of the component */

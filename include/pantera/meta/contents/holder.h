@@ -54,6 +54,12 @@ const char *contents_image_path(struct meta_reader *r, struct arena *a, int64_t 
 /* The tags of an image. The list ends with NULL. */
 const char *const *contents_tags(struct meta_reader *r, const struct contents_holder *holder);
 
+/* The SBOM of a build tool lists only the application. True if an image or one of its platforms has no scan,
+ * and only SBOMs without a package of a distribution. */
+bool contents_lack_base(const struct contents_holder *h);
+bool contents_part_lacks_base(const struct contents_holder *h, const struct contents_part *part);
+#define CONTENTS_NO_BASE "the SBOM lists no package of a base image"
+
 /* Lists all images that are stored or were pulled. An index stands for its platforms, unless they have
  * tags. */
 void contents_each_image(struct meta_reader *r, contents_holder_cb *each, void *arg);

@@ -1,0 +1,84 @@
+# SPDX-License-Identifier: Apache-2.0
+"""An image must not look clean, or pass a gate, because of what its SBOM or its scan leaves out."""
+
+import pytest
+
+from fake_clock import stopped_replica
+from format_bench import bench_fixture, shared_node
+from oci import make_proxy, make_repo
+from osv_feeds import import_records, osv_record
+from pantera import PASSWORD, USER, wait_until
+from sboms import attach, cyclonedx, push_layer_image
+
+__all__ = ["bench_fixture", "shared_node"]
+pytestmark = pytest.mark.long
+OPENSSL = "pkg:deb/debian/openssl@3.0.1-1"
+INSTALLED = {"version": "3.0.1-1", "status": "affected"}
+
+
+def push(admin, repo):
+    return push_layer_image(admin, f"{repo}/web", repo.encode(), "1")[0]
+
+
+def scan(admin, image, purls, *vulnerabilities):
+    report = cyclonedx(*purls) | {"vulnerabilities": vulnerabilities}
+    admin.must("PUT", f"/scans/{image['digest']}?vulnerabilities=true", report)
+
+
+def flaw(purl, severity, **target):
+    return {"id": "CVE-2099-1", "ratings": [{"severity": severity}], "affects": [{"ref": purl, **target}]}
+
+
+def promote(admin, source, target):
+    return admin.api("POST", f"/repositories/{source}/copy", {"to": target, "package": "web", "version": "1"})
+
+
+def warnings(admin, source, target):
+    answer = promote(admin, source, target)
+    assert answer.status == 200, answer
+    return " ".join(answer.json().get("warnings", []))
+
+
+def due(admin, repo):
+    return [item["reason"] for item in admin.must("GET", f"/scans/due?repository={repo}")["items"]]
+
+
+@pytest.fixture(name="node")
+def node_fixture(make_node):
+    node = make_node()
+    make_repo(node.admin(), "staging")
+    make_repo(node.admin(), "production", advisories={"refuse_from": "high"})
+    import_records(node.admin(), osv_record("GHSA-other", "other"))
+    return node
+
+
+def test_an_sbom_of_only_the_application_leaves_the_base_image_to_a_scan(node):
+    admin = node.admin()
+    image = push(admin, "staging")
+
+    def answers():
+        gaps = admin.must("GET", "/affected?q=deb:openssl")["unchecked"]
+        return ["base image" in str(a) for a in (gaps, due(admin, "staging"))]
+
+    attach(admin, "staging/web", cyclonedx("pkg:npm/app@1.0.0"), subject=image)
+    assert "base image" in warnings(admin, "staging", "production")
+    assert answers() == [True, True]
+    scan(admin, image, ["pkg:npm/app@1.0.0"])
+    assert warnings(admin, "staging", "production") == ""
+    assert answers() == [False, False]
+
+
+def test_only_a_finding_shows_that_a_scanner_knows_the_distribution(node):
+    admin, library = node.admin(), "pkg:npm/lib@1.0.0"
+    image = push(admin, "staging")
+    scan(admin, image, [OPENSSL, library], flaw(library, "low"))
+    assert "reports nothing for deb" in warnings(admin, "staging", "production")
+    scan(admin, image, [OPENSSL, library], flaw(OPENSSL, "low"))
+    assert warnings(admin, "staging", "production") == ""
+
+
+def test_an_old_scan_is_a_gap(node):
+    scan(node.admin(), push(node.admin(), "staging"), [OPENSSL], flaw(OPENSSL, "low"))
+    with stopped_replica(node) as db:
+        db.execute("UPDATE content_file SET scanned_ms = scanned_ms - 8 * 86400000 WHERE scanned_ms")
+    assert "8 days old" in warnings(node.admin(), "staging", "production")
