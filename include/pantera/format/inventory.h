@@ -17,7 +17,8 @@ bool inventory_is_named_like_sbom(const char *path);
 
 /* An item is [family, key, versions, exact]. A vulnerability that a CycloneDX document reports gives the item
  * [CONTENT_VULNERABILITY, id, description, true] for each of its ids and components. The description is the
- * JSON text {ids, format, package, version, severity, fixed, summary}; unknown members are "". */
+ * JSON text {ids, format, package, version, severity, fixed, summary}; unknown members are "". Only
+ * `fixed` is null if it is unknown, because "" says that there is no fix. */
 enum { INVENTORY_DESCRIPTION_MAX = 3000, INVENTORY_TOOL_MAX = 100 };
 
 enum inventory_kind { INVENTORY_OTHER, INVENTORY_PACKAGE, INVENTORY_SBOM, INVENTORY_IMAGE, INVENTORY_KINDS };

@@ -38,7 +38,10 @@ static bool finding_is_refused(const struct copy_gate *g, const struct component
 {
     if (found->finding.is_malware || found->block_id)
         return advisory_rule_refuses(&g->rule);
-    return advisory_rule_matches(&g->rule, &found->finding) &&
+    struct advisory_rule rule = g->rule;
+    if (found->is_fix_unknown)
+        rule.only_fixed = false;
+    return advisory_rule_matches(&rule, &found->finding) &&
            !finding_waived_until(g->reader, &found->finding, g->rule.repo_id);
 }
 
@@ -179,6 +182,7 @@ static void gate_evaluate(struct work *work)
     arena_init(&a);
     g->arena = &a;
     g->cache = findings_cache_new(g->reader, &a);
+    findings_cache_set_target(g->cache, g->rule.repo_id);
     sql_snapshot_begin(g->reader);
     c->err = *type_versions(g->rule.type) ? image_check(g, &c->why) : versions_check(g, &c->why);
     sql_snapshot_end(g->reader);

@@ -47,6 +47,7 @@ struct findings_cache {
     json_t *is_covered;                         /* by family */
     unsigned reports;
     const json_t *outdated_sources; /* NULL: not read yet */
+    int64_t target_id;              /* of a promotion, or 0 */
 };
 
 struct findings_cache *findings_cache_new(struct meta_reader *r, struct arena *a)
@@ -58,6 +59,11 @@ struct findings_cache *findings_cache_new(struct meta_reader *r, struct arena *a
                                           .is_covered = json_in(a, json_object()) };
 
     return arena_memdup(a, &cache, sizeof cache);
+}
+
+void findings_cache_set_target(struct findings_cache *cache, int64_t repo_id)
+{
+    cache->target_id = repo_id;
 }
 
 /* --- namesakes --- */
@@ -156,8 +162,10 @@ static void vulnerability_add(struct component *c)
     f.source = "scan";
     if (!severity_read(json_get_text(reported, "severity"), &f.severity))
         f.severity = SEVERITY_UNKNOWN;
+    struct component_finding found = { f, f.versions, .is_from_scan = true };
+    found.is_fix_unknown = json_is_null(json_object_get(reported, "fixed"));
     json_decref(reported);
-    component_add(c, (struct component_finding){ f, f.versions, .is_from_scan = true }, NULL);
+    component_add(c, found, NULL);
 }
 
 /* Skips the blocks that came from feeds, because their advisories already give the same findings. */
@@ -326,7 +334,24 @@ static int finding_compare(const void *left, const void *right)
     return order ? order : strcmp(a->finding.package, b->finding.package);
 }
 
-/* Of two findings with one identity, the report keeps the more severe. */
+/* Of two findings with one identity, the report keeps the more severe, with the fix that either one knows. */
+static const struct component_finding *findings_merge(struct arena *a, const struct component_finding *first,
+                                                      const struct component_finding *second)
+{
+    const struct component_finding *kept = first, *other = second;
+
+    if (finding_compare(&second, &first) < 0) {
+        kept = second;
+        other = first;
+    }
+    if (*kept->finding.fixes || !*other->finding.fixes)
+        return kept;
+    struct component_finding *merged = arena_memdup(a, kept, sizeof *kept);
+    merged->finding.fixes = other->finding.fixes;
+    merged->is_fix_unknown = false;
+    return merged;
+}
+
 static void draft_add(struct report_draft *d, const struct cached_finding *cached)
 {
     struct identity *identity = &d->cache->identities[cached->identity];
@@ -338,8 +363,9 @@ static void draft_add(struct report_draft *d, const struct cached_finding *cache
         report->findings =
             arena_grow(d->arena, report->findings, report->count, sizeof(const struct component_finding *));
         report->findings[report->count++] = found;
-    } else if (finding_compare(&found, &report->findings[identity->position]) < 0) {
-        report->findings[identity->position] = found;
+    } else {
+        report->findings[identity->position] =
+            findings_merge(d->arena, report->findings[identity->position], found);
     }
 }
 
@@ -428,13 +454,14 @@ struct contents_report contents_report(struct findings_cache *cache, struct aren
 
     cache->reports++;
     for (const struct contents_holder *h = holders; h < holders + count; h++) {
+        int64_t repo_id = cache->target_id ? cache->target_id : h->repo_id;
         if (h->problem)
             d.report.problem = h->problem;
         d.lacks_base |= contents_lack_base(h);
         contents_uncovered(cache, h, scanned, uncovered);
         for (unsigned p = 0; p < h->part_count; p++)
             for (const struct contents_document *next = h->parts[p].documents; next; next = next->next)
-                draft_read(&d, h->repo_id, next);
+                draft_read(&d, repo_id, next);
     }
     if (d.report.count)
         qsort(d.report.findings, d.report.count, sizeof(const struct component_finding *), finding_compare);

@@ -82,3 +82,38 @@ def test_an_old_scan_is_a_gap(node):
     with stopped_replica(node) as db:
         db.execute("UPDATE content_file SET scanned_ms = scanned_ms - 8 * 86400000 WHERE scanned_ms")
     assert "8 days old" in warnings(node.admin(), "staging", "production")
+
+
+@pytest.mark.parametrize(
+    "versions, status, said",
+    [
+        ([], 403, "CVE-2099-1"),
+        ([INSTALLED], 200, ""),
+        ([INSTALLED, {"range": "vers:deb/>=3.0.7-1", "status": "unaffected"}], 403, "fixed in 3.0.7-1"),
+        ([INSTALLED, {"range": "later ones", "status": "unaffected"}], 403, "CVE-2099-1"),
+    ],
+    ids=["silent", "unfixed", "range", "unreadable"],
+)
+def test_only_fixed_spares_a_finding_only_if_it_is_known_to_have_no_fix(bench, versions, status, said):
+    admin, source = bench.admin, bench.repository("docker")
+    target = bench.repository("docker", advisories={"refuse_from": "high", "only_fixed": True})
+    scan(admin, push(admin, source), [OPENSSL], flaw(OPENSSL, "critical", versions=versions))
+    answer = promote(admin, source, target)
+    assert answer.status == status and said in str(answer.json()), answer
+
+
+def test_a_scan_does_not_hide_the_fix_that_an_advisory_names(bench):
+    admin, source, purl = bench.admin, bench.repository("docker"), "pkg:npm/twice@1.0.0"
+    target = bench.repository("docker", advisories={"refuse_from": "high", "only_fixed": True})
+    import_records(admin, osv_record("CVE-2099-1", "twice", "introduced 0, fixed 2.0.0"))
+    scan(admin, push(admin, source), [purl], flaw(purl, "critical", versions=[{"version": "1.0.0"}]))
+    assert "fixed in 2.0.0" in str(promote(admin, source, target).json())
+
+
+def test_a_gate_takes_the_exemptions_of_its_own_repository(bench):
+    admin, research = bench.admin, bench.repository("docker")
+    production, lab = (bench.repository("docker", advisories={"refuse_from": "high"}) for _ in range(2))
+    scan(admin, push(admin, research), ["pkg:npm/stolen@1.0.0"])
+    block = {"format": "npm", "package": "stolen", "reason": "worm", "exempt": [research, lab]}
+    admin.must("POST", "/blocks", block)
+    assert [promote(admin, research, target).status for target in (production, lab)] == [403, 200]

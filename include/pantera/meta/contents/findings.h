@@ -17,6 +17,7 @@ struct component_finding {
     const char *version; /* of the component */
     int64_t block_id;    /* 0, or the block that the finding stands for */
     bool is_from_scan;
+    bool is_fix_unknown; /* the scanner does not say whether there is a fix */
 };
 
 struct contents_report {
@@ -32,6 +33,8 @@ struct contents_report {
 /* Images share most of their packages, so use one cache for all reports of a request. */
 struct findings_cache;
 struct findings_cache *findings_cache_new(struct meta_reader *r, struct arena *a);
+/* From now on, reports take the exemptions from blocks of this repository instead of the holder's. */
+void findings_cache_set_target(struct findings_cache *cache, int64_t repo_id);
 /* One report for `count` holders, such as the files of one version. It belongs to `a`. */
 struct contents_report contents_report(struct findings_cache *cache, struct arena *a,
                                        const struct contents_holder *holders, unsigned count);

@@ -33,7 +33,7 @@ static enum shape shape_of(enum shape parent, const char *element)
         { "ref", SHAPE_TEXT },         { "severity", SHAPE_TEXT },    { "method", SHAPE_TEXT },
         { "vector", SHAPE_TEXT },      { "state", SHAPE_TEXT },       { "status", SHAPE_TEXT },
         { "description", SHAPE_TEXT }, { "detail", SHAPE_TEXT },      { "recommendation", SHAPE_TEXT },
-        { "score", SHAPE_NUMBER },
+        { "score", SHAPE_NUMBER },     { "range", SHAPE_TEXT },
     };
 
     if (parent == SHAPE_LIST)

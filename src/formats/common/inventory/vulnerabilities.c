@@ -101,13 +101,26 @@ static void fix_consider(struct sbom *s, const json_t *component, const char *ca
         *fix = version;
 }
 
-/* Trivy recommends "Upgrade a to version 1.2, 2.1; Upgrade b to version 3". */
+/* Grype writes a fix as the range "vers:deb/>=1.2". */
+static const char *first_listed_version(struct sbom *s, const json_t *listed)
+{
+    const char *bound = strstr(json_get_text(listed, "range"), ">=");
+
+    if (!bound)
+        return json_get_text(listed, "version");
+    bound += strlen(">=");
+    return arena_strndup(s->arena, bound, strcspn(bound, "|"));
+}
+
+/* Trivy recommends "Upgrade a to version 1.2, 2.1; Upgrade b to version 3". Returns "" if there is no fix,
+ * and NULL if the report does not tell: older releases of Grype list no versions at all. */
 static const char *fix_find(struct sbom *s, const struct vulnerability *v, const json_t *target,
                             const json_t *component)
 {
     const char *phrase = arena_printf(s->arena, " %s to version ", json_get_text(component, "package"));
     const char *advice = strcasestr(v->recommendation, phrase), *fix = "";
-    const json_t *listed;
+    const json_t *versions = json_object_get(target, "versions"), *listed;
+    bool is_unfixed = !advice && json_array_size(versions) > 0;
     size_t i;
 
     if (advice) {
@@ -115,10 +128,15 @@ static const char *fix_find(struct sbom *s, const struct vulnerability *v, const
         for (char *rest = arena_strndup(s->arena, advice, strcspn(advice, ";")); rest && !budget_spent();)
             fix_consider(s, component, typed_trim(s->arena, strsep(&rest, ",")), &fix);
     }
-    json_array_foreach (json_object_get(target, "versions"), i, listed)
-        if (strcmp(json_get_text(listed, "status"), "unaffected") == 0 && !budget_spent())
-            fix_consider(s, component, json_get_text(listed, "version"), &fix);
-    return fix;
+    json_array_foreach (versions, i, listed) {
+        if (strcmp(json_get_text(listed, "status"), "unaffected") != 0 || budget_spent())
+            continue;
+        is_unfixed = false;
+        fix_consider(s, component, first_listed_version(s, listed), &fix);
+    }
+    if (!*fix && !is_unfixed)
+        return NULL;
+    return sbom_excerpt(s, fix, VERSION_MAX);
 }
 
 /* `target` is an element of `affects`, or NULL. */
@@ -133,8 +151,8 @@ static void target_index(struct sbom *s, const struct vulnerability *v, const js
             json_array_append_new(ids, json_string(id));
     const char *package = sbom_excerpt(s, json_get_text(component, "package"), NAME_BYTES_MAX);
     const char *version = sbom_excerpt(s, json_get_text(component, "version"), VERSION_MAX);
-    const char *fix = sbom_excerpt(s, fix_find(s, v, target, component), VERSION_MAX);
-    json_t *members = json_pack("{s:o, s:s, s:s, s:s, s:s, s:s, s:s}", "ids", ids, "format",
+    const char *fix = fix_find(s, v, target, component);
+    json_t *members = json_pack("{s:o, s:s, s:s, s:s, s:s, s:s?, s:s}", "ids", ids, "format",
                                 json_get_text(component, "format"), "package", package, "version", version,
                                 "severity", severity_name(v->severity), "fixed", fix, "summary", v->summary);
     const char *description = json_text(s->arena, members);
