@@ -14,10 +14,11 @@
 #include "pantera/format/inventory.h"
 #include "pantera/meta/contents/queue.h"
 #include "pantera/registry/document.h"
+#include "pantera/registry/offer.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/task.h"
 
-enum { ITEMS_AT_ONCE = 500 };
+enum { ITEMS_AT_ONCE = 500, BLOCKED_SHOWN = 3 };
 
 /* --- which images are due --- */
 
@@ -28,6 +29,8 @@ struct due_search {
     int64_t oldest_ms;
     bool wants_vulnerabilities;
     json_t *items, *digests;
+    json_t *blocked;        /* as keys: the images that would be due if a scanner could download them */
+    struct offers **offers; /* one for each repository of the job */
 };
 
 /* An attached SBOM does not grow old, but a scanner's knowledge does. NULL: the part needs no scan. */
@@ -62,6 +65,12 @@ static void on_image(const struct contents_holder *h, void *arg)
         bool is_available = part->is_stored || type_is_proxy(repo->type);
         if (!reason || !is_available || json_object_get(s->digests, part->digest))
             continue;
+        if (offers_image_is_blocked(s->offers[repo - s->job->repos], s->reader, repo->id, h->name,
+                                    part->digest)) {
+            const char *name = arena_printf(h->arena, "%s/%s@%.19s", repo->name, h->name, part->digest);
+            json_object_set_new(s->blocked, name, json_null());
+            continue;
+        }
         json_object_set_new(s->digests, part->digest, json_null());
         json_array_append_new(s->items,
                               json_pack("{s:s, s:s, s:s, s:s?, s:o, s:s}", "repository", repo->name, "image",
@@ -76,6 +85,10 @@ static void due_find(struct search_job *j, struct meta_reader *r)
 
     s->reader = r;
     job_repos_sort(j);
+    s->blocked = json_in(&j->arena, json_object());
+    s->offers = (struct offers **)arena_alloc(&j->arena, (j->repo_count + 1) * sizeof(struct offers *));
+    for (unsigned i = 0; i < j->repo_count; i++)
+        s->offers[i] = offers_new(&j->arena, j->repos[i].name);
     contents_each_image(r, on_image, s);
 }
 
@@ -83,6 +96,9 @@ static void due_answer(struct search_job *j)
 {
     const struct due_search *s = j->arg;
 
+    if (json_object_size(s->blocked))
+        reply_warn(j->req, "blocked images cannot be scanned: %s",
+                   json_keys_text(&j->arena, s->blocked, BLOCKED_SHOWN));
     reply_json(j->req, 200,
                json_pack("{s:O, s:I}", "items", s->items, "total", (json_int_t)json_array_size(s->items)));
 }

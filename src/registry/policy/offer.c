@@ -7,6 +7,7 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "pantera/meta/artifacts/attachment.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/repositories/repository.h"
@@ -154,22 +155,50 @@ bool offers_from_proxy(struct offers *o, struct meta_reader *r, int64_t member_i
     return member && member->proxy;
 }
 
+/* Sets o->view. False: the member is gone. */
+static bool offers_view_load(struct offers *o, struct meta_reader *r, int64_t member_id, const char *package)
+{
+    const struct group_member *member = offers_member(o, r, member_id);
+
+    if (!member)
+        return false;
+    struct repo *repo = &o->members[member - o->group.members];
+    if (!repo->id && !repo_read(r, o->arena, member->name, repo))
+        return false;
+    if (!o->view || o->view->repo_id != member_id || strcmp(o->view->package, package) != 0) {
+        policy_view_release(o->view);
+        o->view = policy_view_load(r, repo, package, POLICY_FILES);
+    }
+    return true;
+}
+
+bool offers_image_is_blocked(struct offers *o, struct meta_reader *r, int64_t member_id, const char *image,
+                             const char *digest)
+{
+    const char *colon = strchr(digest, ':'), *hex = colon ? colon + 1 : "";
+    struct digest_values listed = { 0 };
+    int64_t now_ms = clock_wall_ms();
+
+    if (!offers_view_load(o, r, member_id, "")) /* only the view of all packages has every blocked digest */
+        return false;
+    arena_reset(&o->scratch);
+    const char *question = arena_printf(&o->scratch, "%s %s", image, digest);
+    if (strlen(hex) == 2 * sizeof listed.sha256 && hex_decode(hex, strlen(hex), listed.sha256))
+        listed.kinds = DIGEST_SHA256;
+    return policy_digest_block(o->view, question, &listed, now_ms) ||
+           !policy_block_verdict(o->view, question, now_ms).allowed;
+}
+
 bool offers_version(struct offers *o, struct meta_reader *r, int64_t member_id,
                     const struct artifact_label *file)
 {
     if (!offers_name(o, r, member_id, file))
         return false;
-    const struct group_member *member = offers_member(o, r, member_id);
-    struct repo *repo = &o->members[member - o->group.members];
-    if (!repo->id && !repo_read(r, o->arena, member->name, repo))
-        return false;
     struct written subject = file_subject(o, file);
     if (!subject.versions || !*subject.versions)
         subject = (struct written){ file->path, "" };
-    if (!o->view || o->view->repo_id != member_id || strcmp(o->view->package, subject.name) != 0) {
-        policy_view_release(o->view);
-        o->view = policy_view_load(r, repo, subject.name, POLICY_FILES);
-    }
+    if (!offers_view_load(o, r, member_id, subject.name))
+        return false;
     if (is_generic(o) || !*subject.versions) /* no age applies */
         return policy_block_verdict(o->view, subject.versions, clock_wall_ms()).allowed;
     return policy_verdict_of(o->view, subject.versions, 0, NULL, clock_wall_ms()).allowed;

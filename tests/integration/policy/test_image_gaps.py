@@ -117,3 +117,23 @@ def test_a_gate_takes_the_exemptions_of_its_own_repository(bench):
     block = {"format": "npm", "package": "stolen", "reason": "worm", "exempt": [research, lab]}
     admin.must("POST", "/blocks", block)
     assert [promote(admin, research, target).status for target in (production, lab)] == [403, 200]
+
+
+@pytest.mark.parametrize("is_cached", [False, True])
+def test_an_image_is_not_due_while_a_block_refuses_its_download(bench, is_cached):
+    admin, repo, name = bench.admin, bench.repository("docker"), "web"
+    digest = push(admin, repo)["digest"]
+    if is_cached:
+        account = {"username": USER, "password": PASSWORD}
+        make_proxy(admin, "cache", f"http://127.0.0.1:{bench.node.port}", remote=account)
+        repo, name = "cache", f"{repo}/web"
+        admin.get(f"/v2/{repo}/{name}/manifests/1")
+    wait_until("it is read", lambda: due(admin, repo) == ["no SBOM is attached"])
+    whole = {"format": "docker", "package": name}
+    for subject in {"digest": digest}, whole, whole | {"versions": digest}, whole | {"versions": "1"}:
+        block = admin.must("POST", "/blocks", subject | {"reason": "backdoor"})
+        answer = admin.api("GET", f"/scans/due?repository={repo}")
+        is_refused = admin.repo("GET", f"/v2/{repo}/{name}/manifests/{digest}").status == 403
+        admin.must("DELETE", f"/blocks/{block['id']}")
+        assert answer.json()["total"] == int(not is_refused), subject
+        assert (f"{repo}/{name}" in answer.headers.get("pantera-warning", "")) == is_refused
