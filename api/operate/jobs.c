@@ -63,10 +63,14 @@ void jobs_get(struct http_request *req)
 
     if (!id)
         return;
-    if (job_get(worker_of(req)->reader, &req->arena, id, &row))
+    if (job_get(worker_of(req)->reader, &req->arena, id, &row)) {
         reply_refuse(req, fail(&why, ERR_NOT_FOUND, "there is no job %lld", (long long)id), &why);
-    else
-        reply_json(req, 200, job_json(req, &row));
+        return;
+    }
+    json_t *job = job_json(req, &row);
+    /* The command line of 0.4.0 shows the warnings of an answer, but not those in a job's progress. */
+    reply_warn_each(req, json_get_nested(job, "progress.warnings"));
+    reply_json(req, 200, job);
 }
 
 void jobs_delete(struct http_request *req)

@@ -26,8 +26,14 @@ void takeover_post(struct http_request *req)
                 deletions_allow);
 }
 
+/* In 0.4.0 this was the last step of every restore, and its command line cannot take over. */
 void restore_hold_delete(struct http_request *req)
 {
+    if (takeover_get(worker_of(req)->reader).is_copy)
+        reply_warn(req,
+                   "this cluster stays a copy: it sends no webhooks or mail, and restores prefer other "
+                   "backups to its own. If it replaces the first cluster, run `pantera backup take-over` "
+                   "(POST /api/v1/backups/take-over)");
     deletions_allow(req, NULL);
 }
 

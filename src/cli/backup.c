@@ -63,14 +63,12 @@ static const char *storage_of_rival(const json_t *status)
     return disputed ? disputed : storage_in_state(status, "yielded");
 }
 
-static void ownership_say(const json_t *status)
+static void rival_say(const json_t *status)
 {
     if (storage_of_rival(status))
         cli_say("another cluster with the same origin claims storage '%s', so nothing is deleted there. Run "
                 "`pantera backup take-over` on the one that is to go on",
                 storage_of_rival(status));
-    if (json_flag_at(status, "copy"))
-        cli_say(CLI_COPY_NOTE);
 }
 
 int cli_backup_allow_deletions(struct cli *cli, int argc, char **argv)
@@ -78,7 +76,7 @@ int cli_backup_allow_deletions(struct cli *cli, int argc, char **argv)
     int status, code = cli_do(cli, "DELETE", "/restore/hold", NULL);
 
     if (code == CLI_OK)
-        ownership_say(json_in(&cli->arena, cli_call(cli, "GET", "/backups/continuous", NULL, &status)));
+        rival_say(json_in(&cli->arena, cli_call(cli, "GET", "/backups/continuous", NULL, &status)));
     return code;
 }
 
@@ -141,8 +139,11 @@ int cli_backup_status(struct cli *cli, int argc, char **argv)
         cli, json_pack("[O]", status),
         (const char *const[]){ "STATE:state", "STORAGE:storage", "LAG:lag", "EARLIEST:earliest", NULL });
     cli_print_line(problem);
-    if (strcmp(json_get_text(status, "state"), "foreign_log") != 0) /* Its problem says the same. */
-        ownership_say(status);
+    if (strcmp(json_get_text(status, "state"), "foreign_log") == 0) /* Its problem says the same. */
+        return code;
+    rival_say(status);
+    if (json_flag_at(status, "copy"))
+        cli_say(CLI_COPY_NOTE);
     return code;
 }
 
