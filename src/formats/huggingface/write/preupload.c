@@ -122,14 +122,16 @@ static void on_preupload_done(struct work *work)
 }
 
 /* Libraries delete their shards before the commit, because they assume that LFS has taken them. Version 2 of
- * the client needs a variable for LFS, so its other small files stay inline. */
+ * the client needs a variable for LFS, so there this holds only for `datasets`. */
 static const char *shard_pattern(const struct hub_call *call)
 {
     const char *agent = http_header(call->req, "user-agent");
 
     if (!call->at.model.is_dataset)
         return NULL;
-    return agent && strstr(agent, "hf_hub/2.") ? "*[0-9]-of-[0-9]*.parquet" : "*.parquet";
+    if (agent && strstr(agent, "hf_hub/2.") && !strstr(agent, "datasets/"))
+        return NULL;
+    return "*.parquet";
 }
 
 void hub_preupload(struct hub_call *call, const struct repo *repo)
