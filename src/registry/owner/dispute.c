@@ -25,6 +25,9 @@ void rivals_note(struct rivals *rivals, struct storage_claim *claim, const char 
 
     if (!marker_read(name, &m) || strcmp(m.claim, id) != 0 || strcmp(name, claim->marker) == 0)
         return;
+    /* A server that ignores where a listing should begin also names the old markers of this cluster. */
+    if (strcmp(name, claim->previous) <= 0)
+        return;
     rivals->latest_ms = m.time_ms;
     if (m.epoch < claim->epoch)
         return;
