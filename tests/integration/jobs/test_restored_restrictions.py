@@ -150,6 +150,7 @@ def test_secrets_that_a_later_key_has_sealed_are_usable(make_node, tmp_path):
 def test_what_a_too_early_restore_has_lost_is_not_taken_for_revoked(make_node, tmp_path):
     first = Site(make_node(), tmp_path / "backups")
     first.admin.put_user("old", roles=["reader"])
+    first.admin.put("/files/early", b"early")  # Without a file, the restore takes the new storage.
     start_shipping(first)
     too_early = moment()
     for name in ("hired", "fired"):
