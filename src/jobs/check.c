@@ -279,6 +279,16 @@ static enum err check_folder(struct check *c, unsigned first, struct why *why)
 
 /* --- all --- */
 
+/* A restored copy inherits storages in which it has no artifacts. They may be lost with the first cluster. */
+static bool store_may_be_skipped(const struct check *c)
+{
+    struct meta_reader *reader = c->job->worker.reader;
+    struct storage_claim claim;
+
+    return !c->deletes_surplus && storage_claim_get(reader, c->name, CLAIM_ARTIFACTS, &claim) &&
+           storage_claim_is_dormant(&claim, takeover_get(reader));
+}
+
 static enum err check_store(struct check *c, unsigned first, struct why *why)
 {
     enum err e = registry_store_open(&c->job->worker, c->name, &c->store, why);
@@ -294,6 +304,10 @@ static enum err check_store(struct check *c, unsigned first, struct why *why)
     c->store = NULL;
     if (!e)
         return OK;
+    if (e != ERR_CANCELED && store_may_be_skipped(c)) {
+        job_warn(c->job, "storage '%.60s' has no artifacts, and was not checked: %s", c->name, why->text);
+        return OK;
+    }
     struct why cause = *why;
     return fail(why, e, "storage '%.60s': %s", c->name, cause.text);
 }

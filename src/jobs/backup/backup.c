@@ -147,6 +147,20 @@ static enum err note_place_in_line(struct backup *b, struct meta_reader *frozen,
     return OK;
 }
 
+/* Records what a restore needs to choose among the backups of several clusters. Rotations and restores keep
+ * the oldest key, so that key shows which clusters have one origin. */
+static void note_for_choice(struct backup *b, struct meta_reader *frozen)
+{
+    const struct seal_key *oldest = cluster_seal_key(b->job->worker.cluster);
+    struct why ignored;
+
+    while (oldest->next)
+        oldest = oldest->next;
+    json_object_set_new(b->manifest, "oldest_key", json_string(oldest->id));
+    json_object_set_new(b->manifest, "empty", json_boolean(meta_unused(frozen, &ignored) == OK));
+    json_object_set_new(b->manifest, "storage", json_string(json_get_text(b->job->args, "storage")));
+}
+
 /* Also writes the list of objects into the file `list_fd`. */
 static enum err copy_metadata(struct backup *b, int list_fd, struct why *why)
 {
@@ -170,9 +184,11 @@ static enum err copy_metadata(struct backup *b, int list_fd, struct why *why)
         frozen = meta_frozen_open(arena_printf(&b->job->arena, "/proc/self/fd/%d", copy.fd));
     }
     e = backup_inspect(b->job, frozen, why);
-    if (e == OK)
+    if (e == OK) {
+        note_for_choice(b, frozen);
         json_object_set_new(b->manifest, "cluster_version",
                             json_string(release_for_schema(meta_reader_schema(frozen))));
+    }
     if (e == OK && b->line)
         e = note_place_in_line(b, frozen, why);
     else if (e == OK)

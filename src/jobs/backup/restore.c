@@ -20,6 +20,7 @@
 #include "pantera/meta/backup.h"
 #include "pantera/registry.h"
 #include "src/jobs/backup/continuous/rewind.h"
+#include "src/jobs/backup/object_sources.h"
 #include "src/jobs/backup/storage_map.h"
 
 enum { SEEN_MS = 1500 }; /* so that a client that waits learns that the restart is near */
@@ -36,10 +37,8 @@ struct restore {
     struct object_list objects;
     struct store_names stores;
     struct storage_map map;
-    struct blob_store *first_stores[LIST_STORES]; /* further sources of objects; NULL: there is none */
+    struct object_sources sources;
     struct copying copying;
-    struct blob_list folder; /* of the backup's objects: the one that the copying has reached */
-    int folder_number;
     bool keep_storages, without_secrets, is_dry_run;
     bool is_preview; /* a dry run on a cluster that is not about to be replaced */
     int64_t started_ms;
@@ -107,7 +106,7 @@ static enum err choose(struct restore *r, struct why *why)
     if (!r->without_secrets && !backup_key_is_in(r->backup, r->keys))
         return fail(why, ERR_FORBIDDEN,
                     "the backup was sealed with key %.8s, not with %.8s: use the file "
-                    "cluster.key of the cluster that was backed up",
+                    "cluster.key of the cluster that was backed up, as saved after its last rotation",
                     json_get_text(r->backup->manifest, "key"), r->keys[0].id);
     return OK;
 }
@@ -126,7 +125,17 @@ static enum err copying_check(struct restore *r, struct why *why)
     enum err e = registry_store_open(&r->job->worker, "default", &target, why);
     e = e ? e : line_newest(r->job, target, &newest, why);
     blob_store_close(target);
-    return e ? e : line_refuse_foreign(r->job, json_get_text(r->job->args, "storage"), &newest, why);
+    if (e != OK)
+        return e;
+    e = line_refuse_foreign(r->job, json_get_text(r->job->args, "storage"), &newest, why);
+    if (e == OK || lines_have_cluster(&r->rewind.lines, newest.cluster) ||
+        strcmp(newest.cluster, r->backup->cluster) == 0)
+        return e;
+    return fail(
+        why, e,
+        "storage 'default' of this cluster has the log of cluster %s, perhaps from an earlier attempt "
+        "or rehearsal. Start a new cluster on an empty bucket, prefix or folder",
+        newest.cluster);
 }
 
 /* A cluster that takes over also continues the log, which may have passed through several clusters. */
@@ -136,11 +145,8 @@ static json_t *predecessors(const struct restore *r)
     json_t *clusters = json_in(&r->job->arena, json_array());
 
     json_array_append_new(clusters, json_string(r->backup->cluster));
-    for (size_t i = 0; i < lines->count; i++)
-        if (strcmp(lines->all[i].cluster, r->backup->cluster) == 0) {
-            json_array_append_new(clusters, json_string(lines->all[lines->count - 1].cluster));
-            break;
-        }
+    if (lines_have_cluster(lines, r->backup->cluster))
+        json_array_append_new(clusters, json_string(lines->all[lines->count - 1].cluster));
     return clusters;
 }
 
@@ -176,12 +182,21 @@ static enum err prepare(struct restore *r, json_t *storages, struct why *why)
 
 /* --- the objects --- */
 
+/* A restored cluster keeps the cluster keys and the object ids of its predecessor. Until its first backup,
+ * only those of the predecessor have its files. */
+static bool may_have_objects(const struct restore *r, const struct backup_entry *b)
+{
+    if (b->is_base || !b->manifest || json_flag_at(b->manifest, "empty"))
+        return false;
+    return strcmp(b->cluster, r->backup->cluster) == 0 || backup_key_is_in(b, r->keys);
+}
+
 static bool has_backup_with_artifacts(const struct restore *r)
 {
     const struct catalog *c = &r->rewind.catalog;
 
     for (const struct backup_entry *b = c->entries; b < c->entries + c->count; b++)
-        if (b->complete && !b->metadata_only && strcmp(b->cluster, r->backup->cluster) == 0)
+        if (b->complete && !b->metadata_only && may_have_objects(r, b))
             return true;
     return false;
 }
@@ -195,7 +210,7 @@ static enum err first_stores_open(struct restore *r, struct why *why)
             continue;
         enum err e = storage_source_open(&r->map, s, why);
         if (e == OK)
-            r->first_stores[s->object_store] = s->source->store;
+            object_sources_add(&r->sources, (struct place){ s->source->store, NULL });
         else if ((s->source->is_inherited || e == ERR_NOT_FOUND) && has_backup_with_artifacts(r))
             job_warn(r->job, "only the backups supply the files of %s", why->text);
         else
@@ -204,37 +219,26 @@ static enum err first_stores_open(struct restore *r, struct why *why)
     return OK;
 }
 
-static enum err from_first_cluster(struct restore *r, const struct object_record *record, struct transfer *t,
-                                   struct why *why)
+/* All backups of a cluster share one place, so this also finds objects that only another backup has. Those of
+ * other clusters come last, because no later backup has verified them. */
+static enum err sources_open(struct restore *r, struct why *why)
 {
-    if (!r->first_stores[record->store])
-        return fail(why, ERR_NOT_FOUND, "the backups have no whole copy");
-    t->from = r->first_stores[record->store];
-    place_key(&(struct place){ t->from, NULL }, record->id, t->from_key);
-    return OK;
+    const struct catalog *c = &r->rewind.catalog;
+    enum err e = OK;
+
+    object_sources_add(&r->sources, (struct place){ r->source, r->backup->cluster });
+    if (r->backup->is_base && !r->keep_storages)
+        e = first_stores_open(r, why);
+    for (size_t i = c->count; i--;)
+        if (may_have_objects(r, &c->entries[i]))
+            object_sources_add(&r->sources, (struct place){ r->source, c->entries[i].cluster });
+    return e;
 }
 
-/* All backups of a cluster share one place, so this also finds objects that only another backup has. */
-static enum err from_backups(struct copying *c, const struct object_record *record, struct transfer *t,
+static enum err from_sources(struct copying *c, const struct object_record *record, struct transfer *t,
                              struct why *why)
 {
-    struct restore *r = container_of(c, struct restore, copying);
-    struct place from = { r->source, r->backup->cluster };
-    char folder[32];
-
-    if (r->folder_number != record->id[0]) {
-        blob_list_free(&r->folder);
-        place_folder(&from, record->id[0], folder);
-        enum err e = store_list(r->job, r->source, folder, &r->folder, why);
-        if (e)
-            return e;
-        r->folder_number = record->id[0];
-    }
-    if (listed_bytes(&r->folder, record) != record->size)
-        return from_first_cluster(r, record, t, why);
-    t->from = r->source;
-    place_key(&from, record->id, t->from_key);
-    return OK;
+    return object_sources_find(&container_of(c, struct restore, copying)->sources, record, t, why);
 }
 
 /* A dry run copies nothing, so this shows whether the real run could write. */
@@ -260,7 +264,7 @@ static enum err copy_into(struct restore *r, struct storage_place *to, uint32_t 
     r->copying = (struct copying){ .job = r->job,
                                    .objects = &r->objects,
                                    .metadata = r->metadata,
-                                   .source = from_backups,
+                                   .source = from_sources,
                                    .to = { to->store, NULL },
                                    .is_dry_run = r->is_dry_run,
                                    .one_store = r->keep_storages,
@@ -287,13 +291,10 @@ static enum err complete_storage(struct restore *r, const struct mapped_storage 
 
 static enum err copy_objects(struct restore *r, struct why *why)
 {
-    enum err e = OK;
+    enum err e = sources_open(r, why);
 
-    if (!r->keep_storages) {
-        if (r->backup->is_base)
-            e = first_stores_open(r, why);
+    if (!r->keep_storages)
         return e ? e : copy_into(r, r->map.own_default, 0, why);
-    }
     for (unsigned i = 0; e == OK && i < r->map.count; i++)
         if (r->map.storages[i].object_store >= 0)
             e = complete_storage(r, &r->map.storages[i], why);
@@ -361,7 +362,7 @@ static enum err keep_out(struct job *j, bool on, struct why *why)
 enum err job_restore(struct job *j, struct why *why)
 {
     struct restore r = { .job = j,
-                         .folder_number = -1,
+                         .sources = { .job = j },
                          .is_dry_run = json_flag_at(j->args, "dry_run"),
                          .started_ms = clock_wall_ms(),
                          .keep_storages = json_is_true(json_object_get(j->args, "keep_storages")),
@@ -380,7 +381,7 @@ enum err job_restore(struct job *j, struct why *why)
     storage_map_release(&r.map);
     object_list_close(&r.objects);
     blob_store_close(r.source);
-    blob_list_free(&r.folder);
+    object_sources_release(&r.sources);
     rewind_release(&r.rewind);
     if (e || r.is_dry_run) {
         struct why ignored;

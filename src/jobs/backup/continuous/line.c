@@ -69,6 +69,14 @@ enum err lines_load(struct job *j, struct blob_store *s, struct lines *ret, stru
     return e;
 }
 
+bool lines_have_cluster(const struct lines *lines, const char *cluster)
+{
+    for (size_t i = 0; i < lines->count; i++)
+        if (strcmp(lines->all[i].cluster, cluster) == 0)
+            return true;
+    return false;
+}
+
 enum err line_newest(struct job *j, struct blob_store *s, struct line *ret, struct why *why)
 {
     struct lines lines;

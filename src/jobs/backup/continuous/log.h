@@ -23,6 +23,7 @@
 
 /* A piece ends with the entry that exceeds PIECE_BYTES. */
 enum { PIECE_BYTES = MIB(16), PIECE_BYTES_MAX = PIECE_BYTES + LIMIT_ENTRY + KIB(1) };
+enum { BASE_EVERY_MS_MAX = 24 * 3600 * 1000 };
 
 /* --- line.c --- */
 /* Reads a field of a name, counted from 0 between its dashes. Returns 0 if that is no number. */
@@ -38,6 +39,7 @@ struct lines {
     size_t count;
 };
 enum err lines_load(struct job *j, struct blob_store *s, struct lines *ret, struct why *why);
+bool lines_have_cluster(const struct lines *lines, const char *cluster);
 /* The result is the newest line. Its number is 0 if the storage has no log. */
 enum err line_newest(struct job *j, struct blob_store *s, struct line *ret, struct why *why);
 enum err line_announce(struct job *j, struct blob_store *s, const struct line *l, struct why *why);
@@ -116,5 +118,13 @@ job_fn job_ship;
  * comes after the newest base. */
 enum err log_verify(struct job *j, struct blob_store *s, const struct catalog *c, bool *ret_needs_base,
                     struct why *why);
+
+/* --- log_end.c --- */
+struct log_end {
+    const char *reason; /* why the log lacks later changes; NULL: nothing shows that there were any */
+    bool has_moved;     /* The log goes on in another storage. */
+};
+/* The walk has reached the end of the storage's log, and the file has that state. */
+enum err log_end_review(const struct walk *w, const char *path, struct log_end *ret, struct why *why);
 
 #endif

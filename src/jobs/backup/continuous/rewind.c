@@ -12,7 +12,6 @@
 #include "pantera/base/json.h"
 #include "pantera/base/log.h"
 #include "pantera/meta/backup.h"
-#include "pantera/meta/setting.h"
 
 #define NEWEST INT64_MAX
 enum { UNDONE_NAMED = 1000 };
@@ -99,9 +98,22 @@ static enum err log_ends_before(const struct rewind *r, const struct backup_entr
     return e;
 }
 
+/* A backup that needs a newer key of the same origin counts too: the restore must ask for that key, and not
+ * fall back to the outdated state of a predecessor. */
 static bool is_usable(const struct rewind *r, const struct backup_entry *b)
 {
-    return counts(r, b->cluster) && (!r->keys || backup_key_is_in(b, r->keys));
+    const char *oldest = json_string_at(b->manifest, "oldest_key");
+
+    if (!counts(r, b->cluster))
+        return false;
+    return !r->keys || backup_key_is_in(b, r->keys) ||
+           (oldest && seal_key_find(r->keys, oldest, strlen(oldest)));
+}
+
+/* A schedule also backs up a new cluster that has the first one's key and still waits for its restore. */
+static bool is_of_empty_cluster(const struct backup_entry *b)
+{
+    return json_flag_at(b->manifest, "empty");
 }
 
 static bool has_later_backup(const struct rewind *r, const struct backup_entry *b)
@@ -116,7 +128,7 @@ static bool has_later_backup(const struct rewind *r, const struct backup_entry *
  * so the key tells whose state is wanted. Copies have the same key. */
 static const char *plain_newest(const struct rewind *r)
 {
-    const struct backup_entry *newest = NULL;
+    const struct backup_entry *newest = NULL, *empty = NULL;
 
     for (size_t i = r->catalog.count; i--;) {
         const struct backup_entry *b = &r->catalog.entries[i];
@@ -125,9 +137,15 @@ static const char *plain_newest(const struct rewind *r)
         if (!newest)
             newest = b;
         /* An older backup of the same cluster is no substitute for one that needs a newer key. */
-        if ((!b->manifest || is_usable(r, b)) && !has_later_backup(r, b))
+        if ((b->manifest && !is_usable(r, b)) || has_later_backup(r, b))
+            continue;
+        if (!is_of_empty_cluster(b))
             return b->name;
+        if (!empty)
+            empty = b;
     }
+    if (empty)
+        return empty->name;
     return newest ? newest->name : NULL;
 }
 
@@ -153,7 +171,10 @@ static enum err choose_newest(struct rewind *r, struct why *why)
     bool takes_plain =
         e == OK && is_usable(r, r->backup) && !r->backup->is_of_copy && r->backup->db_bytes >= 0;
     e = OK;
-    if (takes_plain && (is_usable(r, base) || strcmp(base->cluster, r->backup->cluster) == 0))
+    bool is_same_cluster = takes_plain && strcmp(base->cluster, r->backup->cluster) == 0;
+    if (takes_plain && !is_same_cluster && is_usable(r, base) && is_of_empty_cluster(r->backup))
+        takes_plain = false;
+    if (takes_plain && (is_usable(r, base) || is_same_cluster))
         e = log_ends_before(r, base, r->backup, &takes_plain, why);
     if (!takes_plain)
         r->backup = base;
@@ -235,16 +256,24 @@ static void note_time(struct job *j, const char *name, int64_t ms)
     json_object_set_new(j->progress, name, json_string(clock_rfc3339_ms(ms, time)));
 }
 
-/* The last entry of a log may be the one that turned shipping off, and the cluster has run on without it. */
-static bool shipping_was_turned_off(const char *path)
+/* Reports a loss if the cluster ran on without this log. If another storage has the newest state, and the
+ * operator wants that one, the restore ends while the new cluster is still empty. */
+static enum err log_end_report(const struct rewind *r, const struct walk *w, const char *path,
+                               struct why *why)
 {
-    struct meta_reader *state = meta_frozen_open(path);
-    json_t *setting = setting_get(state, "backup"), *period = json_object_get(setting, "period");
-    bool is_off = json_is_integer(period) && json_integer_value(period) == 0;
+    struct log_end end;
+    char time[32];
+    enum err e = log_end_review(w, path, &end, why);
 
-    json_decref(setting);
-    meta_reader_close(state);
-    return is_off;
+    if (e != OK || !end.reason)
+        return e;
+    clock_rfc3339_ms(batch_id_time(w->at.batch_id), time);
+    if (end.has_moved && r->until_ms == NEWEST)
+        return fail(why, ERR_CONFLICT,
+                    "%s: restore from there. Nothing was changed; `--time %s` restores all before the move",
+                    end.reason, time);
+    job_lose(r->job, "all changes and revocations after %s, when %s", time, end.reason);
+    return OK;
 }
 
 /* A fault ends the restore, unless the operator has asked for exactly the time up to which the log is
@@ -269,10 +298,7 @@ static enum err wanted_replay(struct rewind *r, const char *path, bool *ret_is_n
     if (next && !w.has_later)
         note_time(r->job, "gap_until", batch_id_time(next->history.batch_id));
     *ret_is_newest = e == OK && !w.has_later && !next;
-    if (*ret_is_newest && shipping_was_turned_off(path))
-        job_lose(r->job, "all changes and revocations after %s, when the continuous backup was turned off",
-                 clock_rfc3339(reached_ms, time));
-    return OK;
+    return *ret_is_newest ? log_end_report(r, &w, path, why) : OK;
 }
 
 /* --- what going back undoes --- */
@@ -316,6 +342,8 @@ static enum err compare_with_time(struct rewind *r, int64_t until_ms, struct com
     bool has_base = e == OK;
     if (has_base)
         e = log_replay(r, base, until_ms, later_path, &w, why);
+    if (e == OK && until_ms == NEWEST && r->backup->line)
+        e = log_end_report(r, &w, later_path, why);
     if (is_fault_of_log(e)) {
         job_lose(r->job, "the latest revocations and blocks (%s)", why->text);
         e = OK;
@@ -328,12 +356,17 @@ static enum err compare_with_time(struct rewind *r, int64_t until_ms, struct com
     return e;
 }
 
-/* Returns the first line of the cluster that followed that of the chosen base, or NULL. */
+/* Returns the first line of the cluster that followed that of the chosen backup, or NULL. */
 static const struct line *successor_line(const struct rewind *r)
 {
-    for (const struct line *l = r->lines.all; r->backup->line && l < r->lines.all + r->lines.count; l++)
-        if (l->number > r->backup->line && strcmp(l->cluster, r->backup->cluster) != 0)
+    bool has_begun = r->backup->line != 0; /* A plain backup belongs to no line. */
+
+    for (const struct line *l = r->lines.all; l < r->lines.all + r->lines.count; l++) {
+        if (strcmp(l->cluster, r->backup->cluster) == 0)
+            has_begun = true;
+        else if (has_begun && l->number > r->backup->line)
             return l;
+    }
     return NULL;
 }
 
@@ -354,7 +387,7 @@ static enum err compare_with_newest(struct rewind *r, const char *path, struct w
     return e;
 }
 
-/* A plain backup that was named goes back in time too, if its cluster has shipped later entries. */
+/* A named plain backup goes back in time too, if its cluster or a successor has shipped later entries. */
 static enum err plain_is_newest(struct rewind *r, struct backup_entry *base, bool *ret, struct why *why)
 {
     struct backup_entry *plain = r->backup;
@@ -362,7 +395,7 @@ static enum err plain_is_newest(struct rewind *r, struct backup_entry *base, boo
     json_int_t named_ms = json_integer_value(json_object_get(plain->manifest, "named_ms"));
 
     note_time(r->job, "reached", named_ms ? named_ms : rfc3339_ms(json_string_at(plain->manifest, "made")));
-    if (base && r->keys && strcmp(base->cluster, plain->cluster) == 0)
+    if (base && r->keys && (strcmp(base->cluster, plain->cluster) == 0 || successor_line(r)))
         e = log_ends_before(r, base, plain, ret, why);
     return e;
 }

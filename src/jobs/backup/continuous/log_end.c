@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Finds out whether a cluster ran on after the last entry of its shipped log. The end of such a log is not
+ * the newest state, and a restore must say so. */
+#include <string.h>
+
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/meta/backup.h"
+#include "pantera/meta/setting.h"
+#include "src/jobs/backup/continuous/log.h"
+#include "src/jobs/owners.h"
+
+/* An idle cluster ships nothing but its daily base, which gets an hour to complete. */
+enum { IDLE_MS_MAX = BASE_EVERY_MS_MAX + 3600 * 1000 };
+enum { CLOCK_SKEW_MS = 60000 };
+
+/* Bases of release 0.4.0 do not name their storage. Two names can mean the same place, so the name that the
+ * operator has given counts too. */
+static bool is_another_storage(const struct walk *w, const char *storage)
+{
+    const char *of_base = json_string_at(w->base->manifest, "storage");
+
+    return storage && of_base && strcmp(storage, of_base) != 0 &&
+           strcmp(storage, json_get_text(w->job->args, "storage")) != 0;
+}
+
+/* A new configuration file, a dispute or a failing shipper leaves no trace in the log, but the ownership
+ * markers go on. A marker from the future only shows that a clock was wrong. */
+static enum err markers_review(const struct walk *w, struct meta_reader *state, struct log_end *end,
+                               struct why *why)
+{
+    const json_t *claims = claim_ids(w->job, state, w->base->cluster, CLAIM_ARTIFACTS);
+    struct marker newest, limit = { .time_ms = batch_id_time(w->at.batch_id) + IDLE_MS_MAX };
+    char after[MARKER_NAME_SIZE], name[MARKER_NAME_SIZE] = "", time[32];
+
+    marker_name_new(&limit, after);
+    enum err e = marker_newest(w->job, w->store, claims, after, name, why);
+    if (e != OK || !marker_read(name, &newest))
+        return e;
+    if (newest.time_ms >= limit.time_ms && newest.time_ms < clock_wall_ms() + CLOCK_SKEW_MS)
+        end->reason = arena_printf(&w->job->arena, "the log ends, although the cluster ran until %s",
+                                   clock_rfc3339(newest.time_ms, time));
+    return OK;
+}
+
+enum err log_end_review(const struct walk *w, const char *path, struct log_end *ret, struct why *why)
+{
+    struct meta_reader *state = meta_frozen_open(path);
+    const json_t *setting = json_in(&w->job->arena, setting_get(state, "backup"));
+    const json_t *period = json_object_get(setting, "period");
+    const char *storage = json_string_at(setting, "storage");
+    enum err e = OK;
+
+    *ret = (struct log_end){ .reason = NULL };
+    if (json_is_integer(period) && json_integer_value(period) == 0) {
+        ret->reason = "the continuous backup was turned off";
+    } else if (is_another_storage(w, storage)) {
+        ret->reason = arena_printf(&w->job->arena, "the continuous backup moved to storage '%.60s'", storage);
+        ret->has_moved = true;
+    } else {
+        e = markers_review(w, state, ret, why);
+    }
+    meta_reader_close(state);
+    return e;
+}
