@@ -202,6 +202,7 @@ static struct verdict *verdict_add(struct trial *t, const struct retention_file 
                            .build = build,
                            .facts.path = first->path,
                            .serial = t->serial };
+    v->facts.newer = arena_alloc(t->arena, (t->judge->rules->count + 1) * sizeof *v->facts.newer);
     return v;
 }
 
@@ -312,32 +313,43 @@ static int by_publication(const void *left, const void *right)
     return newest_first(a, a->created_ms, b, b->created_ms);
 }
 
-/* Sorts the versions, and lowers each one's number of newer versions to what this order gives. */
-static void rank_by(struct verdicts *all, int (*order)(const void *, const void *))
+/* Sorts the versions, and lowers each one's numbers of newer versions to what this order gives. A rule counts
+ * only the versions that it matches, so that test builds do not displace releases. */
+static void rank_by(const struct retention *rules, struct verdicts *all, int (*order)(const void *, const void *))
 {
-    int64_t newer = 0;
+    int64_t newer[RETENTION_RULES] = { 0 };
 
     qsort(all->list, all->count, sizeof *all->list, order);
     for (unsigned i = 0; i < all->count; i++) {
         struct verdict *v = &all->list[i];
         if (i && strcmp(v->files[0]->folder, v[-1].files[0]->folder) != 0)
-            newer = 0;
+            memset(newer, 0, sizeof newer);
         if (v->belongs_to)
             continue;
-        v->facts.newer = newer < v->facts.newer ? newer : v->facts.newer;
-        newer += !v->incomplete;
+        for (unsigned k = 0; k < rules->count; k++) {
+            if (newer[k] < v->facts.newer[k])
+                v->facts.newer[k] = newer[k];
+            if (!v->incomplete && retention_rule_matches(&rules->rules[k], v->facts.path))
+                newer[k]++;
+        }
     }
+}
+
+static void ranks_reset(const struct retention *rules, struct verdicts *all)
+{
+    for (unsigned i = 0; i < all->count; i++)
+        for (unsigned k = 0; k < rules->count; k++)
+            all->list[i].facts.newer[k] = all->list[i].belongs_to ? 0 : INT64_MAX;
 }
 
 /* Counts the newer versions of each version, for `keep_versions`. The order of publication can differ from
  * that of the last change: an import keeps the original date, and a tag can move. The lower of the two
  * counts is used, so a version stays if it is recent in either order. Companions get 0. */
-static void rank(struct verdicts *all)
+static void rank(const struct retention *rules, struct verdicts *all)
 {
-    for (unsigned i = 0; i < all->count; i++)
-        all->list[i].facts.newer = all->list[i].belongs_to ? 0 : INT64_MAX;
-    rank_by(all, by_change);
-    rank_by(all, by_publication);
+    ranks_reset(rules, all);
+    rank_by(rules, all, by_change);
+    rank_by(rules, all, by_publication);
 }
 
 /* --- rules, and what they must spare --- */
@@ -555,10 +567,11 @@ static void builds_evaluate(struct trial *t, unsigned version)
         return;
     json_t *taken = json_in(t->arena, json_object());
     bool all_blocked = true;
-    qsort(t->all.list + first, t->all.count - first, sizeof *t->all.list, by_build);
+    struct verdicts builds = { .list = t->all.list + first, .count = t->all.count - first };
+    ranks_reset(t->judge->rules, &builds);
+    rank_by(t->judge->rules, &builds, by_build);
     for (unsigned i = first; i < t->all.count; i++) {
         struct verdict *v = &t->all.list[i];
-        v->facts.newer = i - first;
         rules_apply(t, v);
         spare_by_role(t, v, taken);
         spare_needed(t, v);
@@ -580,7 +593,7 @@ static void trial_run(struct trial *t)
     unsigned versions = t->all.count;
     if (!versions)
         return;
-    rank(&t->all);
+    rank(t->judge->rules, &t->all);
     for (unsigned i = 0; i < versions; i++) {
         rules_apply(t, &t->all.list[i]);
         spare_by_role(t, &t->all.list[i], taken);

@@ -272,6 +272,11 @@ const char **retention_changed(struct meta_reader *r, struct arena *a, const str
 
 enum point { POINT_NONE, POINT_MATCH, POINT_KEEP, POINT_OLDER, POINT_UNUSED };
 
+bool retention_rule_matches(const struct retention_rule *rule, const char *path)
+{
+    return !rule->match || fnmatch(rule->match, path, 0) == 0;
+}
+
 /* The first point of the rule that does not fit. */
 static enum point point_missed(const struct retention *t, const struct retention_rule *rule,
                                const struct retention_facts *f, int64_t now_ms)
@@ -280,9 +285,9 @@ static enum point point_missed(const struct retention *t, const struct retention
 
     used = used > t->noted_ms ? used : t->noted_ms;
     used = used > f->changed_ms ? used : f->changed_ms;
-    if (rule->match && fnmatch(rule->match, f->path, 0) != 0)
+    if (!retention_rule_matches(rule, f->path))
         return POINT_MATCH;
-    if (f->newer < rule->keep_versions)
+    if (f->newer && f->newer[rule - t->rules] < rule->keep_versions)
         return POINT_KEEP;
     if (rule->older_ms && f->changed_ms >= now_ms - rule->older_ms)
         return POINT_OLDER;

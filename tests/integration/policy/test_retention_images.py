@@ -169,6 +169,15 @@ def test_a_tag_takes_its_platforms_and_signatures_along(registry, rules):
     assert registry.paths() == kept
 
 
+@pytest.mark.long
+def test_a_rule_counts_only_the_tags_that_it_matches(registry):
+    for tag in ("v1", "v2", "v3", "pr-1", "pr-2", "main"):
+        registry.push(tag, tag.encode())
+    items = registry.run_as_previewed([{"match": "*/_tags/v*", "keep_versions": 2},
+                                       {"match": "*/_tags/pr-*", "keep_versions": 1}])
+    assert {item["version"] for item in items} == {"v1", "pr-1"}
+
+
 def test_an_image_is_not_kept_as_a_signature(registry):
     def push(content, tag=None):
         for blob in content.blobs:

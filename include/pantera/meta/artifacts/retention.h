@@ -54,7 +54,8 @@ struct retention_file {
 /* What the rules ask about a version, a build or a part. */
 struct retention_facts {
     const char *path; /* the first of its files */
-    int64_t newer;    /* how many versions of the package, or builds of the version, are newer */
+    /* For each rule: how many of the versions or builds that the rule matches are newer. NULL for a part. */
+    int64_t *newer;
     int64_t changed_ms, downloaded_ms;
 };
 
@@ -98,6 +99,7 @@ struct retention_cursor {
 /* Moves the cursor to the next file whose path ends in `suffix`. False: there is no such file. */
 bool retention_next(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *suffix,
                     struct retention_cursor *at);
+bool retention_rule_matches(const struct retention_rule *rule, const char *path);
 /* The first rule that fits in every point, or NULL. */
 const struct retention_rule *retention_rule_for(const struct retention *t, const struct retention_facts *f,
                                                 int64_t now_ms);
