@@ -231,21 +231,16 @@ static bool has_work(const struct parts_plan *plan)
     return plan->doomed_count > 0;
 }
 
-static bool has_parts(const struct judge *j)
-{
-    return j->format && j->format->needs && *j->rules->folder;
-}
-
 bool parts_wait_for_upgrade(const struct judge *j)
 {
-    return has_parts(j) && meta_reader_schema(j->job->worker.reader) < V0_5;
+    return judge_has_parts(j) && meta_reader_schema(j->job->worker.reader) < V0_5;
 }
 
 enum err parts_plan_make(struct parts_plan *plan, struct judge *j, struct arena *a, const char *package,
                          const struct verdicts *going, struct why *why)
 {
     *plan = (struct parts_plan){ .judge = j, .arena = a, .package = package };
-    if (!has_parts(j) || parts_wait_for_upgrade(j))
+    if (!judge_has_parts(j) || parts_wait_for_upgrade(j))
         return OK;
     parts_graph_list(plan);
     going_apply(plan, going);

@@ -44,6 +44,11 @@ void judge_release(struct judge *j)
     arena_release(&j->arena);
 }
 
+bool judge_has_parts(const struct judge *j)
+{
+    return j->format && j->format->needs && *j->rules->folder;
+}
+
 enum err judge_step(struct judge *j, struct why *why)
 {
     if (j->abandoned)
@@ -315,7 +320,8 @@ static int by_publication(const void *left, const void *right)
 
 /* Sorts the versions, and lowers each one's numbers of newer versions to what this order gives. A rule counts
  * only the versions that it matches, so that test builds do not displace releases. */
-static void rank_by(const struct retention *rules, struct verdicts *all, int (*order)(const void *, const void *))
+static void rank_by(const struct retention *rules, struct verdicts *all,
+                    int (*order)(const void *, const void *))
 {
     int64_t newer[RETENTION_RULES] = { 0 };
 
@@ -410,6 +416,22 @@ static void spare_named(struct trial *t)
         if (t->err)
             spare_in_doubt(t, v);
         spare(t, v, json_string_value(json_object_get(named, v->version)));
+    }
+}
+
+static void spare_by_parts(struct trial *t)
+{
+    const struct judge *j = t->judge;
+
+    if (!judge_has_parts(j) || t->err != OK)
+        return;
+    t->err = parts_downloads_add(t->judge, t->package, &t->all, &t->why);
+    for (unsigned i = 0; i < t->all.count; i++) {
+        struct verdict *v = &t->all.list[i];
+        if (t->err != OK)
+            spare_in_doubt(t, v);
+        else if (v->goes)
+            rules_apply(t, v);
     }
 }
 
@@ -599,6 +621,7 @@ static void trial_run(struct trial *t)
         spare_by_role(t, &t->all.list[i], taken);
     }
     spare_named(t);
+    spare_by_parts(t);
     spare_latest(t);
     for (unsigned i = 0; i < versions; i++) {
         spare_companion(t, &t->all.list[i]);

@@ -67,7 +67,8 @@ bool verdict_holds(struct judge *j, const struct verdict *v);
 /* {version: reason} for the versions that a tag or a place leads to, in the arena of `all`. Pure. */
 json_t *judge_named(const struct judge *j, const struct releases *all);
 
-/* --- for links.c and parts_graph.c --- */
+/* --- for links.c and parts_*.c --- */
+bool judge_has_parts(const struct judge *j);                    /* versions share files, as images do */
 MUST_USE enum err judge_step(struct judge *j, struct why *why); /* CANCELED: nobody waits for the result */
 /* Makes the store `name` the judge's `store`, and closes the former one. */
 MUST_USE enum err judge_open(struct judge *j, const char *name, struct why *why);
@@ -78,6 +79,11 @@ enum err judge_read(struct judge *j, const char *path, const struct artifact_row
 const char *judge_belongs_to(struct judge *j, struct arena *a, const char *path);
 /* True if this file of the judged repository goes, unless another package needs it. */
 bool judge_deletes(struct judge *j, const char *package, const char *path);
+
+/* --- parts_use.c --- */
+/* Adds the downloads of their visible parts to the facts of the versions. Reads the parts only if that could
+ * keep a version that goes. An error means that a part could not be read. */
+enum err parts_downloads_add(struct judge *j, const char *package, struct verdicts *all, struct why *why);
 
 /* --- links.c --- */
 /* Sets *ret_reason, in the arena, if a file that stays needs the version; otherwise to NULL. */

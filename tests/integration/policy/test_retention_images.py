@@ -170,6 +170,29 @@ def test_a_tag_takes_its_platforms_and_signatures_along(registry, rules):
 
 
 @pytest.mark.long
+def test_a_pull_of_a_platform_counts_for_the_tags_of_its_index(registry):
+    """Also through a nested index. The layer that all images share counts for no tag."""
+    deployed = registry.push(None, b"shared", b"amd64")
+    index = index_of(deployed, registry.push(None, b"shared", b"arm64"))
+    push_manifest(registry.client, "images/app", index, "1.0", OCI_INDEX)
+    push_manifest(registry.client, "images/app", index_of(index), "nested", OCI_INDEX)
+    kept = registry.paths()
+    unused = index_of(registry.push(None, b"shared", b"unused"))
+    push_manifest(registry.client, "images/app", unused, "0.9", OCI_INDEX)
+    registry.age()
+    for path in (f"manifests/{sha(deployed)}", f"blobs/{sha(b'shared')}"):
+        expect(registry.client, "GET", f"/v2/images/app/{path}", 200)
+    wait_until("the downloads", lambda: len(registry.select("SELECT 1 FROM download WHERE count > 0")) == 2)
+    with stopped_replica(registry.node) as db:
+        db.execute("UPDATE counter SET value = value - 20 WHERE name = 'download_since'")
+    registry.age()
+    registry.run_as_previewed([{"unused_for": "15d"}])
+    assert registry.paths() == kept
+    registry.run_as_previewed([{"unused_for": "5d"}])
+    assert registry.paths() == set()
+
+
+@pytest.mark.long
 def test_a_rule_counts_only_the_tags_that_it_matches(registry):
     for tag in ("v1", "v2", "v3", "pr-1", "pr-2", "main"):
         registry.push(tag, tag.encode())
