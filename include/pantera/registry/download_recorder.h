@@ -21,6 +21,9 @@ void download_recorder_note(const struct http_request *req, const struct repo *r
 const struct repo *download_sender(struct http_request *req, const struct repo *repo, const char *path,
                                    struct digest_values *ret_digests);
 
+/* For such a format: tells retention that the request has used this file. False: `repo` has no such file. */
+bool download_note_use(struct http_request *req, const struct repo *repo, const char *path);
+
 /* True until the first report has its outcome. A kill before then leaves no gap, so requests wait. */
 bool download_recorder_is_announcing(void);
 void download_recorder_start(struct worker *w); /* on its loop, before any worker serves */

@@ -281,6 +281,18 @@ static void on_answer_failed(struct http_request *req, enum err e, const struct 
     manifest_failed(req, e, why);
 }
 
+/* A group sends a manifest as a document, which counts as no download. The use goes to the manifest, because
+ * a tag can move. Only a manifest that was pushed under another algorithm leaves the use to its tag. */
+static void hosted_use_note(struct oci_call *c, const struct repo *member, const char *digest_text)
+{
+    struct oci_digest digest;
+
+    if (repository_kind(member) != REPO_LOCAL || !digest_text || !oci_digest_parse(digest_text, &digest))
+        return;
+    if (!download_note_use(c->req, member, manifest_path(&c->req->arena, c->image, &digest)))
+        download_note_use(c->req, member, c->pull.path);
+}
+
 /* Without a policy nothing has read the manifest, so the stored row tells the member and the digest. */
 static void on_pulled(void *arg)
 {
@@ -304,6 +316,7 @@ static void on_pulled(void *arg)
         oci_note_pull(c, repo, c->reference);
     if (digest && req->method == HTTP_M_GET)
         oci_note_pull(c, repo, digest);
+    hosted_use_note(c, repo, digest);
 }
 
 static void answer(struct ask *q)

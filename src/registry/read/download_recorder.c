@@ -199,6 +199,19 @@ const struct repo *download_sender(struct http_request *req, const struct repo *
     return repo;
 }
 
+bool download_note_use(struct http_request *req, const struct repo *repo, const char *path)
+{
+    struct registry *r = worker_of(req)->registry;
+    struct warm_entry *entry;
+
+    if (entry_get(r, repo->id, path, &entry) != OK)
+        return false;
+    if (!req->explanation && !download_is_for_scan(req, repo))
+        downloads_note(r->downloads, entry, req->method == HTTP_M_GET);
+    warm_release(entry);
+    return true;
+}
+
 /* --- reporting --- */
 
 struct batch {

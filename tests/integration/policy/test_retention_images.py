@@ -201,6 +201,25 @@ def test_a_rule_counts_only_the_tags_that_it_matches(registry):
     assert {item["version"] for item in items} == {"v1", "pr-1"}
 
 
+@pytest.mark.long
+@pytest.mark.parametrize("has_policy", [False, True])
+def test_a_pull_through_a_group_counts(registry, has_policy):
+    images = {tag: registry.push(tag, tag.encode()) for tag in ("get", "head", "digest", "unused")}
+    group = {"type": "docker-group", "members": ["images"]}
+    registry.client.must("PUT", "/repositories/all", {"repo": group})
+    if has_policy:
+        block = {"format": "docker", "package": "app", "versions": "other", "reason": "broken"}
+        registry.client.must("POST", "/blocks", block, status=(200, 201))
+    registry.age()
+    for method, reference in (("GET", "get"), ("HEAD", "head"), ("GET", sha(images["digest"]))):
+        expect(registry.client, method, f"/v2/all/app/manifests/{reference}", 200)
+    wait_until("the downloads", lambda: len(registry.select("SELECT 1 FROM download")) == 3)
+    with stopped_replica(registry.node) as db:
+        db.execute("UPDATE counter SET value = value - 20 WHERE name = 'download_since'")
+    registry.age()
+    assert [item["version"] for item in registry.run_as_previewed([{"unused_for": "15d"}])] == ["unused"]
+
+
 def test_an_image_is_not_kept_as_a_signature(registry):
     def push(content, tag=None):
         for blob in content.blobs:
