@@ -47,9 +47,12 @@ static bool batch_remove(struct http_request *req, const struct repo *repo, regi
                                    BATCH_FILES_MAX, files);
     if (count < BATCH_FILES_MIN)
         return false;
-    for (unsigned i = 0; i < count; i++)
+    const struct reach *reach = req->reach;
+    for (unsigned i = 0; i < count; i++) {
+        req->reach = reach; /* each admitted deletion lifts the limit */
         if (!reach_admits_deletion(req, repo, files[i].path, false, done))
             return true;
+    }
     struct upload *u = package_change(req, repo, done);
     u->path = arena_strdup(&u->arena, files->path);
     u->package = file_identify(&u->arena, repo->type, u->path).package;
