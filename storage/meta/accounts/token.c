@@ -332,6 +332,18 @@ enum err op_token_refresh(struct txn *t, const json_t *args, json_t **ret_result
     return e;
 }
 
+/* The refresh token that has replaced `id` in its session, or else `id`. */
+static const char *session_current_token(struct txn *t, const char *user, const char *id)
+{
+    struct sql *q = sql_txn(t, "SELECT id FROM token INDEXED BY token_by_family "
+                               "WHERE user = ?1 AND type = 'refresh' AND revoked_ms IS NULL "
+                               "AND family = (SELECT family FROM token WHERE user = ?1 AND id = ?2)");
+    sql_bind(q, "ss", user, id);
+    const char *current = sql_row(q) ? sql_str(q, 0, txn_arena(t)) : id;
+    sql_end(q);
+    return current;
+}
+
 enum err op_token_revoke(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *user, *id, *type = arg_text(args, "type");
@@ -350,6 +362,8 @@ enum err op_token_revoke(struct txn *t, const json_t *args, json_t **ret_result,
             token_set_generation(t, user, id);
         return e;
     }
+    if (type && strcmp(type, "refresh") == 0)
+        id = session_current_token(t, user, id);
     if (!token_is_unrevoked(t, user, id, type ? type : "api"))
         return fail(why, ERR_NOT_FOUND, "Token not found");
     return sql_do(t, "UPDATE token SET revoked_ms = ? WHERE user = ? AND id = ?", "iss", txn_now(t), user,
