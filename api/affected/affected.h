@@ -34,7 +34,7 @@ struct affected {
     struct search_job *job;
     struct arena *arena;
     struct meta_reader *reader;
-    bool sees_downloads, sees_all_repos;
+    bool sees_downloads, sees_all_repos, sees_sources;
     json_t *closed_groups; /* as keys: the caller may read these groups, but not all their members */
     int64_t page, size;
 

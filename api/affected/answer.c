@@ -159,6 +159,7 @@ static void affected_begin(struct http_request *req, json_t *questions, bool is_
                             .arena = a,
                             .unreachable = json_text(a, cluster_unreachable(worker_of(req)->cluster)),
                             .sees_downloads = may(principal_of(req), PERM_DOWNLOAD_READ),
+                            .sees_sources = may(principal_of(req), PERM_COOLDOWN_READ),
                             .sees_all_repos = may_repo_any(principal_of(req), REPO_READ),
                             .page = json_integer_value(json_object_get(query, "page")),
                             .size = size ? json_integer_value(size) : USUAL_PAGE_SIZE,

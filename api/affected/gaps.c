@@ -8,6 +8,7 @@
 #include "api/internal.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
+#include "pantera/base/url_mask.h"
 
 enum { NAMES_SHOWN = 8, FILES_COUNTED_MAX = 2000, DATE_BYTES = 32 };
 
@@ -99,9 +100,12 @@ static void source_gaps(struct affected *f)
         gap_add(f, "scans", "only scans cover the packages of %s, and the oldest knows no advisory after %s",
                 names_text(f, f->gaps.scanned_families), date_text(f, f->gaps.oldest_scan_ms));
     const json_t *outdated = advisory_sources_outdated(f->reader, f->arena);
-    json_array_foreach (outdated, i, url)
-        gap_add(f, "sources", "the source %s is not up to date; see `pantera advisory sources`",
-                json_string_value(url));
+    json_array_foreach (outdated, i, url) {
+        const char *source = json_string_value(url);
+        if (!f->sees_sources)
+            source = url_mask(f->arena, source);
+        gap_add(f, "sources", "the source %s is not up to date; see `pantera advisory sources`", source);
+    }
     if (json_object_size(f->gaps.hosted_repos))
         gap_add(f, "hosted",
                 "hosted packages with the same name and version may be copies or your own (%s stored, %s, in "

@@ -15,6 +15,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url_mask.h"
 #include "pantera/base/work.h"
 #include "pantera/format/inventory.h"
 #include "pantera/format/view.h"
@@ -484,11 +485,28 @@ static enum version_claim page_claim(const json_t *page)
 static bool member_knows(struct http_request *req, const struct repo *member, struct view *v);
 static bool member_next(struct http_request *req, struct view *v);
 
+/* The address of a private feed can hold its key. Other sources are plain names. */
+static void finding_sources_mask(struct arena *a, json_t *page)
+{
+    json_t *version, *finding;
+    size_t i, k;
+
+    json_array_foreach (json_object_get(page, "versions"), i, version) {
+        json_array_foreach (json_object_get(version, "findings"), k, finding) {
+            const char *source = json_get_text(finding, "source");
+            if (strstr(source, "://"))
+                json_object_set_new(finding, "source", json_string(url_mask(a, source)));
+        }
+    }
+}
+
 static void on_contents_added(struct http_request *req, void *arg)
 {
     const struct view *v = arg;
     const struct repo *member = repo_ref_get(worker_of(req)->registry, &v->holder);
 
+    if (!may(principal_of(req), PERM_COOLDOWN_READ))
+        finding_sources_mask(&req->arena, v->page);
     if (member)
         reply_with_contents(req, member, v, json_incref(v->page));
     else
