@@ -6,6 +6,7 @@
 
 #include "pantera/worker.h"
 #include "src/formats/docker/docker.h"
+#include "src/formats/docker/push_probe.h"
 
 static bool is_cached(struct oci_call *c, const struct repo *const *proxies, const char *image)
 {
@@ -43,6 +44,8 @@ void remote_failed(struct oci_call *c, enum err e, const struct why *why, const 
         c->short_why = why ? *why : (struct why){ "" };
         c->image = full;
         again(c, repo);
+    } else if (repo && again == remote_manifest && err_is_outage(e) && push_probe_answer(c, repo)) {
+        return;
     } else if (c->short_image && (e == ERR_NOT_FOUND || e == ERR_UPSTREAM_REFUSED)) {
         oci_fail_as(c->req, c->short_err, &c->short_why, missing);
     } else {

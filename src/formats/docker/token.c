@@ -56,6 +56,22 @@ static const char *scope_asked(struct http_request *req)
                                                                                      : OCI_DELETE);
 }
 
+/* True if a proxy reports the client's scheme and host, and `place` has both. */
+static bool proxy_confirms_place(const struct http_request *req)
+{
+    const char *scheme = http_header(req, "x-forwarded-proto"), *host = http_header(req, "x-forwarded-host");
+
+    return scheme && host && strcmp(scheme, req->tls ? "https" : "http") == 0 && strcmp(host, req->host) == 0;
+}
+
+/* Version 0.21.5 of crane's library refuses a token service at a private address, even the registry's own. */
+static bool refuses_realm(const char *agent, const char *host)
+{
+    bool is_address = *host == '[' || host[strspn(host, "0123456789.")] == '\0';
+
+    return is_address && strstr(agent, "0.21.5");
+}
+
 /* crane and other programs with its library skip manifests that exist, so a group needs the scope of a token
  * to tell their pushes from their pulls. They keep Basic where our address of /v2/token may be wrong for
  * them, as behind a proxy that ends TLS. */
@@ -64,10 +80,12 @@ static bool needs_token(struct http_request *req)
     const char *agent = http_header(req, "user-agent"), *base = worker_of(req)->config->base_url;
     const char *host = arena_strndup(&req->arena, req->host, strcspn(req->host, ":"));
 
-    if (!agent || !strstr(agent, "go-containerregistry"))
+    if (!agent || !strstr(agent, "go-containerregistry") || refuses_realm(agent, host))
         return false;
     if (base && *base)
         return strstr(base, arena_printf(&req->arena, "://%s", req->host)) != NULL;
+    if (proxy_confirms_place(req))
+        return true;
     /* nginx adds only Connection by default, which the library does not send. */
     if (http_header(req, "x-forwarded-for") || http_header(req, "x-forwarded-proto") ||
         http_header(req, "connection"))

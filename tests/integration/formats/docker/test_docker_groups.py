@@ -116,6 +116,40 @@ def test_only_the_hosted_member_answers_a_push(group):
         assert answer.headers["WWW-Authenticate"].startswith(scheme)
 
 
+@pytest.mark.long
+def test_the_check_before_a_push_needs_no_upstream(group):
+    group.upstream.every = group.upstream.status(400)  # A 5xx would pause the remote, and change the status.
+    digest = image("new").digest
+    group.admin.put_role("readers", {"all": ["read"]})
+    group.admin.put_user("reader", roles=["readers"])
+    reader = Client(group.node, "reader", PASSWORD)
+    for agent, reference, status in (
+        ("oras/1.2.3", digest, 404),
+        ("Helm/3.19.0", digest, 404),
+        ("crane/0.21.6 go-containerregistry/0.21.6", "1", 404),
+        ("oras/1.2.3", "1", 502),
+        ("containerd/2.1.0", digest, 502),
+    ):
+        path, headers = f"/v2/all/web/manifests/{reference}", {"User-Agent": agent}
+        expect(group.admin, "HEAD", path, status, headers=headers)
+        expect(group.admin, "GET", path, 502, headers=headers)
+        expect(reader, "HEAD", path, 502, headers=headers)
+
+
+@pytest.mark.long
+def test_crane_gets_only_tokens_where_it_can_fetch_them(make_node):
+    def scheme(node, version, headers):
+        headers = {"User-Agent": f"go-containerregistry/v{version}", **headers}
+        answer = expect(Client(node), "GET", "/v2/", 401, headers=headers)
+        return answer.headers["WWW-Authenticate"].split()[0]
+
+    plain, trusting = make_node(), make_node(config={"http_server": {"trusted_proxies": ["127.0.0.0/8"]}})
+    forwarded = {"X-Forwarded-Proto": "https", "X-Forwarded-Host": "images.example"}
+    assert scheme(trusting, "0.21.6", forwarded) == scheme(trusting, "0.21.5", forwarded) == "Bearer"
+    assert scheme(trusting, "0.21.6", {"X-Forwarded-Proto": "https"}) == "Basic"
+    assert scheme(plain, "0.21.6", forwarded) == scheme(plain, "0.21.5", {}) == "Basic"
+
+
 def test_attachments_have_the_age_of_their_image(make_node, upstream):
     group = ImageGroup(make_node(), upstream, cooldown={"duration": "P7D"})
     old, new = image("old"), image("new", time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime()))

@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Some clients ask with HEAD whether a manifest exists, and give up their push on an error. Without a token's
+ * scope, that request looks like a pull. Once upstream has failed, a pull is lost anyway, so the request
+ * counts as part of a push. */
+#include "src/formats/docker/push_probe.h"
+
+#include <string.h>
+
+#include "src/formats/common/verbs.h"
+#include "src/formats/docker/docker.h"
+
+/* oras and helm check by digest, and crane also by tag. Runtimes must keep seeing upstream's error. */
+static bool client_checks_before_push(const struct oci_call *c)
+{
+    const char *agent = http_header(c->req, "user-agent");
+    struct oci_digest digest;
+
+    if (!agent)
+        return false;
+    if (strstr(agent, "go-containerregistry"))
+        return true;
+    return (strstr(agent, "oras") || strstr(agent, "Helm/")) && oci_digest_parse(c->reference, &digest);
+}
+
+bool push_probe_answer(struct oci_call *c, const struct repo *group)
+{
+    const struct repo *member = format_target(c->req, group, REPO_WRITE);
+    struct oci_call hosted = *c;
+
+    if (c->short_image)
+        hosted.image = c->short_image;
+    if (member == group || !client_checks_before_push(c) || !oci_is_push_probe(&hosted, member))
+        return false;
+    hosted.short_image = NULL;
+    hosted.repo = repo_ref_of(member);
+    *c = hosted;
+    oci_manifest(c, member);
+    return true;
+}
