@@ -10,7 +10,8 @@
 #include "pantera/base/typed.h"
 #include "src/registry/proxy/flying.h"
 
-enum { JSON_ERROR_BYTES_MAX = 1000 };
+enum { NOTICE_BYTES_MAX = 1000 };
+enum { MAGIC_BYTES_MAX = 10 }; /* bzip2 begins with so many printable bytes */
 
 static bool begins_with(const char *at, const char *end, const char *start)
 {
@@ -28,12 +29,19 @@ static bool is_archive(const char *path)
     return false;
 }
 
-/* An archive begins with binary bytes. "Access denied<br>" and {"error": "blocked"} have none. */
-static bool is_notice(const char *data, size_t size)
+static bool is_text(const char *data, size_t size)
 {
     for (size_t i = 0; i < size; i++)
         if (iscntrl((unsigned char)data[i]) && !isspace((unsigned char)data[i]))
-            return begins_with(data, data + size, "\xff\xfe<");
+            return false;
+    return true;
+}
+
+/* An archive begins with binary bytes. "Access denied<br>" and {"error": "blocked"} have none. */
+static bool is_notice(const char *data, size_t size)
+{
+    if (!is_text(data, size))
+        return begins_with(data, data + size, "\xff\xfe<");
     return memmem(data, size, "<br", 3) || memmem(data, size, "</", 2) ||
            begins_with(data, data + size, "{\"");
 }
@@ -74,6 +82,21 @@ static bool may_be_html(const struct flight *f)
     return f->absence == ABSENCE_NONE || may_name_page(path_file_name(o->path));
 }
 
+static bool is_pom(const struct flight_order *o)
+{
+    return text_has_suffix(o->path, ".pom");
+}
+
+static bool is_go_mod(const struct flight_order *o)
+{
+    return strstr(o->path, "/@v/") && text_has_suffix(o->path, ".mod");
+}
+
+static bool is_json_descriptor(const struct flight_order *o)
+{
+    return o->version && text_has_suffix(o->path, strstr(o->path, "/@v/") ? ".info" : ".module");
+}
+
 static bool web_page_is_suspected(const struct flight *f)
 {
     const struct flight_order *o = &f->order;
@@ -81,7 +104,7 @@ static bool web_page_is_suspected(const struct flight *f)
 
     if (o->expected.kinds || f->facts.digests.kinds)
         return false;
-    if (!o->document && is_archive(o->path))
+    if (!o->document && (is_archive(o->path) || is_pom(o) || is_json_descriptor(o)))
         return true;
     return !may_be_html(f) && type && begins_with(type, type + strlen(type), "text/html");
 }
@@ -113,8 +136,11 @@ static const char *prolog_skip(const char *at, const char *end)
 
 static bool web_page_begins(const char *path, const char *data, size_t size)
 {
-    static const char *const tags[] = { "<!doctype html", "<html", "<head>", "<body", "<meta ", "<title>",
-                                        "<script",        "<h1",   "<h2",    "<div",  "<center" };
+    static const char *const tags[] = { "<!doctype html", "<html",   "<head>", "<body", "<meta ",
+                                        "<title>",        "<script", "<h1",    "<h2",   "<div",
+                                        "<center",        "<head ",  "<h3",    "<p>",   "<p ",
+                                        "<pre>",          "<b>",     "<br>",   "<span", "<style",
+                                        "<iframe" };
     const char *end = data + size, *at = prolog_skip(data + typed_mark(data, size), end);
 
     if (at == end) /* the first element has not arrived yet */
@@ -139,15 +165,39 @@ static bool expects_json(const struct flight *f)
 
 static bool begins_json_error(const char *at, const char *end)
 {
-    static const char *const keys[] = { "\"error\"", "\"errors\"", "\"message\"", "\"detail\"" };
+    static const char *const keys[] = { "\"error\"",      "\"errors\"", "\"message\"",
+                                        "\"detail\"",     "\"msg\"",    "\"status\"",
+                                        "\"statusCode\"", "\"code\"",   "\"success\"" };
 
-    if (*at != '{' || end - at > JSON_ERROR_BYTES_MAX)
+    if (*at != '{' || end - at > NOTICE_BYTES_MAX)
         return false;
     at = prolog_skip(at + 1, end);
     for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
         if (begins_with(at, end, keys[i]))
             return true;
     return false;
+}
+
+/* No index begins with a bare word, as "Too many requests" does. */
+static bool begins_sentence(const char *at, const char *end)
+{
+    const char *after = at;
+
+    while (after < end && isalpha((unsigned char)*after))
+        after++;
+    return after > at && after < end && isspace((unsigned char)*after) && end - at <= NOTICE_BYTES_MAX &&
+           is_text(at, (size_t)(end - at));
+}
+
+/* A list of lines can become empty, but not a document with a structure. */
+static bool index_needs_bytes(const struct flight *f)
+{
+    const char *url = f->request.url;
+
+    if (f->order.html_marks)
+        return *f->order.html_marks != NULL;
+    return expects_json(f) || text_has_suffix(url, ".xml") || text_has_suffix(url, ".yaml") ||
+           text_has_suffix(url, "Release");
 }
 
 static bool index_begins_wrong(const struct flight *f, const char *data, size_t size)
@@ -162,12 +212,45 @@ static bool index_begins_wrong(const struct flight *f, const char *data, size_t 
         return true;
     if (f->order.html_marks && *f->order.html_marks && *at != '{')
         return true;
-    return begins_json_error(at, end) || web_page_begins(f->order.path, data, size);
+    return begins_json_error(at, end) || begins_sentence(at, end) ||
+           web_page_begins(f->order.path, data, size);
+}
+
+/* --- answers that would stay for good as a package's file --- */
+
+static bool is_declared_text(const struct flight *f)
+{
+    const char *type = upstream_header(&f->request, "content-type");
+
+    return type && (strcasestr(type, "text/") || strcasestr(type, "json"));
+}
+
+static bool file_begins_wrong(const struct flight *f, const char *data, size_t size)
+{
+    const struct flight_order *o = &f->order;
+    const char *end = data + size, *at = prolog_skip(data + typed_mark(data, size), end);
+    bool is_enough = size > MAGIC_BYTES_MAX || (int64_t)size == f->request.length;
+
+    if (o->expected.kinds || f->facts.digests.kinds || f->announced.kinds)
+        return false;
+    if (at == end || !is_enough || !is_text(data, size))
+        return false;
+    if (is_go_mod(o)) /* It begins with a directive or a comment. */
+        return !islower((unsigned char)*at) && *at != '/';
+    if (!is_declared_text(f))
+        return false;
+    if (is_pom(o))
+        return *at != '<';
+    if (is_json_descriptor(o))
+        return *at != '{' || begins_json_error(at, end);
+    return is_archive(o->path) && !begins_with(at, end, "#!"); /* A jar can have a launch script. */
 }
 
 bool answer_begins_as_notice(const struct flight *f, const char *data, size_t size)
 {
     if (f->order.document && has_earlier_answer(f) && index_begins_wrong(f, data, size))
+        return true;
+    if (!f->order.document && file_begins_wrong(f, data, size))
         return true;
     return web_page_is_suspected(f) && web_page_begins(f->order.path, data, size);
 }
@@ -176,5 +259,5 @@ bool empty_answer_is_notice(const struct flight *f)
 {
     if (!f->order.document)
         return web_page_is_suspected(f);
-    return f->known && (web_page_is_suspected(f) || expects_json(f));
+    return f->known && (web_page_is_suspected(f) || index_needs_bytes(f));
 }

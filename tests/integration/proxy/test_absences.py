@@ -119,7 +119,8 @@ def test_a_listed_version_is_not_hidden_by_an_older_404(bench, kind, index, list
 
 
 NOTICES = [("application/json", b'{"error": "maintenance"}'), ("text/plain", b"Service unavailable"),
-           ("text/html", b""), ("text/html", b"<h1>Blocked</h1>"), ("a/b", b'<html><a href="ca.zip">CA</a>')]
+           ("text/html", b""), ("text/html", b"<h1>Blocked</h1>"), ("a/b", b'<html><a href="ca.zip">CA</a>'),
+           ("application/json", b'{"status": "error"}'), ("text/html", b"<p>Blocked</p>"), ("a/b", b"")]
 INDEXES = {"npm": ("left", b'{"versions": {"1.0.0": {"dist": {"tarball": "left-1.0.0.tgz"}}}}'),
            "pypi": ("simple/left/", b'<a href="left-1.0.0.tar.gz">left-1.0.0.tar.gz</a>'),
            "maven": ("a/b/maven-metadata.xml", b"<metadata><versioning><versions><version>1.0.0</version>"

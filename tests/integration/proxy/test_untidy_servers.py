@@ -67,6 +67,24 @@ def test_a_notice_of_any_type_is_not_kept_as_an_archive(bench, kind):
         bench.admin.get(f"/{proxy}/g/a/{n}/a-{n}.jar", 502)
 
 
+@pytest.mark.parametrize("kind, path, data", [
+    ("maven", "g/a/1/a-1.jar", b"#!/bin/sh\nexec java -jar $0\n"),
+    ("maven", "g/a/1/a-1.pom", b"\xef\xbb\xbf<!-- A library -->\n<project/>"),
+    ("maven", "g/a/1/a-1.module", b'{"formatVersion": "1.1"}'),
+    ("go", "a.example/b/@v/v1.0.0.zip", b"PK\3\4 and so on"),
+    ("go", "a.example/b/@v/v1.0.0.mod", b"// Deprecated: old\nmodule a.example/b\n"),
+    ("go", "a.example/b/@v/v1.0.0.info", b'{"Version":"v1.0.0","Time":"2020-01-01T00:00:00Z"}'),
+], ids=["jar", "pom", "module", "zip", "mod", "info"])
+def test_a_notice_does_not_outlast_the_outage(bench, kind, path, data):
+    proxy = bench.proxy(kind)
+    bench.up.headers[path] = {"Content-Type": "text/plain"}
+    for notice in (b"Service is in maintenance\n", b"OK", b'{"status": "error"}', b"<p>Blocked</p>", PAGE):
+        bench.up.files[path] = notice
+        bench.admin.get(f"/{proxy}/{path}", 502)
+    bench.up.files[path] = data
+    assert bench.admin.get(f"/{proxy}/{path}").body == data
+
+
 def test_a_pom_that_is_called_html_is_kept(bench):
     path, pom = "g/a/1/a-1.pom", b"<?xml version='1.0'?><!-- <html> --><project/>"
     bench.up.files[path], bench.up.headers[path] = pom, HTML
