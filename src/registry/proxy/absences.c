@@ -20,7 +20,7 @@ enum { WAITING_BYTES_MAX = MIB(4), BATCH_ROWS = 250, REWRITE_AFTER_MS = 24 * 360
 struct waiting_note {
     struct waiting_note *next;
     size_t bytes;
-    int64_t repo_id, remotes, checked_ms;
+    int64_t repo_id, remotes, checked_ms, purge_serial;
     uint64_t purge_stamp;
     enum absence_status status;
     char path[];
@@ -65,6 +65,7 @@ void absence_remember(const struct worker *w, const struct repo *proxy, const ch
                                    .repo_id = proxy->id,
                                    .remotes = rules->remotes_hash,
                                    .checked_ms = now_ms,
+                                   .purge_serial = absence_purge_serial(w->reader, proxy->id),
                                    .purge_stamp = gen_get(GEN_PURGE, (uint64_t)proxy->id),
                                    .status = status };
     memcpy(note->path, path, length + 1);
@@ -86,9 +87,10 @@ static json_t *note_json(const struct waiting_note *note)
 {
     if (note->purge_stamp != gen_get(GEN_PURGE, (uint64_t)note->repo_id))
         return json_object();
-    return json_pack("{s:I, s:s, s:I, s:i, s:I}", "repo_id", (json_int_t)note->repo_id, "path", note->path,
-                     "remotes", (json_int_t)note->remotes, "status", (int)note->status, "checked_ms",
-                     (json_int_t)note->checked_ms);
+    return json_pack("{s:I, s:s, s:I, s:i, s:I, s:I}", "repo_id", (json_int_t)note->repo_id, "path",
+                     note->path, "remotes", (json_int_t)note->remotes, "status", (int)note->status,
+                     "checked_ms", (json_int_t)note->checked_ms, "purge_serial",
+                     (json_int_t)note->purge_serial);
 }
 
 /* Only a whole batch follows at once, so that a steady trickle does not cost a write for each note. */

@@ -36,6 +36,19 @@ bool remotes_answer_404(struct meta_reader *r, int64_t repo_id, int64_t remotes)
     return found;
 }
 
+static int64_t purge_serial_read(struct sql *q, int64_t repo_id)
+{
+    sql_bind(q, "i", repo_id);
+    int64_t serial = sql_row(q) ? sql_int(q, 0) : 0;
+    sql_end(q);
+    return serial;
+}
+
+int64_t absence_purge_serial(struct meta_reader *r, int64_t repo_id)
+{
+    return purge_serial_read(sql_read(r, "SELECT " PURGE_SERIAL), repo_id);
+}
+
 /* --- deleting --- */
 
 /* Call it with 1 after inserting the row, and with -1 before deleting it. */
@@ -131,6 +144,10 @@ static void absence_put(struct txn *t, const json_t *row, int64_t expired_ms)
     const char *path = arg_text(row, "path");
 
     if (!path || !note_is_current(t, repo_id, path, checked_ms))
+        return;
+    /* A purge can overtake the batch on its way to the leader. */
+    int64_t serial = purge_serial_read(sql_txn(t, "SELECT " PURGE_SERIAL), repo_id);
+    if (arg_int(row, "purge_serial", serial) != serial)
         return;
     absence_delete(t, repo_id, path);
     bool is_overflow = room_make(t, repo_id, expired_ms);

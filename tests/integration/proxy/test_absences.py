@@ -153,3 +153,14 @@ def test_an_offline_proxy_forwards_nothing(bench):
     bench.admin.repo("POST", f"/{repo}/-/npm/v1/security/advisories/bulk", b'{"left": ["1.0.0"]}')
     bench.admin.repo("GET", f"/{repo}/-/v1/search?text=left")
     assert not bench.up.log
+
+
+@pytest.mark.long
+def test_a_purge_also_ends_an_absence_that_is_being_stored(bench):
+    """Absences are stored in periodic batches, so some of these purges meet one."""
+    repo = proxy(bench, "file")
+    for name in map(str, range(300)):
+        bench.admin.get(f"/{repo}/{name}", 404)
+        bench.admin.must("DELETE", f"/repositories/{repo}/cache?path={name}")
+        bench.admin.get(f"/{repo}/{name}", 404)
+        assert bench.up.count(name) == 2

@@ -29,5 +29,7 @@ struct absence {
 /* `remotes` is a hash of the proxy's remotes: what other remotes have said does not count. */
 struct absence absence_get(struct meta_reader *r, int64_t repo_id, int64_t remotes, const char *path);
 bool remotes_answer_404(struct meta_reader *r, int64_t repo_id, int64_t remotes);
+/* Changes with each purge of the proxy. absence.note passes over a row that has another `purge_serial`. */
+int64_t absence_purge_serial(struct meta_reader *r, int64_t repo_id);
 
 #endif
