@@ -96,7 +96,7 @@ class Site:
 
     def audited(self):
         rows = self.admin.must("GET", "/audit?size=100")["items"]
-        return [row for row in rows if row["resource_type"] != "token"][:1]
+        return [row for row in rows if row["resource_type"] != "token" and row["actor"] != "system"][:1]
 
     def on_write(self, function):
         self.between.node, self.between.on_write = self.node, function

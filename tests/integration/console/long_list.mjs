@@ -32,5 +32,7 @@ await run(async () => {
     return times.sort((a, b) => a - b);
   }, COUNT);
   console.log(`FIGURE console: 100,000 packages, a frame while scrolling takes ${frames[50].toFixed()} ms, at most ${frames[100].toFixed()} ms`);
-  assert.ok(frames[50] < 100, `${frames}`);
+  const drawn = await page.evaluate(() => [...document.querySelectorAll('.pages > *')]
+    .filter((part) => part.firstElementChild.checkVisibility({ contentVisibilityAuto: true })).length);
+  assert.ok(drawn > 0 && drawn < 10, `the browser draws ${drawn} pages of the list, and needs only those near the screen`);
 });

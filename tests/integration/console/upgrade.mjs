@@ -4,6 +4,11 @@
 import assert from 'node:assert/strict';
 import { expectStatus, follow, heading, home, inspect, order, page, press, run, see, signIn } from './browser.mjs';
 
+async function waitForRewrites() {
+  const readState = async () => (await (await fetch('/api/v1/cluster')).json()).upgrade.state;
+  while (await page.evaluate(readState) === 'rewriting') await page.waitForTimeout(100);
+}
+
 async function finalize() {
   await page.getByRole('link', { name: /^The upgrade to .* waits$/ }).click();
   await heading('Cluster');
@@ -13,12 +18,13 @@ async function finalize() {
   await press('Finalize');
   await see(`No node can go back to ${order.previous}`);
   await page.getByRole('dialog').getByRole('button', { name: 'Finalize' }).click();
+  await waitForRewrites();
   await press('Hold the next upgrade');
   await see('The next upgrade waits');
   await see('No upgrade is under way');
 }
 
-// No migration of this release orders a rewrite, so the answer gets one here.
+// The rewrites of an empty registry end too soon to be seen, so the answer gets one here.
 async function watchRewrite() {
   await page.route('**/api/v1/cluster', async (route) => {
     const json = await (await route.fetch()).json();
