@@ -15,7 +15,6 @@
 #include "pantera/base/text.h"
 #include "pantera/format/osv.h"
 #include "pantera/meta/advisories/advisory.h"
-#include "pantera/meta/setting.h"
 #include "src/jobs/advisories/advisories.h"
 
 enum {
@@ -307,12 +306,10 @@ enum err job_advisories(struct job *j, struct why *why)
 
 bool advisory_sources_due(struct meta_reader *r, struct arena *a)
 {
-    int64_t interval_ms = number_at(setting_now(r, ADVISORIES_SETTING), "interval");
+    int64_t interval_ms = advisory_sources_interval_ms(r);
     const json_t *urls = advisory_sources_followed(r), *url;
     size_t i;
 
-    if (!interval_ms)
-        interval_ms = ADVISORIES_INTERVAL_MS;
     json_array_foreach (urls, i, url)
         if (llabs(clock_wall_ms() - advisory_source_get(r, a, json_string_value(url)).tried_ms) >=
             interval_ms)

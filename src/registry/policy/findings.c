@@ -175,6 +175,11 @@ bool registry_has_advisories(struct http_request *req, const struct repo *repo)
     return advisories_cover(worker_of(req)->reader, repo->type);
 }
 
+bool registry_advisories_are_stale(struct http_request *req, const struct repo *repo)
+{
+    return advisories_are_stale(worker_of(req)->reader, repo->type);
+}
+
 json_t *registry_finding_names(struct http_request *req, const struct repo *repo, const char *id)
 {
     struct meta_reader *r = worker_of(req)->reader;

@@ -170,6 +170,8 @@ static bool record_store(struct import *im, const json_t *record)
     if (modified_ms > im->newest_ms)
         im->newest_ms = modified_ms;
     if (!counts || (old.is_same && old.modified_ms == modified_ms)) {
+        if (counts && !json_flag_at(advisory, "malware"))
+            coverage_share(im->txn, old.revision, im->source);
         im->unchanged++;
         return counts;
     }

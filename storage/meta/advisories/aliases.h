@@ -14,6 +14,7 @@
 
 /* Keep the tables of coverage.c and related.c. Call them after inserting and before deleting a record. */
 void coverage_add(struct txn *t, int64_t revision);
+void coverage_share(struct txn *t, int64_t revision, const char *source); /* it has the same record */
 void coverage_remove(struct txn *t, int64_t revision);
 void relations_add(struct txn *t, int64_t revision);
 void relations_remove(struct txn *t, int64_t revision);

@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A source covers a family if it was read to its end, and has a vulnerability of that ecosystem alone. A
  * record of several ecosystems is in the feed of each, so it does not show what the feed is meant for. */
+#include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/meta/advisories/advisory.h"
 #include "pantera/meta/repositories/format.h"
+#include "pantera/meta/setting.h"
 #include "storage/meta/advisories/aliases.h"
 #include "storage/meta/sql.h"
+
+enum { OVERDUE_MAX_MS = 3 * 24 * 3600 * 1000 }; /* an outage over a weekend fails no audit */
 
 /* Five letters tell ecosystems apart, and leave out the registry in "Maven:URL". */
 #define SHOWS_COVERAGE                                                                                       \
@@ -26,6 +30,17 @@ void coverage_add(struct txn *t, int64_t revision)
                      "(SELECT family FROM advisory_package p WHERE p.id = advisory.id) FROM advisory "
                      "WHERE revision = ? AND " SHOWS_COVERAGE,
                      "i", revision) == OK);
+}
+
+/* The successor of a followed source may bring no new record, so it takes over one row of each family. */
+void coverage_share(struct txn *t, int64_t revision, const char *source)
+{
+    if (txn_has(t, "advisory_coverage"))
+        check(sql_do(t,
+                     "UPDATE advisory_coverage AS c SET source = ?2 WHERE revision = ?1 AND NOT EXISTS "
+                     "(SELECT 1 FROM advisory_coverage WHERE source = ?2 AND family = c.family) "
+                     "AND (SELECT tried_ms FROM advisory_source WHERE name = c.source)",
+                     "is", revision, source) == OK);
 }
 
 void coverage_remove(struct txn *t, int64_t revision)
@@ -62,6 +77,44 @@ bool advisories_cover(struct meta_reader *r, const char *type)
     sql_end(q);
     arena_release(&a);
     return is_covered;
+}
+
+int64_t advisory_sources_interval_ms(struct meta_reader *r)
+{
+    int64_t interval_ms = json_integer_value(json_object_get(setting_now(r, ADVISORIES_SETTING), "interval"));
+
+    return interval_ms ? interval_ms : ADVISORIES_INTERVAL_MS;
+}
+
+/* Walks from the latest update backwards. An import by hand has no schedule, and replaces the feeds that
+ * ended before it. A working feed may be a small one, so it replaces only those that nobody follows. */
+bool advisories_are_stale(struct meta_reader *r, const char *type)
+{
+    bool is_stale = false, has_working_feed = false;
+    struct arena a;
+
+    if (!table_is_filled(r))
+        return false;
+    int64_t oldest_ms = clock_wall_ms() - advisory_sources_interval_ms(r) - OVERDUE_MAX_MS;
+    const json_t *followed = advisory_sources_followed(r);
+    struct sql *q = sql_read(r, "SELECT name, updated_ms, position = '' OR updated_ms > tried_ms "
+                                "FROM advisory_source s WHERE updated_ms AND EXISTS "
+                                "(SELECT 1 FROM advisory_coverage WHERE source = s.name AND family = ?) "
+                                "ORDER BY updated_ms DESC");
+    arena_init(&a);
+    sql_bind(q, "s", type_family(&a, type));
+    while (!is_stale && sql_row(q)) {
+        bool is_by_hand = sql_int(q, 2) != 0;
+        if (is_by_hand)
+            break;
+        if (sql_int(q, 1) >= oldest_ms)
+            has_working_feed = true;
+        else
+            is_stale = !has_working_feed || json_has_text(followed, sql_str(q, 0, NULL));
+    }
+    sql_end(q);
+    arena_release(&a);
+    return is_stale;
 }
 
 json_t *advisory_source_families(struct meta_reader *r, const char *source)

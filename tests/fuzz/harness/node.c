@@ -234,6 +234,11 @@ STAND_IN(json_t *, reported_keys, struct meta_reader *r, struct arena *a, const 
     return NULL;
 }
 
+STAND_IN(bool, advisories_are_stale, struct meta_reader *r, const char *type)
+{
+    return false;
+}
+
 STAND_IN(bool, advisories_cover, struct meta_reader *r, const char *type)
 {
     return false;

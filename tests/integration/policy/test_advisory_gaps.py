@@ -10,6 +10,7 @@ import pytest
 
 from command_line import Cli
 from download_record import affected
+from fake_clock import stopped_replica
 from format_bench import bench_fixture, shared_node
 from osv_feeds import CRITICAL, import_records, osv_record, osv_zip
 from pantera import ROOT, wait_until
@@ -53,6 +54,54 @@ def test_malware_and_stray_records_give_no_clean_audit(bench, make_node):
         assert covers(admin) == [kind]
         import_records(admin, own | {"withdrawn": own["modified"]})
         assert covers(admin) == []
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("successor", ["mirror", "import"])
+def test_a_dead_feed_gives_no_clean_audit_and_stops_no_build(bench, make_node, successor):
+    node = make_node()
+    admin = node.admin()
+
+    def records(*names):
+        return [osv_record(f"{n}-{k}", "other", ecosystem=AUDITS[k][0]) for n in names for k in AUDITS]
+
+    def follow(*names):
+        admin.must("PUT", "/settings/advisories", {"sources": [f"{bench.up.url}/{n}" for n in names]})
+        wait_until(
+            "the sources", lambda: all(s["updated"] for s in admin.must("GET", "/advisory-sources")["items"])
+        )
+
+    def days_pass(days):
+        with stopped_replica(node) as db:
+            db.execute("UPDATE advisory_source SET updated_ms = updated_ms - ? * 86400000", (days,))
+        return node.admin()
+
+    def stale_audits():
+        answers = {k: admin.repo(verb, f"/{k}/{path}", body) for k, (_, verb, path, body) in AUDITS.items()}
+        return {k: a.status for k, a in answers.items() if a.status != 200 or "for days" in str(a.headers)}
+
+    for kind in AUDITS:
+        repo = {"type": f"{kind}-proxy", "storage": "default", "remotes": [{"url": bench.up.url}]}
+        admin.must("PUT", f"/repositories/{kind}", {"repo": repo})
+    import_records(admin, *records("EARLIER"))
+    bench.up.files.update({"a.zip": osv_zip(records("A", "B")), "small.zip": osv_zip(records("C"))})
+    follow("a.zip")
+    bench.up.files["mirror.zip"] = bench.up.files.pop("a.zip")
+    admin = days_pass(2)
+    assert not stale_audits()
+    admin = days_pass(2)
+    expected = {"npm": 502, "pypi": 404, "nuget": 200, "php": 200}
+    assert stale_audits() == expected
+    if successor == "mirror":
+        follow()
+        assert stale_audits() == expected
+        follow("mirror.zip")
+    else:
+        follow("a.zip", "small.zip")
+        assert stale_audits() == expected
+        admin.must("POST", "/advisory-imports", {"source": "disk", "records": records("A", "B")})
+        admin = days_pass(90)
+    assert not stale_audits()
 
 
 @pytest.mark.parametrize("member", ["related", "upstream"])

@@ -87,6 +87,8 @@ bool advisories_ready(struct meta_reader *r); /* false: the replica has an older
 
 /* False: no source is meant for the vulnerabilities of the family, so "no finding" says nothing. */
 bool advisories_cover(struct meta_reader *r, const char *type);
+/* True if the family depends on a followed source whose reading is three days overdue. */
+bool advisories_are_stale(struct meta_reader *r, const char *type);
 /* The names of the sources that fail, were never read, or are no longer followed while no other one covers
  * their formats. `a` owns the list. */
 json_t *advisory_sources_outdated(struct meta_reader *r, struct arena *a);
@@ -117,5 +119,6 @@ struct advisory_source advisory_source_get(struct meta_reader *r, struct arena *
 enum { ADVISORIES_INTERVAL_MS = 3600 * 1000 };
 /* The URLs in the settings, or NULL. Borrowed as from setting_now. */
 const json_t *advisory_sources_followed(struct meta_reader *r);
+int64_t advisory_sources_interval_ms(struct meta_reader *r);
 
 #endif

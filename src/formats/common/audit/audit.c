@@ -68,6 +68,7 @@ struct merger {
     audit_merge_fn *merge;
     json_t *ours;
     bool needs_upstream;
+    bool is_stale; /* this server's advisories */
 };
 
 struct answer_task {
@@ -82,9 +83,19 @@ struct answer_task {
 
 void *audit_merger(struct http_request *req, const struct repo *repo, audit_merge_fn *merge, json_t *ours)
 {
-    const struct merger merger = { merge, json_in(&req->arena, ours), !registry_has_advisories(req, repo) };
+    const struct merger merger = { .merge = merge,
+                                   .ours = json_in(&req->arena, ours),
+                                   .needs_upstream = !registry_has_advisories(req, repo),
+                                   .is_stale = registry_advisories_are_stale(req, repo) };
 
     return arena_memdup(&req->arena, &merger, sizeof merger);
+}
+
+void audit_merger_refuse_stale(void *merger)
+{
+    struct merger *m = merger;
+
+    m->needs_upstream |= m->is_stale;
 }
 
 static json_t *upstream_parse(const char *data, size_t size)
@@ -121,15 +132,16 @@ static void on_merged(struct work *work)
     struct answer_task *t = container_of(work, struct answer_task, work);
 
     if (t->task.req && t->upstream_failed && t->merger.needs_upstream) {
-        reply_fail_text(
-            t->task.req, ERR_UPSTREAM,
-            "upstream has not answered the audit, and no source of advisories covers this format");
+        const char *cause = t->merger.is_stale ? AUDIT_STALE : "no source of advisories covers this format";
+        reply_fail_text(t->task.req, ERR_UPSTREAM, "upstream has not answered the audit, and %s", cause);
         task_free(&t->task);
         return;
     }
     if (t->task.req && t->upstream_failed)
         http_set_header(t->task.req, "Pantera-Warning",
                         "upstream has not answered; these are only this server's advisories");
+    if (t->task.req && t->merger.is_stale)
+        http_set_header(t->task.req, "Pantera-Warning", AUDIT_STALE);
     if (t->task.req)
         reply_json(t->task.req, 200, json_incref(t->answer));
     task_free(&t->task);

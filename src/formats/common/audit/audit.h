@@ -21,6 +21,9 @@ void audit_look_up(struct http_request *req, const struct repo *repo, json_t *na
 typedef void audit_merge_fn(struct arena *a, json_t *answer, json_t *ours);
 /* The argument of audit_answer. Takes `ours`, which the loop must not change afterwards. */
 void *audit_merger(struct http_request *req, const struct repo *repo, audit_merge_fn *merge, json_t *ours);
+/* For a client whose builds survive a failed audit: stale advisories do not stand in for upstream's. */
+void audit_merger_refuse_stale(void *merger);
+#define AUDIT_STALE "a source of advisories has not been read for days; see `pantera advisory sources`"
 /* Replies with upstream's answer and ours. After an error, it replies with ours alone, or fails if no
  * source covers the format. */
 document_cb audit_answer;

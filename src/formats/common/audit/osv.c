@@ -128,6 +128,8 @@ static void on_queries_found(struct http_request *req, const struct repo *repo, 
     if (is_clean && !registry_has_advisories(req, repo))
         reply_fail_text(req, ERR_NOT_FOUND, "no source of advisories covers %s",
                         format_clients(repo->format)->osv);
+    else if (is_clean && registry_advisories_are_stale(req, repo))
+        reply_fail_text(req, ERR_NOT_FOUND, AUDIT_STALE);
     else if (call->is_batch)
         reply_json(req, 200, json_pack("{s:O}", "results", results));
     else

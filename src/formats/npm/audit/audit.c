@@ -153,9 +153,9 @@ static void audit_forward(struct audit *a, const struct repo *proxy)
     if (json_object_size(a->findings) || registry_has_advisories(req, proxy)) {
         json_t *ours = json_pack("{s:o*, s:o}", "list", a->json, "findings", a->findings);
         a->json = a->findings = NULL;
-        registry_forward_read(
-            req, proxy, a->path, a->text, audit_answer,
-            audit_merger(req, proxy, a->bulk ? npm_audit_merge_bulk : npm_audit_merge_tree, ours));
+        void *merger = audit_merger(req, proxy, a->bulk ? npm_audit_merge_bulk : npm_audit_merge_tree, ours);
+        audit_merger_refuse_stale(merger);
+        registry_forward_read(req, proxy, a->path, a->text, audit_answer, merger);
     } else {
         registry_forward(req, proxy, a->path, a->text, reply_fail);
     }
