@@ -34,6 +34,7 @@ struct cached_finding {
 struct component {
     struct findings_cache *cache;
     const char *family, *key, *version;
+    bool is_unversioned; /* its version is "*" */
     struct cached_finding *findings;
 };
 
@@ -69,7 +70,7 @@ void findings_cache_set_target(struct findings_cache *cache, int64_t repo_id)
 /* --- namesakes --- */
 
 struct namesake {
-    const char *version;
+    const char *version; /* "*": unknown */
     bool is_hosted, is_proxied;
 };
 
@@ -79,8 +80,19 @@ static void namesake_stored(const struct package_stored *stored, void *arg)
 
     if (type_is_proxy(stored->type))
         n->is_proxied = true;
-    else if (stored->version && strcmp(stored->version, n->version) == 0)
+    else if (strcmp(n->version, "*") == 0 || (stored->version && strcmp(stored->version, n->version) == 0))
         n->is_hosted = true;
+}
+
+static bool proxy_has_sent(struct meta_reader *r, const struct finding *f, const char *version)
+{
+    if (strcmp(version, "*") != 0 || !reader_has(r, "download_record"))
+        return download_used_since(r, f->family, f->key, version) != 0;
+    struct sql *q = sql_read(r, "SELECT 1 FROM downloaded_version WHERE family = ? AND key = ? AND proxied");
+    sql_bind(q, "ss", f->family, f->key);
+    bool found = sql_row(q);
+    sql_end(q);
+    return found;
 }
 
 bool finding_is_namesake(struct meta_reader *r, struct arena *a, const struct finding *f, const char *version)
@@ -90,7 +102,7 @@ bool finding_is_namesake(struct meta_reader *r, struct arena *a, const struct fi
     if (!f->is_malware || strcmp(f->versions, "*") != 0)
         return false;
     package_find(r, a, f->family, f->key, namesake_stored, &n);
-    return n.is_hosted && !n.is_proxied && !download_used_since(r, f->family, f->key, version);
+    return n.is_hosted && !n.is_proxied && !proxy_has_sent(r, f, version);
 }
 
 /* --- the findings of one component --- */
@@ -168,13 +180,19 @@ static void vulnerability_add(struct component *c)
     component_add(c, found, NULL);
 }
 
+/* A component without a version has only the findings that hold for every version. */
+static bool needs_version(const struct component *c, const char *range)
+{
+    return c->is_unversioned && strcmp(range, "*") != 0;
+}
+
 /* Skips the blocks that came from feeds, because their advisories already give the same findings. */
 static void block_add(const struct block *b, void *arg)
 {
     struct component *c = arg;
     struct arena *a = c->cache->arena;
 
-    if (block_is_from_feed(b) || b->until_ms <= clock_wall_ms() ||
+    if (block_is_from_feed(b) || b->until_ms <= clock_wall_ms() || needs_version(c, b->versions) ||
         !range_has_component(package_rules(a, c->family, c->key), b->versions, c->version))
         return;
     struct finding f = finding_named(a, c->family, arena_strdup(a, b->package));
@@ -197,7 +215,7 @@ static void spelling_evaluate(struct component *c, const char *key)
     bool is_whole_name = strcasecmp(key, c->key) == 0;
 
     for (unsigned i = 0; i < all.count; i++) {
-        if (all.items[i].is_malware && !is_whole_name)
+        if ((all.items[i].is_malware && !is_whole_name) || needs_version(c, all.items[i].versions))
             continue;
         if (!finding_is_namesake(r, a, &all.items[i], c->version))
             component_add(c, (struct component_finding){ .finding = all.items[i], .version = c->version },
@@ -234,16 +252,17 @@ static const struct component *component_get(struct findings_cache *cache, const
     if (known)
         return &cache->components[json_integer_value(known)];
     struct sql *q =
-        sql_read(cache->reader, "SELECT family, key, versions FROM content_package WHERE id = ? AND exact");
+        sql_read(cache->reader, "SELECT family, key, versions, exact FROM content_package WHERE id = ?");
     sql_bind(q, "s", id);
     if (sql_row(q)) {
         c.family = sql_str(q, 0, cache->arena);
         c.key = sql_str(q, 1, cache->arena);
         c.version = sql_str(q, 2, cache->arena);
-        if (strcmp(c.family, CONTENT_VULNERABILITY) == 0)
-            vulnerability_add(&c);
-        else
+        c.is_unversioned = sql_int(q, 3) == 0;
+        if (strcmp(c.family, CONTENT_VULNERABILITY) != 0)
             package_evaluate(&c);
+        else if (!c.is_unversioned)
+            vulnerability_add(&c);
     }
     sql_end(q);
     cache->components = arena_grow(cache->arena, cache->components, position, sizeof c);
@@ -397,7 +416,7 @@ static void draft_read(struct report_draft *d, int64_t repo_id, const struct con
     sql_bind(q, "i", document->id);
     while (sql_row(q)) {
         const struct component *c = component_get(d->cache, sql_str(q, 0, NULL));
-        d->unversioned += c->version == NULL;
+        d->unversioned += c->is_unversioned;
         if (c->findings && c->findings->found.is_from_scan)
             json_object_set_new(reported, c->findings->found.finding.family, json_null());
         for (const struct cached_finding *f = c->findings; f; f = f->next)

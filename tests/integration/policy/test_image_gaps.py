@@ -5,6 +5,7 @@ import pytest
 
 from fake_clock import stopped_replica
 from format_bench import bench_fixture, shared_node
+from npm_kit import publish
 from oci import make_proxy, make_repo
 from osv_feeds import import_records, osv_record
 from pantera import PASSWORD, USER, wait_until
@@ -108,6 +109,23 @@ def test_a_scan_does_not_hide_the_fix_that_an_advisory_names(bench):
     import_records(admin, osv_record("CVE-2099-1", "twice", "introduced 0, fixed 2.0.0"))
     scan(admin, push(admin, source), [purl], flaw(purl, "critical", versions=[{"version": "1.0.0"}]))
     assert "fixed in 2.0.0" in str(promote(admin, source, target).json())
+
+
+@pytest.mark.parametrize(
+    "name, status", [("evil", 403), ("banned", 403), ("once-evil", 200), ("once-banned", 200), ("ours", 200)]
+)
+def test_a_component_without_a_version_has_the_findings_of_all_versions(bench, name, status):
+    admin, source = bench.admin, bench.repository("docker")
+    target = bench.repository("docker", advisories={"refuse_from": "high"})
+    publish(admin, "ours", "1.0.0", bench.repository("npm"))
+    import_records(admin, osv_record("MAL-1", "evil"), osv_record("MAL-2", "ours"))
+    import_records(admin, osv_record("MAL-3", "once-evil", "introduced 0, fixed 2.0.0"))
+    bench.block(format="npm", package="banned")
+    bench.block(format="npm", package="once-banned", versions="<2.0.0")
+    scan(admin, push(admin, source), [f"pkg:npm/{name}"])
+    answer = promote(admin, source, target)
+    assert answer.status == status, answer
+    assert ("without a version" in str(answer.json())) == (status == 200)
 
 
 def test_a_gate_takes_the_exemptions_of_its_own_repository(bench):
