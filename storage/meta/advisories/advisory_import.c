@@ -142,7 +142,8 @@ static bool record_counts(struct txn *t, const json_t *record, const struct stor
     const json_t *advisory = json_object_get(record, "advisory");
     int64_t modified_ms = arg_int(record, "modified_ms", 0);
 
-    if (modified_ms > 0 && modified_ms < old->modified_ms)
+    if (modified_ms > 0 && modified_ms < old->modified_ms &&
+        !record_is_misdated(old->modified_ms, txn_now(t)))
         return false;
     if (json_flag_at(advisory, "withdrawn") || old->is_same)
         return true;

@@ -19,4 +19,7 @@ void coverage_remove(struct txn *t, int64_t revision);
 void relations_add(struct txn *t, int64_t revision);
 void relations_remove(struct txn *t, int64_t revision);
 
+/* A copy with a date far in the future must not keep out its corrections. */
+bool record_is_misdated(int64_t modified_ms, int64_t now_ms);
+
 #endif

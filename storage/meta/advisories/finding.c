@@ -363,6 +363,13 @@ struct findings findings_latest(struct meta_reader *r, struct arena *a, unsigned
     return all;
 }
 
+bool record_is_misdated(int64_t modified_ms, int64_t now_ms)
+{
+    enum { DAY_MS = 24 * 3600 * 1000 };
+
+    return modified_ms > now_ms + DAY_MS;
+}
+
 int64_t advisory_modified_ms(struct meta_reader *r, const char *id)
 {
     if (!advisories_ready(r))
@@ -371,7 +378,7 @@ int64_t advisory_modified_ms(struct meta_reader *r, const char *id)
     sql_bind(q, "s", id);
     int64_t modified_ms = sql_row(q) ? sql_int(q, 0) : 0;
     sql_end(q);
-    return modified_ms;
+    return record_is_misdated(modified_ms, clock_wall_ms()) ? 0 : modified_ms;
 }
 
 const char *advisory_record(struct meta_reader *r, struct arena *a, const char *id)

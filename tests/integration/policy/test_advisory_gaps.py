@@ -115,6 +115,14 @@ def test_related_records_are_named_in_both_directions(bench, member):
     assert "npm:codec" in gaps(bench.admin, f"R-{member}")["related"]
 
 
+@pytest.mark.long
+def test_odd_dates_neither_withdraw_nor_freeze_a_record(bench):
+    import_records(bench.admin, osv_record("D-1", "unset", withdrawn="0001-01-01T00:00:00Z"))
+    import_records(bench.admin, osv_record("D-2", "typo", "introduced 2", modified="2204-01-01T00:00:00Z"))
+    import_records(bench.admin, osv_record("D-2", "typo"))
+    assert [ranges(bench.admin, f"npm:{name}") for name in ("unset", "typo")] == [["*"], ["*"]]
+
+
 def test_versions_are_understood_or_named(bench):
     record = joined(
         osv_record("V-1", "spaced", versions=["1.5.0", "= 3.0.0\u00a0", "4.0 beta"]),

@@ -242,7 +242,9 @@ static void result_make(struct arena *a, struct osv_reading *reading)
     json_t *record = reading->shortened;
     const char *id = json_get_text(record, "id");
     const char *date = json_get_text(record, json_object_get(record, "modified") ? "modified" : "withdrawn");
-    bool is_withdrawn = *json_get_text(record, "withdrawn") != 0;
+    const char *withdrawn = json_get_text(record, "withdrawn");
+    /* Programs in Go write a time that is not set as the year 1. */
+    bool is_withdrawn = *withdrawn && strcmp(withdrawn, "0001-01-01T00:00:00Z") != 0;
 
     if (json_dumpb(record, NULL, 0, JSON_COMPACT) > OSV_RECORD_MAX) {
         reading->problem = "the record has too many versions";
