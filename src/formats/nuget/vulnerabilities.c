@@ -184,7 +184,7 @@ static void findings_merge(struct arena *a, json_t *page, json_t *ours)
 
     json_object_foreach (ours, id, findings)
         json_array_foreach (findings, i, finding)
-            if (!finding_is_among(finding, json_object_get(page, id)))
+            if (!finding_is_within(finding, json_object_get(page, id), "nuget", "versions"))
                 finding_add(a, page, id, finding);
 }
 

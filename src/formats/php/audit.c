@@ -63,7 +63,7 @@ static void findings_merge(struct arena *a, json_t *answer, json_t *ours)
 
     json_object_foreach (ours, name, findings)
         json_array_foreach (findings, i, finding)
-            if (!finding_is_among(finding, json_object_get(advisories, name)))
+            if (!finding_is_within(finding, json_object_get(advisories, name), "php", "affectedVersions"))
                 json_array_append_new(audit_list_at(advisories, name), advisory_json(name, finding));
 }
 

@@ -143,6 +143,30 @@ def test_composer_keeps_what_upstream_says(bench, upstream):
     assert bench.asked("ours") == []
 
 
+@pytest.mark.long
+@pytest.mark.parametrize(
+    "of_composer, of_nuget, is_added",
+    [
+        ("<1.5|>=1.5,<2.0|=3.0.0", ["(, 1.5.0)", "[1.5.0, 2.0.0)", "[3.0.0]"], False),
+        ("<2.0.0", ["(, 2.0.0)"], True),
+        ("<1.5.0|3.0.0", ["(, 1.5.0)", "[3.0.0]"], True),
+    ],
+)
+def test_a_narrower_copy_of_upstream_hides_no_version(bench, of_composer, of_nuget, is_added):
+    announce(bench, record("W-1", "Packagist", "wide/lib"), record("W-2", "NuGet", "wide"))
+    bench.offer("packages.json", {"metadata-url": "/%package%", "security-advisories": {"api-url": "/api"}})
+    bench.offer("api", {"advisories": {"wide/lib": [{"remoteId": "W-1", "affectedVersions": of_composer}]}})
+    resource = {"@type": "VulnerabilityInfo/6.7.0", "@id": f"{bench.up.url}/v"}
+    bench.offer("index.json", {"version": "3.0.0", "resources": [resource]})
+    bench.offer("v", [{"@name": "a", "@id": f"{bench.up.url}/a", "@updated": "2025-01-01T00:00:00Z"}])
+    theirs = [{"url": "https://up.example/W-2", "severity": 1, "versions": one} for one in of_nuget]
+    bench.offer("a", {"wide": theirs})
+    php = bench.admin.repo("POST", f"/{bench.proxy('php')}/security-advisories.json", b"packages[]=wide/lib")
+    page = bench.admin.get(f"/{bench.proxy('nuget')}/vulnerabilities/all.json").json()
+    announce(bench, record("W-2", "NuGet", withdrawn="2025-01-01T00:00:00Z"))  # the page has all packages
+    assert [len(php.json()["advisories"]["wide/lib"]) > 1, page["wide"] != theirs] == [is_added] * 2
+
+
 # --- the real clients: each installs, and audits after upstream has gone ---
 
 

@@ -7,8 +7,11 @@
 #include "pantera/archive.h"
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
+#include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 #include "pantera/base/work.h"
+#include "pantera/format.h"
+#include "pantera/meta/policy/notation.h"
 #include "pantera/registry/task.h"
 #include "pantera/reply.h"
 
@@ -212,16 +215,65 @@ static bool entry_has_id(const json_t *entry, const char *id)
     return false;
 }
 
+static bool entry_is_about(const json_t *entry, const json_t *finding)
+{
+    for (size_t i = 0; finding_id_at(finding, i); i++)
+        if (entry_has_id(entry, finding_id_at(finding, i)))
+            return true;
+    return false;
+}
+
 bool finding_is_among(const json_t *finding, const json_t *entries)
 {
     const json_t *entry;
     size_t i;
 
     json_array_foreach (entries, i, entry)
-        for (size_t k = 0; finding_id_at(finding, k); k++)
-            if (entry_has_id(entry, finding_id_at(finding, k)))
-                return true;
+        if (entry_is_about(entry, finding))
+            return true;
     return false;
+}
+
+/* Tries the versions that either range names, and a high one for an open end. Versions between "<=1.0" and
+ * "<1.1" do not count, because databases write the same end in both ways. */
+static bool range_exceeds(struct arena *a, const struct meta_format *rules, const char *ours,
+                          const char *theirs)
+{
+    for (char *rest = arena_printf(a, "%s %s 999999.0.0", ours, theirs); rest;) {
+        const char *version = strsep(&rest, " |<=>*");
+        if (*version && range_contains(rules, ours, version) && !range_contains(rules, theirs, version))
+            return true;
+    }
+    return false;
+}
+
+bool finding_is_within(const json_t *finding, const json_t *entries, const char *format,
+                       const char *range_key)
+{
+    enum { COMPARED_BYTES_MAX = 2000 }; /* the comparison takes quadratic time */
+    const struct meta_format *rules = format_rules(format);
+    const json_t *entry;
+    const char *range;
+    bool has_all = false;
+    struct why ignored;
+    struct arena a;
+    size_t i;
+
+    arena_init(&a);
+    struct strbuf theirs = strbuf_in(&a);
+    json_array_foreach (entries, i, entry) {
+        if (!entry_is_about(entry, finding) ||
+            range_read(&a, rules, json_get_text(entry, range_key), &range, &ignored) != OK)
+            continue;
+        has_all |= strcmp(range, "*") == 0;
+        strbuf_printf(&theirs, "%s%s", theirs.length ? " || " : "", range);
+    }
+    bool is_within = has_all;
+    if (!has_all && theirs.length > 0 && theirs.length <= COMPARED_BYTES_MAX &&
+        range_read(&a, rules, json_get_text(finding, "versions"), &range, &ignored) == OK)
+        is_within = !range_exceeds(&a, rules, range, theirs.text);
+    arena_release(&a);
+    return is_within;
 }
 
 json_t *audit_list_at(json_t *object, const char *key)

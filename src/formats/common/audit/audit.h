@@ -38,6 +38,10 @@ const char *finding_level_name(const json_t *finding);
 const char *finding_cve(const json_t *finding); /* or NULL */
 /* True if one of upstream's entries is about the finding, under any of its ids. */
 bool finding_is_among(const json_t *finding, const json_t *entries);
+/* The same for entries that have all of upstream's ranges, under `range_key` and as `format` writes them.
+ * False also if the finding has a version that these ranges lack. */
+bool finding_is_within(const json_t *finding, const json_t *entries, const char *format,
+                       const char *range_key);
 /* The member of an object, which is made anew if it is missing or has another type. */
 json_t *audit_list_at(json_t *object, const char *key);
 json_t *audit_object_at(json_t *object, const char *key);
