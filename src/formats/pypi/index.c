@@ -186,7 +186,7 @@ static const char *version_of(struct arena *a, const char *project, const char *
     struct pypi_file file;
 
     if (!pypi_file_parse(a, project, file_name, &file))
-        return strcmp(version, "unknown") != 0 ? NULL : version;
+        return strcmp(version, "unknown") != 0 ? NULL : pypi_odd_file_version(a, project, file_name);
     return pypi_version_parse(a, version, &said) && !pypi_version_compare(&said, &file.version)
                ? file.version.text
                : NULL;

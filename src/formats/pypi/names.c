@@ -182,3 +182,13 @@ bool pypi_file_parse(struct arena *a, const char *project, const char *file_name
             return named_parse(a, project, file_name, n - end, true, ret);
     return false;
 }
+
+const char *pypi_odd_file_version(struct arena *a, const char *project, const char *file_name)
+{
+    size_t length = strlen(file_name);
+    struct pypi_file file;
+
+    if (length > UINT8_MAX || !named_parse(a, project, file_name, length, true, &file))
+        return "unknown";
+    return file.version.text;
+}

@@ -43,5 +43,8 @@ bool pypi_file_known(const char *file_name);
 /* Parses the name of a project's file (PEP 427, PEP 625, and older conventions). False: it contains
  * no version. */
 bool pypi_file_parse(struct arena *a, const char *project, const char *file_name, struct pypi_file *ret);
+/* The version by which policy judges a file that pypi_file_parse refuses; or "unknown", which its path has
+ * in any case. pip also installs "lib-1.0.tar" and "lib-1.0-py3.9.tar.gz". */
+const char *pypi_odd_file_version(struct arena *a, const char *project, const char *file_name);
 
 #endif

@@ -8,6 +8,7 @@
 
 #include "pantera/base/budget.h"
 #include "pantera/base/clock.h"
+#include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "src/formats/pypi/names.h"
 #include "src/formats/pypi/project.h"
@@ -242,6 +243,8 @@ static bool allowed(struct join *j, const struct page_source *s, const json_t *f
 
     if (!s->allowed)
         return true;
+    if (strcmp(version, "unknown") == 0)
+        version = pypi_odd_file_version(&j->scratch, j->q->project, json_get_text(file, "filename"));
     if (s->allowed(s->policy, version, released, json_object_get(file, "hashes"), &until))
         return true;
     if (until && (!j->valid_until_ms || until < j->valid_until_ms))

@@ -184,6 +184,22 @@ def test_parallel_readers_of_a_catalog_see_each_new_record(bench):
                 assert version not in text
 
 
+@pytest.mark.long
+def test_a_version_is_blocked_under_every_file_name_that_pip_installs(bench):
+    ends = (".tar", ".tbz", ".tar.lzma", "-py3.9.tar.gz")
+    bad, good = ([f"odd-{version}{end}" for end in ends] for version in ("1.0", "1.0.1"))
+    bench.up.files.update(dict.fromkeys(bad + good, b"code"))
+    files = [{"filename": name, "url": f"{bench.up.url}/{name}"} for name in bad + good]
+    bench.offer("simple/odd/", {"name": "odd", "files": files})
+    proxy = bench.proxy("pypi", "/simple")
+    bench.admin.get(f"/{proxy}/odd/unknown/{bad[0]}")
+    bench.block(format="pypi", package="odd", versions="1.0")
+    page = bench.admin.get(f"/{proxy}/simple/odd/").body.decode()
+    for name in bad + good:
+        assert (name in page) == (name in good)
+        bench.admin.get(f"/{proxy}/odd/unknown/{name}", 200 if name in good else 403)
+
+
 def test_urgent_matches_come_first(bench):
     path = "org/m/lib/1.0/lib-1.0.jar"
     bench.up.files[path] = b"code"
