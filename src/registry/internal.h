@@ -188,7 +188,7 @@ void downloads_free(struct downloads *d);
 /* `counts` false: the file is in use, but its bytes were not asked for. */
 void downloads_note(struct downloads *d, struct warm_entry *e, bool counts);
 /* A client gets a file while the proxy fetches it. */
-void downloads_note_fetched(struct downloads *d, int64_t repo_id, const char *path);
+void downloads_note_fetched(struct downloads *d, int64_t repo_id, const char *path, bool is_hidden);
 /* The server has read a proxy's index. That is a use for eviction, but not a download. */
 void downloads_note_index(struct downloads *d, struct warm_entry *e);
 /* A download of a proxy's copy that reads from the store. If the copy is evicted meanwhile, its object stays

@@ -114,7 +114,7 @@ static void serve_count(const struct serve *s)
 
     if (!proxy || s->req->explanation || download_is_for_scan(s->req, proxy))
         return;
-    downloads_note_fetched(s->worker->registry->downloads, proxy->id, s->want.path);
+    downloads_note_fetched(s->worker->registry->downloads, proxy->id, s->want.path, s->want.hidden);
     if (!s->want.hidden)
         download_recorder_note(s->req, proxy, s->want.path, s->want.package, s->want.version);
 }

@@ -140,10 +140,16 @@ void downloads_note_index(struct downloads *d, struct warm_entry *e)
     tally_add(d, e, 0);
 }
 
-/* Indexes (".packages/…") do not count. Layers of images do, although people do not see them. */
+/* Indexes (".packages/…") do not count. Layers of images do, although people do not see them, and so do
+ * users' files such as ".tools/setup.sh". */
+static bool is_index(const char *path, bool is_hidden)
+{
+    return is_hidden && *path == '.';
+}
+
 void downloads_note(struct downloads *d, struct warm_entry *e, bool counts)
 {
-    if (*e->path == '.')
+    if (is_index(e->path, e->row.hidden))
         return;
     if (e->downloaded != d->day) /* otherwise each miss of the cache would cause a write */
         e->downloaded = download_day(d->worker->reader, e->repo_id, e->path);
@@ -155,9 +161,9 @@ void downloads_note(struct downloads *d, struct warm_entry *e, bool counts)
     file_add(d, e->repo_id, e->path, counts);
 }
 
-void downloads_note_fetched(struct downloads *d, int64_t repo_id, const char *path)
+void downloads_note_fetched(struct downloads *d, int64_t repo_id, const char *path, bool is_hidden)
 {
-    if (*path != '.')
+    if (!is_index(path, is_hidden))
         file_add(d, repo_id, path, 1);
 }
 
