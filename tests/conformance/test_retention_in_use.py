@@ -578,6 +578,33 @@ def test_the_last_version_that_is_not_blocked_stays(site, name):
     assert site.versions() == {"1.1.0", "1.2.0"}
 
 
+@pytest.mark.long
+@pytest.mark.parametrize("name", [name for name in NAMES if name != "npm"])
+def test_the_last_version_of_a_platform_that_is_not_blocked_stays(site, name):
+    publish, rare, busy = NAMES[name]
+    site.create(name, retention=[{"keep_versions": 1}])
+    for version in ("1.0.0", "1.1.0", "1.2.0"):
+        publish(site, version, rare)
+    publish(site, "2.0.0", busy)
+    (highest,) = site.show()["kept"]
+    with blocked(site, {"format": name, "package": highest["package"], "versions": highest["version"]}):
+        site.run()
+    assert numbers(site.show()["items"]) == ["1.1.0"]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("name", "prerelease"), [("pypi", "3.0.0.dev1"), ("gem", "3.0.0.pre"),
+                                                  ("terraform", "3.0.0-rc1"), ("conda", "3.0.0rc1")])
+def test_a_prerelease_does_not_displace_the_last_release_of_its_platform(site, name, prerelease):
+    publish, rare, busy = NAMES[name]
+    site.create(name, retention=[{"keep_versions": 1}])
+    for version in ("1.0.0", "1.1.0", prerelease):
+        publish(site, version, rare)
+    publish(site, "2.0.0", busy)
+    site.run()
+    assert numbers(site.show("?kept=all")["kept"]) == ["1.1.0", "2.0.0", prerelease]
+
+
 @pytest.mark.parametrize("name", LATEST_IS_HIGHEST)
 def test_the_highest_version_stays_behind_backports(site, name):
     site.create(name, retention=[{"keep_versions": 1}])

@@ -141,8 +141,10 @@ static enum err releases_load(struct judge *j, struct arena *a, const char *pack
     return e;
 }
 
-/* Returns {suite or platform: its newest version}. Skips yanked releases, which clients do not choose. */
-static json_t *newest_by_place(const struct judge *j, const struct releases *all)
+/* Returns {suite or platform: its newest version}. Skips yanked releases, which clients do not choose, and
+ * the versions that are keys of `blocked`, which can be NULL. */
+static json_t *newest_by_place(const struct judge *j, const struct releases *all, const json_t *blocked,
+                               bool with_prereleases)
 {
     json_t *newest = json_in(all->arena, json_object());
     bool has_places = false;
@@ -153,6 +155,9 @@ static json_t *newest_by_place(const struct judge *j, const struct releases *all
             continue;
         const char *place = j->model->place(all->arena, r);
         has_places = has_places || place;
+        if (json_object_get(blocked, r->version) ||
+            (!with_prereleases && version_is_prerelease(&j->format->rules, r->version)))
+            continue;
         place = place ? place : j->model->other_places;
         const char *known = json_string_value(json_object_get(newest, place));
         if (place && (!known || j->format->rules.version_compare(r->version, known) >= 0))
@@ -167,15 +172,28 @@ static void reason_offer(json_t *reasons, const json_t *version, const char *rea
         json_object_set_new(reasons, json_string_value(version), json_string(reason));
 }
 
+/* Most clients skip prereleases, so a nightly build must not displace the last release for its platform. */
+static void place_reasons_offer(const struct judge *j, const struct releases *all, const json_t *blocked,
+                                json_t *reasons)
+{
+    json_t *versions = newest_by_place(j, all, blocked, true);
+    json_t *releases = newest_by_place(j, all, blocked, false), *version;
+    const char *suffix = blocked ? " that is not blocked" : "", *name;
+
+    json_object_foreach (versions, name, version)
+        reason_offer(reasons, version, arena_printf(all->arena, "the newest version for %s%s", name, suffix));
+    json_object_foreach (releases, name, version)
+        reason_offer(reasons, version, arena_printf(all->arena, "the newest release for %s%s", name, suffix));
+}
+
 json_t *judge_named(const struct judge *j, const struct releases *all)
 {
-    json_t *reasons = json_in(all->arena, json_object()), *places = newest_by_place(j, all), *version;
+    json_t *reasons = json_in(all->arena, json_object()), *version;
     const char *name;
 
     json_object_foreach (all->tags, name, version)
         reason_offer(reasons, version, arena_printf(all->arena, "the tag '%s' points to it", name));
-    json_object_foreach (places, name, version)
-        reason_offer(reasons, version, arena_printf(all->arena, "the newest version for %s", name));
+    place_reasons_offer(j, all, NULL, reasons);
     return reasons;
 }
 
@@ -555,6 +573,20 @@ static void spare_latest(struct trial *t)
     }
 }
 
+/* Spares the versions that clients of a suite or platform get while its newest version is blocked. */
+static void spare_unblocked_by_place(struct trial *t)
+{
+    if (!t->judge->model->place || t->releases.count == 0)
+        return;
+    json_t *blocked = json_in(t->arena, json_object()), *reasons = json_in(t->arena, json_object());
+    for (unsigned i = 0; i < t->all.count; i++)
+        if (is_blocked(t, &t->all.list[i]))
+            json_object_set_new(blocked, t->all.list[i].version, json_true());
+    place_reasons_offer(t->judge, &t->releases, blocked, reasons);
+    for (unsigned i = 0; i < t->all.count; i++)
+        spare(t, &t->all.list[i], json_string_value(json_object_get(reasons, t->all.list[i].version)));
+}
+
 /* --- builds --- */
 
 static int by_build(const void *left, const void *right)
@@ -623,6 +655,7 @@ static void trial_run(struct trial *t)
     spare_named(t);
     spare_by_parts(t);
     spare_latest(t);
+    spare_unblocked_by_place(t);
     for (unsigned i = 0; i < versions; i++) {
         spare_companion(t, &t->all.list[i]);
         spare_needed(t, &t->all.list[i]);
