@@ -148,7 +148,9 @@ static void delete (struct http_request *req, int64_t repo_id, const char *name)
         reply_fail_text(req, ERR_CONFLICT, "Cannot delete alias '%s': the continuous backup uses it", name);
         return;
     }
-    api_propose(req, "alias.delete", json_pack("{s:I, s:s}", "repo_id", (json_int_t)repo_id, "name", name),
+    api_propose(req, "alias.delete",
+                json_pack("{s:I, s:s, s:s}", "repo_id", (json_int_t)repo_id, "name", name, "by",
+                          principal_of(req)->name),
                 api_done_200);
 }
 

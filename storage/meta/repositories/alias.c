@@ -203,9 +203,14 @@ out:
     return e;
 }
 
+static const char *name_for_caller(struct txn *t, const json_t *args, const char *repo)
+{
+    return caller_hidden(t, args, &repo, 1) ? "(hidden)" : repo;
+}
+
 /* The repositories that use the alias: "maven-central, npm-local". A repository with its own alias
  * of that name does not use the global one. */
-static const char *users_of(struct txn *t, int64_t repo_id, const char *name)
+static const char *users_of(struct txn *t, const json_t *args, int64_t repo_id, const char *name)
 {
     struct arena *a = txn_arena(t);
     struct buf list;
@@ -220,7 +225,7 @@ static const char *users_of(struct txn *t, int64_t repo_id, const char *name)
     while (sql_row(q)) {
         if (list.length)
             (void)buf_puts(&list, ", ");
-        (void)buf_puts(&list, sql_str(q, 0, a));
+        (void)buf_puts(&list, name_for_caller(t, args, sql_str(q, 0, a)));
     }
     sql_end(q);
     if (list.length)
@@ -243,7 +248,7 @@ enum err op_alias_delete(struct txn *t, const json_t *args, json_t **ret_result,
                     "AND deleted_ms IS NULL",
                     "ss", scope, name))
         return fail(why, ERR_NOT_FOUND, "Storage alias '%s' not found", name);
-    users = users_of(t, repo_id, name);
+    users = users_of(t, args, repo_id, name);
     if (users)
         return fail(why, ERR_CONFLICT, "Cannot delete alias '%s': used by repositories: %s", name, users);
     const char *store = alias_store(a, repo_id, name), *holder = store_needed_by(t, store);
@@ -251,7 +256,7 @@ enum err op_alias_delete(struct txn *t, const json_t *args, json_t **ret_result,
         return fail(why, ERR_CONFLICT,
                     "Cannot delete alias '%.60s': it has the only copy of live or restorable files. "
                     "Move them with `pantera repo relocate %s STORAGE`",
-                    name, holder);
+                    name, name_for_caller(t, args, holder));
     if (store_in_use(t, store))
         check(!sql_do(t, "UPDATE storage_alias SET deleted_ms = ? WHERE repo = ? AND name = ?", "iss",
                       txn_now(t), scope, name));

@@ -4,7 +4,7 @@
  *        decimal). The name of its store, as in blob.store, is "alias" or "id/alias". If a deleted
  *        alias still has objects in its store, the row stays, but only alias_of_store finds it.
  * Ops:   alias.put {repo_id (0: global), name, config} → {created}
- *        alias.delete {repo_id, name}: CONFLICT while repositories name it, or hosted ones have files
+ *        alias.delete {repo_id, name, by?}: CONFLICT while repositories name it, or hosted ones have files
  *        in it. */
 #ifndef PANTERA_META_ALIAS_H
 #define PANTERA_META_ALIAS_H
