@@ -144,7 +144,7 @@ static void refuse(struct http_request *req, const struct repo *repo, const stru
     unlimited.scope = NULL;
     bool roles_allow = may_image(&unlimited, target->name, image, image_action(action));
     if (may_image(&user, target->name, image, image_action(action)))
-        oci_narrow(req, client_name(req, repo, image), action);
+        oci_narrow(req, client_name(req, repo, image), action, target != repo);
     else if (user.anonymous)
         reply_fail(req, refusal(&user, PERM_SCOPED, &why), &why);
     else

@@ -226,8 +226,9 @@ void oci_ping(struct http_request *req); /* token.c */
 void oci_token(struct http_request *req, const struct repo *repo, const char *const *values);
 void oci_challenge(struct http_request *req);
 /* Replies 401 with the required scope. Call it if the user has the permission, but the token's
- * scope does not include it. */
-void oci_narrow(struct http_request *req, const char *name, enum oci_action action);
+ * scope does not include it. `name` is NULL for the catalog. `needs_member`: the right on the member that
+ * takes a group's uploads counts. */
+void oci_narrow(struct http_request *req, const char *name, enum oci_action action, bool needs_member);
 
 struct copy_plan;
 enum err oci_copy(struct copy_plan *plan, struct why *why); /* image/copy.c */

@@ -196,7 +196,7 @@ void oci_catalog(struct http_request *req, const char *base)
         return;
     }
     if (((const struct principal *)req->principal)->scope && !may_catalog(req->principal, NULL)) {
-        oci_narrow(req, NULL, OCI_PULL);
+        oci_narrow(req, NULL, OCI_PULL, false);
         return;
     }
     k.user = oci_user(req);

@@ -116,10 +116,21 @@ void oci_challenge(struct http_request *req)
     challenge(req, scope_asked(req), NULL);
 }
 
-void oci_narrow(struct http_request *req, const char *name, enum oci_action action)
+/* Clients ask for the scope by themselves, so people see this message when the limits of their own token
+ * withhold it. The status is 401 even then, because another trust rule of a job may grant the scope. */
+void oci_narrow(struct http_request *req, const char *name, enum oci_action action, bool needs_member)
 {
+    static const char *const rights[] = {
+        [OCI_PULL] = "read", [OCI_PUSH] = "write", [OCI_OVERWRITE] = "write", [OCI_DELETE] = "delete"
+    };
+    const char *repository = needs_member ? "the member that takes the group's uploads" : "this repository";
+    const char *advice = "cannot list the catalog";
+
+    if (name)
+        advice = arena_printf(&req->arena, "needs '%s' on %s", rights[action], repository);
     challenge(req, scope_text(&req->arena, name, action), ",error=\"insufficient_scope\"");
-    oci_fail(req, 401, "UNAUTHORIZED", "this token was not asked for with a scope for that");
+    oci_fail(req, 401, "UNAUTHORIZED",
+             "this token's scope does not allow that; a token that is limited to repositories %s", advice);
 }
 
 void oci_ping(struct http_request *req)
