@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Users with few rights delete only their own files, see no paths of feeds, and can end their sessions."""
+"""Users with few rights see and delete only their own things, learn why, and can end their sessions."""
 
 import json
 
 import pytest
 
 from format_bench import bench_fixture, shared_node
+from oci import expect, make_group
 from osv_feeds import osv_record, osv_zip
 from pantera import PASSWORD, USER, Client, wait_until
 from sboms import attach, cyclonedx, push_layer_image
@@ -75,3 +76,40 @@ def test_a_session_ends_although_it_was_renewed_meanwhile(bench, way):
         assert send("GET", "me", jar).status == 401
         assert send("POST", "refresh?cookie=true", jar).status == 401
     assert bench.admin.api("DELETE", f"/auth/sessions/{listed}").status == 404
+
+
+def test_a_storage_in_use_names_only_readable_repositories(bench):
+    def refusal(client):
+        answer = client.api("DELETE", "/storages/shared")
+        assert answer.status == 409
+        return answer.json()["message"]
+
+    def store_in(storage):
+        for name in ("ours", "theirs"):
+            bench.admin.must("PUT", f"/repositories/{name}", {"repo": {"type": "file", "storage": storage}})
+
+    team = user_with(bench, "storers", {"ours": ["read"], "api_alias_permissions": ["delete"]})
+    bench.admin.must("PUT", "/storages/shared", {"type": "fs", "path": f"{bench.node.dir}/shared"})
+    store_in("shared")
+    bench.admin.put("/theirs/file", b"only copy")
+    assert refusal(bench.admin).endswith("ours, theirs")
+    assert refusal(team).endswith("ours, (hidden)")
+    store_in("default")
+    assert "theirs" in refusal(bench.admin)
+    assert "theirs" not in refusal(team)
+
+
+def test_a_limited_token_learns_why_it_cannot_push(bench):
+    hosted = bench.repository("docker")
+    make_group(bench.admin, "images", [hosted], upload_to=hosted)
+
+    def refusal(limits, scope, method, path):
+        made = bench.admin.must("POST", "/auth/token/generate", {"label": "ci", "repositories": limits})
+        exchanged = Client(bench.node, token=made["token"]).get(f"/v2/token?scope={scope}").json()
+        answer = expect(Client(bench.node, token=exchanged["token"]), method, f"/v2/{path}", 401)
+        return answer.json()["errors"][0]["message"]
+
+    for repo, action, needed in ((hosted, "read", "this repository"), ("images", "write", "the member")):
+        scope, path = f"repository:{repo}/app:pull,push", f"{repo}/app/blobs/uploads/"
+        assert f"needs 'write' on {needed}" in refusal({repo: [action]}, scope, "POST", path)
+    assert "cannot list" in refusal({hosted: ["read"]}, "registry:catalog:*", "GET", "_catalog")
