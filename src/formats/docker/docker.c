@@ -14,6 +14,7 @@
 #include "src/formats/common/account_routes.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/verbs.h"
+#include "src/formats/docker/push_probe.h"
 
 /* --- answers --- */
 
@@ -226,7 +227,8 @@ static void call(struct http_request *req, const struct repo *repo, const char *
     c->req = req;
     const struct repo *target = target_of(c, repo, what), *judged = action == OCI_PULL ? repo : target;
     if (!oci_may(req, judged->name, c->image, action)) {
-        refuse(req, repo, judged, c->image, action);
+        if (!announces_push(req) || !push_probe_answer_unknown(c, target, what))
+            refuse(req, repo, judged, c->image, action);
         return;
     }
     if (judged != repo && (e = registry_group_writable(worker_of(req)->registry, repo, &why))) {

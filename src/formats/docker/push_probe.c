@@ -37,3 +37,17 @@ bool push_probe_answer(struct oci_call *c, const struct repo *group)
     oci_manifest(c, member);
     return true;
 }
+
+/* crane is offered only tokens, and a token comes from one trust rule. A job whose right to read is in another
+ * rule can therefore get no better token. */
+bool push_probe_answer_unknown(struct oci_call *c, const struct repo *target, enum oci_what what)
+{
+    const char *agent = http_header(c->req, "user-agent");
+
+    if (!agent || !strstr(agent, "go-containerregistry"))
+        return false;
+    if ((what != OCI_BLOB && what != OCI_MANIFEST) || !oci_is_push_probe(c, target))
+        return false;
+    oci_fail(c->req, 404, what == OCI_BLOB ? "BLOB_UNKNOWN" : "MANIFEST_UNKNOWN", "this token can only push");
+    return true;
+}

@@ -16,6 +16,7 @@ from npm_clients import Home
 from oci import EMPTY, manifest, push_blob, push_manifest
 from pantera import PASSWORD, ROOT, Client, Cluster, Node, wait_until
 from pydist import Tools, wheel
+from tools import script
 
 NUMBERS = itertools.count(2)
 GITHUB = "https://token.actions.githubusercontent.com"
@@ -320,6 +321,25 @@ def test_a_pod_with_pasted_keys_pushes_an_image(site):
     site.admin.must("DELETE", f"/service-accounts/{site.name}")
     assert docker.repo("GET", f"/v2/{name}/tags/list").status == 401
     assert site.admin.api("GET", f"/trust-rules/{site.name}").status == 404
+
+
+@pytest.mark.long
+def test_crane_pushes_if_one_rule_reads_and_another_writes(site, tmp_path):
+    def crane(*words):
+        return subprocess.run(["crane", *words], env=env, capture_output=True, text=True, check=False)
+
+    for action in ("read", "write"):
+        rule = trust_rule(site.issuer.url, site.name, {"docker-libs": [action]})
+        site.admin.must("PUT", f"/trust-rules/{action}-{site.name}", rule)
+    env = {"PATH": script("conda-install", "image-clients", "crane=0.21", "cosign=3.0"), "HOME": tmp_path}
+    host, name = f"127.0.0.1:{site.admin.node.port}", "docker-libs/base"
+    config = dict(push_blob(site.admin, name, EMPTY), mediaType="application/vnd.oci.image.config.v1+json")
+    push_manifest(site.admin, name, manifest(config, [push_blob(site.admin, name, b"layer")]), "1")
+    crane("auth", "login", host, "-u", "anybody", "-p", site.issuer.token())
+    copy = ("copy", "--no-clobber", f"{host}/{name}:1", f"{host}/docker-libs/copy:1")
+    assert (first := crane(*copy)).returncode == 0, first.stderr
+    assert site.admin.get("/v2/docker-libs/copy/tags/list").json()["tags"] == ["1"]
+    assert "refusing to clobber" in crane(*copy).stderr
 
 
 def test_unknown_keys_do_not_flood_the_issuer(site):
