@@ -20,6 +20,7 @@
 #include "pantera/meta/backup.h"
 #include "pantera/registry.h"
 #include "src/jobs/backup/continuous/rewind.h"
+#include "src/jobs/backup/equal_copies.h"
 #include "src/jobs/backup/object_sources.h"
 #include "src/jobs/backup/storage_map.h"
 
@@ -38,6 +39,7 @@ struct restore {
     struct store_names stores;
     struct storage_map map;
     struct object_sources sources;
+    struct equal_copies equal_copies;
     struct copying copying;
     bool keep_storages, without_secrets, is_dry_run;
     bool is_preview; /* a dry run on a cluster that is not about to be replaced */
@@ -235,10 +237,29 @@ static enum err sources_open(struct restore *r, struct why *why)
     return e;
 }
 
+/* Reads the list of each backup, so it waits until an object is missing. */
+static enum err equal_copies_load(struct restore *r, struct why *why)
+{
+    const struct catalog *c = &r->rewind.catalog;
+    enum err e = OK;
+
+    equal_copies_init(&r->equal_copies, r->job, r->source, &r->objects);
+    for (size_t i = c->count; e == OK && i--;)
+        if (may_have_objects(r, &c->entries[i]))
+            e = equal_copies_add(&r->equal_copies, &c->entries[i], why);
+    return e;
+}
+
 static enum err from_sources(struct copying *c, const struct object_record *record, struct transfer *t,
                              struct why *why)
 {
-    return object_sources_find(&container_of(c, struct restore, copying)->sources, record, t, why);
+    struct restore *r = container_of(c, struct restore, copying);
+    enum err e = object_sources_find(&r->sources, record, t, why);
+
+    if (e != ERR_NOT_FOUND)
+        return e;
+    e = r->equal_copies.all ? OK : equal_copies_load(r, why);
+    return e ? e : equal_copies_find(&r->equal_copies, record, t, why);
 }
 
 /* A dry run copies nothing, so this shows whether the real run could write. */
@@ -249,6 +270,19 @@ static enum err writing_test(struct restore *r, const struct storage_place *to, 
 
     random_hex(name, 16);
     const char *key = arena_printf(&r->job->arena, "tests/%s", name);
+    enum err e = store_write(r->job, to->store, key, "", 0, why);
+    if (e == OK)
+        (void)store_delete(r->job, to->store, key, &ignored);
+    return storage_place_fail(to, e, why);
+}
+
+/* A folder without `blobs/` counts as not mounted, which would stop the repair of the missing objects. */
+static enum err objects_folder_make(struct restore *r, const struct storage_place *to, struct why *why)
+{
+    struct why ignored;
+    char key[48];
+
+    blob_key_new(key);
     enum err e = store_write(r->job, to->store, key, "", 0, why);
     if (e == OK)
         (void)store_delete(r->job, to->store, key, &ignored);
@@ -273,6 +307,9 @@ static enum err copy_into(struct restore *r, struct storage_place *to, uint32_t 
     copying_release(&r->copying);
     if (e == OK && !r->is_preview && json_object_get(r->job->progress, "to_copy"))
         e = writing_test(r, to, why);
+    bool has_copied_none = r->objects.count && !json_object_get(r->job->progress, "copied");
+    if (e == OK && has_copied_none && !r->is_dry_run && !r->keep_storages)
+        e = objects_folder_make(r, to, why);
     return e;
 }
 
@@ -382,6 +419,7 @@ enum err job_restore(struct job *j, struct why *why)
     object_list_close(&r.objects);
     blob_store_close(r.source);
     object_sources_release(&r.sources);
+    equal_copies_release(&r.equal_copies);
     rewind_release(&r.rewind);
     if (e || r.is_dry_run) {
         struct why ignored;

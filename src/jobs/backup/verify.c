@@ -176,6 +176,11 @@ static enum err verify(struct job *j, struct blob_store *s, struct backup_entry 
     return e;
 }
 
+static bool ships_to(struct job *j, const char *storage)
+{
+    return shipping_period_ms(&j->worker) && strcmp(shipping_storage(&j->worker), storage) == 0;
+}
+
 /* After damage, a new base makes the newest state restorable again. */
 static enum err verify_continuous(struct job *j, struct blob_store *s, const struct catalog *c,
                                   struct backup_entry *base, struct why *why)
@@ -190,8 +195,7 @@ static enum err verify_continuous(struct job *j, struct blob_store *s, const str
                     "backup restore %.50s --dry-run --key-file FILE`",
                     storage);
     e = e ? e : log_verify(j, s, c, &log_is_bad, why);
-    if (e == OK && (base_is_bad || log_is_bad) && is_this_cluster(j, base->cluster) &&
-        shipping_period_ms(&j->worker) && strcmp(shipping_storage(&j->worker), storage) == 0)
+    if (e == OK && (base_is_bad || log_is_bad) && is_this_cluster(j, base->cluster) && ships_to(j, storage))
         e = base_order(j, storage, why);
     return e;
 }
@@ -222,7 +226,41 @@ static const char *own_newest(const struct job *j, const struct catalog *c)
     return own ? own : other;
 }
 
-/* Without a name, this reads the newest base with the log, and the newest other backup. */
+/* A backup of the metadata says nothing about the copies of artifacts, so this reads the last backup before
+ * `newest` that has them. */
+static enum err verify_artifacts(struct job *j, struct blob_store *s, const struct catalog *c,
+                                 const struct backup_entry *newest, struct why *why)
+{
+    struct backup_entry *full = NULL;
+
+    for (struct backup_entry *b = c->entries; b < newest; b++)
+        if (b->manifest && !b->metadata_only && !b->foreign_format && b->is_of_copy == newest->is_of_copy &&
+            strcmp(b->cluster, newest->cluster) == 0)
+            full = b;
+    if (!full)
+        return OK;
+    enum err e = verify(j, s, full, why);
+    if (!err_is_archived(e, why))
+        return e;
+    job_warn(j, "backup %s is archived, so its artifacts were not verified", full->name);
+    return OK;
+}
+
+/* A cluster that ships to the storage replaces a missing base itself, and may be writing its first one. */
+static enum err verify_later_log(struct job *j, struct blob_store *s, const struct catalog *c,
+                                 const struct backup_entry *plain, struct why *why)
+{
+    if (is_this_cluster(j, plain->cluster) && ships_to(j, json_get_text(j->args, "storage")))
+        return OK;
+    enum err e = later_log_check(j, s, c, plain, why);
+    if (e != ERR_NOT_FOUND)
+        return e;
+    job_lose(j, "the changes after backup %s (%s)", plain->name, why->text);
+    return OK;
+}
+
+/* Without a name, this reads the newest base with the log, the newest other backup, and the newest one with
+ * artifacts. */
 static enum err verify_chosen(struct job *j, struct blob_store *s, const struct catalog *c, struct why *why)
 {
     const char *name = json_string_at(j->args, "backup");
@@ -240,6 +278,10 @@ static enum err verify_chosen(struct job *j, struct blob_store *s, const struct 
     e = catalog_choose(c, name ? name : own_newest(j, c), &backup, why);
     if ((e == ERR_NOT_FOUND || err_is_archived(e, why)) && base)
         return OK;
+    if (e == OK && !name)
+        e = verify_later_log(j, s, c, backup, why);
+    if (e == OK && !name && backup->metadata_only)
+        e = verify_artifacts(j, s, c, backup, why);
     return e ? e : verify(j, s, backup, why);
 }
 

@@ -119,6 +119,14 @@ job_fn job_ship;
 enum err log_verify(struct job *j, struct blob_store *s, const struct catalog *c, bool *ret_needs_base,
                     struct why *why);
 
+/* --- log_parts.c --- */
+/* Fails with NOT_FOUND if the storage has no trace of the base's line. */
+enum err base_log_check(struct job *j, struct blob_store *s, const struct backup_entry *base,
+                        struct why *why);
+/* Fails with NOT_FOUND if a log went on after a plain backup, and the storage lacks that log or its base. */
+enum err later_log_check(struct job *j, struct blob_store *s, const struct catalog *c,
+                         const struct backup_entry *plain, struct why *why);
+
 /* --- log_end.c --- */
 struct log_end {
     const char *reason; /* why the log lacks later changes; NULL: nothing shows that there were any */

@@ -387,6 +387,23 @@ static enum err compare_with_newest(struct rewind *r, const char *path, struct w
     return e;
 }
 
+/* The missing part may still arrive, so only a named backup is restored without it. */
+static enum err later_log_report(const struct rewind *r, struct why *why)
+{
+    struct why cause = { "" };
+    enum err e = later_log_check(r->job, r->store, &r->catalog, r->backup, &cause);
+
+    if (e != ERR_NOT_FOUND) {
+        *why = cause;
+        return e;
+    }
+    if (!json_string_at(r->job->args, "backup"))
+        return fail(why, e, "%s. Nothing was changed; to restore without the log, name the backup %s",
+                    cause.text, r->backup->name);
+    job_lose(r->job, "the latest revocations and blocks (%s)", cause.text);
+    return OK;
+}
+
 /* A named plain backup goes back in time too, if its cluster or a successor has shipped later entries. */
 static enum err plain_is_newest(struct rewind *r, struct backup_entry *base, bool *ret, struct why *why)
 {
@@ -397,6 +414,8 @@ static enum err plain_is_newest(struct rewind *r, struct backup_entry *base, boo
     note_time(r->job, "reached", named_ms ? named_ms : rfc3339_ms(json_string_at(plain->manifest, "made")));
     if (base && r->keys && (strcmp(base->cluster, plain->cluster) == 0 || successor_line(r)))
         e = log_ends_before(r, base, plain, ret, why);
+    if (e == OK && *ret && r->keys)
+        e = later_log_report(r, why);
     return e;
 }
 

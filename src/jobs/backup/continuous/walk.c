@@ -180,6 +180,8 @@ enum err walk_line(struct walk *w, struct why *why)
     e = e ? e : pieces_follow(&k, why);
     if (e == OK && !w->has_later)
         e = end_check(&k, why);
+    if (e == OK && k.pieces.count == 0)
+        e = base_log_check(w->job, w->store, w->base, why);
     ahead_close(&k.ahead);
     blob_list_free(&k.pieces);
     return e;
