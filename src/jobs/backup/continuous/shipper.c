@@ -410,6 +410,26 @@ static void pause_until(const struct shipper *s, bool is_on, uint64_t until_ms)
         job_pause(s->job, PAUSE_STEP_MS);
 }
 
+/* The entry that moves the log or turns it off tells a restore that the cluster ran on. The shipper sees that
+ * setting before a majority has confirmed the entry, so it waits for the entry. */
+static enum err ship_last(struct shipper *s, struct why *why)
+{
+    enum { CONFIRMATION_WAIT_MS = 5000 };
+    const struct worker *w = &s->job->worker;
+    uint64_t until_ms = clock_mono_ms() + CONFIRMATION_WAIT_MS;
+    struct meta_history seen;
+
+    meta_reader_history(w->reader, &seen);
+    enum err e = ship(s, true, why);
+    while (e == OK && s->has_line && s->shipped.index < seen.index) {
+        if (stopping || !cluster_is_leader(w->cluster) || clock_mono_ms() > until_ms)
+            break;
+        job_pause(s->job, PAUSE_STEP_MS);
+        e = ship(s, true, why);
+    }
+    return e;
+}
+
 static void ship_while_leading(struct shipper *s, struct why *why)
 {
     struct shipping_report last;
@@ -428,7 +448,7 @@ static void ship_while_leading(struct shipper *s, struct why *why)
                     (had_line ? begun_ms : clock_mono_ms()) +
                         (s->is_foreign ? FOREIGN_LOOK_EVERY_MS : ROUND_MS));
     }
-    if (e == OK && s->has_line && ship(s, true, why) != OK)
+    if (e == OK && s->has_line && ship_last(s, why) != OK)
         log_warn("jobs", "continuous backup: the last entries are left to the next leader: %s", why->text);
 }
 
@@ -461,7 +481,7 @@ bool shipping_tick(struct worker *w, bool runs)
     struct shipping_report now = { .state = SHIPPING_OFF }, last;
     struct why used;
 
-    outbox_want(w->cluster, is_on);
+    outbox_want(w->cluster, is_on || runs); /* An ending shipper still needs its last entries. */
     if (runs)
         return false;
     bool can_ship = meta_reader_schema(w->reader) >= V0_4;
