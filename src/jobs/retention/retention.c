@@ -155,7 +155,9 @@ static enum err repository_run(struct run *r, struct why *why)
     }
     if (json_is_true(json_object_get(r->job->args, "scheduled")) &&
         clock_wall_ms() < retention_waits_until(reader, r->rules->repo_id)) {
-        log_info("jobs", "retention leaves repository '%s' as it is: its rules are less than a day old",
+        log_info("jobs",
+                 "retention leaves repository '%s' as it is: its rules are less than a day old, "
+                 "or an upgrade has just changed their effect",
                  r->rules->repo);
         return OK;
     }

@@ -23,6 +23,7 @@
 enum { KEEP_DAYS = 400, UNUSED_DAYS_MOST = 366 };
 /* Raise it when the same rules begin to delete more, so that the next run looks at all packages again. */
 enum { RULES_MEANING = 2 };
+#define FULL_NOTES_SCHEMA "evicted_file" /* a table of 0.5.0, so no node runs an earlier release */
 
 /* --- rules --- */
 
@@ -126,6 +127,34 @@ static int64_t noted_since(struct meta_reader *r)
     return day * DAY_MS;
 }
 
+/* Up to 0.4.0, nodes noted no pulls through a docker group, and no paths that begin with a dot. Returns the
+ * day from which all nodes have noted these too, or 0. */
+static int64_t fully_noted_since(struct meta_reader *r)
+{
+    struct sql *q = sql_read(r, "SELECT value FROM counter WHERE name = 'download_partial_days'");
+    int64_t since_ms = sql_row(q) ? noted_since(r) + sql_int(q, 0) * DAY_MS : 0;
+
+    sql_end(q);
+    return since_ms;
+}
+
+/* True for hosted images, whose versions share manifests and layers. */
+static bool has_parts(const char *type)
+{
+    return !type_is_proxy(type) && *type_versions(type);
+}
+
+static bool is_in_group(struct meta_reader *r, const char *repo)
+{
+    struct sql *q = sql_read(r, "SELECT 1 FROM repository g, json_each(g.config, '$.repo.members') m "
+                                "WHERE m.value = ?");
+
+    sql_bind(q, "s", repo);
+    bool is_member = sql_row(q);
+    sql_end(q);
+    return is_member;
+}
+
 const struct retention *retention_of(struct meta_reader *r, struct arena *a, const char *repo)
 {
     return retention_with(r, a, repo, NULL);
@@ -155,7 +184,10 @@ const struct retention *retention_with(struct meta_reader *r, struct arena *a, c
     t->type = row.type;
     stored_rules_read(a, rules, t);
     t->noted_ms = noted_since(r);
+    t->fully_noted_ms = fully_noted_since(r);
     t->folder = type_is_proxy(row.type) ? "" : type_versions(row.type); /* what goes is fetched again */
+    if (has_parts(row.type) && is_in_group(r, row.name))
+        t->noted_ms = t->fully_noted_ms;
     return t;
 }
 
@@ -282,8 +314,9 @@ static enum point point_missed(const struct retention *t, const struct retention
                                const struct retention_facts *f, int64_t now_ms)
 {
     int64_t used = f->downloaded_ms + DAY_MS; /* the end of that day */
+    int64_t noted_ms = *f->path == '.' ? t->fully_noted_ms : t->noted_ms;
 
-    used = used > t->noted_ms ? used : t->noted_ms;
+    used = used > noted_ms ? used : noted_ms;
     used = used > f->changed_ms ? used : f->changed_ms;
     if (!retention_rule_matches(rule, f->path))
         return POINT_MATCH;
@@ -291,7 +324,7 @@ static enum point point_missed(const struct retention *t, const struct retention
         return POINT_KEEP;
     if (rule->older_ms && f->changed_ms >= now_ms - rule->older_ms)
         return POINT_OLDER;
-    if (rule->unused_ms && (!t->noted_ms || used >= now_ms - rule->unused_ms))
+    if (rule->unused_ms && (!noted_ms || used >= now_ms - rule->unused_ms))
         return POINT_UNUSED;
     return POINT_NONE;
 }
@@ -332,13 +365,13 @@ const char *retention_objection(struct arena *a, const struct retention *t, cons
 
 /* As long as downloads are noted for less than a rule's `unused_for`, nothing counts as unused. At the end of
  * this time any package can. */
-static bool notes_came_of_age(const struct retention *t, int64_t since_ms, int64_t now_ms)
+static bool notes_came_of_age(const struct retention *t, int64_t noted_ms, int64_t since_ms, int64_t now_ms)
 {
     bool came = false;
 
     for (unsigned i = 0; i < t->count; i++) {
-        int64_t end = t->noted_ms + t->rules[i].unused_ms;
-        came = came || (t->noted_ms && t->rules[i].unused_ms && end >= since_ms && end < now_ms);
+        int64_t end = noted_ms + t->rules[i].unused_ms;
+        came = came || (noted_ms && t->rules[i].unused_ms && end >= since_ms && end < now_ms);
     }
     return came;
 }
@@ -351,8 +384,11 @@ int64_t retention_done(struct meta_reader *r, const struct retention *t, int64_t
     sql_bind(q, "is", t->repo_id, t->text);
     done = sql_row(q) ? sql_int(q, 0) : 0;
     sql_end(q);
+    if (notes_came_of_age(t, t->noted_ms, done, now_ms) ||
+        notes_came_of_age(t, t->fully_noted_ms, done, now_ms))
+        return 0;
     /* A part becomes free when others are deleted, and no date tells that. */
-    return *t->folder || notes_came_of_age(t, done, now_ms) ? 0 : done;
+    return *t->folder ? 0 : done;
 }
 
 bool retention_wanted(struct meta_reader *r)
@@ -365,7 +401,22 @@ bool retention_wanted(struct meta_reader *r)
     return wanted;
 }
 
-int64_t retention_waits_until(struct meta_reader *r, int64_t repo_id)
+/* 0.5.0 deletes manifests and layers that 0.4.0 kept, and the preview lists them only after the upgrade.
+ * Until a rewrite has noted the time of the upgrade, the present time stands in. */
+static int64_t upgrade_waits_until(struct meta_reader *r, int64_t repo_id)
+{
+    struct sql *q = sql_read(r, "SELECT c.value, p.type FROM counter c, repository p "
+                                "WHERE p.id = ? AND c.name = ifnull("
+                                "(SELECT 'settled_ms' FROM rewrite WHERE name = 'retention of images'), "
+                                "'retention_upgraded_ms')");
+
+    sql_bind(q, "i", repo_id);
+    int64_t until_ms = sql_row(q) && has_parts(sql_str(q, 1, NULL)) ? sql_int(q, 0) + DAY_MS : 0;
+    sql_end(q);
+    return until_ms;
+}
+
+static int64_t change_waits_until(struct meta_reader *r, int64_t repo_id)
 {
     struct sql *q = sql_read(r, "SELECT done_ms FROM retention WHERE repo_id = ? AND rules = ''");
 
@@ -378,6 +429,13 @@ int64_t retention_waits_until(struct meta_reader *r, int64_t repo_id)
     int64_t changed_ms = sql_row(q) ? sql_int(q, 0) : 0;
     sql_end(q);
     return changed_ms && time_settled(r) >= changed_ms + 2 * DAY_MS ? 0 : until_ms;
+}
+
+int64_t retention_waits_until(struct meta_reader *r, int64_t repo_id)
+{
+    int64_t change_ms = change_waits_until(r, repo_id), upgrade_ms = upgrade_waits_until(r, repo_id);
+
+    return change_ms > upgrade_ms ? change_ms : upgrade_ms;
 }
 
 int64_t retention_next_run(struct meta_reader *r, struct arena *a, const char *repo, int64_t wall_ms)
@@ -454,6 +512,11 @@ enum err op_download_note(struct txn *t, const json_t *args, json_t **ret_result
     if (json_array_size(files) > DOWNLOAD_NOTES)
         return fail(why, ERR_BAD_REQUEST, "download.note: bad arguments");
     check(!sql_do(t, "INSERT OR IGNORE INTO counter (name, value) VALUES ('download_since', ?)", "i", day));
+    if (txn_has(t, FULL_NOTES_SCHEMA))
+        check(sql_do(t,
+                     "INSERT OR IGNORE INTO counter (name, value) SELECT 'download_partial_days', "
+                     "max(? - value, 0) FROM counter WHERE name = 'download_since'",
+                     "i", day) == OK);
     json_array_foreach ((json_t *)files, i, file) {
         const char *path = json_string_value(json_array_get(file, 1));
         int64_t count = json_array_size(file) > 2 ? json_integer_value(json_array_get(file, 2)) : 1;

@@ -33,6 +33,7 @@ struct retention {
     int64_t repo_id;
     const char *repo, *type, *text; /* text: differs if the rules do */
     int64_t noted_ms;               /* downloads are known since then; 0: none was noted */
+    int64_t fully_noted_ms;         /* the same for the downloads that 0.4.0 did not note */
     const char *folder;             /* only files below such a folder are versions ("/_tags/"); "": all */
     struct retention_rule rules[RETENTION_RULES];
     unsigned count;
