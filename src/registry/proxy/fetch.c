@@ -503,6 +503,9 @@ static void on_done(struct upstream_request *r)
         flight_next(f);
     } else if (good && end_is_unproven(f)) {
         end_confirm(f);
+    } else if (good && answer_is_cut(f)) {
+        flight_again(f, fail(&why, ERR_UPSTREAM, "upstream sent '%.150s' without its end", f->order.path),
+                     &why);
     } else if (good) {
         flight_enter(f, FLIGHT_RECEIVED);
         flight_pump(f);

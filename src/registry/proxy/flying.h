@@ -4,6 +4,7 @@
 #define REGISTRY_FLYING_H
 
 #include "src/registry/proxy/absences.h"
+#include "src/registry/proxy/end_check.h"
 #include "src/registry/proxy/flight.h"
 #include "src/registry/proxy/unstored.h"
 #include "src/registry/write/staging.h"
@@ -150,6 +151,7 @@ struct flight {
     int64_t received, position; /* The position of an answer is lower while it repeats received bytes. */
     unsigned unproven_ends;     /* answers that only the end of their connection has ended */
     int64_t unproven_size;      /* of the last of them */
+    struct end_check end_check;
     struct stage *stage;
     bool refills; /* The stage was begun late, so it gets its bytes from the scratch file. */
     struct scratch_job *refill_job;
@@ -309,6 +311,8 @@ static inline bool flight_bodiless(const struct flight *f)
 /* A notice is a firewall's page or an error with status 200. One of order.html_marks can still clear it. */
 bool answer_begins_as_notice(const struct flight *f, const char *data, size_t size);
 bool empty_answer_is_notice(const struct flight *f);
+void answer_watch_ending(struct flight *f, const char *data, size_t size); /* Call it with the first bytes. */
+bool answer_is_cut(const struct flight *f);
 bool web_page_has_mark(const char *const *marks, const char *data, size_t size);
 
 #endif

@@ -106,6 +106,9 @@ enum err intake_add(struct flight *f, const char *data, size_t size, struct why 
 
     f->position += (int64_t)size;
     if (repeated < size) {
+        if (f->received == 0)
+            answer_watch_ending(f, data, size);
+        end_check_add(&f->end_check, data + repeated, size - repeated);
         f->received = f->position;
         if (!f->refills)
             f->room = stage_write(f->stage, data + repeated, size - repeated, on_room, f);
@@ -184,6 +187,7 @@ void intake_drop(struct flight *f)
     f->refills = false;
     f->received = f->position = 0;
     f->reconnect = (struct reconnect){ 0 };
+    f->end_check = (struct end_check){ 0 };
     f->page = 0;
     f->next_page = NULL;
 }

@@ -189,15 +189,15 @@ static bool begins_sentence(const char *at, const char *end)
            is_text(at, (size_t)(end - at));
 }
 
-/* A list of lines can become empty, but not a document with a structure. */
+/* Only Go's list of versions and Debian's lists can become empty. */
 static bool index_needs_bytes(const struct flight *f)
 {
-    const char *url = f->request.url;
+    const char *path = f->request.path;
 
     if (f->order.html_marks)
         return *f->order.html_marks != NULL;
-    return expects_json(f) || text_has_suffix(url, ".xml") || text_has_suffix(url, ".yaml") ||
-           text_has_suffix(url, "Release");
+    return !f->order.expected.kinds && !text_has_suffix(path, "/@v/list") &&
+           !text_has_suffix(path, "Packages") && !text_has_suffix(path, "Sources");
 }
 
 static bool index_begins_wrong(const struct flight *f, const char *data, size_t size)
@@ -260,4 +260,31 @@ bool empty_answer_is_notice(const struct flight *f)
     if (!f->order.document)
         return web_page_is_suspected(f);
     return f->known && (web_page_is_suspected(f) || index_needs_bytes(f));
+}
+
+/* --- answers that end too early --- */
+
+/* A file outside of a package can have any content, such as the first part of a split archive. */
+static bool needs_ending(const struct flight *f)
+{
+    const struct flight_order *o = &f->order;
+
+    if (o->document)
+        return f->known;
+    return o->package && o->version && (is_archive(o->path) || is_pom(o) || is_json_descriptor(o));
+}
+
+void answer_watch_ending(struct flight *f, const char *data, size_t size)
+{
+    if (!needs_ending(f) || flight_wanted_digests(f).kinds)
+        return;
+    const char *end = data + size, *at = prolog_skip(data + typed_mark(data, size), end);
+    end_check_init(&f->end_check, at, (size_t)(end - at));
+}
+
+bool answer_is_cut(const struct flight *f)
+{
+    if (f->received == 0 && f->request.status == 200) /* With chunks, the headers did not show this. */
+        return empty_answer_is_notice(f);
+    return end_check_fails(&f->end_check);
 }

@@ -251,7 +251,7 @@ def test_vulnerabilities_come_from_upstream(bench):
         assert advisories(bench, group) == {"lib": wanted}
     bench.up.files["weak"] = b"<html>"
     assert advisories(bench, group) == {"lib": [old, new]}  # a page is an outage
-    bench.up.files["weak"] = b"[broken"
+    bench.up.files["weak"] = b"[broken]"
     bench.admin.get(f"/{group}/vulnerabilities/index.json", 502)
 
 
