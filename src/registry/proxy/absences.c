@@ -47,24 +47,23 @@ struct absence absence_recall(const struct worker *w, const struct repo *proxy, 
 }
 
 void absence_remember(const struct worker *w, const struct repo *proxy, const char *path,
-                      enum absence_status status)
+                      enum absence_status status, int64_t checked_ms)
 {
     const struct repo_rules *rules = &repo_entry_of(proxy)->rules;
     struct absence stored = absence_recall(w, proxy, path);
-    int64_t now_ms = clock_wall_ms();
     size_t length = strlen(path);
 
     if (!rules->remembers_absences || !meta_op_available(w->reader, "absence.note") ||
         !utf8_valid(path, length))
         return;
-    if (stored.status == status && llabs(now_ms - stored.checked_ms) < REWRITE_AFTER_MS)
+    if (stored.status == status && llabs(checked_ms - stored.checked_ms) < REWRITE_AFTER_MS)
         return;
     struct waiting_note *note = malloc(sizeof *note + length + 1);
     check(note != NULL);
     *note = (struct waiting_note){ .bytes = sizeof *note + length + 1,
                                    .repo_id = proxy->id,
                                    .remotes = rules->remotes_hash,
-                                   .checked_ms = now_ms,
+                                   .checked_ms = checked_ms,
                                    .purge_serial = absence_purge_serial(w->reader, proxy->id),
                                    .purge_stamp = gen_get(GEN_PURGE, (uint64_t)proxy->id),
                                    .status = status };

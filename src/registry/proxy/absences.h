@@ -11,6 +11,6 @@
 struct absence absence_recall(const struct worker *w, const struct repo *proxy, const char *path);
 /* The next batch stores what upstream has just said, unless the row says so already. */
 void absence_remember(const struct worker *w, const struct repo *proxy, const char *path,
-                      enum absence_status status);
+                      enum absence_status status, int64_t checked_ms);
 
 #endif

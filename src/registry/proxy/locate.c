@@ -116,7 +116,7 @@ static void locating_end(struct locating *l, enum err e, const struct why *why)
             e = OK;
     }
     if (repo && e == ERR_NOT_FOUND && l->index_lacks && !l->want.named_by_index && !l->index.forever)
-        absence_remember(l->worker, repo, l->want.path, ABSENCE_UNLISTED);
+        absence_remember(l->worker, repo, l->want.path, ABSENCE_UNLISTED, clock_wall_ms());
     l->done(&(struct located){ .err = e,
                                .why = why,
                                .concealed = e && l->concealed && l->trail.count == 1,

@@ -39,6 +39,19 @@ bool flight_recall_absence(struct flight *f)
     return true;
 }
 
+/* Mirrors often get an index before its files. The 404 of a listed file is dated back, so every node soon
+ * asks again, but still has the answer for an outage. */
+static int64_t absence_date_ms(const struct flight *f)
+{
+    enum { LISTED_TTL_MS = 5000 };
+    bool is_listed = !f->known && (f->facts.url || f->facts.digests.kinds || f->facts.package);
+    int64_t back_ms = f->ttl_ms - LISTED_TTL_MS;
+
+    if (!is_listed || back_ms < 0 || back_ms > ABSENCE_AGE_MAX_MS / 2)
+        return clock_wall_ms();
+    return clock_wall_ms() - back_ms;
+}
+
 void flight_remember_absence(struct flight *f, enum absence_status status)
 {
     const struct repo *proxy = flight_repo(f);
@@ -50,9 +63,9 @@ void flight_remember_absence(struct flight *f, enum absence_status status)
     if ((f->order.peek && !f->order.sizes) || f->order.unreachable)
         return;
     if (status == ABSENCE_BY_404)
-        missing_note(proxy->id, f->order.path, clock_wall_ms(), f->ttl_ms, f->missing_stamp);
+        missing_note(proxy->id, f->order.path, absence_date_ms(f), f->ttl_ms, f->missing_stamp);
     if (f->purge_stamp == gen_get(GEN_PURGE, (uint64_t)proxy->id))
-        absence_remember(f->worker, proxy, f->order.path, status);
+        absence_remember(f->worker, proxy, f->order.path, status, absence_date_ms(f));
     absence_streak_note(proxy->id, true);
 }
 

@@ -118,6 +118,16 @@ def test_a_listed_version_is_not_hidden_by_an_older_404(bench, kind, index, list
     bench.admin.get(f"/{repo}/{path}")
 
 
+@pytest.mark.long
+def test_a_file_that_arrives_after_its_index_is_soon_found(bench):
+    repo, path = proxy(bench, "npm"), "left/-/left-1.0.0.tgz"
+    dist = b'{"tarball": "%s/%s"}' % (bench.up.url.encode(), path.encode())
+    bench.up.files["left"] = b'{"versions": {"1.0.0": {"dist": %s}}}' % dist
+    bench.admin.get(f"/{repo}/{path}", 404)
+    bench.up.files[path] = b"\x1f\x8b"
+    wait_until("the file", lambda: bench.admin.repo("GET", f"/{repo}/{path}").status == 200)
+
+
 NOTICES = [("application/json", b'{"error": "maintenance"}'), ("text/plain", b"Service unavailable"),
            ("text/html", b""), ("text/html", b"<h1>Blocked</h1>"), ("a/b", b'<html><a href="ca.zip">CA</a>'),
            ("application/json", b'{"status": "error"}'), ("text/html", b"<p>Blocked</p>"), ("a/b", b"")]
