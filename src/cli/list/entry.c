@@ -68,14 +68,48 @@ static bool is_range(const char *name, const char *text)
     return *text == '(' && strchr(text, ']');
 }
 
-/* People write "1.0.0-1.0.3" for a range, but it is a valid pre-release too, which would match nothing. */
+/* In conda, "=1.26" stands for 1.26.*, so the server must see the sign. */
+static bool may_be_prefix(const char *text)
+{
+    return *text == '=' && text[1 + strspn(text + 1, DIGITS ".")] == 0 &&
+           isdigit((unsigned char)text[strlen(text) - 1]);
+}
+
+/* People write "1.0.0-1.0.3" or "2.0-beta9-2.14.1" for a range, and "2.0+" for an open one. These can be
+ * valid versions too, which would match nothing. */
 static bool may_be_range(struct arena *a, const char *word)
 {
-    if (word[strspn(word, DIGITS ".-vx")] || fnmatch("*.*.*-*.*.*", word, 0) != 0)
+    if (text_has_suffix(word, "+") && !text_has_suffix(word, ".+"))
+        return true;
+    if (fnmatch("*.*-*.*.*", word, 0) != 0)
         return false;
-    char *last = arena_strdup(a, word);
-    const char *first = strsep(&last, "-");
+    const char *first = arena_strndup(a, word, strcspn(word, "-")), *last = strrchr(word, '-') + 1;
+    if (!strchr(last, '.') || last[strspn(last, DIGITS ".vx")])
+        return false;
     return strverscmp(first + (*first == 'v'), last + (*last == 'v')) < 0;
+}
+
+/* Removes the full stop of a sentence, and the architecture that `rpm -q` prints. */
+static const char *version_trim(struct arena *a, const char *word)
+{
+    static const char *const suffixes[] = { ".",        ".noarch",  ".x86_64", ".i686",
+                                            ".aarch64", ".ppc64le", ".s390x" };
+
+    for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes; i++)
+        if (text_has_suffix(word, suffixes[i]))
+            word = arena_strndup(a, word, strlen(word) - strlen(suffixes[i]));
+    return word;
+}
+
+/* Advisories write "<1.2.3, <2.0.5" for two branches, but as a range that is only "<1.2.3". */
+static bool has_two_upper_ends(struct arena *a, const char *range)
+{
+    char *rest = arena_strdup(a, text_replace(a, text_replace(a, range, " or ", "|"), "<>", "!="));
+
+    while (rest)
+        if (fnmatch("*<*[0-9]*<*", strsep(&rest, "|"), 0) == 0)
+            return true;
+    return false;
 }
 
 static enum err versions_join(struct arena *a, const char *name, char *text, const char **ret,
@@ -89,6 +123,8 @@ static enum err versions_join(struct arena *a, const char *name, char *text, con
     for (const char *word; (word = strsep(&text, SEPARATORS "()[]=@"));) {
         if (word_is_among(word, fillers) || strcmp(word, name + (*name == '@')) == 0)
             continue;
+        if (begins_like_version(word))
+            word = version_trim(a, word);
         if (fnmatch("[0-3][0-9].[01][0-9].20[0-9][0-9]", word, 0) == 0 ||
             fnmatch("20[0-9][0-9]-[01][0-9]-[0-3][0-9]*", word, 0) == 0)
             return fail(why, ERR_BAD_REQUEST,
@@ -121,8 +157,10 @@ static enum err versions_read(struct arena *a, const char *name, char *text, con
     size_t length = strlen(text);
     while (length && strchr(SEPARATORS, text[length - 1]))
         text[--length] = 0;
-    if (!is_range(name, text))
+    if (!is_range(name, text) && !may_be_prefix(text))
         return versions_join(a, name, text, ret, why);
+    if (has_two_upper_ends(a, text))
+        return fail(why, ERR_BAD_REQUEST, "'%.60s' has two upper ends; write || between alternatives", text);
     bool is_enclosed = *text == '(' && text[length - 1] == ')' && strpbrk(text, "<>");
     *ret = is_enclosed ? arena_strndup(a, text + 1, length - 2) : text;
     return OK;

@@ -2,6 +2,7 @@
 /* Goes through the lines of a list. A line with titles, such as "Package;Version", gives the separator and
  * the columns of the lines below it. Any other line is one package with its versions. */
 #include <ctype.h>
+#include <fnmatch.h>
 #include <string.h>
 
 #include "pantera/parse/charset.h"
@@ -32,6 +33,7 @@ struct row {
 struct header {
     char separator; /* 0: there is no table */
     int positions[COLUMNS], count;
+    bool has_more_versions; /* in a column that is not read */
 };
 
 /* --- cells --- */
@@ -100,6 +102,17 @@ static enum column column_of(struct arena *a, const char *title)
     return column;
 }
 
+/* "Package" wins over "Name", which can be that of the attack. */
+static void header_column_set(struct header *header, enum column column, int position, const char *title)
+{
+    bool is_taken = header->positions[column] != NO_COLUMN;
+
+    if (is_taken && column == COLUMN_VERSIONS)
+        header->has_more_versions = true;
+    if (!is_taken || (column == COLUMN_NAME && strcasestr(title, "package")))
+        header->positions[column] = position;
+}
+
 /* A package can be called "name", so one title alone makes a header only at the top. */
 static bool header_read(struct arena *a, const char *line, bool is_first, struct header *ret)
 {
@@ -109,10 +122,10 @@ static bool header_read(struct arena *a, const char *line, bool is_first, struct
         unsigned known = 0;
         for (enum column c = 0; c < COLUMNS; c++)
             header.positions[c] = NO_COLUMN;
-        for (int i = row.count - 1; i >= 0; i--) {
+        for (int i = 0; i < row.count; i++) {
             enum column c = column_of(a, row.cells[i]);
             if (c < COLUMNS)
-                header.positions[c] = i;
+                header_column_set(&header, c, i, row.cells[i]);
             known += c < COLUMNS;
         }
         bool is_alone = is_first && row.count == 1 && strcspn(line, "\t|;,") >= row.length;
@@ -207,6 +220,26 @@ static bool line_says_nothing(const char *line)
            strncmp(start, "sep=", 4) == 0;
 }
 
+/* "#1,pad,1.0.0" is a numbered row, and no comment. */
+static bool line_is_numbered_row(const struct header *header, const char *line)
+{
+    const char *start = line + strspn(line, " \t,;|\"");
+
+    return header->separator && strchr(line, header->separator) && *start == '#' &&
+           isdigit((unsigned char)start[1]);
+}
+
+/* A line with a version may be a package, so the command must not succeed without it. */
+static void heading_skip(struct package_list *list, unsigned number, const char *line)
+{
+    const char *message = "skipped, because it stands above the titles";
+
+    if (fnmatch("*[0-9].[0-9]*", line, 0) == 0)
+        package_list_problem(list, number, message);
+    else
+        cli_say("%s, line %u: %s", list->path, number, message);
+}
+
 static void lines_read(struct package_list *list, const char *text)
 {
     struct arena *a = &list->cli->arena;
@@ -216,10 +249,15 @@ static void lines_read(struct package_list *list, const char *text)
     while (*text && !list->lacks_format) {
         size_t length = strcspn(text, "\n");
         const char *line = arena_strndup(a, text, length);
-        if (header_read(a, line, !list->count && !list->problems, &header) || line_says_nothing(line)) {
+        if (header_read(a, line, !list->count && !list->problems, &header)) {
+            if (header.has_more_versions)
+                package_list_problem(list, number,
+                                     "several columns have versions, and only the first is read; rename the "
+                                     "others or join them");
+        } else if (line_says_nothing(line) && !line_is_numbered_row(&header, line)) {
             /* It names no package. */
         } else if (number < first_header && !strchr(line, '@')) {
-            cli_say("%s, line %u: skipped, because it stands above the titles", list->path, number);
+            heading_skip(list, number, line);
         } else if (header.separator && strchr(line, header.separator)) {
             struct row row = row_read(a, text, header.separator);
             length = row.length;
@@ -236,9 +274,9 @@ static void lines_read(struct package_list *list, const char *text)
 static const char *text_tidy(struct arena *a, const char *text)
 {
     static const char *const pairs[][2] = {
-        { "\r\n", "\n" },    { "\r", "\n" },     { "\u00a0", " " },  { "\u200b", "" },
-        { "\ufeff", "" },    { "\x1a", "" },     { "\u2011", "-" },  { "\u2013", " - " },
-        { "\u2014", " - " }, { "\u2264", "<=" }, { "\u2265", ">=" }, { "<br>", " " },
+        { "\r\n", "\n" },   { "\r", "\n" },    { "\u00a0", " " },   { "\u200b", "" },    { "\ufeff", "" },
+        { "\x1a", "" },     { "\u2011", "-" }, { "\u2013", " - " }, { "\u2014", " - " }, { "\u2264", "<=" },
+        { "\u2265", ">=" }, { "<br>", " " },   { "\u2010", "-" },   { "\u2212", "-" },   { "\u00ad", "" },
     };
 
     text = charset_decode(a, CHARSET_UTF8, text, strlen(text)).text;

@@ -22,6 +22,7 @@ LISTS = [
     'package_name,package_type,versions,id\n@a/pad,NPM,"[1.0.1], [1.0.2]",X-1\nname,npm,[2.0.0],X-2\n',
     "Ecosystem\tNamespace\tName\tVersion\nnpm\t@a\tpad\t1.0.1 and 1.0.2\nnpm\t\tname\t2.0.0\n",
     "| # | Package | Versions |\n|---|:--|---|\n| 1 | @a/pad | 1.0.1 \\|\\| 1.0.2 |\n| 2 | name | 2.0.0 |\n",
+    "No,Name,Package,Version\n#1,worm,@a/pad,1.0.1 and 1.0.2.\n#2,worm,na\u00adme,2.0.0\n",
 ]
 
 
@@ -51,6 +52,30 @@ def test_ranges_keep_their_meaning(run):
     packages = json.loads(run(text, "affected", "--json")[1])["packages"]
     assert [p["versions"].split()[0] for p in packages] == [">=1.0", "1.5", ">=1.0", "*", "*"]
     assert run("pad@1.0.0\n", "affected")[0] == run("# nothing\n", "affected")[0] == 2
+
+
+@pytest.mark.long
+def test_no_line_is_narrowed_silently(run):
+    for text in (
+        "npm:a <1.2.3, <2.0.5",
+        "maven:g:a 2.0-2.14.1",
+        "maven:g:a 2.0-beta9-2.14.1",
+        "maven:g:a 2.0+",
+        "Package,Version,Affected versions\nnpm:a,2.0.0,1.0.0",
+        "npm:a 1.0.0\nPackage,Version",
+    ):
+        code, _, err = run(text + "\nnpm:b@1.0.0", "affected", "--fail-on-hit")
+        assert code == 1 and "line 1:" in err, text
+    starts = {
+        "conda:a=1.26": ">=1.26",
+        "rpm:bb 5.6.0-1.fc40.x86_64, 6": "5.6.0-1.fc40 || 6",
+        "deb:cc 1.2-3.1": "1.2-3.1",
+        "deb:dd (<< 8)": "<8",
+        "npm:e <1.0.0 || >=2.0.0 <2.0.5": "<1.0.0 || >=2.0.0",
+    }
+    packages = json.loads(run("\n".join(starts), "affected", "--json")[1])["packages"]
+    for package, start in zip(packages, starts.values(), strict=True):
+        assert package["versions"].startswith(start)
 
 
 def test_only_hits_are_printed_and_unread_lines_are_named(bench, run):
