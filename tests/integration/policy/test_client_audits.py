@@ -58,7 +58,7 @@ def test_npm_gets_both_sources_and_nothing_about_hosted_names(bench):
     bench.admin.must("POST", "/block-imports", {"records": [record("MAL-1", "npm", "evil", "ours")]})
     theirs = {
         "error": "a text where npm expects a list",
-        "both": [{"url": "https://up.example/GHSA-1", "severity": "high"}],
+        "both": [{"url": "https://up.example/GHSA-1", "severity": "high", "vulnerable_versions": "<2.0.0"}],
         "lib": [{"url": "https://up.example/GHSA-11", "severity": "low"}],
     }
     bench.up.files[BULK] = gzip.compress(json.dumps(theirs).encode())
@@ -165,6 +165,19 @@ def test_a_narrower_copy_of_upstream_hides_no_version(bench, of_composer, of_nug
     page = bench.admin.get(f"/{bench.proxy('nuget')}/vulnerabilities/all.json").json()
     announce(bench, record("W-2", "NuGet", withdrawn="2025-01-01T00:00:00Z"))  # the page has all packages
     assert [len(php.json()["advisories"]["wide/lib"]) > 1, page["wide"] != theirs] == [is_added] * 2
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("version, count", [("1.2.0", 1), ("1.7.0", 2)])
+def test_npm_gets_the_versions_that_upstream_leaves_out(bench, version, count):
+    announce(bench, record("W-3", "npm", "wide"))
+    proxy, audits = bench.proxy("npm"), "-/npm/v1/security/audits"
+    theirs = {"url": "https://up.example/W-3", "module_name": "wide", "vulnerable_versions": "<1.5.0"}
+    bench.offer(BULK, {"wide": [theirs]})
+    bench.offer(audits, {"advisories": {"1": theirs}})
+    assert len(post(bench.admin, f"/{proxy}/{BULK}", {"wide": ["1.0.0", version]})["wide"]) == count
+    tree = {"dependencies": {"wide": {"version": "1.0.0", "dependencies": {"wide": {"version": version}}}}}
+    assert len(post(bench.admin, f"/{proxy}/{audits}", tree)["advisories"]) == count
 
 
 # --- the real clients: each installs, and audits after upstream has gone ---

@@ -223,15 +223,25 @@ static bool entry_is_about(const json_t *entry, const json_t *finding)
     return false;
 }
 
-bool finding_is_among(const json_t *finding, const json_t *entries)
+const char *finding_upstream_range(struct arena *a, const json_t *finding, const json_t *entries,
+                                   const char *format, const char *range_key)
 {
+    enum { COMPARED_BYTES_MAX = 2000 }; /* comparisons take quadratic time */
+    struct strbuf theirs = strbuf_in(a);
     const json_t *entry;
+    const char *range;
+    struct why ignored;
     size_t i;
 
-    json_array_foreach (entries, i, entry)
-        if (entry_is_about(entry, finding))
-            return true;
-    return false;
+    json_array_foreach (entries, i, entry) {
+        if (!entry_is_about(entry, finding) ||
+            range_read(a, format_rules(format), json_get_text(entry, range_key), &range, &ignored) != OK)
+            continue;
+        if (strcmp(range, "*") == 0)
+            return "*";
+        strbuf_printf(&theirs, "%s%s", theirs.length ? " || " : "", range);
+    }
+    return theirs.length > 0 && theirs.length <= COMPARED_BYTES_MAX ? theirs.text : NULL;
 }
 
 /* Tries the versions that either range names, and a high one for an open end. Versions between "<=1.0" and
@@ -250,28 +260,17 @@ static bool range_exceeds(struct arena *a, const struct meta_format *rules, cons
 bool finding_is_within(const json_t *finding, const json_t *entries, const char *format,
                        const char *range_key)
 {
-    enum { COMPARED_BYTES_MAX = 2000 }; /* the comparison takes quadratic time */
     const struct meta_format *rules = format_rules(format);
-    const json_t *entry;
-    const char *range;
-    bool has_all = false;
+    const char *ours;
     struct why ignored;
     struct arena a;
-    size_t i;
 
     arena_init(&a);
-    struct strbuf theirs = strbuf_in(&a);
-    json_array_foreach (entries, i, entry) {
-        if (!entry_is_about(entry, finding) ||
-            range_read(&a, rules, json_get_text(entry, range_key), &range, &ignored) != OK)
-            continue;
-        has_all |= strcmp(range, "*") == 0;
-        strbuf_printf(&theirs, "%s%s", theirs.length ? " || " : "", range);
-    }
-    bool is_within = has_all;
-    if (!has_all && theirs.length > 0 && theirs.length <= COMPARED_BYTES_MAX &&
-        range_read(&a, rules, json_get_text(finding, "versions"), &range, &ignored) == OK)
-        is_within = !range_exceeds(&a, rules, range, theirs.text);
+    const char *theirs = finding_upstream_range(&a, finding, entries, format, range_key);
+    bool is_within = theirs && strcmp(theirs, "*") == 0;
+    if (theirs && !is_within &&
+        range_read(&a, rules, json_get_text(finding, "versions"), &ours, &ignored) == OK)
+        is_within = !range_exceeds(&a, rules, ours, theirs);
     arena_release(&a);
     return is_within;
 }

@@ -36,10 +36,11 @@ void audit_answer_alone(struct http_request *req, void *merger);
 
 const char *finding_level_name(const json_t *finding);
 const char *finding_cve(const json_t *finding); /* or NULL */
-/* True if one of upstream's entries is about the finding, under any of its ids. */
-bool finding_is_among(const json_t *finding, const json_t *entries);
-/* The same for entries that have all of upstream's ranges, under `range_key` and as `format` writes them.
- * False also if the finding has a version that these ranges lack. */
+/* Joins the ranges of upstream's entries about the finding, under any of its ids. The entries have them under
+ * `range_key`, as `format` writes them. NULL: there is no usable range. */
+const char *finding_upstream_range(struct arena *a, const json_t *finding, const json_t *entries,
+                                   const char *format, const char *range_key);
+/* True if that range has all versions of the finding. */
 bool finding_is_within(const json_t *finding, const json_t *entries, const char *format,
                        const char *range_key);
 /* The member of an object, which is made anew if it is missing or has another type. */

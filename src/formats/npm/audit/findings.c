@@ -15,6 +15,17 @@ static bool finding_has(const json_t *finding, const char *version)
     return version && range_contains(format_rules("npm"), json_get_text(finding, "versions"), version);
 }
 
+static const char *upstream_range(struct arena *a, const json_t *finding, const json_t *entries)
+{
+    return finding_upstream_range(a, finding, entries, "npm", "vulnerable_versions");
+}
+
+/* Upstream sends only the ranges of installed versions, so versions are compared instead of ranges. */
+static bool finding_adds(const json_t *finding, const char *theirs, const char *version)
+{
+    return finding_has(finding, version) && !(theirs && range_contains(format_rules("npm"), theirs, version));
+}
+
 /* Clients want a number, and cache by it. This one is the same on all nodes, and above upstream's. */
 static json_int_t advisory_number(const char *name, const json_t *finding)
 {
@@ -38,13 +49,13 @@ static json_t *advisory_json(const char *name, const json_t *finding)
 
 /* --- {name: [versions]} --- */
 
-static bool finding_has_any(const json_t *finding, const json_t *versions)
+static bool finding_adds_any(const json_t *finding, const char *theirs, const json_t *versions)
 {
     const json_t *version;
     size_t i;
 
     json_array_foreach (versions, i, version)
-        if (finding_has(finding, json_string_value(version)))
+        if (finding_adds(finding, theirs, json_string_value(version)))
             return true;
     return false;
 }
@@ -61,8 +72,8 @@ void npm_audit_merge_bulk(struct arena *a, json_t *answer, json_t *ours)
             json_object_del(answer, name);
     json_object_foreach (json_object_get(ours, "findings"), name, findings)
         json_array_foreach (findings, i, finding)
-            if (finding_has_any(finding, json_object_get(list, name)) &&
-                !finding_is_among(finding, json_object_get(answer, name)))
+            if (finding_adds_any(finding, upstream_range(a, finding, json_object_get(answer, name)),
+                                 json_object_get(list, name)))
                 json_array_append_new(audit_list_at(answer, name), advisory_json(name, finding));
     json_object_del(ours, "list"); /* here on the pool, because it takes long */
 }
@@ -97,7 +108,7 @@ static void count_add(json_t *counts, const char *key, size_t more)
 }
 
 static void tree_advisory_add(struct arena *a, json_t *answer, const char *name, const json_t *finding,
-                              json_t *places)
+                              const char *theirs, json_t *places)
 {
     json_t *hits = json_in(a, json_array()), *resolves = json_in(a, json_array()), *paths, *path;
     json_int_t number = advisory_number(name, finding);
@@ -106,7 +117,7 @@ static void tree_advisory_add(struct arena *a, json_t *answer, const char *name,
     size_t i;
 
     json_object_foreach (places, version, paths) {
-        if (!finding_has(finding, version))
+        if (!finding_adds(finding, theirs, version))
             continue;
         json_array_append_new(hits, json_pack("{s:s, s:O}", "version", version, "paths", paths));
         json_array_foreach (paths, i, path)
@@ -158,7 +169,8 @@ void npm_audit_merge_tree(struct arena *a, json_t *answer, json_t *ours)
     places_find(json_object_get(ours, "list"), "", json_object_get(ours, "findings"), places);
     json_object_foreach (json_object_get(ours, "findings"), key, findings)
         json_array_foreach (findings, i, entry)
-            if (!finding_is_among(entry, json_object_get(upstreams, key)))
-                tree_advisory_add(a, answer, key, entry, json_object_get(places, key));
+            tree_advisory_add(a, answer, key, entry,
+                              upstream_range(a, entry, json_object_get(upstreams, key)),
+                              json_object_get(places, key));
     json_object_del(ours, "list"); /* here on the pool, because it takes long */
 }
