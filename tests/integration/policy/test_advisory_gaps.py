@@ -104,6 +104,36 @@ def test_a_dead_feed_gives_no_clean_audit_and_stops_no_build(bench, make_node, s
     assert not stale_audits()
 
 
+@pytest.mark.long
+@pytest.mark.parametrize("has_etag", [True, False])
+def test_a_quiet_feed_is_not_a_dead_one(bench, make_node, has_etag):
+    node, (_, verb, path, body) = make_node(), AUDITS["pypi"]
+    data = bench.up.files["a.zip"] = osv_zip([osv_record("Q-1", "other", ecosystem="PyPI")])
+    if not has_etag:
+        bench.up.every = lambda handler: handler.answer(200, data)
+    admin = node.admin()
+    repo = {"type": "pypi-proxy", "storage": "default", "remotes": [{"url": bench.up.url}]}
+    admin.must("PUT", "/repositories/pypi", {"repo": repo})
+    admin.must("PUT", "/settings/advisories", {"sources": [f"{bench.up.url}/a.zip"]})
+
+    def audit():
+        return admin.repo(verb, f"/pypi/{path}", body)
+
+    def week_passes():
+        with stopped_replica(node) as db:
+            for column in "updated_ms", "tried_ms":
+                db.execute(f"UPDATE advisory_source SET {column} = {column} - 7 * 86400000")
+        return node.admin()
+
+    wait_until("the first reading", lambda: audit().status == 200)
+    admin = week_passes()
+    wait_until("a reading without news", lambda: audit().status == 200)
+    bench.up.every = bench.up.status(404)
+    admin = week_passes()
+    wait_until("the failure", lambda: admin.must("GET", "/advisory-sources")["items"][0]["problem"])
+    assert b"for days" in audit().body
+
+
 @pytest.mark.parametrize("member", ["related", "upstream"])
 def test_related_records_are_named_in_both_directions(bench, member):
     record, cve = osv_record(f"R-{member}", "bundler"), f"CVE-1-{member}"
