@@ -10,8 +10,11 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/format/pattern_warning.h"
+#include "pantera/meta/policy/block.h"
 #include "pantera/meta/policy/notation.h"
+#include "pantera/meta/policy/range.h"
 #include "pantera/meta/repositories/alias.h"
+#include "pantera/meta/repositories/group.h"
 #include "pantera/meta/repositories/repository.h"
 #include "pantera/meta/repositories/store_usage.h"
 
@@ -224,12 +227,56 @@ void advise_storage_location(struct http_request *req, int64_t repo_id, const ch
                    "this points the storage at another folder or bucket; no other server may use that one");
 }
 
+static void on_group(const char *name, const char *type, void *names)
+{
+    json_array_append_new(names, json_string(name));
+}
+
+/* Each member decides for itself, so an exemption reaches all users of the member's groups. */
+static void exempt_group_advise(struct http_request *req, const char *name, const json_t *exempt)
+{
+    struct meta_reader *reader = worker_of(req)->reader;
+    struct arena *a = &req->arena;
+    struct repository_row row;
+
+    if (!may_see(req->principal, name) || repository_get(reader, a, name, &row) != OK)
+        return;
+    struct group group = group_resolve(reader, a, row.type, json_in(a, json_loads(row.config, 0, NULL)));
+    for (unsigned i = 0; i < group.member_count; i++)
+        if (json_has_text(exempt, group.members[i].name)) {
+            reply_warn(req, "the group '%s' still serves what is blocked, because its member '%s' is exempt",
+                       name, group.members[i].name);
+            return;
+        }
+    if (json_has_text(exempt, name))
+        reply_warn(req, "exempting the group '%s' has no effect; exempt one of its members", name);
+}
+
+void advise_block_exempt(struct http_request *req, const json_t *exempt)
+{
+    json_t *groups = json_in(&req->arena, json_array()), *name;
+    size_t i;
+
+    if (json_array_size(exempt))
+        repository_each(worker_of(req)->reader, "-group", NULL, on_group, groups);
+    json_array_foreach (groups, i, name)
+        exempt_group_advise(req, json_string_value(name), exempt);
+}
+
 void advise_block(struct http_request *req, const json_t *args)
 {
     const char *format = json_get_text(args, "format");
     const char *name = package_split(&req->arena, format, json_get_text(args, "package")).name;
+    struct block_subject subject;
 
     pattern_advise(req, "package", format, PATTERN_OF_BLOCK, "", name);
+    if (block_subject_read(&req->arena, args, &subject, NULL) == OK &&
+        range_omits_epoch(format, subject.versions))
+        reply_warn(req,
+                   "the range has no epoch, so its upper end leaves out all versions of '%s' that have one, "
+                   "as in 1:9.2",
+                   name);
+    advise_block_exempt(req, json_object_get(args, "exempt"));
 }
 
 void advise_exemption(struct http_request *req, const char *repo)

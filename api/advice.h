@@ -17,6 +17,8 @@ void advise_repository(struct http_request *req, const json_t *repo);
 void advise_storage_change(struct http_request *req, const char *name, const char *storage);
 /* The arguments of block.add. */
 void advise_block(struct http_request *req, const json_t *args);
+/* The names of the repositories that are exempt from a block, or NULL. */
+void advise_block_exempt(struct http_request *req, const json_t *exempt);
 /* `repo` is NULL for an exemption in all proxies. */
 void advise_exemption(struct http_request *req, const char *repo);
 /* Warns if `op` changes an object that comes from a file. Dialects need this, because no schema names the

@@ -9,6 +9,7 @@
 #include "pantera/base/json.h"
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/policy/notation.h"
+#include "pantera/meta/policy/range.h"
 #include "pantera/registry/reach.h"
 
 static json_t *text_or_null(const char *text)
@@ -111,7 +112,7 @@ static void on_stored(const struct package_stored *stored, void *arg)
         strcmp(package_key(a, stored->type, file.name), s->wanted.key) != 0)
         return;
     s->is_seen = true;
-    if (!range_contains(rules, s->wanted.versions, file.versions)) {
+    if (!range_has_component(rules, s->wanted.versions, file.versions)) {
         json_object_set_new(f->gaps.other_versions, file.versions, json_null());
         return;
     }

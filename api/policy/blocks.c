@@ -273,6 +273,7 @@ void blocks_put(struct http_request *req)
             return;
         }
     json_object_set_new(changes, "id", json_integer(id));
+    advise_block_exempt(req, json_object_get(changes, "exempt"));
     if (expiry_convert(req, changes))
         api_propose(req, "block.change", json_copy(changes), api_done_204);
 }

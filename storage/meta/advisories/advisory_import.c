@@ -16,6 +16,7 @@ struct import {
     int64_t newest_ms;
     int stored, withdrawn, unchanged, invalid;
     struct block_changes blocks;
+    json_t *malware_aliases; /* as keys; their blocks are made after the last record */
 };
 
 struct stored_copy {
@@ -38,8 +39,7 @@ static struct stored_copy stored_copy_get(struct txn *t, const char *id, const j
     return copy;
 }
 
-/* A record changes the findings of its aliases too. */
-static void aliases_touch(struct txn *t, const char *id, int64_t revision)
+static bool record_has_aliases(struct txn *t, const char *id)
 {
     struct sql *q = sql_txn(
         t,
@@ -48,7 +48,19 @@ static void aliases_touch(struct txn *t, const char *id, int64_t revision)
     sql_bind(q, "s", id);
     bool has_aliases = sql_row(q);
     sql_end(q);
-    if (has_aliases)
+    return has_aliases;
+}
+
+static void malware_aliases_note(struct import *im, const char *id)
+{
+    if (record_has_aliases(im->txn, id))
+        malware_aliases_collect(im->txn, id, im->malware_aliases);
+}
+
+/* A record changes the findings of its aliases too. */
+static void aliases_touch(struct txn *t, const char *id, int64_t revision)
+{
+    if (record_has_aliases(t, id))
         check(sql_do(t,
                      WITH_ALIAS_SET
                      "UPDATE advisory_package INDEXED BY advisory_package_by_id SET touched = ?2 "
@@ -170,6 +182,8 @@ static bool record_store(struct import *im, const json_t *record)
 
     if (modified_ms > im->newest_ms)
         im->newest_ms = modified_ms;
+    if (counts && old.revision) /* the new copy may drop an alias */
+        malware_aliases_note(im, id);
     if (!counts || (old.is_same && old.modified_ms == modified_ms)) {
         if (counts && !json_flag_at(advisory, "malware"))
             coverage_share(im->txn, old.revision, im->source);
@@ -184,6 +198,7 @@ static bool record_store(struct import *im, const json_t *record)
     record_insert(im, record, revision);
     coverage_add(im->txn, revision);
     relations_add(im->txn, revision);
+    malware_aliases_note(im, id);
     aliases_touch(im->txn, id, revision);
     if (json_flag_at(advisory, "withdrawn"))
         im->withdrawn++;
@@ -207,9 +222,11 @@ static void source_update(const struct import *im)
 static enum err records_import(struct import *im, const json_t *args, struct why *why)
 {
     bool has_tables = txn_has(im->txn, "advisory");
-    const json_t *record;
+    const json_t *record, *unused;
+    const char *id;
     size_t i;
 
+    im->malware_aliases = json_in(txn_arena(im->txn), json_object());
     if (has_tables && json_array_size(json_object_get(args, "records")) > 0)
         check(sql_do(im->txn, "INSERT OR IGNORE INTO advisory_source (name) VALUES (?)", "s", im->source) ==
               OK);
@@ -220,7 +237,14 @@ static enum err records_import(struct import *im, const json_t *args, struct why
         im->invalid += (int)(json_array_size(blocks) - packages_usable(im->txn, blocks));
         if (has_tables && json_object_get(record, "advisory") && !record_store(im, record))
             continue;
+        if (json_object_get(im->malware_aliases, arg_text(record, "id")))
+            continue;
         enum err e = feed_blocks_replace(im->txn, record, &im->blocks, why);
+        if (e != OK)
+            return e;
+    }
+    json_object_foreach (im->malware_aliases, id, unused) {
+        enum err e = feed_blocks_replace(im->txn, malware_alias_record(im->txn, id), &im->blocks, why);
         if (e != OK)
             return e;
     }

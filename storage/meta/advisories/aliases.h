@@ -19,6 +19,11 @@ void coverage_remove(struct txn *t, int64_t revision);
 void relations_add(struct txn *t, int64_t revision);
 void relations_remove(struct txn *t, int64_t revision);
 
+/* If the record or one of its aliases is malware, adds the ordinary records among them to the set `ids`. */
+void malware_aliases_collect(struct txn *t, const char *id, json_t *ids);
+/* The blocks that such a record has now, for feed_blocks_replace. The transaction owns the result. */
+const json_t *malware_alias_record(struct txn *t, const char *id);
+
 /* A copy with a date far in the future must not keep out its corrections. */
 bool record_is_misdated(int64_t modified_ms, int64_t now_ms);
 

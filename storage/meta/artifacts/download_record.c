@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "pantera/meta/policy/notation.h"
+#include "pantera/meta/policy/range.h"
 #include "pantera/meta/setting.h"
 #include "storage/meta/sql.h"
 
@@ -70,7 +71,7 @@ void download_records_each(struct meta_reader *r, const char *family, const char
                                           .path = sql_str(q, 6, NULL) };
         if (is_stem)
             record.version = package_stem(&a, family, sql_str(q, 1, NULL)).versions;
-        if (record.version && range_contains(rules, range, record.version))
+        if (record.version && range_has_component(rules, range, record.version))
             goes_on = downloaders_each(r, sql_int(q, 0), &record, each, arg);
     }
     sql_end(q);

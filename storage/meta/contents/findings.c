@@ -14,6 +14,7 @@
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/policy/block.h"
 #include "pantera/meta/policy/notation.h"
+#include "pantera/meta/policy/range.h"
 #include "storage/meta/contents/internal.h"
 
 /* An advisory, a scan and a second scan can report the same thing under different ids. Their findings share

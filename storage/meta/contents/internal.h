@@ -61,11 +61,6 @@ void part_document_add(struct meta_reader *r, struct arena *a, struct contents_p
 
 /* --- search.c --- */
 
-/* Like range_contains, but advisories and blogs give upstream's versions, without the epoch that a
- * distribution has put before them. */
-struct meta_format;
-bool range_has_component(const struct meta_format *rules, const char *range, const char *version);
-
 /* --- for operations --- */
 
 bool path_has_row(struct txn *t, const char *query, int64_t repo_id, const char *path);

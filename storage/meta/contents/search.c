@@ -43,14 +43,6 @@ static void hit_add(struct contents_search *s, int64_t package_id, struct conten
     sql_end(q);
 }
 
-bool range_has_component(const struct meta_format *rules, const char *range, const char *version)
-{
-    int mark = rules->notation ? rules->notation->epoch_mark : 0;
-    const char *epoch_end = mark && !strchr(range, mark) ? strchr(version, mark) : NULL;
-
-    return range_contains(rules, range, epoch_end ? epoch_end + 1 : version);
-}
-
 static void key_search(struct contents_search *s, const struct block_subject *wanted, const char *key,
                        json_t *other_versions)
 {

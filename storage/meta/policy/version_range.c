@@ -93,7 +93,23 @@ bool range_contains(const struct meta_format *rules, const char *range, const ch
     return false;
 }
 
+bool range_has_component(const struct meta_format *rules, const char *range, const char *version)
+{
+    int mark = rules->notation ? rules->notation->epoch_mark : 0;
+    const char *epoch_end = mark && !strchr(range, mark) ? strchr(version, mark) : NULL;
+
+    return range_contains(rules, range, epoch_end ? epoch_end + 1 : version);
+}
+
 /* --- checking --- */
+
+bool range_omits_epoch(const char *type, const char *range)
+{
+    const struct meta_format *rules = type_exists(type) ? type_rules(type) : NULL;
+    int mark = rules && rules->notation ? rules->notation->epoch_mark : 0;
+
+    return mark && strchr(range, '<') && !strchr(range, mark);
+}
 
 /* True if no version satisfies both conditions. */
 static bool conflict(const struct meta_format *rules, const struct condition *a, const struct condition *b)

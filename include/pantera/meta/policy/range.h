@@ -8,5 +8,10 @@
 
 /* True if a version can be in both ranges. */
 bool ranges_overlap(const struct meta_format *rules, const char *a, const char *b);
+/* Like range_contains, but advisories and blogs give upstream's versions, without the epoch that a
+ * distribution has put before them. */
+bool range_has_component(const struct meta_format *rules, const char *range, const char *version);
+/* True if the format has epochs and an upper end has none. "<9.8" then leaves out 1:9.2. */
+bool range_omits_epoch(const char *type, const char *range);
 
 #endif

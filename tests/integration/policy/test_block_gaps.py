@@ -1,0 +1,79 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A block holds for all that it seems to name, or the answer says what it leaves out."""
+
+import gzip
+import re
+
+import pytest
+
+from download_record import affected, downloads
+from drivers import small_deb
+from format_bench import bench_fixture, shared_node
+from npm_kit import old_and_new
+from osv_feeds import day, import_records, osv_record
+
+__all__ = ["bench_fixture", "shared_node"]
+pytestmark = pytest.mark.long
+VERSIONS = ("1.0.0", "1.0.1", "1.0.2")
+
+
+def statuses(bench, repo, name):
+    old_and_new(bench.up, name, dict.fromkeys(VERSIONS, day(1)))
+    return [bench.admin.repo("GET", f"/{repo}/{name}/-/{name}-{v}.tgz").status for v in VERSIONS]
+
+
+@pytest.mark.parametrize("name", ["earlier", "later"])
+def test_versions_that_an_alias_adds_to_malware_are_blocked(bench, name):
+    admin, proxy = bench.admin, bench.proxy("npm")
+    malware = osv_record(f"MAL-{name}", name, "", versions=["1.0.0"], aliases=[f"CVE-{name}"])
+    alias = osv_record(f"G-{name}", name, "", versions=["1.0.1"], aliases=[f"CVE-{name}"])
+    for record in (alias, malware) if name == "earlier" else (malware, alias):
+        import_records(admin, record)
+    assert statuses(bench, proxy, name) == [403, 403, 200]
+    blocks = admin.must("GET", "/blocks")
+    import_records(admin, alias, malware)
+    assert admin.must("GET", "/blocks") == blocks
+    for changed, expected in (
+        (malware | {"withdrawn": day(1)}, [200, 200, 200]),
+        (malware | {"aliases": []}, [403, 200, 200]),
+        (alias | {"withdrawn": day(1)}, [403, 200, 200]),
+        (alias | {"aliases": [f"MAL-{name}"]}, [403, 403, 200]),
+    ):
+        import_records(admin, changed)
+        assert statuses(bench, proxy, name) == expected, changed
+        import_records(admin, malware, alias)
+        assert statuses(bench, proxy, name) == [403, 403, 200]
+
+
+def test_an_exemption_names_the_groups_that_it_opens(bench):
+    proxy = bench.proxy("npm")
+    inner = bench.repository("npm-group", members=[proxy])
+    outer = bench.repository("npm-group", members=[inner])
+    body = {"package": "npm:lib@1.0.0", "reason": "steals tokens"}
+    block = bench.admin.must("POST", "/blocks", body | {"exempt": [proxy]})
+    assert {warning.split("'")[1] for warning in block["warnings"]} == {inner, outer}
+    assert statuses(bench, outer, "lib")[0] == 200
+    assert "effect" in str(bench.admin.api("PUT", f"/blocks/{block['id']}", {"exempt": [outer]}).headers)
+    assert statuses(bench, outer, "lib")[0] == 403
+
+
+def test_a_question_needs_no_epoch(bench):
+    admin, repo, question = bench.admin, bench.repository("deb"), "deb:sshd@>=8.5 <9.8"
+    admin.put(f"/{repo}/?suite=stable", small_deb("sshd", "1:9.2-2", "x"))
+    index = gzip.decompress(admin.get(f"/{repo}/dists/stable/main/binary-amd64/Packages.gz").body).decode()
+    admin.get(f"/{repo}/" + re.search("Filename: (.*)", index)[1])
+    assert affected(admin, question)["stored"]["total"] == 1
+    assert [row["version"] for row in downloads(admin, question, 1)] == ["1:9.2-2"]
+    assert affected(admin, "deb:sshd@<1:9.0")["verdict"] == "none_found"
+
+
+def test_a_block_without_an_epoch_warns(bench):
+    for package, is_gap in (
+        ("deb:ssh@>=8.5 <9.8", True),
+        ("rpm:openssl@3.0.*", True),
+        ("deb:ssh@<1:9.8", False),
+        ("deb:ssh@9.2", False),
+        ("npm:ssh@<9.8", False),
+    ):
+        block = bench.admin.must("POST", "/blocks", {"package": package, "reason": "runs code"})
+        assert ("epoch" in str(block)) == is_gap, package
