@@ -38,8 +38,8 @@ bool push_probe_answer(struct oci_call *c, const struct repo *group)
     return true;
 }
 
-/* crane is offered only tokens, and a token comes from one trust rule. A job whose right to read is in another
- * rule can therefore get no better token. */
+/* crane is offered only tokens, and a token comes from one trust rule. A job whose right to read is in
+ * another rule can therefore get no better token. */
 bool push_probe_answer_unknown(struct oci_call *c, const struct repo *target, enum oci_what what)
 {
     const char *agent = http_header(c->req, "user-agent");
