@@ -26,7 +26,8 @@
 #include "src/jobs/owners.h"
 
 enum { LOST_IN_MANIFEST = 100, DECISION_POLL_MS = 100 };
-enum { VERIFY_PERCENT = 5 }; /* the share of the older copies that a backup reads by default */
+enum { VERIFY_PERCENT = 5 };     /* the share of the older copies that a backup reads by default */
+enum { ROOM_NOTICED_MS = 2000 }; /* Free space is measured periodically (disk.h). */
 
 struct backup {
     struct job *job;
@@ -311,6 +312,18 @@ static enum err finish(struct backup *b, struct why *why)
     return e ? e : store_put_json(b->job, b->target, key_of(b, "json", key), b->manifest, why);
 }
 
+/* Pruning finds only backups with a manifest, so each failure would leave a copy of the replica for good. */
+static void files_discard(struct backup *b)
+{
+    struct why ignored;
+    char key[96];
+
+    if (job_confirm(b->job, &ignored) != OK) /* Another attempt may have chosen the same name. */
+        return;
+    if (store_delete(b->job, b->target, key_of(b, "db", key), &ignored) == OK)
+        (void)store_delete(b->job, b->target, key_of(b, "objects", key), &ignored);
+}
+
 static enum err backup(struct backup *b, struct why *why)
 {
     int64_t keep = json_integer_value(json_object_get(b->job->args, "keep"));
@@ -323,7 +336,14 @@ static enum err backup(struct backup *b, struct why *why)
     e = write_files(b, why);
     e = e ? e : copy_objects(b, why);
     e = e ? e : origin_note(b, why);
+    if (e == ERR_NO_SPACE)
+        files_discard(b);
     e = e ? e : finish(b, why);
+    if (e == ERR_NO_SPACE && keep > 0 && !job_lost(b->job)) {
+        struct why cause = { "" }; /* Only pruning makes room, and it leaves `keep` complete backups. */
+        enum err pruning = backups_prune(b->job, b->target, b->cluster, b->metadata_only, keep, &cause);
+        (void)pruning_end(b->job, pruning, &cause);
+    }
     if (e || keep <= 0 || b->copying.lost_count)
         return e;
     return backups_prune(b->job, b->target, b->cluster, b->metadata_only, keep, why);
@@ -363,5 +383,15 @@ enum err backup_make(struct job *j, const struct line *line, struct why *why)
 
 enum err job_backup(struct job *j, struct why *why)
 {
-    return backup_make(j, NULL, why);
+    enum err e = backup_make(j, NULL, why);
+    int64_t pruned = json_integer_value(json_object_get(j->progress, "pruned"));
+
+    if (e == ERR_NO_SPACE && pruned > 0 && !job_lost(j)) {
+        job_pause(j, ROOM_NOTICED_MS);
+        e = backup_make(j, NULL, why);
+        job_add(j, "pruned", pruned);
+    }
+    if (e == ERR_NO_SPACE)
+        job_warn(j, "if the storage of the backups is full, enlarge it or repeat with a smaller --keep");
+    return e;
 }
