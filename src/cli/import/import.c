@@ -12,6 +12,8 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
+#include "pantera/format.h"
+#include "pantera/format/clients.h"
 #include "src/cli/migrate/images.h"
 
 enum { JOBS = 8, TICK_MS = 100 };
@@ -53,6 +55,17 @@ static int type_of(struct cli *cli, struct import *im)
     if (status == 404)
         cli_say("there is no repository '%s'", im->repo);
     return !status ? CLI_UNAVAILABLE : status == 404 ? CLI_NOT_FOUND : CLI_OK;
+}
+
+/* For a format without an import, the server would store the files, but no index would list them. */
+static int type_check(const char *type)
+{
+    const struct format *format = format_find(type);
+
+    if (!format || format->import || !format->clients->no_copy)
+        return CLI_OK;
+    cli_say("%s", format->clients->no_copy);
+    return CLI_USAGE;
 }
 
 static bool target_of(struct cli *cli, const char *word, struct import *im)
@@ -290,6 +303,8 @@ int cli_import(struct cli *cli, int argc, char **argv)
     if (!im)
         return CLI_USAGE;
     int code = target_of(cli, argv[1], im) ? type_of(cli, im) : CLI_USAGE;
+    if (code == CLI_OK)
+        code = type_check(im->type);
     if (!code && !(source = source_of(cli, im, argv[0])))
         code = CLI_USAGE;
     if (!code) {

@@ -10,6 +10,7 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
+#include "src/cli/migrate/export_gaps.h"
 #include "src/cli/migrate/images.h"
 
 struct export_run {
@@ -281,5 +282,7 @@ int cli_export(struct cli *cli, int argc, char **argv)
     else
         printf("%lld written, %lld present already, %lld failed\n", (long long)x.written,
                (long long)x.present, (long long)x.m.failed);
+    (void)fflush(stdout);
+    export_gaps_say(cli, x.repo, entry_type(repo));
     return x.m.failed ? CLI_FAILED : CLI_OK;
 }
