@@ -67,6 +67,17 @@ static bool copy_is_html(const struct flight *f)
     return is_html;
 }
 
+static bool copy_is_empty(const struct flight *f)
+{
+    struct warm_entry *copy;
+
+    if (entry_get(f->worker->registry, f->repo.id, f->order.path, &copy) != OK)
+        return false;
+    bool is_empty = copy->row.size == 0;
+    warm_release(copy);
+    return is_empty;
+}
+
 static bool may_be_html(const struct flight *f)
 {
     const struct flight_order *o = &f->order;
@@ -178,6 +189,14 @@ static bool begins_json_error(const char *at, const char *end)
     return false;
 }
 
+/* A list of addresses for a client, or a key after its description. */
+static bool is_vendor_text(const char *path, const char *data, size_t size)
+{
+    const char *mark = text_has_suffix(path, ".list") ? "://" : "-----BEGIN ";
+
+    return memmem(data, size, mark, strlen(mark)) != NULL;
+}
+
 /* No index begins with a bare word, as "Too many requests" does. */
 static bool begins_sentence(const char *at, const char *end)
 {
@@ -192,12 +211,12 @@ static bool begins_sentence(const char *at, const char *end)
 /* Only Go's list of versions and Debian's lists can become empty. */
 static bool index_needs_bytes(const struct flight *f)
 {
-    const char *path = f->request.path;
+    const char *path = f->request.path, *name = path_file_name(path);
 
     if (f->order.html_marks)
         return *f->order.html_marks != NULL;
-    return !f->order.expected.kinds && !text_has_suffix(path, "/@v/list") &&
-           !text_has_suffix(path, "Packages") && !text_has_suffix(path, "Sources");
+    return !f->order.expected.kinds && !text_has_suffix(path, "/@v/list") && strcmp(name, "Packages") != 0 &&
+           strcmp(name, "Sources") != 0;
 }
 
 static bool index_begins_wrong(const struct flight *f, const char *data, size_t size)
@@ -212,8 +231,9 @@ static bool index_begins_wrong(const struct flight *f, const char *data, size_t 
         return true;
     if (f->order.html_marks && *f->order.html_marks && *at != '{')
         return true;
-    return begins_json_error(at, end) || begins_sentence(at, end) ||
-           web_page_begins(f->order.path, data, size);
+    if (begins_sentence(at, end) && !is_vendor_text(f->order.path, data, size))
+        return true;
+    return begins_json_error(at, end) || web_page_begins(f->order.path, data, size);
 }
 
 /* --- answers that would stay for good as a package's file --- */
@@ -243,11 +263,15 @@ static bool file_begins_wrong(const struct flight *f, const char *data, size_t s
         return *at != '<';
     if (is_json_descriptor(o))
         return *at != '{' || begins_json_error(at, end);
+    if (!o->version && (size > NOTICE_BYTES_MAX || f->request.length > NOTICE_BYTES_MAX))
+        return false;                                          /* Some servers unpack "table.csv.gz". */
     return is_archive(o->path) && !begins_with(at, end, "#!"); /* A jar can have a launch script. */
 }
 
 bool answer_begins_as_notice(const struct flight *f, const char *data, size_t size)
 {
+    if (f->before && f->request.status == 206) /* This is no beginning, and the whole has a digest. */
+        return false;
     if (f->order.document && has_earlier_answer(f) && index_begins_wrong(f, data, size))
         return true;
     if (!f->order.document && file_begins_wrong(f, data, size))
@@ -259,7 +283,7 @@ bool empty_answer_is_notice(const struct flight *f)
 {
     if (!f->order.document)
         return web_page_is_suspected(f);
-    return f->known && (web_page_is_suspected(f) || index_needs_bytes(f));
+    return f->known && (web_page_is_suspected(f) || index_needs_bytes(f)) && !copy_is_empty(f);
 }
 
 /* --- answers that end too early --- */
