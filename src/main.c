@@ -348,11 +348,17 @@ static void drained(void *arg)
     loop_post(&the_program->loop, task);
 }
 
+static void on_connections_drained(void *arg)
+{
+    struct listeners *l = arg;
+    download_notes_finish(&l->worker, drained, l);
+}
+
 static void drain_worker(struct task *task)
 {
     struct listeners *l = *(struct listeners **)(task + 1);
     api_worker_drain(&l->worker);
-    http_server_drain(l->worker.http, (unsigned)l->program->config->drain_ms, drained, l);
+    http_server_drain(l->worker.http, (unsigned)l->program->config->drain_ms, on_connections_drained, l);
     free(task);
 }
 

@@ -23,6 +23,9 @@ const struct repo *download_sender(struct http_request *req, const struct repo *
 
 /* For such a format: tells retention that the request has used this file. False: `repo` has no such file. */
 bool download_note_use(struct http_request *req, const struct repo *repo, const char *path);
+/* Call it on each worker's loop after its last request. Reports the uses that retention does not know yet,
+ * and then calls `on_finished`: at once if there are none, and also if the report fails. */
+void download_notes_finish(struct worker *w, void (*on_finished)(void *arg), void *arg);
 
 /* True until the first report has its outcome. A kill before then leaves no gap, so requests wait. */
 bool download_recorder_is_announcing(void);

@@ -2,16 +2,17 @@
 /* Counts downloads, for retention (meta/artifacts/retention.h), for eviction and for the pages of packages.
  * Retention depends on a file's first download of a day, so a worker reports each of those. Further downloads
  * only increase a tally, and tallies fill what room is left in the report of every few seconds: so reads
- * cause a bounded number of writes. What a stopped process has not reported is lost. */
+ * cause a bounded number of writes. What a killed process has not reported is lost. */
 #include <stdlib.h>
 
 #include "pantera/base/clock.h"
 #include "pantera/base/gen.h"
 #include "pantera/base/json.h"
 #include "pantera/meta/artifacts/retention.h"
+#include "pantera/registry/download_recorder.h"
 #include "src/registry/internal.h"
 
-enum { REPORT_MS = 2000, TALLIES_MOST = 20000 };
+enum { REPORT_MS = 2000, LAST_REPORT_TIMEOUT_MS = 1000, TALLIES_MOST = 20000 };
 
 struct downloads {
     struct worker *worker;
@@ -27,6 +28,7 @@ struct report {
     struct proposal proposal;
     struct downloads *downloads;
     json_t *files;
+    void (*on_finished)(void *arg); /* Only the last report has this callback. */
 };
 
 static void on_reported(struct proposal *p)
@@ -39,10 +41,13 @@ static void on_reported(struct proposal *p)
         json_array_extend(waiting, r->files);
     json_decref(r->files);
     json_decref(p->result);
+    if (r->on_finished)
+        r->on_finished(p->arg);
     free(r);
 }
 
-static void report(struct downloads *d)
+/* Takes the notes that wait. */
+static struct report *report_new(struct downloads *d)
 {
     struct report *r = calloc(1, sizeof *r);
 
@@ -56,7 +61,27 @@ static void report(struct downloads *d)
         .files = d->files,
     };
     d->files = json_array();
-    cluster_propose(d->worker->cluster, &r->proposal);
+    return r;
+}
+
+static void report(struct downloads *d)
+{
+    cluster_propose(d->worker->cluster, &report_new(d)->proposal);
+}
+
+void download_notes_finish(struct worker *w, void (*on_finished)(void *arg), void *arg)
+{
+    struct downloads *d = w->registry->downloads;
+
+    if (json_array_size(d->files) == 0) {
+        on_finished(arg);
+        return;
+    }
+    struct report *r = report_new(d);
+    r->on_finished = on_finished;
+    r->proposal.arg = arg;
+    r->proposal.timeout_ms = LAST_REPORT_TIMEOUT_MS;
+    cluster_propose(w->cluster, &r->proposal);
 }
 
 void reading_begin(struct downloads *d, struct copy_reading *r, const struct warm_entry *e)
