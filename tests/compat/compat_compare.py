@@ -11,6 +11,7 @@ STORED_HEADERS = {"etag", "last-modified", "accept-ranges", "x-checksum-md5", "x
 # Members that follow the time, the traffic or the node instead of the stored data. A list may grow, so its
 # items are compared instead of its total.
 CHANGING = re.compile(r"\.(remaining_hours|last_used_at|downloads|last_download|next_run|complete\.until)$"
+                      r"|\.lastDownloaded$"
                       r"|^GET /(roles|audit)\S*\.total$|^GET /settings\.(version|port|metrics\.port)$")
 # Members that appear only after a node has saved its counters, which it does on a timer.
 LATE_MEMBERS = {"body.items[].upstream.time"}

@@ -21,7 +21,7 @@ NOTES = {
     "nexus": {
         f"GET {REST}/repositories": "`remoteUrl` is null without the permission to read configurations",
         f"POST {REST}/components": "the files are stored one after the other; snapshots are accepted",
-        f"GET {REST}/assets": "`lastDownloaded`, `uploaderIp` and `blobStoreName` are null",
+        f"GET {REST}/assets": "`uploaderIp` and `blobStoreName` are null",
         f"GET {REST}/search": "an unknown parameter is 400; `q` is a part of the coordinates or the path",
     },
     "artifactory": {

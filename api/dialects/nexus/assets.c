@@ -4,6 +4,7 @@
 
 #include "api/dialects/nexus/nexus.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/artifacts/retention.h"
 #include "pantera/packages/model.h"
 
 enum {
@@ -133,15 +134,17 @@ json_t *asset_json(const struct catalog *c, const struct asset *a)
         json_pack("{s:s*, s:s*, s:s*, s:s*}", "sha1", digest_text(scratch, d, DIGEST_SHA1), "sha256",
                   digest_text(scratch, d, DIGEST_SHA256), "sha512", digest_text(scratch, d, DIGEST_SHA512),
                   "md5", digest_text(scratch, d, DIGEST_MD5));
+    int64_t used_ms = download_last_ms(c->reader, a->item->shelf->members[a->item->member], a->item->path);
+    const char *downloaded = used_ms ? time_text(scratch, used_ms, "+00:00") : NULL;
 
-    return json_pack("{s:s, s:s+, s:s, s:s, s:s, s:o, s:s, s:s, s:n, s:s?, s:n, s:n, s:I, s:s, s:o}",
+    return json_pack("{s:s, s:s+, s:s, s:s, s:s, s:o, s:s, s:s, s:s?, s:s?, s:n, s:n, s:I, s:s, s:o}",
                      "downloadUrl", asset_url(c, a), "path", "/", a->item->path, "id", id_of(a, false),
                      "repository", a->item->shelf->name, "format", a->format, "checksum", checksums,
                      "contentType", row->content_type ? row->content_type : "application/octet-stream",
                      "lastModified", time_text(scratch, row->modified_ms, "+00:00"), "lastDownloaded",
-                     "uploader", row->owner, "uploaderIp", "blobStoreName", "fileSize", (json_int_t)row->size,
-                     "blobCreated", time_text(scratch, row->created_ms, "+00:00"), a->format,
-                     details_json(a));
+                     downloaded, "uploader", row->owner, "uploaderIp", "blobStoreName", "fileSize",
+                     (json_int_t)row->size, "blobCreated", time_text(scratch, row->created_ms, "+00:00"),
+                     a->format, details_json(a));
 }
 
 json_t *component_json(const struct asset *first)

@@ -503,6 +503,19 @@ int64_t download_day(struct meta_reader *r, int64_t repo_id, const char *path)
     return day;
 }
 
+int64_t download_last_ms(struct meta_reader *r, int64_t repo_id, const char *path)
+{
+    int64_t day_ms = download_day(r, repo_id, path) * DAY_MS;
+
+    if (day_ms == 0 || !reader_has(r, EVICTION_SCHEMA))
+        return day_ms;
+    struct sql *q = sql_read(r, "SELECT used_ms FROM download WHERE repo_id = ? AND path = ?");
+    sql_bind(q, "is", repo_id, path);
+    int64_t used_ms = sql_row(q) ? sql_int(q, 0) : 0;
+    sql_end(q);
+    return used_ms > day_ms ? used_ms : day_ms;
+}
+
 enum err op_download_note(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const json_t *files = json_object_get(args, "files"), *file;

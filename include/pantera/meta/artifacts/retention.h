@@ -62,6 +62,8 @@ struct retention_facts {
 
 /* The day of the last noted download; 0: none. */
 int64_t download_day(struct meta_reader *r, int64_t repo_id, const char *path);
+/* Its time, or the start of its day if an earlier release has noted it; 0: none. */
+int64_t download_last_ms(struct meta_reader *r, int64_t repo_id, const char *path);
 
 /* Checks `retention` in a repository's configuration. BAD_REQUEST. */
 enum err retention_check(const json_t *rules, struct why *why);
