@@ -15,6 +15,7 @@
 #include "pantera/meta/repositories/storage_claim.h"
 #include "pantera/meta/secret.h"
 #include "pantera/meta/setting.h"
+#include "pantera/meta/time.h"
 
 #include "storage/meta/artifacts/download_write.h"
 #include "storage/meta/artifacts/objects.h"
@@ -243,6 +244,19 @@ static void forget_disputes(struct txn *t)
     check(!sql_do(t, "UPDATE storage_claim SET state = ?, rival = marker", "i", (int64_t)CLAIM_OWNED));
 }
 
+/* The downloads since the backup are lost, so retention would take files that are in use for unused. A short
+ * gap, as a continuous backup leaves, is not worth suspending `unused_for` for its whole period. */
+static void download_notes_restart(struct txn *t)
+{
+    enum { GAP_MAX_MS = 3600 * 1000 };
+    int64_t backup_ms = txn_settled(t); /* 0 in a cluster that has just begun */
+
+    if (backup_ms == 0 || txn_now(t) - backup_ms <= GAP_MAX_MS)
+        return;
+    check(sql_do(t, "DELETE FROM counter WHERE name IN ('download_since', 'download_partial_days')", "") ==
+          OK);
+}
+
 enum err meta_unused(struct meta_reader *r, struct why *why)
 {
     struct sql *q = sql_read(r, "SELECT 1 FROM repository WHERE name <> 'files' UNION ALL "
@@ -288,6 +302,7 @@ enum err meta_restore(const char *path, const struct restore_order *order, struc
         setting_write(&t, HOLD_SETTING, json_true());
         forget_disputes(&t);
         download_reporters_lose(&t, 0, order->job->updated_ms);
+        download_notes_restart(&t);
         if (order->has_copied)
             forget_all(&t, not_copied, &c);
         if (order->without_secrets)
