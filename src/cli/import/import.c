@@ -57,15 +57,13 @@ static int type_of(struct cli *cli, struct import *im)
     return !status ? CLI_UNAVAILABLE : status == 404 ? CLI_NOT_FOUND : CLI_OK;
 }
 
-/* For a format without an import, the server would store the files, but no index would list them. */
-static int type_check(const char *type)
+/* For a format without an import, the server stores the files, but no index lists them. */
+static void type_warn(const char *type)
 {
     const struct format *format = format_find(type);
 
-    if (!format || format->import || !format->clients->no_copy)
-        return CLI_OK;
-    cli_say("%s", format->clients->no_copy);
-    return CLI_USAGE;
+    if (format && !format->import && format->clients->no_copy)
+        cli_say("warning: no client will find these files: %s", format->clients->no_copy);
 }
 
 static bool target_of(struct cli *cli, const char *word, struct import *im)
@@ -304,7 +302,7 @@ int cli_import(struct cli *cli, int argc, char **argv)
         return CLI_USAGE;
     int code = target_of(cli, argv[1], im) ? type_of(cli, im) : CLI_USAGE;
     if (code == CLI_OK)
-        code = type_check(im->type);
+        type_warn(im->type);
     if (!code && !(source = source_of(cli, im, argv[0])))
         code = CLI_USAGE;
     if (!code) {

@@ -3,7 +3,6 @@
 import pytest
 
 from backup_site import Site
-from command_line import USAGE
 from drivers import FORMATS
 
 pytestmark = pytest.mark.long
@@ -43,9 +42,9 @@ def test_an_export_warns_of_the_signing_key(site):
     assert "signing key is not exported" in cli.err and "retirements" in cli.err
 
 
-def test_an_import_that_no_client_would_find_is_refused(site):
+def test_an_import_that_no_client_would_find_warns(site):
     cli = publish(site, "conan")
     cli("export", "libs", "out")
     site.put_repository("again", "conan")
-    cli("import", "out", "again", code=USAGE)
+    cli("import", "out", "again")
     assert "conan upload" in cli.err
