@@ -101,14 +101,29 @@ static const char *version_trim(struct arena *a, const char *word)
     return word;
 }
 
-/* Advisories write "<1.2.3, <2.0.5" for two branches, but as a range that is only "<1.2.3". */
-static bool has_two_upper_ends(struct arena *a, const char *range)
+static bool has_single_version_beside_end(const char *conditions)
+{
+    if (!strpbrk(conditions, "<>"))
+        return false;
+    for (const char *item = conditions; item; item = strchr(item, ',')) {
+        item += strspn(item, " ,(=");
+        if (begins_like_version(item))
+            return true;
+    }
+    return false;
+}
+
+/* Advisories write "<1.2.3, <2.0.5" for two branches, but as a range that is only "<1.2.3". In the same way,
+ * "<=1.2, 1.1" would be only 1.1. */
+static bool may_list_alternatives(struct arena *a, const char *range)
 {
     char *rest = arena_strdup(a, text_replace(a, text_replace(a, range, " or ", "|"), "<>", "!="));
 
-    while (rest)
-        if (fnmatch("*<*[0-9]*<*", strsep(&rest, "|"), 0) == 0)
+    while (rest) {
+        const char *conditions = strsep(&rest, "|");
+        if (fnmatch("*<*[0-9]*<*", conditions, 0) == 0 || has_single_version_beside_end(conditions))
             return true;
+    }
     return false;
 }
 
@@ -159,8 +174,8 @@ static enum err versions_read(struct arena *a, const char *name, char *text, con
         text[--length] = 0;
     if (!is_range(name, text) && !may_be_prefix(text))
         return versions_join(a, name, text, ret, why);
-    if (has_two_upper_ends(a, text))
-        return fail(why, ERR_BAD_REQUEST, "'%.60s' has two upper ends; write || between alternatives", text);
+    if (may_list_alternatives(a, text))
+        return fail(why, ERR_BAD_REQUEST, "'%.60s' is ambiguous; write || between alternatives", text);
     bool is_enclosed = *text == '(' && text[length - 1] == ')' && strpbrk(text, "<>");
     *ret = is_enclosed ? arena_strndup(a, text + 1, length - 2) : text;
     return OK;

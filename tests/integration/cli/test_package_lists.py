@@ -58,6 +58,8 @@ def test_ranges_keep_their_meaning(run):
 def test_no_line_is_narrowed_silently(run):
     for text in (
         "npm:a <1.2.3, <2.0.5",
+        "npm:a <=1.2.0, 1.1.0",
+        "npm:a 1.1.0, >=1.0.0",
         "maven:g:a 2.0-2.14.1",
         "maven:g:a 2.0-beta9-2.14.1",
         "maven:g:a 2.0+",
