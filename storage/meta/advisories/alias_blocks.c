@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A finding is malware if one of its records is. So an ordinary record gets blocks too, as long as one of its
- * aliases calls the same package malware. */
+ * aliases is malware. */
 #include "pantera/base/json.h"
 #include "storage/meta/advisories/aliases.h"
 #include "storage/meta/sql.h"
@@ -23,10 +23,8 @@ const json_t *malware_alias_record(struct txn *t, const char *id)
     json_t *blocks = json_array();
     struct sql *q = sql_txn(t, WITH_ALIAS_SET
                             "SELECT family, package, versions, registry FROM advisory_package "
-                            "INDEXED BY advisory_package_by_id WHERE id = ?1 AND (family, key, registry) IN "
-                            "(SELECT p.family, p.key, p.registry FROM advisory v CROSS JOIN "
-                            "advisory_package p INDEXED BY advisory_package_by_id ON p.id = v.id "
-                            "WHERE v.id IN alias_set AND v.malware)");
+                            "INDEXED BY advisory_package_by_id WHERE id = ?1 AND EXISTS "
+                            "(SELECT 1 FROM advisory WHERE id IN alias_set AND malware AND NOT withdrawn)");
 
     sql_bind(q, "s", id);
     while (sql_row(q))

@@ -45,6 +45,12 @@ def test_versions_that_an_alias_adds_to_malware_are_blocked(bench, name):
         assert statuses(bench, proxy, name) == [403, 403, 200]
 
 
+def test_a_package_that_only_an_alias_of_malware_names_is_blocked(bench):
+    malware = osv_record("MAL-worm", "worm", aliases=["G-carrier"])
+    import_records(bench.admin, malware, osv_record("G-carrier", "carrier", "", versions=["1.0.1"]))
+    assert statuses(bench, bench.proxy("npm"), "carrier") == [200, 403, 200]
+
+
 def test_an_exemption_names_the_groups_that_it_opens(bench):
     proxy = bench.proxy("npm")
     inner = bench.repository("npm-group", members=[proxy])
