@@ -35,10 +35,12 @@ static enum err lines_compose(const struct document_request *q, const struct doc
 {
     json_t *index, *list, *entry;
     const char *name;
+    struct why cause = { "" };
     size_t i;
 
-    if (helm_index_read(sources->data, sources->size, &index, why) != OK)
-        return fail(why, ERR_UPSTREAM, "what '%.60s' gives is no index of charts", sources->repo);
+    if (helm_index_read(sources->data, sources->size, &index, &cause) != OK)
+        return fail(why, ERR_UPSTREAM, "what '%.60s' gives is no index of charts that this node can read: %s",
+                    sources->repo, cause.text);
     (void)buf_puts(ret, "");
     json_object_foreach (json_object_get(index, "entries"), name, list) {
         if (!helm_name_good(name))
