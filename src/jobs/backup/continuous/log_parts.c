@@ -38,8 +38,19 @@ static bool line_has_base(const struct catalog *c, const struct line *line)
     return false;
 }
 
+/* A name has only the time of the piece's first entry, so the index tells whether its last one came later. */
+static bool piece_ends_after(const struct piece_name *piece, const struct line *line,
+                             const struct backup_entry *plain)
+{
+    uint64_t applied = (uint64_t)json_integer_value(json_object_get(plain->manifest, "applied"));
+
+    if (strcmp(line->cluster, plain->cluster) == 0 && piece->after < applied && applied < piece->last)
+        return true;
+    return piece->first_ms > json_integer_value(json_object_get(plain->manifest, "named_ms"));
+}
+
 static enum err baseless_line_check(struct job *j, struct blob_store *s, const struct line *line,
-                                    int64_t after_ms, struct why *why)
+                                    const struct backup_entry *plain, struct why *why)
 {
     struct blob_list pieces = { .count = 0 };
     struct piece_name last = { .first_ms = 0 };
@@ -49,7 +60,7 @@ static enum err baseless_line_check(struct job *j, struct blob_store *s, const s
     if (pieces.count)
         piece_name_read(pieces.entries[pieces.count - 1].name, &last);
     blob_list_free(&pieces);
-    if (e != OK || last.first_ms <= after_ms)
+    if (e != OK || !piece_ends_after(&last, line, plain))
         return e;
     return fail(why, ERR_NOT_FOUND, "the log goes on until %s, but its base is missing or unreadable",
                 clock_rfc3339(last.first_ms, time));
@@ -77,7 +88,7 @@ enum err later_log_check(struct job *j, struct blob_store *s, const struct catal
     if (e == OK && lines_have_cluster(&lines, plain->cluster)) {
         const struct line *newest = &lines.all[lines.count - 1];
         if (!line_has_base(c, newest))
-            e = baseless_line_check(j, s, newest, made_ms, why);
+            e = baseless_line_check(j, s, newest, plain, why);
     }
     free(lines.all);
     if (e == OK && base)
