@@ -9,13 +9,13 @@ import time
 from pantera import wait_until
 
 
-def rows(node):
+def rows(node, only=None):
     """{table: digest of its rows} of a node's replica. What is each node's own is left out."""
     db = sqlite3.connect(f"file:{node.data}/replica.db?mode=ro", uri=True)
     tables = [name for name, in db.execute("SELECT name FROM sqlite_master WHERE type = 'table'")
               if not name.startswith(("local_", "sqlite_"))]
     found = {}
-    for table in sorted(tables):
+    for table in sorted(only & set(tables) if only else tables):
         digest = hashlib.sha256()
         columns = len(db.execute(f'SELECT * FROM "{table}" LIMIT 0').description)
         order = ", ".join(str(n + 1) for n in range(columns))
@@ -29,18 +29,19 @@ def rows(node):
 def check_replicas(cluster):
     """All nodes come to hold the same rows. They still write now and then (audit, dashboard), so that one
     look may find them different; a lasting difference is one."""
-    def differences():
-        first, *others = [rows(n) for n in cluster.nodes]
+    def differences(only):
+        first, *others = [rows(n, only) for n in cluster.nodes]
         return [(node.id, table) for node, other in zip(cluster.nodes[1:], others, strict=True)
                 for table in first if first[table] != other.get(table)], len(first)
 
+    different, tables = differences(None)
     end = time.monotonic() + 60
-    while True:
-        different, tables = differences()
-        if not different:
-            return tables
+    while different:
         assert time.monotonic() < end, f"tables that differ from node 1's: {different}"
         time.sleep(0.2)
+        # Reading large tables again could take longer than the pause between two writes.
+        different, _ = differences({table for _, table in different})
+    return tables
 
 
 def change_replica(node, statement):

@@ -6,7 +6,7 @@ import { expectStatus, follow, heading, home, inspect, order, page, press, run, 
 
 async function waitForRewrites() {
   const readState = async () => (await (await fetch('/api/v1/cluster')).json()).upgrade.state;
-  while (await page.evaluate(readState) === 'rewriting') await page.waitForTimeout(100);
+  while (await page.evaluate(readState) !== 'done') await page.waitForTimeout(100);
 }
 
 async function finalize() {

@@ -197,6 +197,10 @@ def test_a_store_that_hangs_or_fails_is_visible_and_stops_nothing_else(make_node
     def near_objects():
         return len(glob.glob(f"{node.data}/blobs/blobs/*/*"))
 
+    admin.put("/far/file", b"replaced")
+    wait_until("a deletion, which shows that the cluster has proven to own the store",
+               lambda: sum("blobs/" in key for key in s3.keys(s3_prefix)) == 1
+               and figure_of(admin, "pantera_store_garbage_objects") == 0)
     s3_proxy.set_mode("hang")
     assert admin.repo("DELETE", "/far/file").status == 204
     assert "no progress" in wait_row(admin, "garbage", "hanging")["last_error"]
