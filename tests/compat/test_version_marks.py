@@ -118,7 +118,7 @@ def test_the_record_of_downloads_begins_with_the_upgrade(make_cluster):
     assert downloads(mixed.admin, "file:early", 1)[0]["user"] == "admin"
 
 
-def ordinary_work(mixed, address):
+def ordinary_work(mixed, release, address):
     admin = mixed.admin
     creations = [put_repository("target", "file", address, {}),
                  put_repository("far", "npm-proxy", address, {}),
@@ -129,7 +129,8 @@ def ordinary_work(mixed, address):
         assert mixed.send(request._replace(headers=ONLY_NEW)).status == 412
     admin.login("ann")
     admin.must("PATCH", "/repositories/target", {"repo": {"description": "Copies"}})
-    assert admin.api("GET", "/config/objects").status == 409  # so clients try no dry run
+    config_status = 200 if release.at_least("0.4.0") else 409  # after 409, clients try no dry run
+    assert admin.api("GET", "/config/objects").status == config_status
     assert admin.api("POST", "/config/plan", {"steps": []}).status == 409
     for tag, status in ('"another"', 412), (admin.api("GET", "/roles/idle").headers["ETag"], 201):
         assert mixed.send(Request("PUT", "/roles/idle", {}, {"If-Match": tag})).status == status
@@ -144,7 +145,7 @@ def ordinary_work(mixed, address):
 def test_marked_rows_wait_for_the_upgrade(make_cluster, tmp_path, rows_after, address, release, leader):
     mixed = Mixed(make_cluster, release, leader)
     admin = mixed.admin
-    ordinary_work(mixed, address)
+    ordinary_work(mixed, release, address)
     token = admin.must("POST", "/auth/token/generate", {})
     type(admin)(admin.node, token=token["token"]).put("/files/a.txt", b"a")
     for storage in ("backups", "second"):
