@@ -3,7 +3,7 @@
  * registry. Headers carry its metadata and an idempotency key, so that a client can safely repeat
  * the request. docs/guide/import.md.
  *
- *   headers → permission → is the key known?   yes: compares the bytes, writes nothing
+ *   headers → permission → is the key known?   yes: compares the bytes, and writes only lost ones
  *                                               no: registry_put_as; one operation stores artifact and
  *                                                   key. A format with indexes takes the bytes itself
  *                                                   (format.import) and stores the key when it commits
@@ -27,6 +27,7 @@
 #include "pantera/meta/artifacts/import.h"
 #include "pantera/registry.h"
 #include "pantera/registry/reach.h"
+#include "pantera/registry/task.h"
 
 enum { IMPORTS = 64, TEXT_MOST = 255, QUEUE_RETRY_S = 5 };
 static atomic_uint running; /* imports in this process; beyond IMPORTS, clients are told to retry */
@@ -479,8 +480,9 @@ static enum err target_find(struct http_request *req, const char *name, const st
 }
 
 /* There is no artifact at the requested path, but the format may have stored the file at another one. In
- * formats with suites the path also chooses the index, so equal bytes elsewhere prove nothing. */
-static bool elsewhere(struct http_request *req, const struct repo *repo, const struct import *i)
+ * formats with suites the path also chooses the index, so equal bytes elsewhere prove nothing. Returns that
+ * path, or NULL. */
+static const char *elsewhere(struct http_request *req, const struct repo *repo, const struct import *i)
 {
     const struct format *format = format_find(repo->format);
     struct registry_place places[32];
@@ -490,8 +492,26 @@ static bool elsewhere(struct http_request *req, const struct repo *repo, const s
         count = registry_places(worker_of(req)->registry, &req->arena, repo, &i->known.digests, 32, places);
     for (unsigned n = 0; n < count; n++)
         if (strcmp(places[n].repo, repo->name) == 0)
-            return true;
-    return false;
+            return places[n].path;
+    return NULL;
+}
+
+/* If the store has lost the bytes, the import runs again and repairs them. */
+static void on_held(enum err e, const struct why *why, void *arg)
+{
+    struct request_task *task = arg;
+    struct http_request *req = task->req;
+    const struct repo *repo = task_repo(task);
+
+    task_free(task);
+    if (!req)
+        return;
+    if (e == OK)
+        replay(req, req->context);
+    else if (e == ERR_NOT_FOUND && repo)
+        put_begin(req, repo, req->context, on_put);
+    else
+        import_fail(req, e, why, NULL);
 }
 
 static void import_begin(struct http_request *req, const struct repo *repo, struct import *i)
@@ -500,13 +520,17 @@ static void import_begin(struct http_request *req, const struct repo *repo, stru
     enum err e = reach_has(req->reach, i->path, NULL)
                      ? import_get(worker_of(req)->reader, &req->arena, repo->id, i->key, &i->known)
                      : ERR_NOT_FOUND;
-    if (!e && !i->known.present)
-        i->known.present = elsewhere(req, repo, i);
+    const char *stored_at = NULL;
+    if (!e)
+        stored_at = i->known.present ? i->known.path : elsewhere(req, repo, i);
     if (!current(req))
         return;
-    if (!e && (i->metadata_only || i->known.metadata_only || i->known.present || i->known.replaced ||
+    if (!e && (i->metadata_only || i->known.metadata_only || i->known.replaced ||
                strcmp(i->known.path, i->path) != 0))
         replay(req, i);
+    else if (stored_at)
+        registry_held(worker_of(req), repo, stored_at, on_held,
+                      task_new(sizeof(struct request_task), req, repo));
     else if (i->metadata_only)
         record(req, i);
     else

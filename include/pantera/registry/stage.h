@@ -103,6 +103,12 @@ typedef void commit_cb(enum err e, const struct why *why, void *arg);
 void commit_run(struct commit *c, commit_cb *done, void *arg);
 void commit_drop(struct commit *c); /* instead of commit_run; the stages are yours again */
 
+/* True if the store has lost an object with the bytes of this finished stage. `s` may be NULL. */
+bool stage_can_repair(const struct stage *s);
+/* Puts the stage's object in the place of the lost one. Afterwards only stage_drop is allowed. A commit and
+ * stage_drop repair too, but stage_drop does not tell when it is done. */
+void stage_repair(struct stage *s, commit_cb *done, void *arg);
+
 /* --- imports --- */
 
 /* A file that is imported from another registry (/.import/, registry_put_order.take). It has an

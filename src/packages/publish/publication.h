@@ -66,7 +66,8 @@ struct publication {
     struct deleted *deleted;
     struct expected *expected;
     unsigned name_count, link_count, deleted_count, expected_count, tries;
-    unsigned stored_count; /* of the names that STORE has dealt with */
+    unsigned stored_count;  /* of the names that STORE has dealt with */
+    unsigned checked_count; /* the same for lost_files_repair */
     struct batches batches;
     const json_t *deletions; /* of package_change_in_background; or NULL */
     bool is_background;      /* package_change_in_background */
@@ -105,6 +106,9 @@ void batches_expect(const struct publication *p,
 void batches_delete(struct publication *p, commit_cb *done);
 /* True: it deletes the written files, and then ends the publication with `e`. */
 bool batches_undo(struct publication *p, enum err e, const struct why *why);
+
+/* lost_files.c. True: it checks or repairs one file, and then calls publication_end again. */
+bool lost_files_repair(struct publication *p);
 
 /* store.c */
 void named_add(struct publication *p, struct commit *c, const struct named *n);

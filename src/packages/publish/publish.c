@@ -248,7 +248,7 @@ void publication_end(struct publication *p, enum err e, const struct why *why)
 {
     struct why text = why ? *why : (struct why){ "" };
 
-    if (batches_undo(p, e, &text))
+    if (batches_undo(p, e, &text) || (e == OK && lost_files_repair(p)))
         return;
     if (p->imported) {
         p->imported->already = p->imported->already || p->upload.already;

@@ -134,6 +134,8 @@ static void on_held(struct blob_check *check, enum err e, const struct why *why)
 
     if (e == ERR_NOT_FOUND)
         e = object_lost(h->path, h->store->name, check->key, why, &text);
+    else if (e == OK && object_is_damaged(check->key))
+        e = fail(&text, ERR_NOT_FOUND, "the content of '%.200s' is damaged; upload the file again", h->path);
     held_end(h, e, &text);
 }
 

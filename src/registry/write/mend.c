@@ -106,7 +106,6 @@ struct mend {
     char lost_sha256[65];
     const char *queue;
     struct stage *stage; /* NULL: the row is deleted */
-    struct proposal proposal;
     commit_cb *done;
     void *arg;
 };
@@ -149,30 +148,9 @@ static void row_replace(struct mend *m, const struct repo *repo)
     commit_run(c, on_committed, m);
 }
 
-static void on_replaced(struct proposal *p)
+static void on_replaced(enum err e, const struct why *why, void *arg)
 {
-    struct mend *m = container_of(p, struct mend, proposal);
-
-    json_decref(p->result);
-    if (!p->err) {
-        stage_named(m->stage);
-        m->stage = NULL;
-    }
-    repair_end(m, p->err, &p->why);
-}
-
-static void object_replace(struct mend *m)
-{
-    const struct stage *s = m->stage;
-
-    m->proposal = (struct proposal){
-        .op = "blob.replace",
-        .home = &m->worker->loop,
-        .on_done = on_replaced,
-        .args = json_pack("{s:s, s:s, s:s, s:s}", "store", s->store_name, "sha256", m->lost_sha256, "key",
-                          s->wait.key, "replaces", s->missing),
-    };
-    cluster_propose(m->worker->cluster, &m->proposal);
+    repair_end(arg, e, why);
 }
 
 static void on_staged(struct stage *s, enum err e, const struct why *why, void *arg)
@@ -182,8 +160,8 @@ static void on_staged(struct stage *s, enum err e, const struct why *why, void *
 
     if (e || !repo)
         repair_end(m, e ? e : ERR_NOT_FOUND, why);
-    else if (s->missing[0] && memcmp(stage_digests(s)->sha256, m->lost->digests.sha256, 32) == 0)
-        object_replace(m);
+    else if (stage_can_repair(s) && memcmp(stage_digests(s)->sha256, m->lost->digests.sha256, 32) == 0)
+        stage_repair(s, on_replaced, m);
     else
         row_replace(m, repo);
 }

@@ -39,6 +39,8 @@ static void stage_free(struct stage *s)
 struct repair {
     struct proposal proposal;
     char key[KEY_SIZE];
+    commit_cb *done;
+    void *arg;
 };
 
 static void on_repaired(struct proposal *p)
@@ -47,18 +49,28 @@ static void on_repaired(struct proposal *p)
 
     if (p->err)
         keys_abandon(r->key, p->home);
+    if (r->done)
+        r->done(p->err, &p->why, r->arg);
     json_decref(p->result);
     free(r);
 }
 
-static void stage_repair(struct stage *s)
+bool stage_can_repair(const struct stage *s)
+{
+    return s && s->state == STAGE_READY && s->missing[0] && s->wait.key[0] && !s->adopted;
+}
+
+void stage_repair(struct stage *s, commit_cb *done, void *arg)
 {
     struct repair *r = calloc(1, sizeof *r);
     char hex[65];
 
-    check(r != NULL);
+    check(r && stage_can_repair(s));
     hex_encode(s->blob.digests.sha256, 32, hex);
     memcpy(r->key, s->wait.key, KEY_SIZE);
+    s->wait.key[0] = 0;
+    r->done = done;
+    r->arg = arg;
     r->proposal = (struct proposal){
         .op = "blob.replace",
         .home = &s->worker->loop,
@@ -76,8 +88,8 @@ static void stage_end(struct stage *s)
         blob_put_abort(&s->blob);
     if (s->adopted)
         s->wait.key[0] = 0;
-    if (s->wait.key[0] && s->state == STAGE_READY && s->missing[0])
-        stage_repair(s);
+    if (stage_can_repair(s))
+        stage_repair(s, NULL, NULL);
     else if (s->wait.key[0] && s->touched)
         keys_abandon(s->wait.key, &s->worker->loop);
     else if (s->wait.key[0])

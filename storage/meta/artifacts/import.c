@@ -124,18 +124,11 @@ static enum err session_write(struct txn *t, const json_t *args, const json_t *s
     return OK;
 }
 
-/* The import was done before, so the new bytes become garbage. */
+/* The import was done before, so the new bytes become garbage, unless the store has lost the first ones. */
 static enum err already(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
-    const char *key = arg_text(args, "key");
-    json_t *result = NULL;
-    enum err e = OK;
-    if (key) {
-        json_t *abandon = json_pack("{s:[s]}", "keys", key);
-        e = op_upload_abandon(t, abandon, &result, why);
-        json_decref(abandon);
-        json_decref(result);
-    }
+    enum err e = arg_text(args, "key") ? op_blob_replace(t, args, NULL, why) : OK;
+
     *ret_result = json_pack("{s:b, s:b}", "created", 0, "already", 1);
     return e;
 }
