@@ -8,7 +8,7 @@ import pytest
 
 from browser import use
 from command_line import Cli
-from conditions import CONDITIONS
+from conditions import UPGRADED
 from drivers import FORMATS
 from pantera import PASSWORD, wait_until
 
@@ -33,9 +33,7 @@ FIXED = [{"introduced": "0"}, {"fixed": "1.4.0"}]
 ALL, ONLY_THE_FIX = [200, 200, 200], [403, 403, 200]
 numbers = itertools.count(1000)
 # A cluster with nodes of the last release stores no advisories.
-upgraded = pytest.mark.parametrize(
-    "place", [name for name in CONDITIONS if not name.startswith("mixed")], indirect=True, scope="module"
-)
+upgraded = pytest.mark.parametrize("place", UPGRADED, indirect=True, scope="module")
 one_node = pytest.mark.parametrize("place", [DEFAULT_CONDITION], indirect=True, scope="module")
 
 
