@@ -8,6 +8,7 @@
 #include "pantera/format.h"
 #include "pantera/packages/package.h"
 #include "pantera/registry/reach.h"
+#include "pantera/meta/policy/notation.h"
 #include "src/formats/common/account_routes.h"
 #include "src/formats/common/clients.h"
 
@@ -171,4 +172,12 @@ void format_remove(struct http_request *req, const struct repo *repo, const char
         (f->remove)(req, repo, path, tree, done);
     else
         package_remove(req, repo, path, tree, done);
+}
+
+bool format_takes_v_literally(const char *type)
+{
+    const struct meta_format *rules = type ? format_rules(type) : NULL;
+
+    return rules && rules->version_compare && rules->notation && !rules->notation->optional_v &&
+           !rules->notation->digit_first;
 }

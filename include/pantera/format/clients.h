@@ -126,4 +126,7 @@ const struct format_clients *format_clients(const char *format); /* never NULL, 
 enum err format_importable(const struct format *format, const char *repo, const json_t *config,
                            const char *path, struct why *why);
 
+/* True if the format has ordered versions, among which "v1.0" is valid and is not 1.0. `type` can be NULL. */
+bool format_takes_v_literally(const char *type);
+
 #endif

@@ -9,6 +9,7 @@
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
+#include "pantera/format/clients.h"
 #include "src/cli/list/list.h"
 
 #define SEPARATORS " \t\n,;|"
@@ -181,6 +182,33 @@ static enum err versions_read(struct arena *a, const char *name, char *text, con
     return OK;
 }
 
+/* True for "v1.2" and "v2", but not for Maven's "v3-rev20". */
+static bool begins_with_spare_v(const char *word)
+{
+    return *word == 'v' && begins_like_version(word) &&
+           strchr(".)]" SEPARATORS, word[1 + strspn(word + 1, DIGITS)]);
+}
+
+/* People write "v1.0" for 1.0, but in rpm, conda and Maven it can be a version of its own. A single version
+ * stands for both. A range cannot, because letters sort before all numbers. */
+static enum err versions_add_without_v(struct arena *a, const char **versions, struct why *why)
+{
+    const char *text = *versions;
+    struct strbuf plain = strbuf_in(a);
+
+    for (const char *at = text; *at; at++) {
+        bool begins_word = at == text || strchr(SEPARATORS "<>=([", at[-1]);
+        if (!begins_word || !begins_with_spare_v(at))
+            strbuf_printf(&plain, "%c", *at);
+    }
+    if (plain.length == strlen(text))
+        return OK;
+    if (strpbrk(text, "<>=([") || strstr(text, " - "))
+        return fail(why, ERR_BAD_REQUEST, "'%.60s' is ambiguous; write the ends of a range without v", text);
+    *versions = arena_printf(a, "%s || %s", text, plain.text);
+    return OK;
+}
+
 static bool is_advisory(const char *name)
 {
     size_t capitals = strspn(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ");
@@ -203,6 +231,9 @@ enum err list_entry_read(struct arena *a, const char *format, const char *text, 
     bool has_format =
         colon && (!format || (strlen(format) == prefix && strncasecmp(name, format, prefix) == 0));
     enum err e = versions_read(a, has_format ? colon + 1 : name, plain + length, &ret->versions, why);
+    const char *line_format = has_format ? text_lower(a, arena_strndup(a, name, prefix)) : format;
+    if (e == OK && ret->versions && format_takes_v_literally(line_format))
+        e = versions_add_without_v(a, &ret->versions, why);
     if (e != OK)
         return e;
     ret->package = name;

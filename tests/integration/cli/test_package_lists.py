@@ -63,6 +63,7 @@ def test_no_line_is_narrowed_silently(run):
         "maven:g:a 2.0-2.14.1",
         "maven:g:a 2.0-beta9-2.14.1",
         "maven:g:a 2.0+",
+        "rpm:a <v1.2",
         "Package,Version,Affected versions\nnpm:a,2.0.0,1.0.0",
         "npm:a 1.0.0\nPackage,Version",
     ):
@@ -73,6 +74,9 @@ def test_no_line_is_narrowed_silently(run):
         "rpm:bb 5.6.0-1.fc40.x86_64, 6": "5.6.0-1.fc40 || 6",
         "deb:cc 1.2-3.1": "1.2-3.1",
         "deb:dd (<< 8)": "<8",
+        "maven:g:h <v3-rev20": "<v3-rev20",
+        "rpm:ff v1.0.0": "v1.0.0 || 1.0.0",
+        "conda:g (v1.0, v2.0.dev1)": "v1.0 || v2.0.dev1 || 1.0 || 2.0.dev1",
         "npm:e <1.0.0 || >=2.0.0 <2.0.5": "<1.0.0 || >=2.0.0",
     }
     packages = json.loads(run("\n".join(starts), "affected", "--json")[1])["packages"]
