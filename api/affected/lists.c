@@ -112,7 +112,7 @@ static void on_stored(const struct package_stored *stored, void *arg)
         strcmp(package_key(a, stored->type, file.name), s->wanted.key) != 0)
         return;
     s->is_seen = true;
-    if (!range_has_component(rules, s->wanted.versions, file.versions)) {
+    if (!range_affects(rules, s->wanted.versions, file.versions)) {
         json_object_set_new(f->gaps.other_versions, file.versions, json_null());
         return;
     }

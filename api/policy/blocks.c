@@ -16,6 +16,7 @@
 #include "pantera/meta/policy/cooldown.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/policy/released.h"
+#include "pantera/meta/policy/range.h"
 
 /* --- reading --- */
 
@@ -36,7 +37,7 @@ static void on_stored(const struct package_stored *s, void *arg)
     const char *version = of_stem ? package_stem(a, b->kind, s->name).versions : s->version;
 
     if ((*version || !rules->notation) && block_applies(b, s->repo_id, s->type) &&
-        may_repo(principal_of(m->req), s->repo, REPO_READ) && range_contains(rules, b->versions, version))
+        may_repo(principal_of(m->req), s->repo, REPO_READ) && range_blocks(rules, b->versions, version))
         json_object_set_new_nocheck(m->versions, version, json_null());
 }
 
@@ -49,7 +50,7 @@ static void on_released(const struct released *r, void *arg)
 
     if (overrules && strcmp(type_family(a, r->type), b->kind) == 0 && block_applies(b, r->repo_id, r->type) &&
         may_repo(principal_of(m->req), r->repo, REPO_READ) &&
-        range_contains(package_rules(a, b->kind, b->key), b->versions, r->version))
+        range_blocks(package_rules(a, b->kind, b->key), b->versions, r->version))
         json_array_append_new(m->released, json_sprintf("%s@%s", r->repo, r->version));
 }
 

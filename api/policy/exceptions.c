@@ -12,6 +12,7 @@
 #include "pantera/meta/policy/cooldown.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/policy/released.h"
+#include "pantera/meta/policy/range.h"
 
 /* False: the error response has been sent. */
 static bool end_read(struct http_request *req, int64_t *ret_ms)
@@ -82,7 +83,7 @@ static void on_block(const struct block *b, void *arg)
     bool is_malware = block_is_from_feed(b) || strcasestr(b->reason, "malicious");
 
     if (is_malware && is_active(b->until_ms) && block_applies(b, s->repo->id, s->repo->type) &&
-        range_contains(package_rules(s->arena, b->kind, b->key), b->versions, s->version))
+        range_blocks(package_rules(s->arena, b->kind, b->key), b->versions, s->version))
         s->reason = arena_strdup(s->arena, b->reason);
 }
 

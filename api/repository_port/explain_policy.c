@@ -16,6 +16,7 @@
 #include "pantera/meta/policy/cooldown.h"
 #include "pantera/registry/document.h"
 #include "pantera/reply/explain.h"
+#include "pantera/meta/policy/range.h"
 
 enum { STEPS_MAX = 50, LONG_AGO_MS = 1 };
 
@@ -163,7 +164,7 @@ static void on_block(const struct block *b, void *arg)
         q->req->explanation->count >= STEPS_MAX || block_check(a, b, NULL))
         return;
     if (stem.name && strcmp(stem.name, b->key) == 0 &&
-        !range_contains(package_rules(a, b->kind, b->key), b->versions, stem.versions))
+        !range_blocks(package_rules(a, b->kind, b->key), b->versions, stem.versions))
         return;
     explain(q->req, "policy", q->member->name, EXPLAIN_REFUSED, "block %lld holds back %s%s of %s: %s",
             (long long)b->id, strcmp(b->versions, "*") == 0 ? "all versions" : "the versions ",

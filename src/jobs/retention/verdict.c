@@ -22,6 +22,7 @@
 #include "pantera/meta/policy/block.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/registry.h"
+#include "pantera/meta/policy/range.h"
 
 /* --- the judge --- */
 
@@ -497,7 +498,7 @@ static void block_probe_take(const struct block *b, void *arg)
     const struct judge *j = probe->judge;
 
     if (b->until_ms > j->now_ms && block_applies(b, j->rules->repo_id, j->rules->type) &&
-        (!probe->version || range_contains(&j->format->rules, b->versions, probe->version)))
+        (!probe->version || range_blocks(&j->format->rules, b->versions, probe->version)))
         probe->found = true;
 }
 

@@ -11,6 +11,7 @@
 #include "pantera/base/text.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/reply/explain.h"
+#include "pantera/meta/policy/range.h"
 #include "src/registry/policy/identity.h"
 #include "src/registry/policy/policy_view.h"
 
@@ -68,7 +69,7 @@ static struct cooldown_verdict judge_blocks(const struct policy_view *v, struct 
          i < v->block_count && strcmp(v->blocks[i].key, key) == 0; i++) {
         const struct policy_block *b = &v->blocks[i];
         if (b->until_ms > now && b->created_ms > decided_ms &&
-            range_contains(package_rules(a, v->type, key), b->versions, version) &&
+            range_blocks(package_rules(a, v->type, key), b->versions, version) &&
             !(b->spared && range_contains(package_rules(a, v->type, key), b->spared, version)))
             return block_refusal(b);
     }

@@ -15,6 +15,7 @@
 #include "pantera/meta/contents/queue.h"
 #include "pantera/meta/policy/block.h"
 #include "pantera/meta/policy/notation.h"
+#include "pantera/meta/policy/range.h"
 #include "storage/meta/advisories/aliases.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/audit/audit.h"
@@ -120,7 +121,7 @@ static void match_stored(const struct package_stored *stored, void *arg)
 
     if (rules != package_rules(s->arena, f->family, stored->name))
         version = package_stem(s->arena, f->family, stored->name).versions;
-    if ((!*version && rules->notation) || !range_contains(rules, f->versions, version))
+    if ((!*version && rules->notation) || !range_blocks(rules, f->versions, version))
         return;
     if (cause_applies(s, stored->repo_id, type_is_proxy(stored->type)))
         place_note(s->places, stored->repo_id, stored->name, version, "stored");

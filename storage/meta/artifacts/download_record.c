@@ -71,7 +71,7 @@ void download_records_each(struct meta_reader *r, const char *family, const char
                                           .path = sql_str(q, 6, NULL) };
         if (is_stem)
             record.version = package_stem(&a, family, sql_str(q, 1, NULL)).versions;
-        if (record.version && range_has_component(rules, range, record.version))
+        if (record.version && range_affects(rules, range, record.version))
             goes_on = downloaders_each(r, sql_int(q, 0), &record, each, arg);
     }
     sql_end(q);

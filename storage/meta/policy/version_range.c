@@ -101,6 +101,26 @@ bool range_has_component(const struct meta_format *rules, const char *range, con
     return range_contains(rules, range, epoch_end ? epoch_end + 1 : version);
 }
 
+bool range_affects(const struct meta_format *rules, const char *range, const char *version)
+{
+    bool has_epochs = rules && rules->notation && rules->notation->epoch_mark;
+
+    return range_contains(rules, range, version) ||
+           (has_epochs && range_has_component(rules, range, version));
+}
+
+static bool range_has_revision(const char *range)
+{
+    return strchr(range, '-') != NULL;
+}
+
+bool range_blocks(const struct meta_format *rules, const char *range, const char *version)
+{
+    if (range_has_revision(range))
+        return range_contains(rules, range, version);
+    return range_affects(rules, range, version);
+}
+
 /* --- checking --- */
 
 bool range_omits_epoch(const char *type, const char *range)
@@ -108,7 +128,7 @@ bool range_omits_epoch(const char *type, const char *range)
     const struct meta_format *rules = type_exists(type) ? type_rules(type) : NULL;
     int mark = rules && rules->notation ? rules->notation->epoch_mark : 0;
 
-    return mark && strchr(range, '<') && !strchr(range, mark);
+    return mark && strchr(range, '<') && !strchr(range, mark) && range_has_revision(range);
 }
 
 /* True if no version satisfies both conditions. */

@@ -73,10 +73,30 @@ def test_a_question_needs_no_epoch(bench):
     assert affected(admin, "deb:sshd@<1:9.0")["verdict"] == "none_found"
 
 
-def test_a_block_without_an_epoch_warns(bench):
+@pytest.mark.parametrize(
+    "name, versions, is_hit",
+    [
+        ("aa", ">=8.5 <9.8", True),
+        ("bb", "9.*", True),
+        ("cc", ">=10", True),
+        ("dd", "<9", False),
+        ("ee", "<0:9.8", False),
+    ],
+)
+def test_a_block_refuses_the_epochs_that_a_question_finds(bench, name, versions, is_hit):
+    admin, repo, package = bench.admin, bench.repository("deb"), f"deb:{name}@{versions}"
+    admin.put(f"/{repo}/?suite=stable", small_deb(name, "1:9.2-2", "x"))
+    index = gzip.decompress(admin.get(f"/{repo}/dists/stable/main/binary-amd64/Packages.gz").body).decode()
+    admin.must("POST", "/blocks", {"package": package, "reason": "runs code"})
+    admin.get(f"/{repo}/" + re.search("Filename: (.*)", index)[1], 403 if is_hit else 200)
+    assert affected(admin, package)["stored"]["total"] == is_hit
+
+
+def test_a_block_with_a_revision_and_no_epoch_warns(bench):
     for package, is_gap in (
-        ("deb:ssh@>=8.5 <9.8", True),
-        ("rpm:openssl@3.0.*", True),
+        ("deb:ssh@>=8.5 <9.8-1", True),
+        ("rpm:openssl@<3.0.7-25.el9", True),
+        ("rpm:openssl@3.0.*", False),
         ("deb:ssh@<1:9.8", False),
         ("deb:ssh@9.2", False),
         ("npm:ssh@<9.8", False),
