@@ -9,6 +9,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/url_mask.h"
+#include "pantera/meta/advisories/age.h"
 
 enum { NAMES_SHOWN = 8, FILES_COUNTED_MAX = 2000, DATE_BYTES = 32 };
 
@@ -88,6 +89,21 @@ static void record_gaps(struct affected *f)
         gap_add(f, "entries", "these parts of the advisory: %s", names_text(f, left_out));
 }
 
+static void quiet_source_gaps(struct affected *f, const json_t *outdated)
+{
+    const json_t *url;
+    size_t i;
+
+    json_array_foreach (advisory_sources_followed(f->reader), i, url) {
+        struct advisory_source source = advisory_source_get(f->reader, f->arena, json_string_value(url));
+        if (!advisory_source_is_quiet(&source) || json_has_text(outdated, source.name))
+            continue;
+        const char *name = f->sees_sources ? source.name : url_mask(f->arena, source.name);
+        gap_add(f, "sources", "the source %s has no record after %s, and may be a frozen mirror", name,
+                date_text(f, source.newest_ms));
+    }
+}
+
 static void source_gaps(struct affected *f)
 {
     const json_t *url;
@@ -106,6 +122,7 @@ static void source_gaps(struct affected *f)
             source = url_mask(f->arena, source);
         gap_add(f, "sources", "the source %s is not up to date; see `pantera advisory sources`", source);
     }
+    quiet_source_gaps(f, outdated);
     if (json_object_size(f->gaps.hosted_repos))
         gap_add(f, "hosted",
                 "hosted packages with the same name and version may be copies or your own (%s stored, %s, in "

@@ -18,6 +18,8 @@ bool reason_is_vulnerable(const char *reason);
 bool registry_has_advisories(struct http_request *req, const struct repo *repo);
 /* True if such a source has not been read for days. */
 bool registry_advisories_are_stale(struct http_request *req, const struct repo *repo);
+/* A static text that says why this server's advisories may lack recent ones, or NULL. */
+const char *registry_advisories_warning(struct http_request *req, const struct repo *repo);
 /* False if no package of `repo` can have a finding: it has no proxy, or there are no records and blocks. */
 bool registry_has_findings(struct http_request *req, const struct repo *repo);
 /* As registry_private_names, and also adds {name: [finding]} to `findings`. Private names and names outside

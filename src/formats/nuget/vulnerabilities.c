@@ -188,21 +188,35 @@ static void findings_merge(struct arena *a, json_t *page, json_t *ours)
                 finding_add(a, page, id, finding);
 }
 
+struct page_call {
+    void *merger;
+    const char *warning; /* about this server's advisories, or NULL */
+};
+
+/* The client prints X-NuGet-Warning. An error would give NU1900 instead, which drops our findings and fails
+ * projects with TreatWarningsAsErrors. */
 static void on_upstream_page(struct http_request *req, enum err e, const struct why *why, const char *data,
-                             size_t size, void *merger)
+                             size_t size, void *arg)
 {
+    const struct page_call *call = arg;
+    bool upstream_has_advisories = e == OK && size > strlen("{}");
+
+    if (call->warning && !upstream_has_advisories)
+        http_set_header(req, "X-NuGet-Warning", call->warning);
     if (e == ERR_NOT_FOUND)
-        audit_answer_alone(req, merger);
+        audit_answer_alone(req, call->merger);
     else
-        audit_answer(req, e, why, data, size, merger);
+        audit_answer(req, e, why, data, size, call->merger);
 }
 
 static void on_findings(struct http_request *req, const struct repo *repo, struct audit_lookup *found)
 {
     const struct document d = upstream_document(PAGE);
+    struct page_call *call = arena_alloc(&req->arena, sizeof *call);
 
-    registry_document_read(req, repo, &d, on_upstream_page,
-                           audit_merger(req, repo, findings_merge, json_incref(found->findings)));
+    call->merger = audit_merger(req, repo, findings_merge, json_incref(found->findings));
+    call->warning = registry_advisories_warning(req, repo);
+    registry_document_read(req, repo, &d, on_upstream_page, call);
 }
 
 void nuget_vulnerabilities_get(struct http_request *req, const struct repo *repo, const char *path)

@@ -66,6 +66,7 @@ static void metadata_get(struct http_request *req, const struct repo *repo, cons
 struct root_call {
     const char *base;
     bool has_findings;
+    const char *warning; /* Composer prints the root's warning, but none from the answer to an audit */
 };
 
 static void on_offers(struct http_request *req, enum err e, const struct why *why, const char *data,
@@ -83,6 +84,8 @@ static void on_offers(struct http_request *req, enum err e, const struct why *wh
         php_root_add_warnings(root, e ? NULL : json_in(&req->arena, json_read(data, size, 0, NULL)), base);
     if (call->has_findings)
         php_root_add_audit(root, base);
+    if (call->warning)
+        json_object_set_new(root, "warning", json_string(call->warning));
     reply_done(req, 200, root);
 }
 
@@ -93,6 +96,7 @@ static void root_get(struct http_request *req, const struct repo *repo, const ch
     (void)values;
     call->base = arena_strdup(&req->arena, registry_base(req, repo));
     call->has_findings = registry_has_findings(req, repo);
+    call->warning = call->has_findings ? registry_advisories_warning(req, repo) : NULL;
     registry_document_read(req, repo, &php_offers, on_offers, call);
 }
 

@@ -15,6 +15,7 @@
 #include "pantera/meta/policy/block.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/registry/reach.h"
+#include "pantera/meta/advisories/age.h"
 
 #define BLOCK_ID "BLOCK-" /* and its number: the id of a block that has no record */
 enum { TURN_NAMES = 300, TURN_MS = 5, RECORD_BLOCKS_MAX = 1000 };
@@ -178,6 +179,11 @@ bool registry_has_advisories(struct http_request *req, const struct repo *repo)
 bool registry_advisories_are_stale(struct http_request *req, const struct repo *repo)
 {
     return advisories_are_stale(worker_of(req)->reader, repo->type);
+}
+
+const char *registry_advisories_warning(struct http_request *req, const struct repo *repo)
+{
+    return advisories_age_warning(worker_of(req)->reader, repo->type);
 }
 
 json_t *registry_finding_names(struct http_request *req, const struct repo *repo, const char *id)

@@ -6,10 +6,12 @@
 #include "pantera/meta/advisories/advisory.h"
 #include "pantera/meta/repositories/format.h"
 #include "pantera/meta/setting.h"
+#include "pantera/meta/advisories/age.h"
 #include "storage/meta/advisories/aliases.h"
 #include "storage/meta/sql.h"
 
 enum { OVERDUE_MAX_MS = 3 * 24 * 3600 * 1000 }; /* an outage over a weekend fails no audit */
+#define QUIET_MAX_MS (30ll * 24 * 3600 * 1000)
 
 /* Five letters tell ecosystems apart, and leave out the registry in "Maven:URL". */
 #define SHOWS_COVERAGE                                                                                       \
@@ -132,6 +134,40 @@ json_t *advisory_source_families(struct meta_reader *r, const char *source)
         json_array_append_new(families, json_string(sql_str(q, 0, NULL)));
     sql_end(q);
     return families;
+}
+
+bool advisory_source_is_quiet(const struct advisory_source *source)
+{
+    return source->newest_ms && source->newest_ms < clock_wall_ms() - QUIET_MAX_MS;
+}
+
+/* An import by hand may have a single record, so it silences no warning about a followed source. */
+const char *advisories_age_warning(struct meta_reader *r, const char *type)
+{
+    int64_t oldest_ms = clock_wall_ms() - advisory_sources_interval_ms(r) - OVERDUE_MAX_MS;
+    bool is_overdue = advisories_are_stale(r, type);
+    unsigned covering = 0, quiet = 0;
+    const json_t *url;
+    struct arena a;
+    size_t i;
+
+    arena_init(&a);
+    json_array_foreach (advisory_sources_followed(r), i, url) {
+        struct advisory_source source = advisory_source_get(r, &a, json_string_value(url));
+        if (!json_has_text(json_in(&a, advisory_source_families(r, source.name)), type_family(&a, type)))
+            continue;
+        is_overdue |= source.updated_ms < oldest_ms;
+        quiet += advisory_source_is_quiet(&source);
+        covering++;
+    }
+    arena_release(&a);
+    if (is_overdue)
+        return "audits may miss recent advisories: a source has not been read for days; "
+               "see `pantera advisory sources`";
+    if (covering && quiet == covering)
+        return "audits may miss recent advisories: no followed source has a record of the last 30 days; "
+               "see `pantera advisory sources`";
+    return NULL;
 }
 
 static bool families_include(const json_t *all, const json_t *some)

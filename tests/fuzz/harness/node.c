@@ -13,6 +13,7 @@
 #include "pantera/sign.h"
 #include "pantera/meta/advisories/advisory.h"
 #include "pantera/meta/advisories/reported.h"
+#include "pantera/meta/advisories/age.h"
 
 struct node node;
 
@@ -237,6 +238,11 @@ STAND_IN(json_t *, reported_keys, struct meta_reader *r, struct arena *a, const 
 STAND_IN(bool, advisories_are_stale, struct meta_reader *r, const char *type)
 {
     return false;
+}
+
+STAND_IN(const char *, advisories_age_warning, struct meta_reader *r, const char *type)
+{
+    return NULL;
 }
 
 STAND_IN(bool, advisories_cover, struct meta_reader *r, const char *type)

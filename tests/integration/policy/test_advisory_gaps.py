@@ -101,6 +101,8 @@ def test_a_dead_feed_gives_no_clean_audit_and_stops_no_build(bench, make_node, s
         assert stale_audits() == expected
         admin.must("POST", "/advisory-imports", {"source": "disk", "records": records("A", "B")})
         admin = days_pass(90)
+        assert stale_audits() == dict.fromkeys(AUDITS, 200)
+        follow()
     assert not stale_audits()
 
 

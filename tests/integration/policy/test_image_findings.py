@@ -442,4 +442,4 @@ def test_a_source_that_fails_or_is_dropped_is_a_gap(bench, make_node):
         admin.must("PUT", "/settings/advisories", {"sources": [f"{bench.up.url}/{n}.zip" for n in names]})
         wait_until(f"the gaps with {names}",
                    lambda wanted=expected: version(admin, "images")["contents"]["unchecked"] == wanted)
-        assert ("sources" in gaps(admin, "GHSA-a")) == bool(expected)
+        assert ("not up to date" in str(admin.must("GET", "/affected?q=GHSA-a"))) == bool(expected)

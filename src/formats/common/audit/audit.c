@@ -71,7 +71,8 @@ struct merger {
     audit_merge_fn *merge;
     json_t *ours;
     bool needs_upstream;
-    bool is_stale; /* this server's advisories */
+    bool is_stale;       /* this server's advisories */
+    const char *warning; /* about their age, or NULL */
 };
 
 struct answer_task {
@@ -89,7 +90,8 @@ void *audit_merger(struct http_request *req, const struct repo *repo, audit_merg
     const struct merger merger = { .merge = merge,
                                    .ours = json_in(&req->arena, ours),
                                    .needs_upstream = !registry_has_advisories(req, repo),
-                                   .is_stale = registry_advisories_are_stale(req, repo) };
+                                   .is_stale = registry_advisories_are_stale(req, repo),
+                                   .warning = registry_advisories_warning(req, repo) };
 
     return arena_memdup(&req->arena, &merger, sizeof merger);
 }
@@ -143,8 +145,8 @@ static void on_merged(struct work *work)
     if (t->task.req && t->upstream_failed)
         http_set_header(t->task.req, "Pantera-Warning",
                         "upstream has not answered; these are only this server's advisories");
-    if (t->task.req && t->merger.is_stale)
-        http_set_header(t->task.req, "Pantera-Warning", AUDIT_STALE);
+    if (t->task.req && t->merger.warning)
+        http_set_header(t->task.req, "Pantera-Warning", t->merger.warning);
     if (t->task.req)
         reply_json(t->task.req, 200, json_incref(t->answer));
     task_free(&t->task);

@@ -125,6 +125,9 @@ static void on_queries_found(struct http_request *req, const struct repo *repo, 
         }
         json_array_append_new(results, result);
     }
+    const char *warning = registry_advisories_warning(req, repo);
+    if (warning)
+        http_set_header(req, "Pantera-Warning", warning);
     if (is_clean && !registry_has_advisories(req, repo))
         reply_fail_text(req, ERR_NOT_FOUND, "no source of advisories covers %s",
                         format_clients(repo->format)->osv);
