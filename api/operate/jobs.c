@@ -18,6 +18,7 @@
 #include "pantera/meta/secret.h"
 #include "pantera/registry.h"
 #include "pantera/registry/document.h"
+#include "pantera/registry/shipping.h"
 
 static json_t *job_json(struct http_request *req, const struct job_row *row)
 {

@@ -18,6 +18,7 @@
 #include "pantera/meta/repositories/store_usage.h"
 #include "pantera/meta/secret.h"
 #include "pantera/registry.h"
+#include "pantera/registry/shipping.h"
 
 static json_t *config_json(struct http_request *req, int64_t repo_id, const struct alias_row *row)
 {

@@ -46,8 +46,6 @@ void catalog_read(struct loop *loop, struct blob_store *store, enum catalog_scop
 void catalog_release(struct catalog *c);
 
 /* --- the continuous backup --- */
-int64_t shipping_period_ms(const struct worker *w);   /* The period is 0 while it is turned off. */
-const char *shipping_storage(const struct worker *w); /* The name is valid until the next setting_now. */
 /* Lets the shipper store the last entries and end; jobs_idle tells when it has. Any thread. */
 void shipping_stop(void);
 

@@ -23,7 +23,8 @@ bool owner_idle(void); /* no request to a storage is under way */
  *
  *     owners/TIME-CLAIM-CLUSTER-EPOCH-KIND-INTERVAL-RANDOM
  *
- * Numbers are hexadecimal, with fixed widths. KIND is 1 if the writer is a copy. */
+ * Numbers are hexadecimal, with fixed widths. KIND is 1 if the writer is a copy. Otherwise it is 0 if the
+ * writer is set to ship its log to this storage, and 2 if not. */
 #define MARKER_FOLDER "owners"
 enum { CLAIM_ID_SIZE = 12, MARKER_INTERVAL_MAX_S = 5 };
 struct marker {
@@ -31,7 +32,7 @@ struct marker {
     char claim[CLAIM_ID_SIZE]; /* equal in all clusters that know the same objects */
     char cluster[9];           /* the first digits of the writer's id */
     int64_t epoch;
-    bool is_of_copy;
+    bool is_of_copy, ships_no_log;
     unsigned interval_s; /* until the writer's next marker */
 };
 bool marker_read(const char *name, struct marker *ret);

@@ -17,6 +17,7 @@
 #include "pantera/meta/repositories/alias.h"
 #include "pantera/meta/repositories/storage_claim.h"
 #include "pantera/registry.h"
+#include "pantera/registry/shipping.h"
 #include "src/jobs/backup/continuous/log.h"
 
 struct verification {

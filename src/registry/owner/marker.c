@@ -13,10 +13,19 @@
 
 static const char subject_letters[] = { [CLAIM_ARTIFACTS] = 'a', [CLAIM_BACKUPS] = 'b' };
 
+enum marker_kind { MARKER_OF_SHIPPER, MARKER_OF_COPY, MARKER_WITHOUT_LOG };
+
+static int marker_kind(const struct marker *m)
+{
+    if (m->is_of_copy)
+        return MARKER_OF_COPY;
+    return m->ships_no_log ? MARKER_WITHOUT_LOG : MARKER_OF_SHIPPER;
+}
+
 void marker_name_new(const struct marker *m, char ret[MARKER_NAME_SIZE])
 {
     int length = snprintf(ret, MARKER_NAME_SIZE, "%012" PRIx64 "-%s-%s-%06" PRIx64 "-%d-%x-%08" PRIx32,
-                          (uint64_t)m->time_ms, m->claim, m->cluster, (uint64_t)m->epoch, m->is_of_copy,
+                          (uint64_t)m->time_ms, m->claim, m->cluster, (uint64_t)m->epoch, marker_kind(m),
                           m->interval_s, (uint32_t)random_u64());
 
     check(length < MARKER_NAME_SIZE);
@@ -26,12 +35,13 @@ bool marker_read(const char *name, struct marker *ret)
 {
     char time[13], epoch[7], kind[2], interval[2];
 
-    if (sscanf(name, "%12[0-9a-f]-%11[0-9a-f]-%8[0-9a-f]-%6[0-9a-f]-%1[01]-%1[1-9a-f]-", time, ret->claim,
+    if (sscanf(name, "%12[0-9a-f]-%11[0-9a-f]-%8[0-9a-f]-%6[0-9a-f]-%1[0-2]-%1[1-9a-f]-", time, ret->claim,
                ret->cluster, epoch, kind, interval) != 6)
         return false;
     ret->time_ms = strtoll(time, NULL, 16);
     ret->epoch = strtoll(epoch, NULL, 16);
-    ret->is_of_copy = strcmp(kind, "1") == 0;
+    ret->is_of_copy = strtol(kind, NULL, 16) == MARKER_OF_COPY;
+    ret->ships_no_log = strtol(kind, NULL, 16) == MARKER_WITHOUT_LOG;
     ret->interval_s = (unsigned)strtoul(interval, NULL, 16);
     return true;
 }

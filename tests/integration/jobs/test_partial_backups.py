@@ -34,7 +34,7 @@ def lose(site):
     site.node.kill()
 
 
-@pytest.mark.parametrize("part", ["log", "*-base-*.json"])
+@pytest.mark.parametrize("part", ["log", "log/*/*", "*-base-*.json"])
 def test_an_older_backup_does_not_hide_a_missing_part_of_the_log(place, first, part):
     name = first.back_up()
     first.admin.put("/files/b", b"b")
@@ -49,9 +49,11 @@ def test_an_older_backup_does_not_hide_a_missing_part_of_the_log(place, first, p
     assert present(new, "a", "b") == ["a"]
 
 
-def test_a_base_without_its_log_is_not_the_newest_state(place, first):
+@pytest.mark.parametrize("part", ["log", "log/*-????????"], ids=["all", "pieces"])
+def test_a_base_without_its_log_is_not_the_newest_state(place, first, part):
     lose(first)
-    shutil.rmtree(first.backups / "backups/log")
+    (folder,) = (first.backups / "backups").glob(part)
+    shutil.rmtree(folder)
     new = spare(place)
     verified = new.verify()
     time = re.search(r"--time (\S+)`", restore(new, storage="backups", code=1))[1]

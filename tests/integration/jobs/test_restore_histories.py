@@ -136,6 +136,33 @@ def test_a_restore_says_that_the_cluster_outlived_its_log(place, tmp_path):
     assert present(new, "a")
 
 
+@pytest.mark.parametrize("backup", [{}, LOG_APART], ids=["ended", "moved"])
+def test_a_restore_notices_a_new_configuration_file_at_once(place, backup):
+    first = place.shipping_site()
+    place.write(first, "a")
+    first.node.stop()
+    later = place.make_node(place.config | {"backup": backup}, start=False)
+    shutil.move(first.node.data, later.data)
+    later.start().admin().put("/files/b", b"b")
+    wait_renewals(lambda: os.listdir(place.path / "owners"), 15)
+    later.kill()
+    assert "turned off or moved" in restore(place.site(), "--keep-storages", code=1)
+
+
+def test_an_idle_log_in_a_place_with_two_names_has_not_ended(place):
+    first = place.site(backup={})
+    first.admin.put("/files/a", b"a")
+    put_storage(first.admin, "same", place.storage)
+    first.admin.must("PUT", "/settings/backup", {"period": "1h", "storage": "same"})
+    wait_shipped(first.admin)
+    assert place.pieces()
+    wait_renewals(lambda: os.listdir(place.path / "owners"))
+    first.node.kill()
+    new = place.site()
+    restore(new, "--keep-storages")
+    assert present(new, "a")
+
+
 def test_a_repeated_rehearsal_is_not_sent_to_the_storages_of_production(place):
     place.write(place.shipping_site(), "a")
     lose(site_on(place, "scratch"))

@@ -8,6 +8,7 @@
 #include "pantera/meta/backup.h"
 #include "pantera/meta/time.h"
 #include "pantera/registry.h"
+#include "pantera/registry/shipping.h"
 #include "src/jobs/backup/continuous/log.h"
 #include "src/jobs/owners.h"
 

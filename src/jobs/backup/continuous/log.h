@@ -120,7 +120,7 @@ enum err log_verify(struct job *j, struct blob_store *s, const struct catalog *c
                     struct why *why);
 
 /* --- log_parts.c --- */
-/* Fails with NOT_FOUND if the storage has no trace of the base's line. */
+/* Fails with NOT_FOUND if the storage has no piece of the base's line. */
 enum err base_log_check(struct job *j, struct blob_store *s, const struct backup_entry *base,
                         struct why *why);
 /* Fails with NOT_FOUND if a log went on after a plain backup, and the storage lacks that log or its base. */

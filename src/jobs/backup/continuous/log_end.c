@@ -24,8 +24,37 @@ static bool is_another_storage(const struct walk *w, const char *storage)
            strcmp(storage, json_get_text(w->job->args, "storage")) != 0;
 }
 
-/* A new configuration file, a dispute or a failing shipper leaves no trace in the log, but the ownership
- * markers go on. A marker from the future only shows that a clock was wrong. */
+/* A new configuration file leaves no trace in the log, but the ownership markers say whether their writer
+ * ships to the storage. A place with two names gets markers of both kinds side by side. */
+static enum err configuration_review(const struct walk *w, struct log_end *end, struct why *why)
+{
+    int64_t end_ms = batch_id_time(w->at.batch_id), silence_ms = marker_silence_ms(MARKER_INTERVAL_MAX_S);
+    int64_t with_log_ms = 0, without_log_ms = 0;
+    struct marker m = { .time_ms = end_ms - silence_ms };
+    struct blob_list names;
+    char after[MARKER_NAME_SIZE], time[32];
+
+    marker_name_new(&m, after);
+    enum err e = store_list_after(w->job, w->store, MARKER_FOLDER, after, &names, why);
+    for (size_t i = 0; e == OK && i < names.count; i++) {
+        if (!marker_read(names.entries[i].name, &m) || m.is_of_copy ||
+            marker_subject(&m) != CLAIM_ARTIFACTS || strcmp(m.cluster, w->base->cluster) != 0)
+            continue;
+        if (!m.ships_no_log)
+            with_log_ms = m.time_ms;
+        else if (m.time_ms < clock_wall_ms() + CLOCK_SKEW_MS)
+            without_log_ms = m.time_ms;
+    }
+    blob_list_free(&names);
+    if (without_log_ms > end_ms && without_log_ms > with_log_ms + silence_ms)
+        end->reason =
+            arena_printf(&w->job->arena, "the log was turned off or moved; the cluster ran until %s",
+                         clock_rfc3339(without_log_ms, time));
+    return e;
+}
+
+/* A dispute, a failing shipper or a successor without a log shows only in markers that go on for longer than
+ * an idle log rests. A marker from the future only shows that a clock was wrong. */
 static enum err markers_review(const struct walk *w, struct meta_reader *state, struct log_end *end,
                                struct why *why)
 {
@@ -59,6 +88,8 @@ enum err log_end_review(const struct walk *w, const char *path, struct log_end *
         ret->has_moved = true;
     } else {
         e = markers_review(w, state, ret, why);
+        if (e == OK)
+            e = configuration_review(w, ret, why);
     }
     meta_reader_close(state);
     return e;

@@ -7,23 +7,14 @@
 #include "pantera/base/clock.h"
 #include "src/jobs/backup/continuous/log.h"
 
-/* A line is announced before its first base is made. A lifecycle rule may delete the old announcement, so a
- * piece counts too. */
+/* Even an idle cluster ships the entries up to its base, and pruning keeps that piece. */
 enum err base_log_check(struct job *j, struct blob_store *s, const struct backup_entry *base, struct why *why)
 {
     struct line line = line_of_base(base);
     struct blob_list pieces = { .count = 0 };
-    struct lines lines;
-    bool is_announced = false;
     char folder[64];
-    enum err e = lines_load(j, s, &lines, why);
+    enum err e = store_list_page(j, s, line_folder(&line, folder), "", &pieces, why);
 
-    for (size_t i = 0; i < lines.count; i++)
-        is_announced |= lines.all[i].number == line.number && strcmp(lines.all[i].cluster, line.cluster) == 0;
-    free(lines.all);
-    if (e != OK || is_announced)
-        return e;
-    e = store_list_page(j, s, line_folder(&line, folder), "", &pieces, why);
     if (e == OK && pieces.count == 0)
         e = fail(why, ERR_NOT_FOUND, "the log '%s' is missing", folder);
     blob_list_free(&pieces);

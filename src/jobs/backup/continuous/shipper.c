@@ -15,9 +15,9 @@
 #include "pantera/base/json.h"
 #include "pantera/base/log.h"
 #include "pantera/meta/backup.h"
-#include "pantera/meta/setting.h"
 #include "pantera/registry.h"
 #include "pantera/registry/owner.h"
+#include "pantera/registry/shipping.h"
 #include "src/jobs/backup/continuous/log.h"
 
 enum {
@@ -53,22 +53,6 @@ struct shipper {
 };
 
 static atomic_bool stopping;
-
-/* --- the settings --- */
-
-int64_t shipping_period_ms(const struct worker *w)
-{
-    const json_t *saved = json_object_get(setting_now(w->reader, "backup"), "period");
-
-    return json_is_integer(saved) ? json_integer_value(saved) : (int64_t)w->config->backup_period_ms;
-}
-
-const char *shipping_storage(const struct worker *w)
-{
-    const char *saved = json_string_at(setting_now(w->reader, "backup"), "storage");
-
-    return saved ? saved : w->config->backup_storage;
-}
 
 static bool goes_on(const struct shipper *s, bool is_on)
 {
@@ -249,7 +233,7 @@ static enum err ship(struct shipper *s, bool is_last, struct why *why)
 
     s->has_line = outbox_lend(s->job->worker.cluster, &s->shipped, PIECE_BYTES, &shipment);
     bool is_due = shipment.urgent_index || is_last || shipment.bytes > BOOKKEEPING_BYTES_MAX ||
-                  s->shipped.index < s->base.index;
+                  s->shipped.index <= s->base.index;
     if (shipment.count && is_due)
         e = piece_put(s->job, s->store, &s->line, &shipment, &s->shipped, why);
     if (shipment.urgent_index)
@@ -356,7 +340,13 @@ static enum err round_run(struct shipper *s, struct why *why)
         e = line_find(s, why);
     e = e ? e : proof_await(s, why);
     e = e ? e : ship(s, false, why);
-    return e || !s->has_line ? e : base_tend(s, why);
+    if (e != OK || !s->has_line)
+        return e;
+    e = base_tend(s, why);
+    /* A base without a piece looks like a partial copy, so the piece comes before the report. */
+    if (e == OK && s->shipped.index <= s->base.index)
+        e = ship(s, false, why);
+    return e;
 }
 
 /* --- reporting --- */

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Tells whether and where this node ships the log when it leads. The ownership markers record that.
+ * Not:     the shipping itself (src/jobs/backup/continuous).
+ * Threads: the worker's. */
+#ifndef PANTERA_REGISTRY_SHIPPING_H
+#define PANTERA_REGISTRY_SHIPPING_H
+
+#include "pantera/worker.h"
+
+int64_t shipping_period_ms(const struct worker *w);   /* The period is 0 while it is turned off. */
+const char *shipping_storage(const struct worker *w); /* The name is valid until the next setting_now. */
+
+#endif
