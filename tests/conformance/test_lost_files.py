@@ -7,8 +7,10 @@ from contextlib import closing
 
 import pytest
 
+from backup_site import Site, objects, spoil
 from conditions import CONDITIONS
 from drivers import FORMATS
+from oci import call, make_repo, push_blob, sha
 from pantera import wait_until
 
 
@@ -61,3 +63,17 @@ def test_an_import_with_the_same_key_brings_a_lost_file_back(site, kind):
     path = f"/.import/{repo}/{kind.file(package, '1.0.0')}"
     data = kind.archive(site.admin, package, "1.0.0")
     lose_and_send_again(site, kind, repo, [("PUT", path, data, headers)])
+
+
+@pytest.mark.long
+def test_a_push_does_not_skip_a_layer_that_a_check_found_damaged(make_node, tmp_path):
+    single = Site(make_node(), tmp_path / "backups")
+    admin, path = single.admin, f"/v2/own/app/blobs/{sha(b'layer')}"
+    make_repo(admin, "own")
+    push_blob(admin, "own/app", b"layer")
+    spoil(objects(single.node.dir, b"layer")[0])
+    assert single.job("/check")["state"] == "failed"
+    assert call(admin, "HEAD", path).status == 404
+    push_blob(admin, "own/app", b"layer")
+    assert call(admin, "HEAD", path).status == 200
+    assert call(admin, "GET", path).body == b"layer"

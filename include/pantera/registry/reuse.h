@@ -8,6 +8,9 @@
 
 #include "pantera/registry.h"
 
+/* True if this node has found the file's object damaged. The client should then upload the file again. */
+bool registry_is_damaged(struct http_request *req, const struct repo *repo, const char *path);
+
 /* `is_gone`: the file was deleted first. If the cluster cannot note the use, the file counts as present. */
 typedef void registry_reuse_cb(bool is_gone, void *arg);
 /* False: the file is missing or was used lately, so there is nothing to wait for. True: calls `done` later,

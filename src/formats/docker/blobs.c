@@ -64,7 +64,12 @@ void oci_blob(struct oci_call *c, const struct repo *repo)
         registry_delete(req, repo, path, on_deleted);
         return;
     }
-    if (oci_is_push_probe(c, repo) && registry_reuse(req, repo, path, on_reused, c))
+    bool is_push_probe = oci_is_push_probe(c, repo);
+    if (is_push_probe && registry_is_damaged(req, repo, path)) {
+        unknown(c);
+        return;
+    }
+    if (is_push_probe && registry_reuse(req, repo, path, on_reused, c))
         return;
     if (!registry_get(req, repo, path, failed))
         unknown(c);

@@ -5,9 +5,11 @@
 #include "pantera/base/clock.h"
 #include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/time.h"
+#include "pantera/registry/mend.h"
 #include "pantera/registry/stage.h"
 #include "pantera/worker.h"
 #include "pantera/registry/task.h"
+#include "src/registry/internal.h"
 
 struct reuse {
     struct request_task task;
@@ -27,6 +29,14 @@ static void on_noted(enum err e, const struct why *why, void *arg)
 int64_t registry_settled_ms(struct worker *w)
 {
     return time_settled(w->reader);
+}
+
+bool registry_is_damaged(struct http_request *req, const struct repo *repo, const char *path)
+{
+    struct artifact_row row;
+
+    return artifact_get(worker_of(req)->reader, &req->arena, repo->id, path, &row) == OK &&
+           object_is_damaged(row.key);
 }
 
 bool registry_reuse(struct http_request *req, const struct repo *repo, const char *path,
