@@ -568,12 +568,13 @@ struct cache_fill *blob_cache_fill(struct blob_cache *c, const char *key, uint64
     return f;
 }
 
-void cache_fill_expect(struct cache_fill *f, const unsigned char sha256[32])
+bool cache_fill_expect(struct cache_fill *f, const unsigned char sha256[32])
 {
     memcpy(f->sha256, sha256, sizeof f->sha256);
     f->needs_comparison = f->size > HASHED_FILL_BYTES_MAX;
     if (!f->needs_comparison)
         f->digester = digester_new(DIGEST_SHA256);
+    return f->digester != NULL;
 }
 
 /* An operator who needs room may have deleted the whole folder. */
@@ -617,12 +618,12 @@ void cache_fill_write(struct cache_fill *f, const void *data, size_t size)
     const char *at = data;
     if (!f->begun)
         fill_begin(f);
+    if (f->digester)
+        digester_update(f->digester, data, size);
     if (f->failed)
         return;
     /* Other fills may have taken the room that fill_begin saw, and evicted files may still be open. */
     f->failed = !disk_cache_can_grow(f->cache->disk, f->fd, size) || !writeback_add(f->writeback, size);
-    if (f->digester)
-        digester_update(f->digester, data, size);
     while (size > 0 && !f->failed) {
         errno = fault("cache.write");
         ssize_t n = errno ? -1 : write(f->fd, at, size);
@@ -660,7 +661,7 @@ static void fill_end(struct cache_fill *f, bool good)
     good = good && !f->failed && f->fd >= 0 && f->written == f->size && fstat(f->fd, &file) == 0;
     if (f->fd >= 0 && close(f->fd) != 0)
         good = false;
-    good = good && !fill_has_wrong_digest(f) && rename(from, to) == 0;
+    good = good && rename(from, to) == 0;
     if (!good && f->fd >= 0)
         unlink(from);
     writeback_end(f->writeback, good);
@@ -679,11 +680,13 @@ static void fill_end(struct cache_fill *f, bool good)
     free(f);
 }
 
-void cache_fill_commit(struct cache_fill *f)
+bool cache_fill_commit(struct cache_fill *f)
 {
     if (!f->begun)
         fill_begin(f); /* an empty object */
-    fill_end(f, true);
+    bool good = !fill_has_wrong_digest(f);
+    fill_end(f, good);
+    return good;
 }
 
 void cache_fill_discard(struct cache_fill *f)

@@ -3,7 +3,8 @@
  * server. An interrupted answer continues at the byte where it stopped (s3_call.c). There are two
  * buffers: the sink holds one while the other fills, and when both are full the connection is
  * paused. The first reader of a whole object also writes it into the cache: then a buffer is free
- * when both the sink and the cache have finished with it.
+ * when both the sink and the cache have finished with it. If the cache digests the bytes, the sink
+ * gets the last piece only after the digest has matched.
  *
  * Of a large object, this call reads only the first range, and what s3_ahead.c leaves at the end. */
 #include <stdio.h>
@@ -41,12 +42,16 @@ struct s3_get {
     bool sink_has, cache_has; /* the sink or the cache still needs `out` */
     bool calling, called, paused, in_sink, later_posted, ended, polling;
     struct cache_fill *tee;
-    enum { TEE_WRITE, TEE_COMMIT, TEE_DISCARD } tee_job;
+    enum { TEE_WRITE, TEE_VERIFY, TEE_COMMIT, TEE_DISCARD } tee_job;
+    int64_t teed_bytes;
+    bool tee_digests;
+    bool is_damaged; /* The pool sets it, so read it only while `cache_has` is false. */
     enum err err;
     struct why why;
 };
 
 static void pump(struct s3_get *g);
+static void sink_give(struct s3_get *g);
 
 static void get_free(struct s3_get *g)
 {
@@ -64,11 +69,11 @@ static void get_free(struct s3_get *g)
 static void tee_run(struct work *work)
 {
     struct s3_get *g = container_of(work, struct s3_get, work);
-    if (g->tee_job == TEE_WRITE)
+    if (g->tee_job == TEE_WRITE || g->tee_job == TEE_VERIFY)
         cache_fill_write(g->tee, g->out.data, g->out.size);
-    else if (g->tee_job == TEE_COMMIT)
-        cache_fill_commit(g->tee);
-    else
+    if (g->tee_job == TEE_COMMIT || g->tee_job == TEE_VERIFY)
+        g->is_damaged = !cache_fill_commit(g->tee);
+    if (g->tee_job == TEE_DISCARD)
         cache_fill_discard(g->tee);
 }
 
@@ -90,6 +95,8 @@ static void on_teed(struct work *work)
         g->tee = NULL;
     if (g->tee_job == TEE_COMMIT)
         tee_compare(g);
+    if (g->tee_job == TEE_VERIFY && g->get && !g->is_damaged)
+        sink_give(g);
     pump(g);
 }
 
@@ -118,22 +125,32 @@ static void post_pump(struct s3_get *g)
     loop_post(g->store->base.loop, &g->later);
 }
 
+static void sink_give(struct s3_get *g)
+{
+    g->sink_has = true;
+    g->in_sink = true; /* keeps `g` if the callback closes it */
+    g->sink->on_data(g->get, g->out.data, g->out.size, g->arg);
+    g->in_sink = false;
+}
+
 static void deliver(struct s3_get *g)
 {
     struct piece full = g->fill;
     g->fill = g->out;
     g->fill.size = 0;
     g->out = full;
-    g->sink_has = true;
-    if (g->tee)
-        tee_submit(g, TEE_WRITE);
+    bool awaits_digest = false;
+    if (g->tee) {
+        g->teed_bytes += (int64_t)full.size;
+        awaits_digest = g->tee_digests && g->teed_bytes >= g->size;
+        tee_submit(g, awaits_digest ? TEE_VERIFY : TEE_WRITE);
+    }
     if (g->paused) {
         g->paused = false;
         s3_call_resume(&g->call);
     }
-    g->in_sink = true; /* keeps `g` if the callback closes it */
-    g->sink->on_data(g->get, g->out.data, g->out.size, g->arg);
-    g->in_sink = false;
+    if (!awaits_digest)
+        sink_give(g);
 }
 
 /* After a close: waits until nothing runs, discards the unfinished cache file, frees the memory. */
@@ -172,6 +189,8 @@ static void pump(struct s3_get *g)
         tee_submit(g, g->err == OK ? TEE_COMMIT : TEE_DISCARD);
     } else {
         g->ended = true;
+        if (g->is_damaged)
+            g->err = fail(&g->why, ERR_DIGEST_MISMATCH, "its bytes have another digest");
         g->sink->on_end(g->get, g->err, &g->why, g->arg);
     }
 }
@@ -301,7 +320,7 @@ static void choose_source(struct s3_get *g)
     if (cache && !g->call.ranged)
         g->tee = blob_cache_fill(cache, g->call.key, (uint64_t)g->size);
     if (g->tee && g->get->sha256)
-        cache_fill_expect(g->tee, g->get->sha256);
+        g->tee_digests = cache_fill_expect(g->tee, g->get->sha256);
     if (g->call.length >= S3_AHEAD_FROM)
         call_divide(g);
     g->calling = true;

@@ -21,6 +21,7 @@
 #include "pantera/http/record.h"
 #include "pantera/http/tether.h"
 #include "pantera/registry/download_recorder.h"
+#include "pantera/registry/mend.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/usage.h"
 #include "pantera/reply/explain.h"
@@ -110,6 +111,16 @@ static bool get_lost(struct get *g, const struct why *reason, enum err *ret, str
     return s != NULL;
 }
 
+/* A proxy's damaged copy counts as missing, so that the proxy fetches the file again. */
+static enum err get_damaged(struct get *g, struct why *why)
+{
+    if (!g->copy_of)
+        return fail(why, ERR_IO, "the content of '%.150s' is damaged in storage '%.60s'", g->path,
+                    g->entry->row.store);
+    object_note_damaged(g->entry->row.key);
+    return ERR_NOT_FOUND;
+}
+
 /* --- bytes --- */
 
 static void get_part(struct get *g);
@@ -118,6 +129,8 @@ static void get_fail(struct get *g, enum err e, const struct why *reason)
 {
     struct why text = *reason, *why = &text;
 
+    if (e == ERR_DIGEST_MISMATCH)
+        e = get_damaged(g, why);
     if (e == ERR_NOT_FOUND && get_lost(g, reason, &e, &text))
         return;
     if (g->begun) {

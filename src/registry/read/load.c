@@ -286,6 +286,12 @@ static void on_end(struct blob_get *get, enum err e, const struct why *why, void
     struct why text;
 
     (void)get;
+    if (e == ERR_DIGEST_MISMATCH && (l->hidden || l->copy_of || l->tells_lost)) {
+        object_note_damaged(l->key);
+        e = ERR_NOT_FOUND;
+    } else if (e == ERR_DIGEST_MISMATCH) {
+        e = ERR_IO;
+    }
     if (!e && l->hidden && !l->want_fd)
         work_submit(&l->work, &l->worker->loop, digest_compare, on_read);
     else

@@ -119,11 +119,23 @@ def test_the_cache_does_not_keep_wrong_bytes_of_the_bucket(admin, store, content
     admin.put("/files/b", good)
     key = next(key for key, data in store.objects.copy().items() if data == good)
     store.objects[key] = bytes(size)
-    admin.get("/files/b")
+    admin.get("/files/b", 500 if size == 1000 else 200)  # A large copy is compared afterwards.
     admin.get("/.ready")  # the same connection, so the download has ended
     store.objects[key] = good
     assert arrives(Download(admin, "/files/b"), good)
     wait_until("the count", lambda: figure_of(admin, "pantera_store_damaged_copies_total") == 1)
+
+
+def test_a_download_of_wrong_bytes_breaks_off(admin, store, content):
+    good = content[:3 * MIB]
+    admin.put("/files/b", good)
+    key = next(key for key, data in store.objects.copy().items() if data == good)
+    store.objects[key] = bytes(len(good))
+    for _ in range(2):
+        with pytest.raises((http.client.IncompleteRead, ConnectionError)):
+            Download(admin, "/files/b").finish()
+    store.objects[key] = good
+    assert arrives(Download(admin, "/files/b"), good)
 
 
 def test_downloads_at_the_same_time_leave_the_reserve_of_the_volume(make_node, store, content, small_disk):
