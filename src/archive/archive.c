@@ -527,6 +527,46 @@ enum err archive_unpack(const void *data, size_t size, struct buf *ret, struct w
     return budget_end(input_end(&in, e, why), "the compressed text", why);
 }
 
+bool archive_is_packed(const void *data, size_t size)
+{
+    return filter_of(data, size) != 0;
+}
+
+/* liblzma takes a few bytes after the footer for the cut header of a further stream. */
+static bool xz_footer_is_near_end(struct walk *w)
+{
+    enum { TAIL_BYTES = 16 };
+    const void *tail;
+
+    w->at = w->size > TAIL_BYTES ? w->size - TAIL_BYTES : 0;
+    ssize_t n = input_next(w, &tail);
+    return n < 0 || memmem(tail, (size_t)n, "YZ", 2);
+}
+
+bool archive_packed_is_cut(const char *data, int fd, size_t size)
+{
+    struct input in;
+    struct why why;
+    const void *block = NULL;
+    size_t block_size = 1;
+
+    budget_begin(size);
+    input_init(&in, data, fd, size);
+    archive_unpack_input(&in);
+    struct walk *w = &((struct unpacker *)in.filter)->walk;
+    w->optional = true;
+    while (in.err == OK && block_size) {
+        in.err = unpack_block(w, &block, &block_size);
+        if (has_any_dictionary(w))
+            hold(w, block_size);
+    }
+    budget_return(w->held);
+    /* libarchive tells a cut from other damage only in words. */
+    bool is_cut = strcasestr(in.why.text, "truncated") ||
+                  (strstr(in.why.text, "No progress") && !xz_footer_is_near_end(w));
+    return budget_end(input_end(&in, OK, &why), "the archive", &why) == ERR_BAD_REQUEST && is_cut;
+}
+
 /* --- one member --- */
 
 struct find {

@@ -10,6 +10,12 @@
  * archive_unpack. The input reports the errors. */
 void archive_unpack_input(struct input *in);
 
+/* Do these first bytes begin gzip, bzip2, xz or zstd? Any thread may ask. */
+bool archive_is_packed(const void *data, size_t size);
+/* True only if the compressed stream lacks its end. Other damage, trailing bytes, a limit and half of the
+ * budget give false. Reads `fd` if `data` is NULL. */
+bool archive_packed_is_cut(const char *data, int fd, size_t size);
+
 /* Appends one zstd frame to `ret`. The caller may take bytes out of `ret` between two calls. */
 struct archive_packer;
 struct archive_packer *archive_packer_new(struct buf *ret);

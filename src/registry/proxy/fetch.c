@@ -66,8 +66,10 @@ static bool on_data(struct upstream_request *r, const void *data, size_t size)
 
     if (!f || !is_accepted(f->ask) || flight_bodiless(f))
         return true;
-    if (f->ask == ASK_ACCEPTED && !f->reconnect.active)
-        f->awaits_mark = answer_begins_as_notice(f, data, size);
+    if (f->ask == ASK_ACCEPTED && !f->reconnect.active) {
+        f->is_doubtful = answer_is_doubtful(f, data, size);
+        f->awaits_mark = !f->is_doubtful && answer_begins_as_notice(f, data, size);
+    }
     if (f->awaits_mark && !f->order.html_marks) {
         ask_cancel(f, ASK_WEB_PAGE);
         return true;
@@ -295,7 +297,8 @@ static void on_head(struct upstream_request *r)
         e = resume_head(f, &length, &why);
     if (r->status == 204 && f->order.body_header && (text = upstream_header(r, f->order.body_header)))
         length = (int64_t)strlen(text);
-    if (!e && !length && !flight_bodiless(f) && empty_answer_is_notice(f))
+    f->is_doubtful = !length && answer_is_doubtful(f, "", 0);
+    if (!e && !length && !flight_bodiless(f) && !f->is_doubtful && empty_answer_is_notice(f))
         e = fail(&why, ERR_UPSTREAM, "upstream sent an empty web page instead of '%.150s'", f->order.path);
     if (!e && intake_limit(f) >= 0 && length > intake_limit(f))
         e = fail(&why, ERR_UPSTREAM, "upstream's answer is larger than %lld bytes%s",

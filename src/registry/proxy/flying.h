@@ -152,6 +152,8 @@ struct flight {
     unsigned unproven_ends;     /* answers that only the end of their connection has ended */
     int64_t unproven_size;      /* of the last of them */
     struct end_check end_check;
+    bool needs_unpacking; /* Only packed_end.c can tell whether the answer is whole. */
+    bool is_doubtful;     /* Clients get the answer, but it becomes only an unstored copy. */
     struct stage *stage;
     bool refills; /* The stage was begun late, so it gets its bytes from the scratch file. */
     struct scratch_job *refill_job;
@@ -244,6 +246,9 @@ void flight_land(struct flight *f); /* the stage and the scratch file are comple
 void flight_release_early(struct flight *f);
 void flight_unchanged(struct flight *f); /* upstream answered 304 */
 void flight_dated(struct flight *f);     /* upstream answered a question for a date */
+/* packed_end.c */
+/* Call it when all bytes have come. False: a check must run first, which then pumps or drops the bytes. */
+bool packed_end_is_settled(struct flight *f);
 /* outage.c */
 bool flight_recall_absence(struct flight *f); /* True: it is so recent that upstream need not be asked. */
 void flight_remember_absence(struct flight *f, enum absence_status status);
@@ -310,6 +315,8 @@ static inline bool flight_bodiless(const struct flight *f)
 /* web_page.c */
 /* A notice is a firewall's page or an error with status 200. One of order.html_marks can still clear it. */
 bool answer_begins_as_notice(const struct flight *f, const char *data, size_t size);
+/* A doubtful answer resembles a notice, but may be a plain file that the proxy cannot get elsewhere. */
+bool answer_is_doubtful(struct flight *f, const char *data, size_t size);
 bool empty_answer_is_notice(const struct flight *f);
 void answer_watch_ending(struct flight *f, const char *data, size_t size); /* Call it with the first bytes. */
 bool answer_is_cut(const struct flight *f);

@@ -169,6 +169,8 @@ void flight_pump(struct flight *f)
         return;
     if (f->state == FLIGHT_RECEIVED)
         flight_enter(f, FLIGHT_SEAL);
+    if ((f->state == FLIGHT_SEAL || f->state == FLIGHT_STAGED) && !packed_end_is_settled(f))
+        return;
     if (f->state == FLIGHT_SEAL)
         flight_release_early(f);
     else if (f->state == FLIGHT_STAGED)
@@ -188,6 +190,7 @@ void intake_drop(struct flight *f)
     f->received = f->position = 0;
     f->reconnect = (struct reconnect){ 0 };
     f->end_check = (struct end_check){ 0 };
+    f->needs_unpacking = f->is_doubtful = false;
     f->page = 0;
     f->next_page = NULL;
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "pantera/archive/stream.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
 #include "src/registry/proxy/flying.h"
@@ -262,7 +263,7 @@ static bool file_begins_wrong(const struct flight *f, const char *data, size_t s
     if (is_pom(o))
         return *at != '<';
     if (is_json_descriptor(o))
-        return *at != '{' || begins_json_error(at, end);
+        return (*at != '{' && !begins_with(at, end, "<module")) || begins_json_error(at, end);
     if (!o->version && (size > NOTICE_BYTES_MAX || f->request.length > NOTICE_BYTES_MAX))
         return false;                                          /* Some servers unpack "table.csv.gz". */
     return is_archive(o->path) && !begins_with(at, end, "#!"); /* A jar can have a launch script. */
@@ -286,6 +287,20 @@ bool empty_answer_is_notice(const struct flight *f)
     return f->known && (web_page_is_suspected(f) || index_needs_bytes(f)) && !copy_is_empty(f);
 }
 
+bool answer_is_doubtful(struct flight *f, const char *data, size_t size)
+{
+    const struct flight_order *o = &f->order;
+
+    if (!o->in_folder || o->document || has_earlier_answer(f))
+        return false;
+    const struct repo *repo = flight_repo(f);
+    if (!repo || f->remote + 1 < repo_entry_of(repo)->rules.remote_count)
+        return false;
+    if (size == 0)
+        return is_pom(o);
+    return file_begins_wrong(f, data, size) && !web_page_begins(o->path, data, size);
+}
+
 /* --- answers that end too early --- */
 
 /* A file outside of a package can have any content, such as the first part of a split archive. */
@@ -300,7 +315,12 @@ static bool needs_ending(const struct flight *f)
 
 void answer_watch_ending(struct flight *f, const char *data, size_t size)
 {
-    if (!needs_ending(f) || flight_wanted_digests(f).kinds)
+    bool is_plain_archive = f->order.in_folder && is_archive(f->order.path);
+
+    if ((!needs_ending(f) && !is_plain_archive) || flight_wanted_digests(f).kinds)
+        return;
+    f->needs_unpacking = archive_is_packed(data, size);
+    if (!needs_ending(f))
         return;
     const char *end = data + size, *at = prolog_skip(data + typed_mark(data, size), end);
     end_check_init(&f->end_check, at, (size_t)(end - at));
@@ -309,6 +329,6 @@ void answer_watch_ending(struct flight *f, const char *data, size_t size)
 bool answer_is_cut(const struct flight *f)
 {
     if (f->received == 0 && f->request.status == 200) /* With chunks, the headers did not show this. */
-        return empty_answer_is_notice(f);
+        return !f->is_doubtful && empty_answer_is_notice(f);
     return end_check_fails(&f->end_check);
 }

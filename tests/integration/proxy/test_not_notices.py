@@ -68,7 +68,13 @@ def test_a_list_of_packages_can_become_empty(bench):
 
 def test_a_file_that_upstream_has_unpacked_is_served(bench):
     proxy, path, text = bench.proxy("file"), "table.csv.gz", b"name,version\n" * 200
-    bench.up.files[path], bench.up.headers[path] = b"Too many requests\n", {"Content-Type": "text/plain"}
+    bench.up.files[path], bench.up.headers[path] = b"Too many requests<br>", {"Content-Type": "text/plain"}
     bench.admin.get(f"/{proxy}/{path}", 502)
     bench.up.files[path] = text
     assert current(bench, proxy, path) == text
+
+
+def test_a_module_can_be_xml(bench):
+    path, text = "g/a/1/a-1.module", b'<?xml version="1.0"?><module name="a"/>'
+    bench.up.files[path], bench.up.headers[path] = text, {"Content-Type": "text/xml"}
+    assert current(bench, bench.proxy("maven"), path) == text
