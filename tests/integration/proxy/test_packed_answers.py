@@ -5,14 +5,17 @@ import bz2
 import contextlib
 import gzip
 import http.client
+import io
 import lzma
 import random
+import zipfile
 
 import pytest
 
 from drivers import FORMATS
 from failing_bucket import FailingBucket
 from format_bench import bench_fixture, shared_node  # noqa: F401
+from large_files import Download, LargeFile
 from pantera import wait_until
 from places import Place
 from slow_bucket import SlowBucket
@@ -68,6 +71,32 @@ def test_an_odd_but_whole_stream_is_served(bench, ending):
         path = f"g/a/{n}/a-{n}.tar.{ending}"
         bench.up.files[path] = body
         assert bench.admin.get(f"/{proxy}/{path}").body == body
+
+
+def test_a_node_that_takes_over_keeps_only_a_whole_file(cluster, tmp_path, up):
+    proxy = Place(cluster.nodes, tmp_path).proxy_of(KINDS["maven"], [{"url": up.url}])
+    admin, jar = cluster.node(1).admin(), io.BytesIO()
+    with zipfile.ZipFile(jar, "w") as archive:
+        archive.writestr("a", NOISE)
+    files = {"g/a/1/a-1.tar.gz": gzip.compress(NOISE), "g/a/1/a-1.jar": jar.getvalue()}
+
+    def begin(path, data):
+        up.faults[path] = LargeFile(data, 400_000)
+        return [Download(admin.at(node), f"/{proxy}/{path}").read(1000) for node in cluster.nodes[:2]]
+
+    for path, data in files.items():
+        downloads = begin(path, data[:600_000])
+        up.faults[path].allow()
+        for download in downloads:
+            with pytest.raises(http.client.IncompleteRead):
+                download.finish()
+
+    running = {path: begin(path, data) for path, data in files.items()}
+    cluster.node(1).kill()
+    for path, (direct, relayed) in running.items():
+        direct.connection.close()
+        up.faults[path].allow()
+        assert relayed.finish() == files[path]
 
 
 def test_a_stream_beyond_the_limits_is_served(bench):
