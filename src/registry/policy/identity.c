@@ -51,7 +51,7 @@ bool identity_index_is_newer(struct registry *r, const struct warm_entry *copy, 
     if (copy->unstored || trail_holds(&copy->trail) ||
         entry_get(r, copy->repo_id, index->path, &stored) != OK)
         return false;
-    bool is_newer = stored->row.modified_ms > copy->checked_ms;
+    bool is_newer = stored->row.modified_ms >= copy->checked_ms; /* Writes of one batch share their time. */
     warm_release(stored);
     return is_newer;
 }
