@@ -137,11 +137,12 @@ def test_used_versions_are_previewed_and_can_be_spared(place, name):
     assert s.statuses(versions=["1.2.0"]) == [200]
     s.rule(refuse_from="high", only_unused=True)
     assert s.statuses(versions=["1.3.0"]) == [403]
-    s.listed()
+    for client in s.admin.clients:  # fills the caches; not repeated, because the list is about to change
+        s.kind.versions(client, s.proxy, s.package)
     if name == "go":  # the descriptor of a refused version is readable, which is no use of the version
         for _ in range(2):
             assert s.admin.repo("GET", f"/{s.proxy}/{s.package}/@v/v1.3.0.mod").status == 200
-    wait_until("the record of the download", lambda: s.preview("only_unused=false"))
+    wait_until("the record of the download", lambda: all(s.preview("only_unused=false") for _ in place.nodes))
     [item] = s.preview("only_unused=false")
     assert (item["version"].lstrip("v"), item["advisories"]) == ("1.2.0", [s.id])
     assert item["downloaders"][0].startswith("admin")
