@@ -12,6 +12,7 @@ import zipfile
 
 import pytest
 
+from conditions import RepeatedGets
 from drivers import FORMATS, gem, hex_package, small_deb, small_rpm
 from pantera import import_file
 from relays import WEB_PAGE, Answer, Relay, days_ago
@@ -135,6 +136,7 @@ def test_an_unusual_file_name_escapes_no_policy(scene, kind):
 
 def assert_refuses_wrong_bytes(scene, spoil):
     """Clients get an error, and the right bytes as soon as upstream has them."""
+    scene.admin = scene.admin.without(RepeatedGets)  # a range gets 409 after wrong bytes were sent
     for repo in scene.proxy_and_group():
         scene.relay.change = lambda answer: answer.body == scene.data and spoil(answer)
         with contextlib.suppress(http.client.IncompleteRead):  # a slow download begins before the check
@@ -207,7 +209,9 @@ def test_a_second_remote_gets_its_own_credentials(scene, kind):
                    scene.relay.remote(kind, scene.hosted, token="second")]
         scene.assert_serves(scene.place.proxy_of(kind, remotes))
         scene.assert_serves(scene.group(scene.place.proxy_of(kind, remotes)))
-        assert {headers["Authorization"] for _, _, headers in first.log} == {"Bearer first"}
+        sent = {(method, path, headers.get("Authorization")) for method, path, headers in first.log}
+        sent.discard(("HEAD", kind.upstream(other).lstrip("/"), None))  # near.c only asks for the address
+        assert {authorization for _, _, authorization in sent} == {"Bearer first"}
 
 
 def stranger(scene, status, **remote):

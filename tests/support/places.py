@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The nodes on which the rules for all formats are tested, and a client that asks them in turn."""
+import copy
 import itertools
 import re
 
@@ -31,6 +32,12 @@ class Rotating:
         for trait in traits:
             trait.after_get(client, path, headers or {}, response)
         return response
+
+    def without(self, trait_class):
+        """The same client, whose GETs such a trait leaves alone."""
+        other = copy.copy(self)
+        other.traits = [trait for trait in self.traits if not isinstance(trait, trait_class)]
+        return other
 
     def api(self, *args, **kw):
         return next(self.turn).api(*args, **kw)
