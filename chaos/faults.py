@@ -14,6 +14,7 @@ from register import Register
 
 COUNTERS = 4
 JUMPS = [10, -10, 3600, -3600, 86400]  # seconds
+OVERTIME_MAX = 120  # seconds
 
 
 class Counters:
@@ -207,6 +208,16 @@ class Faults:
             self.rng.shuffle(self.deck)
         self.deck.pop()()
         restart_the_ended(self.cluster)
+
+
+def repeat_faults(fault, seconds, has_evidence, violations):
+    """Calls `fault` for some seconds, or until `violations()` finds one. A run in which the clients got
+    few answers proves nothing, and their number depends on the seed and on the machine. So the faults
+    continue until `has_evidence()`."""
+    end = time.monotonic() + seconds
+    while not violations() and (time.monotonic() < end or not has_evidence()):
+        assert time.monotonic() < end + OVERTIME_MAX, "the clients get too few answers between the faults"
+        fault()
 
 
 def seconds_of(share):

@@ -110,8 +110,10 @@ def test_bad_disks(bucket, make_cluster):
                 if was_replaced(node):
                     os.unlink(f"{node.data}/replica.diverged.db")
                     replaced += 1
-            if faults == scale(100, 15):
+            # A seed may hit only bytes that nobody reads, so the faults continue until one has mattered.
+            if faults >= scale(100, 15) and replaced and writer.there and writer.gone:
                 break
+            assert faults < scale(200, 60), (replaced, len(writer.there), len(writer.gone))
             leader = cluster.leader()
             node, kind = rng.choice([leader, *cluster.nodes]), rng.choice(["replica", "log", *FILES])
             # Only a start reads the log, and checks cached files again.
@@ -130,4 +132,3 @@ def test_bad_disks(bucket, make_cluster):
         assert all(client.get(path, 404) for path in writer.gone)
     figure(f"bad disks, seed {seed}: {faults} faults, {on_leader} on the leader, {replaced} replicas "
            f"replaced, {len(writer.there)} files kept, {len(writer.gone)} deleted")
-    assert replaced and writer.there and writer.gone

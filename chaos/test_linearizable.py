@@ -16,7 +16,7 @@ import time
 
 import pytest
 
-from faults import Faults, all_ready, seconds_of
+from faults import Faults, all_ready, repeat_faults, seconds_of
 from pantera import Client, figure, wait_until
 from people import new_token
 
@@ -188,9 +188,11 @@ def test_as_one_server(small_disk, make_cluster, tmp_path, s3, s3_prefix, s3_pro
     threads = [t for g in groups for t in g.threads]
     for t in threads:
         t.start()
-    end = time.monotonic() + seconds
-    while time.monotonic() < end:
-        faults.next()
+
+    def violations():
+        return [v for g in groups for v in g.violations]
+
+    repeat_faults(faults.next, seconds, lambda: history.count > 10 * seconds, violations)
     cluster.heal()
     all_ready(cluster)
     for g in groups:
@@ -198,9 +200,7 @@ def test_as_one_server(small_disk, make_cluster, tmp_path, s3, s3_prefix, s3_pro
     for t in threads:
         t.join()
     history.file.close()
-    violations = [v for g in groups for v in g.violations]
-    assert not violations, violations[:5]
+    assert not violations(), violations()[:5]
     result = subprocess.run([checker, history.file.name], stdout=subprocess.PIPE, text=True, check=False)
     assert result.returncode == 0, (result.stdout, faults.log)
-    assert history.count > 10 * seconds
     figure(f"linearizable on {count} nodes, seed {seed}: {len(faults.log)} faults, {result.stdout.strip()}")

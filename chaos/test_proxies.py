@@ -21,7 +21,7 @@ import time
 import pytest
 
 from pantera import Client, figure, figure_of, wait_until
-from faults import disturb, restart_the_ended, seconds_of
+from faults import disturb, repeat_faults, restart_the_ended, seconds_of
 from upstream import Server
 
 JSON = "application/vnd.pypi.simple.v1+json"
@@ -198,14 +198,14 @@ class Load:
                 time.sleep(0.01)
 
 
-def upstream_moods(up, rng, end, log):
+def upstream_moods(up, rng, calm, log):
     """Another mood every now and then, and a new version of something."""
-    while time.monotonic() < end:
+    while not calm.is_set():
         mood = rng.choice(MOODS)
         up.mood = mood
         log.append(mood)
         until = time.monotonic() + rng.choice([0.3, 1.0, 2.0])
-        while time.monotonic() < min(until, end):
+        while time.monotonic() < until and not calm.is_set():
             up.release(rng.choice(list(up.versions)))
             time.sleep(RELEASE_EVERY)
 
@@ -266,13 +266,18 @@ def test_proxies_give_the_right_bytes_or_none(make_cluster, evicting):
             **({"quota": QUOTA} if evicting else {}),
             "cache": {"metadata": {"ttl": "0s"}, "negative": {"enabled": False}}}})
     load = Load(cluster, admin.authorization[7:], up, seed)
-    end = time.monotonic() + seconds
-    mood = threading.Thread(target=upstream_moods, args=(up, random.Random(seed + 1), end, moods))
+    calm = threading.Event()
+    mood = threading.Thread(target=upstream_moods, args=(up, random.Random(seed + 1), calm, moods),
+                            daemon=True)
     for t in [mood, *load.threads]:
         t.start()
-    while time.monotonic() < end and not load.violations:
+
+    def fault():
         disturb(cluster, rng, log)
         restart_the_ended(cluster)
+
+    repeat_faults(fault, seconds, lambda: load.whole > 20, lambda: load.violations)
+    calm.set()
     mood.join()
     up.mood = "well"
     cluster.heal()
@@ -293,4 +298,3 @@ def test_proxies_give_the_right_bytes_or_none(make_cluster, evicting):
     figure(f"chaos of proxies, seed {seed}: {len(log)} faults of nodes, {len(moods)} moods of upstream, "
            f"{load.whole} whole answers, {load.refused} refused or broken off, {len(names)} files "
            f"in the end, upstream asked {up.count('')} times")
-    assert load.whole > 20

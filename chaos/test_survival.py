@@ -13,7 +13,7 @@ import threading
 import time
 
 from pantera import Client, figure, figure_of, wait_until
-from faults import Counters, Faults, all_ready, seconds_of
+from faults import Counters, Faults, all_ready, repeat_faults, seconds_of
 from register import ask
 from replicas import check_replicas
 from people import new_token
@@ -159,9 +159,7 @@ def survive(cluster, faults, seed, seconds):
     threads = [t for load in loads for t in load.threads]
     for t in threads:
         t.start()
-    end = time.monotonic() + seconds
-    while time.monotonic() < end and not violations():
-        faults.next()
+    repeat_faults(faults.next, seconds, lambda: files.uploads > seconds and revocations.revoked, violations)
     cluster.heal()
     all_ready(cluster)
     for load in loads:
@@ -181,4 +179,3 @@ def survive(cluster, faults, seed, seconds):
     figure(f"chaos of everything, seed {seed}: {len(faults.log)} faults, {files.uploads} uploads, "
            f"{files.deletions} deletions, {files.reads} reads, {revocations.revoked} tokens revoked, "
            f"{revocations.refused} times refused; {tables} tables are the same on all nodes")
-    assert files.uploads > seconds and revocations.revoked

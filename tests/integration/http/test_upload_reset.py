@@ -177,7 +177,7 @@ def test_reset_connections(make_node):
 
     def run(worker):
         rng, n, count = random.Random(seed + worker), worker, 0
-        while time.monotonic() < end and node.alive():
+        while (time.monotonic() < end or count * CONNECTIONS <= 50) and node.alive():
             kind = rng.choice(list(FORMATS))
             requests = uploads(kind, admin, rng, n)
             admin.close()  # the node could close an idle connection just when it is used again
