@@ -30,9 +30,6 @@ enum { NAME_BYTES = 104, SUFFIX_BYTES = 10, PATH_BYTES = 1200, FIRST_BUCKETS = 2
 
 enum { COMPARE_PIECE_BYTES = 64 << 10, PIECES_OF_A_STEP = 128 };
 
-/* A larger file is compared after its download, because hashing would limit the download's rate. */
-enum { HASHED_FILL_BYTES_MAX = 32 << 20 };
-
 enum trust { COPY_DOUBTED, COPY_COMPARING, COPY_TRUSTED };
 
 struct entry {
@@ -50,8 +47,6 @@ struct cache_fill {
     struct writeback *writeback;
     uint64_t size, written;
     int fd;
-    struct digester *digester; /* or NULL */
-    unsigned char sha256[32];
     bool begun, failed, reserved, needs_comparison;
     char name[NAME_BYTES], suffix[SUFFIX_BYTES], temporary[NAME_BYTES];
 };
@@ -568,13 +563,9 @@ struct cache_fill *blob_cache_fill(struct blob_cache *c, const char *key, uint64
     return f;
 }
 
-bool cache_fill_expect(struct cache_fill *f, const unsigned char sha256[32])
+void cache_fill_doubt(struct cache_fill *f)
 {
-    memcpy(f->sha256, sha256, sizeof f->sha256);
-    f->needs_comparison = f->size > HASHED_FILL_BYTES_MAX;
-    if (!f->needs_comparison)
-        f->digester = digester_new(DIGEST_SHA256);
-    return f->digester != NULL;
+    f->needs_comparison = true;
 }
 
 /* An operator who needs room may have deleted the whole folder. */
@@ -618,8 +609,6 @@ void cache_fill_write(struct cache_fill *f, const void *data, size_t size)
     const char *at = data;
     if (!f->begun)
         fill_begin(f);
-    if (f->digester)
-        digester_update(f->digester, data, size);
     if (f->failed)
         return;
     /* Other fills may have taken the room that fill_begin saw, and evicted files may still be open. */
@@ -636,19 +625,6 @@ void cache_fill_write(struct cache_fill *f, const void *data, size_t size)
     }
     if (f->failed && ftruncate(f->fd, 0) != 0) /* frees its room now, and not at the end of the download */
         log_debug("store", "cannot empty %s: %s", f->temporary, strerror(errno));
-}
-
-static bool fill_has_wrong_digest(struct cache_fill *f)
-{
-    struct digest_values got;
-    if (!f->digester)
-        return false;
-    digester_final(f->digester, &got);
-    if (memcmp(got.sha256, f->sha256, sizeof f->sha256) == 0)
-        return false;
-    damaged_copies++;
-    log_warn("store", "%s is not cached: the store has sent bytes with another digest", f->name);
-    return true;
 }
 
 static void fill_end(struct cache_fill *f, bool good)
@@ -676,17 +652,21 @@ static void fill_end(struct cache_fill *f, bool good)
         at = &(*at)->next;
     *at = f->next;
     pthread_mutex_unlock(&c->lock);
-    digester_free(f->digester);
     free(f);
 }
 
-bool cache_fill_commit(struct cache_fill *f)
+void cache_fill_commit(struct cache_fill *f)
 {
     if (!f->begun)
         fill_begin(f); /* an empty object */
-    bool good = !fill_has_wrong_digest(f);
-    fill_end(f, good);
-    return good;
+    fill_end(f, true);
+}
+
+void cache_fill_reject(struct cache_fill *f)
+{
+    damaged_copies++;
+    log_warn("store", "%s is not cached: the store has sent bytes with another digest", f->name);
+    fill_end(f, false);
 }
 
 void cache_fill_discard(struct cache_fill *f)

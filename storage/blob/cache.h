@@ -40,12 +40,11 @@ uint64_t blob_cache_damaged(void); /* how many copies comparisons have dropped i
 /* Begins to cache an object. NULL: do not cache it (too large, cached already, or another reader
  * caches it). Otherwise write all of it and end with commit or discard, on one thread at a time. */
 struct cache_fill *blob_cache_fill(struct blob_cache *c, const char *key, uint64_t size);
-/* Before the first write: only a copy with this digest is served. A large one then awaits a comparison.
- * True: the fill digests the bytes as they are written. */
-bool cache_fill_expect(struct cache_fill *f, const unsigned char sha256[32]);
-void cache_fill_write(struct cache_fill *f, const void *data, size_t size); /* blocks */
-/* Blocks. Call it only if every byte arrived. False: the fill has found another digest. */
-bool cache_fill_commit(struct cache_fill *f);
-void cache_fill_discard(struct cache_fill *f); /* blocks */
+void cache_fill_doubt(struct cache_fill *f); /* The copy is served only after a comparison. */
+/* These block. */
+void cache_fill_write(struct cache_fill *f, const void *data, size_t size);
+void cache_fill_commit(struct cache_fill *f); /* Call it only if every byte arrived. */
+void cache_fill_discard(struct cache_fill *f);
+void cache_fill_reject(struct cache_fill *f); /* Discards wrong bytes, and counts a damaged copy. */
 
 #endif

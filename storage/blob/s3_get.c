@@ -3,7 +3,7 @@
  * server. An interrupted answer continues at the byte where it stopped (s3_call.c). There are two
  * buffers: the sink holds one while the other fills, and when both are full the connection is
  * paused. The first reader of a whole object also writes it into the cache: then a buffer is free
- * when both the sink and the cache have finished with it. If the cache digests the bytes, the sink
+ * when both the sink and the cache have finished with it. Of a whole object with a known digest, the sink
  * gets the last piece only after the digest has matched.
  *
  * Of a large object, this call reads only the first range, and what s3_ahead.c leaves at the end. */
@@ -18,6 +18,8 @@ enum {
     PIECE_BYTES = 128 << 10,
     CACHE_WAIT_MS = 2000, /* a reader waits so long for the cache's verdict, unless the store is down */
     CACHE_POLL_MOST_MS = 50,
+    /* Hashing would limit the rate of a larger download, so only its cached copy is compared, afterwards. */
+    VERIFIED_BYTES_MAX = 32 << 20,
 };
 
 struct piece {
@@ -39,13 +41,14 @@ struct s3_get {
     void *arg;
     int fd; /* of a cached object, else -1 */
     struct piece fill, out;
-    bool sink_has, cache_has; /* the sink or the cache still needs `out` */
+    bool sink_has, pool_has; /* the sink or the pool still needs `out` */
     bool calling, called, paused, in_sink, later_posted, ended, polling;
     struct cache_fill *tee;
     enum { TEE_WRITE, TEE_VERIFY, TEE_COMMIT, TEE_DISCARD } tee_job;
-    int64_t teed_bytes;
-    bool tee_digests;
-    bool is_damaged; /* The pool sets it, so read it only while `cache_has` is false. */
+    struct digester *digester; /* NULL: the bytes are not verified */
+    unsigned char sha256[32];  /* a copy, because the pool can outlast the reader */
+    int64_t delivered_bytes;
+    bool is_damaged; /* The pool sets it, so read it only while `pool_has` is false. */
     enum err err;
     struct why why;
 };
@@ -60,19 +63,42 @@ static void get_free(struct s3_get *g)
         close(g->fd);
     free(g->fill.data);
     free(g->out.data);
+    digester_free(g->digester);
     free(g);
     s3_unref(s);
 }
 
-/* --- the cache's side, on the pool --- */
+/* --- the digest and the cache, on the pool --- */
+
+static void tee_write(struct s3_get *g)
+{
+    if (g->digester)
+        digester_update(g->digester, g->out.data, g->out.size);
+    if (g->tee)
+        cache_fill_write(g->tee, g->out.data, g->out.size);
+}
+
+static void tee_verify(struct s3_get *g)
+{
+    struct digest_values got;
+
+    digester_final(g->digester, &got);
+    g->is_damaged = memcmp(got.sha256, g->sha256, sizeof g->sha256) != 0;
+    if (g->tee && g->is_damaged)
+        cache_fill_reject(g->tee);
+    else if (g->tee)
+        cache_fill_commit(g->tee);
+}
 
 static void tee_run(struct work *work)
 {
     struct s3_get *g = container_of(work, struct s3_get, work);
     if (g->tee_job == TEE_WRITE || g->tee_job == TEE_VERIFY)
-        cache_fill_write(g->tee, g->out.data, g->out.size);
-    if (g->tee_job == TEE_COMMIT || g->tee_job == TEE_VERIFY)
-        g->is_damaged = !cache_fill_commit(g->tee);
+        tee_write(g);
+    if (g->tee_job == TEE_VERIFY)
+        tee_verify(g);
+    if (g->tee_job == TEE_COMMIT)
+        cache_fill_commit(g->tee);
     if (g->tee_job == TEE_DISCARD)
         cache_fill_discard(g->tee);
 }
@@ -90,7 +116,7 @@ static void tee_compare(struct s3_get *g)
 static void on_teed(struct work *work)
 {
     struct s3_get *g = container_of(work, struct s3_get, work);
-    g->cache_has = false;
+    g->pool_has = false;
     if (g->tee_job != TEE_WRITE)
         g->tee = NULL;
     if (g->tee_job == TEE_COMMIT)
@@ -103,7 +129,7 @@ static void on_teed(struct work *work)
 static void tee_submit(struct s3_get *g, int job)
 {
     g->tee_job = job;
-    g->cache_has = true;
+    g->pool_has = true;
     work_submit(&g->work, g->store->base.loop, tee_run, on_teed);
 }
 
@@ -139,12 +165,10 @@ static void deliver(struct s3_get *g)
     g->fill = g->out;
     g->fill.size = 0;
     g->out = full;
-    bool awaits_digest = false;
-    if (g->tee) {
-        g->teed_bytes += (int64_t)full.size;
-        awaits_digest = g->tee_digests && g->teed_bytes >= g->size;
+    g->delivered_bytes += (int64_t)full.size;
+    bool awaits_digest = g->digester && g->delivered_bytes == g->size;
+    if (g->tee || g->digester)
         tee_submit(g, awaits_digest ? TEE_VERIFY : TEE_WRITE);
-    }
     if (g->paused) {
         g->paused = false;
         s3_call_resume(&g->call);
@@ -156,7 +180,7 @@ static void deliver(struct s3_get *g)
 /* After a close: waits until nothing runs, discards the unfinished cache file, frees the memory. */
 static void wind_down(struct s3_get *g)
 {
-    if (g->calling || g->later_posted || g->in_sink || g->cache_has)
+    if (g->calling || g->later_posted || g->in_sink || g->pool_has)
         return;
     if (g->tee)
         tee_submit(g, TEE_DISCARD);
@@ -172,7 +196,7 @@ static void pump(struct s3_get *g)
         s3_ahead_start(&g->ahead);
     if (g->get && !g->calling && g->fill.size == 0)
         rest_read(g);
-    while (g->get && g->fd < 0 && !g->sink_has && !g->cache_has && g->fill.size > 0)
+    while (g->get && g->fd < 0 && !g->sink_has && !g->pool_has && g->fill.size > 0)
         deliver(g);
     if (!g->get) {
         wind_down(g);
@@ -183,7 +207,7 @@ static void pump(struct s3_get *g)
         g->called = true;
         if (first)
             g->sink->on_file(g->get, g->fd, g->arg); /* may close, and so free */
-    } else if (g->calling || g->ahead.first || g->sink_has || g->cache_has || g->fill.size > 0 || g->ended) {
+    } else if (g->calling || g->ahead.first || g->sink_has || g->pool_has || g->fill.size > 0 || g->ended) {
         return;
     } else if (g->tee) {
         tee_submit(g, g->err == OK ? TEE_COMMIT : TEE_DISCARD);
@@ -319,8 +343,12 @@ static void choose_source(struct s3_get *g)
     }
     if (cache && !g->call.ranged)
         g->tee = blob_cache_fill(cache, g->call.key, (uint64_t)g->size);
-    if (g->tee && g->get->sha256)
-        g->tee_digests = cache_fill_expect(g->tee, g->get->sha256);
+    if (g->get->sha256 && !g->call.ranged && g->size <= VERIFIED_BYTES_MAX) {
+        g->digester = digester_new(DIGEST_SHA256);
+        memcpy(g->sha256, g->get->sha256, sizeof g->sha256);
+    }
+    if (g->tee && g->get->sha256 && !g->digester)
+        cache_fill_doubt(g->tee);
     if (g->call.length >= S3_AHEAD_FROM)
         call_divide(g);
     g->calling = true;

@@ -126,6 +126,21 @@ def test_the_cache_does_not_keep_wrong_bytes_of_the_bucket(admin, store, content
     wait_until("the count", lambda: figure_of(admin, "pantera_store_damaged_copies_total") == 1)
 
 
+@pytest.mark.parametrize("cache", ["1MiB", "1GiB"])
+def test_no_reader_gets_wrong_bytes_whoever_fills_the_cache(make_node, store, content, cache):
+    admin = make_node({"storage": store.storage(), "cache": {"bytes": cache}}).admin()
+    good = content[:24 * MIB]
+    admin.put("/files/b", good)
+    key = next(key for key, data in store.objects.copy().items() if data == good)
+    store.objects[key] = bytes(len(good))
+    for download in [Download(admin, "/files/b") for _ in range(3)]:
+        with pytest.raises((http.client.IncompleteRead, ConnectionError)):
+            download.finish()
+    store.objects[key] = good
+    downloads = [Download(admin, "/files/b") for _ in range(3)]
+    assert all(arrives(download, good) for download in downloads)
+
+
 def test_a_download_of_wrong_bytes_breaks_off(admin, store, content):
     good = content[:3 * MIB]
     admin.put("/files/b", good)
