@@ -223,8 +223,7 @@ static void marker_advance(struct renewal *r, bool is_copy)
         next.time_ms = last.time_ms + 1;
     if (next.time_ms <= r->rivals.latest_ms)
         next.time_ms = r->rivals.latest_ms + 1;
-    next.ships_no_log =
-        shipping_period_ms(all.worker) == 0 || strcmp(shipping_storage(all.worker), r->store_name) != 0;
+    next.ships_no_log = !shipping_reaches(all.worker, r->store_name);
     memcpy(next.claim, r->id, sizeof next.claim);
     snprintf(next.cluster, sizeof next.cluster, "%.8s", cluster_name(all.worker->cluster));
     memcpy(claim->previous, claim->marker, sizeof claim->previous);

@@ -1,9 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads the settings of the continuous backup. A saved setting overrides the configuration file. */
+/* Tells whether and where the log is shipped. A saved setting overrides the configuration file. */
 #include "pantera/registry/shipping.h"
 
+#include <string.h>
+
 #include "pantera/base/json.h"
+#include "pantera/cluster/outbox.h"
 #include "pantera/meta/setting.h"
+
+enum { USUAL_LAG_MAX_S = 5 }; /* The shipper stores a piece every second. */
 
 int64_t shipping_period_ms(const struct worker *w)
 {
@@ -17,4 +22,14 @@ const char *shipping_storage(const struct worker *w)
     const char *saved = json_string_at(setting_now(w->reader, "backup"), "storage");
 
     return saved ? saved : w->config->backup_storage;
+}
+
+bool shipping_reaches(const struct worker *w, const char *storage)
+{
+    struct shipping_report report;
+
+    if (shipping_period_ms(w) == 0 || strcmp(shipping_storage(w), storage) != 0)
+        return false;
+    outbox_status(w->cluster, &report);
+    return shipping_lag_seconds(&report) <= USUAL_LAG_MAX_S;
 }

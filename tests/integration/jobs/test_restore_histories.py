@@ -9,7 +9,7 @@ from backup_site import Site, objects
 from backups import put_storage
 from fake_clock import Clock
 from ownership import wait_renewals
-from pantera import PASSWORD, Client, wait_until
+from pantera import PASSWORD, Client, figure_of, wait_until
 from shared_folder import SharedFolder, present, restore
 from shipping import moment, wait_shipped
 
@@ -147,6 +147,31 @@ def test_a_restore_notices_a_new_configuration_file_at_once(place, backup):
     wait_renewals(lambda: os.listdir(place.path / "owners"), 15)
     later.kill()
     assert "turned off or moved" in restore(place.site(), "--keep-storages", code=1)
+
+
+@pytest.mark.parametrize("recovers", [False, True])
+def test_a_restore_notices_that_the_shipper_was_failing(place, recovers):
+    first = place.shipping_site()
+    place.write(first, "a")
+    log, away = place.path / "backups/log", place.path / "away"
+    first.node.pause()
+    log.rename(away)
+    log.touch()
+    first.node.resume()
+    first.admin.put("/files/b", b"b")
+    wait_until("a long lag", lambda: figure_of(first.admin, "pantera_backup_lag_seconds") > 6)
+    wait_renewals(lambda: os.listdir(place.path / "owners"), 15)
+    first.node.pause()
+    log.unlink()
+    away.rename(log)
+    if recovers:
+        first.node.resume()
+        wait_shipped(first.admin)
+    first.node.kill()
+    new = place.site()
+    assert ("the log failed" in restore(new, "--keep-storages", code=0 if recovers else 1)) != recovers
+    assert present(new, "a")
+    assert bool(present(new, "b")) == recovers
 
 
 def test_an_idle_log_in_a_place_with_two_names_has_not_ended(place):

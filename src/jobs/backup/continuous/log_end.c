@@ -24,9 +24,9 @@ static bool is_another_storage(const struct walk *w, const char *storage)
            strcmp(storage, json_get_text(w->job->args, "storage")) != 0;
 }
 
-/* A new configuration file leaves no trace in the log, but the ownership markers say whether their writer
- * ships to the storage. A place with two names gets markers of both kinds side by side. */
-static enum err configuration_review(const struct walk *w, struct log_end *end, struct why *why)
+/* A failing shipper and a new configuration file leave no trace in the log, but the ownership markers say
+ * whether their writer's log reaches the storage. A place with two names gets markers of both kinds. */
+static enum err shipping_review(const struct walk *w, struct log_end *end, struct why *why)
 {
     int64_t end_ms = batch_id_time(w->at.batch_id), silence_ms = marker_silence_ms(MARKER_INTERVAL_MAX_S);
     int64_t with_log_ms = 0, without_log_ms = 0;
@@ -47,13 +47,13 @@ static enum err configuration_review(const struct walk *w, struct log_end *end, 
     }
     blob_list_free(&names);
     if (without_log_ms > end_ms && without_log_ms > with_log_ms + silence_ms)
-        end->reason =
-            arena_printf(&w->job->arena, "the log was turned off or moved; the cluster ran until %s",
-                         clock_rfc3339(without_log_ms, time));
+        end->reason = arena_printf(&w->job->arena,
+                                   "the log failed, or was turned off or moved; the cluster ran until %s",
+                                   clock_rfc3339(without_log_ms, time));
     return e;
 }
 
-/* A dispute, a failing shipper or a successor without a log shows only in markers that go on for longer than
+/* A dispute or a successor without a log shows only in markers that go on for longer than
  * an idle log rests. A marker from the future only shows that a clock was wrong. */
 static enum err markers_review(const struct walk *w, struct meta_reader *state, struct log_end *end,
                                struct why *why)
@@ -89,7 +89,7 @@ enum err log_end_review(const struct walk *w, const char *path, struct log_end *
     } else {
         e = markers_review(w, state, ret, why);
         if (e == OK)
-            e = configuration_review(w, ret, why);
+            e = shipping_review(w, ret, why);
     }
     meta_reader_close(state);
     return e;
