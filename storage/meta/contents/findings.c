@@ -10,6 +10,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/advisories/age.h"
 #include "pantera/meta/artifacts/download_record.h"
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/policy/block.h"
@@ -46,7 +47,7 @@ struct findings_cache {
     struct identity *identities;
     size_t identity_count;
     json_t *component_by_id, *identity_by_name; /* positions in the two arrays */
-    json_t *is_covered;                         /* by family */
+    json_t *is_covered, *has_old_advisories;    /* by family */
     unsigned reports;
     const json_t *outdated_sources; /* NULL: not read yet */
     int64_t target_id;              /* of a promotion, or 0 */
@@ -58,7 +59,8 @@ struct findings_cache *findings_cache_new(struct meta_reader *r, struct arena *a
                                           .arena = a,
                                           .component_by_id = json_in(a, json_object()),
                                           .identity_by_name = json_in(a, json_object()),
-                                          .is_covered = json_in(a, json_object()) };
+                                          .is_covered = json_in(a, json_object()),
+                                          .has_old_advisories = json_in(a, json_object()) };
 
     return arena_memdup(a, &cache, sizeof cache);
 }
@@ -281,6 +283,14 @@ static bool family_is_covered(struct findings_cache *cache, const char *family)
     return json_flag_at(cache->is_covered, family);
 }
 
+static bool family_has_old_advisories(struct findings_cache *cache, const char *family)
+{
+    if (!json_object_get(cache->has_old_advisories, family))
+        json_object_set_new(cache->has_old_advisories, family,
+                            json_boolean(advisories_age_warning(cache->reader, family) != NULL));
+    return json_flag_at(cache->has_old_advisories, family);
+}
+
 static bool has_outdated_source(struct findings_cache *cache)
 {
     if (!cache->outdated_sources)
@@ -332,6 +342,7 @@ struct report_draft {
     int64_t dropped, unversioned;
     int64_t oldest_scan_ms;      /* for vulnerabilities, or 0 */
     const char *unproven_family; /* of a distribution in which a scanner has found nothing, or NULL */
+    const char *frozen_family;   /* whose sources have brought no recent record, or NULL */
     bool lacks_base;
 };
 
@@ -427,6 +438,11 @@ static void draft_read(struct report_draft *d, int64_t repo_id, const struct con
     sql_end(q);
     if (document->has_vulnerabilities)
         draft_note_scan(d, document, reported);
+    for (char *rest = arena_strdup(d->arena, document->families); rest && *rest;) {
+        const char *family = strsep(&rest, " ");
+        if (family_has_old_advisories(d->cache, family))
+            d->frozen_family = family;
+    }
 }
 
 /* `scanned` has the families that only scans cover. */
@@ -457,6 +473,11 @@ static json_t *draft_gaps(const struct report_draft *d, json_t *uncovered)
                                                  json_keys_text(d->arena, uncovered, SIZE_MAX)));
     if ((d->report.has_sbom || d->report.tool) && has_outdated_source(d->cache))
         json_array_append_new(gaps, json_string("a source of advisories is not up to date"));
+    else if (d->frozen_family)
+        json_array_append_new(
+            gaps,
+            json_sprintf("the sources of advisories for %s have no recent record, and may be frozen mirrors",
+                         d->frozen_family));
     if (d->dropped)
         json_array_append_new(gaps,
                               json_sprintf("components without a package URL: %lld", (long long)d->dropped));

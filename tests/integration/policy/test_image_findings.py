@@ -6,6 +6,7 @@ import csv
 import io
 import json
 import sqlite3
+import time
 import zipfile
 from urllib.parse import quote
 
@@ -431,15 +432,20 @@ def test_the_upgrade_reads_sboms_and_cached_images_again(make_cluster):
 
 
 @pytest.mark.long
-def test_a_source_that_fails_or_is_dropped_is_a_gap(bench, make_node):
+def test_a_source_that_fails_freezes_or_is_dropped_is_a_gap(bench, make_node):
     admin = make_node().admin()
     make_repo(admin, "images")
     scan(admin, image(admin, "images/web"), "pkg:npm/clean@1.0.0")
+    today = time.strftime("%Y-%m-%dT00:00:00Z", time.gmtime())
     for name in "ab":
-        bench.up.files[f"{name}.zip"] = osv_zip([osv_record(f"GHSA-{name}", "other")])
+        bench.up.files[f"{name}.zip"] = osv_zip([osv_record(f"GHSA-{name}", "other", modified=today)])
+    bench.up.files["old.zip"] = osv_zip([osv_record("GHSA-old", "other")])
+    bench.up.files["old-go.zip"] = osv_zip([osv_record("GO-old", "a.example/other", ecosystem="Go")])
+    frozen = ["the sources of advisories for npm have no recent record, and may be frozen mirrors"]
     outdated = ["a source of advisories is not up to date"]
-    for names, expected in ((["a"], []), ([], outdated), (["b"], []), (["b", "missing"], outdated)):
+    for names, expected in ((["a"], []), ([], outdated), (["b"], []), (["b", "missing"], outdated),
+                            (["old"], frozen), (["old", "old-go", "b"], [])):
         admin.must("PUT", "/settings/advisories", {"sources": [f"{bench.up.url}/{n}.zip" for n in names]})
         wait_until(f"the gaps with {names}",
                    lambda wanted=expected: version(admin, "images")["contents"]["unchecked"] == wanted)
-        assert ("not up to date" in str(admin.must("GET", "/affected?q=GHSA-a"))) == bool(expected)
+        assert ("not up to date" in str(admin.must("GET", "/affected?q=GHSA-a"))) == (expected == outdated)
