@@ -9,7 +9,8 @@
 
 int64_t shipping_period_ms(const struct worker *w);   /* The period is 0 while it is turned off. */
 const char *shipping_storage(const struct worker *w); /* The name is valid until the next setting_now. */
-/* False if the log is off or goes elsewhere, and while changes wait because the shipper fails or hangs. */
-bool shipping_reaches(const struct worker *w, const char *storage);
+/* False if the log is off or goes elsewhere, and while changes wait because the shipper fails or hangs.
+ * `reached_before` is the previous answer, which may be that of another process. */
+bool shipping_reaches(const struct worker *w, const char *storage, bool reached_before);
 
 #endif

@@ -219,11 +219,12 @@ static void marker_advance(struct renewal *r, bool is_copy)
         .time_ms = clock_wall_ms(), .epoch = claim->epoch, .is_of_copy = is_copy, .interval_s = interval_s()
     };
 
-    if (marker_read(claim->marker, &last) && next.time_ms <= last.time_ms)
+    bool has_last = marker_read(claim->marker, &last);
+    if (has_last && next.time_ms <= last.time_ms)
         next.time_ms = last.time_ms + 1;
     if (next.time_ms <= r->rivals.latest_ms)
         next.time_ms = r->rivals.latest_ms + 1;
-    next.ships_no_log = !shipping_reaches(all.worker, r->store_name);
+    next.ships_no_log = !shipping_reaches(all.worker, r->store_name, !has_last || !last.ships_no_log);
     memcpy(next.claim, r->id, sizeof next.claim);
     snprintf(next.cluster, sizeof next.cluster, "%.8s", cluster_name(all.worker->cluster));
     memcpy(claim->previous, claim->marker, sizeof claim->previous);

@@ -24,12 +24,17 @@ const char *shipping_storage(const struct worker *w)
     return saved ? saved : w->config->backup_storage;
 }
 
-bool shipping_reaches(const struct worker *w, const char *storage)
+bool shipping_reaches(const struct worker *w, const char *storage, bool reached_before)
 {
     struct shipping_report report;
 
     if (shipping_period_ms(w) == 0 || strcmp(shipping_storage(w), storage) != 0)
         return false;
     outbox_status(w->cluster, &report);
+    /* A shipper that has just started waits for a marker, and its lag says nothing about earlier failures. */
+    if (report.state == SHIPPING_STARTING)
+        return reached_before;
+    if (report.state != SHIPPING_WORKS && !reached_before)
+        return false;
     return shipping_lag_seconds(&report) <= USUAL_LAG_MAX_S;
 }

@@ -149,9 +149,16 @@ def test_a_restore_notices_a_new_configuration_file_at_once(place, backup):
     assert "turned off or moved" in restore(place.site(), "--keep-storages", code=1)
 
 
-@pytest.mark.parametrize("recovers", [False, True])
-def test_a_restore_notices_that_the_shipper_was_failing(place, recovers):
-    first = place.shipping_site()
+def restart_until_the_first_marker(place, site):
+    site.node.kill()
+    old = set(os.listdir(place.path / "owners"))
+    site.node.start()
+    wait_until("only new markers", lambda: old.isdisjoint(os.listdir(place.path / "owners")), 60)
+
+
+@pytest.mark.parametrize("then", ["dies", "restarts", "recovers"])
+def test_a_restore_notices_that_the_shipper_was_failing(place, then):
+    first, recovers = place.shipping_site(), then == "recovers"
     place.write(first, "a")
     log, away = place.path / "backups/log", place.path / "away"
     first.node.pause()
@@ -160,7 +167,9 @@ def test_a_restore_notices_that_the_shipper_was_failing(place, recovers):
     first.node.resume()
     first.admin.put("/files/b", b"b")
     wait_until("a long lag", lambda: figure_of(first.admin, "pantera_backup_lag_seconds") > 6)
-    wait_renewals(lambda: os.listdir(place.path / "owners"), 15)
+    wait_renewals(lambda: os.listdir(place.path / "owners"))
+    if then == "restarts":
+        restart_until_the_first_marker(place, first)
     first.node.pause()
     log.unlink()
     away.rename(log)
@@ -172,6 +181,17 @@ def test_a_restore_notices_that_the_shipper_was_failing(place, recovers):
     assert ("the log failed" in restore(new, "--keep-storages", code=0 if recovers else 1)) != recovers
     assert present(new, "a")
     assert bool(present(new, "b")) == recovers
+
+
+def test_a_shipper_that_waits_for_its_first_marker_has_not_failed(place):
+    del place.config["gc"]  # With the default settings, that takes five seconds.
+    first = place.shipping_site()
+    place.write(first, "a")
+    restart_until_the_first_marker(place, first)
+    first.node.kill()
+    new = place.site()
+    restore(new, "--keep-storages")
+    assert present(new, "a")
 
 
 def test_an_idle_log_in_a_place_with_two_names_has_not_ended(place):

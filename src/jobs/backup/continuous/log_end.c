@@ -13,6 +13,8 @@
 /* An idle cluster ships nothing but its daily base, which gets an hour to complete. */
 enum { IDLE_MS_MAX = BASE_EVERY_MS_MAX + 3600 * 1000 };
 enum { CLOCK_SKEW_MS = 60000 };
+/* A marker can still say "no log" while the shipper stores the piece with which it catches up. */
+enum { CATCHING_UP_MS = 5000 };
 
 /* Bases of release 0.4.0 do not name their storage. Two names can mean the same place, so the name that the
  * operator has given counts too. */
@@ -46,7 +48,7 @@ static enum err shipping_review(const struct walk *w, struct log_end *end, struc
             without_log_ms = m.time_ms;
     }
     blob_list_free(&names);
-    if (without_log_ms > end_ms && without_log_ms > with_log_ms + silence_ms)
+    if (without_log_ms > end_ms + CATCHING_UP_MS && without_log_ms > with_log_ms + silence_ms)
         end->reason = arena_printf(&w->job->arena,
                                    "the log failed, or was turned off or moved; the cluster ran until %s",
                                    clock_rfc3339(without_log_ms, time));
