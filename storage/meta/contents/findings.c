@@ -342,7 +342,7 @@ struct report_draft {
     int64_t dropped, unversioned;
     int64_t oldest_scan_ms;      /* for vulnerabilities, or 0 */
     const char *unproven_family; /* of a distribution in which a scanner has found nothing, or NULL */
-    const char *frozen_family;   /* whose sources have brought no recent record, or NULL */
+    json_t *frozen_families;     /* as keys: their sources have brought no recent record */
     bool lacks_base;
 };
 
@@ -441,7 +441,7 @@ static void draft_read(struct report_draft *d, int64_t repo_id, const struct con
     for (char *rest = arena_strdup(d->arena, document->families); rest && *rest;) {
         const char *family = strsep(&rest, " ");
         if (family_has_old_advisories(d->cache, family))
-            d->frozen_family = family;
+            json_object_set_new(d->frozen_families, family, json_null());
     }
 }
 
@@ -473,11 +473,10 @@ static json_t *draft_gaps(const struct report_draft *d, json_t *uncovered)
                                                  json_keys_text(d->arena, uncovered, SIZE_MAX)));
     if ((d->report.has_sbom || d->report.tool) && has_outdated_source(d->cache))
         json_array_append_new(gaps, json_string("a source of advisories is not up to date"));
-    else if (d->frozen_family)
-        json_array_append_new(
-            gaps,
-            json_sprintf("the sources of advisories for %s have no recent record, and may be frozen mirrors",
-                         d->frozen_family));
+    else if (json_object_size(d->frozen_families))
+        json_array_append_new(gaps,
+                              json_sprintf("the advisories have no recent record, and may be frozen: %s",
+                                           json_keys_text(d->arena, d->frozen_families, SIZE_MAX)));
     if (d->dropped)
         json_array_append_new(gaps,
                               json_sprintf("components without a package URL: %lld", (long long)d->dropped));
@@ -490,7 +489,7 @@ static json_t *draft_gaps(const struct report_draft *d, json_t *uncovered)
 struct contents_report contents_report(struct findings_cache *cache, struct arena *a,
                                        const struct contents_holder *holders, unsigned count)
 {
-    struct report_draft d = { .cache = cache, .arena = a };
+    struct report_draft d = { .cache = cache, .arena = a, .frozen_families = json_in(a, json_object()) };
     json_t *uncovered = json_in(a, json_object()), *scanned = json_in(a, json_object());
 
     cache->reports++;
