@@ -24,6 +24,7 @@ class Workstation:
             "HOME": str(self.home),
             "PATH": f"{self.home}/bin:{os.environ['PATH']}",
             "LANG": "C.UTF-8",
+            "VIRTUALENV_NO_PERIODIC_UPDATE": "1",  # The update would write to the home in the background.
         }
         self.env |= {"TMPDIR": str(self.home), **inherited(), **(variables or {})}
         if own_etc:
