@@ -44,9 +44,13 @@ def test_a_rewrite_visits_each_row_once_in_spite_of_a_crash_and_a_cancel(cluster
     cli("cluster", "upgrade", "hold")
     for node in cluster.nodes:
         admin.at(node).get("/files/sample")
-        node.stop()
+    for node in cluster.nodes:
+        node.stop()  # Running members would notice that their replicas differ for a while.
+    for node in cluster.nodes:
         with replica_of(node) as db:
             db.executescript(COPY_THE_ARTIFACT)
+    cluster.start()
+    for node in cluster.nodes:
         replace(node, program)
     make_leader(admin, first)
     wait_state(admin, "held")

@@ -104,8 +104,9 @@ class Restarting(Any):
             return r
         assert r.headers["Retry-After"], f"{method} {path}: 503 without Retry-After: {r}"
         self.unavailable += 1
-        # A sign-in that ends in 503 may have spent its one-time code.
-        self.unknown += writes and (b"outcome" in r.body or path.endswith("/auth/token"))
+        # A request that ends in 503 may have spent its one-time code.
+        takes_a_code = path.endswith("/auth/token") or "/auth/mfa/" in path
+        self.unknown += writes and (b"outcome" in r.body or takes_a_code)
         return None
 
     def send(self, port, method, path, body, headers):

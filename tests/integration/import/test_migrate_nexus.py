@@ -2,6 +2,7 @@
 """The steps of docs/guide/moving-in.md with a real Nexus that is in use: plan, copy, verify, switch, and
 the way back. The commands come from the guide itself."""
 
+import fcntl
 import itertools
 import json
 import os
@@ -20,12 +21,12 @@ from client_habits import POM, maven_plugins
 from deb_kit import Apt, small_deb
 from maven_kit import QUICK
 from old_servers import Operator
-from pantera import Client, figure
+from pantera import Client, figure, scale
 from tools import ROOT
 
 pytestmark = pytest.mark.long
 
-FILES = 5000
+FILES = scale(5000, 800)  # Nexus lists ten files at a time, and each listing of 5,000 takes minutes.
 BEN, CLEO = ("ben", "old-ben"), ("cleo", "old-cleo")
 SETTINGS = """<settings><localRepository>{folder}/local</localRepository>
 <servers><server><id>corp</id><username>ben</username><password>old-ben</password></server></servers>
@@ -202,6 +203,7 @@ def copy_with_kills(old, pantera, words):
             for _ in range(3):
                 process = pantera.start(*words)
                 # The copy cannot get far ahead, because it waits when the pipe is full.
+                fcntl.fcntl(process.stdout, fcntl.F_SETPIPE_SZ, 4096)
                 copied = (line for line in process.stdout if re.match(r"created (files|releases)/", line))
                 assert len(list(itertools.islice(copied, FILES // 8))) == FILES // 8
                 process.kill()
