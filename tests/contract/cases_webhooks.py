@@ -20,7 +20,9 @@ def webhook(s):
 def delivery(s):
     path, repo = webhook(s)
     s.upload(repo, "a", b"a")
-    items = wait_until("a delivery", lambda: s.expect(200, "GET", f"{path}/deliveries").json()["items"])
+    # A leader that has just started sends no event until it knows that its cluster is no copy.
+    with s.target.no_restarts:
+        items = wait_until("a delivery", lambda: s.expect(200, "GET", f"{path}/deliveries").json()["items"])
     return path, items[0]["id"]
 
 

@@ -38,6 +38,7 @@ class Any:
         self.clients = [Client(n) for n in nodes]
         self.random = random.Random(seed)
         self.requests = self.unknown = 0
+        self.no_restarts = threading.Lock()  # No node goes down while a case holds it.
 
     def choose(self):
         return self.random.choice(self.clients)
@@ -72,7 +73,7 @@ class Restarting(Any):
         self.longest, self.slowest = 0.0, ""
 
     def goes_down(self, node):
-        with self.lock:
+        with self.no_restarts, self.lock:
             self.down = node.id
             self.epochs[node.id] += 1
 
