@@ -180,8 +180,8 @@ class World:
         proxy.stored, proxy.removed = set(), set()
 
     def fail(self, proxy, _version):
-        """Until the next step. A 5xx would also pause the remote for some time."""
-        proxy.fails, proxy.relay.every = True, proxy.relay.status(400)
+        """Until the next step. A 5xx would pause the remote, and 400 can mean that it lacks an API."""
+        proxy.fails, proxy.relay.every = True, proxy.relay.status(409)
 
     def fail_cold(self, proxy, version):
         """The proxy has its index, but no file."""
