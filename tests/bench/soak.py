@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Three nodes with S3 under a steady load, with retention, eviction and the continuous backup. All caches are
-small and all periods short, so that whatever keeps growing is a leak."""
+small and all periods short, so that whatever keeps growing is a leak. Only the audit log has a fixed period,
+of two years."""
 import collections
 import contextlib
 import http.client
@@ -8,6 +9,7 @@ import itertools
 import json
 import os
 import random
+import sqlite3
 import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -72,10 +74,18 @@ def disk_mib(folder):
     return int(subprocess.run(["du", "-sm", folder], capture_output=True, check=False).stdout.split()[0])
 
 
+def tables_kib(node):
+    """The size of each table with its indexes, from 64 KiB on."""
+    with contextlib.closing(sqlite3.connect(f"file:{node.data}/replica.db?mode=ro", uri=True)) as db:
+        return dict(db.execute("SELECT tbl_name, sum(pgsize) / 1024 AS kib FROM dbstat JOIN sqlite_schema "
+                               "USING (name) GROUP BY tbl_name HAVING kib >= 64 ORDER BY kib DESC"))
+
+
 def sample(nodes, s3):
     return {"memory_mib": [resident_mib(node) for node in nodes],
             "descriptors": [len(os.listdir(f"/proc/{node.process.pid}/fd")) for node in nodes],
-            "disk_mib": [disk_mib(node.data) for node in nodes], "bucket_mib": disk_mib(s3.dir)}
+            "disk_mib": [disk_mib(node.data) for node in nodes], "bucket_mib": disk_mib(s3.dir),
+            "tables_kib": tables_kib(nodes[0])}
 
 
 def prepare(cluster, upstream):
