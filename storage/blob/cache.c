@@ -47,7 +47,7 @@ struct cache_fill {
     struct writeback *writeback;
     uint64_t size, written;
     int fd;
-    bool begun, failed, reserved, needs_comparison;
+    bool begun, failed, reserved;
     char name[NAME_BYTES], suffix[SUFFIX_BYTES], temporary[NAME_BYTES];
 };
 
@@ -563,11 +563,6 @@ struct cache_fill *blob_cache_fill(struct blob_cache *c, const char *key, uint64
     return f;
 }
 
-void cache_fill_doubt(struct cache_fill *f)
-{
-    f->needs_comparison = true;
-}
-
 /* An operator who needs room may have deleted the whole folder. */
 static int fill_create(const struct blob_cache *c, const char *path)
 {
@@ -643,7 +638,7 @@ static void fill_end(struct cache_fill *f, bool good)
     writeback_end(f->writeback, good);
     pthread_mutex_lock(&c->lock);
     struct entry *e = good ? entry_add(c, f->name, f->suffix, f->size) : NULL;
-    if (e && !f->needs_comparison)
+    if (e)
         entry_trust(e, &file);
     if (!e && f->reserved)
         c->bytes -= f->size;

@@ -40,7 +40,6 @@ uint64_t blob_cache_damaged(void); /* how many copies comparisons have dropped i
 /* Begins to cache an object. NULL: do not cache it (too large, cached already, or another reader
  * caches it). Otherwise write all of it and end with commit or discard, on one thread at a time. */
 struct cache_fill *blob_cache_fill(struct blob_cache *c, const char *key, uint64_t size);
-void cache_fill_doubt(struct cache_fill *f); /* The copy is served only after a comparison. */
 /* These block. */
 void cache_fill_write(struct cache_fill *f, const void *data, size_t size);
 void cache_fill_commit(struct cache_fill *f); /* Call it only if every byte arrived. */

@@ -18,8 +18,6 @@ enum {
     PIECE_BYTES = 128 << 10,
     CACHE_WAIT_MS = 2000, /* a reader waits so long for the cache's verdict, unless the store is down */
     CACHE_POLL_MOST_MS = 50,
-    /* Hashing would limit the rate of a larger download, so only its cached copy is compared, afterwards. */
-    VERIFIED_BYTES_MAX = 32 << 20,
 };
 
 struct piece {
@@ -103,24 +101,12 @@ static void tee_run(struct work *work)
         cache_fill_discard(g->tee);
 }
 
-/* Begins while the new copy is still in memory, so that its next reader need not wait. */
-static void tee_compare(struct s3_get *g)
-{
-    struct cache_comparison *comparison = NULL;
-    if (g->get && g->get->sha256)
-        (void)blob_cache_undecided(g->store->cache, g->call.key, g->get->sha256, &comparison);
-    if (comparison)
-        s3_compare(g->store, comparison);
-}
-
 static void on_teed(struct work *work)
 {
     struct s3_get *g = container_of(work, struct s3_get, work);
     g->pool_has = false;
     if (g->tee_job != TEE_WRITE)
         g->tee = NULL;
-    if (g->tee_job == TEE_COMMIT)
-        tee_compare(g);
     if (g->tee_job == TEE_VERIFY && g->get && !g->is_damaged)
         sink_give(g);
     pump(g);
@@ -343,12 +329,10 @@ static void choose_source(struct s3_get *g)
     }
     if (cache && !g->call.ranged)
         g->tee = blob_cache_fill(cache, g->call.key, (uint64_t)g->size);
-    if (g->get->sha256 && !g->call.ranged && g->size <= VERIFIED_BYTES_MAX) {
+    if (g->get->sha256 && !g->call.ranged) {
         g->digester = digester_new(DIGEST_SHA256);
         memcpy(g->sha256, g->get->sha256, sizeof g->sha256);
     }
-    if (g->tee && g->get->sha256 && !g->digester)
-        cache_fill_doubt(g->tee);
     if (g->call.length >= S3_AHEAD_FROM)
         call_divide(g);
     g->calling = true;

@@ -26,6 +26,7 @@
 #include "pantera/registry/usage.h"
 #include "pantera/reply/explain.h"
 #include "src/registry/internal.h"
+#include "src/registry/read/damaged_download.h"
 #include "src/registry/read/redirect.h"
 
 struct get {
@@ -115,8 +116,10 @@ static bool get_lost(struct get *g, const struct why *reason, enum err *ret, str
 static enum err get_damaged(struct get *g, struct why *why)
 {
     if (!g->copy_of)
-        return fail(why, ERR_IO, "the content of '%.150s' is damaged in storage '%.60s'", g->path,
-                    g->entry->row.store);
+        return fail(why, ERR_IO,
+                    "the content of '%.100s' is damaged in storage '%.60s'; ask an administrator to run "
+                    "'pantera check --repair'",
+                    g->path, g->entry->row.store);
     object_note_damaged(g->entry->row.key);
     return ERR_NOT_FOUND;
 }
@@ -205,12 +208,19 @@ static void on_data(struct blob_get *blob, const void *data, size_t size, void *
         http_reply_write(g->req, data, size, on_piece_sent, g);
 }
 
+static void on_damage_noted(void *arg)
+{
+    get_fail(arg, ERR_DIGEST_MISMATCH, &(struct why){ "its bytes have another digest" });
+}
+
 static void on_end(struct blob_get *blob, enum err e, const struct why *why, void *arg)
 {
     struct get *g = arg;
 
     (void)blob;
-    if (e)
+    if (e == ERR_DIGEST_MISMATCH && g->begun)
+        damaged_download_note(g->req, g->entry->row.digests.sha256, on_damage_noted, g);
+    else if (e)
         get_fail(g, e, why);
     else
         on_part_sent(g->req, g);
@@ -317,7 +327,18 @@ static void reply_range_failed(struct get *g)
     g->failed(g->req, ERR_RANGE, NULL);
 }
 
-/* Chooses the status and the ranges. False: the range is not valid, and the reply says so. */
+static void reply_range_in_doubt(struct get *g)
+{
+    struct why why;
+
+    fail(&why, ERR_CONFLICT,
+         "a recent download of '%.100s' had wrong bytes: delete your part of the file, and download it "
+         "without a range",
+         g->path);
+    g->failed(g->req, ERR_CONFLICT, &why);
+}
+
+/* Chooses the status and the ranges. False: the range is refused, and the reply says why. */
 static bool get_plan(struct get *g, const char *range)
 {
     int64_t size = g->entry->row.size;
@@ -325,6 +346,10 @@ static bool get_plan(struct get *g, const char *range)
 
     if (n < 0) {
         reply_range_failed(g);
+        return false;
+    }
+    if (n > 0 && damaged_download_is_recent(g->registry->worker, g->entry->row.digests.sha256)) {
+        reply_range_in_doubt(g);
         return false;
     }
     g->status = n ? 206 : 200;
