@@ -24,6 +24,7 @@ void nuget_service_get(struct http_request *req, const struct repo *repo);
 extern const struct document nuget_upstream_service;
 /* The URL of the first of `types` (NULL-terminated) in an upstream's service index, or NULL. */
 const char *nuget_resource(const struct document_source *service, const char *const *types, struct arena *a);
+const char *nuget_vulnerabilities_url(const struct document_source *service, struct arena *a); /* or NULL */
 /* A page that an index of upstream names by `url`. `state` must change with the page's content. */
 struct document nuget_page(struct arena *a, const struct document_source *index, const char *folder,
                            const char *url, const char *state);

@@ -5,49 +5,17 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/registry/findings.h"
 #include "src/formats/nuget/nuget.h"
+
+#define SERVICE_PATH ".index/service.json"
+#define VULNERABILITIES_TYPE "VulnerabilityInfo/6.7.0"
 
 const char *nuget_text(const json_t *object, const char *name)
 {
     const char *text = json_string_value(json_object_get(object, name));
 
     return text ? text : "";
-}
-
-/* --- ours --- */
-
-/* Clients choose one type of a resource and ignore the others, so every type must be listed. All URLs are
- * below the repository's, because newer clients send credentials only there. */
-void nuget_service_get(struct http_request *req, const struct repo *repo)
-{
-    static const struct {
-        const char *type, *path;
-        bool from_upstream; /* a repository without an upstream has nothing to say there */
-    } resources[] = {
-        { "PackagePublish/2.0.0", "package", false },
-        { "PackageBaseAddress/3.0.0", "content/", false },
-        { "RegistrationsBaseUrl", "registrations-semver1/", false },
-        { "RegistrationsBaseUrl/3.0.0-beta", "registrations-semver1/", false },
-        { "RegistrationsBaseUrl/3.0.0-rc", "registrations-semver1/", false },
-        { "RegistrationsBaseUrl/3.4.0", "registrations-semver1/", false },
-        { "RegistrationsBaseUrl/3.6.0", "registrations/", false },
-        { "RegistrationsBaseUrl/Versioned", "registrations/", false },
-        { "SearchQueryService", "query", false },
-        { "SearchQueryService/3.0.0-beta", "query", false },
-        { "SearchQueryService/3.0.0-rc", "query", false },
-        { "SearchQueryService/3.5.0", "query", false },
-        { "VulnerabilityInfo/6.7.0", "vulnerabilities/index.json", true },
-    };
-    const char *base = registry_base(req, repo);
-    bool has_upstream = *registry_members(worker_of(req)->registry, &req->arena, repo, REPO_PROXY) != NULL;
-    json_t *list = json_array();
-
-    for (size_t i = 0; i < sizeof resources / sizeof *resources; i++)
-        if (has_upstream || !resources[i].from_upstream)
-            json_array_append_new(list, json_pack("{s:o, s:s}", "@id",
-                                                  json_sprintf("%s/%s", base, resources[i].path), "@type",
-                                                  resources[i].type));
-    reply_json(req, 200, json_pack("{s:s, s:o}", "version", "3.0.0", "resources", list));
 }
 
 /* --- upstream's --- */
@@ -57,7 +25,7 @@ static const struct document_kind service_kind = { .name = "nuget-service",
                                                    .limit = MIB(1),
                                                    .compose = document_pass };
 const struct document nuget_upstream_service = { .kind = &service_kind,
-                                                 .path = ".index/service.json",
+                                                 .path = SERVICE_PATH,
                                                  .url_path = "index.json" };
 
 const char *nuget_resource(const struct document_source *service, const char *const *types, struct arena *a)
@@ -75,6 +43,13 @@ const char *nuget_resource(const struct document_source *service, const char *co
     return url;
 }
 
+const char *nuget_vulnerabilities_url(const struct document_source *service, struct arena *a)
+{
+    static const char *const types[] = { VULNERABILITIES_TYPE, NULL };
+
+    return nuget_resource(service, types, a);
+}
+
 static const struct document_kind page_kind = { .name = "nuget-plain",
                                                 .limit = MIB(16),
                                                 .compose = document_pass };
@@ -88,4 +63,82 @@ struct document nuget_page(struct arena *a, const struct document_source *index,
     return (struct document){ .kind = &page_kind,
                               .path = arena_printf(a, ".index/%s/%016llx.json", folder, name),
                               .url_path = url_resolve(a, index->url ? index->url : "", url) };
+}
+
+static enum err vulnerabilities_offer_compose(const struct document_request *q,
+                                              const struct document_source *sources, unsigned count,
+                                              struct buf *ret, struct document_answer *answer,
+                                              struct why *why)
+{
+    for (unsigned i = 0; i < count; i++)
+        if (sources[i].proxied && nuget_vulnerabilities_url(&sources[i], q->arena))
+            return document_json(json_object(), ret, answer);
+    return fail(why, ERR_NOT_FOUND, "no upstream offers vulnerabilities");
+}
+
+/* This document is empty, and exists only if an upstream lists vulnerabilities. */
+static const struct document_kind vulnerabilities_offer_kind = { .name = "nuget-offer",
+                                                                 .limit = MIB(1),
+                                                                 .audience = DOCUMENT_SHARED,
+                                                                 .compose = vulnerabilities_offer_compose };
+static const struct document vulnerabilities_offer = { .kind = &vulnerabilities_offer_kind,
+                                                       .path = SERVICE_PATH,
+                                                       .url_path = "index.json" };
+
+/* --- ours --- */
+
+static void resource_add(json_t *list, const char *type, const char *base, const char *path)
+{
+    json_array_append_new(list,
+                          json_pack("{s:o, s:s}", "@id", json_sprintf("%s/%s", base, path), "@type", type));
+}
+
+/* Clients choose one type of a resource and ignore the others, so every type must be listed. All URLs are
+ * below the repository's, because newer clients send credentials only there. */
+static void service_reply(struct http_request *req, const char *base, bool has_vulnerabilities)
+{
+    static const struct {
+        const char *type, *path;
+    } resources[] = {
+        { "PackagePublish/2.0.0", "package" },
+        { "PackageBaseAddress/3.0.0", "content/" },
+        { "RegistrationsBaseUrl", "registrations-semver1/" },
+        { "RegistrationsBaseUrl/3.0.0-beta", "registrations-semver1/" },
+        { "RegistrationsBaseUrl/3.0.0-rc", "registrations-semver1/" },
+        { "RegistrationsBaseUrl/3.4.0", "registrations-semver1/" },
+        { "RegistrationsBaseUrl/3.6.0", "registrations/" },
+        { "RegistrationsBaseUrl/Versioned", "registrations/" },
+        { "SearchQueryService", "query" },
+        { "SearchQueryService/3.0.0-beta", "query" },
+        { "SearchQueryService/3.0.0-rc", "query" },
+        { "SearchQueryService/3.5.0", "query" },
+    };
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < sizeof resources / sizeof *resources; i++)
+        resource_add(list, resources[i].type, base, resources[i].path);
+    if (has_vulnerabilities)
+        resource_add(list, VULNERABILITIES_TYPE, base, "vulnerabilities/index.json");
+    reply_json(req, 200, json_pack("{s:s, s:o}", "version", "3.0.0", "resources", list));
+}
+
+/* While upstream fails, the resource stays listed, so that the audit fails too. */
+static void on_upstream_offer(struct http_request *req, enum err e, const struct why *why, const char *data,
+                              size_t size, void *base)
+{
+    service_reply(req, base, e != ERR_NOT_FOUND);
+}
+
+/* A client takes an empty list of vulnerabilities for a clean audit, so the resource is only listed if this
+ * server or an upstream has data for it. */
+void nuget_service_get(struct http_request *req, const struct repo *repo)
+{
+    char *base = arena_strdup(&req->arena, registry_base(req, repo));
+
+    if (!*registry_members(worker_of(req)->registry, &req->arena, repo, REPO_PROXY))
+        service_reply(req, base, false);
+    else if (registry_has_findings(req, repo))
+        service_reply(req, base, true);
+    else
+        registry_document_read(req, repo, &vulnerabilities_offer, on_upstream_offer, base);
 }

@@ -17,10 +17,8 @@
 
 static const char *index_find(const struct document_source *root, const struct document *d, struct arena *a)
 {
-    static const char *const types[] = { "VulnerabilityInfo/6.7.0", NULL };
-
     (void)d;
-    return nuget_resource(root, types, a);
+    return nuget_vulnerabilities_url(root, a);
 }
 
 static unsigned index_parts(const struct document_source *s, const struct document *d, struct arena *a,
@@ -124,7 +122,8 @@ static const struct document_kind vulnerabilities_kind = { .name = "nuget-vulner
                                                            .parts = index_parts,
                                                            .content = &vulnerabilities_kind };
 
-/* If no upstream has the resource, the list is empty: an error would make every restore warn. */
+/* If no upstream has the resource, only a client with an older service index asks. An error would make its
+ * restores warn, so the list is empty. */
 static void index_fail(struct http_request *req, enum err e, const struct why *why)
 {
     if (e == ERR_NOT_FOUND)
@@ -191,6 +190,7 @@ static void findings_merge(struct arena *a, json_t *page, json_t *ours)
 struct page_call {
     void *merger;
     const char *warning; /* about this server's advisories, or NULL */
+    bool is_covered;
 };
 
 /* The client prints X-NuGet-Warning. An error would give NU1900 instead, which drops our findings and fails
@@ -203,6 +203,8 @@ static void on_upstream_page(struct http_request *req, enum err e, const struct 
 
     if (call->warning && !upstream_has_advisories)
         http_set_header(req, "X-NuGet-Warning", call->warning);
+    else if (!call->is_covered && e == ERR_NOT_FOUND)
+        http_set_header(req, "X-NuGet-Warning", AUDIT_UNCHECKED);
     if (e == ERR_NOT_FOUND)
         audit_answer_alone(req, call->merger);
     else
@@ -216,6 +218,7 @@ static void on_findings(struct http_request *req, const struct repo *repo, struc
 
     call->merger = audit_merger(req, repo, findings_merge, json_incref(found->findings));
     call->warning = registry_advisories_warning(req, repo);
+    call->is_covered = registry_has_advisories(req, repo);
     registry_document_read(req, repo, &d, on_upstream_page, call);
 }
 

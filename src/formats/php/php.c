@@ -66,6 +66,7 @@ static void metadata_get(struct http_request *req, const struct repo *repo, cons
 struct root_call {
     const char *base;
     bool has_findings;
+    bool needs_upstream; /* the repository has a proxy, and no source covers Composer */
     const char *warning; /* Composer prints the root's warning, but none from the answer to an audit */
 };
 
@@ -82,9 +83,12 @@ static void on_offers(struct http_request *req, enum err e, const struct why *wh
     (void)why; /* hosted packages stay available while upstream fails */
     if (e != ERR_NOT_FOUND)
         php_root_add_warnings(root, e ? NULL : json_in(&req->arena, json_read(data, size, 0, NULL)), base);
+    bool is_unchecked = call->needs_upstream && !json_object_get(root, "security-advisories");
     if (call->has_findings)
         php_root_add_audit(root, base);
-    if (call->warning)
+    if (is_unchecked)
+        json_object_set_new(root, "warning", json_string(AUDIT_UNCHECKED));
+    else if (call->warning)
         json_object_set_new(root, "warning", json_string(call->warning));
     reply_done(req, 200, root);
 }
@@ -96,6 +100,8 @@ static void root_get(struct http_request *req, const struct repo *repo, const ch
     (void)values;
     call->base = arena_strdup(&req->arena, registry_base(req, repo));
     call->has_findings = registry_has_findings(req, repo);
+    call->needs_upstream = *registry_members(worker_of(req)->registry, &req->arena, repo, REPO_PROXY) &&
+                           !registry_has_advisories(req, repo);
     call->warning = call->has_findings ? registry_advisories_warning(req, repo) : NULL;
     registry_document_read(req, repo, &php_offers, on_offers, call);
 }

@@ -1,14 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Old advisories give a warning that the user sees, and the build goes on."""
+"""Old or missing advisories give a warning that the user sees, and the build goes on."""
 
 import time
+from contextlib import closing
 
 import pytest
 
 import php_kit
-from client_habits import HABITS
+from client_habits import Dotnet
 from download_record import affected
-from format_bench import bench_fixture, shared_node
+from format_bench import Bench, bench_fixture, shared_node
 from nuget_kit import nupkg
 from osv_feeds import osv_record, osv_zip
 from pantera import PASSWORD, USER, import_file, wait_until
@@ -17,6 +18,7 @@ from workstation import Workstation
 __all__ = ["bench_fixture", "shared_node"]
 pytestmark = pytest.mark.long
 WARNING = "audits may miss recent advisories"
+UNCHECKED = "advisories are not checked"
 
 
 def follow(bench, name, ecosystem, **more):
@@ -46,17 +48,72 @@ def test_composer_and_affected_warn_of_a_frozen_mirror(bench, tmp_path):
     assert "no record after" not in str(affected(bench.admin, "OLD-1")["unchecked"])
 
 
-def test_dotnet_warns_and_restores(bench, tmp_path):
-    (group, hosted), w = bench.group("nuget"), Workstation(tmp_path / "home")
+def dotnet_project(bench, folder, dotnet, sections=("packageSources",)):
+    """The project needs a hosted package of a group whose upstream has no advisories."""
+    (group, hosted), w = bench.group("nuget"), Workstation(folder)
     bench.offer("index.json", {"version": "3.0.0", "resources": []})
     import_file(bench.admin, "nuget", f"{hosted}/real/1.0.0/real.1.0.0.nupkg", nupkg("Real", "1.0.0"))
-    follow(bench, "OLD-2", "NuGet")
-    HABITS["dotnet"].prepare(w)
-    HABITS["dotnet"].project(w)
+    dotnet.prepare(w)
+    dotnet.project(w)
     url = f"http://127.0.0.1:{bench.node.port}/{group}/index.json"
-    sources = f'<clear/><add key="p" value="{url}" allowInsecureConnections="true"/>'
-    w.write("nuget.config", f"<configuration><packageSources>{sources}</packageSources></configuration>")
+    source = f'<clear/><add key="p" value="{url}" allowInsecureConnections="true"/>'
+    listed = "".join(f"<{section}>{source}</{section}>" for section in sections)
+    w.write("nuget.config", f"<configuration>{listed}</configuration>")
     w.env["NuGetPackageSourceCredentials_p"] = f"Username={USER};Password={PASSWORD}"
     w.run("dotnet add package Real --version 1.0.0 --no-restore")
-    said = w.run("dotnet restore -p:TreatWarningsAsErrors=true")
-    assert WARNING in said
+    return w
+
+
+def test_dotnet_warns_and_restores(bench, tmp_path):
+    follow(bench, "OLD-2", "NuGet")
+    w = dotnet_project(bench, tmp_path / "home", Dotnet())
+    assert WARNING in w.run("dotnet restore -p:TreatWarningsAsErrors=true")
+
+
+@pytest.fixture
+def new_bench(make_node):
+    """Its node has never had advisories."""
+    node = make_node()
+    with closing(Bench(node, node.admin())) as made:
+        yield made
+
+
+def import_record(bench, name, ecosystem):
+    record = osv_record(name, "other.lib" if ecosystem == "NuGet" else "other/lib", ecosystem=ecosystem)
+    bench.admin.must("POST", "/advisory-imports", {"records": [record]})
+
+
+def test_composer_warns_without_any_advisories(new_bench, tmp_path):
+    bench, root = new_bench, {"metadata-url": "/p/%package%.json"}
+    group, hosted = bench.group("php")
+    bench.offer("packages.json", root)
+    bench.admin.put(f"/{hosted}/lib.zip?version=1.0.0", php_kit.package("real/lib"))
+    composer = php_kit.Composer(tmp_path / "home", bench.node.port, group, USER, PASSWORD)
+    composer.install(**{"real/lib": "1.0.0"})
+    composer.run("clear-cache")
+    assert UNCHECKED in composer.run("audit")
+
+    def warning(repo):
+        return bench.admin.get(f"/{repo}/packages.json").json().get("warning", "")
+
+    assert not warning(hosted)
+    for offer in ({"api-url": "/api"}, {"metadata": True}):
+        bench.offer("packages.json", root | {"security-advisories": offer})
+        assert not warning(group)
+    bench.offer("packages.json", root)
+    import_record(bench, "MAL-2025-1", "Packagist")
+    assert UNCHECKED in warning(group)
+    import_record(bench, "T-1", "Packagist")
+    assert not warning(group)
+
+
+def test_dotnet_learns_that_its_audit_source_has_no_data(new_bench, tmp_path):
+    """The SDK 8 of the other tests does not know `auditSources`."""
+    dotnet_project(new_bench, tmp_path / "a", Dotnet(sdk=10)).run("dotnet restore -warnaserror")
+    w = dotnet_project(new_bench, tmp_path / "b", Dotnet(sdk=10), ("packageSources", "auditSources"))
+    assert "NU1905" in w.run("dotnet restore")
+    restore_anew = "dotnet nuget locals http-cache --clear && dotnet restore --force"
+    import_record(new_bench, "MAL-2025-2", "NuGet")
+    assert UNCHECKED in w.run(restore_anew)
+    import_record(new_bench, "T-2", "NuGet")
+    assert "warning" not in w.run(restore_anew).lower()

@@ -305,11 +305,14 @@ class Helm(Habits):
 class Dotnet(Habits):
     format, proof = "nuget", ".nuget/packages/{}/1.0.0"
 
+    def __init__(self, sdk=8):
+        self.sdk = sdk
+
     def words(self, package):
         return super().words(package) | {"FILE": "package.nupkg"}
 
     def prepare(self, w):
-        root = os.path.dirname(script("conda-install", "dotnet", "dotnet-sdk=8"))
+        root = os.path.dirname(script("conda-install", f"dotnet-{self.sdk}", f"dotnet-sdk={self.sdk}"))
         link(w, f"{root}/lib/dotnet/dotnet")
         quiet = (
             "CLI_TELEMETRY_OPTOUT",
@@ -325,7 +328,7 @@ class Dotnet(Habits):
         w.write("package.nupkg", nupkg(package, VERSION))
 
     def project(self, w):
-        target = "<PropertyGroup><TargetFramework>net8.0</TargetFramework></PropertyGroup>"
+        target = f"<PropertyGroup><TargetFramework>net{self.sdk}.0</TargetFramework></PropertyGroup>"
         w.write("app.csproj", f'<Project Sdk="Microsoft.NET.Sdk">{target}</Project>')
 
 

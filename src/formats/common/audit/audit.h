@@ -30,7 +30,9 @@ document_cb audit_answer;
 /* For an upstream that offers no advisories, and a client that audits in every build. An error would stop
  * all builds, so a missing source only gives the warning. */
 void audit_answer_alone(struct http_request *req, void *merger);
-#define AUDIT_UNCHECKED "not checked: upstream offers no advisories, and no source covers this format"
+#define AUDIT_UNCHECKED                                                                                      \
+    "advisories are not checked: upstream offers none, and no source covers this format; "                   \
+    "see `pantera advisory sources`"
 
 /* --- pure --- */
 

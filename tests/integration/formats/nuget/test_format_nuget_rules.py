@@ -238,7 +238,9 @@ def test_vulnerabilities_come_from_upstream(bench):
     group, hosted = bench.group("nuget")
     assert advisories(bench, hosted) is None
     bench.offer("index.json", {"resources": []})
-    assert advisories(bench, group) == {}
+    assert advisories(bench, group) is None
+    (page,) = bench.admin.get(f"/{group}/vulnerabilities/index.json").json()  # for an older service index
+    assert bench.follow(page["@id"]).json() == {}
     offer_service(bench)
     old, new = (
         {"url": f"https://advisory.example/{n}", "severity": n, "versions": "(, 2.0.0)"} for n in (1, 2)
