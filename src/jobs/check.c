@@ -152,6 +152,15 @@ static void rebuild_later(struct check *c, const struct bad_object *bad)
     job_add(c->job, "to_rebuild", 1);
 }
 
+/* An upload through any node then replaces the object. The check also works while writes fail. */
+static void damage_note(struct check *c, const char *key)
+{
+    struct why why;
+
+    object_note_damaged(key);
+    (void)job_propose(c->job, "fetch.claim", object_damage_claim(key), NULL, &why);
+}
+
 static enum err handle_bad(struct check *c, struct why *why)
 {
     enum err e = OK;
@@ -162,7 +171,7 @@ static enum err handle_bad(struct check *c, struct why *why)
             continue;
         const char *user = first_user(c, &c->arena, bad);
         if (bad->damaged)
-            object_note_damaged(arena_printf(&c->arena, "%s/%s", c->folder, bad->name));
+            damage_note(c, arena_printf(&c->arena, "%s/%s", c->folder, bad->name));
         if (c->repairs)
             e = repair_object(&c->repair, c->store, c->name, bad, &from, why);
         if (!e && !from && c->repairs)

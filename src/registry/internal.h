@@ -213,6 +213,7 @@ bool get_or_otherwise(struct http_request *req, const struct repo *repo, const c
                       registry_fail_cb *failed);
 /* A GET without range or conditional headers: get.c. */
 bool request_is_plain(const struct http_request *req);
+bool request_may_resume(const struct http_request *req); /* Its range may continue an earlier download. */
 bool request_is_conditional(const struct http_request *req);
 
 /* --- headers of stored files: entry.c --- */

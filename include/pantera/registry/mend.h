@@ -21,7 +21,9 @@ void registry_fd_intact(struct worker *w, const struct repo *repo, const char *p
 /* Notes that the object with this key has wrong bytes, so that the next stage of this process with the right
  * bytes replaces it. A store's own answer only shows that an object exists. Any thread. */
 void object_note_damaged(const char *key);
-bool object_is_damaged(const char *key);
+/* The arguments with which the operation fetch.claim notes that for all nodes, for a week. Any thread. */
+json_t *object_damage_claim(const char *key);
+bool object_is_damaged(struct worker *w, const char *key);
 
 /* --- the rows that remain --- */
 

@@ -25,7 +25,8 @@
 /* pip and twine show the reason phrase. */
 static void pypi_error(struct http_request *req, struct reply_error *e)
 {
-    if (e->err == ERR_CONFLICT) { /* PyPI's own answer, which `twine --skip-existing` looks for */
+    /* PyPI's own answer, which `twine --skip-existing` looks for */
+    if (e->err == ERR_CONFLICT && req->method != HTTP_M_GET) {
         e->status = 400;
         e->text = "File already exists with other content";
     }

@@ -14,6 +14,7 @@
 #include "pantera/reply/explain.h"
 #include "src/registry/policy/policy_view.h"
 #include "src/registry/proxy/serve.h"
+#include "src/registry/read/damage.h"
 
 #define BEGIN_MIN KIB(32) /* begin a reply when so many bytes are here */
 enum { RESERVE_BYTES = 2048, SILENCE_MAX_MS = 2000 };
@@ -263,6 +264,8 @@ static bool serve_try_begin(struct serve *s, struct flight_view *v)
 {
     if (s->resume.note.key && !s->resume.begins_again) /* Only the stored file can end the doubt. */
         return false;
+    if (damaged_download_is_resumed(s->req, s->members.list[s->at].id, s->want.path))
+        return false; /* get.c refuses the range when the file is stored. */
     struct reply_plan plan = reply_plan_of(s, v);
     bool has_body = plan_has_body(s, &plan);
 

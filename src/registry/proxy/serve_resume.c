@@ -18,15 +18,6 @@ static bool range_is_open(const struct http_request *req)
     return text_has_suffix(http_header(req, "range"), "-");
 }
 
-static bool request_may_resume(const struct http_request *req)
-{
-    const char *range = http_header(req, "range");
-
-    if (!range || req->method != HTTP_M_GET)
-        return false;
-    return !strstr(range, "=0-") && !strstr(range, "=-"); /* The second reads the end of an archive. */
-}
-
 /* The client's bytes may be from any member of a group. */
 bool resume_is_in_doubt(struct serve *s)
 {

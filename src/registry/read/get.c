@@ -26,7 +26,7 @@
 #include "pantera/registry/usage.h"
 #include "pantera/reply/explain.h"
 #include "src/registry/internal.h"
-#include "src/registry/read/damaged_download.h"
+#include "src/registry/read/damage.h"
 #include "src/registry/read/redirect.h"
 
 struct get {
@@ -35,6 +35,7 @@ struct get {
     registry_fail_cb *failed;
     const char *content_type;
     const char *disposition; /* or NULL */
+    int64_t repo_id;
     const char *path;
     struct warm_entry *entry;
     struct store *store;
@@ -117,8 +118,8 @@ static enum err get_damaged(struct get *g, struct why *why)
 {
     if (!g->copy_of)
         return fail(why, ERR_IO,
-                    "the content of '%.100s' is damaged in storage '%.60s'; ask an administrator to run "
-                    "'pantera check --repair'",
+                    "the content of '%.100s' is damaged in storage '%.60s'; upload the file again, or ask an "
+                    "administrator to run 'pantera check --repair'",
                     g->path, g->entry->row.store);
     object_note_damaged(g->entry->row.key);
     return ERR_NOT_FOUND;
@@ -208,7 +209,7 @@ static void on_data(struct blob_get *blob, const void *data, size_t size, void *
         http_reply_write(g->req, data, size, on_piece_sent, g);
 }
 
-static void on_damage_noted(void *arg)
+static void get_fail_damaged(void *arg)
 {
     get_fail(arg, ERR_DIGEST_MISMATCH, &(struct why){ "its bytes have another digest" });
 }
@@ -218,12 +219,14 @@ static void on_end(struct blob_get *blob, enum err e, const struct why *why, voi
     struct get *g = arg;
 
     (void)blob;
-    if (e == ERR_DIGEST_MISMATCH && g->begun)
-        damaged_download_note(g->req, g->entry->row.digests.sha256, on_damage_noted, g);
-    else if (e)
-        get_fail(g, e, why);
-    else
+    if (e == OK && g->status == 200)
+        object_note_intact(g->registry->worker, g->entry->row.key);
+    if (e == OK)
         on_part_sent(g->req, g);
+    else if (e == ERR_DIGEST_MISMATCH && (g->begun || !g->copy_of)) /* A proxy can still fetch it again. */
+        damaged_download_note(g->req, g->repo_id, g->path, g->entry->row.key, get_fail_damaged, g);
+    else
+        get_fail(g, e, why);
 }
 
 static void get_bytes(struct get *g)
@@ -348,7 +351,7 @@ static bool get_plan(struct get *g, const char *range)
         reply_range_failed(g);
         return false;
     }
-    if (n > 0 && damaged_download_is_recent(g->registry->worker, g->entry->row.digests.sha256)) {
+    if (n > 0 && damaged_download_is_resumed(g->req, g->repo_id, g->path)) {
         reply_range_in_doubt(g);
         return false;
     }
@@ -374,6 +377,10 @@ static void get_send(struct get *g)
 {
     entry_open(g->registry, g->entry);
     g->fd = g->entry->fd; /* open as long as we hold the entry */
+    if (g->fd < 0 && g->status == 206 && object_is_damaged(g->registry->worker, g->entry->row.key)) {
+        get_fail_damaged(g);
+        return;
+    }
     if (g->fd < 0 && g->copy_of)
         reading_begin(g->registry->downloads, &g->reading, g->entry);
     get_part(g);
@@ -470,6 +477,15 @@ bool request_is_plain(const struct http_request *req)
     return req->method == HTTP_M_GET && !http_header(req, "range") && !request_is_conditional(req);
 }
 
+bool request_may_resume(const struct http_request *req)
+{
+    const char *range = http_header(req, "range");
+
+    if (!range || req->method != HTTP_M_GET)
+        return false;
+    return !strstr(range, "=0-") && !strstr(range, "=-"); /* The second reads the end of an archive. */
+}
+
 void retry_after_set(struct http_request *req, int64_t until_ms)
 {
     int64_t left = until_ms - clock_wall_ms();
@@ -557,6 +573,7 @@ static struct get *get_new(struct http_request *req, const struct repo *repo, st
                        .failed = failed,
                        .content_type = entry_content_type(entry),
                        .entry = entry,
+                       .repo_id = repo->id,
                        .path = arena_strdup(&req->arena, entry->path),
                        .fd = -1,
                        .copy_of = repository_kind(repo) == REPO_PROXY ? repo->id : 0 };

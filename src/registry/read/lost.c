@@ -39,35 +39,6 @@ enum err object_lost(const char *path, const char *store, const char *key, const
                 path ? path : key, store);
 }
 
-/* --- damaged objects --- */
-
-static uv_once_t once = UV_ONCE_INIT;
-static uv_mutex_t lock;
-static json_t *damaged; /* its members are the keys; no key is used for another object later */
-
-static void init(void)
-{
-    check(uv_mutex_init(&lock) == 0);
-    damaged = json_object();
-}
-
-void object_note_damaged(const char *key)
-{
-    uv_once(&once, init);
-    uv_mutex_lock(&lock);
-    json_object_set_new(damaged, key, json_true());
-    uv_mutex_unlock(&lock);
-}
-
-bool object_is_damaged(const char *key)
-{
-    uv_once(&once, init);
-    uv_mutex_lock(&lock);
-    bool found = json_object_get(damaged, key) != NULL;
-    uv_mutex_unlock(&lock);
-    return found;
-}
-
 /* --- copies of proxies --- */
 
 struct forget {
@@ -134,7 +105,7 @@ static void on_held(struct blob_check *check, enum err e, const struct why *why)
 
     if (e == ERR_NOT_FOUND)
         e = object_lost(h->path, h->store->name, check->key, why, &text);
-    else if (e == OK && object_is_damaged(check->key))
+    else if (e == OK && object_is_damaged(h->worker, check->key))
         e = fail(&text, ERR_NOT_FOUND, "the content of '%.200s' is damaged; upload the file again", h->path);
     held_end(h, e, &text);
 }

@@ -36,7 +36,7 @@ bool registry_is_damaged(struct http_request *req, const struct repo *repo, cons
     struct artifact_row row;
 
     return artifact_get(worker_of(req)->reader, &req->arena, repo->id, path, &row) == OK &&
-           object_is_damaged(row.key);
+           object_is_damaged(worker_of(req), row.key);
 }
 
 bool registry_reuse(struct http_request *req, const struct repo *repo, const char *path,

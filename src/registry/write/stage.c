@@ -174,7 +174,7 @@ static void on_twin(struct blob_check *twin, enum err e, const struct why *why)
     struct why text;
 
     s->checking = false;
-    if (e || object_is_damaged(twin->key)) {
+    if (e || object_is_damaged(s->worker, twin->key)) {
         if (e == ERR_NOT_FOUND)
             object_lost(NULL, s->store_name, twin->key, why, &text);
         memcpy(s->missing, twin->key, KEY_SIZE);

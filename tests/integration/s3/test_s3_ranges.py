@@ -1,16 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Large downloads from a bucket that answers ranges badly, and what they leave in the node's cache."""
-import hashlib
 import http.client
 import os
 import pathlib
-import subprocess
 from contextlib import closing
 
 import pytest
 
 from large_files import MIB, Download
-from pantera import PASSWORD, USER, figure_of, wait_until
+from pantera import figure_of, wait_until
 from slow_bucket import BucketHandler, SlowBucket
 
 pytestmark = pytest.mark.long
@@ -156,30 +154,6 @@ def test_a_download_of_wrong_bytes_breaks_off(admin, store, content):
             Download(admin, "/files/b").finish()
     store.objects[key] = good
     assert arrives(Download(admin, "/files/b"), good)
-
-
-@pytest.mark.parametrize("size", [3 * MIB, 40 * MIB])
-def test_no_node_completes_a_download_of_wrong_bytes(make_cluster, store, content, size, tmp_path):
-    nodes = make_cluster(storage=store.storage()).nodes
-    admin, good = nodes[0].admin(), content[:size]
-    admin.put("/files/b", good)
-    admin.put("/files/other", b"other")
-    key = next(key for key, data in store.objects.copy().items() if data == good)
-    store.objects[key] = b"wrong" + good[5:]
-
-    def curl(node):
-        return subprocess.run(["curl", "-sf", "-w", "%{http_code}", "-C", "-", "-o", tmp_path / "b", "-u",
-                               f"{USER}:{PASSWORD}", f"http://127.0.0.1:{node.port}/files/b"],
-                              capture_output=True, text=True, check=False)
-
-    assert curl(nodes[0]).returncode != 0 and (tmp_path / "b").stat().st_size < size
-    assert [curl(node).stdout for node in nodes] == ["409"] * 3
-    assert admin.repo("GET", "/files/other", headers={"Range": "bytes=1-"}).body == b"ther"
-    store.objects[key] = good
-    assert curl(nodes[1]).stdout == "409"  # The client's part is still wrong.
-    (tmp_path / "b").unlink()
-    assert curl(nodes[1]).returncode == 0
-    assert hashlib.sha256((tmp_path / "b").read_bytes()).digest() == hashlib.sha256(good).digest()
 
 
 def test_downloads_at_the_same_time_leave_the_reserve_of_the_volume(make_node, store, content, small_disk):

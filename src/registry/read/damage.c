@@ -1,0 +1,129 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Remembers damaged objects, and downloads that they have broken off. The cluster's notes are claims of no
+ * node, like those of proxy/unverified.c, because those rows are replicated, outlast restarts and expire. */
+#include "src/registry/read/damage.h"
+
+#include "pantera/base/clock.h"
+#include "pantera/base/log.h"
+#include "pantera/http/tether.h"
+#include "pantera/meta/artifacts/upstream.h"
+#include "pantera/registry/mend.h"
+#include "src/registry/write/staging.h"
+
+#define NOTE_TOKEN "damaged"
+#define DOWNLOAD_NOTE "//damaged/%s" /* No file can have this path. */
+enum {
+    NO_REPOSITORY = 0, /* has the notes about objects, because repositories share them */
+    OBJECT_NOTE_MS = 7 * 24 * 3600 * 1000,
+    /* Clients resume within minutes. A longer time would hinder readers of ranges after a repair. */
+    DOWNLOAD_NOTE_MS = 3600 * 1000,
+};
+
+static json_t *note_args(int64_t repo_id, const char *name, int life_ms)
+{
+    return json_pack("{s:I, s:s, s:i, s:s, s:s, s:i}", "repo_id", (json_int_t)repo_id, "path", name, "node",
+                     CLAIM_OF_NO_NODE, "incarnation", "", "token", NOTE_TOKEN, "ttl_ms", life_ms);
+}
+
+static bool note_exists(struct worker *w, int64_t repo_id, const char *name)
+{
+    return fetch_claim_node(w->reader, repo_id, name, clock_wall_ms()) == CLAIM_OF_NO_NODE;
+}
+
+/* --- objects --- */
+
+static uv_once_t once = UV_ONCE_INIT;
+static uv_mutex_t lock;
+static json_t *damaged; /* its members are the keys; no key is used for another object later */
+
+static void init(void)
+{
+    check(uv_mutex_init(&lock) == 0);
+    damaged = json_object();
+}
+
+void object_note_damaged(const char *key)
+{
+    uv_once(&once, init);
+    uv_mutex_lock(&lock);
+    json_object_set_new(damaged, key, json_true());
+    uv_mutex_unlock(&lock);
+}
+
+json_t *object_damage_claim(const char *key)
+{
+    return note_args(NO_REPOSITORY, key, OBJECT_NOTE_MS);
+}
+
+bool object_is_damaged(struct worker *w, const char *key)
+{
+    uv_once(&once, init);
+    uv_mutex_lock(&lock);
+    bool found = json_object_get(damaged, key) != NULL;
+    uv_mutex_unlock(&lock);
+    return found || note_exists(w, NO_REPOSITORY, key);
+}
+
+void object_note_intact(struct worker *w, const char *key)
+{
+    if (note_exists(w, NO_REPOSITORY, key))
+        registry_release(w, NO_REPOSITORY, key, NOTE_TOKEN);
+}
+
+/* --- downloads --- */
+
+struct note_write { /* outlives the request */
+    struct proposal proposal;
+    struct worker *worker;
+    json_t *second; /* the arguments of the note that follows; or NULL */
+    struct http_request *req;
+    void (*done)(void *arg);
+    void *arg;
+};
+
+static void note_propose(struct note_write *note, json_t *args);
+
+static void on_written(struct proposal *p)
+{
+    struct note_write *note = container_of(p, struct note_write, proposal);
+    json_t *second = note->second;
+
+    if (p->err != OK)
+        log_warn("registry", "a client may complete a damaged download: %s", why_text(&p->why, p->err));
+    json_decref(p->result);
+    if (second) {
+        note->second = NULL;
+        note_propose(note, second);
+        return;
+    }
+    if (note->req)
+        note->done(note->arg);
+    tether_free(note);
+}
+
+static void note_propose(struct note_write *note, json_t *args)
+{
+    note->proposal = (struct proposal){
+        .op = "fetch.claim", .args = args, .home = &note->worker->loop, .on_done = on_written
+    };
+    cluster_propose(note->worker->cluster, &note->proposal);
+}
+
+void damaged_download_note(struct http_request *req, int64_t repo_id, const char *path, const char *key,
+                           void (*done)(void *arg), void *arg)
+{
+    struct note_write *note = tether_new(sizeof *note);
+
+    note->worker = worker_of(req);
+    note->second = object_damage_claim(key);
+    note->done = done;
+    note->arg = arg;
+    tether_tie(note, req, &note->req);
+    note_propose(note, note_args(repo_id, arena_printf(&req->arena, DOWNLOAD_NOTE, path), DOWNLOAD_NOTE_MS));
+}
+
+bool damaged_download_is_resumed(struct http_request *req, int64_t repo_id, const char *path)
+{
+    return request_may_resume(req) &&
+           note_exists(worker_of(req), repo_id, arena_printf(&req->arena, DOWNLOAD_NOTE, path));
+}
