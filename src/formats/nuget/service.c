@@ -6,6 +6,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/registry/findings.h"
+#include "pantera/registry/stage.h"
 #include "src/formats/nuget/nuget.h"
 
 #define SERVICE_PATH ".index/service.json"
@@ -65,25 +66,32 @@ struct document nuget_page(struct arena *a, const struct document_source *index,
                               .url_path = url_resolve(a, index->url ? index->url : "", url) };
 }
 
-static enum err vulnerabilities_offer_compose(const struct document_request *q,
-                                              const struct document_source *sources, unsigned count,
-                                              struct buf *ret, struct document_answer *answer,
-                                              struct why *why)
+/* A service index without resources is a firewall's page or the like, and proves nothing. */
+static bool lacks_vulnerabilities(const struct document_source *service, struct arena *a)
 {
-    for (unsigned i = 0; i < count; i++)
-        if (sources[i].proxied && nuget_vulnerabilities_url(&sources[i], q->arena))
-            return document_json(json_object(), ret, answer);
-    return fail(why, ERR_NOT_FOUND, "no upstream offers vulnerabilities");
+    const json_t *json = json_in(a, json_read(service->data, service->size, 0, NULL));
+
+    return json_is_array(json_object_get(json, "resources")) && !nuget_vulnerabilities_url(service, a);
 }
 
-/* This document is empty, and exists only if an upstream lists vulnerabilities. */
-static const struct document_kind vulnerabilities_offer_kind = { .name = "nuget-offer",
-                                                                 .limit = MIB(1),
-                                                                 .audience = DOCUMENT_SHARED,
-                                                                 .compose = vulnerabilities_offer_compose };
-static const struct document vulnerabilities_offer = { .kind = &vulnerabilities_offer_kind,
-                                                       .path = SERVICE_PATH,
-                                                       .url_path = "index.json" };
+static enum err lacking_compose(const struct document_request *q, const struct document_source *sources,
+                                unsigned count, struct buf *ret, struct document_answer *answer,
+                                struct why *why)
+{
+    json_int_t lacking = 0;
+
+    for (unsigned i = 0; i < count; i++)
+        lacking += sources[i].proxied && lacks_vulnerabilities(&sources[i], q->arena);
+    return document_json(json_pack("{s:I}", "count", lacking), ret, answer);
+}
+
+/* {count}: so many upstreams are known to offer no vulnerabilities. */
+static const struct document_kind lacking_kind = {
+    .name = "nuget-lacking", .limit = MIB(1), .audience = DOCUMENT_SHARED, .compose = lacking_compose
+};
+static const struct document lacking_upstreams = { .kind = &lacking_kind,
+                                                   .path = SERVICE_PATH,
+                                                   .url_path = "index.json" };
 
 /* --- ours --- */
 
@@ -122,23 +130,39 @@ static void service_reply(struct http_request *req, const char *base, bool has_v
     reply_json(req, 200, json_pack("{s:s, s:o}", "version", "3.0.0", "resources", list));
 }
 
-/* While upstream fails, the resource stays listed, so that the audit fails too. */
-static void on_upstream_offer(struct http_request *req, enum err e, const struct why *why, const char *data,
-                              size_t size, void *base)
+struct service_call { /* the request's memory */
+    const char *base;
+    unsigned proxy_count;
+};
+
+static void on_lacking(struct http_request *req, enum err e, const struct why *why, const char *data,
+                       size_t size, void *arg)
 {
-    service_reply(req, base, e != ERR_NOT_FOUND);
+    const struct service_call *call = arg;
+    const json_t *lacking = e == OK ? json_in(&req->arena, json_read(data, size, 0, NULL)) : NULL;
+
+    service_reply(req, call->base, json_integer_value(json_object_get(lacking, "count")) < call->proxy_count);
 }
 
-/* A client takes an empty list of vulnerabilities for a clean audit, so the resource is only listed if this
- * server or an upstream has data for it. */
+/* A client takes an empty list of vulnerabilities for a clean audit, so the resource is left out if neither
+ * this server nor any upstream has data for it. In doubt it stays, so that the audit can fail. A push needs
+ * this index too, so it does not wait for an upstream that has never answered. */
 void nuget_service_get(struct http_request *req, const struct repo *repo)
 {
-    char *base = arena_strdup(&req->arena, registry_base(req, repo));
+    struct registry *r = worker_of(req)->registry;
+    const struct repo **proxies = registry_members(r, &req->arena, repo, REPO_PROXY);
+    struct service_call *call = arena_alloc(&req->arena, sizeof *call);
+    struct registry_stat copy;
+    bool all_have_answered = true;
 
-    if (!*registry_members(worker_of(req)->registry, &req->arena, repo, REPO_PROXY))
-        service_reply(req, base, false);
-    else if (registry_has_findings(req, repo))
-        service_reply(req, base, true);
+    call->base = arena_strdup(&req->arena, registry_base(req, repo));
+    for (; proxies[call->proxy_count]; call->proxy_count++)
+        if (registry_stat(r, &req->arena, proxies[call->proxy_count], SERVICE_PATH, &copy) != OK)
+            all_have_answered = false;
+    if (call->proxy_count == 0)
+        service_reply(req, call->base, false);
+    else if (!all_have_answered || registry_has_findings(req, repo))
+        service_reply(req, call->base, true);
     else
-        registry_document_read(req, repo, &vulnerabilities_offer, on_upstream_offer, base);
+        registry_document_read(req, repo, &lacking_upstreams, on_lacking, call);
 }

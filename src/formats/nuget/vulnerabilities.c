@@ -122,7 +122,7 @@ static const struct document_kind vulnerabilities_kind = { .name = "nuget-vulner
                                                            .parts = index_parts,
                                                            .content = &vulnerabilities_kind };
 
-/* If no upstream has the resource, only a client with an older service index asks. An error would make its
+/* If no upstream has the resource, only a client with an early service index asks. An error would make its
  * restores warn, so the list is empty. */
 static void index_fail(struct http_request *req, enum err e, const struct why *why)
 {
@@ -190,7 +190,6 @@ static void findings_merge(struct arena *a, json_t *page, json_t *ours)
 struct page_call {
     void *merger;
     const char *warning; /* about this server's advisories, or NULL */
-    bool is_covered;
 };
 
 /* The client prints X-NuGet-Warning. An error would give NU1900 instead, which drops our findings and fails
@@ -203,8 +202,6 @@ static void on_upstream_page(struct http_request *req, enum err e, const struct 
 
     if (call->warning && !upstream_has_advisories)
         http_set_header(req, "X-NuGet-Warning", call->warning);
-    else if (!call->is_covered && e == ERR_NOT_FOUND)
-        http_set_header(req, "X-NuGet-Warning", AUDIT_UNCHECKED);
     if (e == ERR_NOT_FOUND)
         audit_answer_alone(req, call->merger);
     else
@@ -218,7 +215,6 @@ static void on_findings(struct http_request *req, const struct repo *repo, struc
 
     call->merger = audit_merger(req, repo, findings_merge, json_incref(found->findings));
     call->warning = registry_advisories_warning(req, repo);
-    call->is_covered = registry_has_advisories(req, repo);
     registry_document_read(req, repo, &d, on_upstream_page, call);
 }
 

@@ -2,7 +2,7 @@
 /* src/formats/php/audit.c: composer audit posts the names of a project's packages as a form, and gets their
  * advisories. Upstream is asked too, but it must not learn the private names in the same form.
  *
- *   read the form → look up private names and findings → find upstream's API → forward → merge */
+ *   read the form → look up private names and findings → ask each upstream's API → merge */
 #include <stdlib.h>
 #include <string.h>
 
@@ -24,6 +24,11 @@ struct audit { /* the request's memory */
     struct audit_lookup *found;
     void *merger;
     bool has_own; /* this server has advisories too */
+
+    /* For upstreams with an API. */
+    const json_t *apis;
+    unsigned api_at;
+    const char *form; /* without the private names */
 
     /* For an upstream without an API. */
     unsigned next;
@@ -133,9 +138,40 @@ static void reply_no_advisories(struct http_request *req)
     reply_done(req, 200, json_pack("{s:[]}", "advisories"));
 }
 
-static void audit_forward(struct http_request *req, const struct audit *audit, const json_t *offers)
+static void api_ask(struct http_request *req, struct audit *audit);
+
+static void on_api_answer(struct http_request *req, enum err e, const struct why *why, const char *data,
+                          size_t size, void *arg)
 {
-    const struct repo *proxy = registry_repo(worker_of(req)->registry, php_text(offers, "proxy"));
+    struct audit *audit = arg;
+
+    if (++audit->api_at == json_array_size(audit->apis)) {
+        audit_answer(req, e, why, data, size, audit->merger);
+        return;
+    }
+    audit_merger_add(audit->merger, e, data, size);
+    api_ask(req, audit);
+}
+
+static void api_ask(struct http_request *req, struct audit *audit)
+{
+    const json_t *api = json_array_get(audit->apis, audit->api_at);
+    const struct repo *proxy = registry_repo(worker_of(req)->registry, php_text(api, "proxy"));
+
+    if (!proxy) {
+        reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' was deleted", php_text(api, "proxy"));
+        return;
+    }
+    char *body = strdup(audit->form);
+    check(body != NULL);
+    if (audit->has_own || json_array_size(audit->apis) > 1)
+        registry_forward_read(req, proxy, php_text(api, "url"), body, on_api_answer, audit);
+    else
+        registry_forward(req, proxy, php_text(api, "url"), body, reply_fail);
+}
+
+static void audit_forward(struct http_request *req, struct audit *audit)
+{
     struct strbuf form = strbuf_in(&req->arena);
 
     for (unsigned i = 0, sent = 0; i < audit->found->count; i++)
@@ -144,27 +180,22 @@ static void audit_forward(struct http_request *req, const struct audit *audit, c
                           percent_encode(&req->arena, audit->found->names[i], false));
     if (!form.length) {
         reply_no_advisories(req);
-    } else if (!proxy) {
-        reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' was deleted", php_text(offers, "proxy"));
-    } else {
-        char *body = strdup(form.text);
-        check(body != NULL);
-        reach_lift(req); /* advisories are public */
-        if (audit->has_own)
-            registry_forward_read(req, proxy, php_text(offers, "api"), body, audit_answer, audit->merger);
-        else
-            registry_forward(req, proxy, php_text(offers, "api"), body, reply_fail);
+        return;
     }
+    audit->form = form.text;
+    reach_lift(req); /* advisories are public */
+    api_ask(req, audit);
 }
 
 static void on_offers(struct http_request *req, enum err e, const struct why *why, const char *data,
                       size_t size, void *arg)
 {
-    const struct audit *audit = arg;
+    struct audit *audit = arg;
     const json_t *offers = e ? NULL : json_in(&req->arena, json_read(data, size, 0, NULL));
 
-    if (*php_text(offers, "api"))
-        audit_forward(req, audit, offers);
+    audit->apis = json_object_get(offers, "apis");
+    if (json_array_size(audit->apis))
+        audit_forward(req, audit);
     else if (json_object_get(offers, "metadata"))
         gather_later(req);
     else if (e == OK || e == ERR_NOT_FOUND)

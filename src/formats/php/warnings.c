@@ -7,6 +7,7 @@
 #include "pantera/base/budget.h"
 #include "pantera/base/json.h"
 #include "pantera/parse/span.h"
+#include "src/formats/common/audit/audit.h"
 #include "src/formats/php/php.h"
 
 #define ADVISORIES "security-advisories"
@@ -31,10 +32,11 @@ static void advisories_offer(json_t *offers, struct arena *a, const struct docum
 
     if (json_is_true(json_object_get(advisories, "metadata")))
         json_object_set_new(offers, "metadata", json_true());
-    if (!*api || json_object_get(offers, "api"))
+    if (!*api)
         return;
-    json_object_set_new(offers, "api", json_string(url_resolve(a, s->url ? s->url : "", api)));
-    json_object_set_new(offers, "proxy", json_string(s->repo));
+    const char *url = url_resolve(a, s->url ? s->url : "", api);
+    json_array_append_new(audit_list_at(offers, "apis"),
+                          json_pack("{s:s, s:s}", "url", url, "proxy", s->repo));
 }
 
 /* A summary must name the entries of all lists, so it is offered only if one upstream has them all. */
@@ -77,7 +79,7 @@ void php_root_add_warnings(json_t *root, const json_t *offers, const char *base)
 {
     json_t *lists = json_object_get(offers, "lists");
 
-    if (!offers || json_object_get(offers, "api")) {
+    if (!offers || json_array_size(json_object_get(offers, "apis"))) {
         php_root_add_audit(root, base);
     } else if (json_object_get(offers, "metadata")) {
         json_object_set_new(root, ADVISORIES, json_pack("{s:b}", "metadata", true));

@@ -109,11 +109,12 @@ def test_composer_warns_without_any_advisories(new_bench, tmp_path):
 
 def test_dotnet_learns_that_its_audit_source_has_no_data(new_bench, tmp_path):
     """The SDK 8 of the other tests does not know `auditSources`."""
-    dotnet_project(new_bench, tmp_path / "a", Dotnet(sdk=10)).run("dotnet restore -warnaserror")
-    w = dotnet_project(new_bench, tmp_path / "b", Dotnet(sdk=10), ("packageSources", "auditSources"))
-    assert "NU1905" in w.run("dotnet restore")
     restore_anew = "dotnet nuget locals http-cache --clear && dotnet restore --force"
+    strict = dotnet_project(new_bench, tmp_path / "a", Dotnet(sdk=10))
+    strict.run(f"dotnet restore -warnaserror && {restore_anew} -warnaserror")
+    w = dotnet_project(new_bench, tmp_path / "b", Dotnet(sdk=10), ("packageSources", "auditSources"))
+    assert "NU1905" in w.run(f"dotnet restore && {restore_anew}")
     import_record(new_bench, "MAL-2025-2", "NuGet")
-    assert UNCHECKED in w.run(restore_anew)
+    strict.run(f"{restore_anew} -warnaserror")
     import_record(new_bench, "T-2", "NuGet")
     assert "warning" not in w.run(restore_anew).lower()

@@ -24,6 +24,8 @@ void *audit_merger(struct http_request *req, const struct repo *repo, audit_merg
 /* For a client whose builds survive a failed audit: stale advisories do not stand in for upstream's. */
 void audit_merger_refuse_stale(void *merger);
 #define AUDIT_STALE "a source of advisories has not been read for days; see `pantera advisory sources`"
+/* Keeps the answer of one of several upstreams. The last one goes to audit_answer. */
+void audit_merger_add(void *merger, enum err e, const char *data, size_t size);
 /* Replies with upstream's answer and ours. After an error, it replies with ours alone, or fails if no
  * source covers the format. */
 document_cb audit_answer;

@@ -238,9 +238,12 @@ def test_vulnerabilities_come_from_upstream(bench):
     group, hosted = bench.group("nuget")
     assert advisories(bench, hosted) is None
     bench.offer("index.json", {"resources": []})
+    bench.admin.get(f"/{group}/index.json")
+    assert not bench.asked("index.json")  # A push must not wait for an upstream that has never answered.
+    assert advisories(bench, group) == {}
     assert advisories(bench, group) is None
-    (page,) = bench.admin.get(f"/{group}/vulnerabilities/index.json").json()  # for an older service index
-    assert bench.follow(page["@id"]).json() == {}
+    bench.offer("index.json", {"version": "3.0.0"})
+    assert advisories(bench, group) is not None
     offer_service(bench)
     old, new = (
         {"url": f"https://advisory.example/{n}", "severity": n, "versions": "(, 2.0.0)"} for n in (1, 2)

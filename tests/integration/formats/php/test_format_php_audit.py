@@ -60,6 +60,18 @@ def audit(bench, repo, *names):
     return bench.admin.repo("POST", url[url.index(f"/{repo}/"):], form, FORM)
 
 
+def test_a_group_asks_the_api_of_each_upstream(bench):
+    answers = {"a": [], "b": {NAME: [ADVISORY]}, "c": {NAME: [ADVISORY | {"advisoryId": "C-1"}]}}
+    for name, advisories in answers.items():
+        bench.offer(f"{name}/packages.json", {"security-advisories": {"api-url": f"/{name}/api"}})
+        bench.offer(f"{name}/api", {"advisories": advisories})
+    group = bench.repository("php-group", members=[bench.proxy("php", f"/{name}") for name in answers])
+    found = audit(bench, group, NAME).json()["advisories"][NAME]
+    assert [advisory["advisoryId"] for advisory in found] == ["A-1", "C-1"]
+    bench.up.files["b/api"] = b"<html>"
+    assert audit(bench, group, NAME).status == 502
+
+
 def test_an_audit_reaches_upstream_without_private_names(bench, api):
     offer(bench, api.url)
     group, hosted = bench.group("php", deny_upstream=["secret/*"])
