@@ -3,6 +3,8 @@
  * node, like those of proxy/unverified.c, because those rows are replicated, outlast restarts and expire. */
 #include "src/registry/read/damage.h"
 
+#include <stdio.h>
+
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
 #include "pantera/http/tether.h"
@@ -66,6 +68,10 @@ bool object_is_damaged(struct worker *w, const char *key)
 
 void object_note_intact(struct worker *w, const char *key)
 {
+    uv_once(&once, init);
+    uv_mutex_lock(&lock);
+    json_object_del(damaged, key);
+    uv_mutex_unlock(&lock);
     if (note_exists(w, NO_REPOSITORY, key))
         registry_release(w, NO_REPOSITORY, key, NOTE_TOKEN);
 }
@@ -75,51 +81,63 @@ void object_note_intact(struct worker *w, const char *key)
 struct note_write { /* outlives the request */
     struct proposal proposal;
     struct worker *worker;
-    json_t *second; /* the arguments of the note that follows; or NULL */
+    char key[KEY_SIZE];
     struct http_request *req;
     void (*done)(void *arg);
     void *arg;
 };
 
-static void note_propose(struct note_write *note, json_t *args);
-
-static void on_written(struct proposal *p)
+static void note_propose(struct note_write *note, json_t *args, void (*on_done)(struct proposal *p))
 {
-    struct note_write *note = container_of(p, struct note_write, proposal);
-    json_t *second = note->second;
+    note->proposal = (struct proposal){
+        .op = "fetch.claim", .args = args, .home = &note->worker->loop, .on_done = on_done
+    };
+    cluster_propose(note->worker->cluster, &note->proposal);
+}
 
-    if (p->err != OK)
-        log_warn("registry", "a client may complete a damaged download: %s", why_text(&p->why, p->err));
-    json_decref(p->result);
-    if (second) {
-        note->second = NULL;
-        note_propose(note, second);
-        return;
+/* Without the cluster's note, at least this node refuses ranges. */
+static void note_end(struct note_write *note)
+{
+    struct proposal *p = &note->proposal;
+
+    if (p->err != OK) {
+        log_warn("registry", "other nodes may complete a damaged download: %s", why_text(&p->why, p->err));
+        object_note_damaged(note->key);
     }
     if (note->req)
         note->done(note->arg);
     tether_free(note);
 }
 
-static void note_propose(struct note_write *note, json_t *args)
+static void on_object_noted(struct proposal *p)
 {
-    note->proposal = (struct proposal){
-        .op = "fetch.claim", .args = args, .home = &note->worker->loop, .on_done = on_written
-    };
-    cluster_propose(note->worker->cluster, &note->proposal);
+    json_decref(p->result);
+    note_end(container_of(p, struct note_write, proposal));
+}
+
+static void on_download_noted(struct proposal *p)
+{
+    struct note_write *note = container_of(p, struct note_write, proposal);
+
+    json_decref(p->result);
+    if (p->err == OK)
+        note_propose(note, object_damage_claim(note->key), on_object_noted);
+    else
+        note_end(note);
 }
 
 void damaged_download_note(struct http_request *req, int64_t repo_id, const char *path, const char *key,
                            void (*done)(void *arg), void *arg)
 {
     struct note_write *note = tether_new(sizeof *note);
+    const char *name = arena_printf(&req->arena, DOWNLOAD_NOTE, path);
 
     note->worker = worker_of(req);
-    note->second = object_damage_claim(key);
+    snprintf(note->key, sizeof note->key, "%s", key);
     note->done = done;
     note->arg = arg;
     tether_tie(note, req, &note->req);
-    note_propose(note, note_args(repo_id, arena_printf(&req->arena, DOWNLOAD_NOTE, path), DOWNLOAD_NOTE_MS));
+    note_propose(note, note_args(repo_id, name, DOWNLOAD_NOTE_MS), on_download_noted);
 }
 
 bool damaged_download_is_resumed(struct http_request *req, int64_t repo_id, const char *path)

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The bucket has wrong bytes of the right size. No client ends up with them, and an upload repairs them."""
+import http.client
 import os
 import pathlib
 import subprocess
@@ -10,7 +11,7 @@ import pytest
 import pydist
 from command_line import Cli
 from format_bench import Bench
-from large_files import MIB
+from large_files import MIB, Download
 from pantera import PASSWORD, USER, import_file, wait_until
 from slow_bucket import SlowBucket
 
@@ -99,6 +100,23 @@ def test_ranges_work_again_when_the_object_is_restored_in_the_bucket(site):
     site.store.objects[key] = good
     assert site.serves(0, "/files/a", good)
     wait_until("a range", lambda: site.range(1, "/files/a", "0-9").body == good[:10])
+
+
+@pytest.mark.long
+def test_a_node_that_cannot_tell_the_cluster_still_refuses_the_rest(site):
+    good = os.urandom(30 * MIB)
+    site.admin.put("/files/a", good)
+    site.damage(good)
+    download = Download(site.admin, "/files/a")
+    download.read(1)
+    for node in site.nodes[1:]:
+        node.stop()
+    with pytest.raises((http.client.IncompleteRead, ConnectionError)):
+        download.finish()
+    for node in site.nodes[1:]:
+        node.start()
+    site.nodes[0].wait_ready()
+    assert site.range(0, "/files/a", "100-").status in (409, 500)
 
 
 @pytest.mark.long

@@ -70,9 +70,7 @@ void audit_look_up(struct http_request *req, const struct repo *repo, json_t *na
 struct merger {
     audit_merge_fn *merge;
     json_t *ours;
-    json_t *theirs; /* the upstreams' answers, as strings of any bytes */
-    size_t theirs_bytes;
-    bool upstream_failed, needs_upstream;
+    bool needs_upstream;
     bool is_stale;       /* this server's advisories */
     const char *warning; /* about their age, or NULL */
 };
@@ -81,6 +79,9 @@ struct answer_task {
     struct request_task task;
     struct work work;
     struct merger merger;
+    const char *upstream;
+    size_t upstream_size;
+    bool upstream_failed;
     json_t *answer;
 };
 
@@ -88,7 +89,6 @@ void *audit_merger(struct http_request *req, const struct repo *repo, audit_merg
 {
     const struct merger merger = { .merge = merge,
                                    .ours = json_in(&req->arena, ours),
-                                   .theirs = json_in(&req->arena, json_array()),
                                    .needs_upstream = !registry_has_advisories(req, repo),
                                    .is_stale = registry_advisories_are_stale(req, repo),
                                    .warning = registry_advisories_warning(req, repo) };
@@ -101,18 +101,6 @@ void audit_merger_refuse_stale(void *merger)
     struct merger *m = merger;
 
     m->needs_upstream |= m->is_stale;
-}
-
-void audit_merger_add(void *merger, enum err e, const char *data, size_t size)
-{
-    struct merger *m = merger;
-
-    if (e == OK && size) {
-        json_array_append_new(m->theirs, json_stringn_nocheck(data, size));
-        m->theirs_bytes += size;
-    } else if (m->needs_upstream || (e != OK && e != ERR_NOT_FOUND)) {
-        m->upstream_failed = true;
-    }
 }
 
 static json_t *upstream_parse(const char *data, size_t size)
@@ -129,38 +117,17 @@ static json_t *upstream_parse(const char *data, size_t size)
     return answer;
 }
 
-/* Joins the lists that both objects have at the same place. PHP writes an empty object as an empty list. */
-static void answer_join(json_t *answer, json_t *more)
-{
-    const char *key;
-    json_t *value;
-
-    json_object_foreach (more, key, value) {
-        if (json_is_object(value))
-            answer_join(audit_object_at(answer, key), value);
-        else if (json_array_size(value))
-            json_array_extend(audit_list_at(answer, key), value);
-    }
-}
-
 /* Pool thread. */
 static void answer_merge(struct work *work)
 {
     struct answer_task *t = container_of(work, struct answer_task, work);
     struct arena *a = &t->task.arena;
-    const json_t *text;
-    size_t i;
 
-    json_array_foreach (t->merger.theirs, i, text) {
-        json_t *one = json_in(a, upstream_parse(json_string_value(text), json_string_length(text)));
-        if (!json_is_object(one))
-            t->merger.upstream_failed = true;
-        else if (t->answer)
-            answer_join(t->answer, one);
-        else
-            t->answer = one;
+    if (t->upstream) {
+        t->answer = json_in(a, upstream_parse(t->upstream, t->upstream_size));
+        t->upstream_failed = !json_is_object(t->answer);
     }
-    if (!t->answer)
+    if (!json_is_object(t->answer))
         t->answer = json_in(a, json_object());
     t->merger.merge(a, t->answer, t->merger.ours);
 }
@@ -169,13 +136,13 @@ static void on_merged(struct work *work)
 {
     struct answer_task *t = container_of(work, struct answer_task, work);
 
-    if (t->task.req && t->merger.upstream_failed && t->merger.needs_upstream) {
+    if (t->task.req && t->upstream_failed && t->merger.needs_upstream) {
         const char *cause = t->merger.is_stale ? AUDIT_STALE : "no source of advisories covers this format";
         reply_fail_text(t->task.req, ERR_UPSTREAM, "upstream has not answered the audit, and %s", cause);
         task_free(&t->task);
         return;
     }
-    if (t->task.req && t->merger.upstream_failed)
+    if (t->task.req && t->upstream_failed)
         http_set_header(t->task.req, "Pantera-Warning",
                         "upstream has not answered; these are only this server's advisories");
     if (t->task.req && t->merger.warning)
@@ -190,12 +157,17 @@ void audit_answer(struct http_request *req, enum err e, const struct why *why, c
 {
     struct answer_task *t = task_new(sizeof *t, req, NULL);
 
-    audit_merger_add(arg, e, data, size);
     t->merger = *(struct merger *)arg;
     json_in(&t->task.arena, json_incref(t->merger.ours)); /* the request can end before the pool's work */
-    json_in(&t->task.arena, json_incref(t->merger.theirs));
-    work_submit_index((struct work_input){ .parsed = t->merger.theirs_bytes }, &t->work,
-                      &t->task.worker->loop, answer_merge, on_merged);
+    t->upstream_failed = e != OK && e != ERR_NOT_FOUND;
+    if (t->merger.needs_upstream && (e != OK || !size))
+        t->upstream_failed = true;
+    if (e == OK && size) {
+        t->upstream = arena_memdup(&t->task.arena, data, size);
+        t->upstream_size = size;
+    }
+    work_submit_index((struct work_input){ .parsed = t->upstream_size }, &t->work, &t->task.worker->loop,
+                      answer_merge, on_merged);
 }
 
 void audit_answer_alone(struct http_request *req, void *merger)
