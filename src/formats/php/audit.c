@@ -27,7 +27,7 @@ struct audit { /* the request's memory */
 
     /* For upstreams with an API. */
     const json_t *apis;
-    unsigned api_at;
+    size_t api_at;    /* counts down, because the answer of the first ends the audit */
     const char *form; /* without the private names */
 
     /* For an upstream without an API. */
@@ -145,11 +145,15 @@ static void on_api_answer(struct http_request *req, enum err e, const struct why
 {
     struct audit *audit = arg;
 
-    if (++audit->api_at == json_array_size(audit->apis)) {
+    if (audit->api_at == 0) {
         audit_answer(req, e, why, data, size, audit->merger);
         return;
     }
-    audit_merger_add(audit->merger, e, data, size);
+    if (e == OK && size)
+        audit_merger_add(audit->merger, data, size);
+    else
+        audit_merger_add(audit->merger, "", 0);
+    audit->api_at--;
     api_ask(req, audit);
 }
 
@@ -183,6 +187,7 @@ static void audit_forward(struct http_request *req, struct audit *audit)
         return;
     }
     audit->form = form.text;
+    audit->api_at = json_array_size(audit->apis) - 1;
     reach_lift(req); /* advisories are public */
     api_ask(req, audit);
 }

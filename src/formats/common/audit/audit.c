@@ -2,6 +2,7 @@
 /* The steps that the audit routes of the formats share. */
 #include "src/formats/common/audit/audit.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "pantera/archive.h"
@@ -70,6 +71,8 @@ void audit_look_up(struct http_request *req, const struct repo *repo, json_t *na
 struct merger {
     audit_merge_fn *merge;
     json_t *ours;
+    json_t *others; /* the answers of further upstreams, as strings of any bytes */
+    size_t others_bytes;
     bool needs_upstream;
     bool is_stale;       /* this server's advisories */
     const char *warning; /* about their age, or NULL */
@@ -81,7 +84,7 @@ struct answer_task {
     struct merger merger;
     const char *upstream;
     size_t upstream_size;
-    bool upstream_failed;
+    bool upstream_failed, other_failed;
     json_t *answer;
 };
 
@@ -89,6 +92,7 @@ void *audit_merger(struct http_request *req, const struct repo *repo, audit_merg
 {
     const struct merger merger = { .merge = merge,
                                    .ours = json_in(&req->arena, ours),
+                                   .others = json_in(&req->arena, json_array()),
                                    .needs_upstream = !registry_has_advisories(req, repo),
                                    .is_stale = registry_advisories_are_stale(req, repo),
                                    .warning = registry_advisories_warning(req, repo) };
@@ -101,6 +105,14 @@ void audit_merger_refuse_stale(void *merger)
     struct merger *m = merger;
 
     m->needs_upstream |= m->is_stale;
+}
+
+void audit_merger_add(void *merger, const char *data, size_t size)
+{
+    struct merger *m = merger;
+
+    json_array_append_new(m->others, json_stringn_nocheck(data, size));
+    m->others_bytes += size;
 }
 
 static json_t *upstream_parse(const char *data, size_t size)
@@ -117,18 +129,73 @@ static json_t *upstream_parse(const char *data, size_t size)
     return answer;
 }
 
+/* Some servers send an error with the status 200. Such an object has only texts and numbers. */
+static bool answer_is_valid(json_t *answer)
+{
+    const json_t *value;
+    const char *key;
+
+    json_object_foreach (answer, key, value)
+        if (json_is_array(value) || json_is_object(value))
+            return true;
+    return json_is_object(answer) && json_object_size(answer) == 0;
+}
+
+/* Appends the entries of `more` that `list` lacks, because mirrors have the same advisories. */
+static void list_join(json_t *list, json_t *more)
+{
+    json_t *seen = json_object(), *all = json_copy(list), *entry;
+    size_t i;
+
+    json_array_extend(all, more);
+    json_array_clear(list);
+    json_array_foreach (all, i, entry) {
+        char *text = json_dumps(entry, JSON_COMPACT | JSON_SORT_KEYS | JSON_ENCODE_ANY);
+        check(text != NULL);
+        if (!json_object_get(seen, text))
+            json_array_append(list, entry);
+        json_object_set_new(seen, text, json_true());
+        free(text);
+    }
+    json_decref(all);
+    json_decref(seen);
+}
+
+/* Joins the lists that both objects have at the same place. PHP writes an empty object as an empty list. */
+static void answer_join(json_t *answer, json_t *more)
+{
+    const char *key;
+    json_t *value;
+
+    json_object_foreach (more, key, value) {
+        if (json_is_object(value))
+            answer_join(audit_object_at(answer, key), value);
+        else if (json_array_size(value))
+            list_join(audit_list_at(answer, key), value);
+    }
+}
+
 /* Pool thread. */
 static void answer_merge(struct work *work)
 {
     struct answer_task *t = container_of(work, struct answer_task, work);
     struct arena *a = &t->task.arena;
+    const json_t *text;
+    size_t i;
 
     if (t->upstream) {
         t->answer = json_in(a, upstream_parse(t->upstream, t->upstream_size));
-        t->upstream_failed = !json_is_object(t->answer);
+        t->upstream_failed = !answer_is_valid(t->answer);
     }
-    if (!json_is_object(t->answer))
+    if (!answer_is_valid(t->answer))
         t->answer = json_in(a, json_object());
+    json_array_foreach (t->merger.others, i, text) {
+        json_t *other = json_in(a, upstream_parse(json_string_value(text), json_string_length(text)));
+        if (answer_is_valid(other))
+            answer_join(t->answer, other);
+        else
+            t->other_failed = true;
+    }
     t->merger.merge(a, t->answer, t->merger.ours);
 }
 
@@ -142,7 +209,10 @@ static void on_merged(struct work *work)
         task_free(&t->task);
         return;
     }
-    if (t->task.req && t->upstream_failed)
+    bool some_failed = t->upstream_failed || t->other_failed;
+    if (t->task.req && some_failed && json_array_size(t->merger.others))
+        http_set_header(t->task.req, "Pantera-Warning", "not all upstreams have answered");
+    else if (t->task.req && some_failed)
         http_set_header(t->task.req, "Pantera-Warning",
                         "upstream has not answered; these are only this server's advisories");
     if (t->task.req && t->merger.warning)
@@ -159,6 +229,7 @@ void audit_answer(struct http_request *req, enum err e, const struct why *why, c
 
     t->merger = *(struct merger *)arg;
     json_in(&t->task.arena, json_incref(t->merger.ours)); /* the request can end before the pool's work */
+    json_in(&t->task.arena, json_incref(t->merger.others));
     t->upstream_failed = e != OK && e != ERR_NOT_FOUND;
     if (t->merger.needs_upstream && (e != OK || !size))
         t->upstream_failed = true;
@@ -166,8 +237,8 @@ void audit_answer(struct http_request *req, enum err e, const struct why *why, c
         t->upstream = arena_memdup(&t->task.arena, data, size);
         t->upstream_size = size;
     }
-    work_submit_index((struct work_input){ .parsed = t->upstream_size }, &t->work, &t->task.worker->loop,
-                      answer_merge, on_merged);
+    const struct work_input input = { .parsed = t->upstream_size + t->merger.others_bytes };
+    work_submit_index(input, &t->work, &t->task.worker->loop, answer_merge, on_merged);
 }
 
 void audit_answer_alone(struct http_request *req, void *merger)

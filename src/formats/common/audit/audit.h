@@ -24,8 +24,9 @@ void *audit_merger(struct http_request *req, const struct repo *repo, audit_merg
 /* For a client whose builds survive a failed audit: stale advisories do not stand in for upstream's. */
 void audit_merger_refuse_stale(void *merger);
 #define AUDIT_STALE "a source of advisories has not been read for days; see `pantera advisory sources`"
-/* Keeps the answer of one of several upstreams. The last one goes to audit_answer. */
-void audit_merger_add(void *merger, enum err e, const char *data, size_t size);
+/* Keeps the answer of a further upstream of a group, or "" if it has failed. That only gives a warning, so
+ * that a member without a working API stops no build. */
+void audit_merger_add(void *merger, const char *data, size_t size);
 /* Replies with upstream's answer and ours. After an error, it replies with ours alone, or fails if no
  * source covers the format. */
 document_cb audit_answer;
@@ -33,7 +34,7 @@ document_cb audit_answer;
  * all builds, so a missing source only gives the warning. */
 void audit_answer_alone(struct http_request *req, void *merger);
 #define AUDIT_UNCHECKED                                                                                      \
-    "advisories are not checked: upstream offers none, and no source covers this format; "                   \
+    "advisories are not checked: upstream gives none, and no source covers this format; "                    \
     "see `pantera advisory sources`"
 
 /* --- pure --- */

@@ -62,13 +62,21 @@ def audit(bench, repo, *names):
 
 def test_a_group_asks_the_api_of_each_upstream(bench):
     answers = {"a": [], "b": {NAME: [ADVISORY]}, "c": {NAME: [ADVISORY | {"advisoryId": "C-1"}]}}
+    answers["mirror"] = answers["b"]
     for name, advisories in answers.items():
         bench.offer(f"{name}/packages.json", {"security-advisories": {"api-url": f"/{name}/api"}})
         bench.offer(f"{name}/api", {"advisories": advisories})
     group = bench.repository("php-group", members=[bench.proxy("php", f"/{name}") for name in answers])
-    found = audit(bench, group, NAME).json()["advisories"][NAME]
-    assert [advisory["advisoryId"] for advisory in found] == ["A-1", "C-1"]
-    bench.up.files["b/api"] = b"<html>"
+
+    def found():
+        answer = audit(bench, group, NAME)
+        ids = sorted(advisory["advisoryId"] for advisory in answer.json()["advisories"][NAME])
+        return ids, answer.headers.get("pantera-warning")
+
+    assert found() == (["A-1", "C-1"], None)
+    del bench.up.files["c/api"]
+    assert found() == (["A-1"], "not all upstreams have answered")
+    bench.offer("a/api", {"status": "error", "message": "no"})
     assert audit(bench, group, NAME).status == 502
 
 
