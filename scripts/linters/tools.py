@@ -21,10 +21,11 @@ Run = subprocess.CompletedProcess[str]
 Job = Callable[[], list[Finding]]
 
 CLANG_TIDY = "clang-tidy-14"
-# The static analyzer takes most of the time. "usual" gives it 15,000 steps for the paths of each function,
-# and "deep" its own limit of 225,000.
-DEPTHS = {"fast": ["--checks=-clang-analyzer-*"],
-          "usual": ["--extra-arg=-Xclang", "--extra-arg=-analyzer-config",
+# Only "deep" checks the spelling of identifiers and literals, which is slow because of the system's headers.
+# "usual" gives the static analyzer 15,000 steps for the paths of each function, and "deep" its own 225,000.
+NO_SPELLING = "-bugprone-reserved-identifier,-misc-misleading-identifier,-cert-dcl16-c"
+DEPTHS = {"fast": [f"--checks={NO_SPELLING},-clang-analyzer-*"],
+          "usual": [f"--checks={NO_SPELLING}", "--extra-arg=-Xclang", "--extra-arg=-analyzer-config",
                     "--extra-arg=-Xclang", "--extra-arg=max-nodes=15000"],
           "deep": []}
 NPM_PACKAGES = "tests/support/npm/linters.json"

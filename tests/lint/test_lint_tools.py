@@ -120,6 +120,11 @@ def test_a_clean_fast_run_does_not_hide_the_analyzers_finding(tree):
     assert "NullDereference" in lint(tree, "src/base/new.c").stdout
 
 
+def test_the_deep_run_finds_a_reserved_identifier(tree):
+    write(tree, {"src/base/new.c": C + "int __count;\n"})
+    assert "bugprone-reserved-identifier" in lint(tree, "--deep", "src/base/new.c").stdout
+
+
 def test_a_clean_result_is_reused_until_a_header_or_the_configuration_changes(tree):
     header = C + "enum { PARTS = %d };\n"
     write(tree, {"src/base/old.h": header % 2,
