@@ -14,6 +14,7 @@ from edges import WEEK, new_place, shared_admin
 from gem_kit import Gem, gem, push, token_of
 
 LISTS = ["specs.4.8.gz", "latest_specs.4.8.gz"]
+NOW = time.time()  # read once, so that a version has the same date each time that upstream lists it
 
 
 @pytest.fixture(name="admin", scope="module")
@@ -60,7 +61,7 @@ def compact(up, ages):
     info, versions = "---\n", "created_at: 2020-01-01\n---\nother 1.0 " + "1" * 32 + "\n"
     for version, days in ages.items():
         data = up.files[f"gems/tool-{version}.gem"] = gem("tool", version)
-        date = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() - days * 86400))
+        date = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(NOW - days * 86400))
         info += f"{version} |checksum:{hashlib.sha256(data).hexdigest()},created_at:{date}\n"
         versions += f"tool {version} {hashlib.md5(info.encode()).hexdigest()}\n"
     up.files.update({"info/tool": info.encode(), "versions": versions.encode()})
