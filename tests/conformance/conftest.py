@@ -1,8 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Every case runs under every condition of conditions.py. The default tier has one of them for each file."""
+"""Every case runs under every condition of conditions.py. The default tier has one of them for each file,
+and a sample of the formats for the cases that are marked costly."""
 import pytest
 
 from conditions import CONDITIONS
+
+# Manifests and layers, an index made from rows, a document for each package, and one for the repository.
+SAMPLE_FORMATS = ("docker", "maven", "npm", "deb")
 
 
 @pytest.fixture(scope="module", params=CONDITIONS)
@@ -15,8 +19,20 @@ def condition_of(item):
     return item.callspec.params.get("place") if hasattr(item, "callspec") else None
 
 
+def has_other_condition(item):
+    return condition_of(item) not in (None, getattr(item.module, "DEFAULT_CONDITION", "three nodes"))
+
+
+def is_beyond_sample(item):
+    if not item.get_closest_marker("costly"):
+        return False
+    params = item.callspec.params
+    name = params["kind"].name if "kind" in params else params["name"]
+    return name not in SAMPLE_FORMATS
+
+
 def pytest_itemcollected(item):
-    if condition_of(item) not in (None, getattr(item.module, "DEFAULT_CONDITION", "three nodes")):
+    if has_other_condition(item) or is_beyond_sample(item):
         item.add_marker(pytest.mark.long)
 
 

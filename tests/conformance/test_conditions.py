@@ -18,6 +18,7 @@ def hosted_with_package(place, kind):
     return hosted, package
 
 
+@pytest.mark.costly
 def test_hosted_proxy_and_group_serve_a_package(place, kind):
     hosted, package = hosted_with_package(place, kind)
     original = kind.download(place.admin, hosted, package, "1.0.0")

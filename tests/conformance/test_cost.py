@@ -125,6 +125,7 @@ def test_every_format_has_inputs():
     assert sorted(INPUTS) == sorted(FORMATS)
 
 
+@pytest.mark.costly
 @every_format
 def test_an_upload_costs_in_proportion(hosted, name):
     meter, inputs = hosted(name), INPUTS[name]
@@ -132,6 +133,7 @@ def test_an_upload_costs_in_proportion(hosted, name):
     assert_linear(meter.send(*inputs.upload("1.0.1", USUAL)), meter.send(*inputs.upload("1.0.2", 10 * USUAL)))
 
 
+@pytest.mark.costly
 @every_format
 def test_an_index_costs_in_proportion(proxy, upstream, name):
     meter, costs = proxy(name), []
@@ -142,6 +144,7 @@ def test_an_index_costs_in_proportion(proxy, upstream, name):
     assert len({cost.response.body for cost in costs}) > 1, "the answer does not follow the index"
 
 
+@pytest.mark.costly
 @every_format
 def test_an_upload_beyond_the_limit_is_refused(hosted, name):
     cost = hosted(name).send(*INPUTS[name].too_large())
@@ -149,6 +152,7 @@ def test_an_upload_beyond_the_limit_is_refused(hosted, name):
     assert re.search(rb"(?i)large|longer|more than|at most|can have", cost.response.body), cost
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("name", [name for name, inputs in INPUTS.items() if inputs.index_limit])
 def test_an_index_beyond_the_limit_is_a_bad_gateway(proxy, upstream, name):
     files, path = INPUTS[name].index(1)

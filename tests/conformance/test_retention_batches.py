@@ -35,6 +35,7 @@ def run_storing(site):
     return len(objects(site) - before)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("name", VERSIONED)
 def test_many_versions_cost_no_more_documents_than_one(site, name):
     site.create(name, retention=[{"keep_versions": len(VERSIONS) - 1}])
@@ -116,6 +117,7 @@ def stop_by_kill(site, job):
     wait_job([site.node], job, site.client.authorization)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("name", WITH_DOCUMENTS)
 def test_an_interrupted_run_leaves_each_version_whole_or_restorable(site, name):
     kind, versions = KINDS[name], {f"1.{minor}.0" for minor in range(60)}

@@ -192,7 +192,7 @@ def curl(nodes, token, count, words):
     assert [process.wait() for process in running] == [0] * len(nodes)
 
 
-@pytest.mark.parametrize("count", [1, 3])
+@pytest.mark.parametrize("count", [pytest.param(1, marks=pytest.mark.long), 3])
 def test_restore_into_a_new_cluster(make_cluster, cluster, tmp_path, count):
     """Files that were saved under load, users and tokens come back on every node of a new cluster, of any
     size. The first cluster goes on, and what happens in one of them does not concern the other."""

@@ -391,7 +391,7 @@ def test_a_push_keeps_what_it_has_found_or_mounted(registry):
     assert path_of("blobs", b"of the child") in registry.paths()
 
 
-@pytest.mark.parametrize("kind", [OCI_MANIFEST, OCI_INDEX])
+@pytest.mark.parametrize("kind", [OCI_MANIFEST, pytest.param(OCI_INDEX, marks=pytest.mark.long)])
 def test_pushes_during_a_run_get_all_their_layers_or_are_refused(registry, kind):
     """They name old layers or manifests without asking for them first. All others go in that run."""
     layers = [b"layer %d" % n for n in range(600)]
