@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Three nodes with S3 under a steady load, with retention, eviction and the continuous backup. All caches are
-small and all periods short, so that whatever keeps growing is a leak. Only the audit log has a fixed period,
-of two years."""
+small, so that whatever keeps growing is a leak or history: the audit log and the records of downloads stay
+for days at least, and a proxy remembers its evicted files. Each sample has the sizes of the tables."""
 import collections
 import contextlib
 import http.client
