@@ -5,12 +5,14 @@ import hashlib
 import io
 import json
 import os
+import platform
 import re
 import subprocess
 import sys
 import tarfile
 import tempfile
 import time
+import urllib.parse
 from dataclasses import dataclass
 
 HERE = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
@@ -40,8 +42,37 @@ def libraries() -> dict[str, str]:
     return found
 
 
-def owners(files: list[str]) -> dict[str, str]:
-    """The Debian packages that installed the files, as {name: version}. Another file must not get in."""
+@dataclass(order=True)
+class Package:
+    """A package of Debian. Debian's advisories name its source, so a scanner finds nothing without that."""
+
+    name: str
+    version: str
+    architecture: str
+    source: str
+    source_version: str
+
+    def copyright(self) -> bytes:
+        return read(f"/usr/share/doc/{self.name}/copyright")
+
+    def status(self) -> bytes:
+        """What scanners read of dpkg's database."""
+        return (f"Package: {self.name}\nStatus: install ok installed\nArchitecture: {self.architecture}\n"
+                f"Source: {self.source} ({self.source_version})\nVersion: {self.version}\n").encode()
+
+    def purl(self) -> str:
+        qualifiers = {"arch": self.architecture, "distro": f"debian-{debian_release()}",
+                      "upstream": f"{self.source}@{self.source_version}"}
+        name, version = map(urllib.parse.quote, (self.name, self.version))
+        return f"pkg:deb/debian/{name}@{version}?{urllib.parse.urlencode(qualifiers)}"
+
+
+def debian_release() -> str:
+    return platform.freedesktop_os_release()["VERSION_ID"]
+
+
+def owners(files: list[str]) -> list[Package]:
+    """The Debian packages that installed the files. Another file must not get in."""
     names = set()
     for file in files:
         for path in (file, file.removeprefix("/usr")):  # dpkg may know it from before /lib became a link
@@ -51,14 +82,26 @@ def owners(files: list[str]) -> dict[str, str]:
                 break
         else:
             sys.exit(f"{sys.argv[0]}: no Debian package owns {file}")
-    lines = run("dpkg-query", "-W", "-f", "${Package}\t${Version}\n", *sorted(names)).splitlines()
-    return dict(sorted((name, version) for name, version in (line.split("\t") for line in lines)))
+    fields = "${Package} ${Version} ${Architecture} ${source:Package} ${source:Version}\n"
+    lines = run("dpkg-query", "-W", "-f", fields, *names).splitlines()
+    return sorted(Package(*line.split()) for line in lines)
 
 
 def authorities() -> bytes:
     """Debian's certificate authorities, without those that this machine's owner has added."""
     return b"".join(read(f) for f in run("dpkg", "-L", "ca-certificates").splitlines()
                     if f.startswith("/usr/share/ca-certificates/") and f.endswith(".crt"))
+
+
+def spdx_package(name: str, version: str, licence: str = "NOASSERTION") -> dict[str, object]:
+    return {"SPDXID": f"SPDXRef-{re.sub('[^A-Za-z0-9.-]', '-', name)}", "name": name, "versionInfo": version,
+            "downloadLocation": "NOASSERTION", "filesAnalyzed": False, "licenseConcluded": "NOASSERTION",
+            "licenseDeclared": licence, "copyrightText": "NOASSERTION"}
+
+
+def spdx_purl(purl: str) -> dict[str, object]:
+    return {"externalRefs": [{"referenceCategory": "PACKAGE-MANAGER", "referenceType": "purl",
+                              "referenceLocator": purl}]}
 
 
 @dataclass
@@ -68,7 +111,7 @@ class Contents:
     time: int  # of the commit; 0 for a source without history
     program: bytes  # without symbols
     libraries: dict[str, str]
-    packages: dict[str, str]
+    packages: list[Package]
 
     @property
     def created(self) -> str:
@@ -76,17 +119,14 @@ class Contents:
 
     def bill(self) -> bytes:
         """SPDX 2.3: panterad and the packages whose files come with it."""
-        def package(name: str, number: str, locator: str, licence: str) -> dict[str, object]:
-            return {"SPDXID": f"SPDXRef-{re.sub('[^A-Za-z0-9.-]', '-', name)}", "name": name,
-                    "versionInfo": number, "downloadLocation": "NOASSERTION", "filesAnalyzed": False,
-                    "licenseConcluded": "NOASSERTION", "licenseDeclared": licence,
-                    "copyrightText": "NOASSERTION",
-                    "externalRefs": [{"referenceCategory": "PACKAGE-MANAGER", "referenceType": "purl",
-                                      "referenceLocator": locator}]}
-        main = package("pantera", self.version,
-                       f"pkg:generic/pantera@{self.version}?vcs_commit={self.commit}", "Apache-2.0")
-        others = [package(name, number, f"pkg:deb/debian/{name}@{number}", "NOASSERTION")
-                  for name, number in self.packages.items()]
+        main = spdx_package("pantera", self.version, "Apache-2.0") | spdx_purl(
+            f"pkg:generic/pantera@{self.version}?vcs_commit={self.commit}")
+        # Trivy knows the distribution by this id, and a source package by these words.
+        system = spdx_package("debian", debian_release()) | {
+            "SPDXID": "SPDXRef-OperatingSystem-debian", "primaryPackagePurpose": "OPERATING-SYSTEM"}
+        others = [system, *(spdx_package(p.name, p.version) | spdx_purl(p.purl())
+                            | {"sourceInfo": f"built package from: {p.source} {p.source_version}"}
+                            for p in self.packages)]
         known = hashlib.sha256(json.dumps([main, others]).encode()).hexdigest()
         relations = [{"spdxElementId": "SPDXRef-DOCUMENT", "relationshipType": "DESCRIBES",
                       "relatedSpdxElement": main["SPDXID"]}]

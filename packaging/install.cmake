@@ -27,8 +27,12 @@ install(FILES ${GENERATED}/pantera.bash DESTINATION ${CMAKE_INSTALL_DATADIR}/bas
   RENAME pantera)
 install(FILES ${GENERATED}/_pantera DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/vendor-completions)
 install(FILES ${GENERATED}/pantera.fish DESTINATION ${CMAKE_INSTALL_DATADIR}/fish/vendor_completions.d)
-install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DOCDIR})
-install(FILES README.md CHANGELOG.md DESTINATION ${CMAKE_INSTALL_DOCDIR})
+install(CODE "
+  file(REMOVE_RECURSE ${GENERATED}/manual)
+  execute_process(COMMAND ${CMAKE_COMMAND} -DINTO=${GENERATED}/manual
+    -P ${CMAKE_CURRENT_LIST_DIR}/manual.cmake COMMAND_ERROR_IS_FATAL ANY)
+")
+install(DIRECTORY ${GENERATED}/manual/ DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(FILES ${GENERATED}/pantera.service DESTINATION lib/systemd/system)
 install(FILES packaging/sysusers.conf DESTINATION lib/sysusers.d RENAME pantera.conf)
 

@@ -50,7 +50,8 @@ def test_every_file_has_a_checksum_and_the_packages_have_the_manual(dist):
     for archive in dist.glob("*.tar.gz"):
         with tarfile.open(archive) as tar:
             assert any(name.endswith("/docs/tutorial.md") for name in tar.getnames()), archive
-    assert "/docs/tutorial.md\n" in call("dpkg", "--contents", *map(str, dist.glob("*.deb")))
+    in_package = call("dpkg", "--contents", *map(str, dist.glob("*.deb")))
+    assert "/docs/tutorial.md\n" in in_package and "/CHANGELOG.md\n" in in_package
 
 
 @pytest.mark.usefixtures("local_pantera")

@@ -8,6 +8,7 @@ import urllib.request
 
 import pytest
 
+import scanners
 from pantera import PASSWORD, ROOT, USER, free_port, wait_until
 
 pytestmark = pytest.mark.long
@@ -66,6 +67,20 @@ def test_bill_of_materials(blobs):
     manifest, blob = blobs
     config = json.load(blob(manifest["config"]["digest"]))
     assert config["config"]["User"] == "10001:10001"
+
+
+@pytest.mark.usefixtures("digest")
+@pytest.mark.parametrize("target", [("image", "--input", "pantera-image.tar"), ("sbom", "pantera.spdx.json")],
+                         ids=["image", "sbom"])
+def test_a_scanner_finds_the_sources_of_the_libraries(target, tmp_path):
+    """Debian's advisories name a release and a source package. Without both, a scan looks clean."""
+    command = [scanners.install("trivy"), *target, "--scanners=license", "--list-all-pkgs", "--format=json",
+               f"--cache-dir={tmp_path}"]
+    found = json.loads(subprocess.check_output(command, cwd=PACKAGES, env=os.environ | scanners.OFFLINE))
+    system = found["Metadata"]["OS"]
+    assert (system["Family"], system["Name"].split(".")[0]) == ("debian", "12")
+    sources = {(p["Name"], p["SrcName"]) for result in found["Results"] for p in result.get("Packages", ())}
+    assert sources >= {("libc6", "glibc"), ("libssl3", "openssl"), ("libcurl4", "curl")}
 
 
 @pytest.mark.parametrize("user", ["10001:10001", "1000730000:0"])

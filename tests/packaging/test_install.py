@@ -3,6 +3,7 @@
 import os
 import re
 import subprocess
+from pathlib import Path
 
 import pytest
 
@@ -40,6 +41,16 @@ def test_installed_files(root):
     assert "\nStartLimitIntervalSec=0\n" in text.split("[Service]")[0]
     assert "ProcSubset" not in text  # the Denia dialect reads /proc/stat and /proc/meminfo
     run("systemd-sysusers", "--dry-run", f"{root}/usr/lib/sysusers.d/pantera.conf")
+
+
+def test_the_manual_is_whole(root):
+    folder = Path(root, "usr/share/doc/pantera")
+    pages = run("git", "-C", ROOT, "ls-files", "docs", "CHANGELOG.md").stdout.split()
+    assert pages and [page for page in pages if not (folder / page).exists()] == []
+    for page in folder.rglob("*.md"):
+        prose = re.sub(r"```.*?```|`[^`\n]*`", "", page.read_text(encoding="utf-8"), flags=re.S)
+        for link in re.findall(r"\]\(([^):#]+)[)#]", prose):
+            assert (page.parent / link).exists(), (page, link)
 
 
 def test_without_access_to_etc(tmp_path):
