@@ -65,4 +65,8 @@ jobs:
           changes="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/CHANGELOG.md"
           printf 'Read the [changelog](%s) before you upgrade. On Kubernetes:\n\n    %s\n' \
             "$changes" "$(cat install-command)" >notes.md
-          gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file notes.md dist/*
+          if gh release view "$GITHUB_REF_NAME" >/dev/null; then # made on the website, or by an earlier run
+            gh release upload "$GITHUB_REF_NAME" --clobber dist/*
+          else
+            gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file notes.md dist/*
+          fi

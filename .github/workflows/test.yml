@@ -38,7 +38,7 @@ jobs:
       - uses: actions/cache@v4
         with:
           path: ${{ env.PANTERA_TOOLS }}
-          key: tools-${{ hashFiles('scripts/**', 'tests/support/**', 'tests/compat/compat_releases.py') }}
+          key: tools-${{ hashFiles('scripts/**', 'tests/support/**') }}
       - run: .ci/run
       - if: failure()
         uses: actions/upload-artifact@v4
