@@ -14,7 +14,7 @@ import pytest
 from deb_kit import source_package
 from drivers import FORMATS
 from helm_kit import chart, prov
-from pantera import PASSWORD
+from pantera import PASSWORD, wait_until
 
 DEFAULT_CONDITION = "one node"
 KINDS = {kind.name: kind for kind in FORMATS}
@@ -83,8 +83,14 @@ def check_reading(scene, repo, mine, other):
         listed = user.repo("GET", path if path.startswith("/") else f"/{repo}/{path}")
         assert "other" not in text_of(listed), (path, listed)
         assert repo != scene.hosted or only_mine(text_of(listed)), (path, listed)
-    found = " ".join(scene.tree(repo))
-    assert "other" not in found.lower() and (only_mine(found) or not kind.proxy_has_versions), found
+
+    def tree_has_mine():
+        found = " ".join(scene.tree(repo))
+        assert "other" not in found.lower(), found
+        return only_mine(found) or not kind.proxy_has_versions
+
+    # A proxy sends a file before its row is stored, and only the node that has sent it waits for the row.
+    wait_until("the tree has the reader's package", tree_has_mine)
 
 
 @every_format
