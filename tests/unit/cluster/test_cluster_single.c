@@ -42,7 +42,7 @@ static struct cluster *open_cluster(const char *dir)
     return c;
 }
 
-static int up(void **state)
+static int up_without_schema(void **state)
 {
     struct fixture *f = calloc(1, sizeof *f);
     snprintf(f->dir, sizeof f->dir, "/tmp/pantera-single-XXXXXX");
@@ -50,6 +50,14 @@ static int up(void **state)
     work_pool_start(2);
     f->cluster = open_cluster(f->dir);
     *state = f;
+    return 0;
+}
+
+static int up(void **state)
+{
+    up_without_schema(state);
+    const struct fixture *f = *state;
+    assert_true(fx_cluster_await_schema(f->dir));
     return 0;
 }
 
@@ -617,12 +625,12 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_was_acknowledged_survives_a_kill),
         T(two_loops_are_answered_once_and_in_order),
-        T(the_node_becomes_current),
+        cmocka_unit_test_setup_teardown(the_node_becomes_current, up_without_schema, down),
         T(a_restart_keeps_everything),
         T(each_entry_has_the_term_of_its_leader),
         T(bad_proposals_fail_alone),
         T(each_of_a_batch_has_its_own_outcome),
-        T(a_stop_answers_everything),
+        cmocka_unit_test_setup_teardown(a_stop_answers_everything, up_without_schema, down),
     };
     log_set_level(LOG_ERROR);
     if (getenv("PANTERA_TEST_CHILD"))

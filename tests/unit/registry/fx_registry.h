@@ -249,7 +249,7 @@ static inline void fx_registry_start_as(struct fx_registry *fx, bool with_api)
     assert_int_equal(fx->err, OK);
     fx->reader = meta_reader_open(fx->dir, &fx->why);
     assert_non_null(fx->reader);
-    fx_await(fx, "SELECT count(*) FROM sqlite_master WHERE name = 'upload_by_store'", 1);
+    assert_true(fx_cluster_await_schema(fx->dir));
     fx->config.storage = json_pack("{s:s, s:s}", "type", "fs", "path", fx->store_dir);
     if (with_api) {
         assert_int_equal(uv_sem_init(&fx->bootstrapped, 0), 0);
