@@ -151,7 +151,8 @@ def collect() -> Contents:
     version, commit = named.groups("HEAD")
     committed = 0 if commit == "unknown" else int(run("git", "log", "-1", "--format=%ct", commit))
     with tempfile.TemporaryDirectory() as folder:
-        run("strip", "-o", f"{folder}/panterad", BINARY)
+        # The build id also covers the debug information, which gcc does not write the same in every build.
+        run("strip", "--remove-section=.note.gnu.build-id", "-o", f"{folder}/panterad", BINARY)
         program = read(f"{folder}/panterad")
     files = libraries()
     packages = owners([*files.values(), LETTERS, "/usr/share/ca-certificates"])
