@@ -1,14 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """packaging/publish can be repeated, and never replaces a published version."""
-import hashlib
 import io
 import json
 import os
+import shutil
 import subprocess
 import tarfile
 
 import pytest
 
+from oci import make_repo, sha
 from pantera import PASSWORD, ROOT, USER
 from tools import helm_program
 
@@ -28,9 +29,9 @@ def image_files(architecture):
     files = {"oci-layout": b'{"imageLayoutVersion": "1.0.0"}'}
 
     def blob(kind, data):
-        digest = hashlib.sha256(data).hexdigest()
-        files[f"blobs/sha256/{digest}"] = data
-        return {"mediaType": f"{OCI}.{kind}", "digest": f"sha256:{digest}", "size": len(data)}
+        digest = sha(data)
+        files["blobs/" + digest.replace(":", "/")] = data
+        return {"mediaType": f"{OCI}.{kind}", "digest": digest, "size": len(data)}
 
     config = blob("config.v1+json", json.dumps({"os": "linux", "architecture": architecture}).encode())
     manifest = {"schemaVersion": 2, "mediaType": f"{OCI}.manifest.v1+json", "config": config,
@@ -44,7 +45,7 @@ class Publisher:
 
     def __init__(self, node, folder):
         self.admin, self.folder, self.host = node.admin(), folder, f"127.0.0.1:{node.port}"
-        self.admin.must("PUT", "/repositories/images", {"repo": {"type": "docker", "storage": "default"}})
+        make_repo(self.admin, "images")
         self.env = {"PATH": f"{os.path.dirname(helm_program())}:{os.environ['PATH']}", "HOME": str(folder),
                     "REGISTRY_AUTH_FILE": str(folder / "auth.json")}
         for login in ["skopeo", "login", "--tls-verify=false"], ["helm", "registry", "login", "--plain-http"]:
@@ -82,4 +83,20 @@ def test_a_published_version_stays(make_node, tmp_path):
     for kind, change in ("image", {"architecture": "arm64"}), ("chart", {"more_values": "replicas: 5\n"}):
         other = publisher.publish(publisher.release(kind, **change))
         assert other.returncode == 1 and f"is already another {kind}" in other.stderr, other.stderr
+    assert publisher.manifests() == published
+
+
+def test_a_failed_lookup_does_not_count_as_unpublished(make_node, tmp_path):
+    publisher = Publisher(make_node(), tmp_path)
+    assert publisher.publish(publisher.release("first")).returncode == 0
+    published = publisher.manifests()
+    skopeo = tmp_path / "bin/skopeo"
+    skopeo.parent.mkdir()
+    skopeo.write_text('#!/bin/sh\n[ "$1" != inspect ] || { echo "503 Service Unavailable" >&2; exit 1; }\n'
+                      f'exec {shutil.which("skopeo")} "$@"\n')
+    skopeo.chmod(0o755)
+    publisher.env["PATH"] = f"{skopeo.parent}:{publisher.env['PATH']}"
+
+    other = publisher.publish(publisher.release("other", architecture="arm64"))
+    assert other.returncode == 1 and "cannot tell" in other.stderr, other.stderr
     assert publisher.manifests() == published
