@@ -10,8 +10,9 @@ from upstream import Upstream
 
 WEB_PAGE = b"<!DOCTYPE html>\n<html><body><p>Sign in to use this network<br></body></html>\n"
 PASSED_HEADERS = ("Content-Type", "Last-Modified", "Location", "Docker-Content-Digest", "X-Terraform-Get")
-# pakx limits the requests of each address, and these tests are faster than any client.
-SOURCES = itertools.cycle((f"127.0.1.{n}", 0) for n in range(1, 251))
+# pakx limits the requests of each address, and these tests are faster than any client. It is a list, because
+# a generator fails if two threads ask it at once.
+SOURCES = itertools.cycle([(f"127.0.1.{n}", 0) for n in range(1, 251)])
 
 
 def days_ago(days):

@@ -9,6 +9,7 @@ import hashlib
 import http.server
 import socket
 import ssl
+import sys
 import threading
 import time
 
@@ -69,7 +70,9 @@ class Server(http.server.ThreadingHTTPServer):
         super().__init__(address, handler)
 
     def handle_error(self, request, client_address):
-        pass  # the other side went away
+        """An OSError means that the other side went away. Any other is the test's fault, and is printed."""
+        if not isinstance(sys.exception(), OSError):
+            super().handle_error(request, client_address)
 
 
 class Upstream:
