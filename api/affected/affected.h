@@ -28,6 +28,7 @@ struct affected_gaps {
     json_t *unchecked_families, *scanned_families;
     json_t *hosted_repos, *unseen_names;
     json_t *other_versions; /* of the last package: seen, but not in its range */
+    json_t *odd_versions;   /* "PACKAGE@VERSION": seen, but the format cannot read the version */
 };
 
 struct affected {

@@ -172,7 +172,8 @@ static void affected_begin(struct http_request *req, json_t *questions, bool is_
                                       .scanned_families = json_in(a, json_object()),
                                       .hosted_repos = json_in(a, json_object()),
                                       .unseen_names = json_in(a, json_object()),
-                                      .other_versions = json_in(a, json_object()) },
+                                      .other_versions = json_in(a, json_object()),
+                                      .odd_versions = json_in(a, json_object()) },
                             .unchecked = json_in(a, json_array()) };
     for (int list = 0; list < LISTS; list++) {
         f->items[list] = json_in(a, json_array());

@@ -54,6 +54,9 @@ static void name_gaps(struct affected *f)
                 names_text(f, f->gaps.unseen_names));
     if (is_empty && !f->problems && json_object_size(f->named) && json_object_size(f->gaps.other_versions))
         gap_add(f, "versions", "only other versions were seen: %s", names_text(f, f->gaps.other_versions));
+    if (json_object_size(f->gaps.odd_versions))
+        gap_add(f, "odd_versions", "versions that fit no range, so ask for all versions of the package: %s",
+                names_text(f, f->gaps.odd_versions));
 }
 
 /* Related records can be about another flaw, so they are named and not merged. */

@@ -150,6 +150,21 @@ static void on_other_download(const char *version, int64_t since_ms, void *versi
     json_object_set_new(versions, version, json_null());
 }
 
+/* Such a version is outside the range only by accident. A PyPI file whose name has none is "unknown". */
+static void odd_versions_note(struct affected *f, const struct block_subject *wanted)
+{
+    const struct meta_format *rules = package_rules(f->arena, wanted->kind, wanted->key);
+    const char *version;
+    const json_t *unused;
+
+    if (!rules->notation)
+        return;
+    json_object_foreach (f->gaps.other_versions, version, unused)
+        if (*version && !version_read(f->arena, rules, version))
+            json_object_set_new(f->gaps.odd_versions,
+                                arena_printf(f->arena, "%s@%s", wanted->package, version), json_null());
+}
+
 static void package_search(struct affected *f, const char *key, const json_t *package)
 {
     struct package_search s = { .affected = f,
@@ -169,6 +184,7 @@ static void package_search(struct affected *f, const char *key, const json_t *pa
         download_versions_each(f->reader, wanted->kind, wanted->key, on_other_download, other_versions);
     }
     contents_search_package(f->contents, wanted, other_versions);
+    odd_versions_note(f, wanted);
     if (s.is_named && !s.is_seen && !json_object_size(f->gaps.other_versions))
         json_object_set_new(f->gaps.unseen_names, wanted->package, json_null());
 }

@@ -232,6 +232,20 @@ def test_a_version_is_blocked_under_every_file_name_that_pip_installs(bench):
         bench.admin.get(f"/{proxy}/odd/unknown/{name}", 200 if name in good else 403)
 
 
+def test_a_question_names_the_versions_that_fit_no_range(bench):
+    paths = ("nameless/unknown/setup.tar", "nameless/2.0/nameless-2.0.tar.gz")
+    files = [{"filename": path.split("/")[2], "url": f"{bench.up.url}/{path}"} for path in paths]
+    bench.up.files.update(dict.fromkeys(paths, b"code"))
+    bench.offer("simple/nameless/", {"name": "nameless", "files": files})
+    proxy = bench.proxy("pypi", "/simple")
+    for path in paths:
+        bench.admin.get(f"/{proxy}/{path}")
+    wait_until("the rows", lambda: affected(bench.admin, "pypi:nameless")["stored"]["total"] == 2)
+    for versions in ("1.0", "2.0", ">=3"):
+        assert gaps(bench.admin, f"pypi:nameless@{versions}")["odd_versions"].endswith(": nameless@unknown")
+    assert "odd_versions" not in gaps(bench.admin, "pypi:nameless")
+
+
 def test_urgent_matches_come_first(bench):
     path = "org/m/lib/1.0/lib-1.0.jar"
     bench.up.files[path] = b"code"
