@@ -24,6 +24,7 @@ struct audit { /* the request's memory */
     struct audit_lookup *found;
     void *merger;
     bool has_own; /* this server has advisories too */
+    unsigned proxy_count;
 
     /* For upstreams with an API. */
     const json_t *apis;
@@ -111,6 +112,8 @@ static void gather_next(struct http_request *req, struct audit *audit)
     }
     const char *text = arena_printf(&req->arena, "{\"advisories\":{%s}}", audit->gathered.text);
     bool is_covered = repo && registry_has_advisories(req, repo);
+    if (audit->gather_err)
+        audit_merger_add_failure(audit->merger);
     audit_answer(req, is_covered ? OK : audit->gather_err, NULL, text, strlen(text), audit->merger);
 }
 
@@ -152,7 +155,7 @@ static void on_api_answer(struct http_request *req, enum err e, const struct why
     if (e == OK && size)
         audit_merger_add(audit->merger, data, size);
     else
-        audit_merger_add(audit->merger, "", 0);
+        audit_merger_add_failure(audit->merger);
     audit->api_at--;
     api_ask(req, audit);
 }
@@ -168,7 +171,7 @@ static void api_ask(struct http_request *req, struct audit *audit)
     }
     char *body = strdup(audit->form);
     check(body != NULL);
-    if (audit->has_own || json_array_size(audit->apis) > 1)
+    if (audit->has_own || audit->proxy_count > 1)
         registry_forward_read(req, proxy, php_text(api, "url"), body, on_api_answer, audit);
     else
         registry_forward(req, proxy, php_text(api, "url"), body, reply_fail);
@@ -192,6 +195,14 @@ static void audit_forward(struct http_request *req, struct audit *audit)
     api_ask(req, audit);
 }
 
+/* True if the APIs do not speak for all upstreams: one has refused its root, or has its advisories only in
+ * the metadata. */
+static bool apis_are_incomplete(const struct audit *audit, const json_t *offers)
+{
+    return json_object_get(offers, "metadata") ||
+           json_integer_value(json_object_get(offers, "roots")) < audit->proxy_count;
+}
+
 static void on_offers(struct http_request *req, enum err e, const struct why *why, const char *data,
                       size_t size, void *arg)
 {
@@ -199,6 +210,8 @@ static void on_offers(struct http_request *req, enum err e, const struct why *wh
     const json_t *offers = e ? NULL : json_in(&req->arena, json_read(data, size, 0, NULL));
 
     audit->apis = json_object_get(offers, "apis");
+    if (json_array_size(audit->apis) && apis_are_incomplete(audit, offers))
+        audit_merger_add_failure(audit->merger);
     if (json_array_size(audit->apis))
         audit_forward(req, audit);
     else if (json_object_get(offers, "metadata"))
@@ -214,11 +227,15 @@ static void on_offers(struct http_request *req, enum err e, const struct why *wh
 static void on_findings(struct http_request *req, const struct repo *repo, struct audit_lookup *found)
 {
     struct audit *audit = req->context;
+    const struct repo **proxies = registry_members(worker_of(req)->registry, &req->arena, repo, REPO_PROXY);
 
+    while (proxies[audit->proxy_count])
+        audit->proxy_count++;
     audit->found = found;
     audit->gathered = strbuf_in(&req->arena);
     audit->has_own = json_object_size(found->findings) || registry_has_advisories(req, repo);
     audit->merger = audit_merger(req, repo, findings_merge, json_incref(found->findings));
+    audit_merger_warn_in(audit->merger, "warning");
     registry_document_read(req, repo, &php_offers, on_offers, audit);
 }
 

@@ -67,7 +67,7 @@ struct root_call {
     const char *base;
     bool has_findings;
     bool needs_upstream; /* the repository has a proxy, and no source covers Composer */
-    const char *warning; /* Composer prints the root's warning, but none from the answer to an audit */
+    const char *warning; /* before 2.10.2, Composer prints none from the answer to an audit */
 };
 
 static void on_offers(struct http_request *req, enum err e, const struct why *why, const char *data,
@@ -84,7 +84,7 @@ static void on_offers(struct http_request *req, enum err e, const struct why *wh
     if (e != ERR_NOT_FOUND)
         php_root_add_warnings(root, e ? NULL : json_in(&req->arena, json_read(data, size, 0, NULL)), base);
     bool is_unchecked = call->needs_upstream && !json_object_get(root, "security-advisories");
-    if (call->has_findings)
+    if (call->has_findings || is_unchecked) /* a cached root prints no warning, but the audit's answer does */
         php_root_add_audit(root, base);
     if (is_unchecked)
         json_object_set_new(root, "warning", json_string(AUDIT_UNCHECKED));

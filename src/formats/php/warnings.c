@@ -30,10 +30,11 @@ static void advisories_offer(json_t *offers, struct arena *a, const struct docum
     const json_t *advisories = member_of(a, s, ADVISORIES);
     const char *api = php_text(advisories, "api-url");
 
-    if (json_is_true(json_object_get(advisories, "metadata")))
-        json_object_set_new(offers, "metadata", json_true());
-    if (!*api)
+    if (!*api) {
+        if (json_is_true(json_object_get(advisories, "metadata")))
+            json_object_set_new(offers, "metadata", json_true());
         return;
+    }
     const char *url = url_resolve(a, s->url ? s->url : "", api);
     json_array_append_new(audit_list_at(offers, "apis"),
                           json_pack("{s:s, s:s}", "url", url, "proxy", s->repo));
@@ -59,12 +60,15 @@ static enum err offers_compose(const struct document_request *q, const struct do
                                struct why *why)
 {
     json_t *offers = json_object();
+    json_int_t roots = 0;
 
     (void)why;
     for (unsigned i = 0; i < count; i++) {
         advisories_offer(offers, q->arena, &sources[i]);
         lists_offer(offers, q->arena, &sources[i]);
+        roots += sources[i].proxied;
     }
+    json_object_set_new(offers, "roots", json_integer(roots));
     return document_json(offers, ret, answer);
 }
 

@@ -96,6 +96,10 @@ def test_composer_warns_without_any_advisories(new_bench, tmp_path):
     def warning(repo):
         return bench.admin.get(f"/{repo}/packages.json").json().get("warning", "")
 
+    # From 2.10.2 on, Composer prints this one, also while it has the root in its cache.
+    api = bench.admin.get(f"/{group}/packages.json").json()["security-advisories"]["api-url"]
+    answer = bench.admin.repo("POST", api[api.index(f"/{group}/"):], b"packages[]=other/lib")
+    assert UNCHECKED in answer.json()["warning"]
     assert not warning(hosted)
     for offer in ({"api-url": "/api"}, {"metadata": True}):
         bench.offer("packages.json", root | {"security-advisories": offer})
@@ -105,6 +109,16 @@ def test_composer_warns_without_any_advisories(new_bench, tmp_path):
     assert UNCHECKED in warning(group)
     import_record(bench, "T-1", "Packagist")
     assert not warning(group)
+
+
+def test_composer_learns_that_an_upstreams_metadata_has_failed(new_bench):
+    root = {"metadata-url": "/p/%package%.json", "security-advisories": {"metadata": True}}
+    new_bench.offer("packages.json", root)
+    new_bench.up.faults["p/some/lib.json"] = new_bench.up.status(500)
+    import_record(new_bench, "T-3", "Packagist")
+    path = f"/{new_bench.proxy('php')}/security-advisories.json"
+    assert "warning" not in new_bench.admin.repo("POST", path, b"packages[]=absent/lib").json()
+    assert "not all upstreams" in new_bench.admin.repo("POST", path, b"packages[]=some/lib").json()["warning"]
 
 
 def test_dotnet_learns_that_its_audit_source_has_no_data(new_bench, tmp_path):

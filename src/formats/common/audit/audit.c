@@ -74,8 +74,10 @@ struct merger {
     json_t *others; /* the answers of further upstreams, as strings of any bytes */
     size_t others_bytes;
     bool needs_upstream;
-    bool is_stale;       /* this server's advisories */
-    const char *warning; /* about their age, or NULL */
+    bool is_stale;           /* this server's advisories */
+    const char *warning;     /* about their age, or NULL */
+    bool is_unchecked;       /* neither they nor upstream's cover the format */
+    const char *warning_key; /* the member of the answer that the client prints, or NULL */
 };
 
 struct answer_task {
@@ -107,12 +109,24 @@ void audit_merger_refuse_stale(void *merger)
     m->needs_upstream |= m->is_stale;
 }
 
+void audit_merger_warn_in(void *merger, const char *key)
+{
+    struct merger *m = merger;
+
+    m->warning_key = key;
+}
+
 void audit_merger_add(void *merger, const char *data, size_t size)
 {
     struct merger *m = merger;
 
     json_array_append_new(m->others, json_stringn_nocheck(data, size));
     m->others_bytes += size;
+}
+
+void audit_merger_add_failure(void *merger)
+{
+    audit_merger_add(merger, "", 0);
 }
 
 static json_t *upstream_parse(const char *data, size_t size)
@@ -199,26 +213,44 @@ static void answer_merge(struct work *work)
     t->merger.merge(a, t->answer, t->merger.ours);
 }
 
+/* In the answer itself, it follows earlier warnings and upstream's. */
+static void warning_add(struct answer_task *t, const char *text)
+{
+    const char *key = t->merger.warning_key;
+
+    http_set_header(t->task.req, "Pantera-Warning", text);
+    if (!key)
+        return;
+    const char *earlier = json_get_text(t->answer, key);
+    json_object_set_new(t->answer, key, json_sprintf("%s%s%s", earlier, *earlier ? "; " : "", text));
+}
+
+static void merged_reply(struct answer_task *t)
+{
+    bool some_failed = t->upstream_failed || t->other_failed;
+
+    if (t->upstream_failed && t->merger.needs_upstream) {
+        const char *cause = t->merger.is_stale ? AUDIT_STALE : "no source of advisories covers this format";
+        reply_fail_text(t->task.req, ERR_UPSTREAM, "upstream has not answered the audit, and %s", cause);
+        return;
+    }
+    if (t->merger.is_unchecked)
+        warning_add(t, AUDIT_UNCHECKED);
+    if (some_failed && json_array_size(t->merger.others))
+        warning_add(t, "not all upstreams have answered");
+    else if (some_failed)
+        warning_add(t, "upstream has not answered; these are only this server's advisories");
+    if (t->merger.warning)
+        warning_add(t, t->merger.warning);
+    reply_json(t->task.req, 200, json_incref(t->answer));
+}
+
 static void on_merged(struct work *work)
 {
     struct answer_task *t = container_of(work, struct answer_task, work);
 
-    if (t->task.req && t->upstream_failed && t->merger.needs_upstream) {
-        const char *cause = t->merger.is_stale ? AUDIT_STALE : "no source of advisories covers this format";
-        reply_fail_text(t->task.req, ERR_UPSTREAM, "upstream has not answered the audit, and %s", cause);
-        task_free(&t->task);
-        return;
-    }
-    bool some_failed = t->upstream_failed || t->other_failed;
-    if (t->task.req && some_failed && json_array_size(t->merger.others))
-        http_set_header(t->task.req, "Pantera-Warning", "not all upstreams have answered");
-    else if (t->task.req && some_failed)
-        http_set_header(t->task.req, "Pantera-Warning",
-                        "upstream has not answered; these are only this server's advisories");
-    if (t->task.req && t->merger.warning)
-        http_set_header(t->task.req, "Pantera-Warning", t->merger.warning);
     if (t->task.req)
-        reply_json(t->task.req, 200, json_incref(t->answer));
+        merged_reply(t);
     task_free(&t->task);
 }
 
@@ -243,8 +275,9 @@ void audit_answer(struct http_request *req, enum err e, const struct why *why, c
 
 void audit_answer_alone(struct http_request *req, void *merger)
 {
-    if (((const struct merger *)merger)->needs_upstream)
-        http_set_header(req, "Pantera-Warning", AUDIT_UNCHECKED);
+    struct merger *m = merger;
+
+    m->is_unchecked = m->needs_upstream;
     audit_answer(req, OK, NULL, "{}", strlen("{}"), merger);
 }
 

@@ -24,9 +24,13 @@ void *audit_merger(struct http_request *req, const struct repo *repo, audit_merg
 /* For a client whose builds survive a failed audit: stale advisories do not stand in for upstream's. */
 void audit_merger_refuse_stale(void *merger);
 #define AUDIT_STALE "a source of advisories has not been read for days; see `pantera advisory sources`"
-/* Keeps the answer of a further upstream of a group, or "" if it has failed. That only gives a warning, so
- * that a member without a working API stops no build. */
+/* For a client that ignores the header Pantera-Warning, but prints this member of the answer. */
+void audit_merger_warn_in(void *merger, const char *key);
+/* Keeps the answer of a further upstream of a group. */
 void audit_merger_add(void *merger, const char *data, size_t size);
+/* An upstream's advisories are missing. That only gives a warning, so that a member without a working API
+ * stops no build. */
+void audit_merger_add_failure(void *merger);
 /* Replies with upstream's answer and ours. After an error, it replies with ours alone, or fails if no
  * source covers the format. */
 document_cb audit_answer;

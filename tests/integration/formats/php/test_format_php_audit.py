@@ -71,6 +71,7 @@ def test_a_group_asks_the_api_of_each_upstream(bench):
     def found():
         answer = audit(bench, group, NAME)
         ids = sorted(advisory["advisoryId"] for advisory in answer.json()["advisories"][NAME])
+        assert answer.json().get("warning") == answer.headers.get("pantera-warning")
         return ids, answer.headers.get("pantera-warning")
 
     assert found() == (["A-1", "C-1"], None)
@@ -78,6 +79,27 @@ def test_a_group_asks_the_api_of_each_upstream(bench):
     assert found() == (["A-1"], "not all upstreams have answered")
     bench.offer("a/api", {"status": "error", "message": "no"})
     assert audit(bench, group, NAME).status == 502
+
+
+@pytest.mark.parametrize("first, second, is_partial", [
+    ("api", "metadata", True), ("api", "refusing", True),
+    ("api", "api", False), ("metadata", "metadata", False), ("api", "plain", False)])
+def test_an_audit_says_that_it_has_left_out_an_upstream(bench, first, second, is_partial):
+    offers = {"api": {"metadata": True, "api-url": "/api"}, "metadata": {"metadata": True}, "plain": {}}
+    bench.offer("api", {"advisories": [], "warning": "this API ends soon"})
+    for name, kind in (("a", first), ("b", second)):
+        if kind == "refusing":
+            bench.up.faults[f"{name}/packages.json"] = bench.up.status(403)
+        else:
+            bench.offer(f"{name}/packages.json",
+                        {"metadata-url": "/p2/%package%.json", "security-advisories": offers[kind]})
+    group = bench.repository("php-group", members=[bench.proxy("php", "/a"), bench.proxy("php", "/b")])
+    form = f"packages[]={NAME}".encode()
+    answer = bench.admin.repo("POST", f"/{group}/security-advisories.json", form, FORM)
+    assert answer.status == 200, answer
+    warning = answer.json().get("warning", "")
+    assert ("not all upstreams have answered" in warning) == is_partial
+    assert ("this API ends soon" in warning) == (first == "api")
 
 
 def test_an_audit_reaches_upstream_without_private_names(bench, api):
