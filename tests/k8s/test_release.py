@@ -2,6 +2,7 @@
 """From packaging/release to running pods. The release's own portable archive serves its image and chart."""
 import json
 import os
+import re
 import secrets
 import subprocess
 import tarfile
@@ -70,5 +71,9 @@ def test_the_published_chart_pulls_the_published_image(values_file, dist, tmp_pa
         images = operator.shell("kubectl get pods -l apps.kubernetes.io/pod-index "
                                 "-o jsonpath={..spec.containers..image}")
         assert [image.rpartition(":")[0] for image in images.split()] == [IMAGE] * 3
+
+        manual = Path(ROOT, "docs/operate/upgrades.md").read_text(encoding="utf-8")
+        (upgrade,) = re.findall(r"^helm upgrade registry pantera-\S+\.tgz .*", manual, re.MULTILINE)
+        operator.shell(f"cp {dist}/pantera-*.tgz .", upgrade, "helm test registry")
     finally:
         kubectl("delete", "namespace", "released")
