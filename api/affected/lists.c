@@ -183,8 +183,8 @@ static void package_search(struct affected *f, const char *key, const json_t *pa
         download_records_each(f->reader, wanted->kind, wanted->key, wanted->versions, on_download, &s);
         download_versions_each(f->reader, wanted->kind, wanted->key, on_other_download, other_versions);
     }
+    odd_versions_note(f, wanted); /* before the contents, which add the ranges of dependencies */
     contents_search_package(f->contents, wanted, other_versions);
-    odd_versions_note(f, wanted);
     if (s.is_named && !s.is_seen && !json_object_size(f->gaps.other_versions))
         json_object_set_new(f->gaps.unseen_names, wanted->package, json_null());
 }

@@ -2,6 +2,7 @@
 """What sources cover, records as databases really write them, and what answers say about the rest."""
 
 import contextlib
+import json
 import pathlib
 import sqlite3
 from concurrent.futures import ThreadPoolExecutor
@@ -12,6 +13,7 @@ from command_line import Cli
 from download_record import affected
 from fake_clock import stopped_replica
 from format_bench import bench_fixture, shared_node
+from npm_kit import document, tgz
 from osv_feeds import CRITICAL, import_records, osv_record, osv_zip
 from pantera import ROOT, wait_until
 
@@ -244,6 +246,14 @@ def test_a_question_names_the_versions_that_fit_no_range(bench):
     for versions in ("1.0", "2.0", ">=3"):
         assert gaps(bench.admin, f"pypi:nameless@{versions}")["odd_versions"].endswith(": nameless@unknown")
     assert "odd_versions" not in gaps(bench.admin, "pypi:nameless")
+
+
+def test_the_range_of_a_dependency_is_no_odd_version(bench):
+    manifest = document("needy", "1.0.0", tgz("needy", "1.0.0", dependencies={"needed": "^1.2.0"}))
+    manifest["versions"]["1.0.0"]["dependencies"] = {"needed": "^1.2.0"}
+    bench.admin.put(f"/{bench.repository('npm')}/needy", json.dumps(manifest).encode())
+    wait_until("the contents", lambda: affected(bench.admin, "npm:needed@1.2.0")["contained"]["total"])
+    assert "odd_versions" not in gaps(bench.admin, "npm:needed@9.9.9")
 
 
 def test_urgent_matches_come_first(bench):
