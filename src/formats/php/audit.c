@@ -89,6 +89,8 @@ static void on_metadata(struct http_request *req, enum err e, const struct why *
     const char *name = audit->found->names[audit->next++];
     struct span list = { 0 }, metadata;
 
+    if (e != OK && e != ERR_NOT_FOUND)
+        audit_merger_add_failure(audit->merger);
     if (e != OK && e != ERR_NOT_FOUND && e != ERR_FORBIDDEN)
         audit->gather_err = e;
     if (e == OK && span_read(data, size, &metadata))
@@ -112,8 +114,6 @@ static void gather_next(struct http_request *req, struct audit *audit)
     }
     const char *text = arena_printf(&req->arena, "{\"advisories\":{%s}}", audit->gathered.text);
     bool is_covered = repo && registry_has_advisories(req, repo);
-    if (audit->gather_err)
-        audit_merger_add_failure(audit->merger);
     audit_answer(req, is_covered ? OK : audit->gather_err, NULL, text, strlen(text), audit->merger);
 }
 
@@ -149,7 +149,8 @@ static void on_api_answer(struct http_request *req, enum err e, const struct why
     struct audit *audit = arg;
 
     if (audit->api_at == 0) {
-        audit_answer(req, e, why, data, size, audit->merger);
+        /* The root has named this API, so its absence is a failure. */
+        audit_answer(req, e == ERR_NOT_FOUND ? ERR_UPSTREAM : e, why, data, size, audit->merger);
         return;
     }
     if (e == OK && size)
@@ -195,12 +196,12 @@ static void audit_forward(struct http_request *req, struct audit *audit)
     api_ask(req, audit);
 }
 
-/* True if the APIs do not speak for all upstreams: one has refused its root, or has its advisories only in
- * the metadata. */
-static bool apis_are_incomplete(const struct audit *audit, const json_t *offers)
+/* True if an upstream has refused its root, or has its advisories only in the metadata while the audit asks
+ * the APIs of others. */
+static bool some_upstream_is_left_out(const struct audit *audit, const json_t *offers)
 {
-    return json_object_get(offers, "metadata") ||
-           json_integer_value(json_object_get(offers, "roots")) < audit->proxy_count;
+    return json_integer_value(json_object_get(offers, "roots")) < audit->proxy_count ||
+           (json_array_size(audit->apis) && json_object_get(offers, "metadata"));
 }
 
 static void on_offers(struct http_request *req, enum err e, const struct why *why, const char *data,
@@ -210,7 +211,7 @@ static void on_offers(struct http_request *req, enum err e, const struct why *wh
     const json_t *offers = e ? NULL : json_in(&req->arena, json_read(data, size, 0, NULL));
 
     audit->apis = json_object_get(offers, "apis");
-    if (json_array_size(audit->apis) && apis_are_incomplete(audit, offers))
+    if ((e == OK || e == ERR_NOT_FOUND) && some_upstream_is_left_out(audit, offers))
         audit_merger_add_failure(audit->merger);
     if (json_array_size(audit->apis))
         audit_forward(req, audit);

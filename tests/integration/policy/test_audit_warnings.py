@@ -111,14 +111,18 @@ def test_composer_warns_without_any_advisories(new_bench, tmp_path):
     assert not warning(group)
 
 
-def test_composer_learns_that_an_upstreams_metadata_has_failed(new_bench):
-    root = {"metadata-url": "/p/%package%.json", "security-advisories": {"metadata": True}}
-    new_bench.offer("packages.json", root)
-    new_bench.up.faults["p/some/lib.json"] = new_bench.up.status(500)
-    import_record(new_bench, "T-3", "Packagist")
-    path = f"/{new_bench.proxy('php')}/security-advisories.json"
-    assert "warning" not in new_bench.admin.repo("POST", path, b"packages[]=absent/lib").json()
-    assert "not all upstreams" in new_bench.admin.repo("POST", path, b"packages[]=some/lib").json()["warning"]
+@pytest.mark.parametrize("status", [403, 404, 500])
+@pytest.mark.parametrize("path, offer", [("packages.json", {"api-url": "/api"}), ("api", {"api-url": "/api"}),
+                                         ("p/some/lib.json", {"metadata": True})])
+def test_composer_learns_that_a_source_stands_in_for_upstream(bench, path, offer, status):
+    """Only a package's metadata can rightly be absent. A group also takes a member's 403 for an absence."""
+    import_record(bench, "T-3", "Packagist")
+    bench.offer("packages.json", {"metadata-url": "/p/%package%.json", "security-advisories": offer})
+    bench.up.faults[path] = bench.up.status(status)
+    for repo, absences in (bench.proxy("php"), [404]), (bench.group("php")[0], [403, 404]):
+        answer = bench.admin.repo("POST", f"/{repo}/security-advisories.json", b"packages[]=some/lib")
+        is_absent = status in absences and "metadata" in offer
+        assert ("answered" in answer.json().get("warning", "")) != is_absent, (repo, answer)
 
 
 def test_dotnet_learns_that_its_audit_source_has_no_data(new_bench, tmp_path):
