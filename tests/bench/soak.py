@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Three nodes with S3 under a steady load, with retention, eviction and the continuous backup. All caches are
-small, so that whatever keeps growing is a leak or history: the audit log and the records of downloads stay
-for days at least, and a proxy remembers its evicted files. Each sample has the sizes of the tables."""
+small, so that whatever keeps growing is a leak. For the same reason the history is full, as in an old
+registry: the builds come back to the packages of earlier ones, and two years of audit log begin to expire.
+Each sample has the sizes of the tables."""
 import collections
 import contextlib
 import http.client
@@ -12,7 +13,7 @@ import random
 import sqlite3
 import subprocess
 import time
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 
 from load import DIR, bearer, option, say
 from many import HEADERS, WORKLOADS, make_groups, resident_mib
@@ -24,16 +25,22 @@ from shipping import shipping_status
 from writes import direct_cluster
 
 MINUTES = int(option("minutes", 60))
-CLIENTS, REQUESTS_A_SECOND, POPULAR_PACKAGES, OWN_PACKAGES = 6, 30, 200, 20
+CLIENTS, REQUESTS_A_SECOND, POPULAR_PACKAGES, RARE_PACKAGES, OWN_PACKAGES = 6, 30, 200, 700, 20
+WARM_UP_MINUTES, MINUTE_MS, AUDIT_KEEP_MS = 3, 60_000, 2 * 365 * 86_400_000
+RARE_READS = itertools.cycle([(workload, POPULAR_PACKAGES + number)
+                              for number in range(RARE_PACKAGES) for workload in WORKLOADS])
 CONFIG = {"cache": {"bytes": "8MiB", "index_bytes": "64MiB", "memory": "2MiB"}, "proxies": {"quota": "32MiB"},
           "gc": {"grace": "1m", "interval": "10s"}, "backup": {"period": "5m"}}
 READ_HEADERS = dict(header.split(": ") for header in HEADERS)
 
 
 def read(client, _):
-    """Every tenth read is of a new package, which pushes others out of the caches."""
-    workload = random.choice(WORKLOADS)
-    number = random.randrange(POPULAR_PACKAGES if random.random() < 0.9 else 10 ** 9)
+    """Every tenth read is of a rare package. They take turns and do not fit into the caches, so each one
+    pushes another out."""
+    if random.random() < 0.1:
+        workload, number = next(RARE_READS)
+    else:
+        workload, number = random.choice(WORKLOADS), random.randrange(POPULAR_PACKAGES)
     path = workload.path(number).replace("{group}", f"/{workload.format}-all")
     answer = client.repo("GET", path, headers=READ_HEADERS)
     assert answer.status == 200, f"GET {path}: {answer}"
@@ -69,6 +76,29 @@ def send_requests(client, numbers, end):
     return outcomes
 
 
+def start_clients(pool, admins, numbers, minutes):
+    end = time.monotonic() + 60 * minutes
+    return [pool.submit(send_requests, admin, numbers, end) for admin in admins]
+
+
+def age_audit_log(cluster):
+    """Gives each minute of the run a minute of entries that expire in it: copies of the last minute's, as if
+    the load had been the same two years ago. They are outside the hash chain."""
+    now_ms = int(time.time() * 1000)
+    for node in cluster.nodes:
+        node.stop()
+    replicas = [f"{node.data}/replica.db" for node in cluster.nodes]
+    with contextlib.closing(sqlite3.connect(replicas[0])) as db:
+        recent = db.execute("SELECT * FROM audit WHERE time_ms > ?", (now_ms - MINUTE_MS,)).fetchall()
+    seq = itertools.count(-MINUTES * len(recent))
+    old = [(next(seq), time_ms - AUDIT_KEEP_MS + (minute + 1) * MINUTE_MS, *rest)
+           for minute in range(MINUTES) for _, time_ms, *rest in recent]
+    for replica in replicas:
+        with contextlib.closing(sqlite3.connect(replica)) as db, db:
+            db.executemany(f"INSERT INTO audit VALUES ({', '.join('?' * len(old[0]))})", old)
+    cluster.start()
+
+
 def disk_mib(folder):
     """du fails if a file goes while it counts, but still prints the sum."""
     return int(subprocess.run(["du", "-sm", folder], capture_output=True, check=False).stdout.split()[0])
@@ -98,7 +128,7 @@ def prepare(cluster, upstream):
     for kind in ("maven", "npm"):
         admin.must("PUT", f"/repositories/{kind}-own",
                    {"repo": {"type": kind, "storage": "default", "retention": [{"keep_versions": 5}]}})
-    admin.must("PUT", "/settings/downloads", {"max_rows": 10_000})
+    admin.must("PUT", "/settings/downloads", {"max_rows": 2_000})
     return admin
 
 
@@ -109,9 +139,20 @@ def soak():
         cluster = direct_cluster("soak", storage=s3.storage())
         stack.callback(cluster.stop)
         admin, numbers, samples = prepare(cluster, upstream), itertools.count(), []
+
+        def admins():
+            return [admin.at(cluster.nodes[n % 3]) for n in range(CLIENTS)]
+
+        clients = start_clients(pool, admins(), numbers, WARM_UP_MINUTES)
+        for _ in range(WARM_UP_MINUTES):
+            time.sleep(30)  # so that the last minute has its deletions
+            admin.api("POST", "/retention", {})
+            time.sleep(30)
+        wait(clients)
+        admin.close()
+        age_audit_log(cluster)
         began = time.monotonic()
-        clients = [pool.submit(send_requests, admin.at(cluster.nodes[n % 3]), numbers, began + 60 * MINUTES)
-                   for n in range(CLIENTS)]
+        clients += start_clients(pool, admins(), numbers, MINUTES)
         for minute in range(1, MINUTES + 1):
             time.sleep(max(0, began + 60 * minute - time.monotonic()))
             samples.append({"minute": minute, **sample(cluster.nodes, s3),
