@@ -156,7 +156,8 @@ PYTHON_PROJECTS = {
 def test_a_python_project_is_converted(project, tmp_path, client):
     offer_wheel(project.old, tmp_path)
     file, text, lock, install = PYTHON_PROJECTS[client]
-    project.use(script("python-clients", client), PDM_CHECK_UPDATE="0", POETRY_KEYRING_ENABLED="false")
+    project.use(script("python-clients", client), PDM_CHECK_UPDATE="0", POETRY_KEYRING_ENABLED="false",
+                VIRTUALENV_NO_PERIODIC_UPDATE="1")  # the update would write to ~/.cache in the background
     project.write(file, f'{text}\nname = "old"\nurl = "{project.old.url}/simple/"\n')
     project.run(f"PDM_IGNORE_STORED_INDEX=1 {client} {lock}")
     project.convert("uv" if client == "uv" else "pip", "pypi", "/simple")
