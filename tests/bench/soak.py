@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Three nodes with S3 under a steady load, with retention, eviction and the continuous backup. All caches are
 small, so that whatever keeps growing is a leak. For the same reason the history is full, as in an old
-registry: the builds come back to the packages of earlier ones, and two years of audit log begin to expire.
+registry: the builds come back to the packages of earlier ones, and old audit entries expire as new ones come.
 Each sample has the sizes of the tables."""
 import collections
 import contextlib
