@@ -17,6 +17,11 @@ if(SUPPORT)
   target_link_libraries(testsupport PUBLIC ${ALL_LIBS} PkgConfig::cmocka)
 endif()
 file(GLOB FUZZ CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/fuzz/fuzz_*.c)
+# The limit only ends a test that hangs. ThreadSanitizer makes some tests take minutes on a busy machine.
+set(TEST_SECONDS_MAX 300)
+if(PANTERA_TSAN)
+  set(TEST_SECONDS_MAX 1200)
+endif()
 if(NOT PANTERA_FUZZ)
   # Only the long tests run the fuzz targets, but every change must keep them compiling.
   add_library(fuzz_targets OBJECT ${FUZZ})
@@ -46,7 +51,7 @@ if(NOT PANTERA_FUZZ)
       continue()
     endif()
     add_test(NAME ${area}/${name} COMMAND ${name})
-    set_tests_properties(${area}/${name} PROPERTIES TIMEOUT 300 LABELS ${area}
+    set_tests_properties(${area}/${name} PROPERTIES TIMEOUT ${TEST_SECONDS_MAX} LABELS ${area}
       FAIL_REGULAR_EXPRESSION "\\[  SKIPPED \\]") # cmocka ends with 0 after a skipped case
   endforeach()
 else()
