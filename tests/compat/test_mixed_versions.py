@@ -61,6 +61,7 @@ def test_there_and_back_and_there_again(make_cluster):
     assert (traffic.failures, traffic.lost()) == ([], [])
 
 
+@pytest.mark.long
 def test_without_a_hold_the_upgrade_finishes(make_cluster):
     nodes = make_cluster(prepare=run_previous).nodes
     admin = nodes[0].admin()
@@ -97,6 +98,7 @@ def test_a_hold_under_an_old_leader_lasts_until_all_nodes_are_new_and_present(ma
     assert (status["schema"], status["upgrade"]["hold"]) == (SCHEMA, False)
 
 
+@pytest.mark.long
 def test_an_old_node_counts_until_the_operator_removes_it(make_cluster):
     """Although it is no member while it joins with an empty folder, and after a recovery."""
     first, second, old = make_cluster(prepare=run_previous).nodes

@@ -209,6 +209,7 @@ def test_a_full_repository_refuses_uploads(place, kind):
     published(place, kind, repo, package, "1.1.0")
 
 
+@pytest.mark.costly
 @every_format
 def test_retention_deletes_old_versions(place, kind):
     """All but the newest ones, with their entries in the index. Before, it says what goes and why."""
@@ -236,6 +237,7 @@ def test_retention_deletes_old_versions(place, kind):
     assert kind.versions(place.admin, repo, package) == {"1.3.0"}
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("kind", [kind for kind in FORMATS if kind.has_versions and kind.proxy_has_versions],
                          ids=str)
 def test_retention_frees_space_in_a_proxy(place, kind):

@@ -19,6 +19,7 @@ def repositories(items):
     return {item["repository"] for item in items}
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("kind", FORMATS, ids=str)
 def test_hosted_and_cold_downloads_are_recorded(place, kind):
     admin, hosted, package = place.admin, place.repository(kind), kind.packages[-1]

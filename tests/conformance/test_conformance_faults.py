@@ -168,6 +168,7 @@ def send_last_modified(relay, days):
     relay.change = change
 
 
+@pytest.mark.costly
 @formats(lambda kind: kind.dated_by)
 def test_a_new_version_needs_an_old_date_from_the_registry(scene, kind):
     """An old Last-Modified counts only where the index has no date. A missing one lets nothing pass."""
@@ -195,6 +196,7 @@ def test_an_old_version_passes_without_an_old_last_modified(scene, kind):
 
 # --- remotes and members ---
 
+@pytest.mark.costly
 @formats()
 def test_a_second_remote_gets_its_own_credentials(scene, kind):
     """The first remote is a registry with another package, unless its catalog would hide the second one."""
@@ -227,6 +229,7 @@ def stranger(scene, status, **remote):
     return scene.place.proxy_of(scene.kind, [{"url": url, **remote}])
 
 
+@pytest.mark.costly
 @formats()
 @pytest.mark.parametrize("status", [401, 403])
 def test_a_member_that_refuses_unknown_names_hides_no_other(scene, kind, status):

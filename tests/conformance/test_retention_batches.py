@@ -135,6 +135,7 @@ def test_an_interrupted_run_leaves_each_version_whole_or_restorable(site, name):
         assert visible_paths(site) >= before
 
 
+@pytest.mark.long
 def test_versions_of_several_commits_come_back_after_a_publication_in_between(site):
     versions = [f"1.{minor}.0" for minor in range(421)]
     site.create("npm", keep_deleted="7d", retention=[{"keep_versions": 1}])

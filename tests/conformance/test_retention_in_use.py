@@ -84,6 +84,7 @@ def test_the_newest_version_of_each_name_stays(site, name):
     assert numbers(site.show("?kept=all")["kept"]) == ["2.2.0", "2.3.0"]
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("name", KINDS)
 def test_age_alone_spares_only_the_latest_version(site, name):
     site.create(name, retention=EVERYTHING_OLD)

@@ -3,6 +3,8 @@
 requests are counted in memory and cost the log next to nothing."""
 import time
 
+import pytest
+
 from pantera import figure, wait_until
 
 
@@ -10,6 +12,7 @@ def stats(client):
     return client.must("GET", "/dashboard/stats")
 
 
+@pytest.mark.long
 def test_figures_of_the_whole_cluster(make_cluster):
     cluster = make_cluster(config={"dashboard": {"interval": "500ms"}})
     what_repositories_hold(*(node.admin() for node in cluster.nodes))

@@ -63,7 +63,8 @@ def test_first_password_follows_the_policy(make_node):
     assert "PANTERA_USER_PASS" in node.tail() and not os.path.exists(os.path.join(node.data, "replica.db"))
 
 
-@pytest.mark.parametrize("server", ["moto", pytest.param("strict", marks=pytest.mark.long)])
+@pytest.mark.long
+@pytest.mark.parametrize("server", ["moto", "strict"])
 def test_cluster_script_makes_the_given_administrator(tmp_path, server):
     """Like scripts/run. The name and password stay those of the cluster, whatever later calls are given."""
     node, base = Node(str(tmp_path / "ports")), free_ports(24)

@@ -128,6 +128,7 @@ def test_misspelled_commands_and_options(cli, stub, step):
     assert not stub.requests
 
 
+@pytest.mark.long
 def test_empty_arguments(cli, stub):
     for row, _ in commands(cli):
         labels = row["arguments"].split(" | ")[-1].split()

@@ -17,7 +17,6 @@ from pantera import ROOT, figure_of
 PARTS = sorted(Path(ROOT).glob("src/formats/*/setup.toml"))
 TABLE = tomllib.loads("".join(part.read_text(encoding="utf-8") for part in PARTS))["client"]
 NOT_RUN = {"mix", "pakx"}  # the tests have no source for these programs
-CHEAP = {"curl", "gem"}
 
 
 @pytest.fixture(name="site", scope="module")
@@ -27,9 +26,8 @@ def _site(tmp_path_factory):
     site.close()
 
 
-@pytest.mark.parametrize(
-    "client", [pytest.param(name, marks=[] if name in CHEAP else pytest.mark.long) for name in HABITS]
-)
+@pytest.mark.long
+@pytest.mark.parametrize("client", HABITS)
 def test_the_texts_are_all_that_a_client_needs(site, tmp_path, client):
     trial = Trial(site, client, tmp_path)
     trial.publish("theirs", "dep")

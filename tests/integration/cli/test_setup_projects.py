@@ -110,9 +110,9 @@ NPM_PROJECTS = [("npm", ".npmrc", NPMRC), ("yarn", ".npmrc", NPMRC), ("berry", "
 FROZEN = {"npm": "ci", "berry": "install --immutable"}
 
 
-@pytest.mark.parametrize("client, file, settings", [
-    pytest.param(*row, id=f"{row[0]}-{row[1]}", marks=[pytest.mark.long] * (row[0] != "npm"))
-    for row in NPM_PROJECTS])
+@pytest.mark.long
+@pytest.mark.parametrize("client, file, settings", NPM_PROJECTS,
+                         ids=[f"{client}-{file}" for client, file, _ in NPM_PROJECTS])
 def test_a_project_of_an_npm_client_is_converted(project, client, file, settings):
     """The archives are not below the registry's address, so every client notes theirs in its lock file."""
     names, program = ("left", "@acme/right"), shlex.join(COMMANDS[client]())

@@ -123,6 +123,7 @@ def test_leader_killed_among_uploads(make_cluster, request, store):
     check(cluster, uploads)  # what was collected was garbage
 
 
+@pytest.mark.long
 def test_leader_killed_and_started_at_once(cluster):
     """A killed leader that is back before another is elected is reachable, but can't answer yet: a write that
     the others took after the kill waits for the next leader; nobody is told "unknown" about it."""

@@ -55,6 +55,7 @@ def read_for(admin, nodes, seconds):
         time.sleep(0.02)
 
 
+@pytest.mark.long
 def test_slow_writes_cost_no_read_and_no_election(cluster, admin):
     leader = admin.node
     term = admin.must("GET", "/cluster")["term"]
@@ -75,6 +76,7 @@ def test_slow_writes_cost_no_read_and_no_election(cluster, admin):
     check_replicas(cluster)
 
 
+@pytest.mark.long
 def test_a_leader_whose_writer_hangs_hands_over(cluster, admin):
     hanging = admin.node
     other = admin.at(cluster.others(hanging)[0])
@@ -109,6 +111,7 @@ def test_reads_go_on_while_every_writer_hangs(cluster, admin):
     check_replicas(cluster)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("position", [0, 1])
 def test_a_stalled_follower_is_not_chosen_to_lead(cluster, admin, position):
     followers = cluster.others(admin.node)

@@ -115,6 +115,7 @@ def test_session_in_cookies(make_node):
     assert api("POST", "/auth/refresh?cookie=true", **own).status == 401
 
 
+@pytest.mark.long
 def test_downloads_are_counted_on_all_nodes(cluster):
     admin = cluster.nodes[0].admin()
     admin.put_repo("files")
@@ -142,6 +143,7 @@ def test_only_the_owner_hears_of_a_first_successful_request(make_node):
         assert [e["data"]["client"] for e in events["items"] if e["type"] == "client_connected"] == heard
 
 
+@pytest.mark.long
 def test_reader(make_node, tmp_path):
     """From the repository port to a package's page, also by keyboard, in two languages."""
     node = make_node()
@@ -207,6 +209,7 @@ def test_typed_values(make_node, tmp_path):
     assert node.admin().must("GET", "/repositories/files")["repo"]["quota"] == 3 << 29
 
 
+@pytest.mark.long
 def test_account(make_node, tmp_path):
     """Password, tokens, second factor and sessions."""
     node = make_node()

@@ -3,6 +3,8 @@
 it is revoked on one of them."""
 import json
 
+import pytest
+
 from oci import Skopeo, make_repo, push_image
 from pantera import USER, Client, free_port
 from spread import Spread
@@ -10,6 +12,7 @@ from deb_kit import Apt, deb
 from rpm_kit import Dnf, rpm, run
 
 
+@pytest.mark.long
 def test_clients_with_a_key(cluster, tmp_path):
     """Each request goes to another node. After the key was revoked on one, none serves it any more."""
     admin = cluster.nodes[0].admin()

@@ -123,6 +123,7 @@ def test_oversized_heads(node):
     assert one(node.port, GET + b"x" * 200000) == 431  # a name that never ends
 
 
+@pytest.mark.long
 def test_slow_client_is_timed_out(node):
     """Half a head, then nothing: 408 or a close, and no worker is held."""
     with socket.create_connection(("127.0.0.1", node.port), 30) as s:

@@ -141,6 +141,7 @@ def test_killed_and_run_again(node, tmp_path):
     there(admin, "files", files)
 
 
+@pytest.mark.long
 def test_a_busy_server_is_asked_again(node, tmp_path):
     """Sixty-four slow imports hold all places: RETRY_LATER, until they go."""
     admin = node.admin()
@@ -161,6 +162,7 @@ def test_a_busy_server_is_asked_again(node, tmp_path):
     there(admin, "files", files)
 
 
+@pytest.mark.long
 def test_a_leader_that_dies_is_no_failure(make_cluster, tmp_path):
     cluster = make_cluster()
     admin = cluster.nodes[0].admin()

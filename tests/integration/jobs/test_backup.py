@@ -133,6 +133,7 @@ def test_lost_object_is_named(cluster, tmp_path):
     assert [os.path.basename(key) for key in manifest["lost"]] == [os.path.basename(lost)]
 
 
+@pytest.mark.long
 def test_backup_into_a_bucket(make_cluster, bucket, s3_prefix):
     """From a bucket into another place of it."""
     s3 = bucket
@@ -260,6 +261,7 @@ def test_restore_survives_the_leader(make_cluster, cluster, tmp_path):
             assert client.get(path).body == data, path
 
 
+@pytest.mark.long
 def test_restore_where_the_store_survived(make_cluster, cluster, tmp_path):
     """All nodes are lost, but not the object store: a backup of the metadata is enough. The key is lost as
     well, so everybody signs in again."""

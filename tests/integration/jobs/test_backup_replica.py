@@ -58,6 +58,7 @@ def test_verify_and_restore_find_damage_that_the_digest_covers(make_site):
     assert site.listed() == {name: False}
 
 
+@pytest.mark.long
 def test_a_missing_copy_of_a_proxy_is_no_loss(make_site):
     site = make_site()
     with closing(Upstream()) as up:

@@ -47,6 +47,7 @@ def test_the_bucket_and_the_key_bring_everything_back(place):
     wait_state(first.node.admin(), "foreign_log")
 
 
+@pytest.mark.long
 def test_npm_installs_from_a_deleted_repository_of_the_moment_before(place, tmp_path):
     def npm_home(site, name):
         url = f"http://127.0.0.1:{site.node.port}/libs"
@@ -96,6 +97,7 @@ def test_a_bad_piece_is_named_and_never_skipped(place, harm):
     assert "the latest revocations" in said and present(new, *"abc") == ["a"]
 
 
+@pytest.mark.long
 def test_the_period_decides_what_is_kept(place):
     site = place.shipping_site()
     piece, (base,) = place.write(site, "old"), place.bases()
@@ -109,6 +111,7 @@ def test_the_period_decides_what_is_kept(place):
     assert site.admin.api("PUT", "/settings/backup", {"storage": "nowhere"}).status == 400
 
 
+@pytest.mark.long
 def test_restarts_and_new_leaders_continue_the_line(place, make_cluster):
     cluster = make_cluster(place.storage, place.config)
     wait_shipped(cluster.leader().admin())

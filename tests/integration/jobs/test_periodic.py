@@ -120,6 +120,7 @@ def test_failing_rows_back_off_starve_nobody_and_recover(make_node, groups):
         assert_only_failing(node, failing, restart(node, faults(failing)))
 
 
+@pytest.mark.long
 def test_a_new_leader_inherits_a_failure_and_ends_it(make_cluster):
     def prepare(node):
         node.env["PANTERA_FAULTS"] = faults(["imports"] if node.id != 3 else [])
@@ -170,6 +171,7 @@ def test_a_sweep_that_changes_nothing_waits_for_its_interval(make_node, tmp_path
     assert figure_of(admin, "pantera_cluster_operations_total") - before < 10 * (time.monotonic() - began)
 
 
+@pytest.mark.long
 def test_indexes_that_cannot_be_written_are_visible_and_caught_up(make_node):
     node = make_node()
     put_repo(node.client())

@@ -61,6 +61,7 @@ def test_a_dry_run_reads_the_sources_and_stores_nothing(place, tmp_path):
     assert not objects(tmp_path / "own")
 
 
+@pytest.mark.long
 def test_the_backup_of_a_copy_is_not_preferred(place, tmp_path):
     first, copy, new = (place.site(storage=folder(tmp_path / name), backup={}) for name in "abc")
     first.admin.put("/files/a", b"a")
@@ -73,6 +74,7 @@ def test_the_backup_of_a_copy_is_not_preferred(place, tmp_path):
     assert first.verify()["progress"]["backup"] == own
 
 
+@pytest.mark.long
 def test_webhooks_wait_for_the_operator_also_at_the_same_address(place):
     place.config["http_client"] = {"allow_upstreams": ["127.0.0.1"]}
     with Receiver() as receiver:

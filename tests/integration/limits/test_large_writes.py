@@ -53,6 +53,7 @@ def object_count(node):
     return sum(len(names) for folder, _, names in os.walk(node.dir) if "/blobs/blobs/" in folder)
 
 
+@pytest.mark.long
 def test_a_repository_with_many_properties_is_collected(make_node):
     node = make_node(QUICK_GC)
     admin = node.admin()
@@ -93,6 +94,7 @@ def test_large_writes_at_the_same_time_all_succeed(make_node):
         assert list(pool.map(change, folders)) == [200] * len(folders)
 
 
+@pytest.mark.long
 def test_a_proxy_that_has_evicted_many_files_is_purged(make_node, upstream):
     node = make_node()
     put_proxy(node.admin(), upstream)

@@ -127,6 +127,7 @@ def test_a_node_answers_while_a_party_hangs(world, request, depend_on):
     wait_until("no short work waits for the party", lambda: figure_of(admin, short) == 0, seconds=5)
 
 
+@pytest.mark.long
 def test_requests_share_a_lookup_and_can_leave_it(world):
     ask = name_server(world, None)
     for n in range(3):

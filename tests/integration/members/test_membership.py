@@ -7,6 +7,8 @@ import struct
 import subprocess
 import threading
 
+import pytest
+
 from peer import JOIN, Peer, blob
 from pantera import PASSWORD, USER, Client, binary, free_port, wait_until
 from relay import Relay
@@ -70,6 +72,7 @@ def test_removed_member(cluster):
                .repo("PUT", "/r/two", b"2").status == 201, 20)
 
 
+@pytest.mark.long
 def test_removal_is_announced(cluster):
     """Load balancers notice a removal in time: /.ready is 503 while the node still answers."""
     victim = cluster.others(cluster.leader())[0]
@@ -113,6 +116,7 @@ def test_resize(cluster):
     wait_until("three voters", lambda: [m["role"] for m in members(admin).values()] == ["voter"] * 3, 60)
 
 
+@pytest.mark.long
 def test_leader_added_while_away(make_cluster):
     """A node that was down follows a leader that was added meanwhile: other members vouch for it."""
     cluster = make_cluster(count=4)
@@ -133,6 +137,7 @@ def test_leader_added_while_away(make_cluster):
     assert has_role(admin.at(away), "all-three-know")
 
 
+@pytest.mark.long
 def test_slow_member(cluster):
     """A member that delays every write loses its lease, which the cluster reports, and gets it back."""
     leader = cluster.leader()

@@ -140,8 +140,8 @@ def test_full_metadata_disk(make_node, small_disk, tmp_path):
     figure(f"full metadata disk: {len(acked)} writes acknowledged, then {refused!r}"[:200])
 
 
-@pytest.mark.parametrize("mode", ["error", pytest.param("dead", marks=pytest.mark.long),
-                                  pytest.param("hang", marks=pytest.mark.long)])
+@pytest.mark.long
+@pytest.mark.parametrize("mode", ["error", "dead", "hang"])
 def test_s3_fails_and_returns(make_node, s3, s3_proxy, s3_prefix, mode):
     """While the S3 server answers 500, is gone, or hangs: a clear 503 for what needs it, the API as ever;
     when it is back, so are we; nothing acknowledged is lost."""

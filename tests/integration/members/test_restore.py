@@ -43,6 +43,7 @@ def roles(node):
     return wait_until(f"an answer of node {node.id}", ask, 30)
 
 
+@pytest.mark.long
 def test_folders_of_different_times(cluster):
     """Two nodes are restored from an older backup than the third. All serve the same afterwards: what the
     third had alone is lost if it comes too late, which it logs, and saved if it is there when they elect."""
@@ -79,6 +80,7 @@ def test_folders_of_different_times(cluster):
     assert roles(old[0]) == roles(old[1]) == seen
 
 
+@pytest.mark.long
 def test_folder_from_before_the_cluster_grew(make_cluster):
     """The node believes that it is the only member, and leads. It must give way, and nobody else."""
     def prepare(node):
@@ -202,8 +204,8 @@ def test_recover_by_command(cluster):
     assert {"kept", "alone"} <= roles(lost[0]) & roles(lost[1])
 
 
-@pytest.mark.parametrize("way", ["stopped", pytest.param("running", marks=pytest.mark.long),
-                                 pytest.param("api", marks=pytest.mark.long)])
+@pytest.mark.long
+@pytest.mark.parametrize("way", ["stopped", "running", "api"])
 def test_recovery_beside_empty_nodes(make_cluster, tmp_path, way):
     """A supervisor starts the lost members again at once. One of them has the id that founds clusters."""
     cluster = make_cluster(config={"cluster": {"wait_ms": 500}})

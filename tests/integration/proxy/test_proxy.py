@@ -95,6 +95,7 @@ def test_many_clients_on_three_nodes_ask_upstream_once(cluster, up):
         assert settled(admin.at(node), "/mirror/nothing").status == 502
 
 
+@pytest.mark.long
 def test_a_node_that_dies_while_it_fetches_is_replaced(cluster, up):
     admin = cluster.node(1).admin()
     put_proxy(admin, "mirror", up.url)
@@ -115,6 +116,7 @@ def test_a_node_that_dies_while_it_fetches_is_replaced(cluster, up):
     assert up.count("x") == 2
 
 
+@pytest.mark.long
 def test_a_node_does_not_wait_for_ever(cluster, up):
     """Another node fetches, and takes its time: this one asks for itself, and its client gets what comes."""
     admin = cluster.node(1).admin()

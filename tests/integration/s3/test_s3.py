@@ -162,6 +162,7 @@ def test_deleting_ends_what_a_killed_node_has_begun(server):
     wait_for(lambda: not left_after_deleting(killed, alive))
 
 
+@pytest.mark.long
 def test_large_upload_in_bounded_memory(server, tmp_path):
     """Resident memory grows by less than 64 MiB whatever the size."""
     k, out = key(), tmp_path / "out"
@@ -188,6 +189,7 @@ def test_server_answers_500_then_recovers(server, proxy):
     assert line.ok, line.text
 
 
+@pytest.mark.long
 def test_time_ends_the_retries_not_their_number(server, proxy):
     proxy.set_mode("error")
     p = spawn(behind(server, proxy), "put", key(), 1000, 1)
@@ -197,6 +199,7 @@ def test_time_ends_the_retries_not_their_number(server, proxy):
     assert line.ok, line.text
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("mode", ["error", "hang", "dead"])
 def test_server_down_is_told_in_bounded_time(server, proxy, mode, tmp_path):
     """500 for ever, accepts and never answers, refuses: STORE_DOWN, for all three operations."""

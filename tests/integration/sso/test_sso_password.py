@@ -53,6 +53,7 @@ class World:
         return me["name"], me["context"]
 
 
+@pytest.mark.long
 def test_okta(world):
     """Name and password at Okta, its session for a code, and from there as in a browser: nonce, PKCE,
     groups."""
@@ -107,6 +108,7 @@ def test_local_first(world):
     assert r.status == 401 and world.provider.asked() == [], "Basic is for local passwords and for tokens"
 
 
+@pytest.mark.long
 def test_priority_and_switches(world):
     """Priority decides who is asked first; a provider that is off, or takes no passwords, or not such names,
     is not asked: at once on every node."""

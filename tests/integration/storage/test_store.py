@@ -191,6 +191,7 @@ def test_a_node_survives_a_volume_that_fills_between_two_measurements(make_node,
         wait_until("the reserve is back", lambda: os.path.getsize(f"{volume}/data/reserve") >= 32 << 20)
 
 
+@pytest.mark.long
 def test_a_full_member_stands_aside(make_cluster, small_disk):
     """It hands over, gets neither lease nor log, and returns by itself. If the majority needs it, writes are
     refused with its name, because it would end without room for the log."""

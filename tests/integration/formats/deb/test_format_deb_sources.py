@@ -6,6 +6,8 @@ import hashlib
 import lzma
 import subprocess
 
+import pytest
+
 from deb_kit import Apt, proxy_of, put_repo, put_suite, small_deb, stanzas
 from upstream import Upstream
 from vendors import apt_suite
@@ -17,6 +19,7 @@ def release_files(client, repo="debs", suite="debs"):
     return {line.split()[2]: line.split()[0] for line in text.splitlines()}
 
 
+@pytest.mark.long
 def test_apt_unpacks_a_source_package(make_site, tmp_path):
     """Hosted, through a proxy and through a group. A second revision needs no second upload of the original
     archive, and keeps it when the first revision is deleted."""

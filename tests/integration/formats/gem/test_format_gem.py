@@ -49,6 +49,7 @@ def test_gem_and_bundler_install(make_site, tmp_path):
     assert "already" in ruby.push(host, "demo", "0.1.0", ok=False)
 
 
+@pytest.mark.long
 def test_gem_signs_in_and_shows_refusals(make_site, tmp_path):
     site = make_site()
     admin = site.admin()

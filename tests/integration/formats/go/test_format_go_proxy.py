@@ -72,6 +72,7 @@ def test_group_over_another_node(make_node, make_cluster, go, front):  # noqa: F
     assert c.repo("PUT", "/all/example.com/own/@v/v1.1.0.zip", b"x").status == 405
 
 
+@pytest.mark.long
 def test_upstream_is_down(make_node, go, front, up):  # noqa: F811
     """Upstream hears nothing of paths below a hosted module, and is not needed for what never changes."""
     admin = make_node().admin()

@@ -162,6 +162,7 @@ def stored_commits(place, model):
     return {folder["name"] for folder in folders}
 
 
+@pytest.mark.long
 def test_commits_of_several_batches_stay_whole(place):
     """Rivals change files that the other one has written ahead. A refused commit leaves no file."""
     model = Model(place.admin, place.repository(KIND, write_policy="once"))

@@ -49,6 +49,7 @@ def requests_of(client, repo):
                if line.startswith(f'pantera_proxy_upstream_requests_total{{repo="{repo}"'))
 
 
+@pytest.mark.long
 def test_second_server(admin, tools, tmp_path, make_node):
     """A hosted repository of another server, as a remote; and both in a group."""
     far = make_node()

@@ -71,6 +71,7 @@ data:
 """
 
 
+@pytest.mark.long
 def test_zypper_installs_what_was_published(make_site, tmp_path):
     """It gets the key from the repository, and asks for files that we do not have."""
     site = make_site()
