@@ -323,7 +323,6 @@ def test_control_characters_do_not_reach_the_terminal(server, cli):
     assert "\x1b" not in out and "\u009b" not in out
 
 
-@pytest.mark.long
 def test_cluster(make_cluster, tmp_path):
     """Status, transfer, remove and add, through a node that does not lead."""
     cluster = make_cluster()
@@ -657,7 +656,6 @@ complete -C (string join ' ' -- $argv[2..-1]) | string replace -r '\t.*' ''; or 
 START = {"bash": ["bash", "--norc", "-c"], "zsh": ["zsh", "-f", "-c"], "fish": ["fish", "--no-config", "-c"]}
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("shell", sorted(COMPLETE))
 def test_completion(new, shell):
     """In a real shell: nouns, verbs, options of the command, nothing for a value."""
