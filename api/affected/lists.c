@@ -160,7 +160,8 @@ static void odd_versions_note(struct affected *f, const struct block_subject *wa
     if (!rules->notation)
         return;
     json_object_foreach (f->gaps.other_versions, version, unused)
-        if (*version && !version_read(f->arena, rules, version))
+        if (*version && !version_read(f->arena, rules, version) &&
+            !range_affects(rules, wanted->versions, version))
             json_object_set_new(f->gaps.odd_versions,
                                 arena_printf(f->arena, "%s@%s", wanted->package, version), json_null());
 }

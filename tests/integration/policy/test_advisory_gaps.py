@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from command_line import Cli
-from download_record import affected
+from download_record import affected, downloads
 from fake_clock import stopped_replica
 from format_bench import bench_fixture, shared_node
 from npm_kit import document, tgz
@@ -243,6 +243,7 @@ def test_a_question_names_the_versions_that_fit_no_range(bench):
     for path in paths:
         bench.admin.get(f"/{proxy}/{path}")
     wait_until("the rows", lambda: affected(bench.admin, "pypi:nameless")["stored"]["total"] == 2)
+    downloads(bench.admin, "pypi:nameless", 2)
     for versions in ("1.0", "2.0", ">=3"):
         assert gaps(bench.admin, f"pypi:nameless@{versions}")["odd_versions"].endswith(": nameless@unknown")
     assert "odd_versions" not in gaps(bench.admin, "pypi:nameless")
