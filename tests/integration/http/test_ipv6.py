@@ -30,7 +30,6 @@ def only_ipv6(node):
     cluster["peers"][node.id - 1]["address"] = cluster["listen"]  # all nodes share the list
 
 
-@pytest.mark.long
 def test_everything_on_ipv6(make_cluster, store, up, tmp_path):
     """Three nodes, a bucket, an upstream, and the command line, which replaces a node."""
     cluster = make_cluster(storage=store, prepare=only_ipv6)

@@ -53,7 +53,6 @@ def wait_for_three_voters(cluster):
     wait_until("three voters", lambda: [m["role"] for m in members(admin).values()] == ["voter"] * 3, 60)
 
 
-@pytest.mark.long
 def test_surplus_nodes_leave_before_they_stop(kubernetes, pods):
     """The leader is among them, and the other one is dead."""
     admin = pods.node(1).admin()
