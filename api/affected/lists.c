@@ -145,9 +145,15 @@ static bool on_download(const struct download_record *d, void *arg)
     return true;
 }
 
-static void on_other_download(const char *version, int64_t since_ms, void *versions)
+static void on_downloaded_version(const char *version, int64_t since_ms, void *arg)
 {
-    json_object_set_new(versions, version, json_null());
+    struct package_search *s = arg;
+    struct affected *f = s->affected;
+
+    if (range_affects(package_rules(f->arena, s->wanted.kind, s->wanted.key), s->wanted.versions, version))
+        s->is_seen = true;
+    else
+        json_object_set_new(f->gaps.other_versions, version, json_null());
 }
 
 /* Such a version is outside the range only by accident. A PyPI file whose name has none is "unknown". */
@@ -160,8 +166,7 @@ static void odd_versions_note(struct affected *f, const struct block_subject *wa
     if (!rules->notation)
         return;
     json_object_foreach (f->gaps.other_versions, version, unused)
-        if (*version && !version_read(f->arena, rules, version) &&
-            !range_affects(rules, wanted->versions, version))
+        if (*version && !version_read(f->arena, rules, version))
             json_object_set_new(f->gaps.odd_versions,
                                 arena_printf(f->arena, "%s@%s", wanted->package, version), json_null());
 }
@@ -180,10 +185,10 @@ static void package_search(struct affected *f, const char *key, const json_t *pa
     s.wanted.key = package_key(f->arena, wanted->kind, wanted->package);
     json_object_clear(f->gaps.other_versions);
     package_find(f->reader, f->arena, wanted->kind, wanted->key, on_stored, &s);
-    if (f->sees_downloads) {
+    if (f->sees_downloads)
         download_records_each(f->reader, wanted->kind, wanted->key, wanted->versions, on_download, &s);
-        download_versions_each(f->reader, wanted->kind, wanted->key, on_other_download, other_versions);
-    }
+    if (f->sees_downloads && f->sees_all_repos)
+        download_versions_each(f->reader, wanted->kind, wanted->key, on_downloaded_version, &s);
     odd_versions_note(f, wanted); /* before the contents, which add the ranges of dependencies */
     contents_search_package(f->contents, wanted, other_versions);
     if (s.is_named && !s.is_seen && !json_object_size(f->gaps.other_versions))
