@@ -220,6 +220,9 @@ static void render_cluster(struct buf *b, const struct cluster *cluster)
     one(b, "pantera_cluster_reachable", "gauge", "Members that this node reaches.", f.reachable);
     one(b, "pantera_cluster_slow_members", "gauge",
         "Members that the leader gives no lease because writes had to wait for them.", f.slow);
+    head(b, "pantera_cluster_lag_seconds", "gauge",
+         "Age of the oldest write that this node has not applied.");
+    buf_printf(b, "pantera_cluster_lag_seconds %.3f\n", (double)f.lag_us / 1e6);
     one(b, "pantera_cluster_key_file_incomplete", "gauge",
         "1: meta.secrets.key_file is unreadable, or lacks a key that a restore needs.",
         f.key_file_incomplete);

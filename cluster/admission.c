@@ -10,7 +10,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
 
-enum { WARN_EVERY_S = 60, LOOK_EVERY_MS = 200, LEAVE_MS = 5000 };
+enum { WARN_EVERY_S = 60 };
 
 /* Named in this node's own settings. */
 static bool configured(const struct cluster *c, int id)
@@ -63,7 +63,8 @@ bool admission_excludes(struct cluster *c, int id)
 
 bool admission_welcome(struct cluster *c, int id)
 {
-    return configured(c, id) && !admission_excludes(c, id);
+    const struct peer *p = peer_find(c, id);
+    return (configured(c, id) || (p && p->is_rejoining)) && !admission_excludes(c, id);
 }
 
 /* Is `id` a member by the newest configuration that we know? It may come from another member's
@@ -105,23 +106,17 @@ static void shut_out(struct cluster *c)
     }
 }
 
-static void depart_when_due(struct cluster *c);
-
-/* Will this node be removed in a moment? /.ready tells load balancers. */
-static void look_for_removal(struct cluster *c)
+static void forget_rejoined(struct cluster *c)
 {
-    uint64_t now = clock_mono_us();
-    if (now < c->removal_looked_us + LOOK_EVERY_MS * 1000)
-        return;
-    c->removal_looked_us = now;
-    atomic_store(&c->is_leaving, admission_excludes(c, c->options->id));
+    for (struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++)
+        if (p->excluded || (peer_is_voter(c, p) && p->hello.member && !p->hello.diverged))
+            p->is_rejoining = false;
 }
 
 void admission_step(struct cluster *c)
 {
     shut_out(c);
-    look_for_removal(c);
-    depart_when_due(c);
+    forget_rejoined(c);
     if (c->greeted_index != admission_index(c) || c->greeted_leading != c->leader) {
         c->greeted_index = admission_index(c);
         c->greeted_leading = c->leader;
@@ -129,8 +124,8 @@ void admission_step(struct cluster *c)
     }
 }
 
-/* May this node join without an operator's command? Yes, if our settings name it and
- * nobody removed it. */
+/* May this node join without an operator's command? Yes, if our settings name it or it is
+ * a member that has lost its data, and nobody removed it. */
 bool admission_may_join(struct cluster *c, struct peer *p, const char *address)
 {
     if (admission_welcome(c, p->id))
@@ -153,42 +148,7 @@ struct errand {
     bool add;
     int id;
     char address[128];
-    uint64_t due_us; /* removal of a node that works: when load balancers have noticed */
-    struct why refusal;
 };
-
-static void on_removal_undone(struct proposal *done)
-{
-    struct errand *e = container_of(done, struct errand, proposal);
-    json_decref(done->result);
-    proposal_finish(e->cluster, e->command, ERR_CONFLICT, &e->refusal, NULL, 0);
-    free(e);
-}
-
-/* Another member can fail while a removal waits. The node then stays, and must report ready again. */
-static void change_members(struct errand *e)
-{
-    struct cluster *c = e->cluster;
-    if (!e->add && c->running && members_refuse_removal(c, e->id, &e->refusal)) {
-        e->proposal = (struct proposal){ .op = "member.admit",
-                                         .args = json_incref(e->command->args),
-                                         .home = &c->loop,
-                                         .on_done = on_removal_undone };
-        cluster_propose(c, &e->proposal);
-        return;
-    }
-    members_change(e->cluster, e->add, e->id, e->address, e->command);
-    free(e);
-}
-
-static void depart_when_due(struct cluster *c)
-{
-    struct errand *e = c->departure;
-    if (!e || c->change_busy || (clock_mono_us() < e->due_us && !c->stopping))
-        return;
-    c->departure = NULL;
-    change_members(e);
-}
 
 static void on_recorded(struct proposal *done)
 {
@@ -196,16 +156,15 @@ static void on_recorded(struct proposal *done)
     struct cluster *c = e->cluster;
     json_decref(done->result);
     c->change_busy = false;
-    const struct peer *p = peer_find(c, e->id);
-    if (done->err) {
+    if (done->err)
         proposal_finish(c, e->command, done->err, &done->why, NULL, 0);
-        free(e);
-    } else if (e->add || !p || !p->up) {
-        change_members(e);
-    } else {
-        e->due_us = clock_mono_us() + LEAVE_MS * 1000;
-        c->departure = e;
-    }
+    else if (!c->leader || c->stopping || handover_is_under_way(c))
+        forward_to_next_leader(c, e->command);
+    else if (e->add)
+        members_change(c, true, e->id, e->address, e->command);
+    else
+        removal_await(c, e->id, e->command);
+    free(e);
 }
 
 void admission_record(struct cluster *c, bool add, int id, const char *address, struct proposal *command)

@@ -68,7 +68,7 @@ bool batch_is_ours(struct cluster *c, uint64_t batch_id)
 
 bool batch_is_under_way(const struct cluster *c)
 {
-    return (c->executing || c->in_flight || c->fencing) && !writer_hangs(c);
+    return (c->executing || c->in_flight || c->fencing) && !progress_is_stalled(c);
 }
 
 /* Call it before the answers, after which only the proposers' threads may touch the arguments. */
@@ -281,7 +281,7 @@ void batch_abandon(struct cluster *c)
         return;
     b->is_abandoned = true;
     /* The operation that hangs here could do the same to each further leader. */
-    unsigned hanging = writer_hangs(c) ? atomic_load(&b->executed) : b->count;
+    unsigned hanging = progress_is_stalled(c) ? atomic_load(&b->executed) : b->count;
     fail(&why, ERR_UNAVAILABLE, "the write took too long, and was not stored");
     for (unsigned i = b->count; i-- > 0;) {
         if (i == hanging)
@@ -347,7 +347,7 @@ static void execute_waiting(struct cluster *c)
  * which migrations they know. */
 void batch_step(struct cluster *c)
 {
-    if (c->in_flight || c->handing || c->transferring || c->stopping || !guard_own_applied(&c->guard))
+    if (c->in_flight || handover_is_under_way(c) || c->stopping || !guard_own_applied(&c->guard))
         return; /* a leader that stops leaves waiting operations to the next leader */
     if (!agreement_confirms_leader(c) || agreement_opponent(c) || c->health.outvoted)
         return; /* its rows may be wrong */
@@ -361,7 +361,7 @@ void batch_step(struct cluster *c)
 
 /* Operations in the queue never ran: our own stay there for the new leader, those of peers go back
  * to the peers. raft's callback answers the batch in flight. */
-void batch_lost_leadership(struct cluster *c)
+void batch_return_operations(struct cluster *c)
 {
     batch_abandon(c);
     for (struct proposal **at = &c->queue, *p; (p = *at);) {

@@ -148,6 +148,7 @@ void cluster_figures(const struct cluster *shared, struct cluster_figures *ret)
         .members = atomic_load(&c->f_members),
         .reachable = atomic_load(&c->f_reachable),
         .slow = atomic_load(&c->f_slow),
+        .lag_us = atomic_load(&c->f_lag_us),
         .damaged = atomic_load(&c->f_damaged),
         .disputed = atomic_load(&c->f_disputed),
         .key_file_incomplete = atomic_load(&c->key_file_incomplete),

@@ -7,16 +7,41 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
 
+/* The term that libraft would store for this message. A pre-vote only proposes one. */
+static raft_term message_term(const struct raft_message *m)
+{
+    switch (m->type) {
+    case RAFT_IO_APPEND_ENTRIES: return m->append_entries.term;
+    case RAFT_IO_APPEND_ENTRIES_RESULT: return m->append_entries_result.term;
+    case RAFT_IO_REQUEST_VOTE: return m->request_vote.pre_vote ? 0 : m->request_vote.term;
+    case RAFT_IO_REQUEST_VOTE_RESULT: return m->request_vote_result.term;
+    case RAFT_IO_INSTALL_SNAPSHOT: return m->install_snapshot.term;
+    default: return m->timeout_now.term;
+    }
+}
+
+/* Raft tolerates lost messages, so dropping one is always safe. */
+static bool node_takes_message(struct cluster *c, const struct raft_message *m)
+{
+    if (!c->running || c->stop_posted)
+        return false;
+    /* A transfer starts an election at once. The others would take a leader's wrong replica for the truth. */
+    if (m->type == RAFT_IO_TIMEOUT_NOW)
+        return history_may_lead(c) && !progress_log_is_blocked(c);
+    if (message_term(m) > c->raft.current_term && progress_log_is_blocked(c)) {
+        c->progress.ignored_term = message_term(m);
+        return false;
+    }
+    return m->type != RAFT_IO_APPEND_ENTRIES || progress_takes_entries(c);
+}
+
 static bool raft_frame(struct cluster *c, int id, const void *data, size_t size)
 {
     struct raft_message m;
     struct peer *p = peer_find(c, id);
     if (!p || !wire_decode_message(data, size, (raft_id)id, peer_address(p), &m))
         return false;
-    /* A transfer starts an election at once. The others would take a leader's wrong replica for the truth. */
-    bool declines = m.type == RAFT_IO_TIMEOUT_NOW && c->running && !history_may_lead(c);
-    declines = declines || (m.type == RAFT_IO_APPEND_ENTRIES && !writer_takes_entries(c));
-    if (c->running && !c->stop_posted && !declines)
+    if (node_takes_message(c, &m))
         guard_receive(&c->guard, &m);
     else
         wire_message_release(&m);

@@ -61,6 +61,8 @@ void forward_queue(struct cluster *c)
 {
     int leader = node_leader(c);
     struct peer *p = leader && leader != c->options->id ? peer_find(c, leader) : NULL;
+    if (lease_leader_is_handing_over(c, leader))
+        return;
     while (c->queue && p && p->up && p->accepted > 0) {
         struct proposal *proposal = c->queue;
         c->queue = proposal->next;
@@ -74,6 +76,14 @@ void forward_queue(struct cluster *c)
         else
             send_one(c, proposal, leader);
     }
+}
+
+void forward_to_next_leader(struct cluster *c, struct proposal *command)
+{
+    if (forward_is_remote(command))
+        proposal_finish(c, command, ERR_NOT_LEADER, NULL, NULL, 0); /* its sender repeats it */
+    else
+        batch_enqueue(c, command);
 }
 
 /* --- at the leader --- */

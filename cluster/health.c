@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Which members answer, and which stand aside. A member stands aside if its replica is wrong, or if its disk
  * is low while a majority has room. It then gets no lease, so load balancers avoid it and no write waits for
- * it. A leader in that condition hands over, and so does a leader whose writer hangs. */
+ * it. A leader in that condition hands over, and so does one that makes too little progress. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "cluster/internal.h"
@@ -108,7 +107,9 @@ static bool voter_is_sound(struct cluster *c, int id)
     if (!voter_answers(c, id) || member_stands_aside(c, id) ||
         health_of(c, id)->inspection == INSPECTION_FLAWED)
         return false;
-    return id == c->options->id || (!p->hello.diverged && !p->chain.forked_at && !p->pace.hangs);
+    if (id == c->options->id)
+        return true;
+    return !p->hello.diverged && !p->chain.forked_at && !lag_is_stalled(p->progress.lag_us);
 }
 
 int sound_voter_but(struct cluster *c, int id)
@@ -119,20 +120,32 @@ int sound_voter_but(struct cluster *c, int id)
     return 0;
 }
 
+/* A member's lag is not known until it has answered this leader. */
+static bool peer_keeps_up(const struct peer *p)
+{
+    return p->confirmed && !lag_is_behind(p->progress.lag_us);
+}
+
 static bool would_lead_sooner(const struct peer *p, const struct peer *other)
 {
-    return p->pace.slow != other->pace.slow ? !p->pace.slow : p->applied > other->applied;
+    if (peer_keeps_up(p) != peer_keeps_up(other))
+        return peer_keeps_up(p);
+    if (p->pace.slow != other->pace.slow)
+        return !p->pace.slow;
+    if (p->applied != other->applied)
+        return p->applied > other->applied;
+    return p->progress.last_entry_us < other->progress.last_entry_us;
 }
 
 /* Returns the voter that should lead next, or 0. libraft would choose by the log alone, but a member's log
- * stays current even if its writer hangs and applies nothing. */
+ * can be current while its replica is far behind. */
 int successor_choose(struct cluster *c)
 {
     const struct peer *best = NULL;
 
     for (unsigned i = 0; i < c->raft.configuration.n; i++) {
         int id = member_id(c, i);
-        if (id == c->options->id || !voter_is_sound(c, id))
+        if (id == c->options->id || !voter_is_sound(c, id) || removal_is_pending(c, id))
             continue;
         if (!best || would_lead_sooner(peer_find(c, id), best))
             best = peer_find(c, id);
@@ -177,38 +190,40 @@ bool member_takes_no_log(struct cluster *c, int id)
     return c->leader && id != c->options->id && stands_aside_for_disk(c, id, DISK_FULL);
 }
 
-/* NULL: this node is fit to lead. */
-static const char *unfitness_reason(struct cluster *c)
+/* --- an unfit leader --- */
+
+/* Returns why `successor` would lead better than this node, or NULL. */
+static const char *unfitness_reason(struct cluster *c, const struct peer *successor)
 {
-    if (writer_hangs(c))
-        return "a write to the replica of this node does not end";
     if (c->health.outvoted)
         return "the replica of this node is wrong";
-    if (agreement_better_leader(c))
-        return "most members have taken other changes than this node";
-    return member_stands_aside(c, c->options->id) ? "the disk of this node is nearly full" : NULL;
+    if (member_stands_aside(c, c->options->id))
+        return "the disk of this node is nearly full";
+    if (!peer_keeps_up(successor))
+        return NULL;
+    if (progress_leader_is_stuck(c))
+        return "writes on this node are stalled";
+    if (progress_is_outpaced(c, &successor->progress))
+        return "the disk of this node is much slower";
+    return NULL;
 }
 
 static void hand_over_if_unfit(struct cluster *c)
 {
-    const char *reason = unfitness_reason(c);
+    const char *reason = "most members have taken other changes than this node";
 
-    if (!reason || c->change_busy || clock_mono_us() < c->hand_over_at_us)
+    if (handover_is_under_way(c) || clock_mono_us() < c->hand_over_at_us)
         return;
     int successor = agreement_better_leader(c);
-    if (!successor)
+    if (!successor) {
         successor = successor_choose(c);
-    if (!successor)
+        reason = successor ? unfitness_reason(c, peer_find(c, successor)) : NULL;
+    }
+    if (!reason)
         return;
     log_warn("cluster", "node %d shall lead, because %s", successor, reason);
     c->hand_over_at_us = clock_mono_us() + (uint64_t)HAND_OVER_EVERY_MS * 1000;
-    struct proposal *p = calloc(1, sizeof *p);
-    check(p != NULL);
-    *p = (struct proposal){ .op = "cluster.transfer",
-                            .args = json_pack("{s:i}", "id", successor),
-                            .home = &c->loop,
-                            .on_done = proposal_discard };
-    cluster_propose(c, p);
+    handover_begin(c, successor);
 }
 
 /* --- for the operator --- */
@@ -261,6 +276,10 @@ void health_describe(struct cluster *c, int id, json_t *member)
         problem = "replica differs";
     else if (h->disk != DISK_OK)
         problem = "disk is full";
+    else if (h->is_stalled)
+        problem = "writes are stalled";
+    else if (removal_is_pending(c, id))
+        problem = "leaving";
     if (problem)
         json_object_set_new(member, "problem", json_string(problem));
 }

@@ -23,6 +23,7 @@ struct health {
     uint8_t disk;                /* enum disk_state */
     uint8_t inspection;          /* enum inspection_state */
     bool outvoted;               /* its replica is wrong: it serves nothing and gives no copy */
+    bool is_stalled;             /* progress.c; it travels in the flags of HELLO */
     char dispute[DISPUTE_BYTES]; /* of a leader: replicas differ, and no majority agrees; or "" */
 };
 

@@ -11,6 +11,7 @@
 
 #include "cluster/guard/guard.h"
 #include "cluster/health.h"
+#include "cluster/progress.h"
 #include "cluster/writer.h"
 #include "pantera/base/buf.h"
 #include "pantera/base/histogram.h"
@@ -128,16 +129,18 @@ struct peer {
     uint64_t applied;
     uint64_t told_commit; /* the last commit index that tell_commit announced */
     struct peer_chain chain;
+    struct progress_report progress;
     bool leaving;
     struct pace {
         bool slow;                   /* gets no lease because it delays writes (pace.c) */
-        bool hangs;                  /* it reports that its writer does (writer.c) */
         uint64_t index, proposed_us; /* the entry whose time is being measured; index 0: none */
         uint64_t usual_us;           /* the moving average of those times */
         uint64_t debt_us;
         uint64_t charged_us, judged_us; /* until when the debt has grown, and shrunk */
     } pace;
     bool excluded;         /* an operator removed it (admission.c) */
+    bool is_rejoining;     /* a member that has lost its data, and is removed only to be added again */
+    uint64_t remove_at_us; /* it is excluded but still a member (removal.c); 0: it is not */
     uint64_t warned_us;    /* do not log again before then that it wants to join */
     char key_ids[KEY_IDS]; /* the keys that it has confirmed (keys.c) */
 };
@@ -184,7 +187,7 @@ struct cluster {
     _Atomic unsigned f_members, f_reachable, f_slow;
     _Atomic int f_unreachable[MOST_MEMBERS]; /* ids, or 0 */
     _Atomic bool f_damaged, f_disputed;
-    _Atomic uint64_t f_compared_rows;
+    _Atomic uint64_t f_compared_rows, f_lag_us;
     _Atomic int64_t f_compared_ms;
     int64_t set_aside_ms; /* constant after the start */
     struct histogram commit_times;
@@ -203,6 +206,7 @@ struct cluster {
     bool diverged; /* replica does not match: store the log, apply and serve nothing */
     char address[128];
     struct writer writer;
+    struct progress progress;
     struct replica_state replica;
     struct meta_reader *reader;
     uint64_t started_us;
@@ -248,6 +252,7 @@ struct cluster {
     uint64_t ping_at_us, elected_us, acked_index;
     uint64_t promise_until_us; /* follower: until then we vote for `promised_to` only */
     int promised_to;
+    bool is_released; /* from that promise, because the leader is handing over */
     raft_term lease_term;
     uint64_t applied_told;
 
@@ -257,9 +262,22 @@ struct cluster {
     struct proposal *change_for;
     uint64_t join_at_us, promote_at_us;
     bool joined;
-    bool handing;   /* hand leadership over when no batch runs; begin no new one */
-    int handing_to; /* 0: any voter */
-    bool transferring;
+
+    /* giving up the leadership (handover.c) */
+    struct handover {
+        enum { HANDOVER_IDLE, HANDOVER_DRAINING, HANDOVER_TRANSFERRING } state;
+        int to;                   /* 0: the best successor */
+        struct proposal *command; /* the operator's, or NULL */
+        uint64_t deadline_ms;
+    } handover;
+    bool transferring; /* this leader has released the members from their promises */
+
+    /* pending removals (removal.c) */
+    struct removal {
+        int id;
+        struct proposal *command; /* waits for the removal of `id`; or NULL */
+        uint64_t look_at_us;
+    } removal;
 
     /* bad replicas and full disks (health.h) */
     struct health health, health_told;
@@ -277,8 +295,6 @@ struct cluster {
     /* admission (admission.c) */
     uint64_t greeted_index; /* index of the configuration in the last HELLO that we sent */
     bool greeted_leading;
-    uint64_t removal_looked_us;
-    struct errand *departure; /* the removal that waits until load balancers avoid the node, or NULL */
 
     /* without a majority (waiting.c, recover.c) */
     uint64_t waiting_since_us, waiting_warn_at_us;
@@ -297,7 +313,6 @@ struct cluster {
     uint64_t expected_index, expected_chain; /* entry and chain to compare with ours; 0: none */
     raft_term expected_term;
     uint64_t vote_warned_us;
-    int leaving_id; /* removed by this leader only so that it can join again */
 
     /* replica copies (resync.c) */
     struct resync *resync;
@@ -371,8 +386,8 @@ bool batch_is_under_way(const struct cluster *c);        /* and can be expected 
 void batch_abandon(struct cluster *c); /* the operations that the writer runs go back to the queue */
 bool batch_is_ours(struct cluster *c, uint64_t batch_id);
 void batch_fence_step(struct cluster *c);
-void batch_lost_leadership(struct cluster *c);
-void batch_give_up(struct cluster *c); /* raft is closed: the rest gets OUTCOME_UNKNOWN */
+void batch_return_operations(struct cluster *c); /* all that have not run, for the next leader */
+void batch_give_up(struct cluster *c);           /* raft is closed: the rest gets OUTCOME_UNKNOWN */
 void proposal_finish(struct cluster *c, struct proposal *p, enum err e, const struct why *why, json_t *result,
                      uint64_t index);
 
@@ -391,6 +406,8 @@ void forward_peer_down(struct cluster *c, int id);
 void forward_never_run(struct cluster *c, int id); /* peer `id` has said so itself */
 bool forward_is_remote(const struct proposal *p);
 void forward_answer(struct cluster *c, struct proposal *p);
+/* Takes a command that this node began as the leader, and that is safe to repeat. */
+void forward_to_next_leader(struct cluster *c, struct proposal *command);
 
 /* pace.c */
 void pace_committed(struct cluster *c, uint64_t index, uint64_t proposed_us);
@@ -416,18 +433,19 @@ bool lease_may_vote(void *arg, const struct raft_request_vote *rv);
 bool lease_may_campaign(void *arg);
 void lease_release(struct cluster *c); /* leader: call it before handing leadership over */
 bool lease_released(struct cluster *c, int from, const void *data, size_t size);
+bool lease_leader_is_handing_over(const struct cluster *c, int leader);
 void lease_started(struct cluster *c); /* before raft_start: we may be bound by an old promise */
 
 /* admission.c: which nodes this node listens to, and which stay excluded */
 bool admission_allows(struct cluster *c, int from, enum frame_type type);
-bool admission_welcome(struct cluster *c, int id);  /* our settings name it, and nobody removed it */
+bool admission_welcome(struct cluster *c, int id);  /* it may join without an operator's command */
 bool admission_excludes(struct cluster *c, int id); /* an operator has removed it */
 bool admission_member(struct cluster *c, int id);
 uint64_t admission_index(const struct cluster *c);
 bool admission_may_join(struct cluster *c, struct peer *p, const char *address);
 void admission_step(struct cluster *c);
 /* Stores the operator's decision about `id` in the replica, then changes the configuration
- * (members_change). Takes `command`, which is answered once, later. */
+ * (members_change, removal.c). Takes `command`, which is answered once, later. */
 void admission_record(struct cluster *c, bool add, int id, const char *address, struct proposal *command);
 
 /* history.c: does this node's data belong to the cluster's history? */
@@ -471,7 +489,7 @@ void keys_rotate(struct cluster *c, struct proposal *command); /* leader, no oth
 void members_change(struct cluster *c, bool add, int id, const char *address, struct proposal *command);
 enum err members_refuse_removal(struct cluster *c, int id, struct why *why); /* no majority would answer */
 void members_step(struct cluster *c);
-void members_hand_over(struct cluster *c);  /* continues a requested handover; every turn */
+bool members_may_change(struct cluster *c); /* this node leads, and no other change is under way */
 void members_note_peers(struct cluster *c); /* gives each member of the configuration its `struct peer` */
 bool members_join(struct cluster *c, int from, const void *data, size_t size);
 bool members_join_ready(struct cluster *c, int from, const void *data, size_t size);
@@ -480,6 +498,19 @@ void members_seek(struct cluster *c);                /* no replica yet: found a 
 int members_peer_with_data(const struct cluster *c); /* a connected one, or 0 */
 bool members_peer_leads(const struct cluster *c);
 json_t *members_status(struct cluster *c);
+
+/* handover.c */
+void handover_begin(struct cluster *c, int to); /* does nothing while a handover is under way */
+void handover_command(struct cluster *c, int to, struct proposal *command); /* none may be under way */
+bool handover_is_under_way(const struct cluster *c);
+void handover_step(struct cluster *c); /* every turn */
+
+/* removal.c */
+/* Takes the operator's command after the exclusion of `id` is stored, and answers it in the end. */
+void removal_await(struct cluster *c, int id, struct proposal *command);
+bool removal_is_pending(struct cluster *c, int id);
+void removal_step(struct cluster *c);
+void removal_stop(struct cluster *c);
 
 /* upgrade.c */
 int upgrade_schema_for_old_leaders(struct cluster *c);

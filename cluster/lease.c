@@ -116,6 +116,7 @@ void lease_elected(struct cluster *c)
         p->applied = 0;
         p->told_commit = 0;
         p->pace = (struct pace){ 0 };
+        p->progress = (struct progress_report){ 0 };
     }
     lease_step(c);
 }
@@ -153,7 +154,8 @@ void lease_step(struct cluster *c)
         c->ping_at_us = now + (uint64_t)c->options->lease_renew_ms * 1000;
         lease_worst_disk(c, NULL);
     }
-    for (unsigned i = 0; i < MOST_MEMBERS && !c->transferring; i++) {
+    bool yields = c->transferring || progress_is_superseded(c); /* a promise would block the election */
+    for (unsigned i = 0; i < MOST_MEMBERS && !yields; i++) {
         struct peer *p = &c->peers[i];
         if (p->id && p->id != c->options->id && p->up && node_is_member(c, p->id, NULL) &&
             (all || !p->confirmed))
@@ -216,7 +218,7 @@ bool lease_pong(struct cluster *c, int from, const void *data, size_t size)
     p->promise_until_us = our_time + shorter(promise_us(c));
     p->hello.health.disk = disk;
     agreement_report_read(c, p, &at);
-    p->pace.hangs = cursor_left(&at) > 0 && cursor_u8(&at); /* older versions do not send it */
+    p->progress = progress_report_read(&at);
     if (applied > p->applied && !p->chain.forked_at)
         p->applied = applied;
     pace_applied(c, p, clock_mono_us());
@@ -283,6 +285,7 @@ bool lease_ping(struct cluster *c, int from, const void *data, size_t size)
     uint64_t now = clock_mono_us();
     c->promise_until_us = now + promise_us(c);
     c->promised_to = from;
+    c->is_released = false;
     struct buf b;
     buf_init(&b, 64);
     buf_u64(&b, term);
@@ -291,7 +294,7 @@ bool lease_ping(struct cluster *c, int from, const void *data, size_t size)
     buf_u64(&b, node_applied(c));
     buf_u8(&b, (uint8_t)disk_state(c->disk));
     agreement_report_write(c, &b);
-    buf_u8(&b, writer_hangs(c));
+    progress_report_write(c, &b);
     peer_send(c, from, FRAME_PONG, b.data, b.length);
     buf_free(&b);
     return true;
@@ -350,9 +353,17 @@ bool lease_released(struct cluster *c, int from, const void *data, size_t size)
     uint64_t term = cursor_u64(&at);
     if (at.bad)
         return false;
-    if (c->promised_to == from && c->lease_term == term)
-        c->promise_until_us = 0;
+    if (c->promised_to == from && c->lease_term == term) {
+        c->promise_until_us = clock_mono_us();
+        c->is_released = true;
+    }
     return true;
+}
+
+/* If the handover fails, the leader's next PING ends this state. */
+bool lease_leader_is_handing_over(const struct cluster *c, int leader)
+{
+    return c->is_released && c->promised_to == leader;
 }
 
 /* Promises are not on disk. This node may have made one just before it stopped, so it
@@ -378,5 +389,7 @@ bool lease_may_vote(void *arg, const struct raft_request_vote *rv)
 bool lease_may_campaign(void *arg)
 {
     struct cluster *c = arg;
-    return !c->stopping && !writer_hangs(c) && history_may_lead(c) && clock_mono_us() >= c->promise_until_us;
+    if (c->stopping || progress_log_is_blocked(c) || !history_may_lead(c))
+        return false;
+    return clock_mono_us() >= c->promise_until_us + progress_campaign_delay_us(c);
 }

@@ -83,11 +83,14 @@ void members_change(struct cluster *c, bool add, int id, const char *address, st
 {
     if (add)
         change_add(c, id, address, command);
-    else if (c->running && !node_is_member(c, id, NULL) &&
-             admission_excludes(c, id)) /* only the settings named it */
-        proposal_finish(c, command, OK, NULL, members_status(c), 0);
     else
         change_remove(c, id, command);
+}
+
+bool members_may_change(struct cluster *c)
+{
+    return c->leader && !c->stopping && guard_own_applied(&c->guard) && !c->change_busy &&
+           !handover_is_under_way(c);
 }
 
 static void change_promote(struct cluster *c, int id)
@@ -135,21 +138,23 @@ bool members_join(struct cluster *c, int from, const void *data, size_t size)
     if (at.bad || n >= sizeof address)
         return false;
     memcpy(address, said, n);
-    if (!c->running || !c->leader || c->change_busy || c->stopping || !guard_own_applied(&c->guard))
-        return true; /* it asks again */
     int role;
-    bool member = node_is_member(c, from, &role);
-    if (!member && from != c->leaving_id && !admission_may_join(c, peer_find(c, from), address))
+    struct peer *p = peer_find(c, from);
+    bool member = c->running && node_is_member(c, from, &role);
+    /* All members get this request, so the next leader also knows why the node has left the configuration. */
+    if (fresh && member)
+        p->is_rejoining = true;
+    if (!c->running || !members_may_change(c))
+        return true; /* it asks again */
+    if (!member && !admission_may_join(c, p, address))
         return true;
     if (fresh && member && role != RAFT_SPARE) {
         if (others_join(c, from) || members_refuse_removal(c, from, NULL))
             return true;
-        c->leaving_id = from;
         change_remove(c, from, NULL);
     } else if (fresh && !member) {
         change_add(c, from, address, NULL);
     } else if (fresh) {
-        c->leaving_id = 0;
         join_ready(c, from);
     } else if (member && role != RAFT_VOTER) {
         change_promote(c, from);
@@ -259,7 +264,7 @@ static void promote_next(struct cluster *c)
 {
     const struct raft_configuration *conf = &c->raft.configuration;
     uint64_t now = clock_mono_us();
-    if (c->change_busy || now < c->promote_at_us || !guard_own_applied(&c->guard))
+    if (!members_may_change(c) || now < c->promote_at_us)
         return;
     for (unsigned i = 0; i < conf->n; i++) {
         struct peer *p = peer_find(c, (int)conf->servers[i].id);
@@ -284,9 +289,9 @@ void members_step(struct cluster *c)
     int role;
     members_note_peers(c);
     admission_step(c);
+    removal_step(c);
     keys_step(c);
-    if (c->leader)
-        promote_next(c);
+    promote_next(c);
     if (c->diverged) {
         ask_to_join(c, true);
     } else if (!c->joined) {
@@ -341,108 +346,6 @@ json_t *members_status(struct cluster *c)
                      "upgrade", upgrade_status(c), "dispute", health_dispute(c));
 }
 
-static void on_transferred(struct raft_transfer *req)
-{
-    struct guard *g = container_of(req, struct guard, transfer);
-    struct cluster *c = container_of(g, struct cluster, guard);
-    struct proposal *p = c->change_for;
-    c->transferring = false;
-    c->change_busy = false;
-    c->change_for = NULL;
-    if (!p)
-        return;
-    struct why why = { "" };
-    bool moved = node_leader(c) != c->options->id;
-    if (!moved)
-        fail(&why, ERR_CONFLICT, "leadership was not taken over");
-    proposal_finish(c, p, moved ? OK : ERR_CONFLICT, &why, moved ? members_status(c) : NULL, 0);
-}
-
-/* Refuses transfers for which raft has no clear error. */
-static bool transfer_possible(struct cluster *c, int id, struct why *why)
-{
-    const struct raft_configuration *conf = &c->raft.configuration;
-    const struct peer *p = peer_find(c, id);
-    bool there = false;
-    unsigned voters = 0;
-    for (unsigned i = 0; i < conf->n; i++) {
-        voters += conf->servers[i].role == RAFT_VOTER;
-        there = there || (conf->servers[i].id == (raft_id)id && conf->servers[i].role == RAFT_VOTER);
-    }
-    if (voters < 2)
-        fail(why, ERR_CONFLICT, "this node is the only member: there is nobody to hand leadership to");
-    else if (id == c->options->id)
-        fail(why, ERR_CONFLICT, "node %d leads already", id);
-    else if (id && !there)
-        fail(why, ERR_CONFLICT, "node %d is not a member that could lead", id);
-    else if (id && (!p || !p->up || p->pace.hangs || member_stands_aside(c, id)))
-        fail(why, ERR_CONFLICT, "node %d cannot lead now: see `pantera cluster status`", id);
-    else
-        return true;
-    return false;
-}
-
-static void handing_ends(struct cluster *c, enum err e, const struct why *why)
-{
-    struct proposal *p = c->change_for;
-    c->handing = false;
-    c->change_busy = false;
-    c->change_for = NULL;
-    proposal_finish(c, p, e, why, e ? NULL : members_status(c), 0);
-}
-
-/* libraft 0.22 does not end a transfer if the leader loses its majority meanwhile, and a node that is
- * stopping would wait for ever. raft still owns the request, so change_busy stays set until
- * on_transferred. */
-static void transfer_expire(struct cluster *c)
-{
-    struct proposal *p = c->change_for;
-    if (c->leader || !p || strcmp(p->op, "cluster.transfer") != 0 || clock_mono_ms() < p->deadline_ms)
-        return;
-    c->change_for = NULL;
-    proposal_finish(c, p, ERR_NOT_LEADER, NULL, NULL, 0);
-}
-
-/* Hands leadership over when no write is under way: otherwise the outcome of that
- * write would be unknown. */
-void members_hand_over(struct cluster *c)
-{
-    struct why why = { "" };
-    if (!c->handing) {
-        transfer_expire(c);
-        return;
-    }
-    if (!c->leader) {
-        handing_ends(c, OK, NULL); /* this node has lost leadership meanwhile */
-    } else if (batch_is_under_way(c)) {
-        if (clock_mono_ms() >= c->change_for->deadline_ms)
-            handing_ends(c, fail(&why, ERR_CONFLICT, "a write is under way and does not end"), &why);
-    } else {
-        c->handing = false;
-        int successor = c->handing_to ? c->handing_to : successor_choose(c);
-        lease_release(c);
-        int status = guard_transfer(&c->guard, (raft_id)successor, on_transferred);
-        if (status == 0)
-            return;
-        c->transferring = false;
-        fail(&why, ERR_CONFLICT, "cannot hand leadership to %d: %s", c->handing_to, raft_strerror(status));
-        handing_ends(c, ERR_CONFLICT, &why);
-    }
-}
-
-static void transfer(struct cluster *c, int id, struct proposal *p)
-{
-    struct why why = { "" };
-    if (!transfer_possible(c, id, &why)) {
-        proposal_finish(c, p, ERR_CONFLICT, &why, NULL, 0);
-        return;
-    }
-    c->change_busy = true;
-    c->change_for = p;
-    c->handing = true;
-    c->handing_to = id;
-}
-
 void members_command(struct cluster *c, struct proposal *p)
 {
     struct why why = { "" };
@@ -450,9 +353,7 @@ void members_command(struct cluster *c, struct proposal *p)
     const char *command = p->op + sizeof "cluster." - 1;
     int id = (int)json_integer_value(json_object_get(p->args, "id"));
     const char *address = json_string_value(json_object_get(p->args, "address"));
-    /* A new leader whose writer hangs never applies its first entry, and must hand over without it. */
-    bool is_ready =
-        c->leader && (guard_own_applied(&c->guard) || (strcmp(command, "transfer") == 0 && writer_hangs(c)));
+    bool is_transfer = strcmp(command, "transfer") == 0;
     if (strcmp(command, "status") == 0) {
         proposal_finish(c, p, OK, NULL, members_status(c), 0);
     } else if (strcmp(command, "recover") == 0) {
@@ -461,7 +362,11 @@ void members_command(struct cluster *c, struct proposal *p)
         compare_command(c, p);
     } else if (!c->leader) {
         batch_enqueue(c, p); /* forwarded like any operation */
-    } else if (c->change_busy || c->departure || !is_ready) {
+    } else if (is_transfer && progress_leader_is_stuck(c) && !handover_is_under_way(c)) {
+        handover_command(c, id, p); /* no other change could end */
+    } else if (!guard_own_applied(&c->guard)) {
+        batch_enqueue(c, p); /* until this new leader is ready */
+    } else if (!members_may_change(c) || c->removal.command) {
         fail(&why, ERR_CONFLICT, "another membership change is under way");
         proposal_finish(c, p, ERR_CONFLICT, &why, NULL, 0);
     } else if (strcmp(command, "add") == 0 && id > 0 && address && endpoint_parse(address, &endpoint) &&
@@ -476,13 +381,12 @@ void members_command(struct cluster *c, struct proposal *p)
         } else if (members_refuse_removal(c, id, &why)) {
             proposal_finish(c, p, ERR_CONFLICT, &why, NULL, 0);
         } else {
-            c->leaving_id = 0;
             admission_record(c, false, id, NULL, p);
         }
     } else if (strcmp(command, "rotate_key") == 0) {
         keys_rotate(c, p);
-    } else if (strcmp(command, "transfer") == 0) {
-        transfer(c, id, p);
+    } else if (is_transfer) {
+        handover_command(c, id, p);
     } else {
         fail(&why, ERR_BAD_REQUEST, "%s: not a command, or its arguments are off", command);
         proposal_finish(c, p, ERR_BAD_REQUEST, &why, NULL, 0);

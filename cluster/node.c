@@ -269,7 +269,7 @@ static void after_raft(void *arg)
         c->migrating_to = 0;
         atomic_store(&c->is_leader, false);
         lease_lost(c);
-        batch_lost_leadership(c);
+        batch_return_operations(c);
     }
     c->last_state = state;
     c->last_term = c->raft.current_term;
@@ -313,7 +313,7 @@ static void tail(struct cluster *c)
         if (c->leader)
             lease_refresh(c);
         batch_fence_step(c);
-        members_hand_over(c);
+        handover_step(c);
         if (c->leader) {
             tell_commit(c);
             batch_step(c);
@@ -369,6 +369,7 @@ static void on_tick(uv_timer_t *timer)
         members_seek(c);
         damage_retry_log(c);
     } else {
+        progress_step(c);
         lease_step(c);
         members_step(c);
         health_step(c);
@@ -616,12 +617,6 @@ static bool others_can_lead(struct cluster *c)
     return false;
 }
 
-static void on_transferred(struct raft_transfer *req)
-{
-    struct guard *g = container_of(req, struct guard, transfer);
-    container_of(g, struct cluster, guard)->transferring = false;
-}
-
 /* Gives up leadership first, then our own lease, and closes raft last, so that no other node has to
  * wait for a time-out. */
 void node_stop_step(struct cluster *c)
@@ -631,12 +626,7 @@ void node_stop_step(struct cluster *c)
     if (c->stop_posted || (busy && !late))
         return;
     if (c->running && c->leader && others_can_lead(c) && !late) {
-        if (!c->transferring) {
-            c->transferring = true;
-            lease_release(c);
-            if (guard_transfer(&c->guard, (raft_id)successor_choose(c), on_transferred))
-                c->transferring = false;
-        }
+        handover_begin(c, 0);
         return;
     }
     c->stop_posted = true;
@@ -645,6 +635,7 @@ void node_stop_step(struct cluster *c)
     atomic_store(&c->current_until_us, 0);
     tell_all(c, FRAME_BYE);
     link_flush_all(c);
+    removal_stop(c);
     batch_abandon(c);
     while (c->queue) {
         struct proposal *p = c->queue;

@@ -9,11 +9,12 @@
  *   debt reaches 2 s → slow: gets no more leases, and answers 503 when its last one has run out
  *   debt is 0 again  → gets leases
  *
- * A member whose writer hangs gets no lease either, without any measuring.
+ * A member that is stalled (progress.c) gets no lease either, without any measuring.
  *
  * Neither happens to more members than a majority can do without: every write waits for a majority, so it
  * would only take them away from clients. */
 #include "cluster/internal.h"
+#include "pantera/base/clock.h"
 #include "pantera/base/log.h"
 
 enum {
@@ -59,10 +60,14 @@ static void charge(struct cluster *c, struct peer *p, uint64_t now_us)
 
 void pace_committed(struct cluster *c, uint64_t index, uint64_t proposed_us)
 {
+    uint64_t now_us = clock_mono_us();
+
     for (struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++)
         if (p->id && !p->pace.index) {
             p->pace.index = index;
             p->pace.proposed_us = proposed_us;
+            if (now_us - proposed_us > SLOW_ENTRY_US) /* No single follower can delay a commit. */
+                p->pace.charged_us = now_us;
         }
 }
 
@@ -117,14 +122,14 @@ void pace_step(struct cluster *c, uint64_t now_us)
 
 static bool majority_can_write(struct cluster *c)
 {
-    unsigned count = !writer_hangs(c);
+    unsigned count = !progress_is_stalled(c);
 
     for (const struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++)
-        count += peer_is_voter(c, p) && voter_answers(c, p->id) && !p->pace.hangs;
+        count += peer_is_voter(c, p) && voter_answers(c, p->id) && !lag_is_stalled(p->progress.lag_us);
     return 2 * count > voters_count(c);
 }
 
 bool pace_withholds_lease(struct cluster *c, const struct peer *p)
 {
-    return p->pace.slow || (p->pace.hangs && majority_can_write(c));
+    return p->pace.slow || (lag_is_stalled(p->progress.lag_us) && majority_can_write(c));
 }

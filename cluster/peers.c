@@ -72,7 +72,8 @@ void hello_write(struct cluster *c, struct buf *b)
     struct claim claim;
     history_claim(c, &claim);
     bool in_charge = c->running && guard_own_applied(&c->guard) && lease_leader_valid(c);
-    buf_u8(b, (uint8_t)(c->diverged | c->leader << 1 | in_charge << 2 | c->options->upgrade_hold << 3));
+    buf_u8(b, (uint8_t)(c->diverged | c->leader << 1 | in_charge << 2 | c->options->upgrade_hold << 3 |
+                        c->health.is_stalled << 4));
     buf_u64(b, claim.term);
     buf_u64(b, claim.applied_term);
     buf_u64(b, claim.applied);
@@ -99,6 +100,7 @@ static void hello_members(struct cursor *at, struct hello *h)
     h->leads = state & 2;
     h->in_charge = state & 4;
     h->upgrade_hold = state & 8;
+    h->health.is_stalled = state & 16;
     h->claim.term = cursor_u64(at);
     h->claim.applied_term = cursor_u64(at);
     h->claim.applied = cursor_u64(at);

@@ -38,7 +38,7 @@ bool upgrade_counts_node(struct cluster *c, int id)
 {
     if (node_is_member(c, id, NULL))
         return true;
-    return !c->alone && (id == c->leaving_id || admission_welcome(c, id));
+    return !c->alone && admission_welcome(c, id);
 }
 
 const char *upgrade_node_version(struct cluster *c, int id)

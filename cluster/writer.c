@@ -14,18 +14,11 @@
 #include "cluster/internal.h"
 #include "cluster/wire.h"
 #include "pantera/base/clock.h"
-#include "pantera/base/limits.h"
-#include "pantera/base/log.h"
 #include "pantera/base/work.h"
-
-/* Shorter than the ten seconds after which a write times out, so that most writes that are queued behind a
- * hanging one still reach the next leader. */
-enum { HANGS_AFTER_US = 8000000 };
-#define BACKLOG_BYTES_MAX MIB(32)
 
 struct committed_entry {
     struct committed_entry *next;
-    uint64_t index;
+    uint64_t index, added_us;
     struct entry entry;
     bool is_own;      /* the open batch has its changes */
     bool was_skipped; /* it does not fit this replica (agreement.c) */
@@ -57,9 +50,6 @@ static void job_done(struct work *work)
     struct writer *w = &c->writer;
     const struct writer_job *job = w->job;
 
-    if (writer_hangs(c))
-        log_warn("cluster", "a write to the replica has ended after %llu s",
-                 (unsigned long long)(clock_mono_us() - w->job_began_us) / 1000000);
     w->job = NULL;
     replica_state_refresh(c);
     if (job->done)
@@ -87,6 +77,7 @@ void writer_add_entry(struct cluster *c, uint64_t index, const struct entry *e)
 
     check(added != NULL);
     *added = (struct committed_entry){ .index = index, .entry = *e, .is_own = batch_is_ours(c, e->batch_id) };
+    added->added_us = clock_mono_us();
     if (e->payload_size)
         memcpy(added->payload, e->payload, e->payload_size);
     added->entry.payload = added->payload;
@@ -139,6 +130,7 @@ static void apply_done(struct cluster *c)
         c->skipped_last_entry = first->was_skipped;
     if (first->was_skipped)
         atomic_store(&c->current_until_us, 0);
+    progress_entry_applied(c, clock_mono_us() - first->added_us);
     history_applied(c);
     agreement_applied(c);
     compare_applied(c);
@@ -192,19 +184,19 @@ bool writer_is_free(const struct cluster *c)
     return !c->writer.job && !c->writer.backlog && !c->replica.has_open_batch;
 }
 
-bool writer_hangs(const struct cluster *c)
+uint64_t writer_work_age_us(const struct cluster *c)
 {
     const struct writer *w = &c->writer;
 
-    if (!w->job || clock_mono_us() - w->job_began_us < HANGS_AFTER_US)
-        return false;
+    if (!w->job && !w->backlog)
+        return 0;
     /* The migrations up to 0.3.0 take long on every node, so another leader would not help. */
-    return w->job != &apply_job || w->backlog->entry.kind != ENTRY_MIGRATE || c->replica.schema >= V0_3;
-}
-
-bool writer_takes_entries(const struct cluster *c)
-{
-    return c->writer.backlog_bytes < BACKLOG_BYTES_MAX || !writer_hangs(c);
+    if (w->job == &apply_job && w->backlog->entry.kind == ENTRY_MIGRATE && c->replica.schema < V0_3)
+        return 0;
+    uint64_t since_us = w->job ? w->job_began_us : UINT64_MAX;
+    if (w->backlog && w->backlog->added_us < since_us)
+        since_us = w->backlog->added_us;
+    return clock_mono_us() - since_us;
 }
 
 /* --- start and stop --- */

@@ -51,8 +51,6 @@ void writer_step(struct cluster *c); /* every turn of the loop */
 /* True if the replica has all committed entries, no batch is open, and no job runs. */
 bool writer_is_free(const struct cluster *c);
 void writer_submit(struct cluster *c, const struct writer_job *job); /* only while no job runs */
-/* True if one job has run for so long that this node should leave its duties to others. */
-bool writer_hangs(const struct cluster *c);
-bool writer_takes_entries(const struct cluster *c); /* false: it hangs, and its backlog is full */
+uint64_t writer_work_age_us(const struct cluster *c); /* of the oldest job or entry; 0: there is none */
 
 #endif

@@ -201,11 +201,23 @@ static struct raft_server *without_vote(const struct guard *g)
     return NULL;
 }
 
+/* libraft denies its vote while it remembers a leader, and forgets a leader only by campaigning. A follower
+ * whose campaign the caller holds back would therefore keep the others from electing anybody. */
+static bool remembers_silent_leader(const struct guard *g)
+{
+    struct raft *r = g->raft;
+    return raft_state(r) == RAFT_FOLLOWER && g->hooks.may_campaign != NULL &&
+           !g->hooks.may_campaign(g->hooks.arg) &&
+           r->io->time(r->io) - r->election_timer_start >= r->election_timeout;
+}
+
 static void on_vote_asked(struct guard *g, struct raft_message *m)
 {
     struct raft_server *self = rule(g, GUARD_RULE_VOTE) ? without_vote(g) : NULL;
     if (g->hooks.may_vote != NULL && !g->hooks.may_vote(g->hooks.arg, &m->request_vote))
         return;
+    if (remembers_silent_leader(g))
+        m->request_vote.disrupt_leader = true;
     int role = self != NULL ? self->role : 0;
     if (self != NULL) {
         self->role = RAFT_VOTER;
@@ -350,13 +362,41 @@ static void guarded_close(struct raft_io *io, raft_io_close_cb cb)
 }
 
 struct guarded_append {
+    struct guarded_append *next;
     struct raft_io_append req;
     struct raft_io_append *outer;
     raft_io_append_cb cb;
     struct guard *guard;
     uint64_t began_us;
+    size_t bytes;
     unsigned changes;
 };
+
+static void append_begin(struct guard *g, struct guarded_append *a)
+{
+    *g->appends_tail = a;
+    g->appends_tail = &a->next;
+    g->appending_bytes += a->bytes;
+    g->changes_writing += a->changes;
+}
+
+static void append_end(struct guard *g, struct guarded_append *a)
+{
+    struct guarded_append **link = &g->appends;
+    while (*link != a)
+        link = &(*link)->next;
+    *link = a->next;
+    if (a->next == NULL)
+        g->appends_tail = link;
+    g->appending_bytes -= a->bytes;
+    g->changes_writing -= a->changes;
+    free(a);
+}
+
+uint64_t guard_append_age_us(const struct guard *g)
+{
+    return g->appends != NULL ? clock_mono_us() - g->appends->began_us : 0;
+}
 
 /* Rule 1. After a failed write 0.15.0 continues, as leader or follower, with log entries that are
  * not on its disk. */
@@ -366,9 +406,9 @@ static void on_appended(struct raft_io_append *req, int status)
     struct raft_io_append *outer = a->outer;
     raft_io_append_cb cb = a->cb;
     struct guard *g = a->guard;
-    histogram_add(&g->write_times, clock_mono_us() - a->began_us);
-    g->changes_writing -= a->changes;
-    free(a);
+    g->last_append_us = clock_mono_us() - a->began_us;
+    histogram_add(&g->write_times, g->last_append_us);
+    append_end(g, a);
     if (status != 0 && status != RAFT_CANCELED && rule(g, GUARD_RULE_DISK))
         fatal_status(g, "writing the log failed", status);
     enter(g);
@@ -394,14 +434,15 @@ static int guarded_append(struct raft_io *io, struct raft_io_append *req, const 
     view_before_append(g, entries, n);
     *a = (struct guarded_append){ .outer = req, .cb = cb, .guard = g, .began_us = clock_mono_us() };
     a->req.data = a;
-    for (unsigned i = 0; i < n; i++)
+    for (unsigned i = 0; i < n; i++) {
+        a->bytes += entries[i].buf.len;
         a->changes += entries[i].type == RAFT_CHANGE;
-    g->changes_writing += a->changes;
+    }
+    append_begin(g, a);
     int rv = g->inner.append(io, &a->req, entries, n, on_appended);
     if (rv == 0)
         return 0;
-    g->changes_writing -= a->changes;
-    free(a);
+    append_end(g, a);
     if (rule(g, GUARD_RULE_DISK))
         fatal_status(g, "writing the log failed", rv);
     return rv;
@@ -531,6 +572,7 @@ void guard_install(struct guard *g, struct raft *r, const struct guard_hooks *ho
     g->raft = r;
     g->hooks = *hooks;
     g->inner = *r->io;
+    g->appends_tail = &g->appends;
     r->data = g;
     r->io->start = guarded_start;
     r->io->close = guarded_close;

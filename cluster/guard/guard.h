@@ -69,7 +69,7 @@ struct guard_hooks {
     bool (*may_vote)(void *arg, const struct raft_request_vote *rv);
     /* May the election timer run? Called at every tick of a follower; false: the tick is
      * skipped. The timer is not reset: once allowed, an expired timer starts an election at the
-     * next tick. NULL: always. */
+     * next tick. Meanwhile the server still votes for others. NULL: always. */
     bool (*may_campaign)(void *arg);
     /* Called after every tick, message and completed append, outside of libraft: the place to
      * detect a change of state, term or commit index. NULL: not called. */
@@ -95,6 +95,8 @@ struct guard {
     } count;
 
     struct histogram write_times; /* of the log, to the disk */
+    uint64_t last_append_us;      /* how long the last of those writes took */
+    size_t appending_bytes;       /* of the entries that are not on the disk yet */
 
     /* private */
     struct raft_io inner; /* raft_io's own methods */
@@ -119,6 +121,7 @@ struct guard {
 
     struct raft_configuration snapshot_members; /* rule 14: of the newest snapshot */
     raft_index snapshot_members_index;
+    struct guarded_append *appends, **appends_tail; /* unfinished ones, oldest first */
     unsigned changes_writing; /* entries with a configuration that are not on the disk yet */
 
 #ifndef RAFT_VERSION_MINOR
@@ -166,6 +169,9 @@ void guard_before_apply(struct guard *g);
  * because a probe carries the whole backlog. If it is called inside libraft, the guard sends
  * when libraft returns. */
 void guard_heartbeat_now(struct guard *g);
+
+/* How long the oldest unfinished write to the log has been running. 0: there is none. */
+uint64_t guard_append_age_us(const struct guard *g);
 
 /* Leader: the last entry that server `i` of the configuration is known to have stored. */
 raft_index guard_match_index(const struct guard *g, unsigned i);

@@ -127,6 +127,7 @@ struct cluster_figures {
     int leader_id;
     unsigned members, reachable;
     const struct histogram *commit_times, *write_times; /* of batches; of the log to the disk */
+    uint64_t lag_us;                                    /* the age of this node's oldest unapplied work */
     unsigned slow; /* leader: members without a lease because writes had to wait for them */
     bool damaged;  /* this node's replica or log is known to be bad */
     bool disputed; /* replicas differ, and no majority agrees */

@@ -145,6 +145,14 @@ static uint64_t delay(const struct log_disk *d)
     return chance(STALL_ONE_IN) ? between(20, d->most_us) : between(d->most_us, STALL);
 }
 
+/* Later writes wait behind one that stalls. */
+static uint64_t write_delay(const struct log_disk *d)
+{
+    uint64_t stall_us = d->machine->log_stall_us;
+    d->machine->log_stall_us = 0;
+    return delay(d) + d->machine->log_delay_us + stall_us;
+}
+
 static void on_written(void *arg)
 {
     struct log_disk *d = arg;
@@ -153,7 +161,7 @@ static void on_written(void *arg)
         return;
     d->writes = w->next;
     if (d->writes)
-        at(delay(d), d->machine, on_written, d);
+        at(write_delay(d), d->machine, on_written, d);
     else
         d->last = &d->writes;
     store(d, w, w->count);
@@ -170,7 +178,7 @@ static struct write *begin(struct log_disk *d)
     struct write *w = calloc(1, sizeof *w);
     check(w != NULL);
     if (!d->writes)
-        at(delay(d), d->machine, on_written, d);
+        at(write_delay(d), d->machine, on_written, d);
     *d->last = w;
     d->last = &w->next;
     return w;

@@ -53,6 +53,17 @@ static struct machine *leader(void)
     return NULL;
 }
 
+void operator_sends(struct machine *m, const char *op, int id)
+{
+    struct command *c = calloc(1, sizeof *c);
+    check(c != NULL);
+    *c = (struct command){ .node = m, .life = m->life, .id = id, .until_us = world.now_us + 15 * SECOND };
+    snprintf(c->op, sizeof c->op, "%s", op);
+    snprintf(c->address, sizeof c->address, "node-%d:1", id);
+    under_way = c;
+    at_thread(0, m, propose, c);
+}
+
 /* Asks any member. A node outside of the cluster would only let the command run into its deadline. */
 static void command(const char *op, int id)
 {
@@ -61,17 +72,8 @@ static void command(const char *op, int id)
         return;
     if (under_way && world.now_us < under_way->until_us && under_way->node->life == under_way->life)
         return;
-    struct command *c = calloc(1, sizeof *c);
-    check(c != NULL);
-    *c = (struct command){ .node = m, .life = m->life, .id = id, .until_us = world.now_us + 15 * SECOND };
-    snprintf(c->op, sizeof c->op, "%s", op);
-    snprintf(c->address, sizeof c->address, "node-%d:1", id);
-    if (!m->runs || !m->cluster) {
-        free(c);
-        return;
-    }
-    under_way = c;
-    at_thread(0, m, propose, c);
+    if (m->runs && m->cluster)
+        operator_sends(m, op, id);
 }
 
 void operator_hands_over(void)
@@ -85,14 +87,15 @@ static bool as_wanted(struct machine *m, struct cluster *c)
 {
     int role = RAFT_SPARE;
     bool member = node_is_member(c, m->id, &role);
-    if (m->wanted && !member && m->id > FOUNDERS)
+    const struct peer *p = peer_find(c, m->id);
+    if (m->wanted && !member && (m->id > FOUNDERS || (p && p->excluded)))
         command("cluster.add", m->id);
     else if (m->wanted && !m->runs)
         machine_start(m);
     else if (!m->wanted && member)
         command(c->options->id == m->id ? "cluster.transfer" : "cluster.remove",
                 c->options->id == m->id ? 0 : m->id);
-    return m->wanted ? member && role == RAFT_VOTER : !member;
+    return m->wanted ? member && role == RAFT_VOTER && !removal_is_pending(c, m->id) : !member;
 }
 
 static bool satisfied;
@@ -131,6 +134,16 @@ void operator_resizes(void)
     struct machine *m = &world.machines[FOUNDERS + chance(GROUP_NODES - FOUNDERS)];
     m->wanted = !m->wanted;
     trace("node %d is %s", m->id, m->wanted ? "wanted" : "not wanted any more");
+}
+
+/* The operator does not repeat this command, so the cluster must complete or undo the removal by itself. */
+void operator_removes_by_mistake(void)
+{
+    struct machine *m = scenario_any(), *l = leader();
+    if (!l || m->group || l->cluster->replica.schema < V0_2 || scenario.bad_disks)
+        return;
+    satisfied = false;
+    command("cluster.remove", m->id);
 }
 
 /* --- a new disk, a new version --- */

@@ -180,12 +180,14 @@ static void some_fault(void *arg)
                                             slow_disk,
                                             operator_hands_over,
                                             operator_resizes,
+                                            operator_removes_by_mistake,
                                             operator_replaces_a_disk,
                                             jump_clock,
                                             hold_upgrade,
                                             fail_reads,
-                                            writer_stalls,
-                                            writer_stalls };
+                                            sick_disk_strikes,
+                                            sick_disk_strikes,
+                                            sick_disk_strikes };
     if (world.now_us > FAULTS_FOR)
         return;
     void (*fault)(void) = faults[chance(sizeof faults / sizeof faults[0])];
@@ -264,7 +266,7 @@ static void heal(void)
     network_delay(50, 400);
     for (unsigned i = 0; i < SIM_NODES; i++) {
         world.machines[i].paused_until_us = 0;
-        world.machines[i].writer_stall_us = 0;
+        sick_disk_heals(&world.machines[i]);
         world.machines[i].reads_fail_until_us = 0;
         if (world.machines[i].log)
             log_disk_delay(&world.machines[i], 600);
@@ -334,8 +336,8 @@ bool scenario_run(uint64_t seed, const char *dir)
     }
     if (!*world.violation)
         clients_check_speed();
-    if (!*world.violation && !scenario.bad_disks && !scenario.groups && chance(2))
-        writer_check_stalls();
+    if (!*world.violation && !scenario.bad_disks && !scenario.groups)
+        sick_disks_check();
     if (!*world.violation && scenario.bad_disks)
         disasters_strike();
     run_until(world.now_us + QUIET);

@@ -30,8 +30,10 @@ bool operator_all_have_all(void);
 bool operator_copies_are_confirmed(void);
 bool operator_sees_dispute(void);
 bool operator_ends_dispute(void); /* false: there is none that needs the operator */
+void operator_sends(struct machine *m, const char *op, int id); /* one command, through `m` */
 void operator_hands_over(void);
 void operator_resizes(void);
+void operator_removes_by_mistake(void);
 void operator_replaces_a_disk(void);
 void operator_upgrades(struct machine *m); /* when it starts next */
 void operator_holds(bool hold);

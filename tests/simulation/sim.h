@@ -43,6 +43,9 @@ struct machine {
     uv_prepare_t *prepare;
     uint64_t paused_until_us;     /* SIGSTOP */
     uint64_t writer_stall_us;     /* for the next job of its writer */
+    uint64_t writer_delay_us;     /* for every job of its writer */
+    uint64_t log_stall_us;        /* for the next write to its log */
+    uint64_t log_delay_us;        /* for every write to its log */
     uint64_t reads_fail_until_us; /* those of SQLite */
     uint64_t led_term;            /* the last term in which it became the leader */
     uint64_t starts, ends;
@@ -115,9 +118,12 @@ void replica_disk_closed(struct machine *m, enum ending how);
 
 /* --- slow_writer.c --- */
 void writer_thread_submit(struct work *work);
-void writer_stalls(void); /* a fault */
-/* In a healthy cluster, a slow write costs no lease, and a hanging one only the leadership. */
-void writer_check_stalls(void);
+
+/* --- sick_disks.c --- */
+void sick_disk_strikes(void); /* a fault */
+void sick_disk_heals(struct machine *m);
+/* Makes one disk of the healthy cluster sick, and checks that the cluster routes around it. */
+void sick_disks_check(void);
 
 /* --- clients.c, checks.c --- */
 enum { NAMES = 4, ROOT_NAMES = 1, NOBODY = -1 }; /* the first names never leave group 0; no value */

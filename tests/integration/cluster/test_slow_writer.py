@@ -90,7 +90,7 @@ def test_a_leader_whose_writer_hangs_hands_over(cluster, admin):
         assert strict(admin, hanging).repo("GET", "/files/later").status == 503
 
     assert admin.get("/files/later").body == b"later"
-    assert b"a write to the replica of this node does not end" in hanging.log()
+    assert b"because writes on this node are stalled" in hanging.log()
     check_replicas(cluster)
 
 
