@@ -148,6 +148,7 @@ void blob_check_briefly(struct blob_store *s, struct blob_check *c, const char *
 
 /* --- deleting --- */
 struct blob_delete {
+    bool optional; /* set by the caller: a refusal does not count as a failure of the store */
     struct work work;
     struct client_request request;
     struct blob_store *store;

@@ -240,7 +240,7 @@ static void on_deleted(struct work *work)
     struct why why = { "" };
     int errno_value = (int)(intptr_t)d->impl;
     enum err e = errno_value ? fs_fail(&why, errno_value, "delete", d->key) : OK;
-    if (e)
+    if (e && !d->optional)
         blob_failed(d->store->figures, BLOB_DELETE, e, why.text);
     d->on_done(d, e, &why);
 }

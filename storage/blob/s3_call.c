@@ -167,10 +167,18 @@ static bool conditional_unknown(const struct s3_call *c, const char *code)
            (c->status == 501 || (c->status == 400 && code_is(code, "NotImplemented")));
 }
 
+/* S3 has no code for a full bucket, so each server has its own: Ceph says QuotaExceeded, and MinIO says
+ * XMinioAdminBucketQuotaExceeded. A quota that stops a read or a deletion limits traffic, not space. */
+static bool lacks_space(const struct s3_call *c, const char *code)
+{
+    if (c->status == 507 || code_is(code, "XMinioStorageFull") || code_is(code, "InsufficientStorage"))
+        return true;
+    return op_of(c) == BLOB_WRITE && code && strcasestr(code, "quota");
+}
+
 static enum err err_from_s3(const struct s3_call *c, const char *code)
 {
-    if (c->status == 507 || code_is(code, "XMinioStorageFull") || code_is(code, "QuotaExceeded") ||
-        code_is(code, "InsufficientStorage"))
+    if (lacks_space(c, code))
         return ERR_NO_SPACE;
     if (c->status == 401 || c->status == 403 || code_is(code, "InvalidAccessKeyId"))
         return ERR_STORE_DOWN;

@@ -23,6 +23,8 @@ enum {
     PROOF_VALID_MS = 3 * MARKER_INTERVAL_MAX_S * 1000,
     LOOK_AGAIN_MS = 1000,
     RENEWAL_SLACK_MS = 2000,
+    DELETION_FAILURES_MAX = 3,
+    DELETION_PAUSE_MS = 3600 * 1000,
     UNDECIDED_MAX_MS = 30000, /* A storage that hangs must not hold webhooks back for longer. */
 };
 
@@ -40,6 +42,8 @@ struct renewal {
     bool is_decided; /* a round has come to a verdict since the start or the takeover */
     char written[MARKER_NAME_SIZE];
     struct takeover_watch watch;
+    unsigned deletion_failures;   /* in a row */
+    uint64_t deletions_resume_ms; /* monotonic */
 
     /* the round */
     struct store *store; /* NULL between rounds */
@@ -173,21 +177,38 @@ static void round_end(struct renewal *r, enum err e, const struct why *why)
 /* A storage that refuses deletions keeps the old markers. Listings begin after them. */
 static void on_deleted(struct blob_delete *deletion, enum err e, const struct why *why)
 {
-    round_end(container_of(deletion, struct renewal, deletion), OK, NULL);
+    struct renewal *r = container_of(deletion, struct renewal, deletion);
+
+    r->deletion_failures = e == OK ? 0 : r->deletion_failures + 1;
+    if (r->deletion_failures == DELETION_FAILURES_MAX)
+        log_warn("registry", "storage '%s' does not delete old markers, so they stay in '%s/': %s",
+                 r->store_name, MARKER_FOLDER, why_text(why, e));
+    if (r->deletion_failures >= DELETION_FAILURES_MAX)
+        r->deletions_resume_ms = clock_mono_ms() + DELETION_PAUSE_MS;
+    round_end(r, OK, NULL);
+}
+
+static void previous_marker_delete(struct renewal *r)
+{
+    bool is_due = *r->claim.previous && clock_mono_ms() >= r->deletions_resume_ms;
+    char key[96];
+
+    snprintf(key, sizeof key, MARKER_FOLDER "/%s", r->claim.previous);
+    r->deletion.optional = true;
+    if (!is_due || blob_delete(r->store->blobs, &r->deletion, key, on_deleted, NULL) != OK)
+        round_end(r, OK, NULL);
 }
 
 static void on_written(struct blob_put *put, enum err e, const struct why *why, void *arg)
 {
     struct renewal *r = arg;
-    struct why ignored;
-    char key[96];
 
     /* A full storage takes no marker of a rival either, and only deletions can make room. */
     if (e == OK || e == ERR_NO_SPACE)
         memcpy(r->written, r->claim.marker, sizeof r->written);
-    snprintf(key, sizeof key, MARKER_FOLDER "/%s", r->claim.previous);
-    if (e != OK || !*r->claim.previous ||
-        blob_delete(r->store->blobs, &r->deletion, key, on_deleted, &ignored) != OK)
+    if (e == OK)
+        previous_marker_delete(r);
+    else
         round_end(r, e, why);
 }
 
@@ -198,6 +219,11 @@ static void on_recorded(struct proposal *p)
     char key[96];
 
     json_decref(p->result);
+    if (p->err == ERR_CONFLICT) { /* The last leader's record came first, so start again from its marker. */
+        r->due_ms = 0;
+        round_end(r, OK, NULL);
+        return;
+    }
     r->is_decided |= p->err == OK;
     if (p->err != OK || r->claim.state == CLAIM_YIELDED) {
         round_end(r, may_work() ? p->err : OK, &p->why);
