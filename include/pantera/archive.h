@@ -55,9 +55,10 @@ MUST_USE enum err archive_walk(int fd, unsigned kinds, const struct archive_limi
                                const struct archive_visit *visit, struct why *why);
 
 /* For an upload of which archive_find has read only the beginning. BAD_REQUEST: the archive is cut off or
- * damaged. An archive that needs more than the default limits or half of the budget is checked only that far,
- * and is not refused for its size. */
-MUST_USE enum err archive_check_whole(int fd, unsigned kinds, struct why *why);
+ * damaged. TOO_BIG: it is over `limits` or the budget. Without `limits`, an archive is not refused for its
+ * size, but only checked as far as the default limits and half of the budget reach. */
+MUST_USE enum err archive_check_whole(int fd, unsigned kinds, const struct archive_limits *limits,
+                                      struct why *why);
 
 /* Appends the first regular file for whose path `match` returns true to `ret`. TOO_BIG over the
  * limit of `ret`. */

@@ -173,6 +173,8 @@ bool http_aborted(const struct http_request *req);
  * discards a small body and closes the connection for a larger one. */
 typedef void http_chunk_cb(struct http_request *req, const void *data, size_t size, enum err e, void *arg);
 void http_body_read(struct http_request *req, int64_t limit, http_chunk_cb *on_chunk, void *arg);
+/* Returns the limit for which http_body_read has failed with TOO_BIG, or -1. */
+int64_t http_body_limit_exceeded(struct http_request *req);
 /* Stops further chunks until resume. Allowed inside on_chunk or later. Pauses are counted: after
  * two, resume twice. */
 void http_body_pause(struct http_request *req);

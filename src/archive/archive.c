@@ -456,9 +456,12 @@ static enum archive_step member_skip(const struct archive_member *m, void *arg)
     return ARCHIVE_SKIP;
 }
 
-enum err archive_check_whole(int fd, unsigned kinds, struct why *why)
+enum err archive_check_whole(int fd, unsigned kinds, const struct archive_limits *limits, struct why *why)
 {
     const struct archive_visit visit = { member_skip, NULL, NULL };
+
+    if (limits)
+        return archive_walk(fd, kinds, limits, &visit, why);
     struct why cause = { "" };
     struct walk w = { .fd = fd, .kinds = kinds, .visit = &visit, .why = &cause, .optional = true };
     enum err e = walk_run(&w, &cause);

@@ -27,6 +27,12 @@ void http_body_read(struct http_request *req, int64_t limit, http_chunk_cb *on_c
     conn_kick(ex->conn);
 }
 
+int64_t http_body_limit_exceeded(struct http_request *req)
+{
+    const struct exchange *ex = exchange_of(req);
+    return ex->limit_hit ? ex->body_limit : -1;
+}
+
 void http_body_pause(struct http_request *req)
 {
     exchange_of(req)->paused++;

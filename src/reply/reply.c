@@ -40,11 +40,24 @@ static void send_error(struct http_request *req, const struct reply_error *r)
     http_reply_prepared_bytes(req, r->status, head, strlen(head), body, size);
 }
 
+/* The reader of a body only learns that the body is too large, so the limit is added here. */
+static const char *error_text(struct http_request *req, enum err e, const struct why *why)
+{
+    const char *text = why_text(why, e);
+
+    if (e != ERR_TOO_BIG || strcmp(text, err_text(e)) != 0)
+        return text;
+    int64_t limit = http_body_limit_exceeded(req);
+    if (limit < 0)
+        return text;
+    return arena_printf(&req->arena, "%s: the limit is %lld bytes", text, (long long)limit);
+}
+
 void reply_fail(struct http_request *req, enum err e, const struct why *why)
 {
     struct reply_error r = { .err = e,
                              .status = err_status(e),
-                             .text = why_text(why, e),
+                             .text = error_text(req, e, why),
                              .cause = why_cause(why),
                              .culprit = why && *why->text ? why->culprit : NULL };
     check(e != OK);

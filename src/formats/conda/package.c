@@ -33,7 +33,7 @@ static enum err index_read(struct upload *u, int fd, const struct conda_file *f,
                      ? archive_find_inside(fd, &outer, &inner, &text, why)
                      : archive_find(fd, ARCHIVE_TAR, NULL, inner.match, inner.arg, &text, why);
     if (!e)
-        e = archive_check_whole(fd, ARCHIVE_TAR | ARCHIVE_ZIP, why);
+        e = archive_check_whole(fd, ARCHIVE_TAR | ARCHIVE_ZIP, NULL, why);
     *ret = e ? NULL : json_in(&u->arena, json_read_foreign(text.data, text.length, 0, &error));
     buf_free(&text);
     if (e == ERR_NOT_FOUND || (!e && !json_is_object(*ret)))

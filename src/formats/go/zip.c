@@ -56,7 +56,9 @@ static enum err names_add(struct zip *z, const char *path, bool folder)
             name_add(z, arena_strndup(&z->arena, path, (size_t)(slash - path)), true);
     name_add(z, path, folder);
     z->last = path;
-    return z->count > NAMES_MOST ? fail(z->why, ERR_TOO_BIG, "the zip file has too many names") : OK;
+    return z->count > NAMES_MOST
+               ? fail(z->why, ERR_TOO_BIG, "the zip file has more than %d names", NAMES_MOST)
+               : OK;
 }
 
 static enum err member_check(struct zip *z, const struct archive_member *m, const char **ret_name)
@@ -110,7 +112,9 @@ static enum err on_data(const struct archive_member *m, const void *data, size_t
 {
     struct zip *z = arg;
 
-    return buf_add(z->mod, data, size) ? fail(why, ERR_TOO_BIG, "go.mod is too large") : OK;
+    return buf_add(z->mod, data, size)
+               ? fail(why, ERR_TOO_BIG, "go.mod is larger than %zu bytes", z->mod->limit)
+               : OK;
 }
 
 static int by_fold(const void *x, const void *y)

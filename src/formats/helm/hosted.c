@@ -39,8 +39,8 @@ static enum err chart_read(struct upload *u, int fd, struct contents *ret, struc
     enum err e = archive_find(fd, ARCHIVE_TAR, &limits, archive_is_below, (char *)"Chart.yaml", &text, why);
     if (e == ERR_NOT_FOUND)
         e = fail(why, ERR_BAD_REQUEST, "no Chart.yaml in it");
-    if (!e)
-        e = archive_check_whole(fd, ARCHIVE_TAR, why);
+    if (!e) /* Imports and rebuilds keep the larger charts that a registry has accepted before. */
+        e = archive_check_whole(fd, ARCHIVE_TAR, u->imported ? NULL : &limits, why);
     if (!e)
         e = helm_chart_read(text.data, text.length, &ret->entry, why);
     buf_free(&text);

@@ -40,7 +40,7 @@ static enum err metadata_find(struct upload *u, int fd, unsigned kinds, struct p
         e = fail(why, ERR_BAD_REQUEST, "Invalid distribution file: '%.100s' has no %s", u->file_name,
                  wheel ? "METADATA" : "PKG-INFO");
     if (!e)
-        e = archive_check_whole(fd, kinds, why);
+        e = archive_check_whole(fd, kinds, NULL, why);
     return e == ERR_TOO_BIG ? ERR_BAD_REQUEST : e;
 }
 

@@ -160,7 +160,8 @@ static enum err files(const struct rpm_package *p, struct buf *all, struct buf *
         const char *before = folder < count && list[folder] ? list[folder] : "";
         buf_clear(&path);
         if (buf_printf(&path, "%s%s", before, name)) {
-            e = fail(why, ERR_TOO_BIG, "the path of a file in the package is too long");
+            e = fail(why, ERR_TOO_BIG, "the path of a file in the package is longer than %zu bytes",
+                     path.limit);
             break;
         }
         file(all, type, path.data);

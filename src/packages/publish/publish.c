@@ -415,7 +415,14 @@ static void on_chunk(struct http_request *req, const void *data, size_t size, en
     (void)req;
     if (!p || p->state != RECEIVE)
         return;
-    if (e)
+    if (e == ERR_TOO_BIG) /* The limit of the whole body is a sum, which would tell the sender little. */
+        publication_end(
+            p,
+            fail(&p->why, e,
+                 "payload too large: the limit is %lld bytes for the file, and %zu bytes for the rest",
+                 (long long)p->kind->file_limit, p->kind->text_limit),
+            &p->why);
+    else if (e)
         publication_end(p, e == ERR_CLOSED ? ERR_BAD_REQUEST : e, NULL);
     else if (!size)
         on_divided(p);

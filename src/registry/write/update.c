@@ -223,7 +223,7 @@ static void on_applied(struct work *work)
     struct update *u = container_of(work, struct update, work);
     const struct repo *repo;
 
-    if (!u->applied && buf_err(&u->out))
+    if (buf_err(&u->out) && (u->applied == OK || (u->applied == ERR_TOO_BIG && !*u->why.text)))
         u->applied = fail(&u->why, ERR_TOO_BIG, "'%.200s' would be larger than %zu bytes", u->order.path,
                           u->order.limit);
     if (u->applied && u->applied != ERR_AGAIN) {
