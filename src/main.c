@@ -644,7 +644,7 @@ static int run_server(const char *config_file, bool recover, bool replace_keys)
     meta_set_hidden(roles_hidden);
     meta_set_rights_lost(grants_are_lost);
     formats_connect();
-    registry_set_rebuild(package_rebuild);
+    registry_set_rebuild(package_rebuild, package_relist);
     if (!e)
         e = start_cluster(&p, &why);
     if (e) {

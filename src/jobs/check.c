@@ -6,6 +6,7 @@
  *     list the objects, then read the rows → read the objects that rows name → repair the bad ones
  *                                          → objects without a row are surplus
  *   then rebuild the store's lost indexes from the files (rebuild.c)
+ * finally list the files again that earlier rebuilds had to leave out
  *
  * A key gets its row before its object is written, so the list must be read first. The progress names the
  * folder, so the next attempt begins there. */
@@ -349,7 +350,7 @@ enum err job_check(struct job *j, struct why *why)
         if (strcmp(c.name, begun) >= 0)
             e = check_store(&c, strcmp(c.name, begun) == 0 ? first : 0, why);
     }
-    e = e ? e : rebuild_notes(j, c.repairs, why);
+    e = e ? e : rebuilds_review(j, c.repairs, why);
     repair_close(&c.repair);
     return e;
 }

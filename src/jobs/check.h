@@ -43,7 +43,8 @@ enum err replicas_check(struct job *j, struct why *why);
 bool object_is_needed(struct job *j, const char *store, const struct bad_object *bad);
 /* Computes the files of hosted repositories again that consist of the object, as far as that is possible. */
 enum err rebuild_object(struct job *j, const char *store, const struct bad_object *bad, struct why *why);
-/* Adds to the job's progress what rebuilds could not recover. `clears`: later checks do not repeat it. */
-enum err rebuild_notes(struct job *j, bool clears, struct why *why);
+/* Reports the files that rebuilds have left out, and what else they could not recover. With `repairs`, it
+ * lists the files whose objects are back, and clears the notes. */
+enum err rebuilds_review(struct job *j, bool repairs, struct why *why);
 
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Rebuilds the files that consist of a lost object, if the server derived them from other files
- * (pantera/registry/mend.h). A worker does the work, because only workers have the formats:
+ * (pantera/registry/mend.h), and lists files again whose objects have arrived since. A worker does the work,
+ * because only workers have the formats:
  *
  *   job → worker_call_begin (worker) → registry_rebuild → on_rebuilt (worker) → worker_call_back (job) */
 #include <stdio.h>
@@ -31,6 +32,7 @@ struct worker_call {
     struct repo_ref repo;
     const char *path;
     const unsigned char *sha256;
+    const struct relisting *relisting; /* instead of `path` and `sha256` */
     enum err err;
     struct why why;
     volatile bool done;
@@ -56,10 +58,22 @@ static void worker_call_begin(struct task *task)
     struct worker_call *e = container_of(task, struct worker_call, task);
     const struct repo *repo = repo_ref_get(e->job->host->registry, &e->repo);
 
-    if (repo)
-        registry_rebuild(e->job->host, repo, e->path, e->sha256, on_rebuilt, e);
-    else
+    if (!repo)
         on_rebuilt(OK, &(struct why){ "" }, e);
+    else if (e->relisting)
+        registry_relist(e->job->host, repo, e->relisting, on_rebuilt, e);
+    else
+        registry_rebuild(e->job->host, repo, e->path, e->sha256, on_rebuilt, e);
+}
+
+static void worker_call_run(struct worker_call *e, const char *repo, int64_t repo_id)
+{
+    e->repo.id = repo_id;
+    snprintf(e->repo.name, sizeof e->repo.name, "%s", repo);
+    e->task.run = worker_call_begin;
+    e->done = false;
+    loop_post(&e->job->host->loop, &e->task);
+    loop_run_until(&e->job->worker.loop, &e->done);
 }
 
 /* Waits while the indexes of the whole repository are written (pantera/packages/suite.h), as long as that
@@ -89,15 +103,9 @@ static enum err suites_wait(struct job *j, int64_t repo_id, struct why *why)
 static enum err rebuild_user(struct job *j, const struct blob_user *user, const unsigned char sha256[32],
                              bool *ret_done, struct why *why)
 {
-    struct worker_call e = { .job = j,
-                             .repo.id = user->repo_id,
-                             .path = user->path,
-                             .sha256 = sha256,
-                             .task.run = worker_call_begin };
+    struct worker_call e = { .job = j, .path = user->path, .sha256 = sha256 };
 
-    snprintf(e.repo.name, sizeof e.repo.name, "%s", user->repo);
-    loop_post(&j->host->loop, &e.task);
-    loop_run_until(&j->worker.loop, &e.done);
+    worker_call_run(&e, user->repo, user->repo_id);
     *ret_done = !e.err;
     if (e.err && e.err != ERR_NOT_IMPLEMENTED)
         log_error("jobs", "check: '%s/%s' cannot be rebuilt: %s", user->repo, user->path,
@@ -157,46 +165,93 @@ enum err rebuild_object(struct job *j, const char *store, const struct bad_objec
     return e;
 }
 
-/* --- what could not be recovered, by this job or by changes that met a lost index --- */
+/* --- the records of rebuilds, by this job or by changes that met a lost index --- */
 
-static void note_add(struct job *j, const char *repo, const struct artifact_row *row)
+struct review {
+    struct job *job;
+    bool repairs;
+    bool has_lost_objects;
+    const char *repo;
+    int64_t repo_id;
+};
+/* Sets *ret_is_settled if later checks do not need the record. */
+typedef enum err record_fn(const struct review *r, const struct artifact_row *row, bool *ret_is_settled,
+                           struct why *why);
+
+static enum err note_report(const struct review *r, const struct artifact_row *row, bool *ret_is_settled,
+                            struct why *why)
 {
-    json_t *notes = json_object_get(j->progress, "notes");
+    json_t *notes = json_object_get(r->job->progress, "notes");
 
-    log_warn("jobs", "check: the index of '%s/%s' was rebuilt: %s", repo, row->name, row->version);
-    job_add(j, "incomplete", 1);
+    log_warn("jobs", "check: the index of '%s/%s' was rebuilt: %s", r->repo, row->name, row->version);
+    job_add(r->job, "incomplete", 1);
     if (!notes)
-        json_object_set_new(j->progress, "notes", notes = json_array());
+        json_object_set_new(r->job->progress, "notes", notes = json_array());
     if (json_array_size(notes) < NOTES_SHOWN)
-        json_array_append_new(notes, json_pack("{s:s, s:s, s:s}", "repository", repo, "package", row->name,
+        json_array_append_new(notes, json_pack("{s:s, s:s, s:s}", "repository", r->repo, "package", row->name,
                                                "note", row->version));
+    *ret_is_settled = true;
+    return OK;
 }
 
-static enum err notes_of(struct job *j, const char *repo, bool clears, struct why *why)
+static enum err file_relist(const struct review *r, const struct artifact_row *row, bool *ret_is_settled,
+                            struct why *why)
 {
-    struct meta_reader *reader = j->worker.reader;
-    struct artifact_file file = { .path = REBUILD_NOTES "/" };
-    struct repository_row repository;
+    const struct relisting order = { .index = row->name, .file = row->version, .is_dry_run = !r->repairs };
+    struct worker_call call = { .job = r->job, .relisting = &order, .err = ERR_AGAIN };
+
+    for (unsigned left = r->repairs ? ATTEMPTS : 1; left && call.err == ERR_AGAIN; left--)
+        worker_call_run(&call, r->repo, r->repo_id);
+    *ret_is_settled = call.err == OK;
+    if (call.err == OK)
+        return suites_wait(r->job, r->repo_id, why);
+    if (call.err == ERR_DIGEST_MISMATCH && r->has_lost_objects) /* The check has failed for that already. */
+        return OK;
+    job_lose(r->job, "the index entry of %s/%s (%s)", r->repo, order.file,
+             call.err == ERR_AGAIN ? "run `pantera check --repair`" : why_text(&call.why, call.err));
+    return OK;
+}
+
+static enum err records_review(const struct review *r, const char *folder, record_fn *review, struct why *why)
+{
+    struct meta_reader *reader = r->job->worker.reader;
+    struct artifact_file file = { .path = folder };
     struct artifact_row row;
     struct arena a;
     enum err e = OK;
 
     arena_init(&a);
-    bool exists = repository_get(reader, &a, repo, &repository) == OK;
-    while (exists && !e && artifact_files(reader, &a, repository.id, file.path, 1, &file) &&
-           strncmp(file.path, REBUILD_NOTES "/", strlen(REBUILD_NOTES "/")) == 0) {
+    while (!e && artifact_files(reader, &a, r->repo_id, file.path, 1, &file) &&
+           strncmp(file.path, folder, strlen(folder)) == 0) {
+        bool is_settled = false;
         /* In a repository of plain files, the folder can be a user's. */
-        if (artifact_get(reader, &a, repository.id, file.path, &row) || !row.hidden || row.size)
+        if (artifact_get(reader, &a, r->repo_id, file.path, &row) || !row.hidden || row.size)
             continue;
-        note_add(j, repo, &row);
-        e = job_step(j, why);
-        if (!e && clears)
-            e = job_propose(j, "artifact.delete",
-                            json_pack("{s:I, s:s}", "repo_id", (json_int_t)repository.id, "path", file.path),
+        e = review(r, &row, &is_settled, why);
+        e = e ? e : job_step(r->job, why);
+        if (!e && is_settled && r->repairs)
+            e = job_propose(r->job, "artifact.delete",
+                            json_pack("{s:I, s:s}", "repo_id", (json_int_t)r->repo_id, "path", file.path),
                             NULL, why);
     }
     arena_release(&a);
     return e == ERR_NOT_FOUND ? OK : e;
+}
+
+static enum err repository_review(struct review *r, const char *name, struct why *why)
+{
+    struct repository_row repository;
+    struct arena a;
+
+    arena_init(&a);
+    bool exists = repository_get(r->job->worker.reader, &a, name, &repository) == OK;
+    arena_release(&a);
+    if (!exists)
+        return OK;
+    r->repo = name;
+    r->repo_id = repository.id;
+    enum err e = records_review(r, REBUILD_UNLISTED "/", file_relist, why);
+    return e ? e : records_review(r, REBUILD_NOTES "/", note_report, why);
 }
 
 static void hosted_add(const char *name, const char *type, void *names)
@@ -205,14 +260,15 @@ static void hosted_add(const char *name, const char *type, void *names)
         json_array_append_new(names, json_string(name));
 }
 
-enum err rebuild_notes(struct job *j, bool clears, struct why *why)
+enum err rebuilds_review(struct job *j, bool repairs, struct why *why)
 {
+    struct review review = { .job = j, .repairs = repairs, .has_lost_objects = job_lost(j) > 0 };
     json_t *names = json_array();
     enum err e = OK;
 
     repository_each(j->worker.reader, NULL, NULL, hosted_add, names);
     for (size_t i = 0; i < json_array_size(names) && !e; i++)
-        e = notes_of(j, json_string_value(json_array_get(names, i)), clears, why);
+        e = repository_review(&review, json_string_value(json_array_get(names, i)), why);
     json_decref(names);
     return e;
 }

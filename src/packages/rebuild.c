@@ -6,6 +6,8 @@
  *   suite_reset.c                                           REPLAY           replay.c
  *                                                           NOTE, STORE      wait for store and cluster
  *
+ * To list a file again, the same steps replay only its upload, and begin with the present index.
+ *
  * Nothing is locked. Each change of a package's files also changes its index, so the condition that the
  * index still has the lost bytes makes STORE fail if the rows were out of date. */
 #include <stdarg.h>
@@ -88,8 +90,10 @@ void rebuilding_end(struct rebuilding *b, enum err e, const struct why *why)
 {
     struct why text = why ? *why : (struct why){ "" };
 
-    b->done(e == ERR_PRECONDITION ? OK : e, &text, b->arg);
-    stage_drop(b->note_stage);
+    if (e == ERR_PRECONDITION) /* Somebody else has written the index. */
+        e = b->relisting.file ? ERR_AGAIN : OK;
+    b->done(e, &text, b->arg);
+    stage_drop(b->record_stage);
     buf_free(&b->result);
     arena_release(&b->rebuild.arena);
     free(b);
@@ -121,7 +125,9 @@ static void on_stored(enum err e, const struct why *why, void *arg)
     struct rebuilding *b = arg;
     const struct repo *repo = repo_ref_get(b->worker->registry, &b->repo);
 
-    if (!e)
+    if (!e && b->relisting.file)
+        log_info("packages", "'%s' of repository '%s' is listed again", b->relisting.file, b->repo.name);
+    else if (!e)
         log_warn("packages", "the lost '%s' of repository '%s' was rebuilt from the files%s%s",
                  b->rebuild.lost.path, b->repo.name, b->note.length ? ": " : "", b->note.text);
     if (!e && repo && suite_kind_of(repo))
@@ -140,9 +146,11 @@ static void result_store(struct rebuilding *b)
                         suite_kind_of(repo) ? releases_package(&r->arena, r->lost.path) : NULL, on_stored, b);
 }
 
-/* --- NOTE: it is stored first, so that no index changes without a report --- */
+/* --- NOTE: the note and the unlisted files are stored first, so that no index changes without them --- */
 
-static void on_noted(enum err e, const struct why *why, void *arg)
+static void record_next(struct rebuilding *b);
+
+static void on_recorded(enum err e, const struct why *why, void *arg)
 {
     struct rebuilding *b = arg;
 
@@ -150,16 +158,30 @@ static void on_noted(enum err e, const struct why *why, void *arg)
         rebuilding_end(b, e, why);
         return;
     }
-    b->note_stage = NULL; /* the commit took it */
-    result_store(b);
+    b->record_stage = NULL; /* the commit took it */
+    record_next(b);
 }
 
-static void on_note_staged(struct stage *s, enum err e, const struct why *why, void *arg)
+/* Nodes that rebuild the same index at once write the same record. */
+static void record_put(struct rebuilding *b, struct commit *c, const char *folder, const char *name,
+                       const char *text)
+{
+    struct arena *a = &b->rebuild.arena;
+    const char *both = arena_printf(a, "%s\n%s", b->rebuild.lost.path, text);
+    unsigned char digest[32];
+    char hex[33];
+
+    sha256(both, strlen(both), digest);
+    hex_encode(digest, 16, hex);
+    const char *version = json_string_value(json_in(a, json_text_foreign(text, strlen(text))));
+    commit_put(c, arena_printf(a, "%s/%s", folder, hex), b->record_stage,
+               &(struct commit_what){ .name = name, .version = version, .hidden = true });
+}
+
+static void on_record_staged(struct stage *s, enum err e, const struct why *why, void *arg)
 {
     struct rebuilding *b = arg;
-    struct rebuild *r = &b->rebuild;
-    unsigned char digest[32];
-    char name[33];
+    const struct rebuild *r = &b->rebuild;
 
     if (e) {
         rebuilding_end(b, e, why);
@@ -168,34 +190,38 @@ static void on_note_staged(struct stage *s, enum err e, const struct why *why, v
     const struct repo *repo = rebuilding_repo(b);
     if (!repo)
         return;
-    /* Nodes that rebuild the same index at once write the same note. */
-    const char *both = arena_printf(&r->arena, "%s\n%s", r->lost.path, b->note.text);
-    sha256(both, strlen(both), digest);
-    hex_encode(digest, 16, name);
-    const json_t *text = json_in(&r->arena, json_text_foreign(b->note.text, b->note.length));
     struct commit *c = commit_new(b->worker, repo, NULL);
-    commit_put(c, arena_printf(&r->arena, REBUILD_NOTES "/%s", name), s,
-               &(struct commit_what){ .name = r->plan.package ? r->plan.package : r->lost.path,
-                                      .version = json_string_value(text),
-                                      .hidden = true });
-    commit_run(c, on_noted, b);
+    if (b->unlisted_count) {
+        record_put(b, c, REBUILD_UNLISTED, r->lost.path, b->unlisted[--b->unlisted_count]);
+    } else {
+        record_put(b, c, REBUILD_NOTES, r->plan.package ? r->plan.package : r->lost.path, b->note.text);
+        b->is_noted = true;
+    }
+    commit_run(c, on_recorded, b);
+}
+
+static void record_next(struct rebuilding *b)
+{
+    const struct repo *repo = rebuilding_repo(b);
+
+    if (!repo)
+        return;
+    if (b->unlisted_count || (b->note.length && !b->is_noted))
+        b->record_stage = stage_bytes(b->worker, repo, "", 0, 0, on_record_staged, b);
+    else
+        result_store(b);
 }
 
 static void on_finished(struct work *work)
 {
     struct rebuilding *b = container_of(work, struct rebuilding, work);
-    const struct repo *repo = rebuilding_repo(b);
 
-    if (!repo)
-        return;
     if (b->err == ERR_NOT_IMPLEMENTED)
         refuse(b);
     else if (b->err)
         rebuilding_end(b, b->err, &b->why);
-    else if (b->note.length)
-        b->note_stage = stage_bytes(b->worker, repo, "", 0, 0, on_note_staged, b);
     else
-        result_store(b);
+        record_next(b);
 }
 
 /* --- FINISH --- */
@@ -214,13 +240,18 @@ static void finish(struct work *work)
     bool is_index = r->lost.hidden && (*r->lost.path == '.' || !r->plan.folders[0]);
     if (b->is_final || (!b->result.length && !is_index))
         b->err = ERR_NOT_IMPLEMENTED;
-    else if (r->plan.loses)
+    else if (r->plan.loses && !b->relisting.file)
         rebuild_note(r, "not recovered, if there were any: %s", r->plan.loses);
 }
 
 void rebuilding_replayed(struct rebuilding *b)
 {
-    work_submit_to(WORK_LARGE_UPLOADS, &b->work, &b->worker->loop, finish, on_finished);
+    if (b->relisting.file && !b->has_changed)
+        rebuilding_end(b, OK, NULL);
+    else if (b->relisting.is_dry_run)
+        rebuilding_end(b, ERR_AGAIN, NULL);
+    else
+        work_submit_to(WORK_LARGE_UPLOADS, &b->work, &b->worker->loop, finish, on_finished);
 }
 
 /* --- CHOOSE --- */
@@ -245,6 +276,8 @@ static void choose(struct work *work)
         const struct stored_file *file = &r->files[i];
         struct rebuild_upload upload = { file, file->path, "", file->created_ms, b->model->publish };
         if (file->hidden || strcmp(file->path, r->lost.path) == 0)
+            continue;
+        if (b->relisting.file && strcmp(file->path, b->relisting.file) != 0)
             continue;
         if (b->model->uploads)
             b->model->uploads(r, &upload);
@@ -287,6 +320,16 @@ static void list_next(void *arg)
 
 /* --- PLAN --- */
 
+static void plan_begin(struct rebuilding *b, const struct repo *repo)
+{
+    bool (*plan)(struct rebuild * r) = b->model->plan ? b->model->plan : rebuild_plan_releases;
+
+    if (repository_kind(repo) == REPO_LOCAL && plan(&b->rebuild))
+        list_next(b);
+    else
+        refuse(b);
+}
+
 static void on_start(struct task *task)
 {
     struct rebuilding *b = container_of(task, struct rebuilding, task);
@@ -296,7 +339,6 @@ static void on_start(struct task *task)
 
     if (!repo)
         return;
-    r->config = json_in(&r->arena, json_deep_copy(json_object_get(repo->config, "repo")));
     if (stored_file_get(b->worker, &r->arena, repo->id, b->path, &r->lost) ||
         memcmp(r->lost.digests.sha256, b->lost_sha256, sizeof b->lost_sha256) != 0)
         rebuilding_end(b, OK, NULL);
@@ -304,14 +346,12 @@ static void on_start(struct task *task)
         result_store(b);
     else if (suite_kind_of(repo) && suite_owns(kind, &r->lost))
         suite_reset(b);
-    else if (repository_kind(repo) == REPO_LOCAL && (kind->plan ? kind->plan : rebuild_plan_releases)(r))
-        list_next(b);
     else
-        refuse(b);
+        plan_begin(b, repo);
 }
 
-void package_rebuild(struct worker *w, const struct repo *repo, const char *path,
-                     const unsigned char lost_sha256[32], commit_cb *done, void *arg)
+static struct rebuilding *rebuilding_new(struct worker *w, const struct repo *repo, const char *path,
+                                         commit_cb *done, void *arg)
 {
     struct rebuilding *b = calloc(1, sizeof *b);
 
@@ -322,10 +362,54 @@ void package_rebuild(struct worker *w, const struct repo *repo, const char *path
     b->done = done;
     b->arg = arg;
     b->path = arena_strdup(&b->rebuild.arena, path);
-    memcpy(b->lost_sha256, lost_sha256, sizeof b->lost_sha256);
+    b->rebuild.config = json_in(&b->rebuild.arena, json_deep_copy(json_object_get(repo->config, "repo")));
     b->worker = w;
     b->repo = repo_ref_of(repo);
     b->note = strbuf_in(&b->rebuild.arena);
+    return b;
+}
+
+void package_rebuild(struct worker *w, const struct repo *repo, const char *path,
+                     const unsigned char lost_sha256[32], commit_cb *done, void *arg)
+{
+    struct rebuilding *b = rebuilding_new(w, repo, path, done, arg);
+
+    memcpy(b->lost_sha256, lost_sha256, sizeof b->lost_sha256);
     b->task.run = on_start;
     loop_post(&w->loop, &b->task);
+}
+
+/* The index does not exist if the rebuild has left out all of its files. */
+static void on_index_loaded(enum err e, const struct why *why, const char *data, size_t size,
+                            const struct digest_values *digests, void *arg)
+{
+    struct rebuilding *b = arg;
+    struct rebuild *r = &b->rebuild;
+    const struct repo *repo = rebuilding_repo(b);
+
+    if (!repo)
+        return;
+    if (e != OK && e != ERR_NOT_FOUND) {
+        rebuilding_end(b, e, why);
+        return;
+    }
+    r->lost = (struct stored_file){ .path = b->path, .size = -1, .hidden = true };
+    if (e == OK) {
+        (void)stored_file_get(b->worker, &r->arena, repo->id, b->path, &r->lost);
+        r->lost.digests = *digests; /* The row may be newer than the bytes. */
+        (void)buf_add(&b->result, data, size);
+    }
+    plan_begin(b, repo);
+}
+
+void package_relist(struct worker *w, const struct repo *repo, const struct relisting *order, commit_cb *done,
+                    void *arg)
+{
+    struct rebuilding *b = rebuilding_new(w, repo, order->index, done, arg);
+
+    b->relisting =
+        (struct relisting){ b->path, arena_strdup(&b->rebuild.arena, order->file), order->is_dry_run };
+    if (b->model->limit > b->result.limit)
+        buf_init(&b->result, b->model->limit);
+    registry_load_intact(w, repo, b->path, b->result.limit, on_index_loaded, b);
 }

@@ -20,10 +20,15 @@ struct rebuilding {
     struct rebuild_upload *uploads;
     unsigned upload_count;
     struct buf result;
-    bool is_final;     /* clients rely on the lost bytes, so other bytes must not replace them */
-    unsigned left_out; /* files that could not be replayed */
+    bool has_changed;      /* an upload has changed `result` */
+    bool is_final;         /* clients rely on the lost bytes, so other bytes must not replace them */
+    unsigned left_out;     /* files that could not be replayed */
+    const char **unlisted; /* the paths of those whose objects are lost */
+    unsigned unlisted_count;
+    struct relisting relisting; /* `file` is NULL in a rebuild from nothing */
     struct strbuf note;
-    struct stage *note_stage;
+    bool is_noted;
+    struct stage *record_stage;
     struct task task;
     struct work work;
     enum err err;

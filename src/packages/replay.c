@@ -59,8 +59,12 @@ static enum err document_change(struct replay *y, struct why *why)
                                   result->length, &changed, why);
     e = budget_end(e ? e : buf_err(&changed), "the index", why);
     buf_free(e ? &changed : result);
-    if (!e)
+    if (!e) {
         *result = changed;
+        y->rebuilding->has_changed = true;
+        if (!y->rebuilding->rebuild.lost.content_type)
+            y->rebuilding->rebuild.lost.content_type = document->content_type;
+    }
     return e == ERR_AGAIN ? OK : e;
 }
 
@@ -112,15 +116,21 @@ static void upload_end(struct replay *y, enum err e, const struct why *why)
     struct rebuilding *b = y->rebuilding;
 
     publication_free(y->publication);
-    if (e && !is_lasting(e)) {
+    if (e && (!is_lasting(e) || b->relisting.file)) {
         rebuilding_end(b, e, why);
         free(y);
         return;
     }
+    if (e == ERR_DIGEST_MISMATCH) {
+        b->unlisted = arena_grow(&b->rebuild.arena, b->unlisted, b->unlisted_count, sizeof *b->unlisted);
+        b->unlisted[b->unlisted_count++] = y->upload->file->path;
+    }
     if (e && ++b->left_out <= NAMED_MAX)
-        rebuild_note(&b->rebuild, "'%s' is left out: %s", y->upload->file->path,
-                     e == ERR_DIGEST_MISMATCH ? "its content is lost too, so upload it again"
-                                              : why_text(why, e));
+        rebuild_note(
+            &b->rebuild, "'%s' is left out: %s", y->upload->file->path,
+            e == ERR_DIGEST_MISMATCH
+                ? "its content is lost too. Upload it again, or repeat the repair when its object is back"
+                : why_text(why, e));
     replay_next(y);
 }
 

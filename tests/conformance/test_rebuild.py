@@ -304,6 +304,78 @@ def test_a_lost_file_is_left_out_and_comes_back_with_its_upload(site):
     site.repair()
 
 
+def late_objects_of_all_formats(site):
+    """Takes away the indexes, and the files of one version of a package and of both versions of another.
+    The files return after a first repair. Returns {format: (repository, versions meanwhile)}."""
+    site.repair()
+    repos, late = {kind: site.repository(kind) for kind in FORMATS}, {}
+    for kind, repo in repos.items():
+        some, every = packages_of(kind)
+        kind.publish(site.admin, repo, some, "1.1.0", f"early {repo}")
+        early = set(site.objects(repo, hidden=False))
+        for package, version in (some, "1.0.0"), (every, "1.0.0"), (every, "1.1.0"):
+            assert kind.publish(site.admin, repo, package, version, f"late {repo}").status < 300
+        late |= {path: f"{path}.late" for path in set(site.objects(repo, hidden=False)) - early}
+    for path, aside in late.items():
+        os.rename(path, aside)
+    for repo in repos.values():
+        site.harm(lose, repo)
+    for _ in "the rebuild", "a repair that comes too early":
+        assert site.check(repair=True)["lost"]
+    meanwhile = {kind: (repo, kind.versions(site.admin, repo, packages_of(kind)[0]))
+                 for kind, repo in repos.items()}
+    for path, aside in late.items():
+        os.rename(aside, path)
+    return meanwhile
+
+
+@pytest.fixture(scope="module")
+def relisted(tmp_path_factory):
+    """A node of its own, because other tests share objects with equal bytes."""
+    folder = tmp_path_factory.mktemp("relist")
+    node = Node(str(folder / "node")).start()
+    site = Site([node], folder)
+    meanwhile = late_objects_of_all_formats(site)
+    assert "the index entry of" in str(site.check())
+    for repo, _ in meanwhile.values():
+        site.admin.must("PUT", f"/repositories/{repo}/read-only", {})
+    site.repair()
+    assert "lost" not in site.check()
+    yield site, meanwhile
+    assert node.stop() == 0
+
+
+@every_format
+def test_versions_are_listed_again_when_their_objects_arrive(relisted, kind):
+    site, meanwhile = relisted
+    repo, versions = meanwhile[kind]
+    assert versions == {"1.1.0"} or kind.name in WITHOUT_INDEX | {"huggingface"}
+    for package in packages_of(kind):
+        assert kind.versions(site.admin, repo, package) == set(VERSIONS)
+        assert kind.download(site.admin, repo, package, "1.0.0").status == 200
+    assert not site.objects(repo, ".unlisted/%")
+
+
+def test_listing_a_late_version_keeps_later_changes(site):
+    kind = KINDS["pypi"]
+    repo = site.filled(kind, ["late"])
+    site.publish(kind, repo, "late", "1.2.0")
+    (back,), (gone,) = (site.objects(repo, f"late/{version}/%", hidden=False) for version in VERSIONS)
+    os.rename(back, f"{back}.late")
+    lose(gone)
+    site.harm(lose, repo)
+    site.check(repair=True)
+    site.admin.must("POST", f"/pypi/{repo}/late/1.2.0/yank", {})
+    site.admin.must("DELETE", f"/repositories/{repo}/artifacts",
+                    {"path": kind.file("late", "1.1.0"), "force": True})
+    os.rename(f"{back}.late", back)
+    site.repair()
+    files = site.admin.repo("GET", f"/{repo}/simple/late/", headers=SIMPLE_JSON).json()["files"]
+    assert {re.search(r"1\.\d\.0", f["filename"])[0]: bool(f.get("yanked")) for f in files} == {
+        "1.0.0": False, "1.2.0": True}
+    assert not site.objects(repo, ".unlisted/%")
+
+
 def test_a_package_whose_files_and_index_are_lost_can_be_deleted(site):
     for name in "npm", "pypi", "cargo":
         repo = site.filled(KINDS[name], ["all-lost"])

@@ -56,6 +56,8 @@ bool rebuild_plan_nothing(struct rebuild *r); /* for a format that derives no fi
 /* The text of the lost path between `before` and `after`; NULL: the path has another form. */
 const char *rebuild_between(struct rebuild *r, const char *before, const char *after);
 
-registry_rebuild_fn package_rebuild; /* for registry_set_rebuild */
+/* for registry_set_rebuild */
+registry_rebuild_fn package_rebuild;
+registry_relist_fn package_relist;
 
 #endif

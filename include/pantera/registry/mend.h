@@ -49,7 +49,7 @@ void stored_files_each(struct worker *w, int64_t repo_id, const char *path,
 /* Gives the row `lost` new bytes and keeps its owner, type and name. Equal bytes only replace the object, so
  * the row does not change at all. `data` NULL deletes the row. `queue`: as for commit_queue, or NULL. Works
  * in read-only and full repositories. PRECONDITION: the row has other bytes by now. Copies `data`; borrows
- * `lost` and `queue` until `done`. */
+ * `lost` and `queue` until `done`. A `lost->size` of -1 expects that there is no row, and creates one. */
 void registry_repair(struct worker *w, const struct repo *repo, const struct stored_file *lost,
                      const char *data, size_t size, const char *queue, commit_cb *done, void *arg);
 
@@ -59,13 +59,29 @@ void commit_queue_all(struct commit *c, const char *before, const char *after);
 /* A rebuild that may have lost something leaves an empty hidden file in this folder, until a repair has
  * reported it. The row's name is the package and its version is the note, so no object is needed. */
 #define REBUILD_NOTES ".rebuilt"
+/* It leaves another one here for each file that it could not list because the file's object was lost too,
+ * until a repair finds the file listed or deleted. The row's name is the index's path, and its version is the
+ * file's path. */
+#define REBUILD_UNLISTED ".unlisted"
 
 typedef void registry_rebuild_fn(struct worker *w, const struct repo *repo, const char *path,
                                  const unsigned char lost_sha256[32], commit_cb *done, void *arg);
 /* Computes the file `path` of a hosted repository again, if it still has the lost bytes; otherwise it
  * succeeds and does nothing. NOT_IMPLEMENTED: a client sent the file, so no other file can replace it. */
 registry_rebuild_fn registry_rebuild;
+
+struct relisting {
+    const char *index, *file; /* paths */
+    bool is_dry_run;
+};
+typedef void registry_relist_fn(struct worker *w, const struct repo *repo, const struct relisting *order,
+                                commit_cb *done, void *arg);
+/* Lists a file that a rebuild has left out. The rest of the index stays as it is. OK: the file is listed now,
+ * or was deleted. DIGEST_MISMATCH: the object of the file or of the index is still lost. AGAIN: the index has
+ * changed meanwhile, or a dry run would have changed it. */
+registry_relist_fn registry_relist;
+
 /* The formats know how (rebuild.h). Call it once, before the workers start. */
-void registry_set_rebuild(registry_rebuild_fn *rebuild);
+void registry_set_rebuild(registry_rebuild_fn *rebuild, registry_relist_fn *relist);
 
 #endif

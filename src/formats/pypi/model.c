@@ -53,7 +53,7 @@ static enum err finish(struct rebuild *r, struct buf *document, struct why *why)
     if (strcmp(r->lost.path, pypi_document_path(a, name)) != 0 || !document->length)
         return OK;
     json_t *project = json_in(a, json_read(document->data, document->length, 0, NULL));
-    if (rebuild_file(r, quarantine))
+    if (rebuild_file(r, quarantine) && !json_object_get(project, "project-status"))
         json_object_set_new(project, "project-status", json_pack("{s:s}", "status", "quarantined"));
     json_array_foreach (json_object_get(project, "files"), i, entry)
         if (rebuild_file(

@@ -175,7 +175,8 @@ void registry_repair(struct worker *w, const struct repo *repo, const struct sto
     *m = (struct mend){
         .worker = w, .repo = repo_ref_of(repo), .lost = lost, .queue = queue, .done = done, .arg = arg
     };
-    hex_encode(lost->digests.sha256, 32, m->lost_sha256);
+    if (lost->size >= 0)
+        hex_encode(lost->digests.sha256, 32, m->lost_sha256);
     if (data)
         m->stage = stage_bytes(w, repo, data, size, 0, on_staged, m);
     else
@@ -185,10 +186,12 @@ void registry_repair(struct worker *w, const struct repo *repo, const struct sto
 /* --- the formats' part --- */
 
 static registry_rebuild_fn *rebuild_by_format;
+static registry_relist_fn *relist_by_format;
 
-void registry_set_rebuild(registry_rebuild_fn *rebuild)
+void registry_set_rebuild(registry_rebuild_fn *rebuild, registry_relist_fn *relist)
 {
     rebuild_by_format = rebuild;
+    relist_by_format = relist;
 }
 
 void registry_rebuild(struct worker *w, const struct repo *repo, const char *path,
@@ -196,4 +199,11 @@ void registry_rebuild(struct worker *w, const struct repo *repo, const char *pat
 {
     check(rebuild_by_format != NULL);
     rebuild_by_format(w, repo, path, lost_sha256, done, arg);
+}
+
+void registry_relist(struct worker *w, const struct repo *repo, const struct relisting *order,
+                     commit_cb *done, void *arg)
+{
+    check(relist_by_format != NULL);
+    relist_by_format(w, repo, order, done, arg);
 }
