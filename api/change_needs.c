@@ -28,7 +28,7 @@ static const struct stored_setting {
     { "presets", V0_3, NULL },
     { "deletions_held", V0_3, "a request can only end this hold" },
     { "predecessors", V0_4, "only a restore writes it" },
-    { "takeover", V0_5, "a request can only end the silence of a copy, which older nodes do not know" },
+    { "takeover", V0_5, "a request can only lift restrictions, which older nodes keep or do not know" },
     { "advisories", V0_4, NULL },
     { "upgrade", V0_4, "an older leader cannot migrate, so it keeps every hold" },
     { 0 },

@@ -7,8 +7,12 @@
 #include <string.h>
 
 #include "api/internal.h"
+#include "pantera/base/clock.h"
 #include "pantera/meta/backup.h"
 #include "pantera/meta/repositories/storage_claim.h"
+
+/* A clone of a volume inherits a waiver, so it must not last. */
+enum { WAIVER_MS = 24 * 3600 * 1000 };
 
 static json_t *setting_args(struct http_request *req, const char *name, json_t *value)
 {
@@ -35,6 +39,21 @@ void restore_hold_delete(struct http_request *req)
                    "backups to its own. If it replaces the first cluster, run `pantera backup take-over` "
                    "(POST /api/v1/backups/take-over)");
     deletions_allow(req, NULL);
+}
+
+void marker_waiver_post(struct http_request *req)
+{
+    const char *store = req->params[0];
+    struct storage_claim claim;
+
+    if (!storage_claim_get(worker_of(req)->reader, store, CLAIM_ARTIFACTS, &claim)) {
+        reply_fail_text(req, ERR_NOT_FOUND, "storage '%.100s' does not exist", store);
+        return;
+    }
+    json_t *patch = marker_waiver_patch(store, clock_wall_ms() + WAIVER_MS);
+    json_t *args =
+        json_pack("{s:s, s:o, s:s}", "name", TAKEOVER_SETTING, "patch", patch, "by", principal_of(req)->name);
+    api_propose(req, "setting.merge", args, api_done_204);
 }
 
 json_t *storage_claims_json(struct meta_reader *r, struct arena *a)

@@ -80,6 +80,11 @@ int cli_backup_allow_deletions(struct cli *cli, int argc, char **argv)
     return code;
 }
 
+int cli_storage_allow_deletions(struct cli *cli, int argc, char **argv)
+{
+    return cli_do(cli, "POST", cli_path(cli, "storages", argv[0], "/allow-deletions"), NULL);
+}
+
 int cli_backup_take_over(struct cli *cli, int argc, char **argv)
 {
     enum { ASK_EVERY_MS = 250, WAIT_MAX_MS = 60000 };

@@ -81,6 +81,7 @@ static void reached_show(struct cli *cli, const json_t *progress)
 {
     const json_t *undone = json_object_get(progress, "undone"), *text;
     const char *reached = json_string_at(progress, "reached"), *gap = json_string_at(progress, "gap_until");
+    const char *last_seen = json_string_at(progress, "last_seen");
     const char *effect = json_flag_at(progress, "reapplied") ? "applies again" : "undoes";
     json_int_t count = json_integer_value(json_object_get(progress, "undone_count"));
     struct arena *a = &cli->arena;
@@ -89,6 +90,8 @@ static void reached_show(struct cli *cli, const json_t *progress)
     if (cli->json || !reached)
         return;
     result_line(progress, arena_printf(a, "reached the state of %s", reached));
+    if (last_seen)
+        result_line(progress, arena_printf(a, "the cluster last wrote to this storage at %s", last_seen));
     if (gap)
         result_line(progress, arena_printf(a, "the log has nothing between then and %s", gap));
     if (count)

@@ -108,6 +108,9 @@ enum err job_step(struct job *j, struct why *why)
 {
     struct why ignored;
 
+    if (!j->progress) /* The shipper has no row to report to. */
+        return cluster_is_leader(j->worker.cluster) ? OK
+                                                    : fail(why, ERR_CANCELED, "this node no longer leads");
     if (!j->lost && cluster_is_leader(j->worker.cluster) &&
         clock_mono_ms() - j->reported_ms < REPORT_EVERY_MS)
         return OK;

@@ -137,7 +137,11 @@ static void failure_note(struct collector *c, const struct garbage_row *row, enu
     json_int_t failures = concerns_store ? STORE_FAILURES_MAX : store_failures(c, row->store) + 1;
 
     json_object_set_new(c->store_failures, row->store, json_integer(failures));
-    if (c->err == OK || c->err == ERR_AGAIN)
+    if (c->err != OK && c->err != ERR_AGAIN)
+        return;
+    if (concerns_store) /* The key would only crowd out the advice at the end of the reason. */
+        c->err = fail(&c->why, e, "objects cannot be deleted: %s", why_text(why, e));
+    else
         c->err = fail(&c->why, e, "object %s cannot be deleted: %s", row->key, why_text(why, e));
 }
 

@@ -78,6 +78,12 @@ def _(s):
     s.expect(204, "POST", "/backups/take-over", shape="")
 
 
+@case("POST /storages/:name/allow-deletions", "204; 404 for an unknown storage")
+def _(s):
+    s.expect(204, "POST", "/storages/default/allow-deletions", shape="")
+    s.expect(404, "POST", f"/storages/{s.name('storage')}/allow-deletions")
+
+
 @case("DELETE /restore/hold", "204, also if nothing is held")
 def _(s):
     s.expect(204, "DELETE", "/restore/hold", shape="")

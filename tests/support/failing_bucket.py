@@ -12,6 +12,13 @@ class FailingHandler(BucketHandler):
         if not super().parse_request():
             return False
         time.sleep(self.server.delay_seconds)
+        if self.command in self.server.rejections:
+            status, code = self.server.rejections[self.command]
+            self.server.failed.append((self.command, self.path))
+            self.body()
+            self.answer(status, f"<Error><Code>{code}</Code></Error>".encode())
+            self.wfile.flush()
+            return False
         failure = self.server.failure
         if not failure or self.server.only not in self.path:
             return True
@@ -33,6 +40,7 @@ class FailingBucket(SlowBucket):
         self.RequestHandlerClass = FailingHandler
         self.failure, self.only, self.failed, self.thawed = None, "", [], threading.Event()
         self.delay_seconds = 0
+        self.rejections = {}  # method → (status, code)
 
     @contextlib.contextmanager
     def outage(self, failure="503", only=""):

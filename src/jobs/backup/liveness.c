@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Finds out before a restore whether the cluster that made the backup still runs. It watches the storage for
  * new ownership markers, and so compares no clocks. Release 0.4.0 writes no markers; there, a growing shipped
- * log is the only sign. */
+ * log is the only sign. The markers also tell for how long a lost cluster ran. */
 #include <stdio.h>
 #include <string.h>
 
@@ -137,4 +137,31 @@ enum err first_cluster_watch(const struct storage_map *m, struct why *why)
         }
     }
     return e;
+}
+
+/* The log's storage comes last, so that a cluster which still runs has its newest marker there. */
+enum err log_outage_report(const struct storage_map *m, struct blob_store *log, const char *cluster,
+                           int64_t end_ms, struct why *why)
+{
+    int64_t ran_until_ms = 0, marker_ms = 0;
+    char end[32], seen[32];
+    enum err e = OK;
+
+    for (const struct mapped_storage *s = m->storages; e == OK && s < m->storages + m->count; s++) {
+        const struct storage_place *place = m->keeps_storages ? s->destination : s->source;
+        if (place && place->store)
+            e = last_marker_time(m->job, place->store, cluster, end_ms, &marker_ms, why);
+        if (marker_ms > ran_until_ms)
+            ran_until_ms = marker_ms;
+    }
+    if (e == OK)
+        e = last_marker_time(m->job, log, cluster, end_ms, &marker_ms, why);
+    if (e != OK || !marker_ms) /* The log was copied without its markers. */
+        return e;
+    json_object_set_new(m->job->progress, "last_seen", json_string(clock_rfc3339(marker_ms, seen)));
+    if (ran_until_ms > marker_ms + marker_silence_ms(MARKER_INTERVAL_MAX_S))
+        job_lose(m->job,
+                 "all changes and revocations after %s, when the log failed; the cluster ran until %s",
+                 clock_rfc3339_ms(end_ms, end), clock_rfc3339(ran_until_ms, seen));
+    return OK;
 }

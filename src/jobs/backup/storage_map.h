@@ -59,5 +59,9 @@ enum err storage_place_fail(const struct storage_place *p, enum err e, struct wh
 /* Watches for signs of the first cluster and its successors, for up to 12 s. Fails with CONFLICT if one runs
  * where the restored cluster would write. */
 enum err first_cluster_watch(const struct storage_map *m, struct why *why);
+/* Reports a loss if the open storages show that the cluster ran on without reaching the storage of its log,
+ * which ends at `end_ms`. Notes in the job's progress: last_seen. */
+enum err log_outage_report(const struct storage_map *m, struct blob_store *log, const char *cluster,
+                           int64_t end_ms, struct why *why);
 
 #endif

@@ -34,9 +34,10 @@ struct renewal {
     char *store_name;
     enum claim_subject subject;
     _Atomic uint64_t asked_ms; /* by owner_check; monotonic */
-    /* `lock` guards these two. */
+    /* `lock` guards these three. */
     uint64_t proven_until_ms; /* monotonic */
     struct why problem;       /* of the last round */
+    bool is_tolerated;        /* The problem does not prevent a proof. */
 
     uint64_t due_ms; /* monotonic */
     bool is_decided; /* a round has come to a verdict since the start or the takeover */
@@ -122,7 +123,7 @@ enum err owner_check(const struct worker *w, const char *store, enum claim_subje
     struct renewal *r = renewal_of(w, &claim);
     r->asked_ms = clock_mono_ms();
     bool is_proven = claim.state == CLAIM_OWNED && clock_mono_ms() < r->proven_until_ms;
-    if (!is_proven && *r->problem.text)
+    if (!is_proven && *r->problem.text && !r->is_tolerated)
         e = fail(why, ERR_STORE_DOWN, "%s", r->problem.text);
     else if (!is_proven)
         e = fail(why, ERR_AGAIN, "the ownership of storage '%.100s' is not proven yet", store);
@@ -155,7 +156,7 @@ static bool may_work(void)
     return periodic_may_work(all.run) && cluster_is_leader(all.worker->cluster);
 }
 
-static void round_end(struct renewal *r, enum err e, const struct why *why)
+static void round_finish(struct renewal *r, enum err e, const struct why *why, bool is_tolerated)
 {
     pthread_mutex_lock(&lock);
     if (e != OK)
@@ -163,6 +164,7 @@ static void round_end(struct renewal *r, enum err e, const struct why *why)
              r->store_name, why_text(why, e));
     else
         r->problem = (struct why){ "" };
+    r->is_tolerated = is_tolerated;
     pthread_mutex_unlock(&lock);
     if (e != OK) {
         r->is_decided = true;
@@ -172,6 +174,11 @@ static void round_end(struct renewal *r, enum err e, const struct why *why)
         store_unref(all.worker->registry, r->store);
     r->store = NULL;
     all.rounds--;
+}
+
+static void round_end(struct renewal *r, enum err e, const struct why *why)
+{
+    round_finish(r, e, why, false);
 }
 
 /* A storage that refuses deletions keeps the old markers. Listings begin after them. */
@@ -199,17 +206,32 @@ static void previous_marker_delete(struct renewal *r)
         round_end(r, OK, NULL);
 }
 
+/* A full storage takes no marker of a rival either, and only deletions can make room. So the next listing
+ * is a proof without our marker. After any other error, only an operator can know that the same is true. */
+static void marker_rejected(struct renewal *r, enum err e, const struct why *why)
+{
+    struct why advice;
+
+    if (e == ERR_NO_SPACE || marker_is_waived(all.worker->reader, r->store_name, clock_wall_ms())) {
+        memcpy(r->written, r->claim.marker, sizeof r->written);
+        round_finish(r, e, why, true);
+        return;
+    }
+    fail(&advice, e, "%.90s. If it is full, run `pantera storage allow-deletions %s`", why_text(why, e),
+         r->store_name);
+    round_end(r, e, &advice);
+}
+
 static void on_written(struct blob_put *put, enum err e, const struct why *why, void *arg)
 {
     struct renewal *r = arg;
 
-    /* A full storage takes no marker of a rival either, and only deletions can make room. */
-    if (e == OK || e == ERR_NO_SPACE)
-        memcpy(r->written, r->claim.marker, sizeof r->written);
-    if (e == OK)
-        previous_marker_delete(r);
-    else
-        round_end(r, e, why);
+    if (e != OK) {
+        marker_rejected(r, e, why);
+        return;
+    }
+    memcpy(r->written, r->claim.marker, sizeof r->written);
+    previous_marker_delete(r);
 }
 
 static void on_recorded(struct proposal *p)

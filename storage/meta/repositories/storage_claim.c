@@ -147,3 +147,26 @@ json_t *takeover_order(bool is_copy)
 
     return json_pack("{s:I, s:b}", "id", id, "copy", is_copy);
 }
+
+#define WAIVER_KEY "waiver:%s"
+
+json_t *marker_waiver_patch(const char *store, int64_t until_ms)
+{
+    struct arena a;
+
+    arena_init(&a);
+    json_t *patch = json_pack("{s:I}", arena_printf(&a, WAIVER_KEY, store), (json_int_t)until_ms);
+    arena_release(&a);
+    return patch;
+}
+
+bool marker_is_waived(struct meta_reader *r, const char *store, int64_t now_ms)
+{
+    struct arena a;
+
+    arena_init(&a);
+    const json_t *setting = json_in(&a, setting_get(r, TAKEOVER_SETTING));
+    bool is_waived = now_ms < arg_int(setting, arena_printf(&a, WAIVER_KEY, store), 0);
+    arena_release(&a);
+    return is_waived;
+}

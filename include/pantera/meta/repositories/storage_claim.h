@@ -49,6 +49,11 @@ struct takeover {
 struct takeover takeover_get(struct meta_reader *r);
 json_t *takeover_order(bool is_copy); /* a value for the setting, with a new id */
 
+/* An operator can let the cluster do without its own marker in a storage that rejects it. The permission is
+ * part of TAKEOVER_SETTING, so a restore or a takeover ends it. */
+json_t *marker_waiver_patch(const char *store, int64_t until_ms); /* a new patch for setting.merge */
+bool marker_is_waived(struct meta_reader *r, const char *store, int64_t now_ms);
+
 /* A copy leaves a storage alone that it has only inherited, such as the one with the first cluster's log. */
 bool storage_claim_is_dormant(const struct storage_claim *claim, struct takeover takeover);
 

@@ -53,8 +53,8 @@ static bool piece_is_needed(const char *name, void *base_index)
 }
 
 /* The bases go first, so that none stays without its pieces. */
-static enum err prune_before(struct job *j, struct blob_store *s, const struct catalog *c,
-                             const struct backup_entry *needed, struct why *why)
+static enum err prune_before(struct job *j, struct blob_store *s, const char *storage,
+                             const struct catalog *c, const struct backup_entry *needed, struct why *why)
 {
     struct line line = line_of_base(needed);
     uint64_t index = needed->history.index;
@@ -62,7 +62,7 @@ static enum err prune_before(struct job *j, struct blob_store *s, const struct c
     char folder[64];
     enum err e = lines_load(j, s, &lines, why);
 
-    e = e ? e : owner_await(j, json_get_text(j->args, "storage"), CLAIM_ARTIFACTS, why);
+    e = e ? e : owner_await(j, storage, CLAIM_ARTIFACTS, why);
     for (const struct backup_entry *b = c->entries; e == OK && b < needed; b++)
         if (b->is_base && !b->foreign_format && base_is_before(b, needed))
             e = backup_delete(j, s, b->name, why);
@@ -72,7 +72,7 @@ static enum err prune_before(struct job *j, struct blob_store *s, const struct c
     return e ? e : store_sift(j, s, line_folder(&line, folder), piece_is_needed, &index, why);
 }
 
-static enum err prune(struct job *j, struct blob_store *s, struct why *why)
+enum err bases_prune(struct job *j, struct blob_store *s, const char *storage, struct why *why)
 {
     struct catalog catalog;
 
@@ -80,8 +80,11 @@ static enum err prune(struct job *j, struct blob_store *s, struct why *why)
         return OK;
     enum err e = catalog_load_bases(j, s, &catalog, why);
     const struct backup_entry *needed = e ? NULL : oldest_needed(&catalog, period_begin_ms(&j->worker));
+    /* If the storage became full before the line's first piece, the older bases have no replacement yet. */
     if (needed)
-        e = prune_before(j, s, &catalog, needed, why);
+        e = base_log_check(j, s, needed, why);
+    if (needed && e == OK)
+        e = prune_before(j, s, storage, &catalog, needed, why);
     catalog_release(&catalog);
     return pruning_end(j, e, why);
 }
@@ -90,13 +93,14 @@ enum err job_base(struct job *j, struct why *why)
 {
     struct blob_store *store = NULL;
     struct line line = { .number = 0 };
-    enum err e = registry_store_open(&j->worker, json_get_text(j->args, "storage"), &store, why);
+    const char *storage = json_get_text(j->args, "storage");
+    enum err e = registry_store_open(&j->worker, storage, &store, why);
 
     e = e ? e : line_newest(j, store, &line, why);
     if (e == OK && !line_is_ours(j, &line))
         e = fail(why, ERR_CONFLICT, "this cluster does not ship its log to the storage");
     e = e ? e : backup_make(j, &line, why);
-    e = e ? e : prune(j, store, why);
+    e = e ? e : bases_prune(j, store, storage, why);
     blob_store_close(store);
     return e;
 }

@@ -3,11 +3,15 @@
  *
  *     backups/log/NUMBER-CLUSTER-RECOVERIES-AFTER-TIME.line    an empty object that announces a line
  *     backups/log/NUMBER-CLUSTER/LAST-AFTER-TIME-RANDOM        a piece of that line
+ *     backups/log/CLUSTER.synced                               an empty object: the sync flag
  *
  * A line is a run of entries without a gap; the next line has the next number. A piece has the entries after
  * the index AFTER up to LAST, and TIME is that of the first one. Pieces may overlap, and none is ever
  * replaced, so two leaders can write at once. A base is a backup without objects, whose manifest names its
  * place in a line.
+ *
+ * The shipper deletes the sync flag while it cannot store changes, because a full storage accepts nothing
+ * but deletions. A base's manifest says whether its cluster keeps the flag; releases up to 0.5.0 do not.
  *
  * A piece is "PNL1", the id of a cluster key, and sealed bytes (seal_in_place, with the object's key as
  * `aad`): the chain at AFTER as u64, then for each entry u64 index, u64 batch id, u32 migration, u32 size and
@@ -52,6 +56,11 @@ bool line_is_ours(const struct job *j, const struct line *l);
 enum err line_refuse_foreign(struct job *j, const char *storage, const struct line *newest, struct why *why);
 /* The line has only the number and the cluster, which lead to its pieces. */
 struct line line_of_base(const struct backup_entry *base);
+
+/* --- sync_flag.c --- */
+enum err sync_flag_get(struct job *j, struct blob_store *s, const char *cluster, bool *ret, struct why *why);
+/* Creates or deletes this cluster's flag. */
+enum err sync_flag_set(struct job *j, struct blob_store *s, bool is_synced, struct why *why);
 
 /* --- piece.c --- */
 struct piece_name {
@@ -107,6 +116,8 @@ bool base_is_before(const struct backup_entry *a, const struct backup_entry *b);
 int64_t period_begin_ms(const struct worker *w);
 /* Starts the job `base`, unless it runs already. */
 enum err base_order(struct job *j, const char *storage, struct why *why);
+/* Deletes the bases and pieces that the period no longer needs. A failure is only a warning. */
+enum err bases_prune(struct job *j, struct blob_store *s, const char *storage, struct why *why);
 
 /* --- shipper.c --- */
 /* Call it on every current node several times a second. Returns true if the leader should start job_ship. */
@@ -134,5 +145,8 @@ struct log_end {
 };
 /* The walk has reached the end of the storage's log, and the file has that state. */
 enum err log_end_review(const struct walk *w, const char *path, struct log_end *ret, struct why *why);
+/* Gives the time of the cluster's last marker in the storage, or 0 if it has none since about `since_ms`. */
+enum err last_marker_time(struct job *j, struct blob_store *s, const char *cluster, int64_t since_ms,
+                          int64_t *ret, struct why *why);
 
 #endif

@@ -55,6 +55,19 @@ static enum err shipping_review(const struct walk *w, struct log_end *end, struc
     return e;
 }
 
+/* A storage that rejects writes gets no markers either. */
+static enum err sync_flag_review(const struct walk *w, struct log_end *end, struct why *why)
+{
+    bool is_synced = true;
+    enum err e = OK;
+
+    if (json_flag_at(w->base->manifest, "sync_flag"))
+        e = sync_flag_get(w->job, w->store, w->base->cluster, &is_synced, why);
+    if (e == OK && !is_synced)
+        end->reason = "the log failed while the cluster ran on";
+    return e;
+}
+
 /* A dispute or a successor without a log shows only in markers that go on for longer than
  * an idle log rests. A marker from the future only shows that a clock was wrong. */
 static enum err markers_review(const struct walk *w, struct meta_reader *state, struct log_end *end,
@@ -92,7 +105,29 @@ enum err log_end_review(const struct walk *w, const char *path, struct log_end *
         e = markers_review(w, state, ret, why);
         if (e == OK)
             e = shipping_review(w, ret, why);
+        if (e == OK && !ret->reason)
+            e = sync_flag_review(w, ret, why);
     }
     meta_reader_close(state);
+    return e;
+}
+
+enum err last_marker_time(struct job *j, struct blob_store *s, const char *cluster, int64_t since_ms,
+                          int64_t *ret, struct why *why)
+{
+    struct marker m = { .time_ms = since_ms - marker_silence_ms(MARKER_INTERVAL_MAX_S) };
+    struct blob_list names;
+    char after[MARKER_NAME_SIZE];
+
+    marker_name_new(&m, after);
+    enum err e = store_list_after(j, s, MARKER_FOLDER, after, &names, why);
+    *ret = 0;
+    for (size_t i = 0; e == OK && i < names.count; i++) {
+        if (!marker_read(names.entries[i].name, &m) || m.is_of_copy || strcmp(m.cluster, cluster) != 0)
+            continue;
+        if (m.time_ms < clock_wall_ms() + CLOCK_SKEW_MS)
+            *ret = m.time_ms;
+    }
+    blob_list_free(&names);
     return e;
 }

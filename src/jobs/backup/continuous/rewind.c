@@ -258,16 +258,17 @@ static void note_time(struct job *j, const char *name, int64_t ms)
 
 /* Reports a loss if the cluster ran on without this log. If another storage has the newest state, and the
  * operator wants that one, the restore ends while the new cluster is still empty. */
-static enum err log_end_report(const struct rewind *r, const struct walk *w, const char *path,
-                               struct why *why)
+static enum err log_end_report(struct rewind *r, const struct walk *w, const char *path, struct why *why)
 {
     struct log_end end;
     char time[32];
     enum err e = log_end_review(w, path, &end, why);
 
+    r->log_cluster = end.reason ? NULL : w->base->cluster;
+    r->log_end_ms = batch_id_time(w->at.batch_id);
     if (e != OK || !end.reason)
         return e;
-    clock_rfc3339_ms(batch_id_time(w->at.batch_id), time);
+    clock_rfc3339_ms(r->log_end_ms, time);
     if (end.has_moved && r->until_ms == NEWEST)
         return fail(why, ERR_CONFLICT,
                     "%s: restore from there. Nothing was changed; `--time %s` restores all before the move",

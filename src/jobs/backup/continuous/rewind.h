@@ -16,6 +16,9 @@ struct rewind {
     struct lines lines;
     struct backup_entry *backup;
     const char *key_id; /* This is the newest key that the first cluster is known to have used. */
+    /* The restore relies on the log of this cluster being complete up to its end. NULL: it does not. */
+    const char *log_cluster;
+    int64_t log_end_ms;
     /* private */
     int64_t until_ms;
 };

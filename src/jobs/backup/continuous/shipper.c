@@ -4,7 +4,8 @@
  *   find the end of the stored log, or begin a new line (only at first, and after a gap)
  *   → store what the outbox has → order a base if one is due → report to the members and the collector
  *
- * Once a minute, also while idle, it checks that the storage still has the line, its base and its pieces. */
+ * Once a minute, also while idle, it checks that the storage still has the line, its base and its pieces.
+ * While the storage rejects writes, it deletes what the period no longer needs, so that room can return. */
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,6 +31,8 @@ enum {
     TAIL_PIECES_TRIED = 4,
 };
 
+enum flag_state { FLAG_UNKNOWN, FLAG_SET, FLAG_CLEARED };
+
 struct shipper {
     struct job *job;
     const char *storage;
@@ -38,6 +41,8 @@ struct shipper {
     bool has_line, is_foreign;
     struct line line;
     struct meta_history shipped;
+    bool has_shipped;     /* This round has stored the changes that were waiting. */
+    enum flag_state flag; /* of the sync flag in the storage */
     /* The shipper last looked at the storage at this time, and after this job `verify`. */
     uint64_t reviewed_ms;
     int64_t verify_ended_ms;
@@ -50,6 +55,9 @@ struct shipper {
     int64_t base_job_ended_ms; /* The catalog is read again when another job `base` has ended. */
     uint64_t changed_index;    /* This is the last entry that is more than bookkeeping. */
     uint64_t base_retry_ms, base_not_before_ms;
+    /* The last attempt to make room was at this time, and under this period. */
+    uint64_t pruned_ms;
+    int64_t pruned_period_ms;
 };
 
 static atomic_bool stopping;
@@ -326,14 +334,25 @@ static enum err line_review(struct shipper *s, struct why *why)
         return e;
     s->has_line = line_is_ours(s->job, &newest) && newest.number == s->line.number;
     s->reviewed_ms = clock_mono_ms();
+    s->flag = FLAG_UNKNOWN;
     s->verify_ended_ms = verified.ended_ms;
     return s->has_line && s->base.index ? pieces_review(s, why) : OK;
+}
+
+static enum err flag_change(struct shipper *s, enum flag_state wanted, struct why *why)
+{
+    if (s->flag == wanted)
+        return OK;
+    enum err e = sync_flag_set(s->job, s->store, wanted == FLAG_SET, why);
+    s->flag = e == OK ? wanted : FLAG_UNKNOWN;
+    return e;
 }
 
 static enum err round_run(struct shipper *s, struct why *why)
 {
     enum err e = store_refresh(s, why);
 
+    s->has_shipped = false;
     if (e == OK && s->has_line)
         e = line_review(s, why);
     if (e == OK && !s->has_line)
@@ -342,11 +361,43 @@ static enum err round_run(struct shipper *s, struct why *why)
     e = e ? e : ship(s, false, why);
     if (e != OK || !s->has_line)
         return e;
-    e = base_tend(s, why);
+    s->has_shipped = true;
+    e = flag_change(s, FLAG_SET, why);
+    e = e ? e : base_tend(s, why);
     /* A base without a piece looks like a partial copy, so the piece comes before the report. */
     if (e == OK && s->shipped.index <= s->base.index)
         e = ship(s, false, why);
     return e;
+}
+
+/* --- while the storage rejects writes --- */
+
+/* Usually each new base prunes the old ones, but a full storage has no room for a new base. */
+static void room_make(struct shipper *s)
+{
+    int64_t period_ms = shipping_period_ms(&s->job->worker);
+    struct why why = { "" };
+
+    if (period_ms == s->pruned_period_ms && clock_mono_ms() - s->pruned_ms < REVIEW_EVERY_MS)
+        return;
+    s->pruned_ms = clock_mono_ms();
+    s->pruned_period_ms = period_ms;
+    if (bases_prune(s->job, s->store, s->storage, &why) == OK)
+        (void)bases_read(s, &why);
+}
+
+static void failure_handle(struct shipper *s, enum err e)
+{
+    struct shipping_report now;
+    struct why ignored;
+
+    if (!s->store || s->is_foreign)
+        return;
+    outbox_status(s->job->worker.cluster, &now);
+    if (!s->has_shipped && now.unsafe_since_ms)
+        (void)flag_change(s, FLAG_CLEARED, &ignored);
+    if (e == ERR_NO_SPACE || e == ERR_IO) /* The storage answers, or a base has failed. */
+        room_make(s);
 }
 
 /* --- reporting --- */
@@ -360,16 +411,27 @@ static enum shipping_state state_of(const struct shipper *s, enum err e)
     return s->has_line && s->base.index ? SHIPPING_WORKS : SHIPPING_STARTING;
 }
 
-/* The newest state in the storage needs the objects that later entries have freed, however old it is. */
-static void collector_tell(const struct shipper *s)
+/* Returns a time up to which the storage can restore the changes, or GC_KEEP_ALL if none is known. */
+static int64_t restorable_until_ms(const struct shipper *s)
 {
-    int64_t keep_ms = period_begin_ms(&s->job->worker);
+    bool has_whole_line = s->has_line && s->base.index && s->shipped.index > s->base.index;
     struct shipping_report now;
 
     outbox_status(s->job->worker.cluster, &now);
-    if (now.unsafe_since_ms && now.unsafe_since_ms < keep_ms)
-        keep_ms = now.unsafe_since_ms;
-    registry_gc_keep_since(now.state == SHIPPING_WORKS ? keep_ms : GC_KEEP_ALL);
+    if (now.state == SHIPPING_WORKS || (now.state == SHIPPING_FAILING && has_whole_line))
+        return now.unsafe_since_ms ? now.unsafe_since_ms : GC_KEEP_NOTHING;
+    /* The end of the stored log is unknown, but no stored state is older than the oldest base. */
+    if (now.state == SHIPPING_FAILING && s->oldest_base_ms)
+        return s->oldest_base_ms;
+    return GC_KEEP_ALL;
+}
+
+/* The newest state in the storage needs the objects that later entries have freed, however old it is. */
+static void collector_tell(const struct shipper *s)
+{
+    int64_t begin_ms = period_begin_ms(&s->job->worker), until_ms = restorable_until_ms(s);
+
+    registry_gc_keep_since(until_ms < begin_ms ? until_ms : begin_ms);
 }
 
 static void report(const struct shipper *s, enum err e, const struct why *why)
@@ -384,7 +446,12 @@ static void report(const struct shipper *s, enum err e, const struct why *why)
         now.unsafe_since_ms = last.unsafe_since_ms ? last.unsafe_since_ms : clock_wall_ms();
     if (s->oldest_base_ms)
         now.earliest_ms = s->oldest_base_ms > begin_ms ? s->oldest_base_ms : begin_ms;
-    if (e)
+    if (e == ERR_NO_SPACE)
+        fail(&now.problem, e,
+             "the storage is full, and deleted files stay for the backup's period. Shorten the period, or "
+             "give up the backup with `pantera settings set backup period=0`: %s",
+             why_text(why, e));
+    else if (e)
         fail(&now.problem, e, "%s", why_text(why, e));
     if (e && now.state != last.state)
         log_error("jobs", "continuous backup: %s", now.problem.text);
@@ -434,12 +501,17 @@ static void ship_while_leading(struct shipper *s, struct why *why)
         e = round_run(s, why);
         if (goes_on(s, true))
             report(s, e, why);
+        if (e != OK && goes_on(s, true))
+            failure_handle(s, e);
         pause_until(s, true,
                     (had_line ? begun_ms : clock_mono_ms()) +
                         (s->is_foreign ? FOREIGN_LOOK_EVERY_MS : ROUND_MS));
     }
-    if (e == OK && s->has_line && ship_last(s, why) != OK)
+    if (e == OK && s->has_line && (e = ship_last(s, why)) != OK)
         log_warn("jobs", "continuous backup: the last entries are left to the next leader: %s", why->text);
+    /* The backup was turned off or moved, and the stored log lacks the entry that says so. */
+    if (e != OK && !stopping && cluster_is_leader(s->job->worker.cluster) && s->store && !s->is_foreign)
+        (void)flag_change(s, FLAG_CLEARED, why);
 }
 
 /* The first cluster may have had the setting in its metadata, so a new one looks for a log without it too. */
