@@ -12,6 +12,7 @@
 #include "pantera/auth/trust.h"
 #include "pantera/base/buf.h"
 #include "pantera/base/clock.h"
+#include "pantera/base/dependency.h"
 #include "pantera/base/disk.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/cache.h"
@@ -373,6 +374,7 @@ static void metrics_render(struct http_request *req, bool names)
     webhooks_metrics(&b, worker_of(req)->reader, names);
     disk_metrics(&b, names);
     blob_metrics(&b, names);
+    dependencies_metrics(&b, names);
     one(&b, "pantera_upstream_failures_total", "counter", "Times that a remote failed or asked for a pause.",
         upstream_failures());
     if (names)

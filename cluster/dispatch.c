@@ -95,6 +95,7 @@ bool frame_received(struct cluster *c, int id, enum frame_type type, const void 
     case FRAME_DIGEST: return compare_answered(c, id, data, size);
     case FRAME_VERDICT: return verdict_received(c, id, data, size);
     case FRAME_SHIPPED: return outbox_told(c, id, data, size);
+    case FRAME_DEPENDENCIES: return dependencies_received(c, id, data, size);
     case FRAME_STREAM:
     case FRAME_PROBE:
     case FRAME_HELLO: break;

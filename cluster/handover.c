@@ -107,7 +107,7 @@ static enum err successor_check(struct cluster *c, int id, struct why *why)
         return fail(why, ERR_CONFLICT, "node %d leads already", id);
     if (!p || !peer_is_voter(c, p))
         return fail(why, ERR_CONFLICT, "node %d is not a member that could lead", id);
-    if (!p->up || member_stands_aside(c, id))
+    if (!p->up || member_stands_aside(c, id) || member_has_lost_storage(c, id))
         return fail(why, ERR_CONFLICT, "node %d cannot lead now: see `pantera cluster status`", id);
     if (lag_is_behind(p->progress.lag_us))
         return fail(why, ERR_CONFLICT,

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Which members answer, and which stand aside. A member stands aside if its replica is wrong, or if its disk
  * is low while a majority has room. It then gets no lease, so load balancers avoid it and no write waits for
- * it. A leader in that condition hands over, and so does one that makes too little progress. */
+ * it. A leader in that condition hands over, and so does one that makes too little progress or has lost a
+ * storage (dependencies.c). */
 #include <stdio.h>
 #include <string.h>
 
@@ -145,7 +146,8 @@ int successor_choose(struct cluster *c)
 
     for (unsigned i = 0; i < c->raft.configuration.n; i++) {
         int id = member_id(c, i);
-        if (id == c->options->id || !voter_is_sound(c, id) || removal_is_pending(c, id))
+        if (id == c->options->id || !voter_is_sound(c, id) || removal_is_pending(c, id) ||
+            member_has_lost_storage(c, id))
             continue;
         if (!best || would_lead_sooner(peer_find(c, id), best))
             best = peer_find(c, id);
@@ -203,6 +205,8 @@ static const char *unfitness_reason(struct cluster *c, const struct peer *succes
         return NULL;
     if (progress_leader_is_stuck(c))
         return "writes on this node are stalled";
+    if (member_has_lost_storage(c, c->options->id))
+        return "this node has lost a storage";
     if (progress_is_outpaced(c, &successor->progress))
         return "the disk of this node is much slower";
     return NULL;

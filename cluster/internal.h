@@ -9,6 +9,7 @@
 #include <raft/uv.h>
 #include <stdatomic.h>
 
+#include "cluster/dependencies.h"
 #include "cluster/guard/guard.h"
 #include "cluster/health.h"
 #include "cluster/progress.h"
@@ -55,10 +56,11 @@ enum frame_type {
     FRAME_KEYS_KEPT,     /* the ids of these keys: the member has stored them */
     FRAME_COMPARE,       /* compare.c describes COMPARE and DIGEST */
     FRAME_DIGEST,
-    FRAME_VERDICT, /* leader → member: what to do about its replica (damage.c) */
-    FRAME_SHIPPED, /* leader → member: how far the continuous backup has come (outbox.c) */
-    FRAME_STREAM,  /* As the first frame, it turns the connection into a stream (peer_stream.c). */
-    FRAME_PROBE,   /* As the first frame, it asks whether the node has data (probe.c). */
+    FRAME_VERDICT,      /* leader → member: what to do about its replica (damage.c) */
+    FRAME_SHIPPED,      /* leader → member: how far the continuous backup has come (outbox.c) */
+    FRAME_STREAM,       /* As the first frame, it turns the connection into a stream (peer_stream.c). */
+    FRAME_PROBE,        /* As the first frame, it asks whether the node has data (probe.c). */
+    FRAME_DEPENDENCIES, /* to every member: which storages and upstreams fail (dependencies.c) */
 };
 
 struct key_list {
@@ -278,6 +280,9 @@ struct cluster {
         struct proposal *command; /* waits for the removal of `id`; or NULL */
         uint64_t look_at_us;
     } removal;
+
+    struct dependencies dependencies;
+    struct dependency_report peer_reports[MOST_MEMBERS]; /* in the order of `peers` */
 
     /* bad replicas and full disks (health.h) */
     struct health health, health_told;

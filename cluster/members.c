@@ -333,6 +333,7 @@ json_t *members_status(struct cluster *c)
                 json_boolean(self ? lease_leader_valid(c) : p && p->confirmed && p->lease_until_us > now));
         }
         health_describe(c, id, m);
+        dependencies_describe(c, id, m);
         size_t lower = 0; /* sorts by id, because raft lists members in the order in which they joined */
         for (unsigned j = 0; j < i; j++)
             lower += conf->servers[j].id < conf->servers[i].id;

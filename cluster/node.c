@@ -372,6 +372,7 @@ static void on_tick(uv_timer_t *timer)
         progress_step(c);
         lease_step(c);
         members_step(c);
+        dependencies_step(c);
         health_step(c);
         outbox_step(c);
         bound_log(c);
@@ -682,6 +683,7 @@ void cluster_stop(struct cluster *c, unsigned grace_ms)
     if (c->raft_closed)
         raft_uv_close(&c->io);
     compare_close(c);
+    dependencies_close(c);
     meta_reader_close(c->reader);
     writer_close(c);
     tls_context_free(c->tls_server);

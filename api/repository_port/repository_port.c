@@ -303,19 +303,27 @@ static bool founded(struct worker *w)
     return known;
 }
 
+/* Returns the body of the response if this node is not ready, or NULL. */
+static const char *unready_status(struct worker *w)
+{
+    if (cluster_is_leaving(w->cluster))
+        return "{\"status\":\"leaving\"}";
+    if (cluster_has_lost_storage(w->cluster))
+        return "{\"status\":\"storage lost\"}";
+    if (!cluster_current(w->cluster))
+        return "{\"status\":\"not current\"}";
+    return founded(w) ? NULL : "{\"status\":\"first start\"}";
+}
+
 static void get_ready(struct http_request *req)
 {
-    struct worker *w = worker_of(req);
-    bool current = cluster_current(w->cluster), leaving = cluster_is_leaving(w->cluster);
-    if (current && !leaving && founded(w)) {
+    const char *status = unready_status(worker_of(req));
+    if (!status) {
         reply_text(req, 200, "{\"status\":\"ready\"}");
         return;
     }
     http_set_header(req, "Retry-After", "1");
-    reply_text(req, 503,
-               leaving   ? "{\"status\":\"leaving\"}"
-               : current ? "{\"status\":\"first start\"}"
-                         : "{\"status\":\"not current\"}");
+    reply_text(req, 503, status);
 }
 
 /* Handles the public paths. They do no I/O, except for /.ready during the first start. */

@@ -50,6 +50,12 @@ void blob_store_close(struct blob_store *s); /* when no op runs */
 /* True while the store has failed every request of this process for a quarter of its retry-timeout. */
 bool blob_is_down(struct blob_store *s);
 
+/* While a bucket is watched, it is probed every two seconds. Watch each name on one loop only. */
+void blob_watch(struct blob_store *s, bool is_watched);
+/* What the recent probes have found, as a new object: {NAME: {failing, first_age_ms, last_age_ms}}. The ages
+ * are those of the first and the last probe that support the verdict. Any thread. */
+json_t *blob_probe_verdicts(void);
+
 /* Keeps the cache of `folder` open until blob_cache_close, so that it gives way on a full disk even if no
  * store uses it. NULL: there is no such folder. */
 struct blob_cache *blob_cache_hold(const char *folder, uint64_t most_bytes);

@@ -107,6 +107,8 @@ bool cluster_current(const struct cluster *c);
 bool cluster_is_leader(const struct cluster *c);
 /* An operator removes this node. For some seconds it still answers, so that load balancers can turn away. */
 bool cluster_is_leaving(const struct cluster *c);
+/* This node cannot use a storage that a majority can use, so load balancers should turn away. */
+bool cluster_has_lost_storage(const struct cluster *c);
 const struct seal_key *cluster_seal_key(const struct cluster *c);
 const char *cluster_data_dir(const struct cluster *c);
 int cluster_node_id(const struct cluster *c);

@@ -110,6 +110,8 @@ struct upstream_request {
      * has accepted them, or the remote has refuses_unknown. Many registries answer so for names that they
      * lack. */
     bool concealed;
+    /* The status with which the remote or its token service has refused the configured credentials; or 0. */
+    int credentials_status;
     int64_t retry_after_ms; /* TOO_MANY, FAILED: wait so long before a retry; 0: unknown */
     /* OK for OK and NOT_MODIFIED, else the error for the client: NOT_FOUND, UPSTREAM, UPSTREAM_TIMEOUT,
      * UNAVAILABLE (breaker, queue, 429, 503), UPSTREAM_REFUSED (REFUSED, BLOCKED: no retry), CANCELED */

@@ -40,15 +40,42 @@ static void print_upgrade(const json_t *status)
                json_integer_value(json_object_get(rewrite, "percent")));
 }
 
+static void print_failure(struct arena *a, json_int_t node, const json_t *failure)
+{
+    const char *name = json_get_text(failure, "name"), *remote = json_get_text(failure, "remote");
+    const char *subject = *remote ? arena_printf(a, "upstream %s of '%s'", remote, name)
+                                  : arena_printf(a, "storage '%s'", name);
+
+    cli_print_line(arena_printf(a, "node %lld: %s has been failing since %s (%s): %s", node, subject,
+                                json_get_text(failure, "since"), json_get_text(failure, "reason"),
+                                json_get_text(failure, "message")));
+}
+
+static void print_member_problems(const json_t *member)
+{
+    json_int_t node = json_integer_value(json_object_get(member, "id"));
+    const json_t *failure;
+    struct arena a;
+    size_t i;
+
+    arena_init(&a);
+    if (json_object_get(member, "problem"))
+        printf("node %lld: %s\n", node, json_get_text(member, "problem"));
+    if (json_object_get(member, "lost_storage"))
+        printf("node %lld: takes no traffic until it can use storage '%s' again\n", node,
+               json_get_text(member, "lost_storage"));
+    json_array_foreach (json_object_get(member, "failures"), i, failure)
+        print_failure(&a, node, failure);
+    arena_release(&a);
+}
+
 static void print_problems(const json_t *status)
 {
     const json_t *member;
     size_t i;
 
     json_array_foreach (json_object_get(status, "members"), i, member)
-        if (json_object_get(member, "problem"))
-            printf("node %lld: %s\n", json_integer_value(json_object_get(member, "id")),
-                   json_get_text(member, "problem"));
+        print_member_problems(member);
     cli_print_line(json_string_value(json_object_get(status, "dispute")));
 }
 

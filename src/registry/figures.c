@@ -204,18 +204,10 @@ void usage_blocked(const struct http_request *req, const struct repo *repo)
         figure_add(repo, FIGURE_BLOCKED, 1);
 }
 
-void usage_upstream_done(const struct repo *repo, const struct upstream_request *done)
-{
-    bool answered = done->outcome <= UPSTREAM_NOT_FOUND || done->concealed;
-
-    if (repo && done->err != ERR_CANCELED)
-        atomic_store(answered ? &place_of(repo)->good_ms : &place_of(repo)->bad_ms, clock_wall_ms());
-}
-
-void usage_upstream_failed(const struct repo *repo)
+void usage_upstream_note(const struct repo *repo, bool works)
 {
     if (repo)
-        atomic_store(&place_of(repo)->bad_ms, clock_wall_ms());
+        atomic_store(works ? &place_of(repo)->good_ms : &place_of(repo)->bad_ms, clock_wall_ms());
 }
 
 static json_int_t take(struct place *p, enum figure figure)

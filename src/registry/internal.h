@@ -85,6 +85,7 @@ struct registry {
     uint64_t all_digests;          /* the same for digests */
     struct ownership_trace *trace; /* while ownership.c decides; or NULL */
     uv_timer_t *sweep_timer;
+    struct watch *watch; /* of the first worker; or NULL */
     unsigned read_depth;
     uint64_t read_number;
     bool closing;
@@ -110,6 +111,10 @@ static inline struct repo_entry *repo_entry_of(const struct repo *repo)
 enum err store_ref(struct registry *r, const char *name, struct store **ret, struct why *why);
 void store_unref(struct registry *r, struct store *s);
 void stores_close(struct registry *r);
+
+/* watch.c */
+void watch_step(struct registry *r); /* on the first worker, every second */
+void watch_stop(struct registry *r);
 
 /* --- reserved keys: keys.c; one pool for the process --- */
 struct key_wait {

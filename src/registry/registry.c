@@ -27,6 +27,8 @@ static void on_sweep(uv_timer_t *timer)
     shared_caches_trim();
     policies_trim(r->policies);
     composed_trim(cluster_disk(r->worker->cluster) != DISK_OK);
+    if (r->worker->loop.index == 0)
+        watch_step(r);
 }
 
 static void on_sweep_closed(uv_handle_t *timer)
@@ -126,6 +128,7 @@ void registry_free(struct registry *r)
             repo_entry_free(e);
         }
     retired_free(r);
+    watch_stop(r);
     stores_close(r);
     blob_cache_close(r->disk_cache);
     uv_close((uv_handle_t *)r->sweep_timer, on_sweep_closed);

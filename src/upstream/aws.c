@@ -162,14 +162,16 @@ static bool token_take(struct upstream_private *p)
         p->password = arena_strdup(&p->arena, login->token);
         return true;
     }
-    if (login->status == 429 || login->status >= 500)
+    if (login->status == 429 || login->status >= 500) {
         request_service_failed(p, "AWS", login->status, login->pause_ms);
-    else if (login->status >= 400)
+    } else if (login->status >= 400) {
+        p->credentials_status = login->status;
         request_end(p, UPSTREAM_REFUSED, ERR_UPSTREAM_REFUSED,
                     "AWS refuses this node a token; the log has the reason");
-    else
+    } else {
         request_end(p, UPSTREAM_FAILED, ERR_UPSTREAM,
                     "this node got no token from AWS; the log has the reason");
+    }
     return false;
 }
 

@@ -63,6 +63,7 @@ struct upstream_private {
     bool in_submit, posted, waiting, waits_for_probe, calling, asked, canceled, probe, judged, body, enough,
         token_fetched, damaged;
     bool refuses_unknown, concealed;
+    int credentials_status;
     bool led, near_known;          /* the remote named the server of this call; `near` is set */
     bool for_token, refused_token; /* to a token service: this call; the one that near_ask repeats */
     enum upstream_outcome outcome;
@@ -103,7 +104,7 @@ bool aws_renews(struct upstream_private *p); /* the registry has refused a token
 void aws_logins_free(struct upstream *u);
 
 /* signin.c */
-void signin_refusal_log(struct upstream_private *p); /* after a final 401 or 403 */
+void signin_refused(struct upstream_private *p); /* after a final refusal */
 void signin_prepare(struct upstream_private *p); /* identity, hint, Basic: from p->request, at the submit */
 /* True: send the request now. False: a token is being fetched, and then the request is sent. */
 bool signin_begin(struct upstream_private *p);

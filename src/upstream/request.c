@@ -62,6 +62,7 @@ static void settle(struct upstream_private *p)
     r->err = p->err;
     r->why = p->why;
     r->concealed = p->concealed && !p->canceled;
+    r->credentials_status = p->credentials_status;
     r->retry_after_ms = p->retry_after_ms;
     r->on_done(r); /* may submit `r` again, or free it */
 }
@@ -366,7 +367,7 @@ static void on_hop_done(struct client_request *call)
         if (call->status < 500 && call->status != 429)
             judge(p, true, NULL);
         if (call->status == 401 || call->status == 403)
-            signin_refusal_log(p);
+            signin_refused(p);
         if (is_damaged(p))
             request_end(p, UPSTREAM_FAILED, ERR_UPSTREAM,
                         "its answer is not packed as it says, broke off, or packs more than 100 to 1");

@@ -129,11 +129,15 @@ static const char *refusal_reason(struct upstream_private *p)
 }
 
 /* Cached files hide expired credentials from clients, so the operator must hear of them. */
-void signin_refusal_log(struct upstream_private *p)
+void signin_refused(struct upstream_private *p)
 {
     const char *key = arena_printf(&p->arena, "warned\n%s", p->identity), *unused;
-    if (p->concealed || (!p->basic && !p->token) || strcmp(p->url.origin, p->asked_origin) != 0 ||
-        tokens_get(&p->arena, key, &unused))
+    bool were_sent = (p->basic || p->token) && strcmp(p->url.origin, p->asked_origin) == 0;
+    bool were_accepted = p->bearer && !p->for_token;
+    if (!were_sent || were_accepted)
+        return;
+    p->credentials_status = p->call.status;
+    if (p->concealed || tokens_get(&p->arena, key, &unused))
         return;
     tokens_put(key, "yes", WARN_EVERY_MS);
     log_event(LOG_WARN, "upstream", "a remote refuses its credentials", "remote", "s",
@@ -242,7 +246,7 @@ static void on_done(struct client_request *call)
                                retry_after_parse(client_header(call, "retry-after"), clock_wall_ms()));
     } else if (call->status >= 300) {
         p->concealed = signin_conceals(p, false);
-        signin_refusal_log(p);
+        signin_refused(p);
         request_end(p, UPSTREAM_REFUSED, ERR_UPSTREAM_REFUSED, "its token service gives no token");
     } else if (p->enough || !token_answer_parse(&p->arena, p->answer.data ? p->answer.data : "",
                                                 p->answer.length, &token, &life)) {

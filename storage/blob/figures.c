@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Latency and errors of the stores: counters for the metrics, and log messages when a store begins
- * to fail and when it works again. */
+/* Latency and failed attempts of the stores, for the metrics. */
 #include "figures.h"
 
 #include <stdatomic.h>
@@ -11,12 +10,8 @@
 
 #include "cache.h"
 #include "pantera/base/arena.h"
-#include "pantera/base/clock.h"
 #include "pantera/base/histogram.h"
-#include "pantera/base/log.h"
 #include "pantera/blob.h"
-
-enum { REMIND_MS = 60000, OUTAGE_KNOWN_MS = 60000 };
 
 static const char *const ops[BLOB_OPS] = { "read", "write", "delete" };
 /* Values of the label `reason`: each one needs another action of the operator. */
@@ -31,9 +26,6 @@ struct blob_figures {
     char *name;
     struct histogram took[BLOB_OPS];
     _Atomic uint64_t errors[BLOB_OPS][REASONS];
-    _Atomic uint64_t failures;                                     /* since it worked last */
-    _Atomic uint64_t told_ms;                                      /* when the log last reported them */
-    _Atomic uint64_t answered_ms, outage_first_ms, outage_last_ms; /* outage_last_ms 0: there is no outage */
 };
 
 static _Atomic(struct blob_figures *) all;
@@ -68,52 +60,13 @@ void blob_took(struct blob_figures *f, enum blob_op op, uint64_t us)
     histogram_add(&f->took[op], us);
 }
 
-void blob_failed(struct blob_figures *f, enum blob_op op, enum err e, const char *text)
+void blob_attempt_failed(struct blob_figures *f, enum blob_op op, enum err e)
 {
-    uint64_t now = clock_mono_ms(), told = f->told_ms;
     unsigned i = 0;
 
     while (i < REASONS - 1 && reasons[i].err != e)
         i++;
     atomic_fetch_add_explicit(&f->errors[op][i], 1, memory_order_relaxed);
-    uint64_t n = atomic_fetch_add(&f->failures, 1) + 1;
-    if ((n == 1 || now - told >= REMIND_MS) && atomic_compare_exchange_strong(&f->told_ms, &told, now))
-        log_warn("store", "storage '%s' fails (%s, %llu times since it worked last): %s", f->name, ops[op],
-                 (unsigned long long)n, text);
-}
-
-void blob_worked(struct blob_figures *f)
-{
-    uint64_t n = atomic_load_explicit(&f->failures, memory_order_relaxed);
-
-    if (n && atomic_compare_exchange_strong(&f->failures, &n, 0))
-        log_info("store", "storage '%s' works again after %llu failures", f->name, (unsigned long long)n);
-}
-
-/* --- outages --- */
-
-void blob_outage_note(struct blob_figures *f, uint64_t began_ms)
-{
-    uint64_t answered = f->answered_ms;
-
-    if (!blob_outage_ms(f))
-        f->outage_first_ms = began_ms > answered ? began_ms : answered;
-    f->outage_last_ms = clock_mono_ms();
-}
-
-void blob_outage_end(struct blob_figures *f)
-{
-    f->answered_ms = clock_mono_ms();
-    f->outage_last_ms = 0;
-}
-
-uint64_t blob_outage_ms(struct blob_figures *f)
-{
-    uint64_t last = f->outage_last_ms, first = f->outage_first_ms;
-
-    if (!last || last < first || clock_mono_ms() - last > OUTAGE_KNOWN_MS)
-        return 0;
-    return last - first + 1;
 }
 
 /* --- a scrape --- */

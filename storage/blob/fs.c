@@ -137,7 +137,7 @@ static enum err read_fail(struct fs_store *s, int errno_value, const char *key, 
     if (e == ERR_NOT_FOUND && access(path, F_OK) < 0)
         e = fail(&why, ERR_STORE_DOWN, "the store's folder '%.150s' is not there; is it mounted?", path);
     if (e != ERR_NOT_FOUND)
-        blob_failed(s->base.figures, BLOB_READ, e, why.text);
+        blob_failed(&s->base, BLOB_READ, e, why.text);
     return fail(ret, e, "%s", why.text);
 }
 
@@ -193,6 +193,7 @@ static enum err fs_get_open(struct blob_store *s, struct blob_get *g, const char
         return right ? fail(why, ERR_UNAVAILABLE, "out of memory for a download")
                      : size_fail(key, st.st_size, size, why);
     }
+    blob_health_worked(s->health, BLOB_READ);
     f->get = g;
     f->sink = sink;
     f->arg = arg;
@@ -240,8 +241,10 @@ static void on_deleted(struct work *work)
     struct why why = { "" };
     int errno_value = (int)(intptr_t)d->impl;
     enum err e = errno_value ? fs_fail(&why, errno_value, "delete", d->key) : OK;
-    if (e && !d->optional)
-        blob_failed(d->store->figures, BLOB_DELETE, e, why.text);
+    if (e == OK)
+        blob_health_worked(d->store->health, BLOB_DELETE);
+    else if (!d->optional)
+        blob_failed(d->store, BLOB_DELETE, e, why.text);
     d->on_done(d, e, &why);
 }
 
@@ -286,7 +289,7 @@ static void on_listed(struct work *work)
     struct blob_list *l = container_of(work, struct blob_list, work);
     struct why why = l->why;
     if (l->err)
-        blob_failed(l->store->figures, BLOB_READ, l->err, why.text);
+        blob_failed(l->store, BLOB_READ, l->err, why.text);
     l->on_done(l, l->err, &why);
 }
 

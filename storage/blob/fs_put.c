@@ -136,13 +136,13 @@ static int write_back(struct fs_put *f)
 /* Counts a job in the figures of the store. The last job counts together with its sync. */
 static void put_account(struct fs_put *f, int errno_value, const char *what)
 {
-    struct blob_figures *figures = f->store->base.figures;
-    blob_took(figures, BLOB_WRITE, clock_mono_us() - f->began_us);
+    struct blob_store *store = &f->store->base;
+    blob_took(store->figures, BLOB_WRITE, clock_mono_us() - f->began_us);
     if (errno_value) {
         f->job_err = fs_fail(&f->job_why, errno_value, what, f->key);
-        blob_failed(figures, BLOB_WRITE, f->job_err, f->job_why.text);
+        blob_failed(store, BLOB_WRITE, f->job_err, f->job_why.text);
     } else {
-        blob_worked(figures);
+        blob_health_worked(store->health, BLOB_WRITE);
     }
 }
 

@@ -335,8 +335,9 @@ static void s3_close(struct blob_store *store)
 {
     struct s3_store *s = s3_of(store);
     s->closed = true;
-    if (s->probe)
-        s3_call_cancel(s->probe);
+    s3_watch(store, false);
+    if (s->recheck)
+        s3_call_cancel(s->recheck);
     s3_unref(s);
 }
 
@@ -444,5 +445,6 @@ const struct blob_ops blob_s3_ops = {
     .delete = s3_delete,
     .list = s3_list,
     .test = s3_test,
+    .watch = s3_watch,
     .presign = s3_presign,
 };

@@ -45,10 +45,11 @@ struct s3_store {
     char *origin, *host;          /* "https://host[:port]"; "host[:port]" as the Host header has it */
     bool path_style, sign_parts;
     bool fails_fast, closed;
-    struct s3_call *probe; /* asks patiently whether an outage is over; or NULL */
-    bool unconditional;    /* the server answered 501 to If-None-Match once: not sent again */
-    bool wants_md5;        /* the server refused an upload without Content-MD5, as Object Lock makes it do */
-    bool unlisted;         /* the server does not list unfinished uploads for us */
+    struct s3_probe *probe;  /* while the store is watched; or NULL */
+    struct s3_call *recheck; /* asks patiently whether an outage is over; or NULL */
+    bool unconditional;      /* the server answered 501 to If-None-Match once: not sent again */
+    bool wants_md5; /* the server refused an upload without Content-MD5, as Object Lock makes it do */
+    bool unlisted;  /* the server does not list unfinished uploads for us */
     size_t part_bytes;
     char *spool_dir; /* for parts that get no memory */
     unsigned connect_ms, stall_ms, retry_ms;
@@ -86,7 +87,8 @@ struct s3_call {
     bool conditional;       /* send If-None-Match: * if the server supports it */
     bool creates;           /* send the store's encryption_headers */
     const char *result;     /* a 200 needs a root element whose name begins so; NULL: any body */
-    bool optional;          /* a refusal is no failure of the store: log no warning */
+    bool optional;          /* its outcome says nothing about the store's health */
+    bool is_probe;          /* stays out of the latency metric */
     bool brief;             /* one short attempt; also set for calls that meet an outage */
     size_t answer_limit;    /* of an XML answer, in bytes; 0: S3_ANSWER_BYTES */
     unsigned patience;      /* multiplies the store's time limits; 0: 1 */
@@ -127,6 +129,10 @@ void s3_call_start(struct s3_call *c);
 void s3_call_resume(struct s3_call *c);
 void s3_call_cancel(struct s3_call *c);   /* on_done comes, later, with ERR_CANCELED */
 void s3_call_last_try(struct s3_call *c); /* the current attempt may end, but is not retried */
+
+enum failure_reason s3_failure_reason(const struct s3_call *c, enum err e);
+
+void s3_watch(struct blob_store *store, bool is_watched); /* s3_probe.c */
 
 /* s3_denied.c: the server has denied a GET. Calls `done` later: is the object missing? */
 void s3_denied_inquire(struct s3_call *denied, void (*done)(struct s3_call *denied, bool missing));

@@ -29,11 +29,40 @@ enum { BACKOFF_FIRST_MS = 200, BACKOFF_MOST_MS = 4000, STALL_LEAST_MS = 500, HEA
 
 static void call_try(struct s3_call *c);
 
+static enum blob_op op_of(const struct s3_call *c)
+{
+    if (strcmp(c->method, "DELETE") == 0)
+        return BLOB_DELETE;
+    return strcmp(c->method, "GET") == 0 || strcmp(c->method, "HEAD") == 0 ? BLOB_READ : BLOB_WRITE;
+}
+
+enum failure_reason s3_failure_reason(const struct s3_call *c, enum err e)
+{
+    bool is_rejected = e == ERR_STORE_DOWN && (c->status == 401 || c->status == 403);
+
+    return is_rejected ? FAILURE_CREDENTIALS : blob_failure_reason(e);
+}
+
+/* A call that gave up early says nothing about the store, unless it did so because the store is down. */
+static void outcome_note(const struct s3_call *c, enum err e, const struct why *why)
+{
+    struct blob_store *store = &c->store->base;
+    bool gave_up_early = c->last_try || (c->brief && !blob_is_down(store));
+
+    if (c->optional || e == ERR_CANCELED || c->cause == CAUSE_ARCHIVED)
+        return;
+    if (e == OK || e == ERR_NOT_FOUND || e == ERR_CONFLICT)
+        blob_health_worked(store->health, op_of(c));
+    else if (!gave_up_early)
+        blob_health_failed(store->health, op_of(c), s3_failure_reason(c, e), why_text(why, e));
+}
+
 static void call_end(struct s3_call *c, enum err e, const struct why *why)
 {
     struct arena arena = c->arena; /* the owner may free `c` in its callback */
     struct buf answer = c->answer;
     struct s3_store *store = c->store;
+    outcome_note(c, e, why);
     c->on_done(c, e, why);
     arena_release(&arena);
     buf_free(&answer);
@@ -73,16 +102,9 @@ static void call_delay(struct s3_call *c, uint64_t ms)
     s3_delay_start(c->store, &c->delay, ms, on_delay);
 }
 
-static enum blob_op op_of(const struct s3_call *c)
-{
-    if (strcmp(c->method, "DELETE") == 0)
-        return BLOB_DELETE;
-    return strcmp(c->method, "GET") == 0 || strcmp(c->method, "HEAD") == 0 ? BLOB_READ : BLOB_WRITE;
-}
-
 static void call_measure(struct s3_call *c)
 {
-    if (c->sent_us)
+    if (c->sent_us && !c->is_probe)
         blob_took(c->store->base.figures, op_of(c), clock_mono_us() - c->sent_us);
     c->sent_us = 0;
 }
@@ -92,30 +114,30 @@ static void call_measure(struct s3_call *c)
 /* A download that has begun and a multipart upload keep their retries, because they have much to lose. */
 static bool may_fail_fast(const struct s3_call *c)
 {
-    return c->store->fails_fast && c != c->store->probe && !c->received && !c->continues &&
+    return c->store->fails_fast && c != c->store->recheck && !c->received && !c->continues &&
            !strstr(c->query, "uploadId=");
 }
 
-static void on_probed(struct s3_call *c, enum err e, const struct why *why)
+static void on_rechecked(struct s3_call *c, enum err e, const struct why *why)
 {
-    c->store->probe = NULL;
+    c->store->recheck = NULL;
     free(c);
 }
 
-/* A server that has returned may be too slow for brief attempts. Its answer to the probe ends the outage. */
-static void probe_start(struct s3_store *s, const char *key)
+/* A server that has returned may be too slow for brief attempts. Its answer to this call ends the outage. */
+static void recheck_start(struct s3_store *s, const char *key)
 {
-    if (s->probe || s->closed || !(s->probe = malloc(sizeof *s->probe)))
+    if (s->recheck || s->closed || !(s->recheck = malloc(sizeof *s->recheck)))
         return;
-    s3_call_prepare(s->probe, s, "HEAD", key, on_probed);
-    s->probe->optional = s->probe->last_try = true;
-    s3_call_start(s->probe);
+    s3_call_prepare(s->recheck, s, "HEAD", key, on_rechecked);
+    s->recheck->optional = s->recheck->last_try = true;
+    s3_call_start(s->recheck);
 }
 
 /* How long the call may wait before its next attempt. */
 static uint64_t delay_most(const struct s3_call *c)
 {
-    uint64_t left = time_left(c), outage = blob_outage_ms(c->store->base.figures);
+    uint64_t left = time_left(c), outage = blob_outage_ms(c->store->base.health);
     uint64_t down_after = c->store->base.down_after_ms;
     uint64_t until_down = outage < down_after ? down_after - outage : 0;
     return may_fail_fast(c) && until_down < left ? until_down : left;
@@ -127,9 +149,9 @@ static void call_again(struct s3_call *c, enum err e, const char *text)
 {
     uint64_t most = BACKOFF_FIRST_MS << (c->tries < 8 ? c->tries : 8);
     most = most < BACKOFF_MOST_MS ? most : BACKOFF_MOST_MS;
-    blob_outage_note(c->store->base.figures, c->tried_ms);
+    blob_outage_note(c->store->base.health, c->tried_ms);
     uint64_t ms = random_below(most), left = delay_most(c);
-    blob_failed(c->store->base.figures, op_of(c), e, text);
+    blob_attempt_failed(c->store->base.figures, op_of(c), e);
     if (c->last_try || c->brief || time_left(c) == 0)
         call_fail(c, e, text);
     else
@@ -234,7 +256,7 @@ static bool refusal_mended(struct s3_call *c, const char *code)
 static void refusal_end(struct s3_call *c, enum err e, const char *text)
 {
     if (e != ERR_NOT_FOUND && e != ERR_CONFLICT && !c->optional)
-        blob_failed(c->store->base.figures, op_of(c), e, text);
+        blob_attempt_failed(c->store->base.figures, op_of(c), e);
     call_fail(c, e, text);
 }
 
@@ -258,7 +280,7 @@ static void judge_refusal(struct s3_call *c)
     c->denied = c->status == 403 && code_is(code, "AccessDenied");
     c->cause = code_is(code, "InvalidObjectState") ? CAUSE_ARCHIVED : CAUSE_NONE;
     if (!retryable(c, code))
-        blob_outage_end(c->store->base.figures);
+        blob_outage_end(c->store->base.health);
     if (refusal_mended(c, code)) {
         c->tries--;
         call_delay(c, 0);
@@ -275,7 +297,7 @@ static void judge_unanswered(struct s3_call *c)
 {
     const char *text = arena_strdup(&c->arena, c->request.why.text);
     if (c->brief)
-        probe_start(c->store, c->key);
+        recheck_start(c->store, c->key);
     if (c->request.err == ERR_BAD_REQUEST)
         call_fail(c, ERR_IO, text);
     else
@@ -312,8 +334,7 @@ static void on_answered(struct client_request *r)
     else if (c->on_data && c->received != c->length)
         call_again(c, ERR_STORE_DOWN, "the answer ended early");
     else {
-        blob_outage_end(c->store->base.figures);
-        blob_worked(c->store->base.figures);
+        blob_outage_end(c->store->base.health);
         call_end(c, OK, &(struct why){ "" });
     }
 }
@@ -339,7 +360,7 @@ static void on_head(struct client_request *r)
     call_measure(c);
     if (r->status / 100 != 2 || !c->on_data)
         return;
-    blob_outage_end(c->store->base.figures);
+    blob_outage_end(c->store->base.health);
     bool partial = c->ranged || c->received > 0;
     const char *range = client_header(r, "content-range");
     if (r->status != (partial ? 206 : 200) || (r->length >= 0 && r->length != expected)) {

@@ -112,8 +112,10 @@ enum err blob_store_open(const struct blob_store_options *o, const json_t *confi
     enum err e = blob_store_check(config, o->clustered, why);
     if (e == OK)
         e = kind_of(config, why)->open(o, config, ret, why);
-    if (e == OK)
+    if (e == OK) {
         (*ret)->figures = blob_figures_of(o->name ? o->name : "");
+        (*ret)->health = blob_health_of(o->name ? o->name : "");
+    }
     return e;
 }
 
@@ -125,7 +127,19 @@ void blob_store_close(struct blob_store *s)
 
 bool blob_is_down(struct blob_store *s)
 {
-    return s->down_after_ms && blob_outage_ms(s->figures) >= s->down_after_ms;
+    return s->down_after_ms && blob_outage_ms(s->health) >= s->down_after_ms;
+}
+
+void blob_watch(struct blob_store *s, bool is_watched)
+{
+    if (s->ops->watch)
+        s->ops->watch(s, is_watched);
+}
+
+void blob_failed(struct blob_store *s, enum blob_op op, enum err e, const char *text)
+{
+    blob_attempt_failed(s->figures, op, e);
+    blob_health_failed(s->health, op, blob_failure_reason(e), text);
 }
 
 enum err blob_room(struct blob_store *s, int64_t size, struct why *why)

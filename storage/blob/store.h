@@ -6,6 +6,7 @@
 #define BLOB_STORE_H
 
 #include "figures.h"
+#include "health.h"
 #include "pantera/base/release.h"
 #include "pantera/blob.h"
 
@@ -37,6 +38,7 @@ struct blob_ops {
     enum err (*delete)(struct blob_store *s, struct blob_delete *d, struct why *why);
     void (*list)(struct blob_store *s, struct blob_list *l); /* calls l->on_done later */
     void (*test)(struct blob_store *s, struct blob_test *t); /* calls t->on_done later; or NULL */
+    void (*watch)(struct blob_store *s, bool is_watched);    /* or NULL */
     enum err (*presign)(struct blob_store *s, const char *key, unsigned seconds, struct arena *arena,
                         char **ret_url);
 };
@@ -46,6 +48,7 @@ struct blob_store {
     const struct blob_ops *ops;
     struct loop *loop;
     struct blob_figures *figures;
+    struct blob_health *health;
     unsigned down_after_ms; /* for blob_is_down; 0: never */
     /* Downloads of this size or more get a link that lives so long. Both are 0 unless the operator wants
      * that. */
@@ -55,6 +58,9 @@ struct blob_store {
 
 /* Call it once, after put_finish and before a good on_finished. The put may be aborted when it returns. */
 void blob_put_digested(struct blob_put *p, int64_t size, const struct digest_values *digests, void *arg);
+
+/* A request has failed, and is not retried. Counts it for the metrics and for the store's health. */
+void blob_failed(struct blob_store *s, enum blob_op op, enum err e, const char *text);
 
 void blob_check_end(struct blob_check *c, enum err e, const struct why *why); /* calls on_done later */
 

@@ -14,6 +14,9 @@ ZERO, ONE, RISING, ENDS, ONCE = "0x120", "1x120", "0+1x120", "1x60 stale", "0x11
 SHIPPING, FAILING, FOREIGN = (f'pantera_backup_state state="{state}"'
                               for state in ("shipping", "failing", "foreign_log"))
 GARBAGE = 'pantera_periodic_failing work="garbage"'
+BRIEFLY = "0x117 1 1 1"
+UPSTREAM, PASSWORD = (f'pantera_upstream_failing reason="{reason}"' for reason in ("timeout", "credentials"))
+STORE = 'pantera_store_failing store="default",reason="unavailable"'
 # A metric's name, and after a space its own labels.
 HEALTHY = {
     SHIPPING: "1x117 0 0 0",
@@ -25,7 +28,11 @@ HEALTHY = {
     "pantera_build_info": ONE,
     "pantera_cluster_members": "3x120",
     "pantera_loop_stall_seconds": "0x117 9 9 9",
-    "pantera_upstream_failures_total": ONCE,
+    "pantera_upstream_failures_total": RISING,  # These two count attempts, also those that a retry has cured.
+    "pantera_store_errors_total": RISING,
+    UPSTREAM: ONCE,
+    PASSWORD: BRIEFLY,
+    STORE: BRIEFLY,
     "pantera_ldap_server_failures_total": ONCE,
     "pantera_sandbox_failures_total": ONCE,
     "pantera_webhooks_failing": ONCE,
@@ -49,7 +56,9 @@ CASES = {
     "pantera-never-up": ([{"up": ZERO}], ["NodeDown", "AllNodesDown"]),
     "no-targets": ([DOWN | {"up": ENDS}], ["AllNodesDown"]),
     "stalls": ([HEALTHY | {"pantera_loop_stall_seconds": "2x120"}], ["LoopStalls"]),
-    "upstream": ([HEALTHY | {"pantera_upstream_failures_total": RISING}], ["UpstreamFails"]),
+    "upstream": ([HEALTHY | {UPSTREAM: ONE}], ["UpstreamFails"]),
+    "password": ([HEALTHY | {PASSWORD: ONE}], ["UpstreamRejectsCredentials"]),
+    "store": ([HEALTHY, HEALTHY | {STORE: ONE}], ["StoreFails"]),
     "directory": ([HEALTHY | {"pantera_ldap_server_failures_total": RISING}], ["DirectoryFails"]),
     "webhook": ([HEALTHY | {"pantera_webhooks_failing": ONE}], ["WebhookFails"]),
     "periodic": ([HEALTHY | {GARBAGE: ONE}], ["PeriodicWorkFails"]),

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // What needs attention: new advisories, failing upstreams, suspended retention rules, and for operators also
-// copies, backups, certificates, disks, members, upgrades and the directory.
+// copies, backups, certificates, disks, storages, members, upgrades and the directory.
 import {get} from '../../api.js';
 import {repositoryUrl, row, rows} from '../../components.js';
 import {h} from '../../dom.js';
@@ -9,6 +9,7 @@ import {icon} from '../../ui/icons.js';
 import {card, emptyState} from '../../ui/parts.js';
 import {recentMatches} from '../affected/matches.js';
 import {continuousTone} from '../system/continuous.js';
+import {nodeFailures} from '../system/failures.js';
 import {liveStorages} from '../system/live.js';
 import {readMetrics} from '../system/metrics.js';
 import {obstacleText} from '../system/upgrade.js';
@@ -174,6 +175,12 @@ const members = (status) => status.members.filter((/** @type {Json} */ m) => m.r
                                        href: '/console/system',
                                      }));
 
+/** Failing upstreams are listed by repository. @type {(status: Json) => Problem[]} */
+const storages = (status) =>
+    nodeFailures(status)
+        .filter(({kind}) => kind === 'storage')
+        .map(({title, text}) => ({tone: 'bad', icon: 'disk', title, text, href: '/console/system'}));
+
 /** @type {(status: Json) => Problem[]} */
 function waitingUpgrade({upgrade}) {
   if (!upgrade?.waits_for.length) return [];
@@ -214,7 +221,7 @@ export async function attention(all, stats, continuous, reader) {
   const problems = [
     ...(continuous ? [...ownership(continuous), ...continuousBackup(continuous)] : []), ...matches,
     ...directory, ...upstreams(all), ...offlineProxies(all), ...suspendedRules(all, reader),
-    ...(status ? [...members(status), ...waitingUpgrade(status)] : []),
+    ...(status ? [...members(status), ...storages(status), ...waitingUpgrade(status)] : []),
     ...(metrics ? checks.flatMap((check) => check(metrics)) : []), ...unsafeBackups
   ];
   const items = problems.map(

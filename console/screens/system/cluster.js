@@ -7,15 +7,15 @@ import {number, size, t} from '../../texts.js';
 import {icon} from '../../ui/icons.js';
 import {card, grid, notice, progressBar} from '../../ui/parts.js';
 
+import {failureCard} from './failures.js';
 import {readMetrics} from './metrics.js';
 import {upgradeCard} from './upgrade.js';
 
 /** @typedef {import('./metrics.js').Metrics} Metrics */
 
-const BREAKERS = [['closed', 'good'], ['half open', 'warn'], ['open', 'bad']];
-
 /** Only the leader's answer tells of leases and lag. @type {(member: Json, status: Json) => boolean} */
-const isReady = (member, status) => status.current && member.reachable && member.lease !== false;
+const isReady = (member, status) =>
+    status.current && member.reachable && member.lease !== false && !member.lost_storage;
 
 /** @type {(label: string, free: number, total: number) => HTMLElement} */
 function diskMeter(label, free, total) {
@@ -33,6 +33,7 @@ function diskMeter(label, free, total) {
 /** @type {(member: Json, status: Json, reader: Reader) => HTMLElement} */
 function node(member, status, reader) {
   const [state, tone] = !member.reachable ? ['unreachable', 'bad'] :
+      member.lost_storage                 ? ['no traffic', 'bad'] :
       isReady(member, status)             ? ['ready', 'good'] :
                                             ['behind', 'warn'];
   const lead = () => reader.send('POST', '/cluster/transfer', {id: member.id});
@@ -50,9 +51,10 @@ function node(member, status, reader) {
         h('div', {class: 'line'},
           member.leader ? tag(t('leader'), 'info') :
                           h('small', null, member.reachable && status.current ? lag : t(member.role)),
-          status.current && member.reachable && !member.leader &&
+          status.current && member.reachable && !member.leader && !member.lost_storage &&
               action(t('make leader'), lead, {kind: 'quiet', name: `${t('make leader')}: ${member.id}`})),
         member.problem && notice('bad', member.problem),
+        member.lost_storage && notice('bad', t('lost storage', {name: member.lost_storage})),
         member.disk && diskMeter(t('disk'), member.disk.free, member.disk.size)));
 }
 
@@ -75,16 +77,6 @@ function disks(metrics) {
                         ({labels, value}) =>
                             row(diskMeter(labels.volume, value, metrics.value('disk_size_bytes', labels))));
   return card(t('disks'), rows(items));
-}
-
-/** @param {Metrics} metrics */
-function upstreams(metrics) {
-  const items =
-      metrics.all('upstream_breaker_state')
-          .map(
-              ({labels, value}) => row(
-                  h('span', {class: 'grow'}, labels.remote), tag(t(BREAKERS[value][0]), BREAKERS[value][1])));
-  return card(t('upstreams'), rows(items, t('none.upstreams')));
 }
 
 /** @param {Metrics} metrics */
@@ -126,6 +118,6 @@ export async function cluster(_, query, reader) {
         actions: action([icon('refresh'), t('refresh')], reader.reload)
       },
       !status.current && viewNotice(status), status.dispute && notice('bad', status.dispute),
-      picture(status, reader), upgradeCard(status, reader),
-      metrics && [thisNode(metrics), grid(disks(metrics), upstreams(metrics))]);
+      picture(status, reader), upgradeCard(status, reader), failureCard(status),
+      metrics && grid(thisNode(metrics), disks(metrics)));
 }

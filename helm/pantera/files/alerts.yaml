@@ -23,17 +23,25 @@ groups:
           summary: "{{ $labels.instance }}: the loop {{ $labels.loop }} stalls for {{ $value | humanizeDuration }}"
           description: "All requests of that loop wait. Look for a slow disk, swapping, or too little processor time."
       - alert: PanteraUpstreamFails
-        expr: sum by (job) (rate(pantera_upstream_failures_total[5m])) > 0
+        expr: sum without (reason) (pantera_upstream_failing{reason!="credentials"}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "requests to an upstream keep failing"
+          summary: "{{ $labels.instance }}: requests to an upstream{{ with $labels.repository }} of '{{ . }}'{{ end }} keep failing"
+          description: "`pantera cluster status` shows the upstream and the reason."
+      - alert: PanteraUpstreamRejectsCredentials
+        expr: pantera_upstream_failing{reason="credentials"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: an upstream{{ with $labels.repository }} of '{{ . }}'{{ end }} rejects its credentials"
+          description: "Clients only get what is cached. `pantera cluster status` shows the upstream. Its password or token may have expired."
       - alert: PanteraDirectoryFails
-        expr: sum by (job) (rate(pantera_ldap_server_failures_total[10m])) > 0
+        expr: sum by (job, instance) (rate(pantera_ldap_server_failures_total[10m])) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "an LDAP server keeps failing"
+          summary: "{{ $labels.instance }}: an LDAP server keeps failing"
       - alert: PanteraWebhookFails
         expr: max by (job) (pantera_webhooks_failing) > 0
         for: 15m
@@ -41,11 +49,11 @@ groups:
         annotations:
           summary: "{{ $value }} webhooks do not take their events"
       - alert: PanteraSandboxFails
-        expr: sum by (job, reason) (rate(pantera_sandbox_failures_total[10m])) > 0
+        expr: sum by (job, instance, reason) (rate(pantera_sandbox_failures_total[10m])) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "readers of uploads or indexes keep failing: {{ $labels.reason }}"
+          summary: "{{ $labels.instance }}: readers of uploads or indexes keep failing: {{ $labels.reason }}"
       - alert: PanteraReplicaDamaged
         expr: pantera_replica_damaged == 1
         for: 10m
@@ -106,12 +114,12 @@ groups:
           description: "The member answers 503 until it keeps up. Look at its disk."
       - alert: PanteraRequestsFail
         expr: >-
-          sum by (job) (rate(pantera_http_requests_total{status_code=~"5.."}[5m]))
-          > 0.01 * sum by (job) (rate(pantera_http_requests_total[5m]))
+          sum by (job, instance) (rate(pantera_http_requests_total{status_code=~"5.."}[5m]))
+          > 0.01 * sum by (job, instance) (rate(pantera_http_requests_total[5m]))
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value | humanize }} requests per second fail with 5xx, more than 1 %"
+          summary: "{{ $labels.instance }}: {{ $value | humanize }} requests per second fail with 5xx, more than 1 %"
       - alert: PanteraDiskNearlyFull
         expr: pantera_disk_free_bytes < pantera_disk_reserve_bytes + 0.1 * pantera_disk_size_bytes
         for: 5m
@@ -120,16 +128,17 @@ groups:
           summary: "{{ $labels.instance }}: the volume '{{ $labels.volume }}' has {{ $value | humanize1024 }}B left"
           description: "Uploads get 507 when only the reserve is left."
       - alert: PanteraStoreFails
-        expr: sum by (job, reason) (rate(pantera_store_errors_total[5m])) > 0
+        expr: pantera_store_failing > 0
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "requests to the object store fail: {{ $labels.reason }}"
+          summary: "{{ $labels.instance }}: requests to the storage {{ with $labels.store }}'{{ . }}'{{ else }}of a repository{{ end }} fail: {{ $labels.reason }}"
+          description: "`pantera cluster status` shows the error, and whether the node has stopped taking traffic."
       - alert: PanteraObjectsMissing
         expr: increase(pantera_store_missing_objects_total[15m]) > 0
         labels: {severity: critical}
         annotations:
-          summary: "artifacts are missing from the object store"
+          summary: "{{ $labels.instance }}: artifacts are missing from the object store"
           description: "Somebody or a lifecycle rule deleted objects. The log names them; uploading them again repairs them."
       - alert: PanteraCertificateExpires
         expr: pantera_certificate_expires_seconds - time() < 7 * 86400

@@ -15,9 +15,9 @@
 #include "pantera/base/state.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/upstream.h"
-#include "pantera/registry/usage.h"
 #include "src/registry/index/source.h"
 #include "src/registry/proxy/flying.h"
+#include "src/registry/proxy/remote_health.h"
 
 #define HEAD_TEXT_MOST 1024
 
@@ -419,6 +419,7 @@ static void ask_failed(struct flight *f)
 
     if ((r->outcome == UPSTREAM_FAILED || r->outcome == UPSTREAM_TOO_MANY) && reconnect_later(f))
         return;
+    remote_error_note(f);
     if (r->outcome == UPSTREAM_NOT_FOUND)
         e = f->page || f->reconnect.active ? ERR_UPSTREAM : OK;
     if (r->err == ERR_UNAVAILABLE && r->retry_after_ms > 0 && !f->some_failed)
@@ -439,9 +440,9 @@ static void remote_assess(struct flight *f, enum ask_state was)
     if (r->outcome == UPSTREAM_TOO_MANY && r->retry_after_ms > 0)
         rate_limit_note(f->repo.id, clock_wall_ms() + r->retry_after_ms);
     if (was == ASK_WEB_PAGE)
-        usage_upstream_failed(flight_repo(f));
+        remote_failure_note(f, FAILURE_OTHER, "upstream sends web pages instead of files");
     else
-        usage_upstream_done(flight_repo(f), r);
+        remote_answer_note(f);
 }
 
 /* An upstream that has answered this request before has the API, and is failing now. */

@@ -170,6 +170,9 @@ int64_t rate_limit_until_ms(int64_t repo_id);
 /* Counts the paths in a row that upstream has lacked. */
 void absence_streak_note(int64_t repo_id, bool is_absent);
 bool absence_streak_is_long(int64_t repo_id);
+/* Notes a path that the remote has refused. True if it has refused several different ones in a row. */
+bool refusal_streak_add(int64_t repo_id, const char *url, const char *path);
+void refusal_streak_end(int64_t repo_id, const char *url);
 
 /* --- outage.c --- */
 /* Before a 503: tells the client to wait if the upstream of `repo`, or of a member, limits the rate. */

@@ -5,6 +5,7 @@
 #include "pantera/base/shared_cache.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/gen.h"
+#include "pantera/base/text.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "src/registry/proxy/flight.h"
 #include "src/registry/proxy/unstored.h"
@@ -21,6 +22,7 @@ enum note_kind {
     NOTE_DELAY,
     NOTE_LIMITED,
     NOTE_STREAK,
+    NOTE_REFUSED,
     NOTE_KINDS
 };
 
@@ -225,6 +227,22 @@ void rate_limit_note(int64_t repo_id, int64_t until_ms)
 int64_t rate_limit_until_ms(int64_t repo_id)
 {
     return note_get(NOTE_LIMITED, repo_id, "", 0);
+}
+
+/* The note is a set of paths, with one bit for each. Paths that share a bit only delay the result. */
+bool refusal_streak_add(int64_t repo_id, const char *url, const char *path)
+{
+    enum { PATH_BITS = 63, PATHS_MIN = 3 };
+    int64_t paths = note_get(NOTE_REFUSED, repo_id, url, 0) | (INT64_C(1) << (hash_text(path) % PATH_BITS));
+
+    note_put(NOTE_REFUSED, repo_id, url, paths, 0);
+    return __builtin_popcountll((uint64_t)paths) >= PATHS_MIN;
+}
+
+void refusal_streak_end(int64_t repo_id, const char *url)
+{
+    if (note_get(NOTE_REFUSED, repo_id, url, 0))
+        note_put(NOTE_REFUSED, repo_id, url, 0, 0);
 }
 
 /* Workers may lose each other's counts, which does no harm. */

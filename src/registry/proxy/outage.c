@@ -12,8 +12,8 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/gen.h"
 #include "pantera/http/record.h"
-#include "pantera/registry/usage.h"
 #include "src/registry/proxy/flying.h"
+#include "src/registry/proxy/remote_health.h"
 
 bool err_is_outage(enum err e)
 {
@@ -159,7 +159,7 @@ void flight_silence_check(struct flight *f, uint64_t now_ms)
     /* The first fetch of a file may be slow for reasons of its own, such as a scan or another host. */
     if (f->known || f->absence != ABSENCE_NONE) {
         remote_silence_note(f->repo.id, f->remote_url, true);
-        usage_upstream_failed(flight_repo(f));
+        remote_failure_note(f, FAILURE_TIMEOUT, "upstream does not answer in time");
     }
     overdue_set(f, true);
 }

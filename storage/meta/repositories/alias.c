@@ -105,6 +105,22 @@ void alias_stores(struct meta_reader *r, struct arena *a, const char ***ret, uns
     *ret_count = n;
 }
 
+unsigned alias_main_buckets(struct meta_reader *r, struct arena *a, const char **ret, unsigned limit)
+{
+    struct sql *q = sql_read(
+        r, "SELECT name FROM storage_alias "
+           "LEFT JOIN (SELECT storage, count(*) AS users FROM repository GROUP BY storage) ON storage = name "
+           "WHERE repo = '' AND deleted_ms IS NULL AND json_extract(config, '$.type') = 's3' "
+           "AND (name = 'default' OR users > 0) ORDER BY name = 'default' DESC, users DESC, name LIMIT ?");
+    unsigned count = 0;
+
+    sql_bind(q, "i", (int64_t)limit);
+    while (sql_row(q))
+        ret[count++] = sql_str(q, 0, a);
+    sql_end(q);
+    return count;
+}
+
 /* --- operations --- */
 
 /* Returns the previous configuration or NULL. *ret_hidden: the alias has been deleted. */

@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-// The home page names the failing proxy "mirror", and its settings take it offline.
+// The home page and the cluster page name the failing proxy "mirror", and its settings take it offline.
 import { follow, home, inspect, page, press, run, see, signIn } from './browser.mjs';
 
 await run(async () => {
   await page.goto(`${home}/console/`);
   await signIn();
   await see('First failure: ');
+  await page.goto(`${home}/console/system`);
+  await see('of mirror is failing');
+  await inspect('failing-upstream');
+  await page.goto(`${home}/console/`);
   await page.getByText('The upstream of mirror fails').click();
   await follow('Settings');
   await page.getByLabel('Offline').check();

@@ -33,5 +33,8 @@ void alias_list(struct meta_reader *r, struct arena *a, int64_t repo_id, struct 
                 unsigned *ret_count);
 /* The stores of all aliases, also of deleted ones that still have objects. */
 void alias_stores(struct meta_reader *r, struct arena *a, const char ***ret, unsigned *ret_count);
+/* Finds the global stores of the type s3 that matter most: "default", then those with the most repositories.
+ * Returns how many names it has put into `ret`. */
+unsigned alias_main_buckets(struct meta_reader *r, struct arena *a, const char **ret, unsigned limit);
 
 #endif

@@ -1,0 +1,245 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A list of the present failures (pantera/base/dependency.h). A dependency that works has no entry. */
+#include "pantera/base/dependency.h"
+
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/url_mask.h"
+
+enum { ENTRIES_MAX = 512, MESSAGE_BYTES = 256, REMIND_MS = 60000 };
+
+static const char *const kind_names[] = {
+    [DEPENDENCY_STORAGE] = "storage",
+    [DEPENDENCY_UPSTREAM] = "upstream",
+};
+static const char *const reason_names[] = {
+    [FAILURE_UNAVAILABLE] = "unavailable", [FAILURE_TIMEOUT] = "timeout",
+    [FAILURE_CREDENTIALS] = "credentials", [FAILURE_NO_SPACE] = "no_space",
+    [FAILURE_RATE_LIMIT] = "rate_limit",   [FAILURE_OTHER] = "other",
+};
+enum { REASONS = sizeof reason_names / sizeof *reason_names };
+
+struct entry {
+    struct entry *next;
+    struct arena arena; /* has the texts of `dependency` */
+    struct dependency dependency;
+    unsigned activity;
+    enum failure_reason reason;
+    char message[MESSAGE_BYTES];
+    int64_t since_ms;                  /* wall clock */
+    uint64_t expires_ms, remind_at_ms; /* monotonic */
+    uint64_t config_hash;
+};
+
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+static struct entry *entries; /* oldest first */
+static atomic_uint entry_count;
+
+/* --- the list; call these functions with the lock --- */
+
+static bool entry_is_about(const struct entry *e, struct dependency d)
+{
+    return e->dependency.kind == d.kind && strcmp(e->dependency.name, d.name) == 0 &&
+           strcmp(e->dependency.remote, d.remote) == 0;
+}
+
+/* Returns the link to the entry, or the end of the list. */
+static struct entry **entry_find(struct dependency d, unsigned activity)
+{
+    struct entry **link = &entries;
+
+    while (*link && !((*link)->activity == activity && entry_is_about(*link, d)))
+        link = &(*link)->next;
+    return link;
+}
+
+static struct entry *entry_new(struct dependency d, const struct failure *failure)
+{
+    struct entry *e = calloc(1, sizeof *e);
+
+    check(e != NULL);
+    arena_init(&e->arena);
+    e->dependency.kind = d.kind;
+    e->dependency.name = arena_strdup(&e->arena, d.name);
+    e->dependency.remote = arena_strdup(&e->arena, d.remote);
+    e->activity = failure->activity;
+    e->since_ms = clock_wall_ms() - (int64_t)failure->age_ms;
+    entry_count++;
+    return e;
+}
+
+static void entry_remove(struct entry **link)
+{
+    struct entry *e = *link;
+
+    *link = e->next;
+    arena_release(&e->arena);
+    free(e);
+    entry_count--;
+}
+
+/* Returns the entry that describes the dependency, or NULL if it works. */
+static const struct entry *state_of(struct dependency d)
+{
+    const struct entry *state = NULL;
+
+    for (const struct entry *e = entries; e; e = e->next)
+        if (entry_is_about(e, d) && (!state || e->activity < state->activity))
+            state = e;
+    return state;
+}
+
+static bool entry_is_state(const struct entry *e, enum dependency_kind kind)
+{
+    return e->dependency.kind == kind && state_of(e->dependency) == e;
+}
+
+static void lock_and_expire(void)
+{
+    uint64_t now_ms = clock_mono_ms();
+
+    pthread_mutex_lock(&lock);
+    for (struct entry **link = &entries; *link;) {
+        if ((*link)->expires_ms <= now_ms)
+            entry_remove(link);
+        else
+            link = &(*link)->next;
+    }
+}
+
+/* --- outcomes --- */
+
+bool dependency_failed(struct dependency d, const struct failure *failure)
+{
+    uint64_t now_ms = clock_mono_ms();
+    bool is_news = false;
+
+    lock_and_expire();
+    struct entry **link = entry_find(d, failure->activity);
+    if (!*link && (entry_count < ENTRIES_MAX || d.kind == DEPENDENCY_STORAGE))
+        *link = entry_new(d, failure);
+    struct entry *e = *link;
+    if (e) {
+        e->reason = failure->reason;
+        snprintf(e->message, sizeof e->message, "%s", failure->message);
+        e->expires_ms = now_ms + failure->lifetime_ms;
+        e->config_hash = failure->config_hash;
+        is_news = now_ms >= e->remind_at_ms;
+        if (is_news)
+            e->remind_at_ms = now_ms + REMIND_MS;
+    }
+    pthread_mutex_unlock(&lock);
+    return is_news;
+}
+
+bool dependency_worked(struct dependency d, unsigned activity)
+{
+    bool has_recovered = false;
+
+    if (entry_count == 0)
+        return false;
+    lock_and_expire();
+    struct entry **link = entry_find(d, activity);
+    if (*link) {
+        entry_remove(link);
+        has_recovered = state_of(d) == NULL;
+    }
+    pthread_mutex_unlock(&lock);
+    return has_recovered;
+}
+
+void dependencies_review(enum dependency_kind kind, uint64_t (*config_hash)(const char *name, void *arg),
+                         void *arg)
+{
+    lock_and_expire();
+    for (struct entry **link = &entries; *link;) {
+        const struct entry *e = *link;
+        if (e->dependency.kind == kind && config_hash(e->dependency.name, arg) != e->config_hash)
+            entry_remove(link);
+        else
+            link = &(*link)->next;
+    }
+    pthread_mutex_unlock(&lock);
+}
+
+/* --- reports --- */
+
+static json_t *entry_json(const struct entry *e, struct arena *a)
+{
+    const struct dependency *d = &e->dependency;
+    const char *remote = *d->remote ? url_mask(a, d->remote) : NULL;
+    char since[32];
+
+    return json_pack("{s:s, s:s, s:s*, s:s, s:o, s:s}", "kind", kind_names[d->kind], "name", d->name,
+                     "remote", remote, "reason", reason_names[e->reason], "message",
+                     json_text_foreign(e->message, strlen(e->message)), "since",
+                     clock_rfc3339(e->since_ms, since));
+}
+
+json_t *dependencies_failing(size_t limit)
+{
+    json_t *list = json_array();
+    struct arena a;
+
+    arena_init(&a);
+    lock_and_expire();
+    for (enum dependency_kind kind = DEPENDENCY_STORAGE; kind <= DEPENDENCY_UPSTREAM; kind++)
+        for (const struct entry *e = entries; e && json_array_size(list) < limit; e = e->next)
+            if (entry_is_state(e, kind))
+                json_array_append_new(list, entry_json(e, &a));
+    pthread_mutex_unlock(&lock);
+    arena_release(&a);
+    return list;
+}
+
+/* Returns the label that names the dependency, or "". A storage that belongs to a repository has the
+ * repository's id and a slash in its name. Names need no escaping. */
+static const char *name_label(const struct dependency *d, bool names, struct arena *a)
+{
+    if (d->kind == DEPENDENCY_STORAGE && (names || !strchr(d->name, '/')))
+        return arena_printf(a, "store=\"%s\",", d->name);
+    if (d->kind == DEPENDENCY_UPSTREAM && names)
+        return arena_printf(a, "repository=\"%s\",", d->name);
+    return "";
+}
+
+/* Counts the failing dependencies by their labels. The series without a name exist even while nothing
+ * fails, so that a query can tell a healthy node from one that lacks the metric. */
+static void metric_put(struct buf *b, const char *metric, enum dependency_kind kind, bool names)
+{
+    struct arena a;
+    const char *labels;
+    json_t *counts = json_object(), *count;
+
+    arena_init(&a);
+    for (unsigned reason = 0; reason < REASONS; reason++)
+        json_object_set_new(counts, arena_printf(&a, "reason=\"%s\"", reason_names[reason]), json_integer(0));
+    for (const struct entry *e = entries; e; e = e->next) {
+        if (!entry_is_state(e, kind))
+            continue;
+        labels = arena_printf(&a, "%sreason=\"%s\"", name_label(&e->dependency, names, &a),
+                              reason_names[e->reason]);
+        json_object_set_new(counts, labels,
+                            json_integer(json_integer_value(json_object_get(counts, labels)) + 1));
+    }
+    buf_printf(b, "# HELP %s Number of %ss that fail for this node, after retries.\n# TYPE %s gauge\n",
+               metric, kind_names[kind], metric);
+    json_object_foreach (counts, labels, count)
+        buf_printf(b, "%s{%s} %lld\n", metric, labels, (long long)json_integer_value(count));
+    json_decref(counts);
+    arena_release(&a);
+}
+
+void dependencies_metrics(struct buf *b, bool names)
+{
+    lock_and_expire();
+    metric_put(b, "pantera_store_failing", DEPENDENCY_STORAGE, names);
+    metric_put(b, "pantera_upstream_failing", DEPENDENCY_UPSTREAM, names);
+    pthread_mutex_unlock(&lock);
+}
