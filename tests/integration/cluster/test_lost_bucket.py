@@ -9,6 +9,7 @@ import pytest
 from command_line import Cli
 from compat_releases import RELEASES
 from pantera import Patient, figure, wait_until
+from s3 import S3
 from sick_parts import NodeBucket, failures, give_own_key, has_lost_storage
 
 REASONS = {"unreachable": "unavailable", "hanging": "timeout", "slow": "timeout", "wrong key": "credentials",
@@ -89,6 +90,9 @@ def test_an_idle_node_leaves_once_and_returns(cluster, bucket, fault, role):
 @pytest.mark.parametrize("fault, count", [("unreachable", 3), ("hanging", 3), ("slow", 3), ("wrong key", 2)])
 def test_an_outage_for_most_nodes_takes_none_out(cluster, bucket, fault, count):
     admin, sick = admin_of(cluster.node(1)), cluster.nodes[:count]
+    for node in cluster.nodes[1:]:  # Nodes that have started together would notice the outage together.
+        node.stop()
+        node.start()
     wait_for_probes(bucket, cluster.nodes, 1)
     with bucket.fault(fault, *sick):
         wait_until("the status", lambda: failures(admin) == {(n.id, "default", REASONS[fault]) for n in sick})
@@ -179,3 +183,23 @@ def test_a_node_of_0_5_0_proves_nothing(make_cluster, bucket):
         wait_for_probes(bucket, [sick], 2)
         admin.at(old).put("/files/a", b"a")
     assert nodes_that_stopped(cluster) == [] and not old.errors()
+
+
+@pytest.mark.long
+def test_a_real_server_tells_probes_with_a_wrong_secret_from_good_ones(make_cluster, tmp_path):
+    server = S3(tmp_path / "s3", "strict")
+
+    def prepare(node):
+        node.env |= {"AWS_ACCESS_KEY_ID": server.values["S3_ACCESS_KEY"],
+                     "AWS_SECRET_ACCESS_KEY": server.values["S3_SECRET_KEY"]}
+
+    try:
+        cluster = make_cluster(server.storage() | {"credentials": {"type": "default"}}, prepare=prepare)
+        admin, sick = admin_of(cluster.node(1)), cluster.node(3)
+        sick.stop()
+        sick.env["AWS_SECRET_ACCESS_KEY"] = "mistyped"
+        sick.start(wait=False)
+        wait_until("the node stops taking traffic", lambda: has_lost_storage(sick))
+        wait_until("the status", lambda: failures(admin) == {(sick.id, "default", "credentials")})
+    finally:
+        server.stop()
