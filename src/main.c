@@ -611,7 +611,7 @@ static int run_server(const char *config_file, bool recover, bool replace_keys)
     p.recover = recover;
     p.replace_keys = replace_keys;
     process_prepare();
-    enum err e = config_load(config_file, &p.config, &why);
+    enum err e = (recover ? config_load_offline : config_load)(config_file, &p.config, &why);
     if (e) {
         fprintf(stderr, "panterad: %s\n", why_text(&why, e));
         return 2;
@@ -628,7 +628,13 @@ static int run_server(const char *config_file, bool recover, bool replace_keys)
     }
     process_limits(p.config->core_dumps);
     log_init(p.config->log_level, p.config->cluster_listen ? p.config->node_id : 0);
+    const char *invalid_proxy = client_proxies_prepare();
     log_start();
+    if (invalid_proxy)
+        log_warn("main",
+                 "%s is not a valid proxy URL, so requests that need it will fail. Use the form "
+                 "http://HOST:PORT, with USER:PASSWORD@ before the host if the proxy needs them",
+                 invalid_proxy);
     fault_init();
     sandbox_enable();
     work_pool_start(0);
@@ -677,7 +683,7 @@ static int print_cluster_key(const char *config_file)
     char path[4096], text[CLUSTER_KEY_FILE_BYTES];
     struct config *config;
     struct why why = { "" };
-    enum err e = config_load(config_file, &config, &why);
+    enum err e = config_load_offline(config_file, &config, &why);
     if (e) {
         fprintf(stderr, "panterad: %s\n", why_text(&why, e));
         return 2;

@@ -149,7 +149,7 @@ int reset_admin(const char *config_file, const char *name)
     struct why why = { "" };
 
     arena_init(&o.arena);
-    enum err e = config_load(config_file, &o.config, &why);
+    enum err e = config_load_offline(config_file, &o.config, &why);
     if (e == OK)
         e = replica_consult(&o, &why);
     if (e == OK)

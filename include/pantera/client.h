@@ -114,6 +114,10 @@ struct client_mail {
 /* Blocks for at most ten seconds, so call it on a pool thread. UPSTREAM. */
 MUST_USE enum err client_mail_send(const struct client_mail *m, struct why *why);
 
+/* Percent-encodes the credentials in https_proxy and similar variables, and hides invalid values. Call it
+ * before any thread starts. Returns the name of an invalid variable, or NULL. */
+const char *client_proxies_prepare(void);
+
 /* --- URLs: curl's own parser, so that a check and the connection see the same host --- */
 struct client_url {
     const char *text;   /* normalised; no user info, no fragment */

@@ -106,6 +106,9 @@ struct config {
  * result lives as long as the process. ERR_BAD_REQUEST: `why` is like "pantera.yml:12:
  * meta.prot: unknown key; ...". */
 enum err config_load(const char *file, struct config **ret, struct why *why);
+/* The same for commands that only work on a node's data folder. They run in an operator's shell, which lacks
+ * the service's secrets, so settings that they do not need keep their defaults. */
+enum err config_load_offline(const char *file, struct config **ret, struct why *why);
 /* Parses a text instead of a file, for tests and the fuzzer. */
 enum err config_parse(const char *name, const char *text, size_t size, struct config **ret, struct why *why);
 void config_free(struct config *c);

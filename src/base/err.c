@@ -10,6 +10,7 @@
 
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url_mask.h"
 
 struct row {
     const char *name, *code, *text;
@@ -75,6 +76,7 @@ void why_fill(struct why *why, enum cause cause, const char *culprit, const char
         return;
     vsnprintf(why->text, sizeof why->text, fmt, args);
     make_text(why->text);
+    url_credentials_mask(why->text);
     why->cause = cause;
     snprintf(why->culprit, sizeof why->culprit, "%s", culprit);
 }

@@ -21,3 +21,27 @@ bool url_is_masked(struct arena *a, const char *url)
 {
     return strstr(url, "/***") && strcmp(url, url_mask(a, url)) == 0;
 }
+
+/* Returns the '@' that ends the user information at `authority`, or NULL. People forget to encode '/', '?'
+ * and '#' in passwords, so the search continues past them if what precedes them cannot be a host and port. */
+static char *credentials_end(char *authority)
+{
+    size_t length = strcspn(authority, "/?# ");
+    const char *colon = *authority == '[' ? NULL : memchr(authority, ':', length);
+    bool has_password = colon && colon + 1 + strspn(colon + 1, "0123456789") < authority + length;
+
+    return memrchr(authority, '@', has_password ? strcspn(authority, " ") : length);
+}
+
+void url_credentials_mask(char *text)
+{
+    for (char *at = text; (at = strstr(at, "://"));) {
+        at += strlen("://");
+        const char *end = credentials_end(at);
+        if (!end)
+            continue;
+        for (int stars = 0; stars < 3 && at < end; stars++)
+            *at++ = '*';
+        memmove(at, end, strlen(end) + 1);
+    }
+}

@@ -136,6 +136,7 @@ int cli_main(int argc, char **argv, const char *commit)
 {
     struct cli cli = { .commit = commit };
     arena_init(&cli.arena);
+    (void)client_proxies_prepare(); /* The error of a request names an invalid variable. */
     int code = dispatch(&cli, argc - 1, argv + 1);
     bool reader_left = fflush(stdout) != 0 && errno == EPIPE; /* as `head` does */
     if (ferror(stdout) && !reader_left) {

@@ -296,12 +296,15 @@ static enum err read_variable(struct build *b, const char *entry, struct why *wh
         return OK;
     const char *name = arena_strndup(&b->arena, entry, (size_t)(equals - entry));
     const struct key *k = key_find_variable(name);
+    const char *variable = NULL;
+    if (!k)
+        k = key_of_secret_file(b, name, &variable);
+    if (k && b->is_offline && !key_is_needed_offline(k))
+        return OK;
+    if (k && variable)
+        return read_secret(b, k, variable, equals + 1, name, why);
     if (k)
         return value_set(b, k, equals + 1, name, why);
-    const char *variable;
-    k = key_of_secret_file(b, name, &variable);
-    if (k)
-        return read_secret(b, k, variable, equals + 1, name, why);
     if (key_outside(name) && !key_resembles_hold(name))
         return OK;
     return unknown_variable(name, why);
@@ -342,9 +345,10 @@ enum err config_parse(const char *name, const char *text, size_t size, struct co
     return finish(b, ret, why);
 }
 
-enum err config_load(const char *file, struct config **ret, struct why *why)
+static enum err load(const char *file, bool is_offline, struct config **ret, struct why *why)
 {
     struct build *b = build_new();
+    b->is_offline = is_offline;
     const char *name = file ? file : "pantera.yml", *text = NULL;
     size_t size = 0;
     enum err e = read_file(b, name, !file, &text, &size, why);
@@ -359,4 +363,14 @@ enum err config_load(const char *file, struct config **ret, struct why *why)
         return e;
     }
     return finish(b, ret, why);
+}
+
+enum err config_load(const char *file, struct config **ret, struct why *why)
+{
+    return load(file, false, ret, why);
+}
+
+enum err config_load_offline(const char *file, struct config **ret, struct why *why)
+{
+    return load(file, true, ret, why);
 }

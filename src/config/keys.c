@@ -177,3 +177,11 @@ void key_suggest_variable(const char *name, char ret[PATH_MAX_BYTES])
         }
     }
 }
+
+bool key_is_needed_offline(const struct key *k)
+{
+    if (k->place == PLACE_ENV)
+        return k->kind != KIND_SECRET;
+    return strcmp(k->path, "meta.home") == 0 || above("meta.cluster", k->path) ||
+           above("meta.secrets", k->path);
+}

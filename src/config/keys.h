@@ -50,6 +50,7 @@ void key_variable(const struct key *k, char ret[PATH_MAX_BYTES]);
 bool key_section(const char *path);        /* some row is below `path` */
 const char *key_refused(const char *path); /* why a REFUSED row rejects it, or NULL */
 bool key_outside(const char *variable);    /* it matches an OUTSIDE row */
+bool key_is_needed_offline(const struct key *k);
 /* Other PANTERA_NODE_* variables are free, but ignoring a misspelled hold would make an upgrade final. */
 bool key_resembles_hold(const char *variable);
 /* Puts the known name that is most like the misspelt `name` into `ret`; "" if none is close. */
@@ -62,6 +63,7 @@ struct build {
     struct config config;
     struct arena arena;
     const char *where[KEY_COUNT_MAX];
+    bool is_offline; /* for config_load_offline */
 };
 
 /* Parses `text` as the row's kind and stores the value. Error messages begin with `where`. */

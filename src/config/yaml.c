@@ -153,12 +153,24 @@ static enum err read_peers(struct reader *r, const struct key *k)
     }
 }
 
+/* Skips a plain value or a list of plain values. */
+static enum err skip_value(struct reader *r)
+{
+    bool is_list = r->event.type == YAML_SEQUENCE_START_EVENT;
+    enum err e = OK;
+    while (is_list && e == OK && r->event.type != YAML_SEQUENCE_END_EVENT)
+        e = next(r);
+    return e;
+}
+
 /* Reads the value of a setting. The current event is the first of the value. */
 static enum err read_key(struct reader *r, const struct key *k)
 {
     const char *text;
     bool list = k->kind == KIND_NAMES || k->kind == KIND_NETWORKS || k->kind == KIND_PORT_ROOTS ||
                 k->kind == KIND_HOST_ROOTS || k->kind == KIND_URLS || k->kind == KIND_PEERS;
+    if (r->build->is_offline && !key_is_needed_offline(k))
+        return skip_value(r);
     if (list && r->event.type == YAML_SEQUENCE_START_EVENT)
         return k->kind == KIND_PEERS ? read_peers(r, k) : read_names(r, k);
     if (list || r->event.type != YAML_SCALAR_EVENT) {

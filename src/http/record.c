@@ -8,6 +8,7 @@
 
 #include "conn.h"
 #include "pantera/base/clock.h"
+#include "pantera/base/url_mask.h"
 
 enum { SECRET_MIN = 16, ERROR_BODY_MAX = 8192 };
 
@@ -29,15 +30,10 @@ static void text_remove(char *from, const char *to)
     memmove(from, to, strlen(to) + 1);
 }
 
-/* Removes "user:password@" and "?query" from each URL in `text`. */
+/* Masks the credentials and removes the query of each URL in `text`. */
 static char *urls_strip(char *text)
 {
-    for (char *at = text; (at = strstr(at, "://"));) {
-        at += strlen("://");
-        const char *user_end = memrchr(at, '@', strcspn(at, "/ "));
-        if (user_end)
-            text_remove(at, user_end + 1);
-    }
+    url_credentials_mask(text);
     for (char *at = text; (at = strchr(at, '?')); at++)
         text_remove(at + 1, at + strcspn(at, " "));
     return text;

@@ -11,6 +11,7 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url_mask.h"
 
 static _Atomic int least_level = LOG_INFO;
 static int node;
@@ -88,12 +89,16 @@ static void put_escaped(struct line *l, const char *s)
 /* Leaves out the field if there is no room for it. */
 static void put_field(struct line *l, const char *name, const char *value)
 {
+    char masked[sizeof l->text];
+
     if (!has_room(l, strlen(name) + 6))
         return;
+    snprintf(masked, sizeof masked, "%s", value);
+    url_credentials_mask(masked);
     put(l, ",\"", 2);
     put(l, name, strlen(name));
     put(l, "\":\"", 3);
-    put_escaped(l, value);
+    put_escaped(l, masked);
     put(l, "\"", 1);
 }
 

@@ -7,9 +7,10 @@ import time
 
 import pytest
 
-from pantera import PASSWORD, USER, Client, binary, wait_until
+from pantera import PASSWORD, USER, Client, binary, inherited, wait_until
 from people import Person, new_token
 from replicas import change_replica
+from slow_bucket import SlowBucket
 
 
 def reset(node, *name, code=0):
@@ -81,3 +82,28 @@ def test_a_waiting_order_replaces_only_older_passwords(cluster):
         away.start()
         wait_until("the answer", lambda: not pathlib.Path(away.data, "reset-admin").exists())
         assert signs_in(leader, USER, newer) and not signs_in(leader, USER, older)
+
+
+def test_offline_commands_do_not_need_the_variables_of_the_service(make_cluster, tmp_path):
+    """As in the manual's installation on three machines, only the service has the bucket's key."""
+    bucket = SlowBucket()
+    credentials = {"type": "basic", "accessKeyId": "${S3_KEY}", "secretAccessKey": "${S3_SECRET}"}
+    variables = {"S3_KEY": "key", "S3_SECRET": "secret", "PREFIX": "prefix"}
+    storage = bucket.storage() | {"credentials": credentials}
+    (node,) = make_cluster(storage, {"global_prefixes": ["${PREFIX}"]},
+                           prepare=lambda node: node.env.update(variables), count=1).nodes
+
+    def run(option):
+        shell = {"PANTERA_USER_PASS_FILE": str(tmp_path / "unreadable"), **inherited()}
+        done = subprocess.run([binary(), "-f", f"{node.dir}/pantera.yml", option],
+                              capture_output=True, text=True, env=shell, check=False)
+        assert done.returncode == 0, done.stderr
+        return done.stdout
+
+    assert run("--print-cluster-key") == pathlib.Path(node.data, "cluster.key").read_text()
+    password = run("--reset-admin").strip()
+    assert signs_in(node, USER, password)
+    node.stop()
+    run("--recover")
+    assert signs_in(node.start(), USER, password)
+    bucket.close()
