@@ -159,6 +159,14 @@ struct rate {
         RATE_SILENT,   /* none, for a second limit on the same request */
     } headers;
 };
+/* A caller is the party that a request's load is attributed to: an account, or the network of an anonymous
+ * client. The name of an anonymous caller is ANONYMOUS_CALLER followed by that network, which no account's
+ * name can be. */
+#define ANONYMOUS_CALLER ":anonymous "
+enum { CALLER_NAME_BYTES = 256 };
+const char *auth_caller_name(const struct http_request *req, char buffer[CALLER_NAME_BYTES]);
+uint64_t auth_caller_id(const struct http_request *req); /* a hash of that name */
+
 /* Counts a request of `who` (a user; NULL: the client's address) on this node. Sets the rate's headers for
  * the response, whatever it will be. TOO_MANY: none is left; Retry-After is set too. */
 MUST_USE enum err auth_rate(struct http_request *req, const struct rate *rate, const char *who,
@@ -293,7 +301,7 @@ void password_hash_start(struct password_hash *h, struct loop *home);
 enum err password_hash_now(const char *password, char ret_encoded[160]); /* blocks: pool thread */
 
 /* --- the audit log (auth/audit.c) --- */
-/* The member "_audit" of an operation's arguments: {"actor", "address", "request_id"} of the
+/* The member "_audit" of an operation's arguments: {"actor", "address", "request_id", "token_id"} of the
  * request, and the "token_id" of a service account. A new reference. */
 json_t *audit_envelope(const struct http_request *req);
 /* Records an event that is not an operation, and does not wait for the result. Takes `args`, the

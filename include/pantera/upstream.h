@@ -86,6 +86,7 @@ struct upstream_request {
     const void *body;           /* or NULL; borrowed until on_done */
     size_t body_size;
     const char *scope; /* of a registry's token, if you know it: saves a 401; else NULL */
+    uint64_t caller;   /* The queue serves callers in turn (auth_caller_id). 0 is the node's own work. */
     /* on_head and on_data get every final answer, not only 2xx; challenges and redirects are still
      * followed */
     bool any_status;
@@ -114,7 +115,8 @@ struct upstream_request {
     int credentials_status;
     int64_t retry_after_ms; /* TOO_MANY, FAILED: wait so long before a retry; 0: unknown */
     /* OK for OK and NOT_MODIFIED, else the error for the client: NOT_FOUND, UPSTREAM, UPSTREAM_TIMEOUT,
-     * UNAVAILABLE (breaker, queue, 429, 503), UPSTREAM_REFUSED (REFUSED, BLOCKED: no retry), CANCELED */
+     * UNAVAILABLE (breaker, queue, 429, 503), TOO_MANY (the caller has the most requests in a full queue),
+     * UPSTREAM_REFUSED (REFUSED, BLOCKED: no retry), CANCELED */
     enum err err;
     struct why why; /* no secrets; an address only if the operator must allow it */
     struct upstream_private *priv;
@@ -125,6 +127,8 @@ struct upstream *upstream_new(struct loop *loop, struct client *client);
 void upstream_free(struct upstream *u);
 MUST_USE enum err upstream_submit(struct upstream *u, struct upstream_request *r, struct why *why);
 void upstream_resume(struct upstream_request *r);
+/* `caller` needs this request too. While it is queued, it counts for the caller with the fewest requests. */
+void upstream_share(struct upstream_request *r, uint64_t caller);
 void upstream_cancel(struct upstream_request *r); /* calls on_done later, and nothing else */
 /* False: the URL names a gzip file, so "Content-Encoding: gzip" would be taken to describe that file. */
 bool upstream_decodes(const char *url);

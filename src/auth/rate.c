@@ -2,8 +2,10 @@
 /* Limits how often clients may ask, and tells them with every response
  * (draft-ietf-httpapi-ratelimit-headers-06, section 3). Each node counts for itself. */
 #include <stdio.h>
+#include <string.h>
 
 #include "pantera/base/clock.h"
+#include "pantera/base/text.h"
 #include "src/auth/internal.h"
 
 static uv_once_t once = UV_ONCE_INIT;
@@ -50,4 +52,23 @@ enum err auth_rate(struct http_request *req, const struct rate *rate, const char
         return OK;
     set_number(req, "Retry-After", (unsigned)((wait_ms + 999) / 1000));
     return fail(why, ERR_TOO_MANY, "at most %u requests in %u seconds", rate->requests, rate->seconds);
+}
+
+const char *auth_caller_name(const struct http_request *req, char buffer[CALLER_NAME_BYTES])
+{
+    const struct principal *p = req->principal;
+    size_t prefix = strlen(ANONYMOUS_CALLER);
+
+    if (p && !p->anonymous)
+        return p->name;
+    memcpy(buffer, ANONYMOUS_CALLER, prefix + 1);
+    network_key(req->peer ? req->peer : "", 64, buffer + prefix, CALLER_NAME_BYTES - prefix);
+    return buffer;
+}
+
+uint64_t auth_caller_id(const struct http_request *req)
+{
+    char buffer[CALLER_NAME_BYTES];
+
+    return hash_text(auth_caller_name(req, buffer));
 }

@@ -60,12 +60,20 @@ void standing_count(struct standing *s, enum result result, uint64_t us); /* cou
 
 /* --- places.c: limits running and queued requests per destination, for the whole process --- */
 struct place;
-enum place_answer { PLACE_NOW, PLACE_LATER, PLACE_FULL };
-/* LATER: `granted` is called on `home`, unless place_leave comes first. */
-enum place_answer place_take(const char *destination, struct loop *home, void (*granted)(void *arg),
-                             void *arg, struct place **ret);
-void place_leave(struct place *p); /* leaves the queue, or gives the place to the next */
-void places_retry(void);           /* the limits may have grown */
+enum place_answer {
+    PLACE_NOW,
+    PLACE_LATER,
+    PLACE_FULL,       /* the queue is full of other callers' requests */
+    PLACE_OVER_SHARE, /* the queue is full, and no caller has more requests than this one */
+};
+/* LATER: `decided` is called on `home`, unless place_leave comes first. It gets NOW, or the reason why the
+ * request had to leave the queue. */
+typedef void place_decided_cb(void *arg, enum place_answer answer);
+enum place_answer place_take(const char *destination, uint64_t caller, struct loop *home,
+                             place_decided_cb *decided, void *arg, struct place **ret);
+void place_share(struct place *p, uint64_t caller); /* see upstream_share */
+void place_leave(struct place *p);                  /* leaves the queue, or gives the place to the next */
+void places_retry(void);                            /* the limits may have grown */
 
 /* --- tokens.c: tokens and their services until they expire, for the whole process; bounded --- */
 bool tokens_get(struct arena *a, const char *key, const char **ret_value);

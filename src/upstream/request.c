@@ -458,12 +458,27 @@ static void go(struct upstream_private *p)
         request_hop(p);
 }
 
-static void on_place(void *arg)
+static void queue_reject(struct upstream_private *p, enum place_answer answer)
+{
+    p->outcome = UPSTREAM_FAILED;
+    if (answer == PLACE_OVER_SHARE)
+        p->err = fail(&p->why, ERR_TOO_MANY,
+                      "too many of your requests are waiting for upstream %s; send fewer at a time", p->host);
+    else
+        p->err = fail(&p->why, ERR_UNAVAILABLE, "too many requests wait for upstream %s", p->host);
+    finish(p, true);
+}
+
+static void on_place(void *arg, enum place_answer answer)
 {
     struct upstream_private *p = arg;
     p->waiting = false;
-    if (!p->posted) /* otherwise on_later ends it */
+    if (p->posted) /* on_later ends it */
+        return;
+    if (answer == PLACE_NOW)
         go(p);
+    else
+        queue_reject(p, answer);
 }
 
 static void enter(struct upstream_private *p);
@@ -518,15 +533,14 @@ static void enter(struct upstream_private *p)
         finish(p, true);
         return;
     }
-    switch (place_take(p->url.origin, p->owner->loop, on_place, p, &p->place)) {
-    case PLACE_NOW: go(p); break;
-    case PLACE_LATER: wait_for(p, false); break;
-    case PLACE_FULL:
-        p->outcome = UPSTREAM_FAILED;
-        p->err = fail(&p->why, ERR_UNAVAILABLE, "too many requests wait for upstream %s", p->host);
-        finish(p, true);
-        break;
-    }
+    enum place_answer answer =
+        place_take(p->url.origin, p->request->caller, p->owner->loop, on_place, p, &p->place);
+    if (answer == PLACE_NOW)
+        go(p);
+    else if (answer == PLACE_LATER)
+        wait_for(p, false);
+    else
+        queue_reject(p, answer);
 }
 
 /* People copy the URL that a repository publishes, which can name its first document: ".../v3/index.json". */
@@ -613,6 +627,12 @@ void upstream_resume(struct upstream_request *r)
 {
     if (r->priv->calling)
         client_resume(&r->priv->call);
+}
+
+void upstream_share(struct upstream_request *r, uint64_t caller)
+{
+    if (r->priv->place)
+        place_share(r->priv->place, caller);
 }
 
 void upstream_cancel(struct upstream_request *r)

@@ -25,7 +25,7 @@ static bool may_help(struct oci_call *c, const struct repo *repo, enum err e, co
 {
     struct registry *r = worker_of(c->req)->registry;
     const struct repo **proxies = registry_members(r, &c->req->arena, repo, REPO_PROXY);
-    bool outage = e == ERR_UPSTREAM || e == ERR_UPSTREAM_TIMEOUT || e == ERR_UNAVAILABLE;
+    bool outage = err_is_outage(e) && e != ERR_UPSTREAM_REFUSED;
 
     if (!*proxies || !registry_asks_upstream(r, &c->req->arena, repo, c->image, remote_owns))
         return false;

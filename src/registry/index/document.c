@@ -196,8 +196,7 @@ static void gather_fail(struct gather *g, enum err e, const struct why *why)
     struct http_request *req = g->req;
 
     if (req) {
-        if (e == ERR_UNAVAILABLE)
-            rate_limit_pass_on(req, registry_repo(g->worker->registry, g->repo_name));
+        rate_limit_pass_on(req, registry_repo(g->worker->registry, g->repo_name), e);
         if (g->done)
             g->done(req, e, why, NULL, 0, g->arg);
         else
@@ -593,7 +592,7 @@ static void gather_open(struct gather *g, const struct repo *repo)
             continue;
         g->pending++;
         g->has_proxy |= members.list[i].proxy;
-        g->sources[n++] = source_open(g->worker, member, &g->document, on_opened, g);
+        g->sources[n++] = source_open(g->worker, member, &g->document, auth_caller_id(g->req), on_opened, g);
     }
     g->count = n;
     registry_read_end(r);

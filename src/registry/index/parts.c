@@ -80,7 +80,7 @@ static void parts_next(struct parts *p)
     p->starting = true;
     while (!p->err && p->next < p->count && p->flying < AT_ONCE) {
         p->flying++;
-        (void)source_open(s->worker, repo, &p->documents[p->next++], on_opened, p);
+        (void)source_open(s->worker, repo, &p->documents[p->next++], s->caller, on_opened, p);
     }
     p->starting = false;
     if (!p->flying)

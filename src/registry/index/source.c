@@ -426,6 +426,8 @@ static bool was_removed(struct source *s, const struct repo *repo)
            row.checked_ms < absence.checked_ms;
 }
 
+static void ask_document(struct source *s, const struct repo *repo);
+
 static void on_wake(struct follower *f)
 {
     struct source *s = ((struct source_chase *)f)->source;
@@ -440,10 +442,13 @@ static void on_wake(struct follower *f)
         return;
     if (v.asked_url)
         s->asked_url = arena_strdup(&s->arena, v.asked_url);
+    bool asks_again = flight_failed_for_other(f, &v);
     flight_leave(f);
     s->chase = NULL;
     if (!repo) {
         source_done(s, ERR_NOT_FOUND, NULL);
+    } else if (asks_again) {
+        ask_document(s, repo);
     } else if (!v.err) {
         open_cached(s, repo);
     } else if (s->unreachable) {
@@ -469,6 +474,7 @@ static void ask_document(struct source *s, const struct repo *repo)
 {
     const struct document *d = s->document;
     struct flight_order o = { .path = s->path,
+                              .caller = s->caller,
                               .document = true,
                               .background = s->background,
                               .unreachable = s->unreachable,
@@ -551,7 +557,7 @@ static void link_next(struct source *s)
 
     if (rules && urls->count < rules->remote_count) {
         (void)source_open_at(s->worker, repo, s->document->link->root, rules->remotes[urls->count].url, false,
-                             on_root_opened, s);
+                             s->caller, on_root_opened, s);
         return;
     }
     for (unsigned i = 0; i < urls->count; i++)
@@ -615,7 +621,7 @@ static bool is_known_missing(struct source *s, const struct repo *repo)
 }
 
 static struct source *source_new(struct worker *w, const struct repo *repo, const struct document *d,
-                                 source_cb *done, void *arg)
+                                 uint64_t caller, source_cb *done, void *arg)
 {
     struct source *s = calloc(1, sizeof *s);
 
@@ -624,6 +630,7 @@ static struct source *source_new(struct worker *w, const struct repo *repo, cons
     s->worker = w;
     s->repo = repo_ref_of(repo);
     s->document = d;
+    s->caller = caller;
     s->path = d->path;
     s->done = done;
     s->arg = arg;
@@ -658,7 +665,8 @@ static void refresh_begin(const struct source *expired, const struct repo *repo)
 {
     if (flight_is_running(repo->id, expired->path) || expired->worker->registry->closing)
         return;
-    struct source *s = source_new(expired->worker, repo, expired->document, on_refreshed, NULL);
+    struct source *s =
+        source_new(expired->worker, repo, expired->document, expired->caller, on_refreshed, NULL);
     struct document copy = document_copy(&s->arena, expired->document);
     s->document = arena_memdup(&s->arena, &copy, sizeof copy);
     s->background = true;
@@ -746,18 +754,18 @@ static struct source *source_begin(struct source *s, const struct repo *repo)
 }
 
 struct source *source_open(struct worker *w, const struct repo *repo, const struct document *d,
-                           source_cb *done, void *arg)
+                           uint64_t caller, source_cb *done, void *arg)
 {
-    struct source *s = source_new(w, repo, d, done, arg);
-
+    struct source *s = source_new(w, repo, d, caller, done, arg);
     s->takes_expired = true;
     return source_begin(s, repo);
 }
 
 struct source *source_open_at(struct worker *w, const struct repo *repo, const struct document *d,
-                              const char *remote, bool is_patient, source_cb *done, void *arg)
+                              const char *remote, bool is_patient, uint64_t caller, source_cb *done,
+                              void *arg)
 {
-    struct source *s = source_new(w, repo, d, done, arg);
+    struct source *s = source_new(w, repo, d, caller, done, arg);
 
     s->is_unjudged = true;
     s->is_patient = is_patient;
@@ -769,7 +777,7 @@ struct source *source_open_at(struct worker *w, const struct repo *repo, const s
 void source_read_bare(struct worker *w, const struct repo *proxy, const struct document *d, source_cb *done,
                       void *arg)
 {
-    struct source *s = source_new(w, proxy, d, done, arg);
+    struct source *s = source_new(w, proxy, d, 0, done, arg);
     struct upstream_row row = { 0 };
 
     (void)upstream_row_get(w->reader, &s->arena, proxy->id, d->path, &row);
@@ -777,11 +785,6 @@ void source_read_bare(struct worker *w, const struct repo *proxy, const struct d
     s->pub.proxied = s->is_bare = true;
     s->opened = d->path;
     source_read_stored(s, done, arg);
-}
-
-enum err source_blame(const struct document_source *s, enum err e)
-{
-    return s->proxied && (e == ERR_BAD_REQUEST || e == ERR_TOO_BIG) ? ERR_UPSTREAM : e;
 }
 
 void source_free(struct source *s)

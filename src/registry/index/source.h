@@ -31,6 +31,7 @@ struct source {
     struct arena arena;
     struct worker *worker;
     struct repo_ref repo;
+    uint64_t caller;                 /* as in upstream_request */
     const struct document *document; /* outlives the source */
     char *data;
     struct derived *derived;    /* derived.h; or NULL */
@@ -59,12 +60,13 @@ struct source {
 /* `repo` is local or a proxy, not a group. `done` runs once, maybe inside the call; then err and
  * sha256 are set. A proxy's copy that has just expired is opened at once, and refreshed in the background. */
 struct source *source_open(struct worker *w, const struct repo *repo, const struct document *d,
-                           source_cb *done, void *arg);
+                           uint64_t caller, source_cb *done, void *arg);
 /* The same for a document that describes one remote of a proxy: asks only the remote with that URL (NULL:
  * all), and keeps a copy for each. It never opens an expired copy while upstream answers, because a file that
  * an old index lacks may exist. `is_patient`: it also waits for a silent upstream. */
 struct source *source_open_at(struct worker *w, const struct repo *repo, const struct document *d,
-                              const char *remote, bool is_patient, source_cb *done, void *arg);
+                              const char *remote, bool is_patient, uint64_t caller, source_cb *done,
+                              void *arg);
 /* Loads the bytes of an open source, or opens their file. For a document that is `composed`, these are the
  * result of its `compose`. `done` runs once, maybe inside the call. */
 void source_read(struct source *s, source_cb *done, void *arg);
@@ -88,6 +90,9 @@ size_t source_size(const struct document_source *s); /* with its parts */
 /* Adds the bytes of a source and its parts to the budget of a format's function that reads them. */
 void source_add_to_budget(const struct document_source *s);
 /* The error for the client if a format cannot read the source: bad bytes of an upstream are not its fault. */
-enum err source_blame(const struct document_source *s, enum err e);
+static inline enum err source_blame(const struct document_source *s, enum err e)
+{
+    return s->proxied && (e == ERR_BAD_REQUEST || e == ERR_TOO_BIG) ? ERR_UPSTREAM : e;
+}
 
 #endif

@@ -186,7 +186,7 @@ static void on_facts(const struct located *found, void *arg)
     warm_release(entry);
 }
 
-void identity_learn(struct worker *w, const struct repo *proxy, const struct file_want *want,
+void identity_learn(struct worker *w, const struct repo *proxy, const struct file_want *want, uint64_t caller,
                     identity_cb *done, void *arg)
 {
     struct learning *l = calloc(1, sizeof *l);
@@ -200,5 +200,5 @@ void identity_learn(struct worker *w, const struct repo *proxy, const struct fil
     l->index_decides = want->named_by_index || (!want->index_optional && !want->expected.kinds);
     l->done = done;
     l->arg = arg;
-    index_locate(w, proxy, want, on_facts, l);
+    index_locate(w, proxy, want, caller, on_facts, l);
 }

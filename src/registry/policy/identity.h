@@ -12,7 +12,7 @@
  * NOT_FOUND: no index names the file. `done` runs once, maybe inside the call, and borrows
  * `facts`. */
 typedef void identity_cb(enum err e, const struct why *why, const struct file_facts *facts, void *arg);
-void identity_learn(struct worker *w, const struct repo *proxy, const struct file_want *want,
+void identity_learn(struct worker *w, const struct repo *proxy, const struct file_want *want, uint64_t caller,
                     identity_cb *done, void *arg);
 
 /* True if identity_learn has compared this copy with an index that is still current. */

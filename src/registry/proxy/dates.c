@@ -75,6 +75,7 @@ static void dates_end(struct dates *d)
 /* --- LEARN --- */
 
 static void dates_learn_next(struct dates *d);
+static void ask(struct dates *d, const struct repo *repo, unsigned at);
 
 static void not_answered(struct dates *d, struct document_date *date)
 {
@@ -93,8 +94,14 @@ static void on_wake(struct follower *f)
     flight_look(f, &v);
     if (!v.over)
         return;
+    const struct repo *repo = repo_ref_get(d->source->worker->registry, &d->source->repo);
+    bool asks_again = repo && flight_failed_for_other(f, &v);
     flight_leave(f);
     d->flying--;
+    if (asks_again) {
+        ask(d, repo, (unsigned)(date - d->list));
+        return;
+    }
     if (v.err == ERR_NOT_FOUND)
         date->released_ms = 0;
     else if (v.err || !date_row(d->source, date))
@@ -106,6 +113,7 @@ static void ask(struct dates *d, const struct repo *repo, unsigned at)
 {
     struct source *s = d->source;
     struct flight_order o = { .date = true,
+                              .caller = s->caller,
                               .path = date_path(&s->arena, d->list[at].path),
                               .url_path = percent_encode(&s->arena, d->list[at].path, true) };
     struct asked *asked = calloc(1, sizeof *asked);

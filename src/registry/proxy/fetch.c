@@ -635,6 +635,7 @@ void flight_next(struct flight *f)
         .path = url_at_remote(f),
         .headers = headers,
         .method = flight_bodiless(f) && !f->bodily ? "HEAD" : NULL,
+        .caller = f->order.caller,
         .takes_no_content = f->order.body_header != NULL,
         .continues = f->reconnect.active,
         .may_ask = may_ask,

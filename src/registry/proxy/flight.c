@@ -433,6 +433,16 @@ static void change_slow(struct flight *f, void *arg)
     f->view.slow = true;
 }
 
+/* A queued request must not make light callers wait behind the busy one that has started the flight. */
+static void request_share(struct flight *f)
+{
+    uv_mutex_lock(&lock);
+    for (const struct follower *o = f->followers; o; o = o->next)
+        if (o->caller && o->caller != f->order.caller)
+            upstream_share(&f->request, o->caller);
+    uv_mutex_unlock(&lock);
+}
+
 /* The pulse wakes the followers of a slow flight, also while no bytes arrive. */
 static void flight_tick(struct flight *f, uint64_t now)
 {
@@ -447,6 +457,8 @@ static void flight_tick(struct flight *f, uint64_t now)
         f->pulse_ms = now + PULSE_MS;
         flight_judge_again(f);
         flight_changed(f, change_slow, NULL);
+        if (f->ask == ASK_HEAD)
+            request_share(f);
     }
     /* Bytes may wait in memory, or for room on the volume. */
     if (f->full_since_ms || (pulses && (f->state == FLIGHT_FETCH || flight_is_waiting(f))))
@@ -519,6 +531,7 @@ static struct flight *flight_new(struct worker *w, const struct repo *repo, cons
     order_copy(f, o);
     f->view.fd = -1;
     f->view.length = -1;
+    f->view.caller = o->caller;
     f->refs = 2; /* of registry->flights and of the `begin` task */
     f->relay.progress_ms = clock_mono_ms();
     f->pulse_ms = f->relay.progress_ms + SLOW_MS;
@@ -574,6 +587,7 @@ void flight_join(struct worker *w, const struct repo *repo, const struct flight_
     bool fresh = false;
 
     f->home = &w->loop;
+    f->caller = o->caller;
     uv_mutex_lock(&lock);
     for (flight = *place; flight; flight = flight->next)
         if (flight->repo.id == repo->id && flight->order.peek == o->peek && flight->order.sizes == o->sizes &&

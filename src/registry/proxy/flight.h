@@ -30,6 +30,7 @@ struct remote_urls {
 /* What to fetch. flight_join copies it. */
 struct flight_order {
     const char *path;
+    uint64_t caller; /* as in upstream_request */
     bool document;   /* an index: asked for conditionally if it is cached */
     bool refresh;    /* the same for a file that changes */
     bool date;       /* fetch only Last-Modified; `path` names the row that keeps it */
@@ -68,6 +69,7 @@ struct flight_view {
     struct why why;
     /* Of an error: each remote lacks the path or may be concealing that (upstream_request.concealed). */
     enum concealment { NOT_CONCEALED, CONCEALED_BY_401, CONCEALED_BY_403 } concealed;
+    uint64_t caller;       /* the caller that has started the flight */
     bool is_stale;         /* of an error: upstream fails, and gave this answer earlier */
     int64_t until_ms;      /* of an error: when a retry may help; 0: not known */
     uint64_t judged;       /* stamp of the policy that judged it; 0: not judged yet */
@@ -97,6 +99,7 @@ struct follower {
     struct flight *flight;
     struct loop *home;
     struct task task;
+    uint64_t caller; /* of its order */
     bool late;       /* it came after the policy had judged the digests, so it waits for the stored file */
     bool is_patient; /* It waits for a silent upstream although the path has a copy. */
     bool posted, gone;
@@ -104,6 +107,12 @@ struct follower {
 };
 void flight_join(struct worker *w, const struct repo *repo, const struct flight_order *o, struct follower *f);
 void flight_look(struct follower *f, struct flight_view *ret);
+/* True if the flight was rejected because another caller has too many requests. The follower then fetches the
+ * path again, in its own turn. */
+static inline bool flight_failed_for_other(const struct follower *f, const struct flight_view *v)
+{
+    return v->over && v->err == ERR_TOO_MANY && v->caller != f->caller;
+}
 /* Call it before a client gets the first byte: from then on the flight can't restart with another
  * remote. *ret is the state at that moment. False: there are no bytes to send. */
 bool flight_commits(struct follower *f, struct flight_view *ret);
@@ -175,8 +184,9 @@ bool refusal_streak_add(int64_t repo_id, const char *url, const char *path);
 void refusal_streak_end(int64_t repo_id, const char *url);
 
 /* --- outage.c --- */
-/* Before a 503: tells the client to wait if the upstream of `repo`, or of a member, limits the rate. */
-void rate_limit_pass_on(struct http_request *req, const struct repo *repo);
+/* Before the error `e` is sent: tells the client how long to wait, if it has too many queued requests, or if
+ * the upstream of `repo` or of a member limits the rate. `repo` may be NULL. */
+void rate_limit_pass_on(struct http_request *req, const struct repo *repo, enum err e);
 /* Says in a header and a metric that the proxy's upstream could not confirm the answer. NULL is fine. */
 void stale_answer_mark(struct http_request *req, const struct repo *proxy);
 

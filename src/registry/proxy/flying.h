@@ -277,8 +277,8 @@ struct located {
     const struct index_trail *trail;
 };
 typedef void located_cb(const struct located *found, void *arg);
-void index_locate(struct worker *w, const struct repo *repo, const struct file_want *want, located_cb *done,
-                  void *arg);
+void index_locate(struct worker *w, const struct repo *repo, const struct file_want *want, uint64_t caller,
+                  located_cb *done, void *arg);
 struct file_facts file_facts_copy(struct arena *a, const struct file_facts *facts);
 /* FORBIDDEN: the policy blocks the flight's version. */
 enum err flight_judge(struct flight *f, int64_t released_ms, struct why *why);

@@ -65,6 +65,7 @@ static void on_request_end(void *arg)
 
 static void forward_fail(struct forward *w, enum err e, const struct why *why)
 {
+    rate_limit_pass_on(w->req, NULL, e);
     if (w->read)
         w->read(w->req, e, why, NULL, 0, w->read_arg);
     else
@@ -189,6 +190,7 @@ static void forward_ask(struct forward *w)
         .headers = headers,
         .body = w->body,
         .body_size = w->body ? strlen(w->body) : 0,
+        .caller = auth_caller_id(w->req),
         .any_status = true,
         .may_ask = may_ask,
         .on_head = on_head,

@@ -79,6 +79,7 @@ struct candidates {
 struct locating {
     struct work work;
     struct worker *worker;
+    uint64_t caller;
     struct arena arena;
     struct repo_ref repo;
     struct document index; /* the one that is being read */
@@ -166,7 +167,7 @@ static void locate_next(struct locating *l)
     l->index.forever = l->index.forever || l->levels[0].list->forever;
     l->facts = level->facts;
     (void)source_open_at(l->worker, repo, &l->index, l->index.per_remote ? l->facts.remote : NULL,
-                         l->is_patient, on_index_opened, l);
+                         l->is_patient, l->caller, on_index_opened, l);
 }
 
 /* This document does not lead to the file. An index that cannot be read outweighs one without the file. */
@@ -264,8 +265,8 @@ struct document document_copy(struct arena *a, const struct document *d)
     return copy;
 }
 
-void index_locate(struct worker *w, const struct repo *repo, const struct file_want *want, located_cb *done,
-                  void *arg)
+void index_locate(struct worker *w, const struct repo *repo, const struct file_want *want, uint64_t caller,
+                  located_cb *done, void *arg)
 {
     struct locating *l = calloc(1, sizeof *l);
     struct arena *a = &l->arena;
@@ -275,6 +276,7 @@ void index_locate(struct worker *w, const struct repo *repo, const struct file_w
     check(l != NULL);
     arena_init(a);
     l->worker = w;
+    l->caller = caller;
     l->repo = repo_ref_of(repo);
     l->done = done;
     l->arg = arg;
@@ -368,5 +370,5 @@ void flight_locate(struct flight *f)
         return;
     }
     flight_ref(f);
-    index_locate(f->worker, repo, &want, on_facts, f);
+    index_locate(f->worker, repo, &want, o->caller, on_facts, f);
 }

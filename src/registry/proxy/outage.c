@@ -18,7 +18,7 @@
 bool err_is_outage(enum err e)
 {
     return e == ERR_UPSTREAM || e == ERR_UPSTREAM_TIMEOUT || e == ERR_UPSTREAM_REFUSED ||
-           e == ERR_UNAVAILABLE;
+           e == ERR_UNAVAILABLE || e == ERR_TOO_MANY;
 }
 
 /* --- absences --- */
@@ -175,10 +175,13 @@ void stale_answer_mark(struct http_request *req, const struct repo *proxy)
     figure_add(proxy, FIGURE_STALE_ANSWERS, 1);
 }
 
-void rate_limit_pass_on(struct http_request *req, const struct repo *repo)
+void rate_limit_pass_on(struct http_request *req, const struct repo *repo, enum err e)
 {
-    const struct group *group = repo ? registry_group(repo) : NULL;
+    enum { OVER_SHARE_PAUSE_S = 5 };
+    const struct group *group = repo && e == ERR_UNAVAILABLE ? registry_group(repo) : NULL;
 
+    if (e == ERR_TOO_MANY)
+        req->upstream_pause_s = OVER_SHARE_PAUSE_S;
     for (unsigned i = 0; group && i < group->member_count; i++) {
         int64_t left_ms = rate_limit_until_ms(group->members[i].id) - clock_wall_ms();
         if (left_ms > req->upstream_pause_s * 1000LL)

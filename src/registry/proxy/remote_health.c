@@ -93,7 +93,8 @@ static bool is_local_error(const struct upstream_request *r)
 {
     if (r->outcome == UPSTREAM_REFUSED)
         return r->err != ERR_UPSTREAM_REFUSED;
-    return r->err == ERR_CANCELED || (r->err == ERR_UNAVAILABLE && !r->status && !r->retry_after_ms);
+    return r->err == ERR_CANCELED || r->err == ERR_TOO_MANY ||
+           (r->err == ERR_UNAVAILABLE && !r->status && !r->retry_after_ms);
 }
 
 static bool may_concern_only_path(const struct flight *f)

@@ -48,8 +48,7 @@ void serve_fail(struct serve *s)
     }
     if (s->err == ERR_FORBIDDEN)
         usage_blocked(s->req, repo_ref_get(s->worker->registry, &s->repo));
-    if (s->err == ERR_UNAVAILABLE)
-        rate_limit_pass_on(s->req, repo_ref_get(s->worker->registry, &s->repo));
+    rate_limit_pass_on(s->req, repo_ref_get(s->worker->registry, &s->repo), s->err);
     if (s->err == ERR_FORBIDDEN || s->err == ERR_UNAVAILABLE)
         retry_after_set(s->req, s->until_ms);
     if (!s->err && s->req->reach && s->want.named_by_index)
@@ -134,7 +133,7 @@ void serve_ask_index(struct serve *s, bool stored, void (*resume)(struct serve *
         want.index = &index;
     }
     record_wait(s->req, stored ? WAIT_SANDBOX : WAIT_UPSTREAM);
-    identity_learn(s->worker, proxy, &want, on_index_answer, s->question);
+    identity_learn(s->worker, proxy, &want, auth_caller_id(s->req), on_index_answer, s->question);
 }
 
 /* The release date from the index of the current member. -1: it has none; 0: it was not asked. */

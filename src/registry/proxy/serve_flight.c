@@ -335,11 +335,12 @@ static void on_wake(struct follower *f)
     flight_look(f, &v);
     flight_record(s, &v);
     bool may_stream = !v.over || (v.err && v.good); /* also good bytes that were not stored */
+    bool failed_for_other = flight_failed_for_other(f, &v);
     if (s->begun) {
         serve_pump(s, &v);
     } else if (arriving_evaluate(s, &v, &why, &until_ms) != OK) {
         serve_next(s, ERR_FORBIDDEN, &why, until_ms);
-    } else if (s->peeks || s->sizes) {
+    } else if ((s->peeks || s->sizes) && !failed_for_other) {
         if (v.over && v.err)
             serve_failed(s, &v);
         else if (v.over && s->sizes)
@@ -348,8 +349,8 @@ static void on_wake(struct follower *f)
             serve_found(s);
     } else if (may_stream && serve_try_begin(s, &v)) {
         return;
-    } else if (may_stream && v.over && v.err && f->late) { /* not stored, so it needs its own flight */
-        chase_end(s);
+    } else if (failed_for_other || (may_stream && v.over && v.err && f->late)) {
+        chase_end(s); /* The file was not stored, so this request needs its own flight. */
         serve_members(s);
     } else if (v.over) {
         if (v.err)
@@ -375,6 +376,7 @@ void serve_join(struct serve *s, const struct repo *repo)
     struct flight_order o = {
         .path = s->want.path,
         .url_path = s->want.url_path,
+        .caller = auth_caller_id(s->req),
         .accept = s->want.accept,
         .content_type = s->want.content_type,
         .kinds = s->want.digest_kinds,

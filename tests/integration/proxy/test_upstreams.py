@@ -208,7 +208,7 @@ def test_settings_hold_at_once_on_every_node(cluster, up):
     first.start()
     wait_until("the first is there", lambda: up.count("1") == 1)
     r = a.repo("GET", "/mirror/2")
-    assert r.status == 503 and b"too many requests wait" in r.body, r
+    assert r.status == 429 and b"too many of your requests" in r.body, r
     b.must("PUT", "/settings/http_client", {"max_requests_queued_per_destination": 5,
                                             "connection_acquire_timeout": "300ms"})
     r, took = timed(a, "/mirror/2")

@@ -675,7 +675,7 @@ static void places_are_bounded(void **state)
         assert_int_equal(start(f, &calls[i], f->url[0], "hold"), OK);
     loop_run_until(&f->loop, &calls[3].done);
     assert_int_equal(calls[3].r.outcome, UPSTREAM_FAILED);
-    assert_int_equal(calls[3].r.err, ERR_UNAVAILABLE);
+    assert_int_equal(calls[3].r.err, ERR_TOO_MANY);
     wait_held(f, 2);
     assert_int_equal(servers[0].requests, 2);
     assert_false(calls[2].done);
