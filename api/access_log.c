@@ -158,7 +158,7 @@ void access_log_write(struct http_request *req)
     add_number(&l, clock_mono_us() - req->started_us);
     ADD(&l, ",\"client.ip\":");
     add_string(&l, req->peer ? req->peer : "", 64);
-    add_optional(&l, "user.name", req->user, 255);
+    add_optional(&l, "user.name", req->user ? req->user : req->record.token_owner, 255);
     add_optional(&l, "trace.id", record_trace_id(req), 32);
     add_record(&l, &req->record);
     ADD(&l, "}\n");

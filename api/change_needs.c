@@ -30,6 +30,7 @@ static const struct stored_setting {
     { "predecessors", V0_4, "only a restore writes it" },
     { "takeover", V0_5, "a request can only lift restrictions, which older nodes keep or do not know" },
     { "advisories", V0_4, NULL },
+    { "account_rate_limits", V0_6, NULL },
     { "upgrade", V0_4, "an older leader cannot migrate, so it keeps every hold" },
     { 0 },
 };

@@ -179,6 +179,7 @@ void api_on_refused(struct http_request *req, enum err e, const char *text)
 void api_on_finished(struct http_request *req)
 {
     metrics_finished(req);
+    caller_count(req);
     if (settings_access_log())
         access_log_write(req);
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* At the first start, passes the configuration to auth_found, which creates the first administrator,
- * unless somebody will do that with the bootstrap token. At later starts, warns about configuration that
+ * unless somebody will do that with the bootstrap token. At later starts, warns about a password that
  * no longer has an effect. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,8 +8,6 @@
 #include "api/internal.h"
 #include "pantera/base/log.h"
 #include "pantera/meta/accounts/user.h"
-#include "pantera/meta/repositories/alias.h"
-#include "pantera/meta/secret.h"
 
 struct first_start {
     struct worker *worker;
@@ -93,29 +91,6 @@ void first_password_check(struct worker *w)
         password_hash_start(h, &w->loop);
     } else {
         first_password_warn(name);
-    }
-    arena_release(&a);
-}
-
-void storage_settings_check(struct worker *w)
-{
-    const struct config *c = w->config;
-    struct alias_row row;
-    struct arena a;
-    json_t *used;
-
-    if (!c->storage)
-        return;
-    arena_init(&a);
-    if (!alias_of_store(w->reader, &a, "default", &row)) {
-        used = json_loads(row.config, 0, NULL);
-        if (used && !secrets_unseal(&a, cluster_seal_key(w->cluster), alias_aad(&a, "default"), used, NULL) &&
-            !json_equal(used, c->storage))
-            log_warn("main",
-                     "meta.storage differs from the storage alias 'default' and has no effect: it is "
-                     "read at the first start only. Change the alias with PUT /api/v1/storages/default, or "
-                     "set meta.storage to the values of the alias");
-        json_decref(used);
     }
     arena_release(&a);
 }

@@ -29,6 +29,15 @@ void metrics_traffic(struct traffic *ret);
 /* --- dashboard.c --- */
 void dashboard_tick(struct worker *w); /* twice a second, on worker 0 */
 int64_t dashboard_readable_artifacts(struct http_request *req);
+/* --- repositories/storage_settings.c: on worker 0 --- */
+void storage_settings_tick(struct worker *w);
+void storage_settings_stop(void);
+/* --- operate/callers.c --- */
+void rate_limits_apply(const struct worker *w); /* the settings have changed */
+/* Counts a package request against its caller's rate limit. False: the 429 has been sent. */
+bool rate_limit_admit(struct http_request *req);
+void caller_count(const struct http_request *req); /* the request has finished */
+json_t *callers_take(const struct worker *w);      /* for dashboard.flush: the counts since the last call */
 /* --- auth.c: FORBIDDEN if a page of another site asks for a session in cookies --- */
 enum err session_cookies_check(struct http_request *req, struct why *why);
 /* --- cooldown_exemptions.c: the caller may change what concerns all repositories. False: the 403 has been

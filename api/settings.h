@@ -6,6 +6,8 @@
 #include "pantera/base/release.h"
 #include "pantera/worker.h"
 
+enum { RATE_LIMIT_MAX = 10000000 }; /* requests per minute */
+
 /* The value that an administrator has saved, otherwise the default from the node's configuration. */
 int64_t settings_number(const struct worker *w, const char *section, const char *key);
 const char *settings_text(struct arena *a, const struct worker *w, const char *section, const char *key);

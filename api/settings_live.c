@@ -48,6 +48,7 @@ static void put_in_force(struct worker *w)
                         (unsigned)settings_number(w, "http_client", "idle_timeout"),
                         (unsigned)settings_number(w, "http_client", "proxy_timeout"));
     put_upstreams_in_force(w);
+    rate_limits_apply(w);
     const char *text = settings_text(&a, w, "logging", "level");
     if (text && log_level_parse(text, &level))
         log_set_level(level);
@@ -71,8 +72,10 @@ static void on_tick(uv_timer_t *timer)
 {
     struct worker *w = timer->data;
     settings_apply(w);
-    if (w->loop.index == 0)
+    if (w->loop.index == 0) {
         dashboard_tick(w);
+        storage_settings_tick(w);
+    }
 }
 
 void api_worker_start(struct worker *w)
@@ -89,6 +92,8 @@ void api_worker_stop(struct worker *w)
 {
     uv_close((uv_handle_t *)&w->api_timer, NULL);
     gate_stop(w);
+    if (w->loop.index == 0)
+        storage_settings_stop();
     events_stop();
     webhooks_stop(w);
 }

@@ -14,6 +14,7 @@ import {notice} from './ui/parts.js';
  * @property {string} [method] PUT, unless this names another
  * @property {boolean} [partial] the route keeps the keys that a request leaves out, and null removes a key
  * @property {string} [member] the screen edits only this member of the object
+ * @property {() => string} [query] gives a query for the change, such as `?force=true`
  */
 
 const MOST_TRIES = 3;
@@ -109,9 +110,9 @@ export class Stored {
 
   /** @type {(present: Reading, next: Json) => Promise<void>} */
   async write({value, etag}, next) {
-    const {method = 'PUT', partial, member} = this.route;
+    const {method = 'PUT', partial, member, query} = this.route;
     const body = partial ? mergePatch(value, next) : {...(member && {[member]: {}}), ...next};
-    await call(method, this.path, body, etag ? {'If-Match': etag} : {});
+    await call(method, this.path + (query?.() ?? ''), body, etag ? {'If-Match': etag} : {});
   }
 }
 

@@ -70,5 +70,7 @@ void job_repos_sort(struct search_job *j);
 const struct search_repo *job_readable_repo(const struct search_job *j, int64_t id, const char *path,
                                             const char *name);
 json_t *holder_tags_json(struct meta_reader *r, const struct contents_holder *h);
+/* answer.c: the period in which the record of downloads is complete, as responses show it. */
+json_t *download_period_json(const struct download_period *period);
 
 #endif

@@ -18,7 +18,7 @@ static int64_t second_after(int64_t ms)
     return (ms + 999) / 1000 * 1000;
 }
 
-static json_t *period_json(const struct download_period *period)
+json_t *download_period_json(const struct download_period *period)
 {
     if (!period->from_ms)
         return json_null();
@@ -43,7 +43,7 @@ static void affected_find(struct search_job *j, struct meta_reader *r)
     j->err = affected_questions_read(f, &j->why);
     if (j->err == OK) {
         struct download_period period = download_period_get(r, f->arena, clock_wall_ms(), f->unreachable);
-        f->period = json_in(f->arena, period_json(&period));
+        f->period = json_in(f->arena, download_period_json(&period));
         f->are_contents_ready = contents_ready(r);
         affected_lists_make(f);
         affected_gaps_describe(f);

@@ -54,12 +54,12 @@ static json_t *row_json(const struct audit_row *row)
 {
     char time[32], hash[65];
     hex_encode(row->hash, 32, hash);
-    return json_pack("{s:I, s:s, s:I, s:s, s:s, s:s, s:s, s:s, s:s, s:o, s:o, s:s}", "seq",
+    return json_pack("{s:I, s:s, s:I, s:s, s:s, s:s, s:s, s:s, s:s, s:o, s:o, s:s, s:s*}", "seq",
                      (json_int_t)row->seq, "time", clock_rfc3339(row->time_ms, time), "time_ms",
                      (json_int_t)row->time_ms, "actor", row->actor, "address", row->address, "request_id",
                      row->request_id, "action", row->action, "resource_type", row->type, "resource",
                      row->resource, "before", value_json(row->before), "after", value_json(row->after),
-                     "hash", hash);
+                     "hash", hash, "token_id", row->token_id);
 }
 
 static const char *text_arg(struct http_request *req, const char *name)
@@ -79,6 +79,7 @@ void audit_get(struct http_request *req)
         .action = text_arg(req, "action"),
         .resource = text_arg(req, "resource"),
         .type = text_arg(req, "resource_type"),
+        .token_id = text_arg(req, "token_id"),
     };
     api_page(req, 20, &page);
     if (!time_arg(req, "from", &query.from_ms) || !time_arg(req, "to", &query.to_ms)) {
@@ -87,6 +88,8 @@ void audit_get(struct http_request *req)
                         "2026-01-31T12:00:00Z");
         return;
     }
+    if (query.token_id && meta_reader_schema(worker_of(req)->reader) < V0_6)
+        reply_warn(req, "the audit log records token ids only after the upgrade to 0.6.0 is finished");
     query.offset = page.page * page.size;
     query.limit = page.size;
     audit_list(worker_of(req)->reader, &req->arena, &query, &rows, &count, &total);

@@ -4,13 +4,13 @@
 #include "pantera/jobs/backups.h"
 #include "pantera/meta/repositories/alias.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "api/advice.h"
 #include "api/handlers.h"
 #include "api/internal.h"
 #include "api/repositories/repositories.h"
+#include "api/repositories/storage_trial.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/blob.h"
@@ -33,9 +33,15 @@ static json_t *config_json(struct http_request *req, int64_t repo_id, const stru
 static json_t *item_json(struct http_request *req, int64_t repo_id, const struct alias_row *row)
 {
     json_t *item = json_pack("{s:s, s:o}", "name", row->name, "config", config_json(req, repo_id, row));
+    const struct worker *w = worker_of(req);
+    const char *store = alias_store(&req->arena, repo_id, row->name);
+    const json_t *clear =
+        json_in(&req->arena, alias_config_open(w->reader, cluster_seal_key(w->cluster), store));
     struct store_usage usage;
 
-    if (store_usage_get(worker_of(req)->reader, alias_store(&req->arena, repo_id, row->name), &usage)) {
+    if (storage_key_id(clear))
+        json_object_set_new(item, "key_id", json_string(storage_key_id(clear)));
+    if (store_usage_get(w->reader, store, &usage)) {
         json_object_set_new(item, "files", json_integer(usage.files));
         json_object_set_new(item, "bytes", json_integer(usage.bytes));
     }
@@ -84,40 +90,63 @@ struct put {
 
 struct testing {
     struct http_request *req;
-    struct blob_store *store;
-    struct blob_test test;
+    struct storage_trial trial;
 };
 
-static void on_tested(struct blob_test *test)
+static void save(struct http_request *req)
 {
-    struct testing *t = container_of(test, struct testing, test);
+    const struct put *put = req->context;
 
-    for (unsigned i = 0; t->req && i < test->count; i++)
-        reply_warn(t->req, "%s", test->warnings[i]);
-    if (t->req)
-        reply_done(t->req, 200, NULL);
-    blob_store_close(t->store);
+    if (put->repo_id == REPO_ASSUMED)
+        dry_run_reply(req, "create");
+    else
+        api_propose(req, "alias.put",
+                    json_pack("{s:I, s:s, s:O}", "repo_id", (json_int_t)put->repo_id, "name", put->name,
+                              "config", req->call->body),
+                    api_done_200);
+}
+
+static void on_tested(struct storage_trial *trial)
+{
+    struct testing *t = container_of(trial, struct testing, trial);
+
+    if (t->req && trial->is_unsafe && !json_flag_at(t->req->call->query, "force")) {
+        struct why why;
+        enum err e =
+            fail_because(&why, ERR_CONFLICT, CAUSE_TEST_FAILED,
+                         "the storage was not changed, because the new settings fail the test: %.130s. "
+                         "Use --force or ?force=true to save them anyway",
+                         trial->test.warnings[0]);
+        reply_fail(t->req, e, &why);
+    } else if (t->req) {
+        for (unsigned i = 0; i < trial->test.count; i++)
+            reply_warn(t->req, "%s", trial->test.warnings[i]);
+        save(t->req);
+    }
     tether_free(t);
 }
 
-/* A storage that fails its test stays saved: people create buckets and policies afterwards, and restore from
- * buckets that they may only read. The test comes second because only the saved row has the secrets that the
- * request sent masked. */
-static void on_saved(struct http_request *req, json_t *result)
+/* Returns the request's configuration with the stored secrets in place of their masks, or NULL if there is
+ * nothing to test. A plan cannot wait for other servers, and a dry run connects only to a bucket that is
+ * already in use. */
+static json_t *config_to_test(struct http_request *req, const char *store)
 {
-    const struct put *put = req->context;
-    struct testing *t = tether_new(sizeof *t);
-    struct why why = { "" };
-    enum err e = registry_store_open(worker_of(req), alias_store(&req->arena, put->repo_id, put->name),
-                                     &t->store, &why);
+    const struct worker *w = worker_of(req);
+    const struct seal_key *key = cluster_seal_key(w->cluster);
+    struct arena *a = &req->arena;
+    json_t *config = json_in(a, json_deep_copy(req->call->body)), *stored = NULL;
+    struct alias_row row;
 
-    tether_tie(t, req, &t->req);
-    if (e) {
-        snprintf(t->test.warnings[t->test.count++], sizeof *t->test.warnings, "%s", why_text(&why, e));
-        on_tested(&t->test);
-    } else {
-        blob_test(t->store, &t->test, on_tested);
-    }
+    if (alias_of_store(w->reader, a, store, &row) == OK)
+        stored = json_in(a, json_loads(row.config, 0, NULL));
+    if (!blob_has_test(config) || req->call->draft ||
+        (req->call->is_dry_run && !alias_same_location(stored, config)))
+        return NULL;
+    /* If this rejects a mask, the operation will reject it too. */
+    if (secrets_seal(a, key, alias_aad(a, store), config, stored, NULL) != OK ||
+        secrets_unseal(a, key, alias_aad(a, store), config, NULL) != OK)
+        return NULL;
+    return config;
 }
 
 static void put(struct http_request *req, int64_t repo_id, const char *name)
@@ -127,18 +156,22 @@ static void put(struct http_request *req, int64_t repo_id, const char *name)
     enum err e = name_valid(name) ? blob_store_check(body, !cluster_alone(worker_of(req)->cluster), &why)
                                   : fail(&why, ERR_BAD_REQUEST, "not a valid alias name");
 
-    req->context = arena_memdup(&req->arena, &(struct put){ repo_id, name }, sizeof(struct put));
-    if (e == OK && req->call->is_dry_run)
-        advise_storage_location(req, repo_id, name, body);
-    if (e)
+    if (e) {
         reply_fail(req, e, &why);
-    else if (repo_id == REPO_ASSUMED)
-        dry_run_reply(req, "create");
-    else
-        api_propose(
-            req, "alias.put",
-            json_pack("{s:I, s:s, s:O}", "repo_id", (json_int_t)repo_id, "name", name, "config", body),
-            blob_has_test(body) ? on_saved : api_done_200);
+        return;
+    }
+    req->context = arena_memdup(&req->arena, &(struct put){ repo_id, name }, sizeof(struct put));
+    if (req->call->is_dry_run)
+        advise_storage_location(req, repo_id, name, body);
+    const char *store = alias_store(&req->arena, repo_id, name);
+    const json_t *config = config_to_test(req, store);
+    if (!config) {
+        save(req);
+        return;
+    }
+    struct testing *t = tether_new(sizeof *t);
+    tether_tie(t, req, &t->req);
+    storage_trial_start(&t->trial, worker_of(req), store, config, on_tested);
 }
 
 static void delete (struct http_request *req, int64_t repo_id, const char *name)

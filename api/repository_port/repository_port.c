@@ -239,6 +239,8 @@ static void guarded(struct http_request *req, enum err e, const struct why *why,
         reply_fail_text(req, ERR_FORBIDDEN, "the password must be changed first");
         return;
     }
+    if (!rate_limit_admit(req))
+        return;
     req->is_public = principal_of(req)->anonymous;
     const struct format *format = root_of(req, whole - 1, &base, &path);
     if (format) {

@@ -26,7 +26,7 @@ admin:
   # A secret with the keys `username` and `password`, instead of the two values above.
   existingSecret: ""
 storage:
-  # Where artifacts are stored: `s3`, or `fs` for a volume. The first start decides; later changes have no effect.
+  # Where artifacts are stored: `s3`, or `fs` for a volume. The first start decides; later only the access key can change.
   type: "s3"
   # `fs`: a ReadWriteMany claim that all nodes share. A single node can do without.
   existingClaim: ""

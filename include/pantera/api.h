@@ -81,7 +81,8 @@ json_t *api_page_json(const struct page *p, json_t *items, int64_t total);
  * otherwise NULL. */
 void auth_bootstrap(struct worker *w,
                     void (*done)(struct worker *w, enum err e, const char *generated_password));
-/* Warns if meta.storage was changed after the first start: it has no effect then. */
+/* Compares meta.storage with the storage 'default'. A new access key is tested and applied in the background;
+ * other changes get a warning. Call it once, on worker 0. */
 void storage_settings_check(struct worker *w);
 /* Warns if PANTERA_USER_PASS is set, and is not the user's present password. */
 void first_password_check(struct worker *w);

@@ -28,13 +28,18 @@
 struct blob_store;
 
 struct blob_store_options {
-    const char *name; /* the alias's, for the log and the metrics */
+    const char *name; /* the alias's, for the log and the metrics; NULL: the store is only being tested */
     struct loop *loop;
     struct client *client; /* for s3 */
     const char *cache_dir; /* node-local folder for the read-through cache (s3) */
     uint64_t cache_bytes;  /* the cache's limit; all workers of the process share the cache */
     bool clustered;        /* fs is refused unless its config says "shared": true */
     bool fails_fast;       /* clients wait for it: no retries while blob_is_down */
+    /* Returns the present configuration of the alias as a new reference, or NULL. After GEN_REPO has changed,
+     * an open store takes its credentials from there, so that long transfers survive a key rotation. May be
+     * NULL. */
+    json_t *(*config_reload)(const char *name, void *arg);
+    void *reload_arg;
 };
 
 /* `config` is the alias's JSON: {"type":"fs","path":…,"shared":bool} or {"type":"s3","bucket":…,
@@ -199,6 +204,7 @@ struct blob_test {
     /* out: what does not work, and which permission it needs. The texts may quote the server. */
     char warnings[BLOB_TEST_WARNINGS][320];
     unsigned count;
+    unsigned passed;                      /* one bit for each essential kind of request that has worked */
     void (*on_done)(struct blob_test *t); /* private */
 };
 bool blob_has_test(const json_t *config); /* only stores of the kind s3 have one */

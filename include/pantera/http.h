@@ -58,8 +58,9 @@ enum { HTTP_ID_MOST = 128 };
 struct http_record {
     enum err error;
     const char *reason, *member, *upstream, *cache, *token_id; /* valid in on_finished; or NULL */
-    bool is_cut_short, client_gave_up;                         /* valid in on_finished */
-    struct http_waits *waits;                                  /* NULL: the request has no client */
+    const char *token_owner; /* the owner of a revoked or expired token, who is not signed in; or NULL */
+    bool is_cut_short, client_gave_up; /* valid in on_finished */
+    struct http_waits *waits;          /* NULL: the request has no client */
 };
 
 struct http_request {

@@ -23,9 +23,8 @@ json_t *audit_envelope(const struct http_request *req)
 {
     const struct principal *p = req->principal;
     const char *actor = p ? p->name : req->user;
-    bool may_be_job = p && p->context && strcmp(p->context, PROVIDER_SERVICE) == 0;
     return json_pack("{s:s*, s:s, s:s, s:s*}", "actor", actor, "address", req->peer ? req->peer : "",
-                     "request_id", req->id, "token_id", may_be_job ? p->token_id : NULL);
+                     "request_id", req->id, "token_id", p ? p->token_id : NULL);
 }
 
 /* --- notes: proposals without a caller that waits for them --- */

@@ -150,6 +150,7 @@ void guard_finish(struct auth *a, struct http_request *req, enum permission need
         http_on_end(req, release, c);
         req->user = c->principal.anonymous ? NULL : c->principal.name;
         req->record.token_id = c->principal.token_id;
+        req->record.token_owner = NULL;
         if (!e)
             req->principal = &c->principal;
         if (!e && !c->has_connected && c->principal.scope && scope_names_repositories(&c->principal))
@@ -225,6 +226,26 @@ enum err credential_current(struct auth *a, struct credential *c, struct credent
     return e;
 }
 
+void token_rejection_record(struct http_request *req, const struct principal *p)
+{
+    req->record.token_owner = p->anonymous ? NULL : arena_strdup(&req->arena, p->name);
+    req->record.token_id = arena_strdup_or_null(&req->arena, p->token_id);
+}
+
+/* credential_current for the token of a request. */
+static enum err token_current(struct auth *a, struct http_request *req, struct credential *c,
+                              struct credential **ret, struct why *why)
+{
+    c->refs++; /* The cache drops a credential that is no longer valid. */
+    enum err e = credential_current(a, c, ret, why);
+    if (e != OK) {
+        token_rejection_record(req, &c->principal);
+        *ret = NULL;
+    }
+    credential_unref(c);
+    return e;
+}
+
 /* The user name in Basic credentials (RFC 7617) must be the token's user, a name of that user in the
  * directory, or "__token__", which Python's clients send with every token. A job's token works with any
  * name. */
@@ -263,7 +284,7 @@ enum err signed_token_check(struct auth *a, struct http_request *req, const char
     if (refresh != (c->principal.via == TOKEN_REFRESH))
         return fail(why, ERR_UNAUTHORIZED,
                     refresh ? "not a refresh token" : "a refresh token only refreshes");
-    return credential_current(a, c, ret, why);
+    return token_current(a, req, c, ret, why);
 }
 
 bool is_secret(const char *text, size_t length)
@@ -296,7 +317,7 @@ static bool secret_check(struct auth *a, struct http_request *req, const char *t
         credential_keep(a, c);
         credential_unref(c);
     }
-    *ret_err = credential_current(a, c, ret, why);
+    *ret_err = token_current(a, req, c, ret, why);
     return true;
 }
 
@@ -315,6 +336,7 @@ enum err auth_check_refresh(struct auth *a, struct http_request *req, const char
     c->principal.grants = i->grants;
     if (c->principal.via != TOKEN_REFRESH || c->expires_ms <= clock_wall_ms() || !i->exists || !i->enabled ||
         i->epoch_ms != c->principal.epoch_ms || !provider_stands(a, &req->arena, &c->principal)) {
+        token_rejection_record(req, &c->principal);
         credential_unref(c);
         return fail(why, ERR_UNAUTHORIZED, "Refresh token expired or revoked");
     }

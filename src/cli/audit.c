@@ -14,6 +14,9 @@ int cli_audit_list(struct cli *cli, int argc, char **argv)
     if (!cli_option_time(cli, "from", &from) || !cli_option_time(cli, "to", &to))
         return CLI_USAGE;
     const char *path = arena_printf(&cli->arena, "/audit?from=%lld&to=%lld", (long long)from, (long long)to);
+    if (cli_option(cli, "token-id"))
+        path =
+            arena_printf(&cli->arena, "%s&token_id=%s", path, cli_escape(cli, cli_option(cli, "token-id")));
     /* Only the newest page, because the log may have millions of rows. */
     json_t *found = cli_must(cli, "GET", cli_query(cli, path, names), NULL, &code);
     if (!found)

@@ -202,14 +202,25 @@ int cli_advisory_preview(struct cli *cli, int argc, char **argv)
 
 int cli_storage_list(struct cli *cli, int argc, char **argv)
 {
-    return cli_get(
-        cli, "/storages", NULL,
-        (const char *const[]){ "NAME:name", "FILES:files", "BYTES:bytes", "CONFIGURATION:config", NULL });
+    return cli_get(cli, "/storages", NULL,
+                   (const char *const[]){ "NAME:name", "FILES:files", "BYTES:bytes", "KEY:key_id",
+                                          "CONFIGURATION:config", NULL });
 }
 
 int cli_storage_put(struct cli *cli, int argc, char **argv)
 {
-    return values_put(cli, cli_path(cli, "storages", argv[0], ""), argc - 1, argv + 1);
+    bool is_dry_run = cli_option(cli, "dry-run") != NULL;
+    const char *path = cli_path(cli, "storages", argv[0], cli_option(cli, "force") ? "?force=true" : "");
+
+    if (is_dry_run)
+        path = arena_printf(&cli->arena, "%s%cdry_run=true", path, strchr(path, '?') ? '&' : '?');
+    /* A node of 0.3.0 would save the storage despite the parameter, and lacks this route. */
+    int code = is_dry_run ? cli_do(cli, "GET", "/config/objects", NULL) : CLI_OK;
+    if (code == CLI_OK)
+        code = values_put(cli, path, argc - 1, argv + 1);
+    if (code == CLI_OK && is_dry_run)
+        cli_say("dry run: these settings would be accepted");
+    return code;
 }
 
 int cli_storage_delete(struct cli *cli, int argc, char **argv)

@@ -297,8 +297,3 @@ int cli_token_rotate_key(struct cli *cli, int argc, char **argv)
     return cli_do(cli, "POST", "/auth/signing-key",
                   json_pack("{s:b}", "end_tokens", cli_option(cli, "end-tokens") != NULL));
 }
-
-int cli_token_revoke(struct cli *cli, int argc, char **argv)
-{
-    return cli_do(cli, "DELETE", cli_path(cli, "auth/tokens", argv[0], ""), NULL);
-}

@@ -248,6 +248,13 @@ void stores_close(struct registry *r)
     }
 }
 
+static json_t *store_config_reload(const char *name, void *worker)
+{
+    const struct worker *w = worker;
+
+    return alias_config_open(w->reader, cluster_seal_key(w->cluster), name);
+}
+
 static enum err store_open(struct worker *w, struct arena *a, const char *name, const char *sealed,
                            bool cached, struct blob_store **ret, struct why *why)
 {
@@ -259,6 +266,8 @@ static enum err store_open(struct worker *w, struct arena *a, const char *name, 
         .cache_bytes = cached ? w->config->cache_bytes : 0,
         .fails_fast = cached,
         .clustered = !cluster_alone(w->cluster),
+        .config_reload = store_config_reload,
+        .reload_arg = w,
     };
     json_t *config = json_loads(sealed, 0, NULL);
     enum err e = config ? OK : fail(why, ERR_INTERNAL, "storage '%s' is unreadable", name);

@@ -41,6 +41,7 @@ struct credentials {
     struct client *client;
     enum source source;
     char *region, *profile;
+    json_t *config; /* or NULL */
     /* the current keys; `expires_ms` is wall-clock time, 0: never */
     char *access, *secret, *token;
     int64_t expires_ms, retry_at_ms;
@@ -74,6 +75,7 @@ static void credentials_destroy(struct credentials *c)
 {
     keys_free(c);
     free(c->region);
+    json_decref(c->config);
     free(c->profile);
     free(c->role_arn);
     free(c->token_file);
@@ -610,6 +612,21 @@ void credentials_needs(const json_t *config, struct version_need *need)
     blob_config_needs(config, kind->keys, need);
 }
 
+static void source_set(struct credentials *c, const json_t *config)
+{
+    keys_free(c);
+    free(c->profile);
+    json_decref(c->config);
+    c->config = json_deep_copy(config);
+    c->source = kind_of(config)->source;
+    c->access = copy_or_null(json_string_value(json_object_get(config, "accessKeyId")));
+    c->secret = copy_or_null(json_string_value(json_object_get(config, "secretAccessKey")));
+    c->token = copy_or_null(json_string_value(json_object_get(config, "sessionToken")));
+    c->profile = copy_or_null(json_string_value(json_object_get(config, "profile")));
+    c->expires_ms = c->retry_at_ms = 0;
+    c->stale = false;
+}
+
 struct credentials *credentials_new(struct loop *loop, struct client *client, const json_t *config,
                                     const char *region)
 {
@@ -617,18 +634,21 @@ struct credentials *credentials_new(struct loop *loop, struct client *client, co
     check(c != NULL);
     c->loop = loop;
     c->client = client;
-    c->source = kind_of(config)->source;
     c->region = strdup(region);
     arena_init(&c->arena);
     buf_init(&c->answer, ANSWER_BYTES);
-    if (c->source == SOURCE_BASIC) {
-        c->access = strdup(json_string_value(json_object_get(config, "accessKeyId")));
-        c->secret = strdup(json_string_value(json_object_get(config, "secretAccessKey")));
-        c->token = copy_or_null(json_string_value(json_object_get(config, "sessionToken")));
-    } else if (c->source == SOURCE_PROFILE) {
-        c->profile = strdup(json_string_value(json_object_get(config, "profile")));
-    }
+    source_set(c, config);
     return c;
+}
+
+bool credentials_replace(struct credentials *c, const json_t *config)
+{
+    if (config == c->config || json_equal(config, c->config))
+        return true;
+    if (c->fetching)
+        return false;
+    source_set(c, config);
+    return true;
 }
 
 void credentials_free(struct credentials *c)

@@ -82,7 +82,7 @@ static void put_latency(struct buf *b, const struct blob_figures *f, unsigned op
 
 static bool shown(const struct blob_figures *f, bool names)
 {
-    return names || !strchr(f->name, '/');
+    return *f->name && (names || !strchr(f->name, '/'));
 }
 
 void blob_metrics(struct buf *b, bool names)

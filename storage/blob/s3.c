@@ -9,6 +9,7 @@
 #include <strings.h>
 
 #include "pantera/base/clock.h"
+#include "pantera/base/gen.h"
 #include "pantera/base/text.h"
 
 enum { LINK_SECONDS = 60, LINK_SECONDS_MOST = 3600 };
@@ -273,6 +274,9 @@ static enum err s3_open(const struct blob_store_options *o, const json_t *config
     s->base.loop = o->loop;
     s->refs = 1;
     s->client = o->client;
+    s->config_reload = o->config_reload;
+    s->reload_arg = o->reload_arg;
+    s->name = o->name ? strdup(o->name) : NULL;
     s->bucket = strdup(text_of(config, "bucket", ""));
     s->prefix = strdup(text_of(config, "prefix", ""));
     const char *ca = text_of(config, "ca-file", NULL);
@@ -296,6 +300,28 @@ static enum err s3_open(const struct blob_store_options *o, const json_t *config
     return OK;
 }
 
+/* A key goes only to the location for which it was stored. */
+static bool has_location(const struct s3_store *s, const json_t *config)
+{
+    return strcmp(text_of(config, "bucket", ""), s->bucket) == 0 &&
+           strcmp(text_of(config, "prefix", ""), s->prefix) == 0 &&
+           strcmp(text_of(config, "endpoint", ""), s->endpoint ? s->endpoint : "") == 0;
+}
+
+void s3_credentials_refresh(struct s3_store *s)
+{
+    uint64_t stamp = gen_get(GEN_REPO, 0) + 1; /* before the alias is read */
+
+    if (stamp == s->config_stamp || !s->config_reload || s->closed)
+        return;
+    json_t *config = s->config_reload(s->name, s->reload_arg);
+    const json_t *credentials = json_object_get(config, "credentials");
+    bool applies = has_location(s, config) && credentials_check(credentials, NULL) == OK;
+    if (!applies || credentials_replace(s->credentials, credentials))
+        s->config_stamp = stamp;
+    json_decref(config);
+}
+
 struct s3_store *s3_of(struct blob_store *s)
 {
     return (struct s3_store *)s;
@@ -309,6 +335,7 @@ void s3_ref(struct s3_store *s)
 static void on_timer_closed(uv_handle_t *handle)
 {
     struct s3_store *s = container_of((uv_timer_t *)handle, struct s3_store, timer);
+    free(s->name);
     free(s->spool_dir);
     free(s->bucket);
     free(s->endpoint);

@@ -37,6 +37,11 @@ struct s3_store {
     unsigned refs;
     struct client *client;
     struct credentials *credentials;
+    /* See blob_store_options.config_reload. `config_stamp` is GEN_REPO + 1 at the last reload. */
+    json_t *(*config_reload)(const char *name, void *arg);
+    void *reload_arg;
+    char *name;
+    uint64_t config_stamp;
     struct blob_cache *cache; /* or NULL */
     char *bucket, *prefix, *ca_file;
     char *endpoint;               /* NULL: the one that AWS has for the region */
@@ -62,6 +67,8 @@ void s3_ref(struct s3_store *s);
 void s3_unref(struct s3_store *s);
 void s3_delay_start(struct s3_store *s, struct s3_delay *d, uint64_t ms, void (*on_due)(struct s3_delay *d));
 void s3_delay_cancel(struct s3_store *s, struct s3_delay *d);
+/* Takes over the alias's credentials if they have changed since the store was opened. */
+void s3_credentials_refresh(struct s3_store *s);
 /* Signs for that region from now on and, without an endpoint, sends to it. False: not a region's name. */
 bool s3_region_set(struct s3_store *s, const char *region);
 /* "prefix/key" */

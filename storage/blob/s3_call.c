@@ -525,6 +525,7 @@ static void on_md5(struct work *work)
 static void call_try(struct s3_call *c)
 {
     struct sigv4_keys keys;
+    s3_credentials_refresh(c->store);
     c->tried_ms = clock_mono_ms();
     c->brief = c->brief || (may_fail_fast(c) && blob_is_down(&c->store->base));
     if (c->store->wants_md5 && lacks_md5(c)) {

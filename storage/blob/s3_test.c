@@ -18,13 +18,14 @@ enum step { PUT, GET, LIST, BEGIN_PARTS, ABORT_PARTS, LIST_UPLOADS, DELETE, STEP
 
 static const struct {
     const char *method, *permission, *purpose;
+    bool is_optional; /* A lifecycle rule of the bucket can do this instead. */
 } steps[STEPS] = {
     [PUT] = { "PUT", "s3:PutObject", "storing files" },
     [GET] = { "GET", "s3:GetObject", "reading files" },
     [LIST] = { "GET", "s3:ListBucket", "checks and backups" },
     [BEGIN_PARTS] = { "POST", "s3:PutObject", "storing large files" },
-    [ABORT_PARTS] = { "DELETE", "s3:AbortMultipartUpload", "removing the parts of failed uploads" },
-    [LIST_UPLOADS] = { "GET", "s3:ListBucketMultipartUploads", "finding the parts of failed uploads" },
+    [ABORT_PARTS] = { "DELETE", "s3:AbortMultipartUpload", "removing the parts of failed uploads", true },
+    [LIST_UPLOADS] = { "GET", "s3:ListBucketMultipartUploads", "finding the parts of failed uploads", true },
     [DELETE] = { "DELETE", "s3:DeleteObject", "deleting files" },
 };
 
@@ -123,6 +124,8 @@ static void on_step_done(struct s3_call *c, enum err e, const struct why *why)
     struct s3_test *t = container_of(c, struct s3_test, call);
     const char *purpose = steps[t->step].purpose;
 
+    if (!e && !steps[t->step].is_optional)
+        t->test->passed |= 1U << t->step;
     if (!e && t->step == PUT)
         t->stored = true;
     if (!e && t->step == BEGIN_PARTS)

@@ -62,6 +62,7 @@ static const struct watched {
     UNCACHED("advisory_relation"), UNCACHED("advisory_coverage"),
     UNCACHED("advisory"), UNCACHED("advisory_alias"), UNCACHED("advisory_source"), UNCACHED("advisory_match"),
     UNCACHED("audit"), UNCACHED("audit_anchor"), UNCACHED("counter"), UNCACHED("deleted_artifact"),
+    UNCACHED("audit_token"), UNCACHED("caller_minute"), UNCACHED("storage_key"),
     UNCACHED("content_file"), UNCACHED("content_item"), UNCACHED("content_link"), UNCACHED("content_package"),
     UNCACHED("content_image"), UNCACHED("content_kept"), UNCACHED("content_unmatched"),
     UNCACHED("advisory_spelling"),

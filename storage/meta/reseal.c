@@ -14,6 +14,7 @@
 #include "pantera/meta/repositories/alias.h"
 #include "pantera/meta/repositories/repo_key.h"
 #include "pantera/meta/repositories/repository.h"
+#include "pantera/meta/repositories/storage_key.h"
 #include "pantera/meta/secret.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/sql.h"
@@ -50,6 +51,10 @@ static const char *aad_of_webhook(struct arena *a, int64_t number, const char *n
 {
     return webhook_aad(a, number);
 }
+static const char *aad_of_storage_key(struct arena *a, int64_t number, const char *name)
+{
+    return STORAGE_KEY_AAD;
+}
 
 #define BEHIND_ID "id > ?1 AND ?2 = '' ORDER BY id"
 
@@ -83,6 +88,9 @@ static const struct place {
       "UPDATE webhook SET secret = ?3 WHERE id = ?1 AND ?2 = ''", aad_of_webhook, false, "webhook" },
     { "SELECT id, '', old_secret FROM webhook WHERE old_secret <> '' AND " BEHIND_ID,
       "UPDATE webhook SET old_secret = ?3 WHERE id = ?1 AND ?2 = ''", aad_of_webhook, false, "webhook" },
+    { "SELECT id, '', digest FROM storage_key WHERE " BEHIND_ID,
+      "UPDATE storage_key SET digest = ?3 WHERE id = ?1 AND ?2 = ''", aad_of_storage_key, false,
+      "storage_key" },
 };
 
 struct position {

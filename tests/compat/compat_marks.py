@@ -15,7 +15,7 @@ class Request(NamedTuple):
 # No request reaches these rows in an older cluster. tests/unit/api/test_change_needs.c asks the gate itself.
 WITHOUT_REQUEST = {
     "a node proposes it in the background": [
-        "periodic.report", "storage.claim", "absence.note",
+        "periodic.report", "storage.claim", "storage.offer_key", "absence.note",
         "provider.report", "download.record", "download.sweep",
         "token.connect", "token.use", "garbage.hold", "blob.replace", "cache.evict", "time.settle",
         "download.note", "deleted.sweep", "webhook.report", "indexed", "queue_all", "rewrite", "base"],
@@ -168,6 +168,9 @@ def written(address):
         ("item", ["join"], "POST", "/repositories/files/copy", copy | {"to_path": "b.txt", "move": True}),
         ("setting", ["downloads keep_days", "downloads max_rows", "downloads addresses"], "PUT",
          "/settings/downloads", {"keep_days": 30, "max_rows": 1000, "addresses": False}),
+        ("setting", ["rate_limit per_account", "rate_limit per_anonymous_address"], "PUT",
+         "/settings/rate_limit", {"per_account": 0, "per_anonymous_address": 0}),
+        ("stored setting", ["account_rate_limits"], "PUT", "/rate-limits/admin", {"requests_per_minute": 0}),
         ("setting", ["password min_length"], "PUT", "/settings/password", {"min_length": 9}),
         ("stored setting", ["old_server"], "PUT", "/old-server", {"url": url, "period": "1d"}),
         ("storage key", ["encryption", *encryption], "PUT", "/storages/s3", s3 | {"encryption": encryption}),

@@ -213,6 +213,18 @@ def _(s):
     s.expect(401, "GET", "/auth/me", as_=made["token"])
 
 
+@case("GET /tokens/:id", "200, 404")
+@case("GET /tokens/:id/downloads", "200, 404")
+def _(s):
+    made = s.expect(200, "POST", "/auth/token/generate", {"label": "found", "expiry_days": 9}).json()
+    s.expect(200, "GET", f"/tokens/{made['id']}", shape={
+        "id": made["id"], "user": USER, "type": "api", "label": "found", "state": "valid", "scope": "",
+        "created_at": TIME, "expires_at": TIME, "last_used_at": None})
+    assert s.expect(200, "GET", f"/tokens/{made['id']}/downloads").json()["items"] == []
+    s.expect(404, "GET", "/tokens/no-such-token")
+    s.expect(404, "GET", "/tokens/no-such-token/downloads")
+
+
 @case("DELETE /auth/tokens/:tokenId", "204, 404, owner only")
 def _(s):
     mine = s.user()[1]

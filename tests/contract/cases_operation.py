@@ -287,6 +287,29 @@ def _(s):
     s.expect(403, "DELETE", f"/users/{USER}/mfa")
 
 
+# --- the load of accounts ---
+
+
+@case("GET /busiest-accounts", "200, 400")
+def _(s):
+    s.expect(200, "GET", "/busiest-accounts?period=1h", shape={"since": TIME, "items": list})
+    s.expect(400, "GET", "/busiest-accounts?period=2h")
+
+
+@case("PUT /rate-limits/:name", "200, 400, 404")
+@case("GET /rate-limits", "200")
+@case("DELETE /rate-limits/:name", "200, 404")
+def _(s):
+    name, limit = s.name("limited"), {"requests_per_minute": 600}
+    s.expect(404, "PUT", f"/rate-limits/{name}", limit)
+    s.expect((200, 201), "PUT", f"/service-accounts/{name}", {"roles": []})
+    s.expect(400, "PUT", f"/rate-limits/{name}", {"requests_per_minute": -1})
+    s.expect(200, "PUT", f"/rate-limits/{name}", limit)
+    assert {"account": name, **limit} in s.expect(200, "GET", "/rate-limits").json()["items"]
+    s.expect(200, "DELETE", f"/rate-limits/{name}")
+    s.expect(404, "DELETE", f"/rate-limits/{name}")
+
+
 # --- the audit log ---
 
 ENTRY = {"seq": int, "time": TIME, "time_ms": int, "actor": str, "address": str, "action": str,

@@ -236,6 +236,11 @@ class Scene:
         return self.put(f"{API}/service-accounts/{self.new}", {"roles": ["reader"]}, self.new)
 
     @once
+    def limited_account(self):
+        self.afterwards("DELETE", f"{API}/rate-limits/{self.victim}")
+        return self.put(f"{API}/rate-limits/{self.victim}", {"requests_per_minute": 0}, self.victim)
+
+    @once
     def service_token(self):
         return self.must("POST", f"{API}/service-accounts/{self.service_account}/tokens", {})["id"]
 
@@ -410,6 +415,8 @@ PARAMETERS = {
     "advisories/:id": "advisory",
     "blocks/:id": "block",
     "service-accounts/:name": "service_account",
+    "rate-limits/:name": "limited_account",
+    "tokens/:id": "victims_token",
     "trust-rules/:name": "trust_rule",
     "webhooks/:name": "webhook",
     "deliveries/:event": "delivery",
@@ -518,6 +525,7 @@ EXAMPLES = {
     "users_put": Example({"pass": NEW_PASSWORD, "roles": ["admin"]}),
     "users_password": Example({"new_pass": NEW_PASSWORD}),
     "users_tokens_delete": lambda s: Example(last=s.victims_token),
+    "rate_limits_put": Example({"requests_per_minute": 600}),
     "roles_put": Example({"permissions": {"all_permission": {}}}),
     "admin_auth_settings_put": Example({"allow_permanent_tokens": True}),
     "old_server_put": Example({"url": "http://127.0.0.1:9/", "period": "1s"}),

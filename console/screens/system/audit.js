@@ -66,7 +66,8 @@ function details(item) {
       'div', null,
       facts(
           [t('audit.time'), dateTime(item.time)], [t('field.action'), item.action],
-          [t('address'), item.address], [t('request'), item.request_id]),
+          [t('address'), item.address], [t('request'), item.request_id],
+          [t('audit.token'), item.token_id]),
       changes.length > 0 &&
           table(
               t('audit.changes', {n: item.seq}), [t('audit.value'), t('audit.before'), t('audit.after')],
@@ -95,7 +96,7 @@ async function verify() {
 
 /** @type {ScreenMaker} */
 export async function audit(_, address, reader) {
-  const filters = ['actor', 'action', 'resource', 'from', 'to'];
+  const filters = ['actor', 'action', 'resource', 'token_id', 'from', 'to'];
   const query = new URLSearchParams([...address].filter(([key]) => filters.includes(key)));
   const list = endless(
       (/** @type {Json} */ last, /** @type {number} */ n) => get(`/audit?size=100&page=${n}&${query}`),

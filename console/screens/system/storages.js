@@ -35,11 +35,11 @@ const FIELDS = {
 const storageApi = (name) => `/storages/${encodeURIComponent(name)}`;
 
 /** @type {(sourceTag: SourceTag) => (storage: Json) => HTMLElement} */
-const storageRow = (sourceTag) => ({name, config, files, bytes}) => row(
+const storageRow = (sourceTag) => ({name, config, files, bytes, key_id: key}) => row(
     h('span', {class: 'symbol'}, icon(config.type === 's3' ? 'cloud' : 'folder')),
     h('span', {class: 'stack grow'},
       h('a', {class: 'plain', href: `${LIST}/${encodeURIComponent(name)}`}, name),
-      h('small', null, config.path ?? config.bucket)),
+      h('small', null, config.path ?? config.bucket, key && ` · ${t('storage.key', {key})}`)),
     files !== undefined && h('small', null, t('storage.usage', {files: number(files), size: size(bytes)})),
     sourceTag(name), config.shared && tag(t('shared')), tag(t(`storage.${config.type}`)));
 
@@ -56,7 +56,9 @@ export async function storages(_, query, reader) {
 
 /** @type {ScreenMaker} */
 export async function storage([name], query, reader) {
-  const known = name ? await Stored.open(storageApi(name)) : null;
+  const force = /** @type {HTMLInputElement} */ (h('input', {type: 'checkbox'}));
+  const forceQuery = () => (force.checked ? '?force=true' : '');
+  const known = name ? await Stored.open(storageApi(name), {query: forceQuery}) : null;
   const type = known?.value.type ?? (query.get('type') === 's3' ? 's3' : 'fs');
   const nameField = {name: 'name', type: 'text', required: true, attributes: {autofocus: true}};
   /** @param {Json} value */
@@ -64,6 +66,12 @@ export async function storage([name], query, reader) {
     await create(storageApi(given), config);
     tell(t('saved'));
   }
+  /** @param {Json} config */
+  async function test(config) {
+    const {warnings} = await call('PUT', `${storageApi(name)}?dry_run=true`, config);
+    if (!warnings) tell(t('storage.accepted'));
+  }
+  const isStoredBucket = Boolean(known) && type === 's3';
   async function remove() {
     await call('DELETE', storageApi(name));
     await reader.go(LIST);
@@ -80,7 +88,11 @@ export async function storage([name], query, reader) {
         stored: known,
         submit,
         done: () => reader.go(LIST),
-        buttons: known && reader.may('api_alias_permissions', 'delete') &&
-            carefully(t('delete'), t('ask.delete', {name}), remove, {kind: 'bad'}),
+        trial: isStoredBucket ? {label: t('storage.test'), run: test} : undefined,
+        buttons: [
+          known && reader.may('api_alias_permissions', 'delete') &&
+              carefully(t('delete'), t('ask.delete', {name}), remove, {kind: 'bad'}),
+          isStoredBucket && h('label', {class: 'line'}, force, t('storage.force')),
+        ],
       }));
 }

@@ -26,6 +26,9 @@ void credentials_needs(const json_t *config, struct version_need *need);
 struct credentials *credentials_new(struct loop *loop, struct client *client, const json_t *config,
                                     const char *region);
 void credentials_free(struct credentials *c); /* cancel all waiters first */
+/* Switches to another checked `config`. False: keys are being fetched at the moment, so call it again
+ * later. */
+bool credentials_replace(struct credentials *c, const json_t *config);
 /* True: `ret` is valid until the loop's next turn. Also starts to renew keys that expire soon.
  * False: there are no valid keys yet, use credentials_wait. */
 bool credentials_now(struct credentials *c, struct sigv4_keys *ret);

@@ -117,8 +117,10 @@ enum err signature_check(struct auth *a, struct http_request *req, const char *t
     c->principal.epoch_ms = epoch;
     c->principal.expires_ms = expires;
     c->principal.only = only;
-    if (!signer_good(a, &req->arena, c))
+    if (!signer_good(a, &req->arena, c)) {
+        token_rejection_record(req, &c->principal);
         return fail(why, ERR_UNAUTHORIZED, INVALID_SIGNATURE);
+    }
     *ret = c;
     return OK;
 }

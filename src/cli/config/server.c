@@ -210,6 +210,9 @@ struct cli_request config_request(struct config_run *run, const struct config_it
     }
     if (!value && o->kind == CONFIG_REPOSITORY && !cli_option(run->cli, "delete-files"))
         strbuf_puts(&path, "?if_empty=true");
+    if (value && (o->kind == CONFIG_STORAGE || o->kind == CONFIG_OWN_STORAGE) &&
+        cli_option(run->cli, "force"))
+        strbuf_puts(&path, "?force=true");
     if (dry_run)
         strbuf_printf(&path, "%cdry_run=true", strchr(path.text, '?') ? '&' : '?');
     else if (o->etag)

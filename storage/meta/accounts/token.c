@@ -44,6 +44,17 @@ enum err token_get(struct meta_reader *r, struct arena *a, const char *user, con
     return found ? OK : fail(why, ERR_NOT_FOUND, "Token not found");
 }
 
+const char *token_owner_find(struct meta_reader *r, struct arena *a, const char *id)
+{
+    struct sql *q =
+        sql_read(r, "SELECT t.user FROM user u CROSS JOIN token t ON t.user = u.name AND t.id = ?1 "
+                    "UNION ALL SELECT user FROM token WHERE id = ?1 AND secret IS NOT NULL");
+    sql_bind(q, "s", id);
+    const char *owner = sql_row(q) ? sql_str(q, 0, a) : NULL;
+    sql_end(q);
+    return owner;
+}
+
 void token_list(struct meta_reader *r, struct arena *a, const char *user, const char *type,
                 struct token **ret, unsigned *ret_count)
 {
@@ -389,6 +400,7 @@ enum err op_token_connect(struct txn *t, const json_t *args, json_t **ret_result
     if (!e && sql_changes(t))
         audit_append(t, &(struct audit_entry){ .actor = user,
                                                .address = arg_text(args, "address"),
+                                               .token_id = id,
                                                .action = "token.connect",
                                                .type = "token",
                                                .resource = id,

@@ -253,7 +253,7 @@ static void publication_note(struct txn *t, const struct audit_entry *change, co
     audit_append(t, &row);
 }
 
-void trust_audit_publication(struct txn *t, const struct audit_entry *change, const char *token_id)
+void trust_audit_publication(struct txn *t, const struct audit_entry *change)
 {
     const char *path, *slash = strchr(change->resource, '/');
     json_t *origin = NULL, *file;
@@ -261,7 +261,7 @@ void trust_audit_publication(struct txn *t, const struct audit_entry *change, co
     if (!txn_has(t, "trust_rule") || !slash)
         return;
     struct sql *q = sql_txn(t, "SELECT origin FROM token WHERE user = ? AND id = ? AND origin IS NOT NULL");
-    sql_bind(q, "ss", change->actor, token_id);
+    sql_bind(q, "ss", change->actor, change->token_id);
     if (sql_row(q))
         origin = json_in(txn_arena(t), json_loads(sql_str(q, 0, NULL), 0, NULL));
     sql_end(q);

@@ -97,6 +97,40 @@ void download_records_of_version(struct meta_reader *r, int64_t repo_id, const c
     sql_end(q);
 }
 
+int64_t token_downloads_each(struct meta_reader *r, const char *token_id, int64_t offset, int64_t limit,
+                             void (*each)(const struct token_download *download, void *arg), void *arg)
+{
+    if (!reader_has(r, "download_record"))
+        return 0;
+    bool with_addresses = download_addresses_wanted(r);
+    int64_t total = 0;
+    struct sql *q = sql_read(
+        r, "SELECT (SELECT name FROM repository WHERE id = v.repo_id), v.family, v.name, v.version, "
+           "(SELECT nullif(address, '') FROM downloader WHERE id = r.downloader_id), "
+           "r.first_ms, r.last_ms, r.count "
+           "FROM download_record r NOT INDEXED CROSS JOIN downloaded_version v ON v.id = r.version_id "
+           "WHERE +r.downloader_id IN (SELECT id FROM downloader d WHERE token = ? AND NOT EXISTS "
+           "(SELECT 1 FROM download_erasure e WHERE e.user = d.user AND e.last_id >= d.id)) "
+           "ORDER BY +r.last_ms DESC, r.version_id, r.downloader_id");
+
+    sql_bind(q, "s", token_id);
+    for (; sql_row(q); total++) {
+        if (total < offset || total >= offset + limit)
+            continue;
+        each(&(struct token_download){ .repository = sql_str(q, 0, NULL),
+                                       .format = sql_str(q, 1, NULL),
+                                       .name = sql_str(q, 2, NULL),
+                                       .version = sql_str(q, 3, NULL),
+                                       .address = with_addresses ? sql_str(q, 4, NULL) : NULL,
+                                       .first_ms = sql_int(q, 5),
+                                       .last_ms = sql_int(q, 6),
+                                       .count = sql_int(q, 7) },
+             arg);
+    }
+    sql_end(q);
+    return total;
+}
+
 void download_versions_each(struct meta_reader *r, const char *family, const char *key,
                             void (*each)(const char *version, int64_t since_ms, void *arg), void *arg)
 {

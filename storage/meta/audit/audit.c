@@ -13,7 +13,18 @@
     "seq, time_ms, actor, address, request_id, action, resource_type, resource, "                            \
     "old_value, new_value, hash"
 
-static void row_read(struct sql *q, struct arena *a, struct audit_row *ret)
+static const char *token_id_read(struct meta_reader *r, struct arena *a, int64_t seq)
+{
+    if (!reader_has(r, "audit_token"))
+        return NULL;
+    struct sql *q = sql_read(r, "SELECT token_id FROM audit_token WHERE seq = ?");
+    sql_bind(q, "i", seq);
+    const char *token_id = sql_row(q) ? sql_str(q, 0, a) : NULL;
+    sql_end(q);
+    return token_id;
+}
+
+static void row_read(struct meta_reader *r, struct sql *q, struct arena *a, struct audit_row *ret)
 {
     size_t size;
     const void *hash = sql_blob(q, 10, &size);
@@ -28,6 +39,7 @@ static void row_read(struct sql *q, struct arena *a, struct audit_row *ret)
         .resource = sql_str(q, 7, a),
         .before = sql_str(q, 8, a),
         .after = sql_str(q, 9, a),
+        .token_id = token_id_read(r, a, sql_int(q, 0)),
     };
     if (hash && size == 32)
         memcpy(ret->hash, hash, 32);
@@ -35,23 +47,28 @@ static void row_read(struct sql *q, struct arena *a, struct audit_row *ret)
 
 /* --- lists --- */
 
-/* ?1..?4: actor, action, resource and type (NULL: any), ?5..?6: range of seq, ?7: most rows to
- * read. The inner query walks an index backwards, the outer one filters. The outer query has no
- * ORDER BY, because that would sort every row that was read. */
+/* ?1..?4: actor, action, resource and type (NULL: any), ?5..?6: range of seq, ?7: most rows to read, ?8: the
+ * token id. The inner query walks an index backwards, the outer one filters. The outer query has no ORDER BY,
+ * because that would sort every row that was read. */
 #define INNER(index, where)                                                                                  \
     "(SELECT * FROM audit " index " WHERE " where " seq BETWEEN ?5 AND ?6 ORDER BY seq DESC LIMIT ?7)"
 #define PICK                                                                                                 \
     " WHERE (?1 IS NULL OR actor = ?1) AND (?2 IS NULL OR action = ?2)"                                      \
     " AND (?3 IS NULL OR resource = ?3) AND (?4 IS NULL OR resource_type = ?4)"
-#define LIST(inner) "SELECT " COLUMNS " FROM " inner PICK " LIMIT ?8 OFFSET ?9"
+#define LIST(inner) "SELECT " COLUMNS " FROM " inner PICK " LIMIT ?9 OFFSET ?10"
 #define COUNT(inner) "SELECT count(*) FROM " inner PICK
 #define BY_RESOURCE INNER("INDEXED BY audit_by_resource", "resource = ?3 AND")
 #define BY_ACTOR INNER("INDEXED BY audit_by_actor", "actor = ?1 AND")
 #define BY_ACTION INNER("INDEXED BY audit_by_action", "action = ?2 AND")
 #define BY_SEQ INNER("NOT INDEXED", "")
+#define BY_TOKEN                                                                                             \
+    "(SELECT audit.* FROM audit_token t INDEXED BY audit_token_by_id CROSS JOIN audit USING (seq)"           \
+    " WHERE token_id = ?8 AND t.seq BETWEEN ?5 AND ?6 ORDER BY t.seq DESC LIMIT ?7)"
 
 static struct sql *list_statement(struct meta_reader *r, const struct audit_query *u)
 {
+    if (u->token_id)
+        return sql_read(r, LIST(BY_TOKEN));
     return u->resource ? sql_read(r, LIST(BY_RESOURCE))
            : u->actor  ? sql_read(r, LIST(BY_ACTOR))
            : u->action ? sql_read(r, LIST(BY_ACTION))
@@ -66,6 +83,8 @@ static struct sql *list_statement(struct meta_reader *r, const struct audit_quer
 static struct sql *count_statement(struct meta_reader *r, const struct audit_query *u)
 {
     bool alone = !u->type && !!u->actor + !!u->action + !!u->resource == 1;
+    if (u->token_id)
+        return sql_read(r, COUNT(BY_TOKEN));
     if (u->resource)
         return alone ? sql_read(r, INDEXED("audit_by_resource", "resource = ?3"))
                      : sql_read(r, COUNT(BY_RESOURCE));
@@ -80,9 +99,14 @@ static int64_t count(struct meta_reader *r, const struct audit_query *u, int64_t
 {
     int64_t n = to - from + 1;
     bool may_have_gap = audit_last_restore(r) > from;
-    if (may_have_gap || u->actor || u->action || u->resource || u->type) {
+    if (may_have_gap || u->actor || u->action || u->resource || u->type || u->token_id) {
         struct sql *q = count_statement(r, u);
-        sql_bind(q, "ssssiii", u->actor, u->action, u->resource, u->type, from, to, (int64_t)AUDIT_LOOK_AT);
+        if (u->token_id)
+            sql_bind(q, "ssssiiis", u->actor, u->action, u->resource, u->type, from, to,
+                     (int64_t)AUDIT_LOOK_AT, u->token_id);
+        else
+            sql_bind(q, "ssssiii", u->actor, u->action, u->resource, u->type, from, to,
+                     (int64_t)AUDIT_LOOK_AT);
         n = sql_row(q) ? sql_int(q, 0) : 0;
         sql_end(q);
     }
@@ -126,19 +150,23 @@ void audit_list(struct meta_reader *r, struct arena *a, const struct audit_query
     int64_t first, last;
     unsigned n = 0;
     struct audit_row *rows = arena_alloc(a, (size_t)(query->limit + 1) * sizeof *rows);
+    *ret = rows;
+    *ret_count = 0;
+    *ret_total = 0;
+    if (query->token_id && !reader_has(r, "audit_token"))
+        return;
     sql_snapshot_begin(r);
     bounds(r, &first, &last);
     int64_t from = query->from_ms ? seq_at(r, first, last, query->from_ms) : first;
     int64_t to = query->to_ms ? seq_at(r, first, last, query->to_ms + 1) - 1 : last;
     *ret_total = count(r, query, from, to);
     struct sql *q = list_statement(r, query);
-    sql_bind(q, "ssssiiiii", query->actor, query->action, query->resource, query->type, from, to,
-             (int64_t)AUDIT_LOOK_AT, query->limit, query->offset);
+    sql_bind(q, "ssssiiisii", query->actor, query->action, query->resource, query->type, from, to,
+             (int64_t)AUDIT_LOOK_AT, query->token_id, query->limit, query->offset);
     while (n < query->limit && sql_row(q))
-        row_read(q, a, &rows[n++]);
+        row_read(r, q, a, &rows[n++]);
     sql_end(q);
     sql_snapshot_end(r);
-    *ret = rows;
     *ret_count = n;
 }
 
@@ -150,7 +178,7 @@ void audit_after(struct meta_reader *r, struct arena *a, int64_t seq, unsigned l
     unsigned n = 0;
     sql_bind(q, "ii", seq, (int64_t)limit);
     while (n < limit && sql_row(q))
-        row_read(q, a, &rows[n++]);
+        row_read(r, q, a, &rows[n++]);
     sql_end(q);
     *ret = rows;
     *ret_count = n;
@@ -292,7 +320,7 @@ void audit_check_step(struct meta_reader *r, struct audit_check *c, unsigned lim
         struct audit_row row;
         size_t size;
         n++;
-        row_read(q, &a, &row);
+        row_read(r, q, &a, &row);
         const void *prev = sql_blob(q, 11, &size);
         row_check(c, &row, prev, prev ? size : 0);
         arena_reset(&a);

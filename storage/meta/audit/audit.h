@@ -64,7 +64,7 @@ struct audit_trace {
     bool wanted;
     const char *op, *type;
     const struct audit_family *family; /* NULL: no state is recorded */
-    json_t *envelope;                  /* {"actor", "address", "request_id"}, or NULL */
+    json_t *envelope;                  /* {"actor", "address", "request_id", "token_id"}, or NULL */
     const char *name;
     json_t *before;
 };
@@ -79,7 +79,7 @@ void audit_end(struct txn *t, const json_t *args, const json_t *result, bool cha
 
 /* Appends a row to the chain. Borrows `before` and `after` (NULL: no state). Texts are UTF-8. */
 struct audit_entry {
-    const char *actor, *address, *request_id, *action, *type, *resource;
+    const char *actor, *address, *request_id, *token_id, *action, *type, *resource;
     const json_t *before, *after;
 };
 void audit_append(struct txn *t, const struct audit_entry *e);
@@ -88,9 +88,9 @@ void audit_append(struct txn *t, const struct audit_entry *e);
 #define AUDIT_RESTORE "cluster.restore"
 void audit_append_restore(struct txn *t);
 
-/* If a job has made this change of artifacts with the token `token_id`, adds a row with the job's origin for
+/* If a job has made this change of artifacts with its token, adds a row with the job's origin for
  * each new file. */
-void trust_audit_publication(struct txn *t, const struct audit_entry *change, const char *token_id);
+void trust_audit_publication(struct txn *t, const struct audit_entry *change);
 
 /* Calculates the hash of a row; `prev` is the hash of the row before. */
 void audit_hash(const struct audit_row *row, const unsigned char prev[32], unsigned char ret[32]);

@@ -99,6 +99,7 @@ void audit_end(struct txn *t, const json_t *args, const json_t *result, bool cha
             .actor = actor ? actor : "system",
             .address = arg_text(trace->envelope, "address"),
             .request_id = arg_text(trace->envelope, "request_id"),
+            .token_id = arg_text(trace->envelope, "token_id"),
             .action = action,
             .type = trace->type,
             .resource = trace->name,
@@ -106,8 +107,8 @@ void audit_end(struct txn *t, const json_t *args, const json_t *result, bool cha
             .after = after,
         };
         audit_append(t, &e);
-        if (arg_text(trace->envelope, "token_id") && strcmp(trace->type, "artifact") == 0)
-            trust_audit_publication(t, &e, arg_text(trace->envelope, "token_id"));
+        if (e.token_id && strcmp(trace->type, "artifact") == 0)
+            trust_audit_publication(t, &e);
         json_decref(after);
     }
     json_decref(trace->envelope);
@@ -125,7 +126,8 @@ static void add_text(struct buf *b, const char *text)
 }
 
 /* Hashes "pantera audit 1", the previous hash, seq and time as 64 bits little-endian, then each
- * text in the order of the columns, with its length as 32 bits in front (all ones: NULL). */
+ * text in the order of the columns, with its length as 32 bits in front (all ones: NULL). The
+ * token id comes last, and only if the row has one. */
 void audit_hash(const struct audit_row *row, const unsigned char prev[32], unsigned char ret[32])
 {
     struct buf b;
@@ -142,6 +144,8 @@ void audit_hash(const struct audit_row *row, const unsigned char prev[32], unsig
     add_text(&b, row->resource);
     add_text(&b, row->before);
     add_text(&b, row->after);
+    if (row->token_id)
+        add_text(&b, row->token_id);
     if (buf_err(&b))
         memset(ret, 0, 32); /* longer than any row that we write: matches no hash */
     else
@@ -205,6 +209,7 @@ static void row_append(struct txn *t, const struct audit_entry *e, int64_t least
         .resource = or_empty(e->resource),
         .before = value_text(txn_arena(t), e->before),
         .after = value_text(txn_arena(t), e->after),
+        .token_id = txn_has(t, "audit_token") ? e->token_id : NULL,
     };
     head_read(t, &head);
     row.seq = head.seq < least_seq ? least_seq : head.seq + 1;
@@ -217,6 +222,9 @@ static void row_append(struct txn *t, const struct audit_entry *e, int64_t least
                   "iissssssssbb", row.seq, row.time_ms, row.actor, row.address, row.request_id, row.action,
                   row.type, row.resource, row.before, row.after, (const void *)head.hash, (size_t)32,
                   (const void *)row.hash, (size_t)32));
+    if (row.token_id)
+        check(sql_do(t, "INSERT INTO audit_token (seq, token_id) VALUES (?, ?)", "is", row.seq,
+                     row.token_id) == OK);
 }
 
 void audit_append(struct txn *t, const struct audit_entry *e)
@@ -247,6 +255,7 @@ enum err op_audit_note(struct txn *t, const json_t *args, json_t **ret_result, s
         .actor = arg_text(args, "actor"),
         .address = arg_text(args, "address"),
         .request_id = arg_text(args, "request_id"),
+        .token_id = arg_text(args, "token_id"),
         .action = arg_text(args, "action"),
         .type = arg_text(args, "type"),
         .resource = arg_text(args, "resource"),
@@ -283,6 +292,8 @@ enum err op_audit_sweep(struct txn *t, const json_t *args, json_t **ret_result, 
         sql_digest(q, 2, last.hash, sizeof last.hash);
         first = first ? first : last.seq;
         check(!sql_do(t, "DELETE FROM audit WHERE seq = ?", "i", last.seq));
+        if (txn_has(t, "audit_token"))
+            check(sql_do(t, "DELETE FROM audit_token WHERE seq = ?", "i", last.seq) == OK);
         is_spent = txn_spent(t);
     }
     sql_end(q);

@@ -12,6 +12,7 @@
 #include "pantera/meta/secret.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
+#include "storage/meta/repositories/storage_key.h"
 
 #define COLUMNS "repo, name, config, created_ms, updated_ms, deleted_ms"
 
@@ -66,6 +67,21 @@ enum err alias_of_store(struct meta_reader *r, struct arena *a, const char *stor
         row_read(q, a, ret);
     sql_end(q);
     return found ? OK : ERR_NOT_FOUND;
+}
+
+json_t *alias_config_open(struct meta_reader *r, const struct seal_key *key, const char *store)
+{
+    struct alias_row row;
+    struct arena a;
+
+    arena_init(&a);
+    json_t *config = alias_of_store(r, &a, store, &row) == OK ? json_loads(row.config, 0, NULL) : NULL;
+    if (secrets_unseal(&a, key, alias_aad(&a, store), config, NULL) != OK) {
+        json_decref(config);
+        config = NULL;
+    }
+    arena_release(&a);
+    return config;
 }
 
 void alias_list(struct meta_reader *r, struct arena *a, int64_t repo_id, struct alias_row **ret,
@@ -203,6 +219,7 @@ enum err op_alias_put(struct txn *t, const json_t *args, json_t **ret_result, st
     e = secrets_seal(a, txn_seal_key(t), alias_aad(a, store), config, old, why);
     if (e)
         goto out;
+    storage_key_replaced(t, store, old, config);
     text = json_dumps(config, JSON_COMPACT | JSON_SORT_KEYS);
     check(text != NULL);
     check(!sql_do(t,

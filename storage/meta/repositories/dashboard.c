@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "pantera/meta/accounts/caller_load.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/repositories/usage.h"
@@ -113,5 +114,6 @@ enum err op_dashboard_flush(struct txn *t, const json_t *args, json_t **ret_resu
         t, "DELETE FROM request_minute WHERE minute = (SELECT minute FROM request_minute WHERE minute < ?)",
         "i", txn_settled(t) / 60000 - KEEP_MINUTES);
     usage_store(t, node, args);
+    caller_loads_store(t, json_object_get(args, "callers"));
     return OK;
 }

@@ -113,7 +113,8 @@ def test_each_example_runs_and_prints_json(cli, stub, tmp_path):
             plan = tmp_path / "migration.json"
             plan.write_text(json.dumps(json.loads(plan.read_text()) | {"repositories": []}))
         words.extend(["--force"] * ("force" in options) + ["--repo-url", cli.url] * ("repo-url" in options))
-        assert isinstance(cli.json(*words, "--pass-stdin", stdin="secret\n" * 2), (dict, list)), words
+        stdin = "0" * 64 if row["name"] == "token id" else "secret\n" * 2
+        assert isinstance(cli.json(*words, "--pass-stdin", stdin=stdin), (dict, list)), words
 
 
 @SOME_OR_ALL_ROWS

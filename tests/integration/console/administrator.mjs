@@ -209,6 +209,15 @@ async function system() {
   await press('Start');
   await page.getByRole('button', { name: /^Verify: / }).waitFor();
   await inspect('backups');
+  await follow('Busiest accounts');
+  await press('Add a rate limit');
+  await page.getByRole('dialog').getByLabel('Account').fill('admin');
+  await fill('Requests per minute on each node', '600');
+  await press('Save');
+  await see('600 requests per minute on each node');
+  await inspect('load');
+  await press('Remove: admin');
+  await see('No account has a limit of its own.');
   await follow('Server settings');
   await fill('Minimum length', '12');
   await press('Save: Passwords');

@@ -74,6 +74,16 @@ async function colleague() {
   await field('credentials.secretAccessKey').fill('another secret');
   await api('/storages/bucket', 'PUT', { ...await api('/storages/bucket'), prefix: 'theirs' });
   await save(/prefix: "theirs"/);
+
+  await open('/system/storages/bucket');
+  await field('credentials.accessKeyId').fill('rotated');
+  await press('Test');
+  await see(/storing files fails/);
+  await page.getByLabel('Ignore a failed test').check();
+  await inspect('bucket');
+  await save();
+  assert.deepEqual(writes.map((request) => new URL(request.url()).search), ['?dry_run=true', '?force=true']);
+  await see('access key rotated');
 }
 
 async function fields() {

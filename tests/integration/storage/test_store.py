@@ -85,15 +85,17 @@ def test_a_bucket_that_lost_objects_or_refuses(make_node, s3, s3_prefix):
     admin.put("/files/b", data)
     assert both(admin, "/files/a").body == both(admin, "/files/b").body == data
     assert figure_of(admin, 'pantera_store_request_duration_seconds_count{store="default"') > 0
-    admin.must("PUT", "/storages/default", {
+    admin.must("PUT", "/storages/default?force=true", {
         **storage, "credentials": {**storage["credentials"], "secretAccessKey": "wrong"}})
     assert admin.repo("PUT", "/files/c", data).status == both(admin, "/files/a").status == 503
     assert figure_of(admin, 'pantera_store_errors_total{store="default"') > 0
     wait_until("the log says so", lambda: "storage 'default' fails" in node.tail(100))
     # What the file says does not count any more.
     node.stop()
+    node.config["storage"] = storage | {"region": "another"}
     node.start()
-    wait_until("a warning", lambda: "meta.storage differs" in node.tail(100))
+    for warning in "meta.storage differs", "in meta.storage is ignored":
+        wait_until(warning, lambda: warning in node.tail(100))
 
 
 def test_docker_sends_a_layer_that_is_missing(make_node):

@@ -33,6 +33,8 @@ struct token {
 
 enum err token_get(struct meta_reader *r, struct arena *a, const char *user, const char *id,
                    struct token *ret, struct why *why);
+/* The user or component that owns the token `id`, or NULL. It looks at every user, so call it on the pool. */
+const char *token_owner_find(struct meta_reader *r, struct arena *a, const char *id);
 /* The user's tokens of that type ("api", "refresh") without revoked ones and those of jobs, newest
  * first. */
 void token_list(struct meta_reader *r, struct arena *a, const char *user, const char *type,

@@ -54,6 +54,16 @@ void download_records_each(struct meta_reader *r, const char *family, const char
 void download_records_of_version(struct meta_reader *r, int64_t repo_id, const char *family, const char *key,
                                  const char *version,
                                  bool (*each)(const struct download_record *record, void *arg), void *arg);
+struct token_download {
+    const char *repository; /* NULL: it has been deleted */
+    const char *format, *name, *version;
+    const char *address; /* or NULL */
+    int64_t first_ms, last_ms, count;
+};
+/* Calls `each` for one page of the downloads that were made with an API token, the latest first, and returns
+ * the number of rows on all pages. It reads the whole record, so call it on the pool. */
+int64_t token_downloads_each(struct meta_reader *r, const char *token_id, int64_t offset, int64_t limit,
+                             void (*each)(const struct token_download *download, void *arg), void *arg);
 /* Calls `each` for the versions of a package that anybody has downloaded from a proxy, with the time of the
  * first download. It reads one row for each version, so a loop may call it. */
 void download_versions_each(struct meta_reader *r, const char *family, const char *key,

@@ -22,13 +22,14 @@ struct audit_row {
     int64_t seq, time_ms;
     const char *actor, *address, *request_id, *action, *type, *resource;
     const char *before, *after; /* JSON, or NULL */
+    const char *token_id;       /* the request's token, or NULL */
     unsigned char hash[32];
 };
 
 struct audit_query {
     int64_t from_ms, to_ms; /* inclusive; 0: no limit */
     /* NULL: any. There is no index for `type`, so it only filters the rows that are read. */
-    const char *actor, *action, *resource, *type;
+    const char *actor, *action, *resource, *type, *token_id;
     int64_t offset, limit;
 };
 

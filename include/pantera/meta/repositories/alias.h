@@ -10,6 +10,7 @@
 #define PANTERA_META_ALIAS_H
 
 #include "pantera/base/arena.h"
+#include "pantera/base/digest.h"
 #include "pantera/meta.h"
 
 struct alias_row {
@@ -28,6 +29,9 @@ bool alias_same_location(const json_t *a, const json_t *b);
 enum err alias_get(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *name,
                    struct alias_row *ret);
 enum err alias_of_store(struct meta_reader *r, struct arena *a, const char *store, struct alias_row *ret);
+/* The configuration of that store with its secrets in the clear, as a new reference. NULL: there is no such
+ * store, or `key` does not open its secrets. */
+json_t *alias_config_open(struct meta_reader *r, const struct seal_key *key, const char *store);
 /* In order of names; the array is the arena's. */
 void alias_list(struct meta_reader *r, struct arena *a, int64_t repo_id, struct alias_row **ret,
                 unsigned *ret_count);

@@ -1,0 +1,96 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Finds any account's token by its id, and lists what it has downloaded. No index leads from an id to these
+ * rows, so both requests run on the thread pool. */
+#include "api/affected/affected.h"
+#include "api/internal.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/meta/accounts/token.h"
+
+struct token_lookup {
+    const char *id;
+    struct page page;
+    const char *unreachable; /* for download_period_get */
+    json_t *response;
+};
+
+static void lookup_respond(struct search_job *j)
+{
+    const struct token_lookup *lookup = j->arg;
+
+    reply_json(j->req, 200, json_incref(lookup->response));
+}
+
+static void lookup_start(struct http_request *req, void (*run)(struct search_job *j, struct meta_reader *r))
+{
+    struct search_job *j = search_job_new(req, (const char *const[]){ NULL });
+
+    if (!j)
+        return;
+    struct token_lookup *lookup = arena_alloc(&j->arena, sizeof *lookup);
+    lookup->id = arena_strdup(&j->arena, req->params[0]);
+    lookup->unreachable = json_text(&j->arena, cluster_unreachable(worker_of(req)->cluster));
+    api_page(req, 100, &lookup->page);
+    j->arg = lookup;
+    search_job_start(j, req, run, lookup_respond);
+}
+
+static const char *token_state(const struct token *token)
+{
+    if (token->revoked)
+        return "revoked";
+    return token->expires_ms && token->expires_ms <= clock_wall_ms() ? "expired" : "valid";
+}
+
+static void token_describe(struct search_job *j, struct meta_reader *r)
+{
+    struct token_lookup *lookup = j->arg;
+    struct arena *a = &j->arena;
+    const char *owner = token_owner_find(r, a, lookup->id);
+    struct token_use use = { 0 };
+    struct token token;
+
+    j->err = token_get(r, a, owner ? owner : "", lookup->id, &token, &j->why);
+    if (j->err != OK)
+        return;
+    (void)token_use_get(r, a, owner, token.id, &use);
+    lookup->response = json_in(
+        a, json_pack("{s:s, s:s, s:s, s:s, s:s, s:s*, s:o, s:o, s:o}", "id", token.id, "user", owner, "type",
+                     token.type, "label", token.label ? token.label : "", "state", token_state(&token),
+                     "scope", use.scope, "created_at", api_time(token.created_ms), "expires_at",
+                     api_time(token.expires_ms), "last_used_at", api_time(use.used_ms)));
+}
+
+void token_lookup_get(struct http_request *req)
+{
+    lookup_start(req, token_describe);
+}
+
+static void download_add(const struct token_download *d, void *items)
+{
+    json_array_append_new(items, json_pack("{s:s?, s:s, s:s, s:s, s:s?, s:o, s:o, s:I}", "repository",
+                                           d->repository, "format", d->format, "package", d->name, "version",
+                                           d->version, "address", d->address, "first", api_time(d->first_ms),
+                                           "last", api_time(d->last_ms), "count", (json_int_t)d->count));
+}
+
+static void downloads_list(struct search_job *j, struct meta_reader *r)
+{
+    struct token_lookup *lookup = j->arg;
+    const struct page *page = &lookup->page;
+    struct download_period period = download_period_get(r, &j->arena, clock_wall_ms(), lookup->unreachable);
+    json_t *items = json_array();
+    int64_t total =
+        token_downloads_each(r, lookup->id, page->page * page->size, page->size, download_add, items);
+
+    lookup->response = json_in(&j->arena, api_page_json(page, items, total));
+    /* The record outlives tokens. But for a mistyped id, an empty list would look like good news. */
+    if (total == 0 && !token_owner_find(r, &j->arena, lookup->id))
+        j->err = fail(&j->why, ERR_NOT_FOUND, "Token not found");
+    json_object_set_new(lookup->response, "complete", download_period_json(&period));
+}
+
+void token_downloads_get(struct http_request *req)
+{
+    lookup_start(req, downloads_list);
+}

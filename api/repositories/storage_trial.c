@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A failed test alone is no reason to reject a configuration: people create buckets and policies afterwards,
+ * and restore from buckets that they may only read. So the stored configuration is tested too, and the new
+ * one must do everything that the stored one does. During an outage of the bucket both fail, and a storage
+ * with files then keeps its key. */
+#include "api/repositories/storage_trial.h"
+
+#include <stdio.h>
+
+#include "pantera/base/json.h"
+#include "pantera/meta/repositories/alias.h"
+#include "pantera/meta/repositories/store_usage.h"
+
+const char *storage_key_id(const json_t *config)
+{
+    return json_string_at(json_object_get(config, "credentials"), "accessKeyId");
+}
+
+/* The store has no name, so that its failures do not count against the storage that is in use. */
+static void test_start(struct storage_trial *trial, const json_t *config, struct blob_test *test,
+                       void (*done)(struct blob_test *test))
+{
+    struct worker *w = trial->worker;
+    struct blob_store_options options = { .loop = &w->loop, .client = w->client };
+    struct why why = { "" };
+
+    blob_store_close(trial->store);
+    trial->store = NULL;
+    enum err e = blob_store_open(&options, config, &trial->store, &why);
+    if (e == OK) {
+        blob_test(trial->store, test, done);
+        return;
+    }
+    snprintf(test->warnings[test->count++], sizeof *test->warnings, "%s", why_text(&why, e));
+    done(test);
+}
+
+static void trial_end(struct storage_trial *trial)
+{
+    blob_store_close(trial->store);
+    json_decref(trial->stored);
+    trial->done(trial);
+}
+
+static void on_stored_tested(struct blob_test *test)
+{
+    struct storage_trial *trial = container_of(test, struct storage_trial, stored_test);
+
+    trial->is_unsafe = (test->passed & ~trial->test.passed) != 0;
+    trial_end(trial);
+}
+
+static void on_tested(struct blob_test *test)
+{
+    struct storage_trial *trial = container_of(test, struct storage_trial, test);
+
+    trial->is_unsafe = trial->must_work && !test->passed;
+    if (trial->stored && test->count && !trial->is_unsafe)
+        test_start(trial, trial->stored, &trial->stored_test, on_stored_tested);
+    else
+        trial_end(trial);
+}
+
+static bool has_same_credentials(const json_t *a, const json_t *b)
+{
+    const json_t *left = json_object_get(a, "credentials"), *right = json_object_get(b, "credentials");
+
+    return left == right || json_equal(left, right);
+}
+
+void storage_trial_start(struct storage_trial *trial, struct worker *w, const char *store,
+                         const json_t *config, void (*done)(struct storage_trial *trial))
+{
+    json_t *stored = alias_config_open(w->reader, cluster_seal_key(w->cluster), store);
+    struct store_usage usage;
+
+    *trial = (struct storage_trial){ .worker = w, .done = done };
+    if (stored && alias_same_location(stored, config) && !json_equal(stored, config)) {
+        bool is_empty = store_usage_get(w->reader, store, &usage) && usage.files == 0;
+        trial->stored = json_incref(stored);
+        trial->must_work = !is_empty && !has_same_credentials(stored, config);
+    }
+    json_decref(stored);
+    test_start(trial, config, &trial->test, on_tested);
+}
