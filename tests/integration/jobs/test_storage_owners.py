@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Markers decide who deletes in a storage: clones, strangers and takeovers."""
 import shutil
+import time
 
 import pytest
 
-from backup_site import Site, objects
+from backup_site import QUICK_GC, Site, objects
 from panguard import ask
 from pantera import figure_of, wait_until
 from shared_folder import SharedFolder, claims, present, restore
@@ -143,3 +144,17 @@ def test_a_restored_copy_cannot_take_the_log_from_a_running_cluster(place, tmp_p
     first.node.kill()
     copy.cli()("backup", "take-over")
     wait_shipped(copy.admin)
+
+
+@pytest.mark.long
+def test_changes_of_leader_do_not_fail_the_markers(make_cluster):
+    """Now and then, two leaders record a marker at once. The pauses vary so that a transfer meets a round."""
+    cluster = make_cluster(config={**QUICK_GC, "backup": {"period": "1h"}})
+    admin = cluster.node(1).admin()
+    admin.put_repo("files")
+    admin.put("/files/a", b"a")
+    for number in range(180):
+        admin.api("POST", "/cluster/transfer", {"id": number % 3 + 1})
+        time.sleep(0.15 + number % 7 * 0.07)
+    wait_shipped(admin)
+    assert not any(b"another leader has renewed" in node.log() for node in cluster.nodes)
