@@ -1,0 +1,235 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Three nodes with a bucket behind HAProxy, of which the first can fall sick in several ways. The chaos
+test and the benchmark share this. Needs root, for loop devices and for freezing a file system."""
+import contextlib
+import dataclasses
+import http.client
+import os
+import pathlib
+import re
+import signal
+import socket
+import ssl
+import subprocess
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+from disks import fill
+from pantera import ROOT, Client, Cluster, Patient, free_port, wait_until
+from relay import Listener
+from slow_bucket import SlowBucket
+
+SLOW_DEVICE_SECONDS, SLOW_BUCKET_SECONDS = 0.5, 3
+WRITE_EVERY_SECONDS = 0.1
+
+
+def run(*words):
+    subprocess.run(words, check=True, capture_output=True)
+
+
+class Device:
+    """A loop device whose image lies on a second file system. While that one is frozen, the device completes
+    no write, but the page cache above it keeps working, as with a cloud volume that has stalled."""
+
+    def __init__(self, folder, stack):
+        self.outer, self.path = f"{folder}/outer", f"{folder}/volume"
+        for image, size, place in ((f"{folder}/image", "400M", self.outer),
+                                   (f"{self.outer}/image", "300M", self.path)):
+            os.makedirs(place)
+            run("truncate", "-s", size, image)
+            run("mkfs.ext4", "-q", "-m0", image)
+            run("mount", "-o", "loop", image, place)
+            stack.callback(subprocess.run, ["umount", "-l", place], check=False)
+
+    @contextlib.contextmanager
+    def frozen_by(self, script):
+        """The script ends by itself, because a frozen file system would outlive a test that is killed."""
+        shell = subprocess.Popen(["sh", "-c", script, self.outer], start_new_session=True)
+        try:
+            yield
+        finally:
+            os.killpg(shell.pid, signal.SIGKILL)
+            shell.wait()
+            subprocess.run(["fsfreeze", "-u", self.outer], capture_output=True, check=False)
+
+    def stalled(self):
+        return self.frozen_by('fsfreeze -f "$0"; sleep 120; fsfreeze -u "$0"')
+
+    def slow(self):
+        """The device stalls again and again, with just enough time in between to complete its queue."""
+        return self.frozen_by(
+            f'for _ in $(seq 240); do fsfreeze -f "$0"; sleep {SLOW_DEVICE_SECONDS}; fsfreeze -u "$0"; done')
+
+    @contextlib.contextmanager
+    def full(self):
+        filler = fill(self.path)
+        try:
+            yield
+        finally:
+            os.unlink(filler)
+
+
+class BucketRoute(Listener):
+    """The network between the nodes and the bucket. It can drop or delay the traffic of one node."""
+
+    def __init__(self, bucket_port):
+        self.bucket_port, self.is_affected, self.delay_seconds = bucket_port, None, 0
+        super().__init__()
+
+    def serve(self, sock, source_port):
+        is_affected = self.is_affected(source_port)
+
+        def hold_back():
+            with self.lock:
+                if is_affected and self.delay_seconds:
+                    self.lock.wait(self.delay_seconds)
+
+        with socket.create_connection(("127.0.0.1", self.bucket_port)) as out:
+            self.join(sock, out, hold_back)
+
+    @contextlib.contextmanager
+    def delayed(self, seconds):
+        self.delay_seconds = seconds
+        try:
+            yield
+        finally:
+            with self.lock:
+                self.delay_seconds = 0
+                self.lock.notify_all()
+
+
+SICKNESSES = {
+    "stalled_device": lambda site: site.device.stalled(),
+    "slow_device": lambda site: site.device.slow(),
+    "full_disk": lambda site: site.device.full(),
+    "no_bucket": lambda site: site.route.delayed(3600),
+    "slow_bucket": lambda site: site.route.delayed(SLOW_BUCKET_SECONDS / 2),
+}
+ROWS = [(role, sickness) for role in ("leader", "follower") for sickness in SICKNESSES]
+
+
+class BalancedClient(Client):
+    """Sees only HAProxy, and opens a connection for each request."""
+
+    def __init__(self, port, authorization):
+        super().__init__(None)
+        self.port, self.authorization = port, authorization
+        self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        self.tls.check_hostname, self.tls.verify_mode = False, ssl.CERT_NONE
+
+    def send(self, method, path, body=None):
+        """Returns the status and the body. The status is 0 if there was no response."""
+        connection = http.client.HTTPSConnection("127.0.0.1", self.port, timeout=20, context=self.tls)
+        with contextlib.closing(connection):
+            try:
+                connection.request(method, path, body, {"Authorization": self.authorization})
+                response = connection.getresponse()
+                return response.status, response.read()
+            except (OSError, http.client.HTTPException):
+                return 0, b""
+
+
+@dataclasses.dataclass
+class Upload:
+    path: str
+    content: bytes
+    began: float
+    ended: float | None = None
+    status: int | None = None
+
+
+class Uploads:
+    """Begins an upload at a steady rate, whether or not the earlier ones have ended."""
+
+    def __init__(self, client):
+        self.client, self.all, self.is_stopped = client, [], threading.Event()
+        self.thread = threading.Thread(target=self.run)
+
+    def run(self):
+        with ThreadPoolExecutor(256) as pool:
+            while not self.is_stopped.wait(WRITE_EVERY_SECONDS):
+                self.all.append(Upload(f"/files/{len(self.all)}", os.urandom(2000), time.monotonic()))
+                pool.submit(self.send, self.all[-1])
+
+    def send(self, upload):
+        status, _ = self.client.send("PUT", upload.path, upload.content)
+        upload.ended, upload.status = time.monotonic(), status
+
+    def acknowledged(self):
+        return [upload for upload in self.all if upload.status == 201]
+
+    def __enter__(self):
+        self.thread.start()
+        return self
+
+    def __exit__(self, *_):
+        self.is_stopped.set()
+        self.thread.join()
+
+
+def haproxy_start(cluster, stack):
+    """Runs the configuration of the manual, with other addresses and files, and returns its port."""
+    page = pathlib.Path(ROOT, "docs/operate/reverse-proxy.md").read_text()
+    config = re.search(r"```haproxy\n(.*?)```", page, re.S)[1]
+    folder, port = pathlib.Path(cluster.dir), free_port()
+    for node in cluster.nodes:
+        config = config.replace(f"node-{node.id}.example:8080", f"127.0.0.1:{node.port}")
+        config = config.replace(f"node-{node.id}.example:8086", f"127.0.0.1:{node.api_port}")
+    config = config.replace("bind :443", f"bind 127.0.0.1:{port}").replace("/etc/haproxy", str(folder))
+    (folder / "registry.pem").write_text(
+        "".join((folder / f"certs/node-1.{kind}").read_text() for kind in ("pem", "key")))
+    (folder / "haproxy.cfg").write_text("global\n    maxconn 1000\n" + config)
+    with open(folder / "haproxy.log", "wb") as log:
+        haproxy = subprocess.Popen(["haproxy", "-db", "-f", folder / "haproxy.cfg"], stdout=log, stderr=log)
+    stack.callback(haproxy.wait)
+    stack.callback(haproxy.kill)
+    return port
+
+
+class SickCluster(contextlib.ExitStack):
+    """`with SickCluster(...) as site` starts everything. `site.patient` is the node that can fall sick."""
+
+    def __init__(self, folder, role):
+        super().__init__()
+        self.folder, self.role = str(folder), role
+
+    def __enter__(self):
+        try:
+            self.start()
+        except BaseException:
+            self.close()
+            raise
+        return self
+
+    def start(self):
+        self.device = Device(self.folder, self)
+        bucket = self.enter_context(contextlib.closing(SlowBucket()))
+        self.route = BucketRoute(bucket.server_port)
+        self.callback(self.route.close)
+        storage = {**bucket.storage(), "endpoint": f"http://127.0.0.1:{self.route.port}"}
+        self.cluster = Cluster(f"{self.folder}/cluster", storage,
+                               {"http_server": {"trusted_proxies": ["127.0.0.1/32"]}})
+        self.callback(self.cluster.stop)
+        self.patient, *self.healthy = self.cluster.nodes
+        self.patient.data = self.patient.config["home"] = f"{self.device.path}/data"
+        self.route.is_affected = lambda port: self.cluster.owner_of(port) == self.patient.id
+        self.cluster.start()
+
+        self.admin = Patient(self.healthy[0]).login()
+        leader = self.patient if self.role == "leader" else self.healthy[0]
+        wait_until("the leader", lambda: self.leads(leader))
+        self.client = BalancedClient(haproxy_start(self.cluster, self), self.admin.authorization)
+        wait_until("HAProxy", lambda: self.client.send("PUT", "/files/first", b"first")[0] in (200, 201))
+
+    def leader_id(self):
+        return self.admin.must("GET", "/cluster")["leader"]
+
+    def leads(self, node):
+        if self.leader_id() == node.id:
+            return True
+        self.admin.api("POST", "/cluster/transfer", {"id": node.id})
+        return False
+
+    def sick_with(self, sickness):
+        return SICKNESSES[sickness](self)
