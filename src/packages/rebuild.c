@@ -20,6 +20,7 @@
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
 #include "pantera/base/work.h"
+#include "pantera/meta/artifacts/document_tail.h"
 #include "src/packages/rebuilding.h"
 #include "src/packages/suite/suite_build.h"
 
@@ -330,6 +331,21 @@ static void plan_begin(struct rebuilding *b, const struct repo *repo)
         refuse(b);
 }
 
+/* False if the file no longer has the lost bytes. The repair of a document expects its present revision, so
+ * that no release is appended unnoticed. */
+static bool lost_file_get(struct rebuilding *b)
+{
+    struct meta_reader *reader = b->worker->reader;
+    struct rebuild *r = &b->rebuild;
+
+    sql_snapshot_begin(reader);
+    bool is_lost = stored_file_get(b->worker, &r->arena, b->repo.id, b->path, &r->lost) == OK &&
+                   memcmp(r->lost.digests.sha256, b->lost_sha256, sizeof b->lost_sha256) == 0;
+    (void)document_revision(reader, b->repo.id, b->path, r->lost.digests.sha256);
+    sql_snapshot_end(reader);
+    return is_lost;
+}
+
 static void on_start(struct task *task)
 {
     struct rebuilding *b = container_of(task, struct rebuilding, task);
@@ -339,8 +355,7 @@ static void on_start(struct task *task)
 
     if (!repo)
         return;
-    if (stored_file_get(b->worker, &r->arena, repo->id, b->path, &r->lost) ||
-        memcmp(r->lost.digests.sha256, b->lost_sha256, sizeof b->lost_sha256) != 0)
+    if (!lost_file_get(b))
         rebuilding_end(b, OK, NULL);
     else if (r->lost.hidden && !r->lost.size) /* a note or a mark: the row is all that matters */
         result_store(b);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/packages/release.c: lists of releases, and the document that lists those of a hosted package: one JSON
- * object a line. Pure; any thread.
+ * object a line. A later line replaces an earlier one for the same release. Pure; any thread.
  *
  *     {"version":"1.0.0","released":1700000000000,"state":"yanked","reason":"…","entry":"…",
  *      "files":[{"path":"lib/1.0.0/lib-1.0.0.crate","size":512,"sha256":"…"}]} */
@@ -149,8 +149,12 @@ static bool release_read(struct releases *all, const json_t *object)
     }
     if (!r.version || !r.entry)
         return false;
-    releases_add(all, &r);
-    all->summary = r.summary; /* the newest release describes the package */
+    struct release *earlier = releases_find(all, release_key(&r), r.variant);
+    if (earlier)
+        *earlier = r;
+    else
+        releases_add(all, &r);
+    all->summary = all->list[all->count - 1].summary; /* the newest release describes the package */
     return true;
 }
 
@@ -220,3 +224,33 @@ enum err releases_write(const struct releases *all, struct buf *ret)
     }
     return buf_err(ret);
 }
+
+/* --- appending (pantera/registry/tail.h) --- */
+
+const char *release_tail_key(struct arena *a, const struct release *r)
+{
+    return index_key(a, release_key(r), r->variant);
+}
+
+static enum err releases_excerpt(const char *data, size_t size, struct tail_excerpt *x, struct why *why)
+{
+    struct releases all, kept;
+    struct arena a;
+
+    arena_init(&a);
+    releases_init(&all, &a);
+    releases_init(&kept, &a);
+    enum err e = releases_read(&all, data, size, why);
+    for (unsigned i = 0; e == OK && i < all.count; i++) {
+        const char *key = release_tail_key(&a, &all.list[i]);
+        tail_excerpt_add_key(x, key);
+        if (strcmp(key, x->key) == 0)
+            releases_add(&kept, &all.list[i]);
+    }
+    if (e == OK)
+        e = releases_write(&kept, &x->text);
+    arena_release(&a);
+    return e;
+}
+
+const struct tail_format releases_tail = { .excerpt = releases_excerpt };

@@ -12,6 +12,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/deleted.h"
+#include "pantera/meta/artifacts/document_tail.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/registry/task.h"
 #include "src/packages/publish/publication.h"
@@ -25,7 +26,9 @@ struct restore {
     struct deleted_row document;
     const char **files;
     unsigned file_count;
+    const char *type;  /* of the repository */
     struct buf before; /* the document before the deletion */
+    struct buf before_tail;
     struct package_restoring restoring;
     const struct restore_way *way; /* the request's memory */
     registry_restored_cb *done;
@@ -34,6 +37,7 @@ struct restore {
 static void restore_free(struct restore *r)
 {
     buf_free(&r->before);
+    buf_free(&r->before_tail);
     task_free(&r->task);
 }
 
@@ -184,6 +188,8 @@ static enum err document_look(int fd, struct why *why, void *arg)
     struct restore *r = arg;
     enum err e = look_read(fd, &r->before, why);
 
+    if (e == OK)
+        e = tail_verify_and_merge(r->type, &r->before, r->document.digests.sha256, &r->before_tail, why);
     return e == OK && r->model->kind == MODEL_DOCUMENT ? unlisted_files_skip(r, why) : e;
 }
 
@@ -257,7 +263,9 @@ void package_restore(struct http_request *req, const struct repo *repo, const ch
     r->path = arena_strdup(&r->task.arena, path);
     r->way = way;
     r->done = done;
+    r->type = arena_strdup(&r->task.arena, repo->type);
     buf_init(&r->before, r->model->limit);
+    buf_init(&r->before_tail, TAIL_BYTES_MAX);
     if (model_has_package_documents(r->model))
         files_find(r);
     /* A list of releases need not name every file, and such a file only needs its row back. */
@@ -275,8 +283,10 @@ void package_restore(struct http_request *req, const struct repo *repo, const ch
         done(req, e, &why, NULL);
         return;
     }
-    if (r->package)
-        registry_look_deleted(w, &r->document, document_look, on_document, r);
-    else
+    if (!r->package) {
         restore_commit(r);
+        return;
+    }
+    document_tail_read_kept(w->reader, r->document.id, &r->before_tail);
+    registry_look_deleted(w, &r->document, document_look, on_document, r);
 }

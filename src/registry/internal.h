@@ -169,6 +169,8 @@ struct warm_entry {
     enum { DESCRIPTOR_UNREAD, DESCRIPTOR_OF_LIBRARY, DESCRIPTOR_IS_PACKAGE } descriptor;
     struct timespec file_modified; /* when `fd` was opened */
     struct artifact_row row;
+    bool has_tail;              /* of a document (registry/tail.h) */
+    unsigned char revision[32]; /* only with a tail */
     /* of a proxy's copy; otherwise 0 or NULL */
     int64_t released_ms;
     int64_t checked_ms; /* when it was fetched or compared */

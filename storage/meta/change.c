@@ -79,6 +79,7 @@ static const struct watched {
     UNCACHED("comparison_failure"), UNCACHED("property_orphan"), UNCACHED("index_queue_cursor"),
     UNCACHED("storage_claim"), UNCACHED("absence"), UNCACHED("absence_summary"),
     UNCACHED("evicted_file"), /* It changes only together with `artifact` or `upstream_purge`. */
+    UNCACHED("document_tail"), /* It changes only together with the document's row of `artifact`. */
     UNCACHED("webhook"), UNCACHED("webhook_delivery"), UNCACHED("rewrite"), UNCACHED("periodic_work"),
     UNCACHED("store_usage"),
     /* clang-format on */

@@ -31,7 +31,7 @@ WITHOUT_REQUEST = {
         "user.first_password", "webhook.retry", "threat.remove", "job.cancel",
         "repo_key.add", "repo_key.delete", "project.member", "repo.put project", "repo.delete if_empty",
         "token.add secret", "device.answer", "device.take", "queue", "restore", "user.erase"],
-    "the node leaves it out in an older cluster": ["folder.make", "folder.forget"],
+    "the node leaves it out in an older cluster": ["folder.make", "folder.forget", "open_tail", "append"],
     "it needs a provider that an earlier request has made": [
         "provider.config enabled", "provider.config priority"],
     "it needs a new cluster, or changes members or keys": [

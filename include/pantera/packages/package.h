@@ -92,7 +92,9 @@ void release_add_file(struct release *r, struct arena *a, const struct release_f
  * damaged. */
 enum err releases_read(struct releases *all, const char *data, size_t size, struct why *why);
 enum err releases_write(const struct releases *all, struct buf *ret);
-#define RELEASES_LIMIT MIB(64)
+extern const struct tail_format releases_tail;
+const char *release_tail_key(struct arena *a, const struct release *r);
+#define RELEASES_LIMIT HOSTED_DOCUMENT_MAX
 /* Where the document is. `package` is the name that the format uses for folders. */
 const char *releases_path(struct arena *a, const char *package);
 /* The package whose document is there; NULL: it is another document, or `path` is NULL. */
@@ -205,6 +207,10 @@ struct package_document { /* static const */
     /* Writes the document with the change `u`. `data` NULL: there is none yet. An empty result deletes it.
      * AGAIN: it stays as it is, and only the files change. Runs again if another change came first. */
     enum err (*change)(struct upload *u, const char *data, size_t size, struct buf *ret, struct why *why);
+    /* For a document that grows with each release (registry/tail.h); otherwise NULL. `tail_key` names the
+     * release that `change` adds or extends, or returns NULL if this change needs the whole document. */
+    const struct tail_format *tail;
+    const char *(*tail_key)(struct upload *u);
 };
 
 /* A list of releases in which an upload replaces all others: for files that accompany packages. */

@@ -16,6 +16,7 @@
 
 #include "pantera/base/buf.h"
 #include "pantera/registry.h"
+#include "pantera/registry/tail.h"
 
 /* --- staging --- */
 
@@ -145,18 +146,24 @@ void imported_end(struct imported *m, enum err e, const struct why *why);
 
 /* --- documents --- */
 
+/* No format's list of releases may be larger. Indexes read hosted lists up to this size, whatever limit they
+ * have for upstreams, so that an accepted publish never makes a list unreadable. */
+#define HOSTED_DOCUMENT_MAX MIB(64)
+
 /* Reads the row of an artifact. Strings are the arena's. NOT_FOUND. The caller must check the
  * lease afterwards. */
 struct registry_stat {
     int64_t size, created_ms, modified_ms;
     const char *content_type, *owner;
     struct digest_values digests;
+    bool has_tail; /* a document with more entries than its stored object has (tail.h) */
 };
 enum err registry_stat(struct registry *r, struct arena *a, const struct repo *repo, const char *path,
                        struct registry_stat *ret);
 
 /* Reads a whole artifact into memory, without a policy check. The bytes are NUL-terminated and
- * borrowed until `done` returns. NOT_FOUND: `data` is NULL; TOO_BIG: over `limit`. */
+ * borrowed until `done` returns. NOT_FOUND: `data` is NULL; TOO_BIG: over `limit`. A document includes
+ * its tail (tail.h), and `digests` then has only its revision, in place of the SHA-256. */
 typedef void registry_load_cb(enum err e, const struct why *why, const char *data, size_t size,
                               const struct digest_values *digests, void *arg);
 void registry_load(struct worker *w, const struct repo *repo, const char *path, size_t limit,
@@ -177,6 +184,9 @@ struct registry_update {
     void (*add)(void *arg, struct commit *c); /* or NULL; on the loop, once for each attempt */
     commit_cb *done;
     void *arg;
+    /* If the change adds or extends only the release `key`, `apply` may get an excerpt (tail.h). Or NULL. */
+    const struct tail_format *tail;
+    const char *key;
 };
 void registry_update(struct worker *w, const struct repo *repo, const struct registry_update *u);
 

@@ -28,35 +28,36 @@ static enum err index_pass(const struct document_request *q, const struct docume
     return e;
 }
 
-/* Clients of the stored file expect these headers, also with gzip. False: there is no such file. */
-static bool stored_headers_set(struct http_request *req, const struct repo *repo)
+/* Answers as the stored file would, with its date, checksum and ranges. */
+static void index_compose_get(struct http_request *req, const struct repo *repo, int64_t modified_ms)
 {
-    struct registry_stat stored;
-    char date[32], hex[65];
+    static const struct document_kind kind = { .name = "helm-hosted",
+                                               .limit = HELM_INDEX_LIMIT,
+                                               .streamed = true,
+                                               .like_file = true,
+                                               .compose = index_pass };
+    bool compares_dates = http_header(req, "if-modified-since") && !http_header(req, "if-none-match");
+    const char *range = NULL;
+    char date[32];
 
-    if (registry_stat(worker_of(req)->registry, &req->arena, repo, HELM_INDEX, &stored) != OK)
-        return false;
-    hex_encode(stored.digests.sha256, sizeof stored.digests.sha256, hex);
-    http_set_header(req, "X-Checksum-Sha256", hex);
-    http_set_header(req, "Last-Modified", clock_http_date(http_modified(stored.modified_ms), date));
-    http_set_header(req, "Accept-Ranges", "bytes");
-    return true;
+    http_set_header(req, "Last-Modified", clock_http_date(http_modified(modified_ms), date));
+    if (compares_dates && http_conditions(req, NULL, modified_ms, &range) == 304)
+        http_reply(req, 304, NULL, NULL, 0);
+    else
+        registry_document(req, repo, &(struct document){ .kind = &kind, .path = HELM_INDEX }, reply_fail);
 }
 
-/* The stored file serves ranges, compares dates and needs no copy, so only gzip takes the way of a
- * document. */
+/* The stored file needs no copy, so it is sent if it has all charts and need not be compressed. */
 static void index_get(struct http_request *req, const struct repo *repo)
 {
-    static const struct document_kind kind = {
-        .name = "helm-hosted", .limit = HELM_INDEX_LIMIT, .streamed = true, .compose = index_pass
-    };
     static const char empty[] = "apiVersion: v1\nentries: {}\n";
     struct registry_as as = { .content_type = "application/x-yaml" };
-    bool compares_dates = http_header(req, "if-modified-since") && !http_header(req, "if-none-match");
+    bool compresses = http_accepts_gzip(req) && !http_header(req, "range");
+    struct registry_stat stored;
 
-    if (http_accepts_gzip(req) && !http_header(req, "range") && !compares_dates &&
-        stored_headers_set(req, repo)) {
-        registry_document(req, repo, &(struct document){ .kind = &kind, .path = HELM_INDEX }, reply_fail);
+    if (registry_stat(worker_of(req)->registry, &req->arena, repo, HELM_INDEX, &stored) == OK &&
+        (stored.has_tail || compresses)) {
+        index_compose_get(req, repo, stored.modified_ms);
         return;
     }
     http_set_header(req, "Vary", "Accept-Encoding");
@@ -182,6 +183,7 @@ const struct format helm_format = {
     .clients = &helm_clients,
     .rules.identify = identify_helm,
     .rules.model = &helm_model,
+    .rules.tail_merge = helm_tail_merge,
     .rules.notation = &helm_notation,
     .rules.version_valid = helm_version_good,
     .rules.version_compare = semver_compare,

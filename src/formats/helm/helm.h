@@ -38,4 +38,9 @@ enum err helm_oci_locate(const struct document_source *manifest, const struct fi
 struct copy_plan;
 enum err helm_copy(struct copy_plan *plan, struct why *why); /* hosted.c */
 
+/* tail.c */
+extern const struct tail_format helm_tail;
+const char *helm_tail_key(struct arena *a, const char *name, const char *version);
+enum err helm_tail_merge(const struct buf *base, const struct buf *entries, struct buf *ret);
+
 #endif

@@ -172,7 +172,13 @@ static void answer(struct http_request *req, const struct upload *u)
     reply_done(req, 201, json_pack("{s:b}", "saved", 1));
 }
 
-static const struct package_document index_add = { "application/json", HELM_INDEX_LIMIT, entry_add };
+static const char *entry_key(struct upload *u)
+{
+    return helm_tail_key(&u->arena, u->package, u->release.version);
+}
+
+static const struct package_document index_add = { "application/json", HELM_INDEX_LIMIT, entry_add,
+                                                   &helm_tail, entry_key };
 
 const struct publish helm_chart = {
     .body = PUBLISH_FORM,

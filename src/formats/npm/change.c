@@ -29,7 +29,16 @@ static enum err packument_change(struct upload *u, const char *data, size_t size
     return e;
 }
 
-const struct package_document npm_packument = { "application/json", NPM_DOCUMENT_LIMIT, packument_change };
+/* Only a publish has a version here. An import also needs what the other registry has said about it. */
+static const char *packument_tail_key(struct upload *u)
+{
+    const struct npm_edit *edit = u->format;
+
+    return edit->release.moved ? NULL : edit->release.version;
+}
+
+const struct package_document npm_packument = { "application/json", NPM_DOCUMENT_LIMIT, packument_change,
+                                                &npm_tail, packument_tail_key };
 
 struct npm_edit *npm_body_parcel(struct parcel *p, struct upload *u)
 {

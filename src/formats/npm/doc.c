@@ -209,6 +209,17 @@ static bool is_same(const json_t *manifest, const struct npm_release *r)
     return shasum && strcmp(shasum, hex) == 0;
 }
 
+static const struct meta_format version_order = { .version_compare = npm_version_compare };
+
+/* The first version is always the latest, because "npm install name" must find one. A version without any
+ * tag only moves `latest` forwards, and never to another version than itself. */
+static bool becomes_latest(const json_t *tags, const char *version, bool has_tag)
+{
+    const char *latest = json_string_value(json_object_get(tags, "latest"));
+
+    return !latest || (!has_tag && version_latest_compare(&version_order, version, latest) > 0);
+}
+
 #define NPM_BAD_TAG "'%.70s' can't be a tag: npm reads it as a range of versions, or can't send it"
 
 enum err npm_doc_publish(json_t *doc, const struct npm_release *r, struct why *why)
@@ -238,9 +249,8 @@ enum err npm_doc_publish(json_t *doc, const struct npm_release *r, struct why *w
     }
     if (r->moved)
         (void)npm_doc_moved(doc, r->version);
-    /* The first version is always the latest, because "npm install name" must find one. */
-    else if (!tagged || !json_object_get(tags, "latest"))
-        json_object_set_new(tags, "latest", json_string(tagged ? r->version : npm_doc_newest(doc, NULL)));
+    else if (becomes_latest(tags, r->version, tagged))
+        json_object_set_new(tags, "latest", json_string(r->version));
     if (strcmp(json_string_value(json_object_get(tags, "latest")), r->version) == 0)
         describe(doc, r);
     return OK;
@@ -257,14 +267,13 @@ static bool can_stand_in(const char *version, const char *limit)
 
 const char *npm_doc_newest(const json_t *doc, const char *limit)
 {
-    static const struct meta_format order = { .version_compare = npm_version_compare };
     const char *version, *older = NULL, *latest = NULL;
     json_t *ignored;
 
     json_object_foreach (json_object_get(doc, "versions"), version, ignored) {
         if (!npm_version_valid(version))
             continue;
-        if (!latest || version_latest_compare(&order, version, latest) > 0)
+        if (!latest || version_latest_compare(&version_order, version, latest) > 0)
             latest = version;
         if (limit && can_stand_in(version, limit) && (!older || npm_version_compare(version, older) > 0))
             older = version;

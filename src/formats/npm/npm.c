@@ -160,6 +160,7 @@ const struct format npm_format = {
     .clients = &npm_clients,
     .rules.identify = identify_npm,
     .rules.model = &npm_model,
+    .rules.tail_merge = npm_tail_merge,
     .rules.notation = &npm_notation,
     .rules.version_valid = semver_valid,
     .rules.version_compare = semver_compare,

@@ -36,6 +36,10 @@ void npm_unpublish(struct http_request *req, const struct repo *repo, const stru
 /* Makes `u` the change that a document without a tarball describes (deprecate, unpublish, owner). */
 void npm_replace(struct upload *u, const char *revision, json_t *body);
 
+/* --- tail.c --- */
+extern const struct tail_format npm_tail;
+enum err npm_tail_merge(const struct buf *base, const struct buf *entries, struct buf *ret);
+
 /* --- publish.c --- */
 void npm_publish(struct http_request *req, const struct repo *repo, const struct npm_path *path);
 extern const struct publish npm_tarball;

@@ -140,7 +140,15 @@ static enum err upload_change(struct upload *u, const char *data, size_t size, s
     return change(u, data, size, ret, why, add);
 }
 
-const struct package_document project_upload = { "application/json", PROJECT_BYTES, upload_change };
+static const char *upload_tail_key(struct upload *u)
+{
+    const struct project_file *f = u->format;
+
+    return f->facts.version.text;
+}
+
+const struct package_document project_upload = { "application/json", PROJECT_BYTES, upload_change,
+                                                 &project_tail, upload_tail_key };
 
 /* --- as releases: each file is one, with its name as the variant --- */
 

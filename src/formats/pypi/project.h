@@ -29,6 +29,10 @@ struct project_status { /* PEP 792 */
 };
 extern const struct package_document project_upload, project_set_status;
 
+/* tail.c */
+extern const struct tail_format project_tail;
+enum err project_tail_merge(const struct buf *base, const struct buf *entries, struct buf *ret);
+
 /* package_model.read and .write */
 enum err project_releases_read(struct releases *all, const char *data, size_t size, struct why *why);
 enum err project_releases_write(const struct releases *all, struct buf *ret);

@@ -7,6 +7,7 @@
  *     v1/query, v1/querybatch, v1/vulns/<id>   audits, as in OSV's API
  *     POST / or legacy/                an upload */
 #include "src/formats/pypi/pypi.h"
+#include "src/formats/pypi/project.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -218,6 +219,7 @@ const struct format pypi_format = {
     .clients = &pypi_clients,
     .rules.identify = identify_pypi,
     .rules.model = &pypi_model,
+    .rules.tail_merge = project_tail_merge,
     .account_routes = pypi_account_routes,
     .rules.notation = &pypi_notation,
     .rules.version_valid = any_version_valid,

@@ -18,6 +18,7 @@
 #include "pantera/base/budget.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/artifacts/document_tail.h"
 #include "pantera/meta/artifacts/attachment.h"
 #include "pantera/meta/policy/block.h"
 #include "pantera/meta/policy/notation.h"
@@ -118,19 +119,38 @@ const char *judge_belongs_to(struct judge *j, struct arena *a, const char *path)
 
 /* --- names in the package's document --- */
 
+/* Reads the stored object of a document, and adds its tail. `ret` stays empty if there is none. */
+static enum err document_read(struct judge *j, struct arena *a, const char *path, struct buf *ret,
+                              struct why *why)
+{
+    struct meta_reader *reader = j->job->worker.reader;
+    struct artifact_row row;
+    struct buf tail;
+
+    buf_init(&tail, TAIL_BYTES_MAX);
+    sql_snapshot_begin(reader);
+    bool exists = file_get(j, a, path, &row);
+    document_tail_read(reader, j->rules->repo_id, path, &tail);
+    sql_snapshot_end(reader);
+    enum err e = exists ? judge_read(j, path, &row, ret, why) : OK;
+    if (exists && e == OK)
+        e = tail_verify_and_merge(j->format->name, ret, row.digests.sha256, &tail, why);
+    buf_free(&tail);
+    return e;
+}
+
 /* *ret is empty if the package has no document of its own. */
 static enum err releases_load(struct judge *j, struct arena *a, const char *package, struct releases *ret,
                               struct why *why)
 {
     const char *path = model_has_package_documents(j->model) ? j->model->path(a, package) : NULL;
-    struct artifact_row row;
-    struct buf text;
+    struct buf text = { 0 };
 
     releases_init(ret, a);
-    if (!path || !file_get(j, a, path, &row))
+    if (!path)
         return OK;
-    enum err e = judge_read(j, path, &row, &text, why);
-    if (e == OK) {
+    enum err e = document_read(j, a, path, &text, why);
+    if (e == OK && text.length) {
         struct why cause = { "" };
         budget_begin(text.length);
         e = budget_end(package_read_releases(j->model, a, package, text.data, text.length, ret, &cause), "it",

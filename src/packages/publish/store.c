@@ -63,9 +63,16 @@ static enum err releases_change(struct upload *u, const char *data, size_t size,
     return e;
 }
 
+static const char *releases_tail_key(struct upload *u)
+{
+    return release_tail_key(&u->arena, &u->release);
+}
+
 static const struct package_document releases_document = { .content_type = "application/x-ndjson",
                                                            .limit = RELEASES_LIMIT,
-                                                           .change = releases_change };
+                                                           .change = releases_change,
+                                                           .tail = &releases_tail,
+                                                           .tail_key = releases_tail_key };
 
 static enum err releases_replace(struct upload *u, const char *data, size_t size, struct buf *ret,
                                  struct why *why)
@@ -490,6 +497,7 @@ void commit_enter(struct publication *p)
     p->deleted_before = p->deleted_count;
     p->queued = suite_kind_of(repo) ? releases_package(&p->upload.arena, p->upload.document) : NULL;
     if (p->upload.document) {
+        const char *key = p->document->tail ? p->document->tail_key(&p->upload) : NULL;
         registry_update(p->worker, repo,
                         &(struct registry_update){ .path = p->upload.document,
                                                    .content_type = p->document->content_type,
@@ -498,7 +506,9 @@ void commit_enter(struct publication *p)
                                                    .apply = document_apply,
                                                    .add = files_add,
                                                    .done = on_committed,
-                                                   .arg = p });
+                                                   .arg = p,
+                                                   .tail = p->document->tail,
+                                                   .key = key });
         return;
     }
     struct commit *c = commit_new(p->worker, repo, req);

@@ -179,7 +179,8 @@ void source_read_stored(struct source *s, source_cb *done, void *arg)
         memcpy(s->sha256, row.digests.sha256, 32); /* may have changed since source_open */
         registry_fd_verified(s->worker, repo, s->opened, (int64_t)d->kind->limit, on_file, s);
     } else {
-        registry_load_keep(s->worker, repo, path_of(s), d->kind->limit, on_loaded, s);
+        size_t limit = s->pub.proxied ? d->kind->limit : HOSTED_DOCUMENT_MAX;
+        registry_load_keep(s->worker, repo, path_of(s), limit, on_loaded, s);
     }
 }
 
@@ -224,7 +225,7 @@ static enum err open_artifact(struct source *s, const struct repo *repo, struct 
     if (e)
         return e;
     e = entry_judge(s->worker->registry, repo, entry, why, &until_ms);
-    memcpy(s->sha256, entry->row.digests.sha256, 32);
+    memcpy(s->sha256, entry->has_tail ? entry->revision : entry->row.digests.sha256, 32);
     if (entry->row.content_type)
         s->pub.content_type = arena_strdup(&s->arena, entry->row.content_type);
     if (s->pub.proxied) {

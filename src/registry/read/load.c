@@ -10,6 +10,7 @@
 
 #include "pantera/base/input.h"
 #include "pantera/base/limits.h"
+#include "pantera/meta/artifacts/document_tail.h"
 #include "pantera/registry/mend.h"
 #include "src/registry/proxy/unstored.h"
 #include "src/registry/write/staging.h"
@@ -26,7 +27,8 @@ enum err registry_stat(struct registry *r, struct arena *a, const struct repo *r
                                    .modified_ms = entry->row.modified_ms,
                                    .content_type = arena_strdup_or_null(a, entry->row.content_type),
                                    .owner = arena_strdup_or_null(a, entry->row.owner),
-                                   .digests = entry->row.digests };
+                                   .digests = entry->row.digests,
+                                   .has_tail = entry->has_tail };
     warm_release(entry);
     return OK;
 }
@@ -56,10 +58,13 @@ struct load {
     struct digest_values digests;
     int64_t size;
     struct buf data;
+    struct buf tail; /* of a document; with it: */
+    char type[32];
+    unsigned char revision[32];
     int fd; /* the unlinked file, the object's file, or -1 */
     const void *piece;
     size_t piece_size;
-    enum err write_err;
+    enum err write_err, merge_err;
     struct work work;
     enum err err;
     struct why why;
@@ -74,6 +79,10 @@ static void load_give(struct load *l, enum err e, const struct why *why)
     size_t size = e ? 0 : l->data.length;
     char *data = e ? NULL : l->keep ? buf_detach(&l->data, &size) : l->data.data;
 
+    if (e == OK && l->tail.length) {
+        l->digests = (struct digest_values){ .kinds = DIGEST_SHA256 };
+        memcpy(l->digests.sha256, l->revision, sizeof l->revision);
+    }
     l->done(e, why, data, size, &l->digests, l->arg);
 }
 
@@ -100,6 +109,7 @@ static void load_end(struct load *l, enum err e, const struct why *why)
     else
         load_give(l, e, &text);
     buf_free(&l->data);
+    buf_free(&l->tail);
     free(l->path);
     free(l);
 }
@@ -131,9 +141,10 @@ static void digest_compare(struct work *work)
     input_init(&in, l->want_fd ? NULL : l->data.data, l->fd, l->want_fd ? (size_t)l->size : l->data.length);
     input_digest(&in, in.size, DIGEST_SHA256, &got);
     l->err = input_end(&in, OK, &l->why);
-    if (l->err || memcmp(got.sha256, l->digests.sha256, sizeof got.sha256) == 0)
-        return;
-    l->err = fail(&l->why, ERR_NOT_FOUND, "its bytes have another digest");
+    if (l->err == OK && memcmp(got.sha256, l->digests.sha256, sizeof got.sha256) != 0)
+        l->err = fail(&l->why, ERR_NOT_FOUND, "its bytes have another digest");
+    if (l->err == OK)
+        l->merge_err = tail_merge(l->type, &l->data, &l->tail, &l->why);
 }
 
 static void read_file(struct work *work)
@@ -194,7 +205,7 @@ static void on_read(struct work *work)
         l->err = fail(&l->why, ERR_UNAVAILABLE, "this node cannot read its cache; try again");
     else if (l->err == ERR_NOT_FOUND)
         object_note_damaged(l->key);
-    load_end(l, load_judge(l, l->err, &l->why, &text), &text);
+    load_end(l, load_judge(l, l->err ? l->err : l->merge_err, &l->why, &text), &text);
 }
 
 static void verify_file(struct load *l)
@@ -367,7 +378,24 @@ static struct load *load_new(struct worker *w, void *arg)
     l->worker = w;
     l->fd = -1;
     l->arg = arg;
+    buf_init(&l->tail, TAIL_BYTES_MAX);
     return l;
+}
+
+/* Reads the row and the tail of one moment. Only a load into memory includes the tail. */
+static enum err rows_read(struct load *l, struct arena *a, const struct repo *repo, const char *path,
+                          struct artifact_row *ret)
+{
+    struct meta_reader *reader = l->worker->reader;
+
+    sql_snapshot_begin(reader);
+    enum err e = served_row_get(reader, a, repo->id, path, ret, &l->fd);
+    if (e == OK && ret->hidden && !l->want_fd && document_revision(reader, repo->id, path, l->revision)) {
+        document_tail_read(reader, repo->id, path, &l->tail);
+        snprintf(l->type, sizeof l->type, "%s", repo->type);
+    }
+    sql_snapshot_end(reader);
+    return e;
 }
 
 static void load_path(struct load *l, const struct repo *repo, const char *path, int64_t limit)
@@ -376,7 +404,7 @@ static void load_path(struct load *l, const struct repo *repo, const char *path,
     struct arena a;
 
     arena_init(&a);
-    if (served_row_get(l->worker->reader, &a, repo->id, path, &row, &l->fd)) {
+    if (rows_read(l, &a, repo, path, &row)) {
         load_end_later(l, fail(&l->why, ERR_NOT_FOUND, "'%.200s' not found", path));
     } else {
         l->path = strdup(path);

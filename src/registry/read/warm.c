@@ -13,6 +13,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/shared_cache.h"
+#include "pantera/meta/artifacts/document_tail.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "src/registry/internal.h"
 #include "src/registry/proxy/unstored.h"
@@ -169,7 +170,11 @@ static enum err entry_load(struct meta_reader *reader, struct arena *a, struct w
 {
     struct upstream_row origin = { 0 };
 
-    if (served_row_get(reader, a, e->repo_id, e->path, &e->row, &e->fd) != OK)
+    sql_snapshot_begin(reader);
+    bool exists = served_row_get(reader, a, e->repo_id, e->path, &e->row, &e->fd) == OK;
+    e->has_tail = exists && e->row.hidden && document_revision(reader, e->repo_id, e->path, e->revision);
+    sql_snapshot_end(reader);
+    if (!exists)
         return ERR_NOT_FOUND;
     e->unstored = e->fd >= 0;
     if (!unstored_origin(a, e->repo_id, e->path, &origin))

@@ -62,7 +62,7 @@ static void commit_free(struct commit *c)
     free(c);
 }
 
-static json_t *commit_add(struct commit *c, json_t *item, const char *what)
+json_t *commit_add(struct commit *c, json_t *item, const char *what)
 {
     if (!item || json_array_size(c->items) >= COMMIT_ITEMS) {
         c->bad = true;

@@ -85,6 +85,8 @@ struct commit *commit_new_as(struct worker *w, const struct repo *repo, const ch
 /* If a condition of the last added item does not hold, the commit fails with AGAIN, not
  * PRECONDITION. */
 void commit_or_again(struct commit *c);
+/* Takes an item of artifact.commit. NULL: it was NULL or one too many, so commit_run will fail. */
+json_t *commit_add(struct commit *c, json_t *item, const char *what);
 
 /* As registry_load, but the caller has to free() the bytes (NULL after an error). */
 void registry_load_keep(struct worker *w, const struct repo *repo, const char *path, size_t limit,

@@ -9,6 +9,7 @@
  *   LOAD    waits on the current bytes         APPLY   waits on the pool
  *   STAGE   waits on the store                 COMMIT  waits on artifact.commit
  *
+ * A change that fits into the document's tail needs neither LOAD nor STAGE (tail.c).
  * If LOAD finds the document lost, it is rebuilt first (mend.h), so that its other entries stay. */
 #include <stdlib.h>
 #include <string.h>
@@ -20,6 +21,7 @@
 #include "pantera/base/work.h"
 #include "pantera/registry/mend.h"
 #include "src/registry/write/staging.h"
+#include "src/registry/write/tail.h"
 
 /* Our replica may be some milliseconds behind the leader. */
 enum { AGAIN_MS = 5, PATIENCE_MS = 15000, REBUILDS_MOST = 3 };
@@ -40,6 +42,10 @@ struct update {
     char sha256[65]; /* of `data`, or "" */
     struct buf out;
     bool out_open;
+    bool appends;                /* `apply` gets an excerpt, and `out` is the next entry of the tail */
+    struct tail_end tail;        /* if it appends */
+    struct tail_excerpt excerpt; /* of `tail` if it appends, otherwise of `out` */
+    size_t staged_size;
     enum err applied;
     struct why why;
     struct stage *stage;
@@ -118,10 +124,12 @@ static void attempt_clear(struct update *u)
 {
     free(u->data);
     u->data = NULL;
+    u->size = 0;
     u->sha256[0] = 0;
     if (u->out_open)
         buf_free(&u->out);
-    u->out_open = false;
+    u->out_open = u->appends = false;
+    tail_excerpt_free(&u->excerpt);
     stage_drop(u->stage);
     u->stage = NULL;
 }
@@ -150,6 +158,7 @@ static void update_end(struct update *u, enum err e, const struct why *why)
 /* --- COMMIT --- */
 
 static void update_load(struct update *u);
+static void update_load_whole(struct update *u);
 
 static void on_timer(uv_timer_t *timer)
 {
@@ -196,6 +205,10 @@ static void update_commit(struct update *u)
     if (u->stage) {
         commit_put(c, u->order.path, u->stage, &what);
         commit_or_again(c);
+        if (u->order.key)
+            commit_open_tail(c, &u->order, u->staged_size, &u->excerpt);
+    } else if (!u->applied && u->appends) {
+        commit_append(c, &u->order, &u->tail, &u->out);
     } else if (!u->applied && u->sha256[0]) {
         commit_delete(c, u->order.path, u->sha256, false);
         commit_or_again(c);
@@ -228,9 +241,13 @@ static void on_applied(struct work *work)
                           u->order.limit);
     if (u->applied && u->applied != ERR_AGAIN) {
         update_end(u, u->applied, &u->why);
-    } else if (u->applied || u->out.length == 0) {
+    } else if (!u->applied && u->appends && !tail_entry_fits(&u->tail, &u->out)) {
+        attempt_clear(u);
+        update_load_whole(u);
+    } else if (u->applied || u->appends || u->out.length == 0) {
         update_commit(u);
     } else if ((repo = update_repo(u))) {
+        u->staged_size = u->out.length;
         u->stage = stage_bytes(u->worker, repo, u->out.data, u->out.length, 0, on_staged, u);
         buf_free(&u->out);
         u->out_open = false;
@@ -239,13 +256,38 @@ static void on_applied(struct work *work)
 
 /* --- APPLY, LOAD --- */
 
+static enum err apply_to_excerpt(struct update *u)
+{
+    const struct buf *text = &u->excerpt.text;
+    enum err e = u->order.tail->excerpt(u->tail.entry, u->size, &u->excerpt, &u->why);
+
+    return e ? e
+             : u->order.apply(u->order.arg, text->length ? text->data : NULL, text->length, &u->out, &u->why);
+}
+
 static void apply(struct work *work)
 {
     struct update *u = container_of(work, struct update, work);
 
     budget_begin(u->size);
-    enum err e = u->order.apply(u->order.arg, u->data, u->size, &u->out, &u->why);
+    enum err e =
+        u->appends ? apply_to_excerpt(u) : u->order.apply(u->order.arg, u->data, u->size, &u->out, &u->why);
     u->applied = budget_end(e, "the stored index", &u->why);
+    if (u->applied || u->appends || !u->order.key || buf_err(&u->out) || !tail_is_worthwhile(u->out.length))
+        return;
+    budget_begin(u->out.length);
+    e = u->order.tail->excerpt(u->out.data, u->out.length, &u->excerpt, &u->why);
+    u->applied = budget_end(e, "the stored index", &u->why);
+}
+
+static void update_apply(struct update *u)
+{
+    u->why.text[0] = 0;
+    buf_init(&u->out, u->order.limit);
+    u->out_open = true;
+    tail_excerpt_init(&u->excerpt, u->order.key, u->order.limit);
+    work_submit_upload((struct work_input){ .parsed = u->size }, &u->work, &u->worker->loop, apply,
+                       on_applied);
 }
 
 static void on_rebuilt(enum err e, const struct why *why, void *arg)
@@ -291,19 +333,26 @@ static void on_loaded(enum err e, const struct why *why, const char *data, size_
         u->size = size;
         hex_encode(digests->sha256, 32, u->sha256);
     }
-    u->why.text[0] = 0;
-    buf_init(&u->out, u->order.limit);
-    u->out_open = true;
-    work_submit_upload((struct work_input){ .parsed = u->size }, &u->work, &u->worker->loop, apply,
-                       on_applied);
+    update_apply(u);
 }
 
-static void update_load(struct update *u)
+static void update_load_whole(struct update *u)
 {
     const struct repo *repo = update_repo(u);
 
     if (repo)
         registry_load_intact(u->worker, repo, u->order.path, u->order.limit, on_loaded, u);
+}
+
+static void update_load(struct update *u)
+{
+    u->appends = tail_takes(u->worker->reader, &u->arena, u->repo.id, &u->order, &u->tail);
+    if (!u->appends) {
+        update_load_whole(u);
+        return;
+    }
+    u->size = strlen(u->tail.entry);
+    update_apply(u);
 }
 
 static void update_start(struct task *task)
@@ -326,6 +375,7 @@ void registry_update(struct worker *w, const struct repo *repo, const struct reg
     u->order.path = arena_strdup(&u->arena, order->path);
     u->order.content_type = order->content_type ? arena_strdup(&u->arena, order->content_type) : NULL;
     u->order.req = NULL;
+    u->order.key = document_tails_available(w->reader) ? arena_strdup_or_null(&u->arena, order->key) : NULL;
     u->repo = repo_ref_of(repo);
     if (order->req) {
         u->audit = audit_envelope(order->req);

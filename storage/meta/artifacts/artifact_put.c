@@ -77,15 +77,17 @@ static enum err put_parse(const json_t *args, struct put *ret, struct why *why)
 struct current {
     bool exists;
     int64_t blob_id, created_ms, modified_ms, size;
-    bool same_key, same_bytes;
+    bool same_key, same_bytes, hidden;
     unsigned char sha256[32];
+    unsigned char revision[32]; /* for conditions; differs from `sha256` if a document has a tail */
 };
 
 static void current_get(struct txn *t, const struct put *p, struct current *ret)
 {
-    struct sql *q = sql_txn(t, "SELECT a.blob_id, a.created_ms, a.modified_ms, b.key, b.store, "
-                               "b.sha256, a.size FROM artifact a JOIN blob b ON b.id = a.blob_id "
-                               "WHERE a.repo_id = ? AND a.path = ?");
+    struct sql *q =
+        sql_txn(t, "SELECT a.blob_id, a.created_ms, a.modified_ms, b.key, b.store, "
+                   "b.sha256, a.size, a.doc IS NULL FROM artifact a JOIN blob b ON b.id = a.blob_id "
+                   "WHERE a.repo_id = ? AND a.path = ?");
 
     *ret = (struct current){ 0 };
     sql_bind(q, "is", p->repo_id, p->path);
@@ -95,12 +97,16 @@ static void current_get(struct txn *t, const struct put *p, struct current *ret)
         ret->created_ms = sql_int(q, 1);
         ret->modified_ms = sql_int(q, 2);
         ret->size = sql_int(q, 6);
+        ret->hidden = sql_int(q, 7) != 0;
         ret->same_key = strcmp(sql_str(q, 3, NULL), p->key) == 0;
         sql_digest(q, 5, ret->sha256, sizeof ret->sha256);
         ret->same_bytes =
             memcmp(ret->sha256, p->digests.sha256, 32) == 0 && strcmp(sql_str(q, 4, NULL), p->store) == 0;
     }
     sql_end(q);
+    memcpy(ret->revision, ret->sha256, sizeof ret->revision);
+    if (ret->hidden)
+        document_revision_get(t, p->repo_id, p->path, ret->revision);
 }
 
 static bool artifact_exists(struct txn *t, int64_t repo_id, const char *path)
@@ -143,7 +149,7 @@ static enum err conditions_check(const struct put *p, const struct current *c, s
     if (!p->if_sha256)
         return OK;
     if (!c->exists || strlen(p->if_sha256) != 64 || !hex_decode(p->if_sha256, 64, wanted) ||
-        memcmp(wanted, c->sha256, 32) != 0)
+        memcmp(wanted, c->revision, 32) != 0)
         return fail(why, no, "'%.200s' is not what you expected", p->path);
     return OK;
 }
@@ -264,6 +270,8 @@ static enum err path_set(struct txn *t, struct put *p, const struct current *c, 
                     "it was published here with other content; an import replaces it only with --overwrite");
     if (file.replaces || (!c->exists && !p->restored))
         properties_drop(t, p->repo_id, p->path);
+    if (c->hidden)
+        document_tail_drop(t, p->repo_id, p->path);
     row_write(t, p, c, blob);
     if (file.replaces && !p->hidden)
         attachment_mark(t, p->repo_id, p->path, false);
@@ -342,6 +350,14 @@ bool path_duplicate(struct txn *t, int64_t repo_id, const char *from, const char
 
 /* --- artifact.delete --- */
 
+void artifact_row_delete(struct txn *t, int64_t repo_id, const char *path)
+{
+    store_count_file(t, repo_id, path, -1);
+    check(!sql_do(t, "DELETE FROM artifact WHERE repo_id = ? AND path = ?", "is", repo_id, path));
+    document_tail_drop(t, repo_id, path);
+    contents_changed(t, repo_id, path);
+}
+
 enum err path_delete(struct txn *t, int64_t repo_id, const char *path, struct why *why)
 {
     struct sql *q = sql_txn(t, "SELECT blob_id, size, iif(doc IS NULL, NULL, name) FROM artifact "
@@ -364,9 +380,7 @@ enum err path_delete(struct txn *t, int64_t repo_id, const char *path, struct wh
     retired_add(t, repo_id, retired_type(t, repo_id), path, name);
     int64_t period = deleted_period(t, repo_id, &hidden);
     bool kept = deleted_keep(t, repo_id, path, period, hidden);
-    store_count_file(t, repo_id, path, -1);
-    check(!sql_do(t, "DELETE FROM artifact WHERE repo_id = ? AND path = ?", "is", repo_id, path));
-    contents_changed(t, repo_id, path);
+    artifact_row_delete(t, repo_id, path);
     if (!kept) {
         blob_unref(t, blob);
         properties_drop_or_defer(t, repo_id, path);
@@ -599,6 +613,10 @@ static enum err item_run(struct txn *t, const json_t *args, const json_t *item, 
         return item_delete(t, item, &p, why);
     if (strcmp(what, "expect") == 0)
         return item_expect(t, item, &p, why);
+    if (strcmp(what, "open_tail") == 0)
+        return document_tail_open(t, p.repo_id, item, why);
+    if (strcmp(what, "append") == 0)
+        return document_tail_append(t, p.repo_id, item, why);
     if (strcmp(what, "unchanged") == 0)
         return package_unchanged(t, p.repo_id, p.path, arg_int(item, "files", 0), arg_int(item, "stamp", 0),
                                  why);

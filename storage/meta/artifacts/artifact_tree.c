@@ -66,9 +66,7 @@ enum err op_artifact_delete_tree(struct txn *t, const json_t *args, json_t **ret
     do {
         retired_add(t, repo_id, type, file.path, file.name);
         bool kept = deleted_keep(t, repo_id, file.path, period, true);
-        store_count_file(t, repo_id, file.path, -1);
-        check(!sql_do(t, "DELETE FROM artifact WHERE repo_id = ? AND path = ?", "is", repo_id, file.path));
-        contents_changed(t, repo_id, file.path);
+        artifact_row_delete(t, repo_id, file.path);
         if (!kept) {
             blob_unref(t, file.blob);
             properties_drop(t, repo_id, file.path);

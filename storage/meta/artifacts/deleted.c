@@ -137,6 +137,8 @@ bool deleted_keep(struct txn *t, int64_t repo_id, const char *path, int64_t peri
                   "isiiii", repo_id, path, id, date_ms, date_ms + period_ms, (int64_t)hidden));
     if (!sql_changes(t))
         return false;
+    if (hidden)
+        document_tail_keep(t, repo_id, path, id);
     store_count_deleted(t, id, 1);
     return true;
 }

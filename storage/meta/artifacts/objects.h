@@ -121,6 +121,14 @@ void index_queue_remove(struct txn *t, int64_t repo_id, const char *package, int
 void retention_drop(struct txn *t, int64_t repo_id); /* retention.c: the repository was deleted */
 /* retention.c: begins the waiting time if the two configurations have different rules. `old` can be NULL. */
 void retention_note_change(struct txn *t, int64_t repo_id, const json_t *old, const json_t *config);
+/* artifact_put.c: deletes the row with what depends on it. The caller keeps or releases its blob. */
+void artifact_row_delete(struct txn *t, int64_t repo_id, const char *path);
+/* document_tail.c. The first leaves `revision` as it is if the document has no entries. */
+void document_revision_get(struct txn *t, int64_t repo_id, const char *path, unsigned char revision[32]);
+void document_tail_drop(struct txn *t, int64_t repo_id, const char *path);
+void document_tail_keep(struct txn *t, int64_t repo_id, const char *path, int64_t deleted_id);
+enum err document_tail_open(struct txn *t, int64_t repo_id, const json_t *item, struct why *why);
+enum err document_tail_append(struct txn *t, int64_t repo_id, const json_t *item, struct why *why);
 /* deleted.c. For how long a repository keeps deleted files; 0: not at all. *ret_hidden: also hidden ones. */
 int64_t deleted_period(struct txn *t, int64_t repo_id, bool *ret_hidden);
 /* Call it before the row of a deleted file goes. True: the file is kept, with the reference to the blob. */

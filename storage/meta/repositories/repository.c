@@ -443,9 +443,7 @@ static bool files_forget(struct txn *t, int64_t repo_id, int64_t *swept)
     while (!is_spent && sql_row(q)) {
         const char *path = sql_str(q, 0, txn_arena(t));
         int64_t blob = sql_int(q, 1);
-        store_count_file(t, repo_id, path, -1);
-        check(!sql_do(t, "DELETE FROM artifact WHERE repo_id = ? AND path = ?", "is", repo_id, path));
-        contents_changed(t, repo_id, path);
+        artifact_row_delete(t, repo_id, path);
         blob_unref(t, blob);
         properties_drop(t, repo_id, path);
         ++*swept;

@@ -12,8 +12,8 @@
  *        sha256, ...: gives `path` the bytes of another path in `store`}, "delete" {path,
  *        if_sha256?, may_miss?}, "expect" {path, exists, if_sha256?}, "unchanged" {path: a package,
  *        files: those not hidden, stamp: the sum of their modified_ms}, or one of
- *        meta/artifacts/index_queue.h. PRECONDITION names the path; for an item with again: true the error is
- *        AGAIN. Hidden artifacts are neither searched nor listed (stage.h). */
+ *        index_queue.h and document_tail.h. PRECONDITION names the path; for an item with again: true the
+ *        error is AGAIN. Hidden artifacts are neither searched nor listed (stage.h). */
 #ifndef PANTERA_META_ARTIFACT_H
 #define PANTERA_META_ARTIFACT_H
 

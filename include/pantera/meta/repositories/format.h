@@ -46,9 +46,13 @@ struct file_identity {
 /* Fills a zeroed identity. Takes any text. Pure; the strings belong to the arena or to `path`. */
 typedef void file_identify_fn(struct arena *a, const char *path, struct file_identity *ret);
 
+struct buf;
 struct meta_format {
     file_identify_fn *identify;
     const struct package_model *model; /* packages/model.h */
+    /* Merges the tail of a document, which has an entry on each line, into the stored object
+     * (registry/tail.h). NULL: the tail simply follows the object. */
+    enum err (*tail_merge)(const struct buf *base, const struct buf *entries, struct buf *ret);
     /* Formats with the same family use the same paths, so a group can have members of all of them.
      * NULL: the format is alone. */
     const char *family;

@@ -190,4 +190,5 @@ static enum err commit_change(struct upload *u, const char *data, size_t size, s
     return history_change(u, data, size, commit_apply, ret, why);
 }
 
-const struct package_document commit_document = { HISTORY_TYPE, RELEASES_LIMIT, commit_change };
+const struct package_document commit_document = { HISTORY_TYPE, RELEASES_LIMIT, commit_change, &history_tail,
+                                                  commit_tail_key };

@@ -82,4 +82,8 @@ const char *draft_branch(struct arena *a, const struct commit_draft *draft); /* 
  * with EXPECTATION if the head is not `parent`. PRECONDITION would make the engine try again. */
 extern const struct package_document commit_document;
 
+/* tail.c */
+extern const struct tail_format history_tail;
+const char *commit_tail_key(struct upload *u);
+
 #endif

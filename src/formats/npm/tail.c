@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Appends versions to a packument (pantera/registry/tail.h). An entry is the packument with only its new
+ * version, so the last entry has the current tags, readme and revision. The key is the version. */
+#include <string.h>
+
+#include "pantera/base/json.h"
+#include "src/formats/common/json_tail.h"
+#include "src/formats/npm/npm.h"
+
+#define MOVED "_moved" /* only imports use it, and they rewrite the document (moved.c) */
+
+static json_t *members_pick(const json_t *object, const char *const *names)
+{
+    json_t *picked = json_object();
+
+    for (; *names; names++)
+        if (json_object_get(object, *names))
+            json_object_set(picked, *names, json_object_get(object, *names));
+    return picked;
+}
+
+static enum err packument_excerpt(const char *data, size_t size, struct tail_excerpt *x, struct why *why)
+{
+    json_t *doc = json_read(data, size, JSON_ALLOW_NUL, NULL), *manifest;
+    json_t *versions = json_object_get(doc, "versions");
+    const char *version;
+
+    if (!json_is_object(versions)) {
+        json_decref(doc);
+        return fail(why, ERR_INTERNAL, "the package's stored document is damaged");
+    }
+    json_object_foreach (versions, version, manifest)
+        tail_excerpt_add_key(x, version);
+    json_object_set_new(doc, "versions", members_pick(versions, (const char *const[]){ x->key, NULL }));
+    json_object_set_new(
+        doc, "time",
+        members_pick(json_object_get(doc, "time"), (const char *const[]){ "created", x->key, NULL }));
+    json_object_del(doc, MOVED);
+    (void)json_write(&x->text, doc, 0);
+    json_decref(doc);
+    return OK;
+}
+
+const struct tail_format npm_tail = { .excerpt = packument_excerpt, .keys_max = NPM_VERSIONS };
+
+static void packument_merge(const struct json_tail *tail, struct buf *out)
+{
+    struct span key, value, versions = { 0 }, times = { 0 };
+
+    (void)buf_puts(out, "{");
+    for (struct span_walk walk = span_walk(tail->base); span_next(&walk, &key, &value);) {
+        if (span_is(key, "versions")) {
+            versions = value;
+        } else if (span_is(key, "time")) {
+            times = value;
+        } else if (span_is(key, MOVED)) {
+            json_put_key(out, key);
+            (void)buf_add(out, value.at, value.size);
+        }
+    }
+    for (struct span_walk walk = span_walk(tail->entries[tail->count - 1]); span_next(&walk, &key, &value);) {
+        json_put_key(out, key);
+        if (span_is(key, "versions"))
+            json_tail_put_members(out, versions, tail, "versions");
+        else if (span_is(key, "time"))
+            json_tail_put_members(out, times, tail, "time");
+        else
+            (void)buf_add(out, value.at, value.size);
+    }
+    (void)buf_puts(out, "}");
+}
+
+enum err npm_tail_merge(const struct buf *base, const struct buf *entries, struct buf *ret)
+{
+    struct json_tail tail;
+    struct arena a;
+
+    arena_init(&a);
+    enum err e = json_tail_read(&a, base, entries, &tail);
+    if (e == OK)
+        packument_merge(&tail, ret);
+    arena_release(&a);
+    return e;
+}
