@@ -61,6 +61,8 @@ static void print_member_problems(const json_t *member)
     arena_init(&a);
     if (json_object_get(member, "problem"))
         printf("node %lld: %s\n", node, json_get_text(member, "problem"));
+    if (json_is_true(json_object_get(member, "slow")))
+        printf("node %lld: too slow; takes no traffic until it keeps up\n", node);
     if (json_object_get(member, "lost_storage"))
         printf("node %lld: takes no traffic until it can use storage '%s' again\n", node,
                json_get_text(member, "lost_storage"));

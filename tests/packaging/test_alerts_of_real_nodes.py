@@ -13,12 +13,14 @@ import types
 import pytest
 
 from pantera import ROOT, Client, Patient, figure_of, wait_until
+from replicas import write_lock
 from sick_parts import NodeBucket, give_own_key
 from upstream import Upstream
 
 RULES = pathlib.Path(ROOT, "helm/pantera/files/alerts.yaml")
 MINUTES = 20
 SICK = 3  # the node that gets the traffic and the failures
+RAISED_BY = {"MemberSlow": 1}  # the leader; all other alerts name the sick node
 
 
 def bucket_fault(name, is_noticed_by_probes=False):
@@ -59,6 +61,14 @@ def retried_errors(site):
         assert figure_of(site.client, counter) >= MINUTES
 
 
+@contextlib.contextmanager
+def stalled_replica(site):
+    with write_lock(site.sick):
+        site.client.at(site.cluster.node(1)).put_role("waits-on-the-sick-node", {})
+        wait_until("the stall", lambda: figure_of(site.client, "pantera_cluster_lag_seconds") > 8)
+        yield
+
+
 def upload(site, minute):
     site.client.repo("PUT", f"/files/{minute}", os.urandom(1000))
 
@@ -74,6 +84,7 @@ CASES = {
     "slow bucket": (bucket_fault("slow", True), [], ["StoreFails"]),
     "wrong key": (bucket_fault("wrong key", True), [], ["StoreFails"]),
     "full bucket": (bucket_fault("full"), [upload], ["StoreFails", "RequestsFail"]),
+    "stalled disk": (stalled_replica, [], ["WritesStalled", "NodeNotCurrent", "MemberSlow"]),
     "expired password": (upstream_answers(401), [download], ["UpstreamRejectsCredentials"]),
     "upstream down": (upstream_answers(500), [download], ["UpstreamFails", "RequestsFail"]),
     "missing packages": (upstream_answers(404), [download], []),
@@ -108,10 +119,10 @@ def scrape(node):
 def assert_firing(folder, scrapes, alerts):
     series = [{"series": name, "values": " ".join(samples.get(name, "stale") for samples in scrapes)}
               for name in set().union(*scrapes)]
+    labels = [f'{{alertname="Pantera{name}",instance="node-{RAISED_BY.get(name, SICK)}"}}' for name in alerts]
     query = {"expr": 'group by (alertname, instance) (max_over_time(ALERTS{alertstate="firing"}[1h]))',
              "eval_time": f"{len(scrapes) - 1}m",
-             "exp_samples": [{"labels": f'{{alertname="Pantera{name}",instance="node-{SICK}"}}', "value": 1}
-                             for name in alerts]}
+             "exp_samples": [{"labels": text, "value": 1} for text in labels]}
     test = {"interval": "1m", "input_series": series, "promql_expr_test": [query]}
     path = folder / "test.json"
     path.write_text(json.dumps({"rule_files": [str(RULES)], "evaluation_interval": "1m", "tests": [test]}))

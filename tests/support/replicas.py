@@ -44,6 +44,14 @@ def check_replicas(cluster):
     return tables
 
 
+@contextlib.contextmanager
+def write_lock(node):
+    """Holds SQLite's lock on the replica, as a checkpoint does while the disk syncs."""
+    with contextlib.closing(sqlite3.connect(f"{node.data}/replica.db", 30, isolation_level=None)) as db:
+        db.execute("BEGIN IMMEDIATE")
+        yield
+
+
 def change_replica(node, statement):
     """Behind the node's back; it may run."""
     with contextlib.closing(sqlite3.connect(f"{node.data}/replica.db", 30, isolation_level=None)) as db:

@@ -8,7 +8,6 @@ import os
 import pathlib
 import re
 import signal
-import socket
 import ssl
 import subprocess
 import threading
@@ -17,10 +16,9 @@ from concurrent.futures import ThreadPoolExecutor
 
 from disks import fill
 from pantera import ROOT, Client, Cluster, Patient, free_port, wait_until
-from relay import Listener
-from slow_bucket import SlowBucket
+from sick_parts import NodeBucket, give_own_key
 
-SLOW_DEVICE_SECONDS, SLOW_BUCKET_SECONDS = 0.5, 3
+SLOW_DEVICE_SECONDS = 0.5
 WRITE_EVERY_SECONDS = 0.1
 
 
@@ -70,41 +68,12 @@ class Device:
             os.unlink(filler)
 
 
-class BucketRoute(Listener):
-    """The network between the nodes and the bucket. It can drop or delay the traffic of one node."""
-
-    def __init__(self, bucket_port):
-        self.bucket_port, self.is_affected, self.delay_seconds = bucket_port, None, 0
-        super().__init__()
-
-    def serve(self, sock, source_port):
-        is_affected = self.is_affected(source_port)
-
-        def hold_back():
-            with self.lock:
-                if is_affected and self.delay_seconds:
-                    self.lock.wait(self.delay_seconds)
-
-        with socket.create_connection(("127.0.0.1", self.bucket_port)) as out:
-            self.join(sock, out, hold_back)
-
-    @contextlib.contextmanager
-    def delayed(self, seconds):
-        self.delay_seconds = seconds
-        try:
-            yield
-        finally:
-            with self.lock:
-                self.delay_seconds = 0
-                self.lock.notify_all()
-
-
 SICKNESSES = {
     "stalled_device": lambda site: site.device.stalled(),
     "slow_device": lambda site: site.device.slow(),
     "full_disk": lambda site: site.device.full(),
-    "no_bucket": lambda site: site.route.delayed(3600),
-    "slow_bucket": lambda site: site.route.delayed(SLOW_BUCKET_SECONDS / 2),
+    "no_bucket": lambda site: site.bucket.fault("hanging", site.patient),
+    "slow_bucket": lambda site: site.bucket.fault("slow", site.patient),
 }
 ROWS = [(role, sickness) for role in ("leader", "follower") for sickness in SICKNESSES]
 
@@ -204,16 +173,14 @@ class SickCluster(contextlib.ExitStack):
 
     def start(self):
         self.device = Device(self.folder, self)
-        bucket = self.enter_context(contextlib.closing(SlowBucket()))
-        self.route = BucketRoute(bucket.server_port)
-        self.callback(self.route.close)
-        storage = {**bucket.storage(), "endpoint": f"http://127.0.0.1:{self.route.port}"}
-        self.cluster = Cluster(f"{self.folder}/cluster", storage,
+        self.bucket = self.enter_context(contextlib.closing(NodeBucket()))
+        self.cluster = Cluster(f"{self.folder}/cluster", self.bucket.storage(),
                                {"http_server": {"trusted_proxies": ["127.0.0.1/32"]}})
         self.callback(self.cluster.stop)
         self.patient, *self.healthy = self.cluster.nodes
         self.patient.data = self.patient.config["home"] = f"{self.device.path}/data"
-        self.route.is_affected = lambda port: self.cluster.owner_of(port) == self.patient.id
+        for node in self.cluster.nodes:
+            give_own_key(node)
         self.cluster.start()
 
         self.admin = Patient(self.healthy[0]).login()

@@ -105,6 +105,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not reach every member"
           description: "While a member is missing, the loss of another one can stop the cluster."
+      - alert: PanteraWritesStalled
+        expr: pantera_cluster_lag_seconds > 8
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has not finished a write for {{ $value | humanizeDuration }}"
+          description: "Its disk has stalled or is far too slow. In a cluster, the other nodes take over."
       - alert: PanteraMemberSlow
         expr: pantera_cluster_slow_members > 0
         for: 10m

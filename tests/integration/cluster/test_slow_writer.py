@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A slow write to a replica delays only other writes, and a leader whose writer hangs hands over."""
 import contextlib
-import sqlite3
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -9,19 +8,11 @@ import pytest
 
 from disks import slow_writer
 from pantera import Patient, wait_until
-from replicas import check_replicas
+from replicas import check_replicas, write_lock
 
 SLOW_SECONDS = 3
 HANGS_AFTER_SECONDS = 8
 ROLE = {"permissions": {}}
-
-
-@contextlib.contextmanager
-def write_lock(node):
-    """Holds SQLite's lock on the replica, as a checkpoint does while the disk syncs."""
-    with contextlib.closing(sqlite3.connect(f"{node.data}/replica.db", 30, isolation_level=None)) as db:
-        db.execute("BEGIN IMMEDIATE")
-        yield
 
 
 @pytest.fixture
