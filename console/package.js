@@ -64,9 +64,9 @@ const isStored = (version) => 'size' in version;
 
 // The page of a version that a proxy has not cached is almost empty, so a cached version goes first.
 function firstShown({versions, latest}) {
-  const usable = versions.filter((v) => isStored(v) && !v.blocked && v.state !== 'yanked');
+  const usable = versions.filter((v) => isStored(v) && !v.blocked && !v.incomplete && v.state !== 'yanked');
   const release = usable.find((v) => v.version === latest) ?? usable.find((v) => !v.version.includes('-'));
-  return release?.version ?? latest;
+  return release?.version ?? (latest || versions[0].version);
 }
 
 // The highest versions and the highest cached ones, and always the latest and the shown one. A button adds

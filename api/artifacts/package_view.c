@@ -21,6 +21,7 @@
 #include "pantera/format/view.h"
 #include "pantera/http/tether.h"
 #include "pantera/meta/accounts/trust.h"
+#include "pantera/meta/artifacts/completion.h"
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "pantera/meta/policy/advisory_rule.h"
@@ -138,6 +139,29 @@ static void files_add(struct http_request *req, const struct repo *asked, const 
                          (json_int_t)f->size, "checksums", artifacts_checksums(&f->digests));
         set_date(file, "published", f->created_ms);
         json_array_append_new(list, file);
+    }
+}
+
+/* An incomplete version stays on the page, so that people can find and delete it. */
+static void incomplete_mark(struct http_request *req, const struct repo *member, const struct view *v)
+{
+    json_t *complete = json_in(&req->arena, json_object()); /* by version */
+    const char *version;
+    json_t *is_complete;
+
+    for (const struct package_file_row *f = v->files; f < v->files + v->file_count; f++)
+        if (!json_is_true(json_object_get(complete, f->version)))
+            json_object_set_new(
+                complete, f->version,
+                json_boolean(release_is_complete(worker_of(req)->reader, member->id, member->type, f->path)));
+    json_object_foreach (complete, version, is_complete) {
+        json_t *item = json_object_get(v->versions, version);
+        if (!item || json_is_true(is_complete))
+            continue;
+        json_object_set_new(item, "incomplete", json_true());
+        json_object_set_new(item, VERSION_UNLISTED, json_true());
+        if (v->version)
+            json_object_set_new(item, "install", json_array());
     }
 }
 
@@ -332,7 +356,7 @@ static bool has_latest_tag(const json_t *item)
     return false;
 }
 
-/* The version that a client gets if it names no version. `sorted` is not empty. */
+/* The version that a client gets if it names no version. NULL: all are incomplete. */
 static const char *latest_of(const struct meta_format *rules, const json_t *sorted)
 {
     struct latest_claim best = { 0 };
@@ -347,6 +371,8 @@ static const char *latest_of(const struct meta_format *rules, const json_t *sort
             .is_yanked = strcmp(json_get_text(item, "state"), release_state_name(RELEASE_YANKED)) == 0,
             .is_tagged = has_latest_tag(item),
         };
+        if (json_object_get(item, "incomplete"))
+            continue;
         if (!best.version || latest_claim_compare(rules, &claim, &best) > 0)
             best = claim;
     }
@@ -457,6 +483,7 @@ static json_t *page_make(struct http_request *req, const struct repo *asked, con
     cooldown_rows(worker_of(req)->reader, member->id, package_key(a, member->type, v->package), decided_add,
                   v);
     releases_show(req, asked, v, about);
+    incomplete_mark(req, member, v);
     tags_add(v, about->tags);
     blocks_add(req, member, v);
     findings_add(req, member, v);

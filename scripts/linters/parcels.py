@@ -18,7 +18,7 @@ class Crossing(NamedTuple):
 INSPECT, READERS = "src/packages/publish/inspect.c", "src/registry/index/readers.c"
 CROSSINGS = {
     "upload": Crossing(INSPECT, "request_parcel config_parcel inspection_results",
-                       "arena format already again needless"),
+                       "arena format already again needless part continues"),
     "upload_file": Crossing(INSPECT, "changes_parcel content_parcel"),
     "release": Crossing(INSPECT, "release_parcel", "shared hosted record"),
     "release_file": Crossing(INSPECT, "release_parcel", "url may_miss"),

@@ -55,6 +55,7 @@ static const struct watched {
     { "downloaded_version", GEN_USE, SECOND_TEXT },
     { "blob", GEN_BLOB, WHOLE },
     { "artifact", GEN_ARTIFACT, INT_AND_TEXT },
+    { "incomplete_release", GEN_ARTIFACT, INT_AND_TEXT }, /* its prefix counts as a path */
     { "retired_name", GEN_FOLDER, INT_AND_TEXT },
     { "block", GEN_BLOCK, TWO_TEXTS },
     { "advisory_package", GEN_BLOCK, TWO_TEXTS },

@@ -30,6 +30,7 @@ struct txn {
     int64_t now_ms;
     const struct seal_key *key;
     struct arena arena;
+    json_t *arrivals;  /* {path: it is new}, or NULL: artifacts/arrival.h */
     bool is_discarded; /* the operation has succeeded, but its changes are rolled back */
     bool is_preview;   /* in the draft of a reader: pantera/meta/draft.h */
 };

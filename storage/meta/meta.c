@@ -14,10 +14,12 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/gen.h"
+#include "pantera/base/json.h"
 #include "pantera/base/log.h"
 #include "pantera/meta/migrations.h"
 #include "pantera/meta/replay.h"
 #include "storage/meta/artifacts/objects.h"
+#include "storage/meta/artifacts/arrival.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/internal.h"
 #include "storage/meta/ops.h"
@@ -281,9 +283,12 @@ enum err meta_batch_run(struct meta *m, const char *op, json_t *args, int64_t no
     e = only_new_refuses(args, &trace, e, why);
     e = e || !repo_id ? e : quota_refuses(&t, repo_id, args, before, why);
     bool is_kept = !e && !t.is_discarded;
+    const json_t *envelope = json_in(&t.arena, json_incref(trace.envelope));
     audit_end(&t, args, result, is_kept && sqlite3_total_changes64(m->connection.db) != changes, &trace);
-    if (is_kept)
+    if (is_kept) {
+        arrivals_settle(&t, op, args, envelope);
         e = write_budget_check_entry(m, why);
+    }
     op_end(m, sqlite3_total_changes64(m->connection.db) != changes, is_kept && !e);
     if (e) {
         json_decref(result);

@@ -184,10 +184,13 @@ def test_events_tell_only_of_the_named_packages(site, kind):
         assert only_mine(json.dumps(events)), events
         return {event["type"] for event in events} - {"artifact_changed"}
 
-    assert heard() == {"repository_changed", "artifact_published"}
+    published = {"repository_changed", "artifact_published"}
+    if kind.has_versions:
+        published.add("version_published")
+    assert heard() == published
     for package in (s.mine, s.other):
         assert kind.delete(site.admin, s.hosted, package, "1.0.0").status < 300
-    assert heard() == {"repository_changed", "artifact_published", "artifact_deleted"}
+    assert heard() == published | {"artifact_deleted"}
 
 
 @every_format

@@ -225,9 +225,10 @@ def test_parents_stay_while_a_pom_that_stays_cannot_be_read(site, child):
     try:
         assert "can't be read" in (spared_for(site, child) or "")
         plain = [pom(site, "plain", version) for version in "12"]
+        site.send("PUT", "org/example/plain/2/plain-2.jar", b"jar")
         assert f"lib/1/lib-1.pom' of repository '{site.repo}'" in site.run("failed")["message"]
         assert site.has("org/example/base/1/base-1.pom") and not site.has(plain[0])
-        pom(site, "lib", "2")  # now the rule fits the unreadable POM
+        site.send("PUT", "org/example/lib/2/lib-2.jar", b"jar")  # now the rule fits the unreadable POM
         site.run()
         assert not site.has("org/example/base/1/base-1.pom")
     finally:
@@ -242,7 +243,8 @@ def test_parents_stay_as_long_as_a_child_does(site):
     roots = [pom(site, "root", version, PACKAGING) for version in "1234"]
     middles = [pom(site, "middle", version, PACKAGING + parent("root", root))
                for version, root in ("11", "23", "34")]
-    leaves = [pom(site, "leaf", "1", parent("middle", "2")), pom(site, "leaf", "2", parent("middle", "1"))]
+    leaves = [pom(site, "leaf", version, PACKAGING + parent("middle", middle))
+              for version, middle in ("12", "21")]
     assert sorted(row["path"] for row in site.show()["items"]) == [leaves[0], middles[1], roots[2]]
     assert site.spared()["2"] == "a version in another repository needs it"
     site.run()

@@ -63,3 +63,16 @@ class Listener(threading.Thread):
 
 def listening(listeners):
     wait_until("all listen", lambda: all(listener.connected for listener in listeners))
+
+
+def announced(client, repo):
+    """The data of the repository's events version_published, oldest first."""
+    found, last = [], 0
+    while True:
+        headers = {"Last-Event-ID": str(last)}
+        page = client.request(client.node.api_port, "GET", "/api/v1/events", None, headers).json()
+        found += [event["data"] for event in page["items"]
+                  if event["type"] == "version_published" and event["data"]["repository"] == repo]
+        if page["last"] == last:
+            return found
+        last = page["last"]

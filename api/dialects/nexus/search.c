@@ -11,6 +11,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/format.h"
+#include "pantera/meta/artifacts/completion.h"
 
 enum { PAGE_SIZE = 100 };
 enum wanted { ASSETS, COMPONENTS, DOWNLOAD };
@@ -63,13 +64,23 @@ static bool hit_add(struct search *s, struct hit hit, const char *text)
     return s->filter.sort_key || s->count <= PAGE_SIZE;
 }
 
+/* Scripts sort by version to find the latest release, so an incomplete one is left out there. */
+static bool is_left_out(const struct search *s, const struct catalog_item *item)
+{
+    struct meta_reader *reader = s->catalog->reader;
+    int64_t member_id = item->shelf->members[item->member];
+
+    return s->filter.by_version && !release_is_complete(reader, member_id, item->shelf->type, item->path) &&
+           !offers_from_proxy(item->shelf->offers, reader, member_id);
+}
+
 static bool on_asset(const struct catalog_item *item, void *arg)
 {
     struct search *s = arg;
     struct catalog *c = s->catalog;
     struct asset asset = asset_of(item);
 
-    if (!nexus_filter_matches(&s->filter, &asset))
+    if (!nexus_filter_matches(&s->filter, &asset) || is_left_out(s, item))
         return true;
     const struct artifact_label file = { item->path, item->row->name, item->row->version, false };
     struct hit hit = hit_of(s, &asset);
@@ -106,7 +117,7 @@ static bool on_component_file(const struct catalog_item *item, void *arg)
         return true;
     if (s->component && strcmp(s->component_name, asset.component) != 0 && !component_end(s))
         return false;
-    if (!nexus_filter_may_match(&s->filter, &asset))
+    if (!nexus_filter_may_match(&s->filter, &asset) || is_left_out(s, item))
         return true;
     if (!s->component) {
         s->component = component_json(&asset);

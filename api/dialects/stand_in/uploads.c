@@ -49,7 +49,8 @@ enum err upload_order(struct http_request *req, const struct repo *repo, const c
     };
     if (ret->take) {
         random_uuid(key);
-        ret->session = json_pack("{s:s, s:s, s:s*}", "key", key, "repo_type", repo->type, "by", req->user);
+        ret->session = json_pack("{s:s, s:s, s:s*, s:b}", "key", key, "repo_type", repo->type, "by",
+                                 req->user, "is_upload", true);
     }
     return OK;
 }

@@ -7,8 +7,11 @@ import {icon} from '../../ui/icons.js';
 import {card} from '../../ui/parts.js';
 
 /** @type {(version: Json) => Content} */
-export const stateTag = ({blocked, state, reason}) =>
-    (blocked ? tag(t('blocked'), 'bad') : state && tag(t(state), 'warn', reason));
+export function stateTag({blocked, incomplete, state, reason}) {
+  if (blocked) return tag(t('blocked'), 'bad');
+  if (incomplete) return tag(t('package.incomplete'), 'warn', t('package.incomplete reason'));
+  return state && tag(t(state), 'warn', reason);
+}
 
 /**
  * Publishers choose these addresses, so only web addresses become links, and people see where they lead.

@@ -162,6 +162,9 @@ struct upload {
     bool already;         /* the repository has all of it, so nothing is stored */
     bool needless;        /* package_document.change has found nothing new: success, without any file */
     bool again;           /* one commit is not enough: package_document.change runs again afterwards */
+    /* publish.compare sets these if a release comes in several uploads; see commit_part. */
+    enum release_part part;
+    bool continues;
 };
 /* u->format, which becomes a zeroed struct of that size if it is NULL. */
 void *upload_format(struct upload *u, size_t size);
@@ -192,6 +195,8 @@ void upload_delete(struct upload *u, const char *path, bool may_miss);
 /* For publish.compare, whose decision can depend on other files: if such a file has changed when the upload
  * is committed, `compare` runs again. `sha256` NULL: any bytes. */
 void upload_expect(struct upload *u, const char *path, bool exists, const unsigned char *sha256);
+/* For publish.compare: the client says that the incomplete release with this prefix has all its files. */
+void upload_finish(struct upload *u, const char *prefix);
 /* For publish.compare: the file could also be taken for one of `package`. FORBIDDEN: the caller may not write
  * that. */
 enum err upload_claim_name(struct upload *u, const char *package, struct why *why);

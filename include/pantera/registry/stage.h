@@ -15,6 +15,7 @@
 #define PANTERA_STAGE_H
 
 #include "pantera/base/buf.h"
+#include "pantera/meta/artifacts/completion.h"
 #include "pantera/registry.h"
 #include "pantera/registry/tail.h"
 
@@ -96,6 +97,11 @@ void commit_unchanged(struct commit *c, const char *package, int64_t files, int6
  * (meta/artifacts/index_queue.h). */
 void commit_queue(struct commit *c, const char *package);
 void commit_indexed(struct commit *c, const char *package, int64_t serial);
+/* Says that the commit's files are only a part of their release. `continues`: the client will send more, so
+ * the release stays incomplete even if it has enough files. Without this call, the files complete it. */
+void commit_part(struct commit *c, enum release_part part, bool continues);
+/* Completes the incomplete release with this prefix, if there is one. */
+void commit_finish(struct commit *c, const char *prefix);
 /* Does everything or nothing, frees the commit and calls `done` once: OK, PRECONDITION (`why`
  * names the path), CONFLICT, NOT_FOUND, NO_SPACE, OUTCOME_UNKNOWN, ... At most COMMIT_ITEMS
  * names. */

@@ -12,6 +12,7 @@
 #include "pantera/base/text.h"
 #include "pantera/format/clients.h"
 #include "pantera/http/tether.h"
+#include "pantera/registry/completion.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/stage.h"
@@ -190,9 +191,10 @@ static bool member_offers(const struct listing *l, const struct repo *member,
     if (!entry->directory)
         return registry_stat(w->registry, a, member, path, &stored) == OK;
     struct file_identity inside = file_identify(a, member->type, arena_printf(a, "%s/ivy.xml", path));
-    if (is_resolver(l) && inside.package && inside.version)
-        cooldown_decide(w->registry, a, member, inside.package, inside.version, 0, &verdict);
-    return verdict.allowed && artifact_has_folder(w->reader, member->id, path);
+    if (!is_resolver(l) || !inside.package || !inside.version)
+        return artifact_has_folder(w->reader, member->id, path);
+    cooldown_decide(w->registry, a, member, inside.package, inside.version, 0, &verdict);
+    return verdict.allowed && registry_folder_has_complete_release(w->registry, member, path);
 }
 
 /* Names that begin with a dot are generated documents. A group shows only what its hosted members have: a

@@ -79,8 +79,10 @@ void identify_conan(struct arena *a, const char *path, struct file_identity *ret
     int length = (int)(rest - path);
     bool binary = strncmp(rest, "package/", strlen("package/")) == 0;
     const char *file = after_folders(path, binary ? BINARY_SEGMENTS : EXPORT_SEGMENTS);
-    if (file)
-        ret->completed_by = arena_printf(a, "%.*sconanmanifest.txt", (int)(file - path), path);
+    if (file) {
+        ret->release_prefix = arena_strndup(a, path, (size_t)(file - path));
+        ret->completed_by = arena_printf(a, "%sconanmanifest.txt", ret->release_prefix);
+    }
     if (strcmp(rest, "export/conanmanifest.txt") == 0) {
         ret->derived = arena_printf(a, "%.*spackage", length, path);
     } else if (binary) {

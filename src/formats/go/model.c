@@ -33,10 +33,12 @@ void identify_go(struct arena *a, const char *path, struct file_identity *ret)
         return;
     ret->package = p.module;
     ret->version = p.version;
-    if (p.kind == GO_MOD || p.kind == GO_INFO)
+    if (p.kind == GO_MOD || p.kind == GO_INFO) {
         ret->kind = FILE_DESCRIPTOR;
-    else if (p.kind == GO_LIST || p.kind == GO_LATEST)
+        ret->completed_by = arena_printf(a, "%s.zip", p.stem);
+    } else if (p.kind == GO_LIST || p.kind == GO_LATEST) {
         ret->kind = FILE_CHANGING;
+    }
 }
 
 const struct package_model go_model = { .kind = MODEL_FILE_SETS, .plan = plan, .uploads = uploads };

@@ -80,7 +80,9 @@ void identify_helm(struct arena *a, const char *path, struct file_identity *ret)
     const char *name, *version;
 
     if (helm_file_read(a, path_file_name(path), &name, &version))
-        *ret = (struct file_identity){ .package = name, .version = version };
+        *ret = (struct file_identity){ .package = name,
+                                       .version = version,
+                                       .completed_by = text_without_suffix(a, path, ".prov") };
 }
 
 const struct package_model helm_model = {

@@ -109,8 +109,7 @@ static enum file_kind maven_file_kind(struct arena *a, const struct maven_path *
 {
     const char *signed_name = text_without_suffix(a, p->name, ".asc"),
                *name = signed_name ? signed_name : p->name;
-    bool is_ivy = strcmp(name, "ivy.xml") == 0 ||
-                  (p->release && strcmp(name, arena_printf(a, "ivy-%s.xml", p->release)) == 0);
+    bool is_ivy = maven_is_ivy_descriptor(a, name, p->release);
 
     if (strcmp(name, "maven-metadata.xml") == 0 ||
         (!*p->folder && strcmp(name, "archetype-catalog.xml") == 0))
@@ -134,14 +133,18 @@ void identify_maven(struct arena *a, const char *path, struct file_identity *ret
     ret->kind = maven_file_kind(a, &p);
     ret->is_replaceable =
         p.release ? maven_version_is_snapshot(p.release) : strcmp(path, "archetype-catalog.xml") == 0;
+    ret->release_prefix = ret->folder ? arena_printf(a, "%s/", ret->folder) : NULL;
     if (p.kind != MAVEN_ARTIFACT)
         return;
+    if (p.snapshot) /* each build is a release of its own */
+        ret->release_prefix = arena_printf(a, "%s/%s-%s", p.folder, p.artifact, p.file_version);
     ret->group = p.group;
     ret->name = p.artifact;
     ret->classifier = p.classifier;
     ret->extension = p.extension;
     ret->is_prerelease = p.snapshot;
     ret->build = p.timestamp ? p.file_version : NULL;
+    ret->built_ms = p.timestamp ? maven_timestamp_end_ms(p.timestamp) : 0;
     if (p.timestamp && !p.checksum) /* maven-metadata.xml names the newest of each classifier and extension */
         ret->alias = arena_printf(a, "the newest build of the %s%s%s", p.classifier ? p.classifier : "",
                                   p.classifier ? " " : "", p.extension);

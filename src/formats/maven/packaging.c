@@ -6,21 +6,47 @@
 #include "pantera/parse/xml.h"
 #include "src/formats/maven/maven.h"
 
-/* A property could stand for "pom". */
-static void on_element_end(void *is_package, const char *path, const char *text)
+struct pom_facts {
+    bool has_packaging, is_package, is_relocated;
+};
+
+static void on_element_end(void *arg, const char *path, const char *text)
 {
-    if (strcmp(path + strcspn(path, "/"), "/packaging") == 0 &&
-        (strcmp(text, "pom") == 0 || strchr(text, '$')))
-        *(bool *)is_package = true;
+    struct pom_facts *facts = arg;
+    const char *below_root = path + strcspn(path, "/");
+
+    if (strcmp(below_root, "/distributionManagement/relocation") == 0)
+        facts->is_relocated = true;
+    if (strcmp(below_root, "/packaging") != 0)
+        return;
+    facts->has_packaging = true;
+    if (strcmp(text, "pom") == 0 || strchr(text, '$')) /* a property could stand for "pom" */
+        facts->is_package = true;
+}
+
+static struct pom_facts facts_read(const char *data, size_t size)
+{
+    struct pom_facts facts = { 0 };
+    const struct xml_reader reader = {
+        .on_close = on_element_end, .arg = &facts, .text_limit = 4 * size + 1, .dialect = XML_LENIENT
+    };
+    struct why why;
+
+    if (xml_read(data, size, &reader, &why) != OK)
+        facts.is_package = true;
+    return facts;
+}
+
+enum maven_packaging maven_packaging_read(const char *pom, size_t size)
+{
+    struct pom_facts facts = facts_read(pom, size);
+
+    if (facts.is_package || facts.is_relocated)
+        return PACKAGING_NO_FILE;
+    return facts.has_packaging ? PACKAGING_FILE : PACKAGING_UNSTATED;
 }
 
 bool maven_descriptor_is_package(const char *path, const char *data, size_t size)
 {
-    bool is_package = false;
-    const struct xml_reader reader = {
-        .on_close = on_element_end, .arg = &is_package, .text_limit = 4 * size + 1, .dialect = XML_LENIENT
-    };
-    struct why why;
-
-    return text_has_suffix(path, ".pom") && (xml_read(data, size, &reader, &why) != OK || is_package);
+    return text_has_suffix(path, ".pom") && facts_read(data, size).is_package;
 }

@@ -6,6 +6,7 @@
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "pantera/base/text.h"
 #include "src/formats/maven/version.h"
@@ -119,6 +120,21 @@ const char *maven_coordinates(struct arena *a, const struct maven_path *p)
     return *group ? arena_printf(a, "%s:%s", strchr(group, '.') ? group : maven_dots(a, group),
                                  path_file_name(folder))
                   : NULL;
+}
+
+bool maven_is_ivy_descriptor(struct arena *a, const char *name, const char *version)
+{
+    return strcmp(name, "ivy.xml") == 0 ||
+           (version && strcmp(name, arena_printf(a, "ivy-%s.xml", version)) == 0);
+}
+
+int64_t maven_timestamp_end_ms(const char *timestamp)
+{
+    struct tm time = { 0 };
+
+    if (!strptime(timestamp, "%Y%m%d.%H%M%S", &time))
+        return 0;
+    return (int64_t)timegm(&time) * 1000 + 999;
 }
 
 /* --- coordinates --- */

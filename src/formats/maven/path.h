@@ -46,6 +46,11 @@ const char *maven_coordinates(struct arena *a, const struct maven_path *p);
 /* Returns the parent folder: "a/b" for "a/b/c", and "" for "a". The arena owns the result. */
 const char *maven_parent(struct arena *a, const char *folder);
 
+/* `version` can be NULL. */
+bool maven_is_ivy_descriptor(struct arena *a, const char *name, const char *version);
+/* The last millisecond of a build's timestamp, such as "20260102.030405". 0: the text is no timestamp. */
+int64_t maven_timestamp_end_ms(const char *timestamp);
+
 /* A digest of that kind and its size; the suffix of its file (".sha1"). */
 const void *maven_digest(const struct digest_values *d, enum digest_kind kind, size_t *ret_size);
 const char *maven_suffix(enum digest_kind kind);

@@ -12,12 +12,18 @@
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/registry/completion.h"
 #include "pantera/registry/stage.h"
 #include "src/formats/maven/maven.h"
 #include "src/formats/maven/metadata.h"
 #include "src/formats/maven/version.h"
 
 enum { FILES_MOST = 256 };
+
+struct build_rank {
+    int64_t time_ms;
+    const char *name; /* "TIMESTAMP-NUMBER"; "": files without a timestamp; NULL: there is no build */
+};
 
 struct rows {
     struct worker *worker;
@@ -26,10 +32,12 @@ struct rows {
     const char *folder;
     const char *artifact; /* last segment of `folder`; for a snapshot, of its parent */
     bool snapshot;        /* `folder` belongs to one snapshot version */
-    /* Of a snapshot: the last build that a client has finished, as "TIMESTAMP-NUMBER", or NULL; the set of
-     * its kinds of files; and for each later build, the names of its files by their kinds. */
-    const char *finished;
+    /* Of a snapshot: the last build that a client has finished, and when; the set of its kinds of files; and
+     * for each later build, its files by their kinds. */
+    struct build_rank finished;
+    int64_t finished_at_ms;
     json_t *finished_kinds, *later_builds;
+    struct build_rank newest, ranks[FILES_MOST]; /* of m.timestamp, and of each of m.snapshots */
     struct maven_metadata m;
     maven_give *give;
     void *arg;
@@ -66,131 +74,138 @@ static void rows_end(struct rows *r, enum err e, const struct why *why)
 
 /* --- a snapshot's files --- */
 
-int maven_builds_compare(const char *a, const char *b)
+/* A build is as new as its timestamp says, but not newer than its arrival: a client's clock can be wrong. */
+static int64_t build_time_ms(const char *timestamp, int64_t arrived_ms)
 {
-    int order = strncmp(a, b, strlen("20260102.030405"));
+    int64_t stamped_ms = maven_timestamp_end_ms(timestamp);
 
-    return order ? order : strverscmp(a, b);
+    return stamped_ms < arrived_ms ? stamped_ms : arrived_ms;
 }
 
-static void keep_newest(struct rows *r, const struct maven_path *p, const char *updated)
+static bool is_newer(struct build_rank a, struct build_rank b)
 {
-    struct maven_metadata *m = &r->m;
-    struct maven_snapshot s = { p->classifier ? p->classifier : "", p->extension, p->file_version, updated };
-    struct maven_snapshot *known = NULL;
+    if (!b.name)
+        return true;
+    return a.time_ms != b.time_ms ? a.time_ms > b.time_ms : strverscmp(a.name, b.name) > 0;
+}
 
-    for (unsigned i = 0; i < m->snapshot_count && !known; i++)
-        if (strcmp(m->snapshots[i].classifier, s.classifier) == 0 &&
-            strcmp(m->snapshots[i].extension, s.extension) == 0)
-            known = &m->snapshots[i];
-    if (known && (strcmp(known->updated, updated) > 0 ||
-                  (strcmp(known->updated, updated) == 0 && strverscmp(known->value, s.value) >= 0)))
+static struct build_rank rank_of(const struct rows *r, struct arena *a, const struct maven_path *p,
+                                 int64_t arrived_ms)
+{
+    if (!p->timestamp)
+        return (struct build_rank){ arrived_ms, "" };
+    const char *build = arena_printf(a, "%s-%u", p->timestamp, p->build);
+    if (r->finished.name && strcmp(build, r->finished.name) == 0)
+        return r->finished;
+    return (struct build_rank){ build_time_ms(p->timestamp, arrived_ms), build };
+}
+
+static void keep_newest(struct rows *r, const struct maven_path *p, struct build_rank rank)
+{
+    struct maven_metadata *m = &r->m, stamp;
+    const char *classifier = p->classifier ? p->classifier : "";
+    unsigned i = 0;
+
+    while (i < m->snapshot_count && (strcmp(m->snapshots[i].classifier, classifier) != 0 ||
+                                     strcmp(m->snapshots[i].extension, p->extension) != 0))
+        i++;
+    if (i == FILES_MOST || !is_newer(rank, r->ranks[i]))
         return;
-    s.value = arena_strdup(&r->arena, s.value);
-    s.updated = arena_strdup(&r->arena, s.updated);
-    if (known) {
-        known->value = s.value;
-        known->updated = s.updated;
-    } else if (m->snapshot_count < FILES_MOST) {
-        s.classifier = arena_strdup(&r->arena, s.classifier);
-        s.extension = arena_strdup(&r->arena, s.extension);
-        maven_metadata_add_snapshot(m, &s);
+    if (i == m->snapshot_count)
+        maven_metadata_add_snapshot(
+            m, &(struct maven_snapshot){ .classifier = arena_strdup(&r->arena, classifier),
+                                         .extension = arena_strdup(&r->arena, p->extension) });
+    r->ranks[i] = (struct build_rank){ rank.time_ms, arena_strdup(&r->arena, rank.name) };
+    m->snapshots[i].value = arena_strdup(&r->arena, p->file_version);
+    if (p->timestamp) {
+        m->snapshots[i].updated = arena_printf(&r->arena, "%.8s%s", p->timestamp, p->timestamp + 9);
+        return;
     }
+    maven_metadata_init(&stamp, &r->arena);
+    maven_metadata_updated_ms(&stamp, rank.time_ms);
+    m->snapshots[i].updated = arena_strdup(&r->arena, stamp.last_updated);
 }
 
-static const char *stamp_of(struct maven_metadata *m, int64_t wall_ms)
+static void file_offer(struct rows *r, const struct maven_path *p, struct build_rank rank)
 {
-    maven_metadata_updated_ms(m, wall_ms);
-    return m->last_updated;
+    if (p->timestamp && is_newer(rank, r->newest)) {
+        r->newest = (struct build_rank){ rank.time_ms, arena_strdup(&r->arena, rank.name) };
+        r->m.timestamp = arena_strdup(&r->arena, p->timestamp);
+        r->m.build = p->build;
+    }
+    keep_newest(r, p, rank);
 }
 
-static void add_file(struct rows *r, struct arena *step, const struct registry_entry *e)
+/* A build that is newer than the finished one waits for whole_builds_add. */
+static void add_file(struct rows *r, struct arena *step, const char *path, int64_t arrived_ms)
 {
-    struct maven_metadata *m = &r->m;
-    struct maven_metadata row;
     struct maven_path p;
-    const char *updated;
 
-    maven_path_parse(step, arena_printf(step, "%s/%s", r->folder, e->name), &p);
+    maven_path_parse(step, path, &p);
     if (p.kind != MAVEN_ARTIFACT || p.checksum)
         return;
-    maven_metadata_init(&row, step);
-    if (p.timestamp)
-        updated = arena_printf(step, "%.8s%s", p.timestamp, p.timestamp + 9);
-    else
-        updated = stamp_of(&row, e->modified_ms);
-    maven_metadata_updated(m, updated);
-    if (p.timestamp && (!m->timestamp || strcmp(p.timestamp, m->timestamp) >= 0))
-        maven_metadata_add_build(m, arena_strdup(&r->arena, p.timestamp), p.build);
-    keep_newest(r, &p, updated);
-}
-
-/* A deploy sends one file after the other, and may break off. So a build after the finished one waits until
- * it has the same kinds of files. True: the file waits. */
-static bool file_waits(struct rows *r, struct arena *step, const char *name)
-{
-    struct maven_path p;
-
-    maven_path_parse(step, arena_printf(step, "%s/%s", r->folder, name), &p);
-    if (p.kind != MAVEN_ARTIFACT || p.checksum || !p.timestamp)
-        return false;
-    const char *build = arena_printf(step, "%s-%u", p.timestamp, p.build);
+    struct build_rank rank = rank_of(r, step, &p, arrived_ms);
     const char *kind = arena_printf(step, "%s/%s", p.classifier ? p.classifier : "", p.extension);
-    int order = maven_builds_compare(build, r->finished);
-    if (order == 0)
+    if (r->finished.name && strcmp(rank.name, r->finished.name) == 0)
         json_object_set_new(r->finished_kinds, kind, json_true());
-    if (order <= 0)
-        return false;
-    if (!json_object_get(r->later_builds, build))
-        json_object_set_new(r->later_builds, build, json_object());
-    json_object_set_new(json_object_get(r->later_builds, build), kind, json_string(name));
-    return true;
+    if (!r->finished.name || !p.timestamp || !is_newer(rank, r->finished)) {
+        file_offer(r, &p, rank);
+        return;
+    }
+    if (!json_object_get(r->later_builds, rank.name))
+        json_object_set_new(r->later_builds, rank.name, json_object());
+    json_object_set_new(json_object_get(r->later_builds, rank.name), kind,
+                        json_pack("{s:s, s:I}", "path", path, "arrived_ms", (json_int_t)arrived_ms));
 }
 
+static int64_t arrival_of(const json_t *file)
+{
+    return json_integer_value(json_object_get(file, "arrived_ms"));
+}
+
+/* A script may send no metadata. Its build replaces the finished one once it has the same kinds of files,
+ * if these arrived afterwards. */
 static void whole_builds_add(struct rows *r)
 {
     const char *build, *kind;
-    json_t *files, *name;
+    json_t *files, *file;
+    struct maven_path p;
 
     json_object_foreach (r->later_builds, build, files) {
         size_t found = 0;
-        json_object_foreach (files, kind, name)
-            found += json_object_get(r->finished_kinds, kind) != NULL;
+        json_object_foreach (files, kind, file)
+            found += json_object_get(r->finished_kinds, kind) && arrival_of(file) >= r->finished_at_ms;
         if (found < json_object_size(r->finished_kinds))
             continue;
-        json_object_foreach (files, kind, name)
-            add_file(r, &r->arena, &(struct registry_entry){ .name = json_string_value(name) });
+        json_object_foreach (files, kind, file) {
+            maven_path_parse(&r->arena, json_get_text(file, "path"), &p);
+            file_offer(r, &p, rank_of(r, &r->arena, &p, arrival_of(file)));
+        }
     }
+    for (unsigned i = 0; i < r->m.snapshot_count; i++)
+        maven_metadata_updated(&r->m, r->m.snapshots[i].updated);
 }
 
 /* --- an artifact's versions --- */
 
 /* A folder is a version if it directly contains a file: that takes one seek. If its name begins
  * with a digit, the files can be deeper, as in registry_has_releases. */
-static bool version_in(struct registry *registry, struct arena *a, const struct repo *repo,
-                       const char *folder, const char *version, int64_t *ret_modified_ms)
+static void add_folder(struct rows *r, struct arena *step, const struct repo *repo, const char *version,
+                       bool has_open_uploads)
 {
-    struct registry_entry *files;
+    const char *folder = arena_printf(step, "%s/%s", r->folder, version);
+    struct registry_entry *first;
     unsigned count;
     bool more;
 
-    if (registry_list(registry, a, repo, arena_printf(a, "%s/%s", folder, version), NULL, 1, &files, &count,
-                      &more) ||
-        !count || (files[0].directory && !isdigit((unsigned char)*version)))
-        return false;
-    *ret_modified_ms = files[0].modified_ms;
-    return true;
-}
-
-static void add_folder(struct rows *r, struct arena *step, const struct repo *repo,
-                       const struct registry_entry *e)
-{
-    int64_t modified_ms;
-
-    if (!version_in(r->worker->registry, step, repo, r->folder, e->name, &modified_ms))
+    if (registry_list(r->worker->registry, step, repo, folder, NULL, 1, &first, &count, &more) != OK ||
+        !count || (first->directory && !isdigit((unsigned char)*version)))
         return;
-    maven_metadata_add_version(&r->m, arena_strdup(&r->arena, e->name));
-    maven_metadata_updated_ms(&r->m, modified_ms);
+    bool is_doubtful = has_open_uploads || first->hidden; /* a checksum can come before its file */
+    if (is_doubtful && !registry_folder_has_complete_release(r->worker->registry, repo, folder))
+        return;
+    maven_metadata_add_version(&r->m, arena_strdup(&r->arena, version));
+    maven_metadata_updated_ms(&r->m, first->modified_ms);
 }
 
 /* True if this repository has a release of the package, in Maven's layout or in one of Ivy's, where
@@ -242,13 +257,17 @@ static void on_each(const struct repo *repo, const struct registry_entry *entrie
                     struct arena *step, void *arg)
 {
     struct rows *r = arg;
+    struct registry *registry = r->worker->registry;
+    bool has_open_uploads = registry_folder_has_open_uploads(registry, repo, r->folder);
 
     for (unsigned i = 0; i < count; i++) {
         if (entries[i].directory && !r->snapshot)
-            add_folder(r, step, repo, &entries[i]);
-        else if (!entries[i].directory && r->snapshot &&
-                 !(r->finished && file_waits(r, step, entries[i].name)))
-            add_file(r, step, &entries[i]);
+            add_folder(r, step, repo, entries[i].name, has_open_uploads);
+        if (entries[i].directory || !r->snapshot)
+            continue;
+        const char *path = arena_printf(step, "%s/%s", r->folder, entries[i].name);
+        if (!has_open_uploads || registry_release_is_complete(registry, repo, path))
+            add_file(r, step, path, entries[i].modified_ms);
     }
 }
 
@@ -284,13 +303,21 @@ static void on_plugins(enum err e, const struct why *why, const char *data, size
         registry_list_all(r->worker, repo, r->folder, on_each, on_listed, r);
 }
 
-/* Without that note, every build counts. */
+/* Without that note, every complete build counts. */
 static void on_finished(enum err e, const struct why *why, const char *data, size_t size,
                         const struct digest_values *digests, void *arg)
 {
     struct rows *r = arg;
+    struct registry *registry = r->worker->registry;
+    const struct repo *repo = repo_ref_get(registry, &r->repo);
+    struct registry_stat note;
 
-    r->finished = e == OK ? arena_strndup(&r->arena, data, size) : NULL;
+    if (e == OK && repo &&
+        registry_stat(registry, &r->arena, repo, maven_finished_path(&r->arena, r->folder), &note) == OK) {
+        r->finished.name = arena_strndup(&r->arena, data, size);
+        r->finished.time_ms = build_time_ms(r->finished.name, note.modified_ms);
+        r->finished_at_ms = note.modified_ms;
+    }
     r->finished_kinds = json_in(&r->arena, json_object());
     r->later_builds = json_in(&r->arena, json_object());
     on_plugins(ERR_NOT_FOUND, why, NULL, 0, NULL, r);

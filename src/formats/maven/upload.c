@@ -20,13 +20,15 @@
 #include "src/formats/maven/version.h"
 
 #define CHECKSUM_BYTES KIB(4)     /* some tools add the file's name */
+#define POM_READ_MAX MIB(4)       /* a larger POM is stored without a look at its packaging */
 #define AFTER_MS 60000            /* clients send a file's checksums within this time */
 #define EARLY_MS (24 * 3600000LL) /* a checksum that is older belongs to an upload that failed */
 
 struct contents { /* of an upload */
     struct maven_path path;
-    char hex[129];                /* of a checksum, lower case */
-    const char *etag;             /* of a file */
+    char hex[129];                  /* a checksum, or the SHA-256 of a file; lower case */
+    enum maven_packaging packaging; /* of a POM */
+    bool client_sends_metadata;
     bool wrong;                   /* a wrong checksum, which this repository accepts */
     struct maven_plugin *plugins; /* of metadata */
     unsigned plugin_count;
@@ -77,20 +79,24 @@ static enum err contents_of(struct upload *u, struct contents **ret, struct why 
 
 /* --- files --- */
 
+static void file_begin(struct upload *u, struct http_request *req, const struct repo *repo)
+{
+    struct contents *c = upload_format(u, sizeof *c);
+
+    c->client_sends_metadata = maven_client_sends_metadata(req);
+}
+
 static enum err file_inspect(struct upload *u, int fd, struct why *why)
 {
     struct contents *c;
     enum err e = contents_of(u, &c, why);
     /* curl --data-binary sends this type for every file. */
     bool typed = u->content_type && strcmp(u->content_type, "application/x-www-form-urlencoded") != 0;
-    char hex[65];
 
     if (e)
         return e;
     u->package = maven_package(&u->arena, &c->path);
     u->release.version = u->package ? c->path.release : NULL;
-    hex_encode(u->digests->sha256, 32, hex);
-    c->etag = arena_printf(&u->arena, "\"%s\"", hex);
     upload_put(u, &(struct upload_file){
                       .path = u->path,
                       .content_type = typed ? u->content_type : NULL,
@@ -101,11 +107,46 @@ static enum err file_inspect(struct upload *u, int fd, struct why *why)
     return OK;
 }
 
+static enum err pom_inspect(struct upload *u, int fd, struct why *why)
+{
+    enum err e = file_inspect(u, fd, why);
+    struct contents *c = u->format;
+    struct buf pom;
+
+    c->packaging = PACKAGING_NO_FILE;
+    if (e != OK || u->file_size >= (int64_t)POM_READ_MAX)
+        return e;
+    buf_init(&pom, POM_READ_MAX);
+    e = look_read(fd, &pom, why);
+    if (e == OK)
+        c->packaging = maven_packaging_read(pom.data, pom.length);
+    buf_free(&pom);
+    return e;
+}
+
+/* The format's data of a sandboxed `inspect` comes back without its path. */
+static struct contents *contents_from_inspect(struct parcel *p, struct upload *u)
+{
+    struct contents *c = upload_format(u, sizeof *c);
+
+    if (parcel_arrives(p))
+        maven_path_parse(&u->arena, u->path, &c->path);
+    return c;
+}
+
+static void pom_from_inspect(struct parcel *p, struct upload *u)
+{
+    struct contents *c = contents_from_inspect(p, u);
+
+    PARCEL_BELOW(p, c->packaging, PACKAGINGS);
+}
+
 /* Compares the file with the checksums that came before it. They go, even if one is wrong, so that the client
  * can start again. */
 static enum err file_compare(struct upload *u, struct worker *w, const struct repo *repo, struct why *why)
 {
     static const enum digest_kind kinds[] = { DIGEST_MD5, DIGEST_SHA1, DIGEST_SHA256, DIGEST_SHA512 };
+    struct contents *c = u->format;
     bool lenient = is_word(u->config, "checksums", "lenient");
     unsigned char expected[32];
     struct registry_stat early;
@@ -113,6 +154,9 @@ static enum err file_compare(struct upload *u, struct worker *w, const struct re
     enum err e = OK;
     size_t size;
 
+    hex_encode(u->digests->sha256, sizeof u->digests->sha256, c->hex);
+    maven_file_describe(u, w, repo,
+                        &(struct maven_deployed_file){ &c->path, c->packaging, c->client_sends_metadata });
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
         const char *path = arena_printf(&u->arena, "%s%s", u->path, maven_suffix(kinds[i]));
         if (registry_stat(w->registry, &u->arena, repo, path, &early)) {
@@ -136,7 +180,7 @@ static void file_answer(struct http_request *req, const struct upload *u)
 {
     const struct contents *c = u->format;
 
-    http_set_header(req, "ETag", arena_strdup(&req->arena, c->etag));
+    http_set_header(req, "ETag", arena_printf(&req->arena, "\"%s\"", c->hex));
     http_reply(req, 201, NULL, NULL, 0);
 }
 
@@ -161,10 +205,8 @@ static enum err checksum_inspect(struct upload *u, int fd, struct why *why)
 
 static void checksum_from_inspect(struct parcel *p, struct upload *u)
 {
-    struct contents *c = upload_format(u, sizeof *c);
+    struct contents *c = contents_from_inspect(p, u);
 
-    if (parcel_arrives(p))
-        maven_path_parse(&u->arena, u->path, &c->path);
     parcel_chars(p, c->hex, sizeof c->hex);
 }
 
@@ -233,7 +275,10 @@ static enum err metadata_compare(struct upload *u, struct worker *w, const struc
                       NULL))
             c->plugins[kept++] = c->plugins[i];
     c->plugin_count = kept;
-    return c->reach && !kept ? reach_refusal(c->reach, NULL, u->path, why) : OK;
+    if (c->reach)
+        return kept ? OK : reach_refusal(c->reach, NULL, u->path, why);
+    maven_releases_finish(u, w, repo, group);
+    return OK;
 }
 
 static enum err metadata_inspect(struct upload *u, int fd, struct why *why)
@@ -331,12 +376,22 @@ static void snapshot_from_inspect(struct parcel *p, struct upload *u)
     parcel_require(p, c->build || !u->document);
 }
 
+static enum err snapshot_compare(struct upload *u, struct worker *w, const struct repo *repo, struct why *why)
+{
+    const struct contents *c = u->format;
+
+    if (c->build)
+        maven_build_finish(u, w, repo, maven_parent(&u->arena, u->path), c->build);
+    return OK;
+}
+
+/* The last deploy to finish counts, whatever its timestamp is, because a client's clock can be wrong. */
 static enum err finished_change(struct upload *u, const char *data, size_t size, struct buf *ret,
                                 struct why *why)
 {
     const struct contents *given = u->format;
 
-    if (data && maven_builds_compare(given->build, data) <= 0)
+    if (data && size == strlen(given->build) && memcmp(data, given->build, size) == 0)
         return ERR_AGAIN;
     return buf_puts(ret, given->build);
 }
@@ -350,10 +405,20 @@ const struct publish *maven_publish(const struct maven_path *p)
                                          .file_limit = -1,
                                          .file_unread = true,
                                          .digests = MAVEN_DIGESTS,
+                                         .begin = file_begin,
                                          .inspect = file_inspect,
                                          .compare = file_compare,
                                          .answer = file_answer,
                                          .fail = reply_fail };
+    static const struct publish pom = { .body = PUBLISH_FILE,
+                                        .file_limit = -1,
+                                        .digests = MAVEN_DIGESTS,
+                                        .begin = file_begin,
+                                        .inspect = pom_inspect,
+                                        .from_inspect = pom_from_inspect,
+                                        .compare = file_compare,
+                                        .answer = file_answer,
+                                        .fail = reply_fail };
     static const struct publish checksum = { .body = PUBLISH_TEXT,
                                              .text_limit = CHECKSUM_BYTES,
                                              .inspect = checksum_inspect,
@@ -374,12 +439,13 @@ const struct publish *maven_publish(const struct maven_path *p)
                                              .text_limit = MAVEN_METADATA_LIMIT,
                                              .inspect = snapshot_inspect,
                                              .from_inspect = snapshot_from_inspect,
+                                             .compare = snapshot_compare,
                                              .document = &finished,
                                              .fail = reply_fail };
 
     if (p->checksum)
         return &checksum;
     if (p->kind != MAVEN_METADATA)
-        return &file;
+        return maven_is_pom(p) ? &pom : &file;
     return maven_version_is_snapshot(path_file_name(p->folder)) ? &snapshot : &metadata;
 }

@@ -20,6 +20,7 @@
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/document_tail.h"
 #include "pantera/meta/artifacts/attachment.h"
+#include "pantera/meta/artifacts/completion.h"
 #include "pantera/meta/policy/block.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/registry.h"
@@ -261,6 +262,11 @@ static void file_add(struct trial *t, struct verdict *v, const struct retention_
 
 static void own_file_add(struct trial *t, struct verdict *v, const struct retention_file *f)
 {
+    const struct retention *rules = t->judge->rules;
+
+    if (v->own_count == 0 || v->incomplete)
+        v->incomplete =
+            !release_is_complete(t->judge->job->worker.reader, rules->repo_id, rules->type, f->path);
     file_add(t, v, f);
     v->own_count++;
     v->created_ms = later(v->created_ms, f->created_ms);
@@ -273,7 +279,6 @@ static void own_file_add(struct trial *t, struct verdict *v, const struct retent
 static void roles_apply(struct trial *t, struct verdict *v)
 {
     bool companion = true;
-    struct artifact_row row;
 
     for (unsigned i = 0; i < v->own_count; i++) {
         struct file_identity role = role_of(t->judge, t->arena, v->files[i]->path);
@@ -284,8 +289,6 @@ static void roles_apply(struct trial *t, struct verdict *v)
                                                    : NULL;
         for (unsigned k = 0; k < count; k++)
             file_add(t, v, &derived[k]);
-        if (role.completed_by && !file_get(t->judge, t->arena, role.completed_by, &row))
-            v->incomplete = true;
         companion = companion && role.belongs_to && judge_belongs_to(t->judge, t->arena, v->files[i]->path);
         v->belongs_to = companion ? role.belongs_to : NULL;
     }
@@ -612,7 +615,11 @@ static void spare_unblocked_by_place(struct trial *t)
 
 static int by_build(const void *left, const void *right)
 {
-    return strverscmp(((const struct verdict *)right)->build, ((const struct verdict *)left)->build);
+    const struct verdict *a = left, *b = right;
+
+    if (a->built_ms != b->built_ms)
+        return a->built_ms < b->built_ms ? 1 : -1;
+    return strverscmp(b->build, a->build);
 }
 
 /* Adds a verdict for each build of the version. `version` is a copy, because the list moves as it grows. */
@@ -621,14 +628,17 @@ static void builds_collect(struct trial *t, struct verdict version)
     json_t *places = json_in(t->arena, json_object());
 
     for (unsigned i = 0; i < version.own_count; i++) {
-        const char *build = role_of(t->judge, t->arena, version.files[i]->path).build;
+        const struct file_identity role = role_of(t->judge, t->arena, version.files[i]->path);
+        const char *build = role.build;
         if (!build)
             continue;
         if (!json_object_get(places, build)) {
             json_object_set_new_nocheck(places, build, json_integer(t->all.count));
             verdict_add(t, version.files[i], build);
         }
-        own_file_add(t, &t->all.list[json_integer_value(json_object_get(places, build))], version.files[i]);
+        struct verdict *v = &t->all.list[json_integer_value(json_object_get(places, build))];
+        own_file_add(t, v, version.files[i]);
+        v->built_ms = role.built_ms < v->created_ms ? role.built_ms : v->created_ms;
     }
 }
 
@@ -650,7 +660,7 @@ static void builds_evaluate(struct trial *t, unsigned version)
         rules_apply(t, v);
         spare_by_role(t, v, taken);
         spare_needed(t, v);
-        if (all_blocked && !is_blocked(t, v)) {
+        if (all_blocked && !v->incomplete && !is_blocked(t, v)) {
             spare(t, v, "the newest build that is not blocked");
             all_blocked = false;
         }

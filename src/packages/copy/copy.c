@@ -360,6 +360,7 @@ static void read_next(struct copying *c)
             return;
         }
     }
+    e = e ? e : plan_completeness_check(c, from);
     e = e ? e : listed_check(c);
     c->at = 0;
     if (e)

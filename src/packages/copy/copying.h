@@ -53,6 +53,8 @@ static inline struct step *step_at(const struct copying *c, unsigned i)
 
 /* plan.c: fills c->plan. NOT_FOUND, and the errors of c->complete. */
 enum err plan_make(struct copying *c, const struct repo *from, const struct repo *to);
+/* After READ. CONFLICT: the copy would take an incomplete release. */
+enum err plan_completeness_check(struct copying *c, const struct repo *from);
 /* documents.c, on a pool thread: computes the new document of both sides, and adds the files that the entries
  * name to the plan. */
 enum err documents_change(struct copying *c, struct step *s);

@@ -4,6 +4,7 @@
 
 #include "pantera/base/json.h"
 #include "pantera/meta/artifacts/artifact.h"
+#include "pantera/meta/artifacts/completion.h"
 #include "pantera/meta/artifacts/package.h"
 #include "src/packages/copy/copying.h"
 
@@ -42,6 +43,28 @@ void copy_add_folder(struct copy_plan *plan, const char *folder, const struct co
     }
 }
 
+static bool is_complete(const struct copying *c, const struct repo *from, const char *path)
+{
+    return release_is_complete(c->task.worker->reader, from->id, from->type, path);
+}
+
+enum err plan_completeness_check(struct copying *c, const struct repo *from)
+{
+    for (unsigned i = 0; i < c->plan.count; i++) {
+        const struct step *s = step_at(c, i);
+        if (!s->file.path || s->file.hidden || is_complete(c, from, s->item.path))
+            continue;
+        /* A part that lacks its last file, such as a Conan binary, is incomplete in the target too. */
+        bool stays_incomplete = file_identify(&c->try_arena, from->type, s->item.path).completed_by != NULL;
+        bool is_requested_version = i == 0 && !c->order.path;
+        if (is_requested_version || !stays_incomplete)
+            return fail(&c->why, ERR_CONFLICT,
+                        "'%.150s' belongs to an incomplete version: finish its upload, or delete the version",
+                        s->item.path);
+    }
+    return OK;
+}
+
 static enum err version_add(struct copying *c)
 {
     struct copy_plan *plan = &c->plan;
@@ -55,8 +78,13 @@ static enum err version_add(struct copying *c)
         return e;
     o->to_package = o->to_package ? o->to_package : o->package;
     o->to_version = o->to_version ? o->to_version : o->version;
-    while (n) /* the oldest first, as they were published */
-        copy_add(plan, &(struct copy_item){ .path = rows[--n].path });
+    bool has_release = false; /* a snapshot is then copied without its unfinished builds */
+    for (unsigned i = 0; i < n && !has_release; i++)
+        has_release = is_complete(c, plan->from, rows[i].path);
+    bool is_too_large = n > COPY_FILES; /* and must not be cut to size */
+    while (n-- > 0)                     /* the oldest first, as they were published */
+        if (!has_release || is_too_large || is_complete(c, plan->from, rows[n].path))
+            copy_add(plan, &(struct copy_item){ .path = rows[n].path });
     return plan->count
                ? OK
                : fail(&c->why, ERR_NOT_FOUND, "'%.60s' has no %.100s %.72s", o->from, o->package, o->version);

@@ -6,7 +6,7 @@
  *
  * Clients go by the document, so they still see all of the change or nothing. The document's `change` runs
  * again after the new files, and only what differs by then is written. A failure takes the new files back.
- * After a crash they stay as a version that no index lists, until somebody or retention deletes it. */
+ * After a crash they stay as an incomplete release, until somebody or retention deletes it. */
 #include <string.h>
 
 #include "pantera/base/json.h"
@@ -136,6 +136,7 @@ void batches_write(struct publication *p, commit_cb *done)
         b->written = json_in(&p->upload.arena, json_object());
     b->writing = json_in(&p->upload.arena, json_object());
     b->done = done;
+    commit_part(c, PART_SUPPLEMENT, true);
     batch_fill(p, c, b->writing);
     commit_run(c, on_batch_written, p);
 }

@@ -65,6 +65,8 @@ struct publication {
     struct linked *links;
     struct deleted *deleted;
     struct expected *expected;
+    const char **finished; /* prefixes, by upload_finish */
+    unsigned finished_count;
     unsigned name_count, link_count, deleted_count, expected_count, tries;
     unsigned stored_count;  /* of the names that STORE has dealt with */
     unsigned checked_count; /* the same for lost_files_repair */

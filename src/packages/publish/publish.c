@@ -108,6 +108,14 @@ void upload_restore(struct upload *u, const char *path)
     p->deleted[p->deleted_count - 1].restored = true;
 }
 
+void upload_finish(struct upload *u, const char *prefix)
+{
+    struct publication *p = container_of(u, struct publication, upload);
+
+    p->finished = arena_grow(&u->arena, p->finished, p->finished_count, sizeof *p->finished);
+    p->finished[p->finished_count++] = prefix;
+}
+
 void upload_expect(struct upload *u, const char *path, bool exists, const unsigned char *sha256)
 {
     struct publication *p = container_of(u, struct publication, upload);

@@ -268,7 +268,7 @@ void compare_enter(struct publication *p)
     if (!repo)
         return;
     u->already = false;
-    p->expected_count = p->stored_count = 0;
+    p->expected_count = p->finished_count = p->stored_count = 0;
     p->taking = false;
     publication_choose_document(p);
     e = reach_check(p);
@@ -278,7 +278,7 @@ void compare_enter(struct publication *p)
         publication_end(p, ERR_FORBIDDEN, &p->why);
         return;
     }
-    bool needs_commit = p->deleted_count || p->taking || u->document;
+    bool needs_commit = p->deleted_count || p->taking || p->finished_count || u->document;
     for (unsigned i = 0; !e && !u->already && i < p->name_count; i++)
         e = named_compare(p, repo, &p->names[i], &needs_commit);
     u->already = u->already || (!e && !needs_commit);
@@ -421,6 +421,9 @@ static void files_add(void *arg, struct commit *c)
     if (p->is_background)
         commit_in_background(c);
     commit_origin(c, p->origin);
+    commit_part(c, p->upload.part, p->upload.continues);
+    for (unsigned i = 0; i < p->finished_count; i++)
+        commit_finish(c, p->finished[i]);
     batches_expect(p, c);
     for (unsigned i = 0; i < p->name_count; i++) {
         if (!batches_wrote(p, p->names[i].file.path, NULL))

@@ -212,6 +212,21 @@ void commit_indexed(struct commit *c, const char *package, int64_t serial)
                "indexed");
 }
 
+void commit_part(struct commit *c, enum release_part part, bool continues)
+{
+    if (part != PART_MAIN)
+        json_object_set_new(c->args, "part", json_integer(part));
+    if (continues)
+        json_object_set_new(c->args, "continues", json_true());
+}
+
+void commit_finish(struct commit *c, const char *prefix)
+{
+    if (!json_object_get(c->args, "finishes"))
+        json_object_set_new(c->args, "finishes", json_array());
+    json_array_append_new(json_object_get(c->args, "finishes"), json_string(prefix));
+}
+
 void commit_or_again(struct commit *c)
 {
     json_object_set_new(json_array_get(c->items, json_array_size(c->items) - 1), "again", json_true());

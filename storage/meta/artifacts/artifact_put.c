@@ -11,6 +11,7 @@
 #include "pantera/meta/artifacts/attachment.h"
 #include "pantera/meta/contents/queue.h"
 #include "pantera/meta/time.h"
+#include "storage/meta/artifacts/arrival.h"
 #include "storage/meta/artifacts/file_use.h"
 #include "storage/meta/artifacts/import_label.h"
 #include "storage/meta/artifacts/origin.h"
@@ -280,6 +281,8 @@ static enum err path_set(struct txn *t, struct put *p, const struct current *c, 
     if (file.replaces || !c->exists) {
         contents_changed(t, p->repo_id, p->path);
         import_label_file_written(t, p->repo_id, p->path);
+        if (!p->hidden && !p->restored)
+            arrival_note(t, p->path, !c->exists);
     }
     if (c->exists)
         blob_unref(t, c->blob_id);
@@ -355,6 +358,7 @@ void artifact_row_delete(struct txn *t, int64_t repo_id, const char *path)
     store_count_file(t, repo_id, path, -1);
     check(!sql_do(t, "DELETE FROM artifact WHERE repo_id = ? AND path = ?", "is", repo_id, path));
     document_tail_drop(t, repo_id, path);
+    incomplete_release_prune(t, repo_id, path);
     contents_changed(t, repo_id, path);
 }
 

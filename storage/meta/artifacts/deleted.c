@@ -8,6 +8,7 @@
 #include "pantera/base/typed.h"
 #include "pantera/meta/repositories/format.h"
 #include "pantera/meta/time.h"
+#include "storage/meta/artifacts/arrival.h"
 #include "storage/meta/artifacts/import_label.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
@@ -201,6 +202,7 @@ static void deleted_row_drop(struct txn *t, int64_t id)
     const char *path = sql_str(q, 1, txn_arena(t));
     sql_end(q);
     import_label_file_gone(t, repo_id, path);
+    incomplete_release_prune(t, repo_id, path);
 }
 
 /* Forgets the files whose id and blob `q` selects, and ends `q`. True: more may be left. */

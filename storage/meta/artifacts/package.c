@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "pantera/meta/artifacts/completion.h"
 #include "pantera/meta/policy/notation.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/sql.h"
@@ -16,14 +17,20 @@ enum { NAMESAKE_ROWS = 2000 };
 /* An older schema has no such index. The statement then has no rows, instead of reading the whole table. */
 #define NAMED " FROM artifact a INDEXED BY artifact_by_name "
 
-static const struct meta_format *rules_of(struct meta_reader *r, int64_t repo_id)
+struct package_source {
+    struct meta_reader *reader;
+    int64_t repo_id;
+    const char *type;
+};
+
+static struct package_source source_of(struct meta_reader *r, struct arena *a, int64_t repo_id)
 {
     struct sql *q = sql_read(r, "SELECT type FROM repository WHERE id = ?");
 
     sql_bind(q, "i", repo_id);
-    const struct meta_format *rules = sql_row(q) ? type_rules(sql_str(q, 0, NULL)) : NULL;
+    const char *type = sql_row(q) ? sql_str(q, 0, a) : "";
     sql_end(q);
-    return rules;
+    return (struct package_source){ r, repo_id, type };
 }
 
 /* A tag that people chose, unlike the digest of a manifest and cosign's "sha256-DIGEST.sig". */
@@ -34,9 +41,10 @@ static bool is_tag(struct sql *q, const struct meta_format *rules)
 
 /* Reads on from the newest file of a package, because that file can be a fix of an old version. `accepts`
  * may be NULL. */
-static const char *latest_find(struct sql *q, struct arena *a, const struct meta_format *rules,
+static const char *latest_find(struct sql *q, struct arena *a, const struct package_source *source,
                                const char *name, package_version_filter *accepts, void *arg)
 {
+    const struct meta_format *rules = type_rules(source->type);
     bool is_ordered = rules && rules->version_compare, has_tags = rules && !is_ordered && rules->versions;
     const char *latest = "", *previous = "";
     unsigned versions = 0;
@@ -45,10 +53,13 @@ static const char *latest_find(struct sql *q, struct arena *a, const struct meta
         if (strcmp(sql_str(q, 1, NULL), previous) == 0 || !*sql_str(q, 1, NULL) ||
             (has_tags && !is_tag(q, rules)))
             continue;
-        previous = sql_str(q, 1, a);
+        const char *version = sql_str(q, 1, a), *path = sql_str(q, 3, NULL);
+        bool is_later = !*latest || version_latest_compare(rules, version, latest) > 0;
+        if (is_later && !release_is_complete(source->reader, source->repo_id, source->type, path))
+            continue; /* an earlier build of the version can be complete */
+        previous = version;
         versions++;
-        if ((!*latest || version_latest_compare(rules, previous, latest) > 0) &&
-            (!accepts || accepts(previous, sql_str(q, 3, NULL), arg)))
+        if (is_later && (!accepts || accepts(version, path, arg)))
             latest = previous;
     } while ((is_ordered || !*latest) && versions <= LATEST_VERSIONS && sql_row(q) &&
              strcmp(sql_str(q, 0, NULL), name) == 0);
@@ -68,13 +79,25 @@ static struct sql *newest_files(struct meta_reader *r, int64_t repo_id, const ch
 const char *package_latest(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *name,
                            package_version_filter *accepts, void *arg)
 {
-    const struct meta_format *rules = rules_of(r, repo_id);
+    const struct package_source source = source_of(r, a, repo_id);
     struct sql *q = newest_files(r, repo_id, name);
     bool found = sql_row(q) && strcmp(sql_str(q, 0, NULL), name) == 0;
-    const char *latest = found ? latest_find(q, a, rules, name, accepts, arg) : "";
+    const char *latest = found ? latest_find(q, a, &source, name, accepts, arg) : "";
 
     sql_end(q);
     return latest;
+}
+
+unsigned package_newest_paths(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *name,
+                              unsigned limit, const char **ret)
+{
+    struct sql *q = newest_files(r, repo_id, name);
+    unsigned count = 0;
+
+    while (count < limit && sql_row(q) && strcmp(sql_str(q, 0, NULL), name) == 0)
+        ret[count++] = sql_str(q, 3, a);
+    sql_end(q);
+    return count;
 }
 
 unsigned package_list(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *prefix,
@@ -84,13 +107,13 @@ unsigned package_list(struct meta_reader *r, struct arena *a, int64_t repo_id, c
     unsigned n = 0;
 
     sql_snapshot_begin(r);
-    const struct meta_format *rules = rules_of(r, repo_id);
+    const struct package_source source = source_of(r, a, repo_id);
     while (n < limit) {
         struct sql *q = newest_files(r, repo_id, from);
         bool found = sql_row(q);
         if (found) {
             ret[n] = (struct package_row){ sql_str(q, 0, a), "", sql_int(q, 2), sql_str(q, 3, a) };
-            ret[n].latest = latest_find(q, a, rules, ret[n].name, NULL, NULL);
+            ret[n].latest = latest_find(q, a, &source, ret[n].name, NULL, NULL);
         }
         sql_end(q);
         if (!found || strncmp(ret[n].name, prefix, strlen(prefix)) != 0)

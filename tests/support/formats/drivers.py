@@ -220,6 +220,10 @@ class Maven(Format):
     def digests(self, client, repo, package, version):
         return client.repo("GET", f"/{repo}/{self.file(package, version)}.sha1").body
 
+    def publish_sample(self, client, repo, sample):
+        self.publish(client, repo, sample.package, "1.0.0")  # the sample is a POM, which needs its jar
+        return super().publish_sample(client, repo, sample)
+
 
 class Npm(Format):
     name = "npm"

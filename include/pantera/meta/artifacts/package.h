@@ -12,7 +12,7 @@
 #include "pantera/meta.h"
 
 struct package_row {
-    const char *name, *latest; /* the highest release of its newest files; "": none */
+    const char *name, *latest; /* the highest complete release of its newest files; "": none */
     int64_t updated_ms;        /* when its newest file was stored */
     const char *path;          /* of that file */
 };
@@ -25,6 +25,10 @@ unsigned package_list(struct meta_reader *r, struct arena *a, int64_t repo_id, c
 typedef bool package_version_filter(const char *version, const char *path, void *arg);
 const char *package_latest(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *name,
                            package_version_filter *accepts, void *arg);
+
+/* Lists the paths of at most `limit` files that are stored under exactly this name, newest first. */
+unsigned package_newest_paths(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *name,
+                              unsigned limit, const char **ret);
 
 struct package_file_row {
     const char *path, *version, *owner; /* owner or NULL */

@@ -6,6 +6,8 @@
 #ifndef PANTERA_META_FORMAT_H
 #define PANTERA_META_FORMAT_H
 
+#include <stdint.h>
+
 #include "pantera/base/arena.h"
 #include "pantera/base/err.h"
 
@@ -33,6 +35,7 @@ struct file_identity {
     /* Coordinates, where clients write more or something else than `package` and `version`. */
     const char *group, *name, *reference, *classifier, *extension;
     const char *build;  /* one of several builds of the version; later builds sort higher by strverscmp */
+    int64_t built_ms;   /* the latest time at which `build` can have begun, by the client's clock */
     bool is_prerelease; /* as Nexus' searches see it */
 
     /* A way in which clients reach the version, or its build, without knowing the number. Retention keeps the
@@ -41,7 +44,12 @@ struct file_identity {
     const char *alias_needs; /* the alias counts only while the file with this path exists */
     const char *belongs_to;  /* the path of the file that this one accompanies, for example as a signature */
     const char *derived; /* a folder of files that were made from the version: they count and go with it */
-    const char *completed_by; /* clients see the version only while the file with this path exists */
+
+    /* For meta/artifacts/completion.h. */
+    const char *completed_by; /* clients see the release only while the file with this path exists */
+    /* The paths of the release's files begin with this. NULL: the release is the folder PACKAGE/VERSION/, or
+     * just this file if the path has no such folder. */
+    const char *release_prefix;
 };
 /* Fills a zeroed identity. Takes any text. Pure; the strings belong to the arena or to `path`. */
 typedef void file_identify_fn(struct arena *a, const char *path, struct file_identity *ret);
