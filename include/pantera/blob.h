@@ -27,6 +27,9 @@
 
 struct blob_store;
 
+/* Opens the object as a file, which the caller closes. NOT_FOUND: it is not parked. */
+typedef enum err blob_parked_fn(const char *name, const char *key, int *ret_fd, struct why *why, void *arg);
+
 struct blob_store_options {
     const char *name; /* the alias's, for the log and the metrics; NULL: the store is only being tested */
     struct loop *loop;
@@ -40,6 +43,10 @@ struct blob_store_options {
      * NULL. */
     json_t *(*config_reload)(const char *name, void *arg);
     void *reload_arg;
+    /* Finds objects that are parked elsewhere because the bucket was full. Reads and checks treat them as the
+     * store's own, but lists and presigned URLs do not. May be NULL. */
+    blob_parked_fn *parked_open;
+    void *parked_arg;
 };
 
 /* `config` is the alias's JSON: {"type":"fs","path":…,"shared":bool} or {"type":"s3","bucket":…,
@@ -51,6 +58,9 @@ void blob_store_needs(const json_t *config, struct version_need *need);         
 enum err blob_store_open(const struct blob_store_options *o, const json_t *config, struct blob_store **ret,
                          struct why *why);
 void blob_store_close(struct blob_store *s); /* when no op runs */
+
+/* True if the store uses parked_open. A folder does not, because it keeps a reserve for indexes. */
+bool blob_can_park(const struct blob_store *s);
 
 /* True while the store has failed every request of this process for a quarter of its retry-timeout. */
 bool blob_is_down(struct blob_store *s);
@@ -109,6 +119,7 @@ struct blob_get {
     struct blob_store *store;
     const unsigned char *sha256; /* or NULL */
     void *impl;
+    struct parked_get *parked; /* in place of `impl` */
 };
 struct blob_sink {
     /* The object is a local file. `fd` is valid until blob_get_close. No other callback follows. */

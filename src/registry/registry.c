@@ -10,6 +10,7 @@
 #include "pantera/base/log.h"
 #include "pantera/base/shared_cache.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/artifacts/parked.h"
 #include "pantera/meta/repositories/alias.h"
 #include "pantera/meta/repositories/repository.h"
 #include "pantera/meta/secret.h"
@@ -255,6 +256,14 @@ static json_t *store_config_reload(const char *name, void *worker)
     return alias_config_open(w->reader, cluster_seal_key(w->cluster), name);
 }
 
+static enum err store_parked_open(const char *name, const char *key, int *ret_fd, struct why *why,
+                                  void *worker)
+{
+    const struct worker *w = worker;
+
+    return parked_open(w->reader, name, key, ret_fd, why);
+}
+
 static enum err store_open(struct worker *w, struct arena *a, const char *name, const char *sealed,
                            bool cached, struct blob_store **ret, struct why *why)
 {
@@ -268,6 +277,8 @@ static enum err store_open(struct worker *w, struct arena *a, const char *name, 
         .clustered = !cluster_alone(w->cluster),
         .config_reload = store_config_reload,
         .reload_arg = w,
+        .parked_open = store_parked_open,
+        .parked_arg = w,
     };
     json_t *config = json_loads(sealed, 0, NULL);
     enum err e = config ? OK : fail(why, ERR_INTERNAL, "storage '%s' is unreadable", name);

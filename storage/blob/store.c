@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "parked.h"
 #include "pantera/base/ids.h"
 
 static const struct blob_ops *const kinds[] = { &blob_fs_ops, &blob_s3_ops };
@@ -115,14 +116,20 @@ enum err blob_store_open(const struct blob_store_options *o, const json_t *confi
     if (e == OK) {
         (*ret)->figures = blob_figures_of(o->name ? o->name : "");
         (*ret)->health = blob_health_of(o->name ? o->name : "");
+        (*ret)->name = strdup(o->name ? o->name : "");
+        check((*ret)->name != NULL);
+        (*ret)->parked_open = (*ret)->ops->room ? NULL : o->parked_open;
+        (*ret)->parked_arg = o->parked_arg;
     }
     return e;
 }
 
 void blob_store_close(struct blob_store *s)
 {
-    if (s)
-        s->ops->close(s);
+    if (!s)
+        return;
+    free(s->name);
+    s->ops->close(s);
 }
 
 bool blob_is_down(struct blob_store *s)
@@ -200,11 +207,13 @@ enum err blob_get_by_digest(struct blob_store *s, struct blob_get *g, const char
     g->store = s;
     g->sha256 = sha256;
     g->impl = NULL;
+    g->parked = NULL;
     if (!key_valid(key))
         return key_refused(why);
     if (size < 0 || offset < 0 || length < 0 || offset > size || length > size - offset)
         return fail(why, ERR_RANGE, "the part asked for is not within the object");
-    return s->ops->get_open(s, g, key, size, offset, length, sink, arg, why);
+    enum err e = parked_get_open(g, key, sink, arg, why);
+    return e == ERR_NOT_FOUND ? s->ops->get_open(s, g, key, size, offset, length, sink, arg, why) : e;
 }
 
 void blob_get_more(struct blob_get *g)
@@ -217,7 +226,10 @@ void blob_get_close(struct blob_get *g)
 {
     if (g->impl)
         g->store->ops->get_close(g);
+    if (g->parked)
+        parked_get_close(g->parked);
     g->impl = NULL;
+    g->parked = NULL;
 }
 
 int blob_open_now(struct blob_store *s, const char *key)
@@ -253,7 +265,11 @@ static void check_begin(struct blob_store *s, struct blob_check *c, const char *
         return;
     }
     snprintf(c->key, sizeof c->key, "%s", key);
-    s->ops->is_there(s, c);
+    enum err e = parked_check(s, key, &why);
+    if (e == ERR_NOT_FOUND)
+        s->ops->is_there(s, c);
+    else
+        blob_check_end(c, e, e ? &why : NULL);
 }
 
 void blob_check(struct blob_store *s, struct blob_check *c, const char *key, int64_t size,
@@ -347,6 +363,8 @@ enum err blob_presign(struct blob_store *s, const char *key, unsigned seconds, s
 {
     if (!key_valid(key))
         return ERR_BAD_REQUEST;
+    if (parked_check(s, key, NULL) != ERR_NOT_FOUND)
+        return ERR_NOT_IMPLEMENTED;
     return s->ops->presign(s, key, seconds, arena, ret_url);
 }
 

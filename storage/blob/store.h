@@ -54,6 +54,9 @@ struct blob_store {
      * that. */
     int64_t redirect_bytes;
     unsigned redirect_seconds;
+    char *name; /* for parked_open */
+    blob_parked_fn *parked_open;
+    void *parked_arg;
 };
 
 /* Call it once, after put_finish and before a good on_finished. The put may be aborted when it returns. */

@@ -10,6 +10,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/release.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/artifacts/parked.h"
 #include "pantera/meta/repositories/alias.h"
 #include "pantera/meta/repositories/format.h"
 #include "pantera/meta/repositories/storage_claim.h"
@@ -66,6 +67,8 @@ enum err meta_objects(struct meta_reader *frozen, bool only_indexes,
         struct object_row row = { .key = sql_str(q, 0, NULL),
                                   .store = sql_str(q, 1, NULL),
                                   .size = sql_int(q, 2) };
+        if (object_is_parked(frozen, row.key)) /* Its bytes are a part of this copy of the replica. */
+            continue;
         if (sql_digest(q, 3, row.sha256, sizeof row.sha256))
             e = each(&row, arg, why);
         else

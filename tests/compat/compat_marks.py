@@ -15,7 +15,7 @@ class Request(NamedTuple):
 # No request reaches these rows in an older cluster. tests/unit/api/test_change_needs.c asks the gate itself.
 WITHOUT_REQUEST = {
     "a node proposes it in the background": [
-        "periodic.report", "storage.claim", "storage.offer_key", "absence.note",
+        "periodic.report", "storage.claim", "storage.offer_key", "absence.note", "object.unpark",
         "provider.report", "download.record", "download.sweep",
         "token.connect", "token.use", "garbage.hold", "blob.replace", "cache.evict", "time.settle",
         "download.note", "deleted.sweep", "webhook.report", "indexed", "queue_all", "rewrite", "base"],
@@ -31,7 +31,8 @@ WITHOUT_REQUEST = {
         "user.first_password", "webhook.retry", "threat.remove", "job.cancel",
         "repo_key.add", "repo_key.delete", "project.member", "repo.put project", "repo.delete if_empty",
         "token.add secret", "device.answer", "device.take", "queue", "restore", "user.erase"],
-    "the node leaves it out in an older cluster": ["folder.make", "folder.forget", "open_tail", "append"],
+    "the node leaves it out in an older cluster": ["folder.make", "folder.forget", "open_tail", "append",
+                                                   "object.park"],
     "it needs a provider that an earlier request has made": [
         "provider.config enabled", "provider.config priority"],
     "it needs a new cluster, or changes members or keys": [

@@ -59,6 +59,10 @@ void stage_body(struct http_request *req, const struct repo *repo, int64_t limit
 /* Makes a stage of bytes in memory, which it copies. */
 struct stage *stage_bytes(struct worker *w, const struct repo *repo, const void *data, size_t size,
                           unsigned kinds, stage_cb *done, void *arg);
+/* The same for an index. If the bucket is full, the bytes are parked in the replica, so that deletions can
+ * free space (ADR 0031). */
+struct stage *stage_index(struct worker *w, const struct repo *repo, const void *data, size_t size,
+                          stage_cb *done, void *arg);
 
 /* --- committing --- */
 

@@ -191,7 +191,7 @@ static bool side_store(struct copying *c, struct side *side, const struct repo *
 {
     if (!side->new_data || side->stage)
         return false;
-    side->stage = stage_bytes(c->task.worker, repo, side->new_data, side->new_size, 0, on_document_stored, c);
+    side->stage = stage_index(c->task.worker, repo, side->new_data, side->new_size, on_document_stored, c);
     return true;
 }
 

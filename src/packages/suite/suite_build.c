@@ -209,7 +209,7 @@ static void store_more(struct build *b)
         struct suite_output *o = &m->outputs[b->next_file++];
         b->busy++;
         o->stage =
-            stage_bytes(b->worker, repo, o->data.data ? o->data.data : "", o->data.length, 0, on_stored, b);
+            stage_index(b->worker, repo, o->data.data ? o->data.data : "", o->data.length, on_stored, b);
         buf_free(&o->data);
     }
     if (b->busy)

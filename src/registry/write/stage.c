@@ -2,11 +2,12 @@
 /* Writes bytes to a repository's store under a reserved key, before they have
  * a name.
  *
- *   KEY ──→ RECV ──→ SEAL ──→ CHECK ──→ READY          any → BROKEN, see stage_finish
+ *   KEY ──→ RECV ──→ SEAL ──→ (PARK) ──→ CHECK ──→ READY          any → BROKEN, see stage_finish
  *
  *   KEY     waits on a reserved key (keys.c), mostly not at all; accepts bytes already
  *   RECV    fills one buffer while the store writes the other
  *   SEAL    waits until the store has made the bytes durable
+ *   PARK    only if a full bucket has rejected an index: writes its bytes to the replica (park.c)
  *   CHECK   if an older object has the same bytes, asks the store whether it still exists. If not,
  *           artifact.put replaces it by ours, or blob.replace if our object gets no name
  *   READY   until a commit names it (commit.c) or it is dropped
@@ -30,6 +31,7 @@ static void stage_free(struct stage *s)
         store_unref(s->worker->registry, s->store);
     free(s->buffers[0].data);
     free(s->buffers[1].data);
+    parking_free(s->parking);
     free(s->store_name);
     free(s);
 }
@@ -100,7 +102,7 @@ static void stage_end(struct stage *s)
 /* Frees a dropped stage when no callback is pending. */
 static void stage_let_go(struct stage *s)
 {
-    if (!s->told && !s->waiting && !s->checking)
+    if (!s->told && !s->waiting && !s->checking && s->state != STAGE_PARK)
         stage_end(s);
 }
 
@@ -207,6 +209,29 @@ static void stage_check(struct stage *s)
     arena_release(&a);
 }
 
+/* --- PARK --- */
+
+static void on_parked(struct stage *s, enum err e, const struct why *why)
+{
+    if (e)
+        stage_break(s, e, why);
+    else
+        stage_check(s);
+}
+
+static void store_failed(struct stage *s, enum err e, const struct why *why)
+{
+    if (e != ERR_NO_SPACE || !s->parking) {
+        stage_break(s, e, why);
+        return;
+    }
+    if (s->blob_open)
+        blob_put_abort(&s->blob);
+    s->blob_open = false;
+    s->state = STAGE_PARK;
+    parking_run(s->parking, on_parked);
+}
+
 /* --- SEAL --- */
 
 static void on_finished(struct blob_put *blob, enum err e, const struct why *why, void *arg)
@@ -216,7 +241,7 @@ static void on_finished(struct blob_put *blob, enum err e, const struct why *why
     (void)blob;
     s->blob_open = false;
     if (e) {
-        stage_break(s, e, why);
+        store_failed(s, e, why);
         return;
     }
     stage_check(s);
@@ -269,7 +294,7 @@ static void on_written(struct blob_put *blob, enum err e, const struct why *why,
     s->busy = false;
     s->buffers[s->writing].size = 0;
     if (e) {
-        stage_break(s, e, why);
+        store_failed(s, e, why);
         return;
     }
     stage_pump(s);
@@ -501,6 +526,15 @@ struct stage *stage_bytes(struct worker *w, const struct repo *repo, const void 
     if (!stage_write(s, data, size, NULL, NULL))
         s->on_room = NULL; /* there is nothing more to write */
     stage_finish(s, done, arg);
+    return s;
+}
+
+struct stage *stage_index(struct worker *w, const struct repo *repo, const void *data, size_t size,
+                          stage_cb *done, void *arg)
+{
+    struct stage *s = stage_bytes(w, repo, data, size, 0, done, arg);
+
+    s->parking = parking_new(s, data, size);
     return s;
 }
 

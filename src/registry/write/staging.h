@@ -7,7 +7,7 @@
 #include "pantera/registry/stage.h"
 #include "src/registry/internal.h"
 
-enum stage_state { STAGE_KEY, STAGE_RECV, STAGE_SEAL, STAGE_CHECK, STAGE_READY, STAGE_BROKEN };
+enum stage_state { STAGE_KEY, STAGE_RECV, STAGE_SEAL, STAGE_PARK, STAGE_CHECK, STAGE_READY, STAGE_BROKEN };
 
 struct stage_buffer {
     char *data;
@@ -42,7 +42,8 @@ struct stage {
     void (*on_digested)(struct stage *s, void *arg);
     void *done_arg;
     struct task task;
-    bool told; /* `task` is posted */
+    bool told;               /* `task` is posted */
+    struct parking *parking; /* only for stage_index */
     char etag[67];
 };
 
@@ -50,6 +51,13 @@ struct stage {
  * Dropping the stage leaves the object alone. `done` runs later. */
 struct stage *stage_adopt(struct worker *w, const char *store, const char *key, int64_t size,
                           const struct digest_values *digests, stage_cb *done, void *arg);
+/* --- park.c --- */
+/* Copies the bytes. Returns NULL if the stage's store or the cluster's version cannot park objects. */
+struct parking *parking_new(struct stage *s, const void *data, size_t size);
+/* Writes the bytes to the replica, and sets the stage's size and digests. Calls `done` once, later. */
+void parking_run(struct parking *p, void (*done)(struct stage *s, enum err e, const struct why *why));
+void parking_free(struct parking *p); /* NULL is fine */
+
 /* Stores nothing more; stage_finish reports `e`. */
 void stage_break(struct stage *s, enum err e, const struct why *why);
 /* A commit has named the object: frees only the memory. */

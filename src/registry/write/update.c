@@ -248,7 +248,7 @@ static void on_applied(struct work *work)
         update_commit(u);
     } else if ((repo = update_repo(u))) {
         u->staged_size = u->out.length;
-        u->stage = stage_bytes(u->worker, repo, u->out.data, u->out.length, 0, on_staged, u);
+        u->stage = stage_index(u->worker, repo, u->out.data, u->out.length, on_staged, u);
         buf_free(&u->out);
         u->out_open = false;
     }
