@@ -8,10 +8,11 @@ import pytest
 
 from backup_site import QUICK_GC, Site
 from backups import put_storage
+from compat_releases import RELEASES
 from failing_bucket import FailingBucket
 from minio import Minio
 from ownership import clone_of, wait_claim, wait_renewals
-from pantera import figure_of, wait_until
+from pantera import Node, figure_of, wait_until
 from shared_folder import present, restore
 from shipping import shipping_status, wait_shipped, wait_state
 
@@ -203,6 +204,30 @@ def test_a_restore_notices_a_bucket_that_rejected_all_writes(make_site, bucket, 
     said = restore(new, "--keep-storages", code=0 if recovers else 1)
     assert ("the log failed" in said) != recovers
     assert present(new, "old") == ([] if recovers else ["old"])
+
+
+@pytest.mark.long
+def test_a_restore_notices_rejected_writes_soon_after_an_upgrade(make_site, bucket, tmp_path):
+    config = {"storage": bucket.storage(), "backup": {"period": "7d"},
+              "secrets": {"key_file": str(tmp_path / "key")}}
+    node = Node(str(tmp_path / "old"), config=config)
+    node.program = next(release for release in RELEASES if release.version == "0.5.0").program
+    try:
+        admin = node.start().admin()
+        admin.put_user("bob")
+        wait_shipped(admin)
+        node.stop()
+        node.program = None
+        admin = node.start().admin()
+        wait_until("a new base", lambda: len(keys(bucket, ".json")) == 2)
+        wait_shipped(admin)
+        bucket.rejections["PUT"] = MINIO_QUOTA
+        admin.must("DELETE", "/users/bob")
+        wait_until("no sync flag", lambda: not keys(bucket, ".synced"))
+    finally:
+        node.kill()
+    bucket.rejections.clear()
+    assert "the log failed" in restore(make_site(bucket, period="7d"), "--keep-storages", code=1)
 
 
 @pytest.mark.long

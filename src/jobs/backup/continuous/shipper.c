@@ -50,6 +50,7 @@ struct shipper {
     uint64_t gap_index;    /* Pieces before this entry are missing, so older bases do not count. */
 
     struct meta_history base; /* The index of the line's newest base is 0 until there is one. */
+    bool base_has_flag;       /* A restore from that base will look at the sync flag. */
     int64_t oldest_base_ms;
     unsigned highest_line;     /* A base can outlive the announcement of its line. */
     int64_t base_job_ended_ms; /* The catalog is read again when another job `base` has ended. */
@@ -102,8 +103,11 @@ static enum err bases_read(struct shipper *s, struct why *why)
             continue;
         if (!s->oldest_base_ms)
             s->oldest_base_ms = batch_id_time(b->history.batch_id);
-        if (b->line == s->line.number && b->history.index > s->base.index && b->history.index >= s->gap_index)
+        if (b->line == s->line.number && b->history.index > s->base.index &&
+            b->history.index >= s->gap_index) {
             s->base = b->history;
+            s->base_has_flag = json_flag_at(b->manifest, "sync_flag");
+        }
     }
     catalog_release(&c);
     return e;
@@ -250,13 +254,14 @@ static enum err ship(struct shipper *s, bool is_last, struct why *why)
     return e;
 }
 
-/* Even an idle cluster renews its base daily, because a rule of the bucket may expire old objects. */
+/* Even an idle cluster renews its base daily, because a rule of the bucket may expire old objects.
+ * A base of 0.5.0 is renewed at once, because a restore from it cannot tell that shipping has failed. */
 static bool base_is_due(const struct shipper *s)
 {
     int64_t age_ms =
         llabs(clock_wall_ms() - batch_id_time(s->base.batch_id)); /* The clock may have jumped. */
 
-    if (!s->base.index || age_ms > BASE_EVERY_MS_MAX)
+    if (!s->base.index || !s->base_has_flag || age_ms > BASE_EVERY_MS_MAX)
         return true;
     return age_ms > shipping_period_ms(&s->job->worker) && s->changed_index > s->base.index;
 }
