@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tests an `s3` store: makes each kind of request once, with a small object under "tests/", and names the
  * permission of each request that the server denies. Any other failure ends the test, because the requests
- * after it would only fail in the same way. */
+ * after it would only fail in the same way.
+ *
+ * Servers check permissions before quotas, so a write that a full bucket rejects has passed. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -37,6 +39,7 @@ struct s3_test {
     char key[S3_SAMPLE_KEY_BYTES];
     enum step step;
     bool stored;           /* the object exists */
+    struct why full;       /* what a full bucket has answered, or "" */
     const char *upload_id; /* of the unfinished upload, or NULL */
 };
 
@@ -65,7 +68,7 @@ void s3_sample_prepare(struct s3_call *c, struct s3_store *s, const char *method
 static bool step_possible(const struct s3_test *t)
 {
     if (t->step == GET || t->step == BEGIN_PARTS)
-        return t->stored;
+        return t->stored || *t->full.text;
     return t->step != ABORT_PARTS || t->upload_id;
 }
 
@@ -93,6 +96,8 @@ static void test_continue(struct s3_test *t)
     while (t->step < STEPS && !step_possible(t))
         t->step++;
     if (t->step == STEPS) {
+        if (*t->full.text) /* This comes last, because the first warning explains a rejection. */
+            blob_test_warn(test, "%s fails: %s", steps[PUT].purpose, t->full.text);
         arena_release(&t->arena);
         free(t);
         test->on_done(test);
@@ -123,9 +128,13 @@ static void on_step_done(struct s3_call *c, enum err e, const struct why *why)
 {
     struct s3_test *t = container_of(c, struct s3_test, call);
     const char *purpose = steps[t->step].purpose;
+    bool is_full = e == ERR_NO_SPACE && c->creates;
+    bool has_passed = !e || is_full || (e == ERR_NOT_FOUND && t->step == GET && !t->stored);
 
-    if (!e && !steps[t->step].is_optional)
+    if (has_passed && !steps[t->step].is_optional)
         t->test->passed |= 1U << t->step;
+    if (is_full)
+        fail(&t->full, e, "%s", why_text(why, e));
     if (!e && t->step == PUT)
         t->stored = true;
     if (!e && t->step == BEGIN_PARTS)
@@ -133,9 +142,9 @@ static void on_step_done(struct s3_call *c, enum err e, const struct why *why)
     if (e && c->denied)
         blob_test_warn(t->test, "%s needs the permission %s for the bucket '%s'%s", purpose,
                        steps[t->step].permission, t->store->bucket, other_cause(t));
-    else if (e)
+    else if (!has_passed)
         blob_test_warn(t->test, "%s fails: %s", purpose, why->text);
-    if (e && !c->denied && t->step != DELETE)
+    if (!has_passed && !c->denied && t->step != DELETE)
         t->step = t->stored ? DELETE : STEPS;
     else
         t->step++;

@@ -13,6 +13,7 @@ from paused_upload import PausedUpload
 from slow_bucket import BucketHandler, SlowBucket
 
 MIB = 1 << 20
+DENIED = {"read-only": ("PUT", "POST", "DELETE"), "write-only": ("GET",), "no-deletions": ("DELETE",)}
 
 
 class KeyHandler(BucketHandler):
@@ -20,21 +21,27 @@ class KeyHandler(BucketHandler):
         if not super().parse_request():
             return False
         key = re.search(r"Credential=([^/]*)", self.headers["Authorization"])[1]
-        if key in self.server.keys and (key != "read-only" or self.command == "GET"):
+        if key not in self.server.keys:
+            code = b"InvalidAccessKeyId"
+        elif self.command in DENIED.get(key, ()):
+            code = b"AccessDenied"
+        elif self.server.is_full and self.command == "PUT":
+            code = b"QuotaExceeded"
+        else:
             return True
         self.body()
-        code = b"AccessDenied" if key in self.server.keys else b"InvalidAccessKeyId"
         self.answer(403, b"<Error><Code>%s</Code></Error>" % code)
         self.wfile.flush()
         return False
 
 
 class KeyedBucket(SlowBucket):
-    """Accepts only the ids in `keys`. The key "read-only" may not write."""
+    """Accepts only the ids in `keys`. Those in DENIED lack some permissions."""
 
     def __init__(self):
         super().__init__()
-        self.RequestHandlerClass, self.keys = KeyHandler, {"old", "new", "newest", "read-only"}
+        self.RequestHandlerClass, self.keys = KeyHandler, {"old", "new", "newest", *DENIED}
+        self.is_full = False
 
     def with_key(self, key):
         credentials = {"type": "basic", "accessKeyId": key, "secretAccessKey": f"the-secret-of-{key}"}
@@ -97,6 +104,17 @@ def test_a_key_that_cannot_be_tested_replaces_only_that_of_an_empty_storage(make
     assert admin.must("PUT", "/storages/default", keyed.with_key("old") | {"region": "there"})["warnings"]
     for key in "old", "new":
         assert admin.must("PUT", "/storages/empty", keyed.with_key(key) | {"prefix": "empty"})["warnings"]
+
+
+def test_keys_rotate_while_the_bucket_is_full(make_node, keyed):
+    node, admin = started(make_node, keyed)
+    keyed.is_full = True
+    for key in "mistyped", *DENIED:
+        r = admin.api("PUT", "/storages/default", keyed.with_key(key))
+        assert r.status == 409 and b"Quota" not in r.body, r
+    (warning,) = admin.must("PUT", "/storages/default", keyed.with_key("new"))["warnings"]
+    assert "QuotaExceeded" in warning
+    restart(node, keyed.with_key("newest"), "now uses the access key 'newest'")
 
 
 def test_the_commands_fail_unless_forced(make_node, keyed, tmp_path):
