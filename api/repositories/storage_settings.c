@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Rotates the key of the storage `default` to the one in this node's meta.storage:
  *
- *   offer the key to the cluster → it is the newest key → test it → save it
+ *   offer the key to the cluster → it is newer than the key in use → test it → save it
  *
  * An older key is ignored (meta/repositories/storage_key.h). If a step fails, the node starts over later,
  * because a new key can take a while to become valid. Threads: worker 0. */
@@ -85,14 +85,14 @@ static void on_tested(struct storage_trial *trial)
 
 static void on_offered(struct proposal *p)
 {
-    bool is_newest = json_flag_at(p->result, "is_newest");
+    bool is_outdated = json_flag_at(p->result, "is_outdated");
 
     json_decref(p->result);
     if (p->err != OK) {
         attempt_fail(why_text(&p->why, p->err));
     } else if (!rotation.change || !rotation.worker) {
         attempt_end();
-    } else if (is_newest) {
+    } else if (!is_outdated) {
         storage_trial_start(&rotation.trial, rotation.worker, DEFAULT_STORAGE,
                             json_object_get(rotation.change, "config"), on_tested);
     } else {
@@ -108,9 +108,10 @@ static void on_offered(struct proposal *p)
 /* The tag makes the leader reject the change if somebody saves the storage during the test. */
 static json_t *change_new(struct worker *w, json_t *config, const char *tag)
 {
-    return json_pack("{s:s, s:O, s:{s:s, s:s, s:s}, s:{s:o}}", "name", DEFAULT_STORAGE, "config", config,
-                     "_object", "kind", "storage", "name", DEFAULT_STORAGE, "if_match", tag, "_audit",
-                     "actor", json_sprintf("meta.storage on node %d", cluster_node_id(w->cluster)));
+    return json_pack("{s:s, s:O, s:b, s:{s:s, s:s, s:s}, s:{s:o}}", "name", DEFAULT_STORAGE, "config", config,
+                     "from_settings", true, "_object", "kind", "storage", "name", DEFAULT_STORAGE, "if_match",
+                     tag, "_audit", "actor",
+                     json_sprintf("meta.storage on node %d", cluster_node_id(w->cluster)));
 }
 
 void storage_settings_tick(struct worker *w)

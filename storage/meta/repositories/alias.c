@@ -219,7 +219,7 @@ enum err op_alias_put(struct txn *t, const json_t *args, json_t **ret_result, st
     e = secrets_seal(a, txn_seal_key(t), alias_aad(a, store), config, old, why);
     if (e)
         goto out;
-    storage_key_replaced(t, store, old, config);
+    storage_key_replaced(t, store, old, config, json_is_true(json_object_get(args, "from_settings")));
     text = json_dumps(config, JSON_COMPACT | JSON_SORT_KEYS);
     check(text != NULL);
     check(!sql_do(t,

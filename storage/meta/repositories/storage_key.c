@@ -80,7 +80,8 @@ static void key_make_newest(struct txn *t, const char *digest)
     check(sql_do(t, "DELETE FROM storage_key WHERE id = ?", "i", id) == OK);
 }
 
-void storage_key_replaced(struct txn *t, const char *store, const json_t *before, const json_t *after)
+void storage_key_replaced(struct txn *t, const char *store, const json_t *before, const json_t *after,
+                          bool is_from_settings)
 {
     if (!before || strcmp(store, DEFAULT_STORAGE) != 0 || !txn_has(t, "storage_key"))
         return;
@@ -88,7 +89,9 @@ void storage_key_replaced(struct txn *t, const char *store, const json_t *before
     if (strcmp(old_digest, new_digest) == 0)
         return;
     key_remember(t, old_digest);
-    key_make_newest(t, new_digest);
+    /* A key from the settings keeps its place, so that keys which were offered later can still follow. */
+    if (!is_from_settings)
+        key_make_newest(t, new_digest);
 }
 
 enum err op_storage_offer_key(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
@@ -109,12 +112,9 @@ enum err op_storage_offer_key(struct txn *t, const json_t *args, json_t **ret_re
     if (!was_edited)
         key_remember(t, in_use);
     int64_t id = key_remember(t, credentials_digest(a, json_object_get(args, "credentials")));
-    key_remember(t, in_use);
+    int64_t in_use_id = key_remember(t, in_use);
     check(sql_do(t, "UPDATE storage_key SET is_from_settings = 1 WHERE id = ? AND NOT is_from_settings", "i",
                  id) == OK);
-    q = sql_txn(t, "SELECT 1 FROM storage_key WHERE id > ?");
-    sql_bind(q, "i", id);
-    *ret_result = json_pack("{s:b}", "is_newest", !sql_row(q));
-    sql_end(q);
+    *ret_result = json_pack("{s:b}", "is_outdated", id < in_use_id);
     return OK;
 }

@@ -6,6 +6,7 @@
 #include "pantera/meta/repositories/storage_key.h"
 
 /* Both configurations are sealed, and `before` may be NULL. Does nothing for other stores than "default". */
-void storage_key_replaced(struct txn *t, const char *store, const json_t *before, const json_t *after);
+void storage_key_replaced(struct txn *t, const char *store, const json_t *before, const json_t *after,
+                          bool is_from_settings);
 
 #endif

@@ -162,6 +162,16 @@ def test_a_key_in_the_settings_is_applied_once_it_works(make_node, keyed):
     assert b"the-secret" not in node.log()
 
 
+def test_a_key_that_never_took_effect_blocks_no_other(make_node, keyed):
+    node, _ = started(make_node, keyed)
+    for key in "late", "later":
+        restart(node, keyed.with_key(key), f"'{key}' in meta.storage is not in use yet")
+    keyed.keys |= {"late", "later"}
+    for key in "late", "later":
+        restart(node, keyed.with_key(key), f"now uses the access key '{key}'")
+    restart(node, keyed.with_key("late"), "'late' in meta.storage is ignored")
+
+
 def test_the_settings_never_undo_a_change_through_the_api(make_node, keyed):
     node, admin = started(make_node, keyed)
     for key in "new", "newest":

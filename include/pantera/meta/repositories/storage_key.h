@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The order in which the cluster has first seen the keys of the storage `default`. That key has two sources,
- * the API and each node's meta.storage, and a node may restart with outdated settings at any time. So only
- * the newest key may come from the settings. Saving a key through the API always makes it the newest.
- * Ops: storage.offer_key {credentials} → {is_newest}: a node has these credentials in its settings. */
+ * the API and each node's meta.storage, and a node may restart with outdated settings at any time. So a key
+ * from the settings must be newer than the key in use. Saving a key through the API makes it the newest.
+ * Ops: storage.offer_key {credentials} → {is_outdated}: a node has these credentials in its settings. It
+ *      then saves them with alias.put {from_settings: true}. */
 #ifndef PANTERA_META_STORAGE_KEY_H
 #define PANTERA_META_STORAGE_KEY_H
 
