@@ -7,12 +7,16 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "pantera/base/budget.h"
 #include "pantera/base/clock.h"
+#include "pantera/base/json.h"
 #include "pantera/base/log.h"
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/artifacts/index_queue.h"
 #include "pantera/meta/repositories/format.h"
 #include "pantera/meta/repositories/repository.h"
+#include "pantera/packages/model.h"
+#include "pantera/packages/removal.h"
 #include "pantera/registry/mend.h"
 #include "src/jobs/check.h"
 
@@ -33,6 +37,7 @@ struct worker_call {
     const char *path;
     const unsigned char *sha256;
     const struct relisting *relisting; /* instead of `path` and `sha256` */
+    struct buf *loaded;                /* if set, `path` is only read into this buffer */
     enum err err;
     struct why why;
     volatile bool done;
@@ -53,6 +58,14 @@ static void on_rebuilt(enum err err, const struct why *why, void *arg)
     loop_post(&e->job->worker.loop, &e->task);
 }
 
+static void on_loaded(enum err err, const struct why *why, const char *data, size_t size,
+                      const struct digest_values *digests, void *arg)
+{
+    struct worker_call *e = arg;
+
+    on_rebuilt(err ? err : buf_add(e->loaded, data, size), why, e);
+}
+
 static void worker_call_begin(struct task *task)
 {
     struct worker_call *e = container_of(task, struct worker_call, task);
@@ -60,6 +73,8 @@ static void worker_call_begin(struct task *task)
 
     if (!repo)
         on_rebuilt(OK, &(struct why){ "" }, e);
+    else if (e->loaded)
+        registry_load(e->job->host, repo, e->path, e->loaded->limit, on_loaded, e);
     else if (e->relisting)
         registry_relist(e->job->host, repo, e->relisting, on_rebuilt, e);
     else
@@ -238,6 +253,86 @@ static enum err records_review(const struct review *r, const char *folder, recor
     return e == ERR_NOT_FOUND ? OK : e;
 }
 
+/* --- files that were left out without a record, as up to 0.5.0 --- */
+
+/* Returns the paths that the index lists, as the keys of a new object. NULL: the index cannot be read. */
+static json_t *listed_files(const struct review *r, const struct package_model *model, const char *package)
+{
+    struct releases all;
+    struct arena a;
+    struct buf text;
+
+    arena_init(&a);
+    buf_init(&text, model->limit);
+    struct worker_call call = { .job = r->job, .path = model->path(&a, package), .loaded = &text };
+    worker_call_run(&call, r->repo, r->repo_id);
+    enum err e = call.err == ERR_NOT_FOUND ? OK : call.err;
+    if (e == OK) {
+        budget_begin(text.length);
+        e = package_read_releases(model, &a, package, text.length ? text.data : NULL, text.length, &all,
+                                  &call.why);
+        e = budget_end(e, "the index", &call.why);
+    }
+    json_t *listed = e == OK ? json_object() : NULL;
+    for (unsigned i = 0; listed && i < all.count; i++)
+        for (unsigned f = 0; f < all.list[i].file_count; f++)
+            json_object_set_new(listed, all.list[i].files[f].path, json_true());
+    buf_free(&text);
+    arena_release(&a);
+    return listed;
+}
+
+/* Indexes do not name every file, so only a replay shows that an entry is missing. The file is not listed
+ * automatically, because an interrupted deletion leaves the same state. */
+static void unlisted_report(const struct review *r, const char *index, const char *path)
+{
+    const struct relisting order = { .index = index, .file = path, .is_dry_run = true };
+    struct worker_call call = { .job = r->job, .relisting = &order };
+
+    worker_call_run(&call, r->repo, r->repo_id);
+    if (call.err == ERR_AGAIN)
+        job_lose(r->job, "the index entry of %s/%s (upload the file again to list it, or delete it)", r->repo,
+                 path);
+}
+
+/* The files of a package follow each other, so each index is usually read once. */
+static enum err unlisted_find(const struct review *r, const char *type, struct why *why)
+{
+    const struct package_model *model = package_model(type);
+    struct meta_reader *reader = r->job->worker.reader;
+    char after[LIMIT_PATH + 1] = "", last_index[LIMIT_PATH + 1] = "";
+    json_t *listed = NULL;
+    enum err e = OK;
+
+    for (bool more = model_has_document(model); more && e == OK; e = job_step(r->job, why)) {
+        struct artifact_file file;
+        struct artifact_row row;
+        struct arena a;
+
+        arena_init(&a);
+        more = artifact_files(reader, &a, r->repo_id, after, 1, &file) > 0;
+        if (more)
+            snprintf(after, sizeof after, "%s", file.path);
+        if (more && artifact_get(reader, &a, r->repo_id, file.path, &row) == OK && !row.hidden) {
+            const char *package = package_at(reader, &a, r->repo_id, model, file.path);
+            package = package ? package : package_key(&a, type, row.name);
+            const char *index = model->path(&a, package);
+            if (strcmp(index, last_index) != 0) {
+                json_decref(listed);
+                listed = listed_files(r, model, package);
+                snprintf(last_index, sizeof last_index, "%s", index);
+            }
+            if (listed && !json_object_get(listed, file.path))
+                unlisted_report(r, index, file.path);
+        }
+        arena_release(&a);
+    }
+    json_decref(listed);
+    return e;
+}
+
+/* --- all repositories --- */
+
 static enum err repository_review(struct review *r, const char *name, struct why *why)
 {
     struct repository_row repository;
@@ -245,12 +340,15 @@ static enum err repository_review(struct review *r, const char *name, struct why
 
     arena_init(&a);
     bool exists = repository_get(r->job->worker.reader, &a, name, &repository) == OK;
+    const char *type = exists ? arena_strdup(&r->job->arena, repository.type) : NULL;
     arena_release(&a);
     if (!exists)
         return OK;
     r->repo = name;
     r->repo_id = repository.id;
     enum err e = records_review(r, REBUILD_UNLISTED "/", file_relist, why);
+    if (e == OK && r->repairs)
+        e = unlisted_find(r, type, why);
     return e ? e : records_review(r, REBUILD_NOTES "/", note_report, why);
 }
 

@@ -18,6 +18,7 @@ import pytest
 
 from backups import wait_job
 from command_line import Cli
+from compat_releases import RELEASES
 from deb_kit import Apt, small_deb, source_package
 from deb_kit import packages as deb_packages
 from drivers import FORMATS, SIMPLE_JSON
@@ -354,6 +355,32 @@ def test_versions_are_listed_again_when_their_objects_arrive(relisted, kind):
         assert kind.versions(site.admin, repo, package) == set(VERSIONS)
         assert kind.download(site.admin, repo, package, "1.0.0").status == 200
     assert not site.objects(repo, ".unlisted/%")
+
+
+@pytest.mark.long
+def test_a_repair_names_the_versions_that_an_old_release_left_out(tmp_path):
+    node = Node(str(tmp_path / "node"))
+    node.program = next(release for release in RELEASES if release.version == "0.5.0").program
+    try:
+        meanwhile = late_objects_of_all_formats(Site([node.start()], tmp_path))
+        node.stop()
+        node.program = None
+        site = Site([node.start()], tmp_path)
+        for kind, (repo, _) in meanwhile.items():
+            if kind.name in WITHOUT_INDEX | {"huggingface"}:
+                site.admin.must("DELETE", f"/repositories/{repo}")
+        for kind, (repo, _) in meanwhile.items():
+            if kind.name in WITHOUT_INDEX | {"huggingface"}:
+                continue
+            some, every = packages_of(kind)
+            for package, versions in (some, ["1.0.0"]), (every, VERSIONS):
+                assert "upload the file again" in str(site.check(repair=True, quick=True)), kind
+                for version in versions:
+                    assert kind.publish(site.admin, repo, package, version, f"late {repo}").status < 300, kind
+                assert kind.versions(site.admin, repo, package) == set(VERSIONS)
+        site.repair()
+    finally:
+        node.stop()
 
 
 def test_listing_a_late_version_keeps_later_changes(site):
