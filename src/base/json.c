@@ -235,3 +235,12 @@ const char *json_keys_text(struct arena *a, json_t *object, size_t shown_max)
         strbuf_printf(&text, " and %zu more", json_object_size(object) - shown);
     return text.text;
 }
+
+const char *json_error_reason(json_error_t *error)
+{
+    char *quote = strstr(error->text, " near '");
+
+    if (quote)
+        *quote = '\0';
+    return error->text;
+}

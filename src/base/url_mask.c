@@ -2,6 +2,7 @@
 /* Hides the parts of a URL that can hold a secret. */
 #include "pantera/base/url_mask.h"
 
+#include <ctype.h>
 #include <string.h>
 
 const char *url_mask(struct arena *a, const char *url)
@@ -22,15 +23,44 @@ bool url_is_masked(struct arena *a, const char *url)
     return strstr(url, "/***") && strcmp(url, url_mask(a, url)) == 0;
 }
 
+/* Tells a host from a version, as in "lib@1.2.3". The last label of a host's name begins with a letter. */
+static bool begins_with_host(const char *text)
+{
+    const char *label = text;
+    unsigned dots = 0;
+
+    for (const char *at = text; isalnum((unsigned char)*at) || (*at && strchr(".-_", *at)); at++) {
+        if (*at == '.' && isalnum((unsigned char)at[1])) {
+            label = at + 1;
+            dots++;
+        }
+    }
+    bool is_ipv4 = dots == 3 && text + strspn(text, "0123456789.") > label;
+    return *text == '[' || is_ipv4 || isalpha((unsigned char)*label);
+}
+
 /* Returns the '@' that ends the user information at `authority`, or NULL. People forget to encode '/', '?'
- * and '#' in passwords, so the search continues past them if what precedes them cannot be a host and port. */
-static char *credentials_end(char *authority)
+ * and '#' in passwords, so the search continues past them if a colon precedes them. If that may be the colon
+ * of a port, an '@' counts only inside a segment and before a host, unlike the one of "/@scope". */
+static const char *credentials_end(const char *authority)
 {
     size_t length = strcspn(authority, "/?# ");
     const char *colon = *authority == '[' ? NULL : memchr(authority, ':', length);
-    bool has_password = colon && colon + 1 + strspn(colon + 1, "0123456789") < authority + length;
+    const char *end = authority + strcspn(authority, " ");
 
-    return memrchr(authority, '@', has_password ? strcspn(authority, " ") : length);
+    if (colon && colon + 1 + strspn(colon + 1, "0123456789") < authority + length)
+        return memrchr(authority, '@', (size_t)(end - authority));
+    while (colon && --end > authority + length)
+        if (*end == '@' && end[-1] != '/' && begins_with_host(end + 1))
+            return end;
+    return memrchr(authority, '@', length);
+}
+
+bool url_has_credentials(const char *url)
+{
+    const char *separator = strstr(url, "://");
+
+    return separator && credentials_end(separator + strlen("://"));
 }
 
 void url_credentials_mask(char *text)

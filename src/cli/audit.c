@@ -2,7 +2,21 @@
 /* `pantera audit` lists the audit log; `pantera audit verify` checks that nobody has changed it. */
 #include <stdio.h>
 
+#include "pantera/base/json.h"
 #include "src/cli/cli.h"
+
+/* For a mistyped id, an empty table would look like good news. Entries outlive their tokens. */
+static bool token_is_unknown(struct cli *cli, const char *id)
+{
+    const char *path = arena_printf(&cli->arena, "/audit?size=1&token_id=%s", cli_escape(cli, id));
+    int status;
+    json_t *entries = json_in(&cli->arena, cli_call(cli, "GET", path, NULL, &status));
+
+    if (status != 200 || json_array_size(json_object_get(entries, "items")) > 0)
+        return false;
+    json_decref(cli_call(cli, "GET", cli_path(cli, "tokens", id, ""), NULL, &status));
+    return status == 404;
+}
 
 int cli_audit_list(struct cli *cli, int argc, char **argv)
 {
@@ -14,9 +28,14 @@ int cli_audit_list(struct cli *cli, int argc, char **argv)
     if (!cli_option_time(cli, "from", &from) || !cli_option_time(cli, "to", &to))
         return CLI_USAGE;
     const char *path = arena_printf(&cli->arena, "/audit?from=%lld&to=%lld", (long long)from, (long long)to);
-    if (cli_option(cli, "token-id"))
-        path =
-            arena_printf(&cli->arena, "%s&token_id=%s", path, cli_escape(cli, cli_option(cli, "token-id")));
+    const char *token_id = cli_option(cli, "token-id");
+    if (token_id && token_is_unknown(cli, token_id)) {
+        cli_say(
+            "no token and no audit entry has this id. Give the whole id, as `pantera token id` prints it");
+        return CLI_NOT_FOUND;
+    }
+    if (token_id)
+        path = arena_printf(&cli->arena, "%s&token_id=%s", path, cli_escape(cli, token_id));
     /* Only the newest page, because the log may have millions of rows. */
     json_t *found = cli_must(cli, "GET", cli_query(cli, path, names), NULL, &code);
     if (!found)

@@ -153,6 +153,6 @@ json_t *cli_file_object(struct cli *cli, const char *path)
     if (value)
         cli_say("%s: expected a JSON object, like {\"key\": \"value\"}", path);
     else
-        cli_say("%s:%d:%d: expected JSON in UTF-8: %s", path, at.line, at.column, at.text);
+        cli_say("%s:%d:%d: expected JSON in UTF-8: %s", path, at.line, at.column, json_error_reason(&at));
     return NULL;
 }

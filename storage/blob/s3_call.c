@@ -21,6 +21,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/ids.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url_mask.h"
 #include "s3.h"
 
 enum { BACKOFF_FIRST_MS = 200, BACKOFF_MOST_MS = 4000, STALL_LEAST_MS = 500, HEADERS_MOST = 12 };
@@ -273,7 +274,9 @@ static void on_inquired(struct s3_call *c, bool missing)
 static void judge_refusal(struct s3_call *c)
 {
     const char *code = answer_text(&c->arena, &c->answer, "Code");
-    const char *message = answer_text(&c->arena, &c->answer, "Message");
+    char *message = answer_text(&c->arena, &c->answer, "Message");
+    if (message) /* A URL that is cut off before its '@' could no longer be masked. */
+        url_credentials_mask(message);
     const char *otherwise = c->status / 100 == 2 ? "without a result" : "";
     const char *text = arena_printf(&c->arena, "the server answers %d %.60s%s%.100s", c->status,
                                     code ? code : otherwise, message ? ": " : "", message ? message : "");

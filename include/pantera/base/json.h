@@ -24,6 +24,9 @@ json_t *json_read(const char *data, size_t size, size_t flags, json_error_t *ret
  * U+FFFD. Returns a new reference, or NULL. */
 json_t *json_read_foreign(const char *data, size_t size, size_t flags, json_error_t *ret_error);
 
+/* Returns the parser's message without its quote of the input, which may be a secret. Changes `error`. */
+const char *json_error_reason(json_error_t *error);
+
 /* The member of an object if it is a string, otherwise "". */
 const char *json_get_text(const json_t *object, const char *key);
 const char *json_string_at(const json_t *object, const char *key); /* the same, but otherwise NULL */

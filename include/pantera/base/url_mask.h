@@ -14,5 +14,6 @@ bool url_is_masked(struct arena *a, const char *url);
 /* Replaces the user name and password of each URL in `text` by stars. Every error message and every log
  * line passes through this function, because libraries and servers quote URLs in their messages. */
 void url_credentials_mask(char *text);
+bool url_has_credentials(const char *url); /* url_credentials_mask would change it */
 
 #endif

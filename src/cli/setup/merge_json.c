@@ -68,7 +68,7 @@ const char *merge_json(const struct merge *m, const char *old)
     char *dump;
 
     if (!all)
-        return merge_refuse(m, "line %d is not valid JSON: %s", error.line, error.text);
+        return merge_refuse(m, "line %d is not valid JSON: %s", error.line, json_error_reason(&error));
     if (!json_is_object(all) || !json_is_object(ours))
         return merge_refuse(m, "it is not a JSON object");
     helpers_bypass(m->arena, all, ours);

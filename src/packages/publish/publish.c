@@ -47,7 +47,7 @@ enum err upload_json(struct upload *u, const char *name, json_t **ret, struct wh
         json_t *object = json_in(&u->arena, json_read_foreign(u->parts[i].data, u->parts[i].size, 0, &error));
         if (!json_is_object(object))
             return fail(why, ERR_BAD_REQUEST, "the upload's description is not a JSON object: %.100s",
-                        object ? "it has another type" : error.text);
+                        object ? "it has another type" : json_error_reason(&error));
         *ret = object;
         return OK;
     }

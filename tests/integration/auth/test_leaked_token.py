@@ -52,6 +52,9 @@ def test_the_manual_finds_what_a_token_did_and_revokes_it(make_node, tmp_path):
     shown = json.loads(outputs["token show"])
     assert (shown["user"], shown["label"], shown["state"]) == ("ann", "laptop", "valid")
     assert re.findall(r"files/(\S+)", outputs["audit --token-id"]) == ["deleted", "planted"]
+    for mistyped in leaked["id"][:12], leaked["id"].upper():
+        assert not cli("audit", "--token-id", mistyped, code=NOT_FOUND) and "the whole id" in cli.err
+    cli("audit", "--token-id", leaked["id"], "--actor", "nobody")
     assert "stolen" in outputs["token downloads"] and "by-job" not in outputs["token downloads"]
 
     job.get("/files/stolen")

@@ -4,6 +4,7 @@ import base64
 
 import pytest
 
+from command_line import USAGE, Cli
 from slow_bucket import SlowBucket
 from upstream import Handler, Upstream
 
@@ -54,6 +55,7 @@ def test_an_invalid_proxy_is_neither_quoted_nor_bypassed(make_node, server, prox
 
 def test_credentials_in_the_message_of_another_server_are_masked(make_node, server):
     message = f"see ftp://me:{SECRET}/x@mirror/a, https://{SECRET}@mirror or http://mirror:81/@scope"
+    message = f"http://me:12/{SECRET}@a/ http://me:/{SECRET}@b {message}"
     error = f"<Error><Code>No</Code><Message>{message}</Message></Error>".encode()
     server.every = lambda h: h.answer(403, error)
     server.server.RequestHandlerClass = WritableHandler
@@ -61,8 +63,33 @@ def test_credentials_in_the_message_of_another_server_are_masked(make_node, serv
     storage = {"type": "s3", "bucket": "bucket", "endpoint": server.url,
                "credentials": {"type": "basic", "accessKeyId": "id", "secretAccessKey": "secret"}}
     (warning,) = admin.must("PUT", "/storages/bucket", storage)["warnings"]
+    assert "http://***@a/ http://***@b see" in warning
     assert warning.endswith("see ftp://***@mirror/a, https://***@mirror or http://mirror:81/@scope")
     admin.put_repo("files", "bucket")
     assert admin.repo("PUT", "/files/a", b"a").status == 503
     log = admin.node.log()
     assert b"ftp://***@mirror" in log and SECRET.encode() not in log
+
+
+def test_a_password_that_begins_like_a_port_is_recognized(make_node, server):
+    """Both readings of each URL lead to the test's own server."""
+    admin, host = make_node().admin(), server.url.removeprefix("http://")
+
+    def put(path):
+        repo = {"type": "file-proxy", "storage": "default", "remotes": [{"url": server.url + path}]}
+        return admin.api("PUT", "/repositories/mirror", {"repo": repo})
+
+    for path in f"/{SECRET}@{host}/", f"/a/{SECRET}@{host}":
+        r = put(path)
+        assert r.status == 400 and b"%40" in r.body and SECRET.encode() not in r.body, r
+    assert not server.log
+    for path in "/@scope/name", "/npm/lib@1.2.3/", "/lib@v1.2.3", "/ann%40team/":
+        assert put(path).status < 300, path
+    assert SECRET.encode() not in admin.api("GET", "/audit").body + admin.node.log()
+
+
+def test_a_mistake_in_a_json_file_is_not_quoted(make_node, tmp_path):
+    cli = Cli(tmp_path / "home", f"http://127.0.0.1:{make_node().api_port}").login()
+    for text in '{"key": SEKRET}', '{"key": "SEKRET\\q"}', '{"key" "SEKRET"}', '{"key": "SEKRET':
+        cli("storage", "put", "default", "--file", "-", stdin=text, code=USAGE)
+        assert ":1:" in cli.err and "SEKRET" not in cli.err
