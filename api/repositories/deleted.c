@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lists and restores deleted files that a repository still keeps (pantera/meta/artifacts/deleted.h). */
+/* Lists and restores deleted files that a repository still keeps (pantera/meta/artifacts/deleted.h), and
+ * frees the versions of deleted files for other content. */
 #include "pantera/meta/artifacts/deleted.h"
 
 #include <string.h>
@@ -9,42 +10,88 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
 #include "pantera/format.h"
+#include "pantera/meta/artifacts/artifact.h"
 #include "pantera/packages/package.h"
 #include "pantera/packages/package_restore.h"
 
 enum { ROWS = 500 };
 
+/* A marker is "PATH\nID" in base64. Nodes of 0.5.0 give out the path alone. */
+static bool marker_read(struct arena *a, const char *marker, struct deleted_row *ret)
+{
+    size_t size;
+
+    *ret = (struct deleted_row){ .path = "" };
+    if (!marker)
+        return true;
+    char *rest = base64_decode(a, marker, strlen(marker), &size);
+    if (!rest)
+        return false;
+    ret->path = strsep(&rest, "\n");
+    return !rest || api_number(rest, &ret->id);
+}
+
+static const char *marker_of(struct arena *a, const struct deleted_row *row)
+{
+    const char *text = arena_printf(a, "%s\n%lld", row->path, (long long)row->id);
+
+    return base64url_encode(a, text, strlen(text));
+}
+
+static json_t *copy_json(const struct deleted_row *row)
+{
+    char deleted[32], until[32], sha256[65];
+
+    hex_encode(row->digests.sha256, sizeof row->digests.sha256, sha256);
+    return json_pack("{s:I, s:s, s:s?, s:I, s:s, s:s, s:s}", "id", (json_int_t)row->id, "path", row->path,
+                     "version", row->version, "size", (json_int_t)row->size, "sha256", sha256, "deleted",
+                     clock_rfc3339(row->deleted_ms, deleted), "until", clock_rfc3339(row->until_ms, until));
+}
+
 void deleted_get(struct http_request *req)
 {
+    struct arena *a = &req->arena;
     const struct repo *repo = artifacts_repo(req, REPO_READ);
     const char *path = repo ? artifacts_query_path(req, PATH_ROOT_TOO) : NULL;
-    const char *marker = query_get(&req->arena, req->query, "marker");
-    struct deleted_row *rows = arena_alloc(&req->arena, ROWS * sizeof *rows);
-    json_t *items;
-    unsigned n;
-    size_t size;
+    struct deleted_row after, *rows = arena_alloc(a, ROWS * sizeof *rows);
 
     if (!path)
         return;
-    marker = marker ? base64_decode(&req->arena, marker, strlen(marker), &size) : "";
-    if (!marker) {
+    if (!marker_read(a, query_get(a, req->query, "marker"), &after)) {
         reply_fail_input(req, "marker", "'marker' is not one of this API's");
         return;
     }
-    n = deleted_list(worker_of(req)->reader, &req->arena, repo->id, path, marker, ROWS, rows);
-    items = json_array();
-    for (unsigned i = 0; i < n; i++) {
-        char deleted[32], until[32];
-        if (!rows[i].hidden)
-            json_array_append_new(items,
-                                  json_pack("{s:s, s:s?, s:I, s:s, s:s}", "path", rows[i].path, "version",
-                                            rows[i].version, "size", (json_int_t)rows[i].size, "deleted",
-                                            clock_rfc3339(rows[i].deleted_ms, deleted), "until",
-                                            clock_rfc3339(rows[i].until_ms, until)));
-    }
-    marker = n == ROWS ? base64url_encode(&req->arena, rows[n - 1].path, strlen(rows[n - 1].path)) : NULL;
+    unsigned count = deleted_copies(worker_of(req)->reader, a, repo->id, path, &after, ROWS, rows);
+    json_t *items = json_array();
+    for (unsigned i = 0; i < count; i++)
+        json_array_append_new(items, copy_json(&rows[i]));
+    const char *marker = count == ROWS ? marker_of(a, &rows[count - 1]) : NULL;
     reply_json(req, 200,
                json_pack("{s:o, s:s?, s:b}", "items", items, "marker", marker, "hasMore", !!marker));
+}
+
+/* Checks that the copy `id` is at or below `path`, and that no other file is in its way. */
+static enum err copy_choose(struct http_request *req, const struct repo *repo, const char *path, int64_t id,
+                            struct restore_way *way, struct why *why)
+{
+    struct meta_reader *reader = worker_of(req)->reader;
+    struct arena *a = &req->arena;
+    const char *folder = arena_printf(a, "%s/", path);
+    struct deleted_row copy, newest;
+    struct artifact_row present;
+
+    if (deleted_find(reader, a, repo->id, id, &copy) != OK ||
+        (strcmp(copy.path, path) != 0 && strncmp(copy.path, folder, strlen(folder)) != 0))
+        return fail(why, ERR_NOT_FOUND, "no copy with the id %lld is kept at '%.150s'", (long long)id, path);
+    if (artifact_get(reader, a, repo->id, copy.path, &present) == OK &&
+        memcmp(present.digests.sha256, copy.digests.sha256, sizeof copy.digests.sha256) != 0)
+        return fail(why, ERR_CONFLICT,
+                    "'%.150s' exists with other content. Delete it, then restore this copy", copy.path);
+    bool is_default = strcmp(copy.path, path) == 0 &&
+                      deleted_before(reader, a, repo->id, path, INT64_MAX, &newest) == OK && newest.id == id;
+    if (!is_default) /* only an older copy has to wait for the end of an upgrade */
+        way->deleted_id = deleted_last_of_commit(reader, &copy);
+    return OK;
 }
 
 static void on_restored(struct http_request *req, enum err e, const struct why *why,
@@ -62,6 +109,8 @@ void restore_files_post(struct http_request *req)
     const struct format *format = repo ? format_find(repo->format) : NULL;
     struct restore_way *way = arena_alloc(&req->arena, sizeof *way);
     const char *text = json_string_at(req->call->body, "path"), *path;
+    const json_t *id = json_object_get(req->call->body, "id");
+    struct why why;
 
     if (!format || !(path = artifacts_path(req, text, PATH_ANY)))
         return;
@@ -69,5 +118,28 @@ void restore_files_post(struct http_request *req)
         way->restored = format->restored;
     else
         *way = (struct restore_way){ format->import_digests, format->importable, format->import, NULL };
-    package_restore(req, repo, path, way, on_restored);
+    enum err e = json_is_integer(id) ? copy_choose(req, repo, path, json_integer_value(id), way, &why) : OK;
+    if (e == OK)
+        package_restore(req, repo, path, way, on_restored);
+    else
+        reply_refuse(req, e, &why);
+}
+
+static void on_freed(struct http_request *req, json_t *result)
+{
+    reply_done(req, 200, json_incref(result));
+}
+
+void free_version_post(struct http_request *req)
+{
+    const struct repo *repo = artifacts_repo(req, REPO_READ);
+    const char *text = json_string_at(req->call->body, "path"), *path = NULL;
+
+    if (!repo || (text && !(path = artifacts_path(req, text, PATH_ANY))))
+        return;
+    api_propose(req, "pin.free",
+                json_pack("{s:I, s:s*, s:s*, s:s*}", "repo_id", (json_int_t)repo->id, "path", path, "package",
+                          json_string_at(req->call->body, "package"), "version",
+                          json_string_at(req->call->body, "version")),
+                on_freed);
 }

@@ -440,3 +440,12 @@ unsigned text_distance(const char *a, const char *b)
         }
     return errors[a_length][b_length];
 }
+
+const char *shell_quote(struct arena *a, const char *word)
+{
+    static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789@%+=:,./_-";
+
+    if (word[strspn(word, plain)] == '\0')
+        return word;
+    return arena_printf(a, "'%s'", text_replace(a, word, "'", "'\\''"));
+}

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `pantera repo ...` and `pantera search`. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "pantera/base/json.h"
@@ -199,18 +200,22 @@ int cli_repo_deleted(struct cli *cli, int argc, char **argv)
                                 NULL, &code);
     return rows ? cli_show(cli, rows,
                            (const char *const[]){ "PATH:path", "SIZE:size", "DELETED:deleted", "UNTIL:until",
-                                                  NULL })
+                                                  "ID:id", NULL })
                 : code;
 }
 
-int cli_repo_restore(struct cli *cli, int argc, char **argv)
+/* Repeats a request until it has handled all files, and prints "N files DONE". Takes `body`. */
+static int files_request(struct cli *cli, const char *repo, const char *action, json_t *body,
+                         const char *done)
 {
-    const char *path = arena_printf(&cli->arena, "%s/restore", path_of(cli, argv[0]));
+    const char *path = arena_printf(&cli->arena, "%s/%s", path_of(cli, repo), action);
     long long files = 0;
+
+    json_in(&cli->arena, body);
     for (bool more = true; more;) {
         int code;
-        json_t *answer = cli_must(cli, "POST", path, json_pack("{s:s}", "path", argv[1]), &code);
-        if (!answer && code == CLI_NOT_FOUND && files) /* the last request had restored everything */
+        json_t *answer = cli_must(cli, "POST", path, json_incref(body), &code);
+        if (!answer && code == CLI_NOT_FOUND && files) /* the last request had handled everything */
             break;
         if (!answer)
             return code;
@@ -220,8 +225,33 @@ int cli_repo_restore(struct cli *cli, int argc, char **argv)
     }
     cli->result = json_in(&cli->arena, json_pack("{s:I}", "files", files));
     if (!cli->json)
-        printf("%lld files restored\n", files);
+        printf("%lld files %s\n", files, done);
     return CLI_OK;
+}
+
+int cli_repo_restore(struct cli *cli, int argc, char **argv)
+{
+    const char *id = cli_option(cli, "id");
+    char *end = NULL;
+    json_int_t number = id ? strtoll(id, &end, 10) : 0;
+
+    if (id && (number <= 0 || *end)) {
+        cli_say("--id must be a number from the ID column of 'pantera repo deleted'");
+        return CLI_USAGE;
+    }
+    json_t *body = json_pack("{s:s, s:o*}", "path", argv[1], "id", id ? json_integer(number) : NULL);
+    return files_request(cli, argv[0], "restore", body, "restored");
+}
+
+int cli_package_free(struct cli *cli, int argc, char **argv)
+{
+    return files_request(cli, argv[0], "free",
+                         json_pack("{s:s, s:s}", "package", argv[1], "version", argv[2]), "freed");
+}
+
+int cli_file_free(struct cli *cli, int argc, char **argv)
+{
+    return files_request(cli, argv[0], "free", json_pack("{s:s}", "path", argv[1]), "freed");
 }
 
 int cli_repo_relocate(struct cli *cli, int argc, char **argv)

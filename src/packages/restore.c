@@ -48,13 +48,15 @@ struct answer { /* the request's memory */
     struct repo_ref repo;
     struct restored result;
     registry_restored_cb *done;
+    int64_t deleted_id;
 };
 
 static void on_committed(struct http_request *req, enum err e, const struct why *why)
 {
     struct answer *a = req->context;
     struct deleted_row *rows = arena_alloc(&req->arena, FILES * sizeof *rows);
-    unsigned count = deleted_list(worker_of(req)->reader, &req->arena, a->repo.id, a->path, "", FILES, rows);
+    unsigned count =
+        deleted_list(worker_of(req)->reader, &req->arena, a->repo.id, a->path, a->deleted_id, FILES, rows);
 
     for (unsigned i = 0; e == OK && i < count; i++)
         a->result.more = a->result.more || !rows[i].hidden;
@@ -136,11 +138,14 @@ static void restore_commit(struct restore *r)
         return;
     }
     struct answer *a = arena_alloc(&req->arena, sizeof *a);
-    *a = (struct answer){
-        arena_strdup(&req->arena, r->path), r->task.repo, { r->file_count, false }, r->done
-    };
+    *a = (struct answer){ arena_strdup(&req->arena, r->path),
+                          r->task.repo,
+                          { r->file_count, false },
+                          r->done,
+                          r->way->deleted_id };
     req->context = a;
     struct upload *u = package_change(req, repo, on_committed);
+    container_of(u, struct publication, upload)->deleted_id = r->way->deleted_id;
     r->restoring = (struct package_restoring){ .edit = { r->model, r->package, releases_restore },
                                                .before = r->before.data,
                                                .before_size = r->before.length,
@@ -235,8 +240,8 @@ static bool is_same(const char *a, const char *b)
 static void files_find(struct restore *r)
 {
     struct deleted_row *rows = arena_alloc(&r->task.arena, FILES * sizeof *rows), document;
-    unsigned n =
-        deleted_list(r->task.worker->reader, &r->task.arena, r->task.repo.id, r->path, "", FILES, rows);
+    unsigned n = deleted_list(r->task.worker->reader, &r->task.arena, r->task.repo.id, r->path,
+                              r->way->deleted_id, FILES, rows);
 
     r->files = arena_alloc(&r->task.arena, FILES * sizeof *r->files);
     for (unsigned i = 0; i < n; i++) {

@@ -33,6 +33,7 @@ WITHOUT_REQUEST = {
         "token.add secret", "device.answer", "device.take", "queue", "restore", "user.erase"],
     "the node leaves it out in an older cluster": ["folder.make", "folder.forget", "open_tail", "append",
                                                    "object.park"],
+    "it needs a file that was deleted twice": ["artifact.commit deleted_id"],
     "it needs a provider that an earlier request has made": [
         "provider.config enabled", "provider.config priority"],
     "it needs a new cluster, or changes members or keys": [
@@ -118,6 +119,7 @@ def written(address):
         ("operation", ["preset.delete"], "DELETE", "/presets/office"),
         ("operation", ["property.change"], "PATCH", "/repositories/files/properties?path=a.txt",
          {"set": {"stage": ["tested"]}}),
+        ("operation", ["pin.free"], "POST", "/repositories/files/free", {"path": "a.txt"}),
         ("operation", ["webhook.put"], "PUT", "/webhooks/ci", {"url": url, "enabled": False}),
         ("argument", ["webhook.put format"], "PUT", "/webhooks/chat",
          {"url": url, "enabled": False, "format": "slack"}),

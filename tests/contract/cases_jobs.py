@@ -229,7 +229,8 @@ def _(s):
     repo = s.repo(keep_deleted="1d")
     s.upload(repo, "a", b"a")
     s.expect(204, "DELETE", f"/repositories/{repo}/artifacts", {"path": "a"}, "")
-    item = {"path": str, "version": (str, None), "size": int, "deleted": TIME, "until": TIME}
+    item = {"id": int, "path": str, "version": (str, None), "size": int, "sha256": str, "deleted": TIME,
+            "until": TIME}
     shown = s.expect(200, "GET", f"/repositories/{repo}/deleted", shape={
         "items": [item], "marker": (str, None), "hasMore": bool})
     assert [i["path"] for i in shown.json()["items"]] == ["a"]
@@ -246,6 +247,17 @@ def _(s):
     s.expect(200, "POST", path, {"path": "a"}, {"files": int, "more": bool})
     s.expect(404, "POST", path, {"path": "a"})
     s.expect(400, "POST", path, {"path": 1})
+
+
+@case("POST /repositories/:name/free", "200, 400, 404")
+def _(s):
+    repo = s.repo(write_policy="once")
+    path = f"/repositories/{repo}/free"
+    s.upload(repo, "a", b"a")
+    s.expect(204, "DELETE", f"/repositories/{repo}/artifacts", {"path": "a"}, "")
+    s.expect(200, "POST", path, {"path": "a"}, {"files": int, "more": bool})
+    s.expect(404, "POST", path, {"path": "a"})
+    s.expect(400, "POST", path, {"package": "a"})
 
 
 @case("POST /repositories/:name/relocate", "202, 400, 404, 409 while one is under way")

@@ -352,7 +352,7 @@ class Scene:
     def deleted_file(self):
         self.put(
             f"{API}/repositories/{self.repo}",
-            {"repo": {"type": "file", "storage": "default", "keep_deleted": "1d"}},
+            {"repo": {"type": "file", "storage": "default", "keep_deleted": "1d", "write_policy": "once"}},
             None,
         )
         self.upload(self.new, b"x")
@@ -573,6 +573,7 @@ EXAMPLES = {
     "config_objects_put": lambda s: Example({"source": "other"}, last=s.marked_role),
     "config_plan_post": Example({"steps": [[{"method": "PUT", "path": "/roles/planned", "body": {}}]]}),
     "restore_files_post": lambda s: Example({"path": s.deleted_file}),
+    "free_version_post": lambda s: Example({"path": s.deleted_file}),
     "read_only_put": read_only,
     "artifacts_get": FILE,
     "copy_post": lambda s: Example({"to": s.repo, "path": "dir/f", "to_path": "copy"}),

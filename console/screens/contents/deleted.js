@@ -8,13 +8,14 @@ import {dateTime, size, t} from '../../texts.js';
 import {repositoryApi as api, repositoryScreen} from '../repositories/frame.js';
 
 /**
- * A large folder takes several requests. @type {(name: string, at: string, reader: Reader) => Promise<void>}
+ * A large folder takes several requests. `id` chooses one of a file's copies.
+ * @type {(name: string, at: string, reader: Reader, id?: number) => Promise<void>}
  */
-async function restore(name, at, reader) {
+async function restore(name, at, reader, id) {
   let n = 0;
   try {
     for (let more = true; more;) {
-      const part = await call('POST', `${api(name)}/restore`, {path: at});
+      const part = await call('POST', `${api(name)}/restore`, {path: at, id});
       n += part.files;
       more = part.more;
     }
@@ -34,7 +35,8 @@ export async function deleted([name], query, reader) {
       h('span', {class: 'stack grow'}, item.path,
         h('small', null, size(item.size), ' · ', t('deleted.until', {date: dateTime(item.until)}))),
       time(item.deleted),
-      mayRestore && action(label, () => restore(name, item.path, reader), {name: `${label}: ${item.path}`}));
+      mayRestore &&
+        action(label, () => restore(name, item.path, reader, item.id), {name: `${label}: ${item.path}`}));
   const askForFolder = () => formDialog(
       t('deleted.restore folder'), [{name: 'path', type: 'text', required: true, label: t('folder')}],
       (/** @type {Json} */ value) => restore(name, value.path, reader), label);

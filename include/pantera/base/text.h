@@ -30,6 +30,8 @@ bool text_has_suffix(const char *s, const char *suffix);
 char *text_without_suffix(struct arena *a, const char *s, const char *suffix);
 /* Replaces each `from` by `to`, which is not searched again. */
 const char *text_replace(struct arena *a, const char *s, const char *from, const char *to);
+/* `word`, in single quotes if it has characters that a shell might interpret. */
+const char *shell_quote(struct arena *a, const char *word);
 /* The number of typing errors between two words: a byte more, less or different, or two bytes swapped. '-'
  * and '_' count as the same. Texts that are longer than any word are far from everything. */
 unsigned text_distance(const char *a, const char *b);

@@ -15,6 +15,7 @@ struct restore_way {  /* of a format; must outlive the request */
     /* Runs after the rows are back, as format.restored; or NULL. */
     void (*restored)(struct http_request *req, const struct repo *repo, const char *const *paths,
                      unsigned count, registry_done_cb *done);
+    int64_t deleted_id; /* copies with a higher id are ignored; 0: none is */
 };
 struct restored {
     unsigned files;
@@ -31,6 +32,8 @@ void registry_restore(struct http_request *req, const struct repo *repo, const c
 int64_t registry_deleted_ms(struct worker *w, struct arena *a, const struct repo *repo, const char *path);
 /* In a commit (stage.h): gives a deleted file its row back, if the path does not exist. */
 void commit_restore(struct commit *c, const char *path);
+/* Makes the commit's restores ignore newer copies, as restore_way.deleted_id does. */
+void commit_restore_up_to(struct commit *c, int64_t deleted_id);
 /* As stage_look, for the bytes of a deleted file. */
 struct deleted_row;
 void registry_look_deleted(struct worker *w, const struct deleted_row *row, stage_look_fn *look,

@@ -441,6 +441,7 @@ const struct format cargo_format = {
     .since = V0_2,
     .clients = &cargo_clients,
     .rules.identify = identify_cargo,
+    .rules.variant = variant_single,
     .rules.model = &cargo_model,
     .rules.notation = &cargo_notation,
     .rules.version_valid = semver_valid,

@@ -20,6 +20,7 @@
     extern const struct notation name##_notation;                                                            \
     extern const struct format_clients name##_clients;                                                       \
     extern const struct package_model name##_model;                                                          \
+    file_variant_fn variant_##name;                                                                          \
     file_identify_fn identify_##name;
 #include "src/formats/formats.def"
 #include "src/formats/common/purl.h"
@@ -52,6 +53,7 @@ static inline unsigned slashes(const char *text)
 /* --- paths (paths.c) --- */
 
 file_identify_fn identify_release; /* PACKAGE/VERSION/FILE, as src/packages names files */
+file_variant_fn variant_single;    /* a version has one file */
 /* "NAME-VERSION", or NULL. The version is the part behind the last `dashes` dashes. */
 void identify_stem(struct arena *a, const char *stem, unsigned dashes, struct file_identity *ret);
 /* For formats whose proxies keep the paths of their upstream. *ret has what the file's name says. If the file

@@ -22,6 +22,11 @@ void identify_release(struct arena *a, const char *path, struct file_identity *r
     ret->version = arena_strndup(a, version + 1, (size_t)(file - version - 1));
 }
 
+const char *variant_single(struct arena *a, const char *path)
+{
+    return "";
+}
+
 void identify_stem(struct arena *a, const char *stem, unsigned dashes, struct file_identity *ret)
 {
     const char *dash = stem ? stem + strlen(stem) : NULL;

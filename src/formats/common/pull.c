@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Fills in the download commands of a format. Users paste them into shells, and
  * uploaders choose the paths, so every word with special characters is quoted. */
-#include <ctype.h>
 #include <string.h>
 
 #include "pantera/base/strbuf.h"
@@ -9,19 +8,6 @@
 #include "pantera/format.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/values.h"
-
-/* Adds a word, in single quotes if it has characters that a shell might interpret. */
-static void quote(struct strbuf *line, const char *word)
-{
-    bool plain = true;
-
-    for (const char *c = word; *c; c++)
-        plain = plain && (isalnum((unsigned char)*c) || strchr("@%+=:,./_-", *c));
-    if (plain)
-        strbuf_puts(line, word);
-    else
-        strbuf_printf(line, "'%s'", text_replace(line->arena, word, "'", "'\\''"));
-}
 
 /* Fills in a line word by word. NULL: the line must be left out. */
 static const char *line_fill(struct arena *a, const json_t *values, char *words)
@@ -38,7 +24,7 @@ static const char *line_fill(struct arena *a, const json_t *values, char *words)
         if (strchr(written, '"')) /* the table quotes this word itself, and puts only {id} into it */
             strbuf_puts(&line, word);
         else
-            quote(&line, word);
+            strbuf_puts(&line, shell_quote(a, word));
     }
     return line.text;
 }

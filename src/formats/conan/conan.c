@@ -175,6 +175,7 @@ const struct format conan_format = {
     .since = V0_2,
     .clients = &conan_clients,
     .rules.identify = identify_conan,
+    .rules.variant = variant_conan,
     .rules.model = &conan_model,
     .rules.notation = &conan_notation,
     .rules.pattern_subject = PATTERNS_NAME_FOLDERS,

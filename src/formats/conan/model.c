@@ -91,4 +91,12 @@ void identify_conan(struct arena *a, const char *path, struct file_identity *ret
     }
 }
 
+const char *variant_conan(struct arena *a, const char *path)
+{
+    /* A manifest has the time of its export, and metadata can be added to a revision later. */
+    if (strcmp(path_file_name(path), "conanmanifest.txt") == 0 || strstr(path, "/metadata/"))
+        return NULL;
+    return path;
+}
+
 const struct package_model conan_model = { RELEASE_LIST, .plan = plan, .uploads = uploads };

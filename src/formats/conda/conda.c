@@ -135,6 +135,7 @@ const struct format conda_format = {
     .since = V0_2,
     .clients = &conda_clients,
     .rules.identify = identify_conda,
+    .rules.variant = variant_conda,
     .rules.model = &conda_model,
     .rules.notation = &conda_notation,
     .rules.package_key = lower_case_key,

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "pantera/base/text.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/conda/conda.h"
 
@@ -21,6 +22,16 @@ void identify_conda(struct arena *a, const char *path, struct file_identity *ret
     identify_stem(a, stem ? stem : text_without_suffix(a, file, ".tar.bz2"), 2, ret);
     if (ret->version)
         ret->version = arena_strndup(a, ret->version, strcspn(ret->version, "-"));
+}
+
+const char *variant_conda(struct arena *a, const char *path)
+{
+    struct file_identity folders = { 0 }; /* NAME/VERSION/SUBDIR/NAME-VERSION-BUILD.conda */
+    const char *build = strrchr(path_file_name(path), '-');
+
+    identify_release(a, path, &folders);
+    const char *subdir = folders.version;
+    return subdir && build ? arena_printf(a, "%s%s", subdir, build) : NULL;
 }
 
 const struct package_model conda_model = {

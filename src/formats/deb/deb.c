@@ -192,6 +192,7 @@ const struct format deb_format = {
     .since = V0_2,
     .clients = &deb_clients,
     .rules.identify = identify_deb,
+    .rules.variant = variant_deb,
     .rules.model = &deb_model,
     .rules.notation = &deb_notation,
     .rules.package_key = lower_case_key,

@@ -105,5 +105,16 @@ void identify_deb(struct arena *a, const char *path, struct file_identity *ret)
     identify_by_folders(a, path, ret);
 }
 
+const char *variant_deb(struct arena *a, const char *path)
+{
+    if (strncmp(path, "dists/", strlen("dists/")) == 0 || strstr(path, "/incoming/"))
+        return NULL;
+    if (text_has_suffix(path, ".dsc"))
+        return "source";
+    if (text_has_suffix(path, ".deb"))
+        return strrchr(path, '_'); /* the architecture */
+    return path;                   /* an archive that a .dsc names */
+}
+
 const struct package_model deb_model = { RELEASE_LIST, .place = release_variant, .plan = plan,
                                          .uploads = uploads, .suite_folders = { "dists" } };

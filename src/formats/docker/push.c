@@ -220,7 +220,8 @@ static void refuse(struct http_request *req, enum err e, const struct why *why)
 {
     if (e == ERR_BAD_REQUEST)
         oci_fail(req, 400, "MANIFEST_INVALID", "%s", why_text(why, e));
-    else if (e == ERR_CONFLICT && http_header(req, "x-pantera-artifact-origin"))
+    else if (e == ERR_CONFLICT &&
+             (why_cause(why) == CAUSE_PINNED || http_header(req, "x-pantera-artifact-origin")))
         oci_fail(req, 403, "DENIED", "%s", why_text(why, e));
     else if (e == ERR_TOO_BIG)
         oci_fail(req, 413, "SIZE_INVALID", "a manifest has at most %zu bytes", MANIFEST_LIMIT);

@@ -409,6 +409,7 @@ const struct format gem_format = {
     .since = V0_2,
     .clients = &gem_clients,
     .rules.identify = identify_gem,
+    .rules.variant = variant_gem,
     .rules.model = &gem_model,
     .rules.notation = &gem_notation,
     .rules.version_valid = gem_version_valid,

@@ -142,6 +142,7 @@ const struct format go_format = {
     .since = V0_1,
     .clients = &go_clients,
     .rules.identify = identify_go,
+    .rules.variant = variant_go,
     .rules.model = &go_model,
     .rules.notation = &go_notation,
     .rules.version_compare = semver_compare,

@@ -2,6 +2,7 @@
 /* How go repositories store their packages, and rebuild a lost index (pantera/packages/model.h). */
 #include "pantera/packages/rebuild.h"
 
+#include "pantera/base/text.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/go/go.h"
 #include "src/formats/go/module.h"
@@ -39,6 +40,11 @@ void identify_go(struct arena *a, const char *path, struct file_identity *ret)
     } else if (p.kind == GO_LIST || p.kind == GO_LATEST) {
         ret->kind = FILE_CHANGING;
     }
+}
+
+const char *variant_go(struct arena *a, const char *path)
+{
+    return text_has_suffix(path, ".info") ? NULL : path; /* .info has the time of the upload */
 }
 
 const struct package_model go_model = { .kind = MODEL_FILE_SETS, .plan = plan, .uploads = uploads };

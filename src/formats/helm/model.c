@@ -85,6 +85,11 @@ void identify_helm(struct arena *a, const char *path, struct file_identity *ret)
                                        .completed_by = text_without_suffix(a, path, ".prov") };
 }
 
+const char *variant_helm(struct arena *a, const char *path)
+{
+    return text_has_suffix(path, ".tgz") ? "" : NULL; /* a provenance file is a signature */
+}
+
 const struct package_model helm_model = {
     .kind = MODEL_CATALOG,
     .path = charts_path,

@@ -479,12 +479,18 @@ const struct format_clients hexpm_clients = {
     .generated = ".* names versions public_key packages/* installs/*",
 };
 
+const char *variant_hexpm(struct arena *a, const char *path)
+{
+    return text_has_suffix(path, ".tar") ? "" : NULL; /* the documentation can be published again */
+}
+
 const struct format hexpm_format = {
     .name = "hexpm",
     .since = V0_2,
     .clients = &hexpm_clients,
     .rules.avoids_redirects = true,
     .rules.identify = identify_release,
+    .rules.variant = variant_hexpm,
     .rules.model = &hexpm_model,
     .rules.notation = &hexpm_notation,
     .rules.version_valid = semver_valid,

@@ -157,6 +157,7 @@ const struct format huggingface_format = {
     .clients = &huggingface_clients,
     .rules.conceals_names = true,
     .rules.identify = identify_huggingface,
+    .rules.variant = variant_huggingface,
     .rules.model = &huggingface_model,
     .rules.notation = &huggingface_notation,
     .rules.package_key = lower_case_key,

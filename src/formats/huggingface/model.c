@@ -17,6 +17,11 @@ void identify_huggingface(struct arena *a, const char *path, struct file_identit
     ret->group = file.model.is_dataset ? "dataset" : "model";
 }
 
+const char *variant_huggingface(struct arena *a, const char *path)
+{
+    return NULL; /* a commit's id is a digest of its files, so other bytes make another version */
+}
+
 /* Every ref counts as a tag, so pages show it and retention spares its commit. */
 static enum err commits_read(struct releases *all, const char *data, size_t size, struct why *why)
 {

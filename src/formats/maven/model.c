@@ -150,6 +150,20 @@ void identify_maven(struct arena *a, const char *path, struct file_identity *ret
                                   p.classifier ? " " : "", p.extension);
 }
 
+const char *variant_maven(struct arena *a, const char *path)
+{
+    static const char *const signatures[] = { ".asc", ".sigstore", ".sigstore.json" };
+    struct maven_path p;
+
+    for (size_t i = 0; i < sizeof signatures / sizeof *signatures; i++)
+        if (text_has_suffix(path, signatures[i]))
+            return NULL;
+    maven_path_parse(a, path, &p);
+    if (!p.release || maven_version_is_snapshot(p.release) || maven_file_kind(a, &p) == FILE_CHANGING)
+        return NULL;
+    return path; /* 1.0 and 1.0.0 are different coordinates */
+}
+
 const struct package_model maven_model = {
     .kind = MODEL_CHECKED_FILES, .linking = ".pom", .links = maven_links, .plan = plan, .uploads = uploads
 };

@@ -202,11 +202,12 @@ static void describe(json_t *doc, const struct npm_release *r)
 
 static bool is_same(const json_t *manifest, const struct npm_release *r)
 {
-    const char *shasum = json_string_value(json_object_get(json_object_get(manifest, "dist"), "shasum"));
-    char hex[41];
+    json_t *dist = dist_new(r);
+    bool same = json_equal(json_object_get(json_object_get(manifest, "dist"), "integrity"),
+                           json_object_get(dist, "integrity"));
 
-    hex_encode(r->facts.digests.sha1, 20, hex);
-    return shasum && strcmp(shasum, hex) == 0;
+    json_decref(dist);
+    return same;
 }
 
 static const struct meta_format version_order = { .version_compare = npm_version_compare };
@@ -229,7 +230,7 @@ enum err npm_doc_publish(json_t *doc, const struct npm_release *r, struct why *w
     char text[32];
     bool tagged = false;
 
-    if (r->moved && is_same(json_object_get(versions, r->version), r))
+    if (is_same(json_object_get(versions, r->version), r))
         return ERR_AGAIN;
     if (json_object_get(versions, r->version))
         return fail(why, ERR_CONFLICT, "you cannot publish over the previously published versions: %s",

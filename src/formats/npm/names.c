@@ -5,6 +5,7 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "pantera/base/text.h"
 #include "src/formats/common/semver.h"
 
 /* --- names --- */
@@ -149,8 +150,13 @@ static void read_tarball(struct arena *a, const char *rest, struct npm_path *ret
     ret->version = version_of_file(a, ret->package, file);
     if (consume(&rest, "-rev"))
         ret->revision = segment(a, &rest);
-    if (!ret->version || *rest)
+    if (*rest)
         return;
+    if (!ret->version) {
+        if (!ret->revision && text_has_suffix(file, ".tgz"))
+            ret->what = NPM_UPLOAD;
+        return;
+    }
     ret->file = npm_tarball_path(a, ret->package, ret->version);
     ret->what = NPM_TARBALL;
 }

@@ -29,6 +29,7 @@ enum npm_what {
     NPM_MANIFEST,
     NPM_REVISION,
     NPM_TARBALL,
+    NPM_UPLOAD, /* "<package>/-/<any name>.tgz", which only a PUT can use */
     NPM_TAGS,
     NPM_PING,
     NPM_SEARCH,

@@ -119,11 +119,14 @@ static void npm_handle(struct http_request *req, const struct repo *repo, const 
     req->context = p;
     npm_path_read(&req->arena, path, p);
     p->whole = path;
+    if (p->what == NPM_UPLOAD && req->method != HTTP_M_PUT)
+        p->what = NPM_NOTHING;
     switch (p->what) {
     case NPM_PACKAGE:
     case NPM_MANIFEST:
     case NPM_REVISION:
     case NPM_TARBALL:
+    case NPM_UPLOAD:
     case NPM_TAGS: handle_package(req, repo, p); return;
     case NPM_NOTHING:
         if (!forbidden(req, repo, REPO_READ))
@@ -159,6 +162,7 @@ const struct format npm_format = {
     .since = V0_1,
     .clients = &npm_clients,
     .rules.identify = identify_npm,
+    .rules.variant = variant_single,
     .rules.model = &npm_model,
     .rules.tail_merge = npm_tail_merge,
     .rules.notation = &npm_notation,

@@ -230,6 +230,8 @@ static enum err tarball_inspect(struct upload *u, int fd, struct why *why)
     } else {
         const char *name = json_get_text(r.manifest, "name"), *version = json_get_text(r.manifest, "version");
         r.package = npm_name_valid(name) ? name : "";
+        if (path.what == NPM_UPLOAD && !u->imported)
+            r.package = path.package;
         r.version = version + strspn(version, " =v");
     }
     if ((e = tarball_check(r.manifest, &r, why)))
@@ -331,7 +333,7 @@ static bool is_bare(const struct http_request *req, const struct npm_path *path)
     const char *type = http_header(req, "content-type");
     size_t n = path->package ? strlen(path->package) : 0;
 
-    return path->what == NPM_TARBALL ||
+    return path->what == NPM_TARBALL || path->what == NPM_UPLOAD ||
            (path->what == NPM_PACKAGE && n > 4 && strcmp(path->package + n - 4, ".tgz") == 0 &&
             !(type && strncasecmp(type, "application/json", 16) == 0));
 }

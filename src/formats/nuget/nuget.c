@@ -253,6 +253,7 @@ const struct format nuget_format = {
     .since = V0_2,
     .clients = &nuget_clients,
     .rules.identify = identify_nuget,
+    .rules.variant = variant_nuget,
     .rules.model = &nuget_model,
     .account_routes = account_routes,
     .rules.notation = &nuget_notation,

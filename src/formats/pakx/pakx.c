@@ -674,6 +674,7 @@ const struct format pakx_format = {
     .since = V0_2,
     .clients = &pakx_clients,
     .rules.identify = identify_release,
+    .rules.variant = variant_single,
     .rules.model = &pakx_model,
     .rules.notation = &pakx_notation,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,

@@ -26,6 +26,17 @@ void identify_php(struct arena *a, const char *path, struct file_identity *ret)
     identify_release(a, is_url ? path + strlen("artifacts/") : path, ret);
 }
 
+const char *variant_php(struct arena *a, const char *path)
+{
+    struct file_identity file = { 0 };
+
+    identify_release(a, path, &file);
+    const char *version = file.version;
+    const char *normal =
+        version ? php_version_normal(a, text_replace(a, version, PHP_FOLDER_SLASH, "/")) : NULL;
+    return normal && !php_version_is_dev(normal) ? "" : NULL; /* a branch moves */
+}
+
 const struct package_model php_model = {
     RELEASE_LIST,
     .publish = &php_publish,

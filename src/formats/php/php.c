@@ -290,6 +290,7 @@ const struct format php_format = {
     .since = V0_2,
     .clients = &php_clients,
     .rules.identify = identify_php,
+    .rules.variant = variant_php,
     .rules.model = &php_model,
     .rules.notation = &php_notation,
     .rules.version_valid = any_version_valid,

@@ -2,11 +2,14 @@
 /* How pypi repositories store their packages, and rebuild a lost index (pantera/packages/model.h). */
 #include "pantera/packages/rebuild.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "pantera/base/json.h"
+#include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 #include "src/formats/common/clients.h"
+#include "src/formats/pypi/names.h"
 #include "src/formats/pypi/project.h"
 #include "src/formats/pypi/pypi.h"
 
@@ -92,6 +95,43 @@ void identify_pypi(struct arena *a, const char *path, struct file_identity *ret)
     if (text_has_suffix(path, ".metadata") ||
         strncmp(path, ".pypi/metadata/", strlen(".pypi/metadata/")) == 0)
         ret->kind = FILE_DESCRIPTOR;
+}
+
+static int tag_compare(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* The order in a compressed tag set has no meaning: "py2.py3" is "py3.py2". */
+static const char *tags_sorted(struct arena *a, char *tags)
+{
+    const char **words = arena_alloc(a, (strlen(tags) + 1) * sizeof *words);
+    struct strbuf sorted = strbuf_in(a);
+    size_t count = 0;
+
+    while (tags)
+        words[count++] = strsep(&tags, "-.");
+    qsort(words, count, sizeof *words, tag_compare);
+    for (size_t i = 0; i < count; i++)
+        strbuf_printf(&sorted, ".%s", words[i]);
+    return sorted.text;
+}
+
+const char *variant_pypi(struct arena *a, const char *path)
+{
+    struct file_identity folders = { 0 };
+    struct pypi_file file;
+    const char *name = path_file_name(path);
+
+    identify_release(a, path, &folders);
+    if (!folders.package || !pypi_file_parse(a, folders.package, name, &file) || file.kind == PYPI_OTHER)
+        return path;
+    /* Installers ignore only trailing zeros in the release number, so the rest of the version counts. */
+    const char *after_release = file.version.text + strspn(file.version.text, "0123456789!.");
+    if (file.kind == PYPI_SDIST)
+        return after_release;
+    const char *tags = name + strlen(file.stem); /* "[-BUILD]-PYTHON-ABI-PLATFORM.whl" */
+    return arena_printf(a, "%s %s", after_release, tags_sorted(a, text_lower(a, tags)));
 }
 
 const struct package_model pypi_model = {

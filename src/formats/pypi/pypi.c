@@ -29,7 +29,10 @@ static void pypi_error(struct http_request *req, struct reply_error *e)
     /* PyPI's own answer, which `twine --skip-existing` looks for */
     if (e->err == ERR_CONFLICT && req->method != HTTP_M_GET) {
         e->status = 400;
-        e->text = "File already exists with other content";
+        if (e->cause == CAUSE_PINNED) /* the text names the command that frees the version */
+            e->text = arena_printf(&req->arena, "File already exists: %s", e->text);
+        else
+            e->text = "File already exists with other content";
     }
     reply_error_reason(req, e);
 }
@@ -218,6 +221,8 @@ const struct format pypi_format = {
     .since = V0_1,
     .clients = &pypi_clients,
     .rules.identify = identify_pypi,
+    .rules.variant = variant_pypi,
+    .rules.has_distinct_builds = true,
     .rules.model = &pypi_model,
     .rules.tail_merge = project_tail_merge,
     .account_routes = pypi_account_routes,

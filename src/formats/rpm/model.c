@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "pantera/base/text.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/rpm/rpm.h"
 
@@ -29,6 +30,13 @@ void identify_rpm(struct arena *a, const char *path, struct file_identity *ret)
     *architecture = '\0';
     identify_stem(a, stem, 2, ret);
     identify_by_folders(a, path, ret);
+}
+
+const char *variant_rpm(struct arena *a, const char *path)
+{
+    const char *stem = text_without_suffix(a, path_file_name(path), ".rpm");
+
+    return stem ? strrchr(stem, '.') : NULL; /* the architecture */
 }
 
 const struct package_model rpm_model = { RELEASE_LIST, .place = place_of, .uploads = uploads,

@@ -128,6 +128,7 @@ const struct format rpm_format = {
     .since = V0_2,
     .clients = &rpm_clients,
     .rules.identify = identify_rpm,
+    .rules.variant = variant_rpm,
     .rules.model = &rpm_model,
     .rules.notation = &rpm_notation,
     .component = "rpm",

@@ -414,11 +414,23 @@ static const struct repo_field terraform_fields[] = {
     { 0 },
 };
 
+const char *variant_terraform(struct arena *a, const char *path)
+{
+    const char *file = path_file_name(path), *architecture = strrchr(file, '_');
+
+    if (strncmp(path, "modules/", strlen("modules/")) == 0)
+        return ""; /* one archive, zip or tar */
+    if (!architecture || !text_has_suffix(file, ".zip"))
+        return NULL;
+    return memrchr(file, '_', (size_t)(architecture - file)); /* "_linux_amd64.zip" */
+}
+
 const struct format terraform_format = {
     .name = "terraform",
     .since = V0_2,
     .clients = &terraform_clients,
     .rules.identify = identify_release,
+    .rules.variant = variant_terraform,
     .rules.model = &terraform_model,
     .rules.notation = &terraform_notation,
     .rules.version_valid = semver_valid,

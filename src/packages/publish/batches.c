@@ -68,8 +68,10 @@ static void batch_fill(struct publication *p, struct commit *c, json_t *files)
         if (!p->deleted[i].restored || batches_wrote(p, p->deleted[i].path, NULL))
             continue;
         written_note(files, p->deleted[i].path, NULL);
-        if (c)
+        if (c) {
             commit_restore(c, p->deleted[i].path);
+            commit_restore_up_to(c, p->deleted_id);
+        }
     }
 }
 

@@ -77,6 +77,7 @@ struct publication {
     const char *queued;      /* the package whose entries in the indexes of the repository must change */
     const char *if_match;    /* of a DELETE, until its first commit; or NULL */
     unsigned deleted_before; /* without those that package_document.change has added */
+    int64_t deleted_id;      /* of a restore: restore_way.deleted_id */
     enum err err;
     struct why why;
 };

@@ -182,6 +182,12 @@ void commit_restore(struct commit *c, const char *path)
     commit_add(c, json_pack("{s:s}", "path", path), "restore");
 }
 
+void commit_restore_up_to(struct commit *c, int64_t deleted_id)
+{
+    if (deleted_id)
+        json_object_set_new(c->args, "deleted_id", json_integer(deleted_id));
+}
+
 void commit_expect(struct commit *c, const char *path, bool exists, const char *if_sha256)
 {
     commit_add(c, json_pack("{s:s, s:b, s:s?}", "path", path, "exists", exists, "if_sha256", if_sha256),

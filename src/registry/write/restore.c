@@ -65,6 +65,7 @@ static void rows_restore(struct http_request *req, const struct repo *repo)
 
     for (unsigned i = 0; i < r->count; i++)
         commit_restore(c, r->rows[i].path);
+    commit_restore_up_to(c, r->way->deleted_id);
     r->result.files = r->count;
     tether_tie(b, req, &b->req);
     commit_run(c, on_rows_back, b);
@@ -227,7 +228,7 @@ void registry_restore(struct http_request *req, const struct repo *repo, const c
     enum err e = OK;
 
     r->rows = arena_alloc(&req->arena, FILES * sizeof *r->rows);
-    r->count = deleted_list(w->reader, &req->arena, repo->id, path, "", FILES, r->rows);
+    r->count = deleted_list(w->reader, &req->arena, repo->id, path, way->deleted_id, FILES, r->rows);
     r->result.more = r->count == FILES;
     r->repo = repo_ref_of(repo);
     r->way = way;

@@ -16,6 +16,7 @@
 #include "storage/meta/artifacts/import_label.h"
 #include "storage/meta/artifacts/origin.h"
 #include "storage/meta/artifacts/objects.h"
+#include "storage/meta/artifacts/pin.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
 
@@ -259,17 +260,24 @@ static void row_write(struct txn *t, struct put *p, const struct current *c, int
 /* Lets the path name the blob. The caller has already added the reference. */
 static enum err path_set(struct txn *t, struct put *p, const struct current *c, int64_t blob, struct why *why)
 {
-    struct written_file file = { p->repo_id, p->path, p->version ? p->version : "",
-                                 c->exists && memcmp(c->sha256, p->digests.sha256, 32) != 0 };
+    struct written_file file = { .repo_id = p->repo_id,
+                                 .path = p->path,
+                                 .name = p->name ? p->name : "",
+                                 .version = p->version ? p->version : "",
+                                 .sha256 = p->digests.sha256,
+                                 .replaces = c->exists && memcmp(c->sha256, p->digests.sha256, 32) != 0 };
     enum err e = p->hidden ? OK : write_policy_refuses(t, &file, why);
 
+    if (e == OK && !p->hidden && !c->exists && !p->restored) /* a kept copy can always come back */
+        e = pin_refuses(t, &file, why);
     if (e)
         return e;
     bool is_protected = c->exists && !p->hidden && origin_protects(t, p->repo_id, p->path, p->origin);
     if (is_protected && file.replaces)
         return fail(why, ERR_CONFLICT,
                     "it was published here with other content; an import replaces it only with --overwrite");
-    if (file.replaces || (!c->exists && !p->restored))
+    bool has_its_properties = p->restored && deleted_last_is(t, p->repo_id, p->path, blob);
+    if (file.replaces || (!c->exists && !has_its_properties))
         properties_drop(t, p->repo_id, p->path);
     if (c->hidden)
         document_tail_drop(t, p->repo_id, p->path);
@@ -382,6 +390,7 @@ enum err path_delete(struct txn *t, int64_t repo_id, const char *path, struct wh
     if (!blob)
         return fail(why, ERR_NOT_FOUND, "'%.200s' not found", path);
     retired_add(t, repo_id, retired_type(t, repo_id), path, name);
+    pin_deleted(t, repo_id, path);
     int64_t period = deleted_period(t, repo_id, &hidden);
     bool kept = deleted_keep(t, repo_id, path, period, hidden);
     artifact_row_delete(t, repo_id, path);
@@ -444,8 +453,9 @@ static enum err item_link(struct txn *t, const json_t *item, struct put *p, stru
     return path_set(t, p, &c, blob, why);
 }
 
-/* Gives a deleted file its row back, as it was deleted last. If the path exists, there is nothing to do. */
-static enum err item_restore(struct txn *t, struct put *p, struct why *why)
+/* Gives a deleted file its row back, from its newest copy up to `deleted_id`. If the path exists, there is
+ * nothing to do. */
+static enum err item_restore(struct txn *t, struct put *p, int64_t deleted_id, struct why *why)
 {
     struct current c;
     int64_t blob = 0, created = 0;
@@ -458,8 +468,9 @@ static enum err item_restore(struct txn *t, struct put *p, struct why *why)
         return OK;
     }
     q = sql_txn(t, "SELECT blob_id, size, content_type, owner, name, version, hidden, created_ms "
-                   "FROM deleted_artifact WHERE repo_id = ? AND path = ? ORDER BY id DESC LIMIT 1");
-    sql_bind(q, "is", p->repo_id, p->path);
+                   "FROM deleted_artifact WHERE repo_id = ? AND path = ? AND id <= ? "
+                   "ORDER BY id DESC LIMIT 1");
+    sql_bind(q, "isi", p->repo_id, p->path, deleted_id);
     if (sql_row(q)) {
         blob = sql_int(q, 0);
         p->size = sql_int(q, 1);
@@ -560,6 +571,7 @@ static enum err item_inherit(struct txn *t, const json_t *item, const struct put
     if ((e = conditions_check(&original, &from, why)) || !to.exists ||
         memcmp(from.sha256, to.sha256, 32) != 0)
         return e;
+    pin_promoted(t, original.repo_id, original.path, p->repo_id);
     properties_copy(t, original.repo_id, original.path, p->repo_id, p->path);
     import_label_copy(t, original.repo_id, original.path, p->repo_id, p->path);
     return sql_do(t,
@@ -612,7 +624,7 @@ static enum err item_run(struct txn *t, const json_t *args, const json_t *item, 
     if (strcmp(what, "inherit") == 0)
         return item_inherit(t, item, &p, why);
     if (strcmp(what, "restore") == 0)
-        return item_restore(t, &p, why);
+        return item_restore(t, &p, arg_int(args, "deleted_id", INT64_MAX), why);
     if (strcmp(what, "delete") == 0)
         return item_delete(t, item, &p, why);
     if (strcmp(what, "expect") == 0)

@@ -8,6 +8,7 @@
 #include "pantera/meta/contents/queue.h"
 #include "storage/meta/artifacts/import_label.h"
 #include "storage/meta/artifacts/objects.h"
+#include "storage/meta/artifacts/pin.h"
 #include "storage/meta/ops.h"
 
 /* --- artifact.delete_tree --- */
@@ -65,6 +66,7 @@ enum err op_artifact_delete_tree(struct txn *t, const json_t *args, json_t **ret
     period = deleted_period(t, repo_id, &hidden);
     do {
         retired_add(t, repo_id, type, file.path, file.name);
+        pin_deleted(t, repo_id, file.path);
         bool kept = deleted_keep(t, repo_id, file.path, period, true);
         artifact_row_delete(t, repo_id, file.path);
         if (!kept) {

@@ -53,6 +53,17 @@ static void row_read(struct sql *q, struct arena *a, struct deleted_row *ret)
                (sql_digest(q, 15, d->sha512, sizeof d->sha512) ? DIGEST_SHA512 : 0u);
 }
 
+/* Ends `q`. */
+static unsigned rows_read(struct sql *q, struct arena *a, unsigned limit, struct deleted_row *ret)
+{
+    unsigned count = 0;
+
+    while (count < limit && sql_row(q))
+        row_read(q, a, &ret[count++]);
+    sql_end(q);
+    return count;
+}
+
 #define COLUMNS                                                                                              \
     "SELECT d.id, d.path, d.size, d.content_type, d.created_ms, d.owner, d.version, d.hidden, "              \
     "d.deleted_ms, d.until_ms, b.store, b.key, b.sha256, b.sha1, b.md5, b.sha512 "
@@ -72,27 +83,75 @@ enum err deleted_before(struct meta_reader *r, struct arena *a, int64_t repo_id,
     return found ? OK : ERR_NOT_FOUND;
 }
 
-unsigned deleted_list(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
-                      const char *after, unsigned limit, struct deleted_row *ret)
+enum err deleted_find(struct meta_reader *r, struct arena *a, int64_t repo_id, int64_t id,
+                      struct deleted_row *ret)
 {
-    const char *from = *path ? arena_printf(a, "%s/", path) : "";
-    const char *to = *path ? arena_printf(a, "%s0", path) : "\xf4\x90"; /* '0' is the byte after '/' */
-    unsigned n = 0;
+    struct sql *q = sql_read(r, COLUMNS "FROM deleted_artifact d JOIN blob b ON b.id = d.blob_id "
+                                        "WHERE d.id = ? AND d.repo_id = ? AND NOT d.hidden");
+
+    sql_bind(q, "ii", id, repo_id);
+    return rows_read(q, a, 1, ret) == 1 ? OK : ERR_NOT_FOUND;
+}
+
+int64_t deleted_last_of_commit(struct meta_reader *r, const struct deleted_row *row)
+{
+    struct sql *q = sql_read(r, "SELECT id, deleted_ms FROM deleted_artifact WHERE id > ? ORDER BY id");
+    int64_t last_id = row->id;
+
+    sql_bind(q, "i", row->id);
+    while (sql_row(q) && sql_int(q, 1) == row->deleted_ms)
+        last_id = sql_int(q, 0);
+    sql_end(q);
+    return last_id;
+}
+
+struct path_range {
+    const char *from, *to;
+};
+
+static struct path_range paths_below(struct arena *a, const char *folder)
+{
+    if (!*folder)
+        return (struct path_range){ "", "\xf4\x90" };
+    return (struct path_range){ arena_printf(a, "%s/", folder),
+                                arena_printf(a, "%s0", folder) }; /* '0' is the byte after '/' */
+}
+
+unsigned deleted_copies(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
+                        const struct deleted_row *after, unsigned limit, struct deleted_row *ret)
+{
+    struct path_range below = paths_below(a, path);
+    struct sql *q = sql_read(
+        r, COLUMNS "FROM deleted_artifact d INDEXED BY deleted_artifact_by_path "
+                   "CROSS JOIN blob b ON b.id = d.blob_id WHERE d.repo_id = ?1 AND NOT d.hidden "
+                   "AND d.path >= max(?2, ?4) AND d.path < ?6 AND (d.path > ?2 OR d.id < ?3) "
+                   "AND (d.path = ?4 OR d.path >= ?5) "
+                   "AND NOT EXISTS (SELECT 1 FROM artifact a WHERE a.repo_id = ?1 AND a.path = d.path "
+                   "AND a.blob_id = d.blob_id) "
+                   "AND NOT EXISTS (SELECT 1 FROM deleted_artifact n INDEXED BY deleted_artifact_by_path "
+                   "WHERE n.repo_id = ?1 AND n.path = d.path AND n.id > d.id AND n.blob_id = d.blob_id) "
+                   "ORDER BY d.path, d.id DESC LIMIT ?7");
+
+    sql_bind(q, "isisssi", repo_id, after->path, after->id, path, below.from, below.to, (int64_t)limit);
+    return rows_read(q, a, limit, ret);
+}
+
+unsigned deleted_list(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
+                      int64_t last_id, unsigned limit, struct deleted_row *ret)
+{
+    struct path_range below = paths_below(a, path);
     struct sql *q;
 
     if (!reader_has(r, "deleted_artifact"))
         return 0;
     q = sql_read(r, COLUMNS
-                 "FROM (SELECT max(id) AS last FROM deleted_artifact WHERE repo_id = ?1 AND path > ?2 "
+                 "FROM (SELECT max(id) AS last FROM deleted_artifact WHERE repo_id = ?1 AND id <= ?2 "
                  "AND (path = ?3 OR (path >= ?4 AND path < ?5)) GROUP BY path) "
                  "CROSS JOIN deleted_artifact d ON d.id = last JOIN blob b ON b.id = d.blob_id "
                  "WHERE NOT EXISTS (SELECT 1 FROM artifact a WHERE a.repo_id = ?1 AND a.path = d.path) "
                  "ORDER BY d.path LIMIT ?6");
-    sql_bind(q, "issssi", repo_id, after, path, from, to, (int64_t)limit);
-    while (n < limit && sql_row(q))
-        row_read(q, a, &ret[n++]);
-    sql_end(q);
-    return n;
+    sql_bind(q, "iisssi", repo_id, last_id ? last_id : INT64_MAX, path, below.from, below.to, (int64_t)limit);
+    return rows_read(q, a, limit, ret);
 }
 
 bool deleted_sweep_due(struct meta_reader *r, int64_t now_ms)
@@ -190,6 +249,17 @@ bool deleted_holds(struct txn *t, const char *key, const char *store)
                       "SELECT 1 FROM blob b JOIN deleted_artifact d ON d.blob_id = b.id "
                       "WHERE b.key = ? AND b.store = ? LIMIT 1",
                       "ss", key, store);
+}
+
+bool deleted_last_is(struct txn *t, int64_t repo_id, const char *path, int64_t blob_id)
+{
+    struct sql *q = sql_txn(t, "SELECT blob_id FROM deleted_artifact WHERE repo_id = ? AND path = ? "
+                               "ORDER BY id DESC LIMIT 1");
+
+    sql_bind(q, "is", repo_id, path);
+    bool is_last = sql_row(q) && sql_int(q, 0) == blob_id;
+    sql_end(q);
+    return is_last;
 }
 
 static void deleted_row_drop(struct txn *t, int64_t id)

@@ -136,12 +136,17 @@ bool deleted_keep(struct txn *t, int64_t repo_id, const char *path, int64_t peri
 /* Before a commit that deletes files: also keeps the documents that it changes, as they list the files. */
 void deleted_documents(struct txn *t, int64_t repo_id, const json_t *items);
 bool deleted_holds(struct txn *t, const char *key, const char *store); /* the object of a deleted file */
+bool deleted_last_is(struct txn *t, int64_t repo_id, const char *path, int64_t blob_id);
 /* write_policy.c: FORBIDDEN or CONFLICT if the repository does not take this visible file. */
 struct written_file {
     int64_t repo_id;
     const char *path, *version; /* version: or "" */
     bool replaces;              /* the path has other bytes now */
+    const char *name;           /* of the package, as in the file's row */
+    const unsigned char *sha256;
 };
+bool write_policy_may_change(struct txn *t, const char *type,
+                             const struct written_file *f); /* under `once` */
 enum err write_policy_refuses(struct txn *t, const struct written_file *f, struct why *why);
 /* search/property.c. Call properties_drop when the bytes of a path go for good, and properties_forget before
  * a row of deleted_artifact goes. */

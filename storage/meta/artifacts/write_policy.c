@@ -24,7 +24,7 @@ static bool is_excepted(struct txn *t, const char *type, const struct written_fi
     return found;
 }
 
-static bool may_change(struct txn *t, const char *type, const struct written_file *f)
+bool write_policy_may_change(struct txn *t, const char *type, const struct written_file *f)
 {
     struct file_identity file = file_identify(txn_arena(t), type, f->path);
 
@@ -43,7 +43,8 @@ enum err write_policy_refuses(struct txn *t, const struct written_file *f, struc
         if (strcmp(policy, "never") == 0)
             e = fail(why, ERR_FORBIDDEN, "repository '%.100s' takes no files: its write_policy is never",
                      name);
-        else if (strcmp(policy, "once") == 0 && f->replaces && !may_change(t, sql_str(q, 2, NULL), f))
+        else if (strcmp(policy, "once") == 0 && f->replaces &&
+                 !write_policy_may_change(t, sql_str(q, 2, NULL), f))
             e = fail_because(why, ERR_CONFLICT, CAUSE_WRITE_ONCE,
                              "'%.120s' exists with other content, and the write_policy of '%.60s' is once",
                              f->path, name);

@@ -31,6 +31,7 @@ AUDIT_FAMILY(alias);
 AUDIT_FAMILY(repository);
 AUDIT_FAMILY(artifact);
 AUDIT_FAMILY(commit);
+AUDIT_FAMILY(pin);
 AUDIT_FAMILY(prefixes); /* from here on: audit_access.c */
 AUDIT_FAMILY(cooldown);
 AUDIT_FAMILY(plain);

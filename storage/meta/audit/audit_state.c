@@ -270,6 +270,23 @@ static json_t *artifact_read(struct txn *t, const json_t *args, bool after)
 }
 const struct audit_family audit_family_artifact = { artifact_name, artifact_read };
 
+static const char *pin_name(struct txn *t, const json_t *args)
+{
+    const char *package = arg_text(args, "package"), *version = arg_text(args, "version");
+    const char *name = artifact_name(t, args);
+
+    return package && version ? arena_printf(txn_arena(t), "%s%s %s", name, package, version) : name;
+}
+
+static json_t *pin_read(struct txn *t, const json_t *args, bool after)
+{
+    if (after)
+        return NULL;
+    return json_pack("{s:s*, s:s*, s:s*}", "package", arg_text(args, "package"), "version",
+                     arg_text(args, "version"), "path", arg_text(args, "path"));
+}
+const struct audit_family audit_family_pin = { pin_name, pin_read };
+
 /* A commit of several artifacts is named after the first visible one. */
 static const json_t *first_seen(const json_t *args)
 {

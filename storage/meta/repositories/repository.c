@@ -15,6 +15,7 @@
 #include "storage/meta/artifacts/arrival.h"
 #include "storage/meta/artifacts/import_label.h"
 #include "storage/meta/artifacts/objects.h"
+#include "storage/meta/artifacts/pin.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
 
@@ -458,7 +459,7 @@ static void repository_sweep(struct txn *t, int64_t repo_id, int64_t *swept)
 {
     if (index_queue_forget(t, repo_id) || files_forget(t, repo_id, swept) || cooldown_forget(t, repo_id) ||
         upstream_forget(t, repo_id) || retired_forget(t, repo_id) || deleted_forget(t, repo_id) ||
-        import_labels_forget(t, repo_id) || incomplete_releases_forget(t, repo_id))
+        import_labels_forget(t, repo_id) || incomplete_releases_forget(t, repo_id) || pins_forget(t, repo_id))
         return;
     stats_drop(t, repo_id);
     alias_hide_all(t, repo_id);

@@ -565,6 +565,20 @@ def test_a_terminal_is_asked_before_a_repository_goes(cli, typed, options, code)
     cli("repo", "get", "asked", code=NOT_FOUND if code == OK else OK)
 
 
+def test_a_freed_name_takes_other_content_and_the_original_comes_back(cli):
+    cli("repo", "create", "final", "maven", "--set", "keep_deleted=1d")
+    jar = "a/lib/1.0/lib-1.0.jar"
+    for content, free in (("first", ("package", "free", "final", "a:lib", "1.0")),
+                          ("second", ("file", "free", "final", "a/lib"))):
+        cli("file", "upload", "final", "-", jar, stdin=content)
+        cli("file", "delete", "final", jar)
+        assert cli.json(*free) == {"files": 1}
+    _, original = cli.json("repo", "deleted", "final")
+    cli("repo", "restore", "final", jar, "--id", "first", code=USAGE)
+    assert cli.json("repo", "restore", "final", jar, "--id", str(original["id"])) == {"files": 1}
+    assert cli("file", "download", "final", jar, "-") == "first"
+
+
 def test_dry_runs_say_so(cli):
     cli("repo", "create", "dry", "file", "--set", "keep_deleted=1d")
     cli("file", "upload", "dry", "-", "--", "-n", stdin="x")

@@ -4,7 +4,8 @@
  *        here for that time, and with it the object. It does not count for the quota.
  * Use:   restore.h puts files back. Their rows stay here until their time is over.
  * Ops:   deleted.sweep {} → {more}: forgets files whose time is over. artifact.commit has the item
- *        "restore" {path}, and "put" accepts the key of a file that is kept here.
+ *        "restore" {path}, which ignores copies after the commit's `deleted_id`, and "put" accepts the key
+ *        of a file that is kept here.
  *        deleted.lose {store, key} → {more}: forgets the files of an object that is lost for good. */
 #ifndef PANTERA_META_DELETED_H
 #define PANTERA_META_DELETED_H
@@ -23,10 +24,19 @@ struct deleted_row {
 
 /* Checks `keep_deleted`. BAD_REQUEST. */
 enum err deleted_check(const json_t *period, struct why *why);
-/* The files at and below `path` ("": all) that no longer exist, each as it was deleted last, in the order of
- * their paths after `after` (""). */
+/* The files at and below `path` ("": all) that no longer exist, in the order of their paths. Each is the
+ * newest copy whose id is at most `last_id`; 0: the newest of all. */
 unsigned deleted_list(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
-                      const char *after, unsigned limit, struct deleted_row *ret);
+                      int64_t last_id, unsigned limit, struct deleted_row *ret);
+/* All visible copies at and below `path`, by path and then newest first, starting after the path and id
+ * of `after`. It leaves out a copy if the present file or a newer copy has the same bytes. */
+unsigned deleted_copies(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
+                        const struct deleted_row *after, unsigned limit, struct deleted_row *ret);
+/* The visible copy with this id. NOT_FOUND. */
+enum err deleted_find(struct meta_reader *r, struct arena *a, int64_t repo_id, int64_t id,
+                      struct deleted_row *ret);
+/* The highest id among the copies that were deleted together with `row`. */
+int64_t deleted_last_of_commit(struct meta_reader *r, const struct deleted_row *row);
 /* The file `path` as it was deleted, or a document as it was before a deletion, last before the row `id`.
  * NOT_FOUND. */
 enum err deleted_before(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path, int64_t id,

@@ -53,10 +53,15 @@ struct file_identity {
 };
 /* Fills a zeroed identity. Takes any text. Pure; the strings belong to the arena or to `path`. */
 typedef void file_identify_fn(struct arena *a, const char *path, struct file_identity *ret);
+/* Tells a file of a hosted repository from the other files of its version, however the name and the version
+ * are spelled: a platform, for example. Returns `path` itself if clients get the file only under this
+ * spelling, and NULL if the file can change while its version stays the same. Takes any text. Pure. */
+typedef const char *file_variant_fn(struct arena *a, const char *path);
 
 struct buf;
 struct meta_format {
     file_identify_fn *identify;
+    file_variant_fn *variant;          /* NULL: uploads replace files, unless the write policy is once */
     const struct package_model *model; /* packages/model.h */
     /* Merges the tail of a document, which has an entry on each line, into the stored object
      * (registry/tail.h). NULL: the tail simply follows the object. */
@@ -83,6 +88,7 @@ struct meta_format {
     /* Compares two versions as this format's clients do: <0, 0, >0. Takes any text, because some come
      * from upstream. NULL: versions have no order. */
     int (*version_compare)(const char *a, const char *b);
+    bool has_distinct_builds; /* 1.0.0+a and 1.0.0+b are two releases, even if they compare equal */
     /* The grammar of versions. NULL: the notation's characters are the only rule. */
     bool (*version_valid)(const char *version);
     /* How people write names and ranges of versions (meta/policy/notation.h). NULL: they are taken

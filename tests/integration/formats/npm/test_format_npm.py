@@ -57,7 +57,10 @@ def age(home, name):
     home.npm("deprecate", f"{name}@1.0.0", "use 1.1.0")
     assert home.npm("view", f"{name}@1.0.0", "deprecated").stdout.strip() == "use 1.1.0"
     home.npm("deprecate", f"{name}@1.0.0", "")
-    again = home.npm("publish", cwd=home.package(name, "1.1.0"), ok=False)
+    rebuilt = home.package(name, "1.1.0")
+    with open(os.path.join(rebuilt, "package.json"), "a", encoding="ascii") as f:
+        f.write("\n\n")
+    again = home.npm("publish", cwd=rebuilt, ok=False)
     assert "previously published versions" in again.said, again.said
     home.npm("unpublish", f"{name}@1.1.0", "--force")
     seen = json.loads(home.npm("view", name, "--json").stdout)
@@ -232,6 +235,7 @@ def test_publish_is_judged(make_node):
     assert publish(admin, "a", "1.0.0", data=data).status == 201
     v = packument(admin, "a")["versions"]["1.0.0"]
     assert v["hasInstallScript"] is True and v["_hasShrinkwrap"] is True
+    assert publish(admin, "a", "1.0.0", data=data).status == 201  # a retry with the same bytes
     again = publish(admin, "a", "1.0.0")
     assert again.status == 409 and "previously published versions: 1.0.0" in again.json()["error"]
     # Old packages have such names, and must be able to get new versions.
@@ -256,6 +260,10 @@ def test_bare_tarball(make_node):
     assert packument(admin, "@s/n")["dist-tags"] == {"latest": "1.0.0", "next": "1.1.0"}
     r = admin.repo("PUT", "/npm/@s/n/-/n-1.2.0.tgz", tgz("@s/n", "1.3.0"))
     assert r.status == 400 and "holds the version" in r.json()["error"]
+    assert admin.repo("PUT", "/npm/other/-/x.tgz", tgz("other", "1.0.0")).status == 201
+    assert admin.get("/npm/other/-/other-1.0.0.tgz").status == 200
+    assert admin.repo("GET", "/npm/other/-/x.tgz").status == 404
+    assert admin.repo("PUT", "/npm/other/-/x.tgz", tgz("third", "1.0.0")).status == 400
     assert admin.repo("PUT", "/npm/x.tgz", b"nothing").status == 400
 
 

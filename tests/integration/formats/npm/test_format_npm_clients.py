@@ -95,6 +95,8 @@ def publish_and_install(world, client):
     project = proxied.project(dependencies={"lib": "*"})
     proxied.run(client, *INSTALL[client], cwd=project)
     assert proxied.has(project, "lib") == "1.1.0"
+    with open(os.path.join(needs, "README.md"), "a", encoding="ascii") as f:
+        f.write("rebuilt")
     again = home.run(client, *PUBLISH[client], cwd=needs, ok=False)
     assert any(word in again.said.lower() for word in ("previously published", "cannot publish over", "409",
                                                       "already")), again.said

@@ -1,0 +1,343 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Writes, enforces and frees pins (pin.h). */
+#include "storage/meta/artifacts/pin.h"
+
+#include <string.h>
+
+#include "pantera/base/text.h"
+#include "pantera/meta/repositories/format.h"
+#include "storage/meta/ops.h"
+
+#define DIGITS "0123456789"
+
+struct pin_policy {
+    const char *repo, *type;
+    const struct meta_format *rules;
+    bool is_once, allows_overwrites, has_pins;
+    bool promises; /* that versions keep their bytes */
+};
+
+/* False: the repository cannot have pins. */
+static bool policy_read(struct txn *t, int64_t repo_id, struct pin_policy *ret)
+{
+    if (!txn_has(t, "pin"))
+        return false;
+    struct sql *q = sql_txn(t, "SELECT name, type, coalesce(config ->> '$.repo.write_policy', ''), "
+                               "config ->> '$.repo.redeploy' IS 'allow', "
+                               "config ->> '$.repo.keep_deleted' IS NOT NULL, "
+                               "EXISTS (SELECT 1 FROM pin WHERE repo_id = ?1) "
+                               "FROM repository WHERE id = ?1 AND type NOT LIKE '%-proxy'");
+    *ret = (struct pin_policy){ 0 };
+    sql_bind(q, "i", repo_id);
+    if (sql_row(q)) {
+        const char *policy = sql_str(q, 2, txn_arena(t));
+        ret->repo = sql_str(q, 0, txn_arena(t));
+        ret->type = sql_str(q, 1, txn_arena(t));
+        ret->rules = type_rules(ret->type);
+        ret->is_once = strcmp(policy, "once") == 0;
+        ret->allows_overwrites = !ret->is_once && (strcmp(policy, "allow") == 0 || sql_int(q, 3));
+        ret->promises = !ret->allows_overwrites && (*policy || sql_int(q, 4));
+        ret->has_pins = sql_int(q, 5) != 0;
+    }
+    sql_end(q);
+    return ret->rules != NULL;
+}
+
+/* --- identity --- */
+
+static const char *variant_of(struct txn *t, const struct pin_policy *policy, const char *path)
+{
+    return policy->rules->variant ? policy->rules->variant(txn_arena(t), path) : path;
+}
+
+/* True if the file is part of a version's bytes, and an upload cannot overwrite it in this repository. */
+static bool is_final(struct txn *t, const struct pin_policy *policy, const struct written_file *file)
+{
+    if (policy->allows_overwrites || !strstr(file->path, type_versions(policy->type)) ||
+        !variant_of(t, policy, file->path))
+        return false;
+    if (file_identify(txn_arena(t), policy->type, file->path).belongs_to)
+        return false; /* signing the same bytes again gives another signature */
+    if (policy->is_once)
+        return !write_policy_may_change(t, policy->type, file);
+    return policy->rules->variant != NULL;
+}
+
+static bool is_same_version(const struct meta_format *rules, const char *a, const char *b)
+{
+    const char *build_a = strchr(a, '+'), *build_b = strchr(b, '+');
+
+    if (!rules->version_compare)
+        return strcmp(a, b) == 0;
+    if (rules->has_distinct_builds && build_a && build_b && strcmp(build_a, build_b) != 0)
+        return false;
+    return rules->version_compare(a, b) == 0;
+}
+
+/* Returns a GLOB pattern that all spellings of a version share and match, because they have the same nonzero
+ * numbers: "*1*2*" for "v1.0.0-rc.02". It narrows a search, and is_same_version decides. */
+static const char *version_pattern(struct arena *a, const struct meta_format *rules, const char *version)
+{
+    const char *without_build = arena_strndup(a, version, strcspn(version, "+"));
+    const char *at = is_same_version(rules, version, without_build) ? without_build : version;
+    char *pattern = arena_alloc(a, strlen(at) + 3), *end = pattern;
+
+    *end++ = '*';
+    while ((at = strpbrk(at, "123456789"))) {
+        size_t length = strspn(at, DIGITS);
+        memcpy(end, at, length);
+        end += length;
+        *end++ = '*';
+        at += length;
+    }
+    *end = '\0';
+    return pattern;
+}
+
+/* --- writing --- */
+
+static void pin_write(struct txn *t, const struct pin_policy *policy, const struct written_file *file,
+                      bool is_promoted)
+{
+    struct arena *a = txn_arena(t);
+
+    check(sql_do(t,
+                 "INSERT INTO pin (repo_id, path, package, version, version_pattern, sha256, is_promoted) "
+                 "VALUES (?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO UPDATE SET package = excluded.package, "
+                 "version = excluded.version, version_pattern = excluded.version_pattern, "
+                 "sha256 = excluded.sha256, is_promoted = max(is_promoted, excluded.is_promoted)",
+                 "issssbi", file->repo_id, file->path, package_key(a, policy->type, file->name),
+                 file->version, version_pattern(a, policy->rules, file->version), (const void *)file->sha256,
+                 (size_t)32, (int64_t)is_promoted) == OK);
+}
+
+/* False: the file is missing or hidden. */
+static bool stored_file_read(struct txn *t, int64_t repo_id, const char *path, struct written_file *ret)
+{
+    struct arena *a = txn_arena(t);
+    struct sql *q = sql_txn(t, "SELECT coalesce(a.name, ''), coalesce(a.version, ''), b.sha256 "
+                               "FROM artifact a JOIN blob b ON b.id = a.blob_id "
+                               "WHERE a.repo_id = ? AND a.path = ? AND a.doc IS NOT NULL");
+
+    sql_bind(q, "is", repo_id, path);
+    bool found = sql_row(q);
+    if (found) {
+        unsigned char *sha256 = arena_alloc(a, 32);
+        sql_digest(q, 2, sha256, 32);
+        *ret = (struct written_file){ .repo_id = repo_id,
+                                      .path = path,
+                                      .name = sql_str(q, 0, a),
+                                      .version = sql_str(q, 1, a),
+                                      .sha256 = sha256 };
+    }
+    sql_end(q);
+    return found;
+}
+
+void pin_deleted(struct txn *t, int64_t repo_id, const char *path)
+{
+    struct pin_policy policy;
+    struct written_file file;
+
+    if (policy_read(t, repo_id, &policy) && policy.promises && stored_file_read(t, repo_id, path, &file) &&
+        is_final(t, &policy, &file))
+        pin_write(t, &policy, &file, false);
+}
+
+void pin_promoted(struct txn *t, int64_t from_repo_id, const char *path, int64_t to_repo_id)
+{
+    struct pin_policy source, target;
+    struct written_file file;
+
+    if (!policy_read(t, to_repo_id, &target) || !target.promises || !policy_read(t, from_repo_id, &source) ||
+        !stored_file_read(t, from_repo_id, path, &file))
+        return;
+    struct written_file copy = file;
+    copy.repo_id = to_repo_id;
+    if (is_final(t, &source, &file) && is_final(t, &target, &copy))
+        pin_write(t, &source, &file, true);
+}
+
+/* --- enforcing --- */
+
+/* A file or pin that holds the place of a new file. */
+struct holder {
+    const char *path, *version, *package; /* path NULL: there is none */
+    bool has_same_bytes;
+};
+
+/* Reads the columns path, version, package and sha256, and ends `q`. Prefers a holder with the same bytes,
+ * because a repository can have several spellings from before its promise. */
+static struct holder holder_find(struct txn *t, const struct pin_policy *policy,
+                                 const struct written_file *file, struct sql *q)
+{
+    const char *variant = variant_of(t, policy, file->path);
+    struct arena *a = txn_arena(t);
+    struct holder holder = { 0 };
+    unsigned char sha256[32];
+
+    while (!holder.has_same_bytes && sql_row(q)) {
+        if (strcmp(sql_str(q, 0, NULL), file->path) != 0) {
+            if (!is_same_version(policy->rules, sql_str(q, 1, NULL), file->version))
+                continue;
+            const char *other = variant_of(t, policy, sql_str(q, 0, a));
+            if (!other || strcmp(other, variant) != 0)
+                continue;
+        }
+        sql_digest(q, 3, sha256, sizeof sha256);
+        holder = (struct holder){ .path = sql_str(q, 0, a),
+                                  .version = sql_str(q, 1, a),
+                                  .package = sql_str(q, 2, a),
+                                  .has_same_bytes = memcmp(sha256, file->sha256, sizeof sha256) == 0 };
+    }
+    sql_end(q);
+    return holder;
+}
+
+/* This passes over all files of the package, so it uses an index that has every column of its condition. */
+static struct holder other_spelling_find(struct txn *t, const struct pin_policy *policy,
+                                         const struct written_file *file, const char *pattern)
+{
+    struct sql *q =
+        sql_txn(t, "SELECT a.path, a.version, a.name, b.sha256 FROM "
+                   "(SELECT path FROM artifact INDEXED BY artifact_by_folded_name "
+                   "WHERE repo_id = ?1 AND name = ?2 COLLATE NOCASE AND doc IS NOT NULL "
+                   "AND version GLOB ?3) found CROSS JOIN artifact a ON a.repo_id = ?1 "
+                   "AND a.path = found.path AND a.name = ?2 CROSS JOIN blob b ON b.id = a.blob_id");
+
+    sql_bind(q, "iss", file->repo_id, file->name, pattern);
+    return holder_find(t, policy, file, q);
+}
+
+/* `pattern` NULL: only the pin of the file's own path counts. */
+static struct holder pin_find(struct txn *t, const struct pin_policy *policy, const struct written_file *file,
+                              const char *pattern)
+{
+    struct sql *q = sql_txn(t, "SELECT path, version, package, sha256 FROM pin "
+                               "WHERE repo_id = ?1 AND path = ?2 AND (is_promoted OR ?5) UNION ALL "
+                               "SELECT path, version, package, sha256 FROM pin INDEXED BY pin_by_version "
+                               "WHERE repo_id = ?1 AND package = ?3 AND version_pattern = ?4 "
+                               "AND (is_promoted OR ?5)");
+
+    sql_bind(q, "isssi", file->repo_id, file->path, package_key(txn_arena(t), policy->type, file->name),
+             pattern, (int64_t)policy->promises);
+    return holder_find(t, policy, file, q);
+}
+
+static enum err pin_refusal(struct arena *a, const struct pin_policy *policy, const struct holder *pin,
+                            struct why *why)
+{
+    if (!*pin->version || !file_identify(a, policy->type, pin->path).package)
+        return fail_because(why, ERR_CONFLICT, CAUSE_PINNED,
+                            "this path had other content. Use a new path, or ask an administrator to run: "
+                            "pantera file free %s %s",
+                            policy->repo, shell_quote(a, pin->path));
+    const char *package = package_title(a, policy->type, pin->package, pin->path);
+    return fail_because(why, ERR_CONFLICT, CAUSE_PINNED,
+                        "this version had other content. Use a new version, or ask an administrator to run: "
+                        "pantera package free %s %s %s",
+                        policy->repo, shell_quote(a, package), shell_quote(a, pin->version));
+}
+
+enum err pin_refuses(struct txn *t, const struct written_file *file, struct why *why)
+{
+    struct arena *a = txn_arena(t);
+    struct pin_policy policy;
+    struct holder holder = { 0 };
+
+    if (!policy_read(t, file->repo_id, &policy))
+        return OK;
+    if ((!policy.promises && !policy.has_pins) || !is_final(t, &policy, file))
+        return OK;
+    bool has_spellings = variant_of(t, &policy, file->path) != file->path;
+    const char *pattern = has_spellings ? version_pattern(a, policy.rules, file->version) : NULL;
+    if (has_spellings && policy.promises)
+        holder = other_spelling_find(t, &policy, file, pattern);
+    if (holder.has_same_bytes)
+        return OK;
+    if (holder.path)
+        return fail_because(why, ERR_CONFLICT, CAUSE_FILE_FINAL,
+                            "'%.150s' already exists with other content, and differs only in spelling. "
+                            "Use a new version",
+                            path_file_name(holder.path));
+    holder = pin_find(t, &policy, file, pattern);
+    return holder.path && !holder.has_same_bytes ? pin_refusal(a, &policy, &holder, why) : OK;
+}
+
+/* --- freeing --- */
+
+/* The spelling under which a version is pinned. An exact match wins. */
+static const char *pinned_spelling(struct txn *t, const struct pin_policy *policy, int64_t repo_id,
+                                   const char *package, const char *version)
+{
+    struct arena *a = txn_arena(t);
+    struct sql *q = sql_txn(t, "SELECT DISTINCT version FROM pin INDEXED BY pin_by_version "
+                               "WHERE repo_id = ? AND package = ? AND version_pattern = ?");
+    const char *found = NULL;
+
+    sql_bind(q, "iss", repo_id, package, version_pattern(a, policy->rules, version));
+    while (sql_row(q)) {
+        const char *pinned = sql_str(q, 0, a);
+        if (strcmp(pinned, version) == 0 || (!found && is_same_version(policy->rules, pinned, version)))
+            found = pinned;
+    }
+    sql_end(q);
+    return found ? found : version;
+}
+
+/* Selects the paths of the pins that pin.free names. NULL: the arguments name neither version nor path. */
+static struct sql *named_pins(struct txn *t, const struct pin_policy *policy, const json_t *args)
+{
+    const char *path = arg_text(args, "path");
+    const char *package = arg_text(args, "package"), *version = arg_text(args, "version");
+    int64_t repo_id = arg_int(args, "repo_id", 0);
+    struct arena *a = txn_arena(t);
+    struct sql *q = NULL;
+
+    if (path && !package && !version) {
+        q = sql_txn(t, "SELECT path FROM pin WHERE repo_id = ?1 AND path = ?2 UNION ALL "
+                       "SELECT path FROM pin WHERE repo_id = ?1 AND path > ?2 || '/' AND path < ?2 || '0'");
+        sql_bind(q, "is", repo_id, path); /* '0' is the byte after '/' */
+    } else if (!path && package && version) {
+        package = package_key(a, policy->type, package);
+        version = pinned_spelling(t, policy, repo_id, package, version);
+        q = sql_txn(t, "SELECT path FROM pin INDEXED BY pin_by_version "
+                       "WHERE repo_id = ? AND package = ? AND version_pattern = ? AND version = ?");
+        sql_bind(q, "isss", repo_id, package, version_pattern(a, policy->rules, version), version);
+    }
+    return q;
+}
+
+enum err op_pin_free(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    int64_t repo_id = arg_int(args, "repo_id", 0), files = 0;
+    struct pin_policy policy;
+
+    if (!policy_read(t, repo_id, &policy))
+        return fail(why, ERR_NOT_FOUND, "there is no such hosted repository");
+    struct sql *q = named_pins(t, &policy, args);
+    if (!q)
+        return fail(why, ERR_BAD_REQUEST, "send either 'package' and 'version', or 'path'");
+    bool more = sql_row(q);
+    while (more && (files == 0 || !txn_spent(t))) {
+        const char *path = sql_str(q, 0, txn_arena(t));
+        check(sql_do(t, "DELETE FROM pin WHERE repo_id = ? AND path = ?", "is", repo_id, path) == OK);
+        files++;
+        more = sql_row(q);
+    }
+    sql_end(q);
+    if (files == 0)
+        return fail(
+            why, ERR_NOT_FOUND,
+            "there is nothing to free under this name in '%.100s'. If it still exists, delete it first",
+            policy.repo);
+    *ret_result = json_pack("{s:I, s:b}", "files", (json_int_t)files, "more", more);
+    return OK;
+}
+
+bool pins_forget(struct txn *t, int64_t repo_id)
+{
+    return sql_repeat(
+        t, "DELETE FROM pin WHERE repo_id = ?1 AND path = (SELECT path FROM pin WHERE repo_id = ?1)", "i",
+        repo_id);
+}
