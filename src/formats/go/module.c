@@ -359,3 +359,26 @@ const char *go_mod_module(struct arena *a, const char *text)
     }
     return NULL;
 }
+
+long go_mod_minor_version(const char *text)
+{
+    for (const char *line = text; line; line = strchr(line, '\n')) {
+        line += strspn(line, " \t\r\n");
+        const char *version = strncmp(line, "go", 2) == 0 ? line + 2 + strspn(line + 2, " \t") : "";
+        if (strncmp(version, "1.", 2) == 0)
+            return strtol(version + 2, NULL, 10);
+    }
+    return 0;
+}
+
+/* Checksums must last, so modules before go 1.24 keep the older rule, which leaves out every file of an inner
+ * vendor folder. */
+bool go_is_vendored(const char *path, long minor_version)
+{
+    if (minor_version >= 24 && strcmp(path, "vendor/modules.txt") == 0)
+        return true;
+    if (strncmp(path, "vendor/", strlen("vendor/")) == 0)
+        return strchr(path + strlen("vendor/"), '/') != NULL;
+    const char *inner = strstr(path, "/vendor/");
+    return inner && (minor_version < 24 || strchr(inner + strlen("/vendor/"), '/'));
+}

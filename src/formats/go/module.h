@@ -47,5 +47,9 @@ bool go_version_better(const char *a, const char *than);
 
 /* The module's path in a go.mod; NULL: missing. */
 const char *go_mod_module(struct arena *a, const char *text);
+/* 24 for a go.mod with the line "go 1.24.1". 0: there is no such line. */
+long go_mod_minor_version(const char *text);
+/* True if the go command leaves this file out of a module's zip file, as a part of a vendored package. */
+bool go_is_vendored(const char *path, long minor_version);
 
 #endif

@@ -6,6 +6,7 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "pantera/reply.h"
 #include "src/formats/go/go.h"
 #include "src/formats/go/zip.h"
@@ -37,21 +38,39 @@ static void names_read(struct upload *u)
 
 #define TEXT "text/plain; charset=utf-8"
 
+struct zip_facts {
+    bool has_folders;
+    /* A git attribute such as eol=crlf converts the go.mod in the zip file, but the go command hashes the
+     * original. So a .mod with either of these digests may have been uploaded before. */
+    bool has_crlf;
+    unsigned char mod_sha256[32], lf_mod_sha256[32];
+};
+
+static void mod_put(struct upload *u, struct zip_facts *facts, const char *text)
+{
+    const char *with_lf = text_replace(&u->arena, text, "\r\n", "\n");
+
+    facts->has_crlf = strcmp(text, with_lf) != 0;
+    sha256(text, strlen(text), facts->mod_sha256);
+    sha256(with_lf, strlen(with_lf), facts->lf_mod_sha256);
+    text_put(u, ".mod", TEXT, text, facts->has_crlf ? FILE_KEEP : FILE_FINAL);
+}
+
 static enum err zip_inspect(struct upload *u, int fd, struct why *why)
 {
     char time[32];
     struct upload_file zip = { .content_type = "application/zip" };
     struct buf mod;
-    bool *has_folders = upload_format(u, sizeof *has_folders);
+    struct zip_facts *facts = upload_format(u, sizeof *facts);
 
     names_read(u);
     buf_init(&mod, GO_MOD_BYTES);
-    enum err e = go_zip_check(fd, u->package, u->release.version, &mod, has_folders, why);
-    if (!e && *has_folders && !u->imported) /* clients of the other registry remember its checksum */
+    enum err e = go_zip_check(fd, u->package, u->release.version, &mod, &facts->has_folders, why);
+    if (!e && facts->has_folders && !u->imported) /* clients of the other registry remember its checksum */
         e = go_zip_without_folders(fd, (size_t)u->file_size, mod.data, &u->arena, &zip.data, &zip.size, why);
     if (!e) {
         file_put(u, ".zip", zip);
-        text_put(u, ".mod", TEXT, arena_strdup(&u->arena, mod.data), FILE_FINAL);
+        mod_put(u, facts, arena_strdup(&u->arena, mod.data));
         text_put(u, ".info", "application/json",
                  arena_printf(&u->arena, "{\"Version\":\"%s\",\"Time\":\"%s\"}", u->release.version,
                               clock_rfc3339(u->released_ms, time)),
@@ -63,17 +82,38 @@ static enum err zip_inspect(struct upload *u, int fd, struct why *why)
 
 static void zip_from_inspect(struct parcel *p, struct upload *u)
 {
-    parcel_bool(p, upload_format(u, sizeof(bool)));
+    struct zip_facts *facts = upload_format(u, sizeof *facts);
+
+    parcel_bool(p, &facts->has_folders);
+    parcel_bool(p, &facts->has_crlf);
+    parcel_plain(p, facts->mod_sha256, sizeof facts->mod_sha256);
+    parcel_plain(p, facts->lf_mod_sha256, sizeof facts->lf_mod_sha256);
+}
+
+static enum err crlf_mod_compare(struct upload *u, struct worker *w, const struct repo *repo, struct why *why)
+{
+    const struct zip_facts *facts = u->format;
+    const char *path = arena_printf(&u->arena, "%s.mod", text_without_suffix(&u->arena, u->path, ".zip"));
+    struct registry_stat stored;
+
+    if (registry_stat(w->registry, &u->arena, repo, path, &stored) != OK ||
+        memcmp(stored.digests.sha256, facts->mod_sha256, sizeof facts->mod_sha256) == 0 ||
+        memcmp(stored.digests.sha256, facts->lf_mod_sha256, sizeof facts->lf_mod_sha256) == 0)
+        return OK;
+    return fail_because(why, ERR_CONFLICT, CAUSE_FILE_FINAL,
+                        "%.150s already exists with other content, and a release never changes",
+                        path_file_name(path));
 }
 
 /* Imports and releases up to 0.3.0 have stored zip files with their folders. */
 static enum err zip_compare(struct upload *u, struct worker *w, const struct repo *repo, struct why *why)
 {
+    const struct zip_facts *facts = u->format;
     struct registry_stat stored;
 
     u->already = !u->imported && registry_stat(w->registry, &u->arena, repo, u->path, &stored) == OK &&
-                 !digests_differ(&stored.digests, u->digests) && *(const bool *)u->format;
-    return OK;
+                 !digests_differ(&stored.digests, u->digests) && facts->has_folders;
+    return facts->has_crlf ? crlf_mod_compare(u, w, repo, why) : OK;
 }
 
 static enum err mod_inspect(struct upload *u, int fd, struct why *why)

@@ -7,6 +7,7 @@
 
 #include "pantera/base/spool.h"
 #include "pantera/base/text.h"
+#include "src/formats/go/module.h"
 #include "src/formats/go/zip.h"
 
 #define REWRITTEN_MAX MIB(128) /* the file is rewritten in memory */
@@ -38,29 +39,6 @@ static char *end_find(char *zip, size_t size)
     return NULL;
 }
 
-/* 24 for the line "go 1.24.1". 0: there is no such line. */
-static long minor_version(const char *mod)
-{
-    for (const char *line = mod; line; line = strchr(line, '\n')) {
-        line += strspn(line, " \t\r\n");
-        const char *version = strncmp(line, "go", 2) == 0 ? line + 2 + strspn(line + 2, " \t") : "";
-        if (strncmp(version, "1.", 2) == 0)
-            return strtol(version + 2, NULL, 10);
-    }
-    return 0;
-}
-
-/* `path` begins with a slash. Checksums must last, so modules before go 1.24 keep the older rule, which
- * leaves out every file of an inner vendor folder. */
-static bool is_left_out(const char *path, long minor)
-{
-    const char *vendor = strstr(path, "/vendor/");
-
-    if (!*path_file_name(path) || (vendor && strchr(vendor + strlen("/vendor/"), '/')))
-        return true;
-    return minor >= 24 ? strcmp(path, "/vendor/modules.txt") == 0 : vendor && vendor != path;
-}
-
 /* The new size. 0: the directory cannot be read. */
 static size_t folders_drop(struct arena *a, char *zip, size_t size, long minor)
 {
@@ -79,7 +57,8 @@ static size_t folders_drop(struct arena *a, char *zip, size_t size, long minor)
         if (!name || length > (size_t)(end - entry))
             return 0;
         const char *version = strchrnul(arena_strndup(a, entry + ENTRY_BYTES, name), '@');
-        if (is_left_out(strchrnul(version, '/'), minor))
+        const char *path = strchrnul(version, '/');
+        if (!*path_file_name(path) || go_is_vendored(path + 1, minor))
             continue;
         memmove(kept, entry, length);
         kept += length;
@@ -100,7 +79,7 @@ enum err go_zip_without_folders(int fd, size_t size, const char *mod, struct are
     if (zip && spool_read(&(struct spool){ .fd = fd, .size = size }, zip) != OK)
         return fail(why, ERR_IO, "the upload cannot be read");
     *ret = zip;
-    *ret_size = zip ? folders_drop(a, zip, size, minor_version(mod)) : 0;
+    *ret_size = zip ? folders_drop(a, zip, size, go_mod_minor_version(mod)) : 0;
     if (!*ret_size)
         return fail(why, ERR_BAD_REQUEST,
                     "entries for folders would give this large module a wrong checksum: remove them with zip "

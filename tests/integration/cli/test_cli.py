@@ -24,7 +24,7 @@ OTHER = "Another-Pass-2!"
 # Commands that other files drive.
 ELSEWHERE = {"migrate": "test_migrate.py", "export": "test_migrate.py",
              "version": "test_cli_usage.py", "config": "test_config_in_git.py",
-             "scan": "test_scan_command.py",
+             "scan": "test_scan_command.py", "go": "test_format_go_pack.py",
              "setup": "test_setup.py", "explain": "test_setup.py", "affected": "test_affected.py",
              "advisory": "test_advisories.py", "cooldown releases": "test_advisory_rule.py",
              "cooldown unrelease": "test_advisory_rule.py",

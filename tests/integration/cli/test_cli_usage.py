@@ -104,6 +104,7 @@ def test_each_example_runs_and_prints_json(cli, stub, tmp_path):
     (tmp_path / "MAL-1.json").write_text(json.dumps(ADVISORY))
     (tmp_path / "registry.yaml").write_text("roles: {}")
     (tmp_path / "old-repository").mkdir()
+    (tmp_path / "go.mod").write_text("module corp.example/lib\n")
     for row, words in commands(cli):
         options = {option["name"] for option in row["options"]}
         stub.missing = ["/api/v1/users/bob"] if row["name"] == "user create" else []
@@ -113,6 +114,7 @@ def test_each_example_runs_and_prints_json(cli, stub, tmp_path):
             plan = tmp_path / "migration.json"
             plan.write_text(json.dumps(json.loads(plan.read_text()) | {"repositories": []}))
         words.extend(["--force"] * ("force" in options) + ["--repo-url", cli.url] * ("repo-url" in options))
+        words.extend(["--no-git"] * ("no-git" in options))
         stdin = "0" * 64 if row["name"] == "token id" else "secret\n" * 2
         assert isinstance(cli.json(*words, "--pass-stdin", stdin=stdin), (dict, list)), words
 
