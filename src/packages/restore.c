@@ -72,6 +72,33 @@ static bool is_among(const struct release *release, const struct package_restori
     return false;
 }
 
+static bool has_file(const struct release *release, const char *path)
+{
+    for (unsigned f = 0; f < release->file_count; f++)
+        if (strcmp(release->files[f].path, path) == 0)
+            return true;
+    return false;
+}
+
+/* Gives a release the files back that were deleted without it, such as its symbols. */
+static void additions_restore(const struct package_restoring *r, const struct release *before,
+                              struct release *known, struct arena *a, struct upload *u)
+{
+    struct release missing = { 0 };
+
+    if (!known->file_count || digests_differ(&known->files[0].digests, &before->files[0].digests))
+        return;
+    for (unsigned f = 0; f < before->file_count; f++)
+        if (!has_file(known, before->files[f].path))
+            release_add_file(&missing, a, &before->files[f]);
+    if (!is_among(&missing, r))
+        return;
+    for (unsigned f = 0; f < missing.file_count; f++) {
+        release_add_file(known, a, &missing.files[f]);
+        upload_restore(u, arena_strdup(&u->arena, missing.files[f].path));
+    }
+}
+
 /* A restored version gets a tag back only if no other version has it now. A copy also moves tags forwards,
  * as a publication would. */
 static void tag_offer(const struct package_restoring *r, json_t *tags, const char *tag, const char *version)
@@ -110,6 +137,8 @@ enum err releases_restore(const struct releases_edit *edit, struct releases *all
         struct release *known = releases_find(all, release_key(release), release->variant);
         if (known && edit->model->kind == MODEL_CATALOG) /* its files can be replaced, with their digests */
             *known = *release;
+        if (known && edit->model->kind == MODEL_RELEASE_LIST && !r->copied_version)
+            additions_restore(r, release, known, all->arena, u);
         if (known)
             continue;
         releases_add(all, release);

@@ -240,6 +240,12 @@ struct publish { /* static const: one for each kind of upload */
      * a successful `inspect` (parcel.h); or NULL. Never let a permission come back from `inspect`. */
     void (*to_inspect)(struct parcel *p, struct upload *u);
     void (*from_inspect)(struct parcel *p, struct upload *u);
+    /* For an upload that is useless without a stored file of its release, as symbols are. `accompanies`
+     * returns that file's path, on the loop. `verify` reads the file from `fd` in the sandbox, and rejects an
+     * upload that does not match it; of the results of `inspect` it sees `package` and `release`. `compare`
+     * must check that the file exists. Both NULL: the upload stands alone. */
+    const char *(*accompanies)(struct upload *u);
+    enum err (*verify)(struct upload *u, int fd, struct why *why);
     /* Compares the upload with the rows of the repository, on the loop. Runs again if another change came
      * first. Can set u->already. NULL: there is nothing to compare besides the files. */
     enum err (*compare)(struct upload *u, struct worker *w, const struct repo *repo, struct why *why);

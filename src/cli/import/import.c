@@ -193,13 +193,35 @@ static unsigned count_of(const struct import *im, bool running)
     return n;
 }
 
+/* Files that need their package wait in im->late, until all others have been uploaded. */
+static bool item_next(struct import *im, struct import_item *ret)
+{
+    const struct format *format = im->type ? format_find(im->type) : NULL;
+    const char *ending = format ? format->clients->imported_last : NULL;
+
+    if (im->takes_late) {
+        if (im->late_count == 0)
+            return false;
+        *ret = im->late[--im->late_count];
+        return true;
+    }
+    while (im->source->next(im->source, ret)) {
+        if (!ending || !text_has_suffix(ret->path, ending))
+            return true;
+        im->late = arena_grow(&im->cli->arena, im->late, im->late_count, sizeof *ret);
+        im->late[im->late_count++] = *ret;
+        *ret = (struct import_item){ .path = NULL };
+    }
+    return false;
+}
+
 /* Gives every idle job an artifact. False: the source has no more. */
 static bool fill(struct import *im)
 {
     for (unsigned i = 0; i < im->job_count && !im->stop && !im->sign_in; i++)
         while (im->jobs[i].step == JOB_IDLE && !im->stop && !im->sign_in) {
             struct import_item item = { .path = NULL };
-            if (!im->source->next(im->source, &item))
+            if (!item_next(im, &item))
                 return false;
             import_job_start(&im->jobs[i], &item);
         }
@@ -218,9 +240,10 @@ static void rest_count(struct import *im)
 {
     struct import_item item = { .path = NULL };
     im->source->stopped = true;
-    for (; im->source->next(im->source, &item); import_item_free(&item))
+    for (; item_next(im, &item); import_item_free(&item))
         im->not_tried[IMPORT_FILES]++;
-    im->not_tried[IMPORT_FOLDERS] += im->source->unlisted;
+    if (!im->takes_late)
+        im->not_tried[IMPORT_FOLDERS] += im->source->unlisted;
 }
 
 static void run(struct import *im)
@@ -262,6 +285,10 @@ void import_run(struct import *im, struct import_source *source)
     timer.data = im;
     uv_timer_start(&timer, on_tick, TICK_MS, TICK_MS);
     run(im);
+    im->takes_late = true;
+    if (im->late_count > 0)
+        run(im);
+    im->takes_late = false;
     timer.data = (void *)(uintptr_t)&closed;
     uv_close((uv_handle_t *)&timer, on_closed);
     loop_run_until(&im->cli->loop, &closed);

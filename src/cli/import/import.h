@@ -72,6 +72,9 @@ struct import {
     const char *origin; /* where the files come from */
     bool overwrite;     /* also replace files that were published here */
     struct import_source *source;
+    struct import_item *late; /* files that follow all others (format_clients.imported_last) */
+    size_t late_count;
+    bool takes_late;
     struct import_job jobs[IMPORT_JOBS];
     unsigned job_count;
     volatile bool wake;                      /* a job has ended or waits */

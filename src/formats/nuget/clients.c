@@ -84,6 +84,7 @@ const struct format_clients nuget_clients = {
     .apis = { "nuget/v3/", "nuget/" },
     .foreign_path = nuget_foreign_path,
     .has_other_urls = true,
-    .plain_uploads = { ".nupkg" },
+    .plain_uploads = { ".nupkg", ".snupkg" },
+    .imported_last = ".snupkg",
     .generated = ".* *.nuspec",
 };

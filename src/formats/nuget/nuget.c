@@ -85,6 +85,8 @@ static void nuget_put(struct http_request *req, const struct repo *repo, const c
     /* The client adds a slash to the resource's URL. */
     if (strcmp(path, "package") == 0 || strcmp(path, "package/") == 0 || !*path)
         package_publish(req, repo, path, &nupkg_publish);
+    else if (strcmp(path, "symbolpackage") == 0 || strcmp(path, "symbolpackage/") == 0)
+        package_publish(req, repo, path, &snupkg_publish);
     else
         reply_fail_text(req, ERR_BAD_REQUEST, "a package is PUT to the URL of PackagePublish in index.json");
 }
@@ -129,7 +131,7 @@ static void nuget_unlist(struct http_request *req, const struct repo *repo, cons
 
 static void nuget_delete(struct http_request *req, const struct repo *repo, const char *path)
 {
-    package_remove(req, repo, path, false, on_unlisted);
+    nuget_remove(req, repo, path, false, on_unlisted);
 }
 
 /* --- the format --- */
@@ -148,6 +150,10 @@ static void nuget_get(struct http_request *req, const struct repo *repo, const c
     }
     if (strncmp(path, "vulnerabilities/", strlen("vulnerabilities/")) == 0) {
         nuget_vulnerabilities_get(req, repo, path + strlen("vulnerabilities/"));
+        return;
+    }
+    if (strncmp(path, "symbols/", strlen("symbols/")) == 0) {
+        nuget_symbol_get(req, repo, path + strlen("symbols/"));
         return;
     }
     for (size_t i = 0; i < sizeof resources / sizeof *resources; i++) {
@@ -175,19 +181,29 @@ static void nuget_handle(struct http_request *req, const struct repo *repo, cons
     format_dispatch(req, repo, path, verbs, reply_fail);
 }
 
+/* NULL: the file is neither a package nor a symbol package. */
+static const struct publish *publish_of(const char *path)
+{
+    const char *extension = strrchr(path, '.');
+
+    if (extension && strcasecmp(extension, ".nupkg") == 0)
+        return &nupkg_publish;
+    return extension && strcasecmp(extension, ".snupkg") == 0 ? &snupkg_publish : NULL;
+}
+
 static enum err nuget_importable(const struct repo *repo, const char *path, struct why *why)
 {
-    size_t n = strlen(path);
-
     (void)repo;
-    return n > 6 && strcasecmp(path + n - 6, ".nupkg") == 0
+    return publish_of(path)
                ? OK
-               : fail(why, ERR_BAD_REQUEST, "'%.200s' is not a package (.nupkg)", path);
+               : fail(why, ERR_BAD_REQUEST, "'%.200s' is not a package (.nupkg or .snupkg)", path);
 }
 
 static void nuget_import(struct imported *m)
 {
-    package_import(m, &nupkg_publish);
+    const struct publish *kind = publish_of(m->path);
+
+    package_import(m, kind ? kind : &nupkg_publish);
 }
 
 static const char *nuget_package_key(struct arena *a, const char *package)
@@ -264,6 +280,8 @@ const struct format nuget_format = {
     .keys = KEY_IN_HEADER, /* X-NuGet-ApiKey */
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .handle = nuget_handle,
+    .stored_judge = nuget_stored_evaluate,
+    .remove = nuget_remove,
     .importable = nuget_importable,
     .import = nuget_import,
     .import_places = true,

@@ -12,6 +12,30 @@ bool nuget_id_valid(const char *id);
 const char *nuget_version_key(struct arena *a, const char *version);
 int nuget_version_compare(const char *a, const char *b); /* of keys */
 enum err nupkg_inspect(struct upload *u, int fd, struct why *why);
+/* Sets the package and the version from the .nuspec of a symbol package. */
+enum err snupkg_spec_inspect(struct upload *u, int fd, struct why *why);
+
+/* --- snupkg.c: symbol packages. Pure --- */
+enum { NUGET_GUID_DIGITS = 32 };
+enum err snupkg_inspect(struct upload *u, int fd, struct why *why);
+enum err snupkg_verify(struct upload *u, int fd, struct why *why); /* `fd` reads the package */
+
+/* --- symbols.c: the symbol server --- */
+struct nuget_symbol { /* in lower case */
+    const char *name, *guid, *id, *version;
+};
+/* The folder of the PDB files with that key. Each of them is FOLDER/ID/VERSION. */
+const char *nuget_symbol_folder(struct arena *a, const char *name, const char *guid);
+bool nuget_symbol_parse(struct arena *a, const char *path, struct nuget_symbol *ret);
+void nuget_symbol_get(struct http_request *req, const struct repo *repo,
+                      const char *path); /* below symbols/ */
+/* format.remove: a symbol package takes its PDB files with it, and leaves the release. */
+void nuget_remove(struct http_request *req, const struct repo *repo, const char *path, bool tree,
+                  registry_done_cb *done);
+/* format.stored_judge: a PDB file is blocked with its package. */
+void nuget_stored_evaluate(struct http_request *req, const struct repo *asked, const struct repo *holder,
+                           const char *path, stored_send_fn *allowed);
+extern const struct publish snupkg_publish;
 
 /* --- grammar.c: what the client can parse. One text that it cannot parse spoils a whole index. Pure --- */
 bool nuget_version_valid(const char *version);

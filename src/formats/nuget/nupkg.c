@@ -169,24 +169,32 @@ static enum err dependencies_check(struct arena *a, const json_t *entry, struct 
     return OK;
 }
 
-/* A package of symbols has the id and version of its library. The newer form says what it is. The older form
- * differs only in its file's name, ID.VERSION.symbols.nupkg. */
-static bool is_symbols(struct upload *u, const json_t *entry, const char *id, const char *key)
+static bool has_symbols_type(const json_t *entry)
 {
-    const char *name = text_lower(&u->arena, u->file_name ? u->file_name : "");
     const json_t *type;
     size_t i;
 
     json_array_foreach (json_object_get(entry, "packageTypes"), i, type)
         if (strcasecmp(nuget_text(type, "name"), "SymbolsPackage") == 0)
             return true;
+    return false;
+}
+
+/* A package of symbols has the id and version of its library. The newer form says what it is. The older form
+ * differs only in its file's name, ID.VERSION.symbols.nupkg. */
+static bool is_symbols(struct upload *u, const json_t *entry, const char *id, const char *key)
+{
+    const char *name = text_lower(&u->arena, u->file_name ? u->file_name : "");
+
+    if (has_symbols_type(entry))
+        return true;
     const char *stem = text_without_suffix(&u->arena, name, ".nupkg");
     if (!stem || !text_has_suffix(stem, ".symbols") || strcasecmp(stem, id) == 0)
         return false;
     return !text_has_suffix(key, ".symbols") || text_has_suffix(stem, ".symbols.symbols");
 }
 
-static enum err entry_check(struct upload *u, const json_t *entry, struct why *why)
+static enum err identity_check(const json_t *entry, struct why *why)
 {
     const char *id = nuget_text(entry, "id"), *version = nuget_text(entry, "version");
 
@@ -197,20 +205,15 @@ static enum err entry_check(struct upload *u, const json_t *entry, struct why *w
                     "'%.80s' is not a version of a NuGet package: write up to four numbers below 2147483648, "
                     "and no leading zeros in a pre-release, as in 1.0.1-ci.7",
                     version);
-    if (is_symbols(u, entry, id, nuget_version_key(&u->arena, version)))
-        return fail(why, ERR_BAD_REQUEST,
-                    "this is the symbols package of %.100s, which would take the place of the library; "
-                    "upload only the library",
-                    id);
-    return dependencies_check(&u->arena, entry, why);
+    return OK;
 }
 
-enum err nupkg_inspect(struct upload *u, int fd, struct why *why)
+/* Reads the .nuspec, and sets the upload's package and version. The results belong to the upload's arena. */
+static enum err spec_inspect(struct upload *u, int fd, struct part *ret_spec, json_t **ret_entry,
+                             struct why *why)
 {
     struct arena *a = &u->arena;
     struct buf text;
-    json_t *entry;
-    char time[32];
 
     buf_init(&text, MIB(4));
     enum err e = archive_find(fd, ARCHIVE_ZIP, NULL, is_spec, NULL, &text, why);
@@ -218,20 +221,53 @@ enum err nupkg_inspect(struct upload *u, int fd, struct why *why)
         buf_free(&text);
         return e == ERR_NOT_FOUND ? fail(why, ERR_BAD_REQUEST, "the package has no .nuspec at its top") : e;
     }
-    e = spec_read(&text, &entry, why);
-    arena_on_release(a, json_release, entry);
-    const char *spec = arena_strndup(a, text.data, text.length);
-    size_t spec_size = text.length;
+    e = spec_read(&text, ret_entry, why);
+    arena_on_release(a, json_release, *ret_entry);
+    *ret_spec = (struct part){ .data = arena_strndup(a, text.data, text.length), .size = text.length };
     buf_free(&text);
-    if (e || (e = entry_check(u, entry, why)))
+    if (e || (e = identity_check(*ret_entry, why)))
         return e;
-    const char *id = nuget_text(entry, "id"), *key = nuget_version_key(a, nuget_text(entry, "version"));
+    u->package = text_lower(a, nuget_text(*ret_entry, "id"));
+    u->release.version = nuget_version_key(a, nuget_text(*ret_entry, "version"));
+    return OK;
+}
+
+enum err nupkg_inspect(struct upload *u, int fd, struct why *why)
+{
+    struct arena *a = &u->arena;
+    struct part spec = { 0 };
+    json_t *entry = NULL;
+    char time[32];
+    enum err e = spec_inspect(u, fd, &spec, &entry, why);
+
+    if (e != OK)
+        return e;
+    if (is_symbols(u, entry, u->package, u->release.version))
+        return fail(why, ERR_BAD_REQUEST,
+                    "this is the symbols package of %.100s, which would take the place of the library; "
+                    "push symbols as a .snupkg file",
+                    nuget_text(entry, "id"));
+    e = dependencies_check(a, entry, why);
+    if (e != OK)
+        return e;
     json_object_set_new(entry, "listed", json_true());
     json_object_set_new(entry, "published", json_string(clock_rfc3339(u->released_ms, time)));
-    u->package = text_lower(a, id);
-    u->release.version = key;
     u->release.entry = json_text(a, json_incref(entry));
-    upload_name(u, arena_printf(a, "%s.%s.nupkg", u->package, key), "application/octet-stream");
-    upload_add(u, arena_printf(a, "%s.nuspec", u->package), "application/xml", spec, spec_size, true);
+    upload_name(u, arena_printf(a, "%s.%s.nupkg", u->package, u->release.version),
+                "application/octet-stream");
+    upload_add(u, arena_printf(a, "%s.nuspec", u->package), "application/xml", spec.data, spec.size, true);
     return OK;
+}
+
+enum err snupkg_spec_inspect(struct upload *u, int fd, struct why *why)
+{
+    struct part spec;
+    json_t *entry = NULL;
+    enum err e = spec_inspect(u, fd, &spec, &entry, why);
+
+    if (e == OK && !has_symbols_type(entry))
+        return fail(why, ERR_BAD_REQUEST,
+                    "this is not a symbol package, because its type is not SymbolsPackage; pack it with "
+                    "SymbolPackageFormat=snupkg");
+    return e;
 }

@@ -11,6 +11,7 @@
 struct inspection {
     struct publication *publication;
     int fd;
+    int64_t stored_size; /* for publish.verify, where `fd` reads a stored file */
 };
 
 static size_t file_bytes(const struct upload *u)
@@ -210,4 +211,55 @@ enum err inspect_run(struct publication *p, int fd, struct why *why)
     for (unsigned n = 0; n < u->part_count; n++)
         order.input_bytes += u->parts[n].size;
     return sandbox_run(&inspect_job, &i, &order, why);
+}
+
+/* --- publish.verify --- */
+
+static void verification_arguments(struct parcel *p, void *call)
+{
+    struct inspection *i = call;
+
+    inspection_arguments(p, call);
+    release_parcel(p, &i->publication->upload.release);
+    PARCEL_NUMBER(p, i->stored_size);
+}
+
+static enum err verification_run(void *call, struct why *why)
+{
+    const struct inspection *i = call;
+    struct publication *p = i->publication;
+
+    budget_begin((size_t)i->stored_size);
+    return budget_end(p->kind->verify(&p->upload, i->fd, why), "the stored package", why);
+}
+
+static void verification_results(struct parcel *p, void *call, enum err e)
+{
+    /* The error is the only result. */
+}
+
+static const struct sandbox_job verify_job = {
+    .name = "verify",
+    .call_size = sizeof(struct inspection),
+    .result_most = KIB(64),
+    .arguments = verification_arguments,
+    .run = verification_run,
+    .results = verification_results,
+};
+
+enum err verify_run(struct publication *p, int fd, int64_t size, struct why *why)
+{
+    struct inspection i = { p, fd, size };
+    struct upload *u = &p->upload;
+    struct sandbox_order order = {
+        .repo = u->repo,
+        .file = u->release.files[0].path,
+        .arena = &u->arena,
+        .input_bytes = (size_t)size,
+        .content = u->digests->sha256,
+        .content_size = sizeof u->digests->sha256,
+        .blame = ERR_BAD_REQUEST,
+    };
+
+    return sandbox_run(&verify_job, &i, &order, why);
 }

@@ -97,6 +97,10 @@ stage_look_fn publication_inspect; /* `arg` is the publication */
 
 /* inspect.c: runs publish.inspect in the sandbox. On a pool thread. */
 enum err inspect_run(struct publication *p, int fd, struct why *why);
+enum err verify_run(struct publication *p, int fd, int64_t size, struct why *why); /* publish.verify */
+
+/* companion.c: ends the publication, or enters COMPARE. */
+void companion_verify(struct publication *p);
 
 /* batches.c; `done` gets the publication */
 bool batches_needed(struct publication *p); /* the files that are not written yet fill a batch */

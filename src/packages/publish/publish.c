@@ -323,6 +323,8 @@ static void on_inspected(enum err e, const struct why *why, void *arg)
 
     if (e)
         publication_end(p, e == ERR_NOT_FOUND ? ERR_BAD_REQUEST : e, why);
+    else if (p->kind->accompanies)
+        companion_verify(p);
     else
         publication_enter(p, COMPARE);
 }

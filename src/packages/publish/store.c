@@ -55,6 +55,8 @@ static enum err releases_change(struct upload *u, const char *data, size_t size,
     struct release *known = e ? NULL : releases_find(&all, release_key(r), r->variant);
     if (known)
         e = release_repeated(u, known, why);
+    else if (!e && container_of(u, struct publication, upload)->kind->accompanies)
+        e = fail(why, ERR_NOT_FOUND, "%.120s has no release %.60s", u->package, r->version);
     else if (!e)
         releases_add(&all, r);
     if (!e)
@@ -132,7 +134,8 @@ static enum err file_compare(struct publication *p, const struct repo *repo, str
 
     n->held = !registry_stat(p->worker->registry, &p->upload.arena, repo, f->path, &stat);
     /* Another large upload may have written the file ahead, and takes it back if it fails. */
-    if (n->held && p->name_count > BATCH_FILES && f->rule == FILE_FINAL && !batches_wrote(p, f->path, NULL))
+    if (n->held && f->data && p->name_count > BATCH_FILES && f->rule == FILE_FINAL &&
+        !batches_wrote(p, f->path, NULL))
         return fail_because(why, ERR_CONFLICT, CAUSE_FILE_FINAL, "'%.200s' already exists", f->path);
     if (!n->held || memcmp(stat.digests.sha256, n->sha256, 32) == 0 || f->rule == FILE_KEEP)
         return OK;
@@ -394,13 +397,14 @@ void linked_add(struct publication *p, struct commit *c, const struct linked *li
         commit_link(c, link->path, repo, link->from, link->sha256, &what);
 }
 
-/* Of the deletions that package_document.change has added, the last ones may wait for batches_delete. */
+/* Of the deletions that package_document.change has added, the last ones may wait for batches_delete.
+ * Hidden files may not, because only the commit of a visible file keeps them for a restore. */
 static void deletions_add(struct publication *p, struct commit *c)
 {
     unsigned count = p->deleted_count;
 
     while (count > p->deleted_before + BATCH_FILES && p->deleted[count - 1].may_miss &&
-           !p->deleted[count - 1].restored)
+           !p->deleted[count - 1].restored && *p->deleted[count - 1].path != '.')
         count--;
     for (unsigned i = 0; i < count; i++) {
         const struct deleted *file = &p->deleted[i];

@@ -160,6 +160,27 @@ static enum err suite_write(const struct suite_kind *kind, const struct upload *
     return e;
 }
 
+static enum err upload_verify(int fd, struct why *why, void *arg)
+{
+    struct publication *p = arg;
+
+    return verify_run(p, fd, p->upload.file_size, why);
+}
+
+static void on_verified(enum err e, const struct why *why, void *arg)
+{
+    if (e != OK)
+        publication_end(arg, e, why);
+    else
+        publication_enter(arg, COMPARE);
+}
+
+/* The upload also plays the stored file that it accompanies. */
+STAND_IN(void, companion_verify, struct publication *p)
+{
+    stage_look(p->file, INT64_MAX, upload_verify, on_verified, p);
+}
+
 /* Takes the place of store.c. publish.compare does not run, because it reads rows. */
 STAND_IN(void, compare_enter, struct publication *p)
 {
@@ -168,7 +189,7 @@ STAND_IN(void, compare_enter, struct publication *p)
     struct why why = { "" };
 
     node.outcome.inspected++;
-    if (!p->document && u->release.entry) {
+    if (!p->document && u->release.entry && !p->kind->accompanies) {
         p->document = &releases_replaced;
         u->document = releases_path(&u->arena, u->package);
     }
