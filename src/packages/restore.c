@@ -11,6 +11,7 @@
 #include "pantera/base/budget.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/format.h"
 #include "pantera/meta/artifacts/deleted.h"
 #include "pantera/meta/artifacts/document_tail.h"
 #include "pantera/meta/policy/notation.h"
@@ -99,27 +100,33 @@ static void additions_restore(const struct package_restoring *r, const struct re
     }
 }
 
-/* A restored version gets a tag back only if no other version has it now. A copy also moves tags forwards,
- * as a publication would. */
-static void tag_offer(const struct package_restoring *r, json_t *tags, const char *tag, const char *version)
+/* A restored version gets a tag back if no other version has it now, and takes `latest` back from the older
+ * version that stood in for it. A copy moves every tag forwards, as a publication would. */
+static void tag_offer(const struct package_restoring *r, json_t *tags, const char *tag,
+                      const struct release *release)
 {
     const char *now = json_get_text(tags, tag);
+    bool is_latest = strcmp(tag, "latest") == 0;
 
-    if (!*now ||
-        (r->copied_version && r->rules->version_compare && r->rules->version_compare(version, now) > 0))
-        json_object_set_new(tags, tag, json_string(version));
+    /* The first version of a package is the latest under any tag, but that must not spread by a copy. */
+    if (is_latest && release->is_off_latest && r->copied_version)
+        return;
+    if (!*now || ((is_latest || r->copied_version) && r->rules->version_compare &&
+                  r->rules->version_compare(release->version, now) > 0))
+        json_object_set_new(tags, tag, json_string(release->version));
 }
 
-static void tags_restore(const struct package_restoring *r, json_t *tags, json_t *before, const char *version)
+static void tags_restore(const struct package_restoring *r, json_t *tags, json_t *before,
+                         const struct release *release)
 {
     const char *tag;
     json_t *tagged;
 
     json_object_foreach (before, tag, tagged)
-        if (json_is_string(tagged) && strcmp(json_string_value(tagged), version) == 0)
-            tag_offer(r, tags, tag, version);
-    if (r->copied_version && !version_is_prerelease(r->rules, version))
-        tag_offer(r, tags, "latest", version);
+        if (json_is_string(tagged) && strcmp(json_string_value(tagged), release->version) == 0)
+            tag_offer(r, tags, tag, release);
+    if (r->copied_version && !version_is_prerelease(r->rules, release->version))
+        tag_offer(r, tags, "latest", release);
 }
 
 enum err releases_restore(const struct releases_edit *edit, struct releases *all, struct upload *u,
@@ -143,7 +150,7 @@ enum err releases_restore(const struct releases_edit *edit, struct releases *all
             continue;
         releases_add(all, release);
         if (all->tags)
-            tags_restore(r, all->tags, before.tags, release->version);
+            tags_restore(r, all->tags, before.tags, release);
         for (unsigned f = 0; f < release->file_count; f++)
             if (!release->files[f].may_miss)
                 upload_restore(u, arena_strdup(&u->arena, release->files[f].path));
@@ -176,6 +183,7 @@ static void restore_commit(struct restore *r)
     struct upload *u = package_change(req, repo, on_committed);
     container_of(u, struct publication, upload)->deleted_id = r->way->deleted_id;
     r->restoring = (struct package_restoring){ .edit = { r->model, r->package, releases_restore },
+                                               .rules = format_rules(repo->type),
                                                .before = r->before.data,
                                                .before_size = r->before.length,
                                                .files = r->files,

@@ -61,7 +61,8 @@ struct release {
     json_t *record; /* instead of `entry`: the release in a format's own document, which is then `shared` */
     struct release_file *files;
     unsigned file_count;
-    bool hosted; /* from a hosted member; false: from upstream */
+    bool hosted;        /* from a hosted member; false: from upstream */
+    bool is_off_latest; /* it was published under another tag than `latest`, such as npm's `next` */
 };
 
 /* The releases of one package. Everything belongs to the arena. */

@@ -10,7 +10,7 @@
 
 struct package_restoring {
     struct releases_edit edit;       /* first, so u->format points to both */
-    const struct meta_format *rules; /* of a copy: they say in which direction a tag moves forwards */
+    const struct meta_format *rules; /* they say in which direction a tag moves forwards */
     const char *before;              /* the package's document before the deletion */
     size_t before_size;
     const char *const *files; /* the paths that come back */

@@ -29,6 +29,7 @@ struct version_of {
     const char *name;
     struct text *text;
     size_t offset;
+    bool is_hosted;
 };
 struct manifest {
     const char *version;
@@ -36,8 +37,8 @@ struct manifest {
 };
 struct composing {
     const struct document_request *q;
-    struct buf own;         /* the other members of the first document, each after a comma */
-    json_t *doc, *versions; /* versions: name → index in `list` */
+    struct buf own;   /* the other members of the first document, each after a comma */
+    json_t *versions; /* name → index in `list` */
     json_t *times, *tags;
     struct version_of *list;
     size_t count, capacity;
@@ -252,7 +253,7 @@ static void versions_join(struct composing *c, const struct document_source *s, 
     json_object_foreach (text->places, version, offset) {
         if (budget_spent())
             return;
-        const struct version_of entry = { version, text, (size_t)json_integer_value(offset) };
+        const struct version_of entry = { version, text, (size_t)json_integer_value(offset), !s->proxied };
         if (json_object_get(c->versions, version) || !allowed(c, s, &entry))
             continue;
         version_add(c, entry);
@@ -260,6 +261,21 @@ static void versions_join(struct composing *c, const struct document_source *s, 
         if (json_is_string(time))
             json_object_set(c->times, version, time);
     }
+}
+
+/* Reads only hosted manifests again, because upstreams do not note a version's channel. */
+static json_t *stand_in_find(const struct composing *c, const json_t *tags, const char *latest)
+{
+    json_t *versions = json_object(), *doc = json_pack("{s:o, s:O}", "versions", versions, "dist-tags", tags);
+
+    for (size_t i = 0; i < c->count; i++) {
+        const struct version_of *v = &c->list[i];
+        json_t *channel = v->is_hosted ? span_json(span_get(manifest_read(v).all, NPM_CHANNEL)) : NULL;
+        json_object_set_new(versions, v->name, json_pack("{s:o*}", NPM_CHANNEL, channel));
+    }
+    json_t *stand_in = npm_doc_stand_in(doc, latest);
+    json_decref(doc);
+    return stand_in;
 }
 
 /* Merges the tags. If the `latest` version is blocked, the tag moves to the newest allowed version
@@ -272,9 +288,10 @@ static void tags_join(struct composing *c, const json_t *theirs, bool blocked)
     json_object_foreach ((json_t *)theirs, tag, value)
         if (json_is_string(value) && json_object_get(c->versions, json_string_value(value)))
             json_object_set(tags, tag, value);
-    if (latest && blocked && !json_object_get(tags, "latest") && npm_version_valid(latest) &&
-        npm_doc_newest(c->doc, latest))
-        json_object_set_new(tags, "latest", json_string(npm_doc_newest(c->doc, latest)));
+    bool is_lost = latest && blocked && !json_object_get(tags, "latest") && npm_version_valid(latest);
+    json_t *stand_in = is_lost ? stand_in_find(c, theirs, latest) : NULL;
+    if (stand_in)
+        json_object_set_new(tags, "latest", stand_in);
     json_object_update_missing(c->tags, tags);
     json_decref(tags);
 }
@@ -300,12 +317,11 @@ static void composing_begin(struct composing *c)
     c->versions = json_object();
     c->times = json_object();
     c->tags = json_object();
-    c->doc = json_pack("{s:o}", "versions", c->versions);
 }
 
 static void composing_end(struct composing *c)
 {
-    json_decref(c->doc);
+    json_decref(c->versions);
     json_decref(c->times);
     json_decref(c->tags);
     free(c->list);

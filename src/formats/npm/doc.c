@@ -175,6 +175,7 @@ static json_t *manifest_new(const struct npm_release *r)
         json_object_set_new(m, "hasInstallScript", json_true());
     else
         json_object_del(m, "hasInstallScript");
+    json_object_del(m, NPM_CHANNEL);
     json_object_del(m, "readme"); /* the document has one for all versions, as in npm's registry */
     json_object_del(m, "readmeFilename");
     return m;
@@ -212,13 +213,15 @@ static bool is_same(const json_t *manifest, const struct npm_release *r)
 
 static const struct meta_format version_order = { .version_compare = npm_version_compare };
 
-/* The first version is always the latest, because "npm install name" must find one. A version without any
- * tag only moves `latest` forwards, and never to another version than itself. */
-static bool becomes_latest(const json_t *tags, const char *version, bool has_tag)
+/* The first version is always the latest, as in npm's registry. After that, a version without any tag only
+ * moves `latest` forwards, and never to another version than itself. */
+static bool becomes_latest(const json_t *tags, const char *version, bool has_tag, bool is_first)
 {
     const char *latest = json_string_value(json_object_get(tags, "latest"));
 
-    return !latest || (!has_tag && version_latest_compare(&version_order, version, latest) > 0);
+    if (is_first || has_tag)
+        return is_first;
+    return !latest || version_latest_compare(&version_order, version, latest) > 0;
 }
 
 #define NPM_BAD_TAG "'%.70s' can't be a tag: npm reads it as a range of versions, or can't send it"
@@ -226,9 +229,9 @@ static bool becomes_latest(const json_t *tags, const char *version, bool has_tag
 enum err npm_doc_publish(json_t *doc, const struct npm_release *r, struct why *why)
 {
     json_t *versions = object_of(doc, "versions"), *tags = object_of(doc, "dist-tags"), *version;
-    const char *tag;
+    const char *tag, *channel = NULL;
+    bool is_first = !json_object_get(object_of(doc, "time"), "created"); /* `versions` can be an excerpt */
     char text[32];
-    bool tagged = false;
 
     if (is_same(json_object_get(versions, r->version), r))
         return ERR_AGAIN;
@@ -246,13 +249,16 @@ enum err npm_doc_publish(json_t *doc, const struct npm_release *r, struct why *w
         if (!json_is_string(version) || strcmp(json_string_value(version), r->version) != 0)
             continue;
         json_object_set(tags, tag, version);
-        tagged = true;
+        if (!channel || strcmp(tag, "latest") == 0)
+            channel = tag;
     }
+    if (channel && strcmp(channel, "latest") != 0)
+        json_object_set_new(json_object_get(versions, r->version), NPM_CHANNEL, json_string(channel));
     if (r->moved)
         (void)npm_doc_moved(doc, r->version);
-    else if (becomes_latest(tags, r->version, tagged))
+    else if (becomes_latest(tags, r->version, channel != NULL, is_first))
         json_object_set_new(tags, "latest", json_string(r->version));
-    if (strcmp(json_string_value(json_object_get(tags, "latest")), r->version) == 0)
+    if (strcmp(json_get_text(tags, "latest"), r->version) == 0)
         describe(doc, r);
     return OK;
 }
@@ -282,6 +288,36 @@ const char *npm_doc_newest(const json_t *doc, const char *limit)
     return older ? older : latest;
 }
 
+const char *npm_doc_channel(const json_t *doc, const char *version)
+{
+    const json_t *manifest = json_object_get(json_object_get(doc, "versions"), version);
+    const char *channel = json_get_text(manifest, NPM_CHANNEL), *tag;
+    json_t *tags = json_object_get(doc, "dist-tags"), *tagged;
+
+    if (*channel)
+        return channel;
+    /* Upstreams and earlier releases leave no note, so a tag that is ahead of `latest` must tell. */
+    const char *latest = json_get_text(tags, "latest");
+    json_object_foreach (tags, tag, tagged)
+        if (json_is_string(tagged) && strcmp(json_string_value(tagged), version) == 0 &&
+            (!npm_version_valid(latest) || npm_version_compare(version, latest) > 0))
+            return tag;
+    return NULL;
+}
+
+json_t *npm_doc_stand_in(const json_t *doc, const char *limit)
+{
+    json_t *versions = json_object(), *candidates = json_pack("{s:o}", "versions", versions), *manifest;
+    const char *version;
+
+    json_object_foreach (json_object_get(doc, "versions"), version, manifest)
+        if (npm_version_valid(version) && !npm_doc_channel(doc, version))
+            json_object_set(versions, version, manifest);
+    json_t *stand_in = json_string(npm_doc_newest(candidates, limit));
+    json_decref(candidates);
+    return stand_in;
+}
+
 enum err npm_doc_revision(const json_t *doc, const char *revision, struct why *why)
 {
     const char *ours = json_string_value(json_object_get(doc, "_rev"));
@@ -305,6 +341,8 @@ enum err npm_doc_tag(json_t *doc, const char *tag, const char *version, struct w
     if (!json_object_get(json_object_get(doc, "versions"), version))
         return fail_because(why, ERR_NOT_FOUND, CAUSE_VERSION_MISSING, "version not found: %.100s", version);
     json_object_set_new(tags, tag, json_string(version));
+    if (strcmp(tag, "latest") == 0)
+        json_object_del(json_object_get(json_object_get(doc, "versions"), version), NPM_CHANNEL);
     return OK;
 }
 
@@ -313,20 +351,19 @@ enum err npm_doc_remove(json_t *doc, const char *version, struct why *why)
     json_t *tags = object_of(doc, "dist-tags"), *value;
     const char *tag;
     void *next;
-    bool latest = false;
 
     if (json_object_del(object_of(doc, "versions"), version))
         return fail_because(why, ERR_NOT_FOUND, CAUSE_VERSION_MISSING, "version not found: %.100s", version);
     json_object_del(object_of(doc, "time"), version);
     if (!json_object_size(object_of(doc, "versions")))
         json_object_del(doc, "_moved");
+    bool was_latest = strcmp(json_get_text(tags, "latest"), version) == 0;
+    json_t *stand_in = was_latest ? npm_doc_stand_in(doc, version) : NULL;
     json_object_foreach_safe (tags, next, tag, value)
-        if (json_is_string(value) && strcmp(json_string_value(value), version) == 0) {
-            latest = latest || strcmp(tag, "latest") == 0;
+        if (json_is_string(value) && strcmp(json_string_value(value), version) == 0)
             json_object_del(tags, tag);
-        }
-    if (latest && npm_doc_newest(doc, NULL))
-        json_object_set_new(tags, "latest", json_string(npm_doc_newest(doc, NULL)));
+    if (stand_in)
+        json_object_set_new(tags, "latest", stand_in);
     return OK;
 }
 
@@ -371,7 +408,9 @@ enum err npm_doc_replace(json_t *doc, const json_t *wanted, const char *revision
                          json_t *removed, struct why *why)
 {
     json_t *maintainers = json_object_get(wanted, "maintainers");
-    enum err e = npm_doc_revision(doc, revision, why);
+    /* `npm deprecate` names its revision only in the body, and sends all the messages that it has read. */
+    const char *read_at = revision ? revision : json_string_value(json_object_get(wanted, "_rev"));
+    enum err e = npm_doc_revision(doc, read_at, why);
 
     if (!e && !json_is_object(json_object_get(wanted, "versions")))
         e = fail(why, ERR_BAD_REQUEST, "the body has no versions");

@@ -58,16 +58,25 @@ enum err npm_doc_tag(json_t *doc, const char *tag, const char *version, struct w
  * added to `removed`, an array; deprecations and maintainers are copied. Everything else is
  * ignored, also tags: they have their own requests, and npm would make a prerelease `latest` when
  * it removes a version. `revision` NULL: removes nothing. CONFLICT: the document has changed since
- * that revision. FORBIDDEN: versions are missing, but `may_remove` is false. */
+ * that revision, or else since the `_rev` in `wanted`. FORBIDDEN: versions are missing, but `may_remove` is false. */
 enum err npm_doc_replace(json_t *doc, const json_t *wanted, const char *revision, bool may_remove,
                          json_t *removed, struct why *why);
-/* Removes a version and its tags. `latest` moves to the newest remaining version. NOT_FOUND. */
+/* Removes a version and its tags. `latest` moves to its stand-in. NOT_FOUND. */
 enum err npm_doc_remove(json_t *doc, const char *version, struct why *why);
 /* CONFLICT unless `revision` is NULL or the current revision. */
 enum err npm_doc_revision(const json_t *doc, const char *revision, struct why *why);
 /* The newest version that is not newer than `limit`, and is stable if `limit` is. Without such a version or
  * a limit: the newest stable version, otherwise the newest version. NULL: no versions. */
 const char *npm_doc_newest(const json_t *doc, const char *limit);
+
+/* A version that was published under another tag than `latest` has that tag in this member of its manifest,
+ * until somebody makes it the latest version. The server never does that by itself. */
+#define NPM_CHANNEL "_publishedTag"
+/* That tag, or NULL if the version may become `latest`. */
+const char *npm_doc_channel(const json_t *doc, const char *version);
+/* The version that takes over `latest` from `limit`: npm_doc_newest among those without a channel. Returns a
+ * new string, or NULL if there is none. */
+json_t *npm_doc_stand_in(const json_t *doc, const char *limit);
 
 char *npm_time_text(int64_t ms, char ret[32]); /* "2026-03-22T10:00:00.123Z" */
 

@@ -39,6 +39,7 @@ static void manifest_add(struct releases *all, const char *version, json_t *mani
                          .released_ms =
                              rfc3339_ms(json_get_text(json_object_get(all->document, "time"), version)),
                          .reason = text_or_null(manifest, "deprecated"),
+                         .is_off_latest = npm_doc_channel(all->document, version) != NULL,
                          .record = manifest,
                          .shared = all->document };
     bool is_attested = json_object_get(json_object_get(manifest, "dist"), "attestations") != NULL;
@@ -88,8 +89,9 @@ static enum err packument_write(const struct releases *all, struct buf *ret)
         json_object_set(json_object_get(doc, "time"), r->version,
                         json_object_get(json_object_get(r->shared, "time"), r->version));
     }
-    if (!json_object_get(all->tags, "latest") && (version = npm_doc_newest(doc, NULL)))
-        json_object_set_new(all->tags, "latest", json_string(version));
+    json_t *stand_in = json_object_get(all->tags, "latest") ? NULL : npm_doc_stand_in(doc, NULL);
+    if (stand_in)
+        json_object_set_new(all->tags, "latest", stand_in);
     return npm_doc_store(doc, clock_wall_ms(), ret, NULL);
 }
 
