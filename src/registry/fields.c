@@ -229,6 +229,7 @@ void field_understand(struct arena *a, enum field_type type, json_t *object, con
             field_understand(a, FIELD_DURATION, item, "older_than");
             field_understand(a, FIELD_DURATION, item, "unused_for");
             field_understand(a, FIELD_NUMBER, item, "keep_versions");
+            field_understand(a, FIELD_SWITCH, item, "prerelease");
         }
     }
 }

@@ -16,6 +16,12 @@ const RULE_FIELDS = [
   {name: 'older_than', type: 'text', hint: t('rule.age example')},
   {name: 'unused_for', type: 'text', hint: t('rule.age example')},
   {name: 'keep_versions', type: 'number', hint: t('rule.keep hint'), attributes: {min: 1}},
+  {
+    name: 'prerelease',
+    type: 'switch',
+    none: t('rule.any version'),
+    textOf: (/** @type {string} */ value) => (value === 'true' ? t('rule.prereleases') : t('rule.releases')),
+  },
   {name: 'match', type: 'text', hint: t('rule.match example')},
 ];
 

@@ -238,6 +238,16 @@ static int64_t later(int64_t a, int64_t b)
     return a > b ? a : b;
 }
 
+/* A Conan revision has the maturity of its recipe's version. */
+static enum maturity maturity_of(const struct trial *t, const struct retention_file *file)
+{
+    const char *type = t->judge->rules->type;
+    struct written named =
+        package_of_file(t->arena, type, file->path, (struct written){ t->package, file->version });
+
+    return version_maturity(package_rules(t->arena, type, named.name), named.versions ? named.versions : "");
+}
+
 static struct verdict *verdict_add(struct trial *t, const struct retention_file *first, const char *build)
 {
     t->all.list = arena_grow(t->arena, t->all.list, t->all.count, sizeof *t->all.list);
@@ -247,6 +257,7 @@ static struct verdict *verdict_add(struct trial *t, const struct retention_file 
                            .build = build,
                            .facts.path = first->path,
                            .serial = t->serial };
+    v->facts.maturity = maturity_of(t, first);
     v->facts.newer = arena_alloc(t->arena, (t->judge->rules->count + 1) * sizeof *v->facts.newer);
     return v;
 }
@@ -377,7 +388,7 @@ static void rank_by(const struct retention *rules, struct verdicts *all,
         for (unsigned k = 0; k < rules->count; k++) {
             if (newer[k] < v->facts.newer[k])
                 v->facts.newer[k] = newer[k];
-            if (!v->incomplete && retention_rule_matches(&rules->rules[k], v->facts.path))
+            if (!v->incomplete && retention_rule_matches(&rules->rules[k], &v->facts))
                 newer[k]++;
         }
     }

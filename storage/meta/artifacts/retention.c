@@ -13,12 +13,14 @@
 #include "pantera/base/typed.h"
 #include "pantera/meta/backup.h"
 #include "pantera/meta/job.h"
+#include "pantera/meta/policy/notation.h"
 #include "pantera/meta/repositories/format.h"
 #include "pantera/meta/repositories/read_only.h"
 #include "pantera/meta/repositories/repository.h"
 #include "pantera/meta/time.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
+#include "storage/meta/policy/natural_order.h"
 
 enum { KEEP_DAYS = 400, UNUSED_DAYS_MOST = 366 };
 /* Raise it when the same rules begin to delete more, so that the next run looks at all packages again. */
@@ -31,7 +33,8 @@ static const struct rule_key {
     const char *name;
     int since;
 } rule_keys[] = {
-    { "match", V0_2 }, { "older_than", V0_2 }, { "unused_for", V0_2 }, { "keep_versions", V0_2 }, { 0 },
+    { "match", V0_2 },         { "older_than", V0_2 }, { "unused_for", V0_2 },
+    { "keep_versions", V0_2 }, { "prerelease", V0_6 }, { 0 },
 };
 
 void retention_needs(const json_t *rules, struct version_need *need)
@@ -57,14 +60,19 @@ static enum err duration_read(const json_t *rule, const char *key, int64_t most_
 static enum err rule_read(const json_t *rule, struct retention_rule *ret, struct why *why)
 {
     const json_t *match = json_object_get(rule, "match"), *keep = json_object_get(rule, "keep_versions");
-    size_t known = 0;
+    const json_t *prerelease = json_object_get(rule, "prerelease");
+    size_t known = 0, selectors = (match != NULL) + (prerelease != NULL);
     enum err e;
 
     for (const struct rule_key *key = rule_keys; key->name; key++)
         known += json_object_get(rule, key->name) != NULL;
-    if (!known || known != json_object_size(rule) || (known == 1 && match))
+    if (known != json_object_size(rule) || known == selectors)
         return fail(why, ERR_BAD_REQUEST,
-                    "a rule has older_than, unused_for or keep_versions, and perhaps match");
+                    "a rule has older_than, unused_for or keep_versions, and perhaps match and prerelease");
+    if (prerelease && !json_is_boolean(prerelease))
+        return fail_input(why, "prerelease", "prerelease must be true or false");
+    if (prerelease)
+        ret->maturity = json_is_true(prerelease) ? MATURITY_PRERELEASE : MATURITY_RELEASE;
     ret->match = json_string_value(match);
     if (match && (!ret->match || !*ret->match || strlen(ret->match) > LIMIT_PATH))
         return fail_input(why, "match", "match must be a pattern like \"*-SNAPSHOT/*\"");
@@ -193,10 +201,10 @@ const struct retention *retention_with(struct meta_reader *r, struct arena *a, c
 
 const char *retention_reason(struct arena *a, const struct retention_rule *rule)
 {
-    const char *text = "";
+    const char *text = rule->maturity == MATURITY_PRERELEASE ? "a prerelease" : "";
 
     if (rule->older_than)
-        text = arena_printf(a, "older than %s", rule->older_than);
+        text = arena_printf(a, "%s%solder than %s", text, *text ? ", " : "", rule->older_than);
     if (rule->unused_for)
         text = arena_printf(a, "%s%snot downloaded for %s", text, *text ? ", " : "", rule->unused_for);
     if (rule->keep_versions)
@@ -302,11 +310,28 @@ const char **retention_changed(struct meta_reader *r, struct arena *a, const str
 
 /* --- points --- */
 
-enum point { POINT_NONE, POINT_MATCH, POINT_KEEP, POINT_OLDER, POINT_UNUSED };
+enum point { POINT_NONE, POINT_MATCH, POINT_MATURITY, POINT_KEEP, POINT_OLDER, POINT_UNUSED };
 
-bool retention_rule_matches(const struct retention_rule *rule, const char *path)
+enum maturity version_maturity(const struct meta_format *rules, const char *version)
 {
-    return !rule->match || fnmatch(rule->match, path, 0) == 0;
+    const char *number = version + (*version == 'v');
+    size_t digits = strspn(number, "0123456789");
+
+    if (digits == 0 || (number[digits] && !strchr(".-+~:!", number[digits])))
+        return MATURITY_NONE;
+    if (!rules->version_compare) /* the tags of images */
+        rules = &natural_rules;
+    return version_is_prerelease(rules, version) ? MATURITY_PRERELEASE : MATURITY_RELEASE;
+}
+
+static bool path_fits(const struct retention_rule *rule, const struct retention_facts *f)
+{
+    return !rule->match || fnmatch(rule->match, f->path, 0) == 0;
+}
+
+bool retention_rule_matches(const struct retention_rule *rule, const struct retention_facts *f)
+{
+    return path_fits(rule, f) && (rule->maturity == MATURITY_NONE || rule->maturity == f->maturity);
 }
 
 /* The first point of the rule that does not fit. */
@@ -318,8 +343,8 @@ static enum point point_missed(const struct retention *t, const struct retention
 
     used = used > noted_ms ? used : noted_ms;
     used = used > f->changed_ms ? used : f->changed_ms;
-    if (!retention_rule_matches(rule, f->path))
-        return POINT_MATCH;
+    if (!retention_rule_matches(rule, f))
+        return path_fits(rule, f) ? POINT_MATURITY : POINT_MATCH;
     if (f->newer && f->newer[rule - t->rules] < rule->keep_versions)
         return POINT_KEEP;
     if (rule->older_ms && f->changed_ms >= now_ms - rule->older_ms)
@@ -353,6 +378,9 @@ const char *retention_objection(struct arena *a, const struct retention *t, cons
         const char *comma = text.length ? ", " : "";
         if (point == POINT_KEEP)
             strbuf_printf(&text, "%samong the newest %lld", comma, (long long)rule->keep_versions);
+        else if (point == POINT_MATURITY)
+            strbuf_printf(&text, "%snot a %s", comma,
+                          rule->maturity == MATURITY_RELEASE ? "release" : "prerelease");
         else if (point == POINT_OLDER)
             strbuf_printf(&text, "%schanged within %s", comma, rule->older_than);
         else if (point == POINT_UNUSED)

@@ -34,7 +34,7 @@ unsigned retention_parts(struct meta_reader *r, struct arena *a, const struct re
                                     .hidden = sql_int(q, 6) != 0,
                                     .version = sql_int(q, 7) != 0 };
         sql_digest(q, 5, p.sha256, sizeof p.sha256);
-        struct retention_facts facts = { p.path, NULL, p.changed_ms, p.downloaded_ms };
+        struct retention_facts facts = { p.path, NULL, p.changed_ms, p.downloaded_ms, MATURITY_NONE };
         p.rested = p.changed_ms < now_ms - DAY_MS && p.used_ms < now_ms - DAY_MS &&
                    p.downloaded_ms + DAY_MS < now_ms;
         p.rule = !p.version && p.rested ? retention_rule_for(t, &facts, now_ms) : NULL;

@@ -22,11 +22,17 @@
 enum { RETENTION_RULES = 32, DOWNLOAD_NOTES = 500 }; /* DOWNLOAD_NOTES: files of one operation */
 #define DAY_MS (24ll * 3600 * 1000)
 
+struct meta_format;
+
+/* A name without a version number, such as the tag `stable` or a commit, has no maturity. */
+enum maturity { MATURITY_NONE, MATURITY_RELEASE, MATURITY_PRERELEASE };
+
 struct retention_rule {
     const char *match;                   /* pattern for the path of the version's first file; NULL: any */
     const char *older_than, *unused_for; /* as configured, or NULL */
     int64_t older_ms, unused_ms;
-    int64_t keep_versions; /* 0: no matter how many versions are newer */
+    int64_t keep_versions;  /* 0: no matter how many versions are newer */
+    enum maturity maturity; /* from the key `prerelease`; NONE: any */
 };
 
 struct retention {
@@ -58,7 +64,10 @@ struct retention_facts {
     /* For each rule: how many of the versions or builds that the rule matches are newer. NULL for a part. */
     int64_t *newer;
     int64_t changed_ms, downloaded_ms;
+    enum maturity maturity;
 };
+
+enum maturity version_maturity(const struct meta_format *rules, const char *version);
 
 /* The day of the last noted download; 0: none. */
 int64_t download_day(struct meta_reader *r, int64_t repo_id, const char *path);
@@ -102,7 +111,7 @@ struct retention_cursor {
 /* Moves the cursor to the next file whose path ends in `suffix`. False: there is no such file. */
 bool retention_next(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *suffix,
                     struct retention_cursor *at);
-bool retention_rule_matches(const struct retention_rule *rule, const char *path);
+bool retention_rule_matches(const struct retention_rule *rule, const struct retention_facts *f);
 /* The first rule that fits in every point, or NULL. */
 const struct retention_rule *retention_rule_for(const struct retention *t, const struct retention_facts *f,
                                                 int64_t now_ms);
