@@ -41,6 +41,9 @@ COMMAND_LINES = {
               "cooldown releases", "cooldown unrelease npm-proxy none 1.0.0", "user roles ann",
               "config schema", "config diff -f registry.json", "config apply -f registry.json",
               "package delete advised none 1.0.0", "package yank pypi-hosted none 1.0.0"],
+    "0.5.0": ["repo offline npm-proxy", "repo online npm-proxy", "package show advised risky 1.0.0",
+              "config validate -f registry.json", "config unmanaged", "backup take-over", "job periodic",
+              "scan --repository scanned --dry-run"],
 }
 SETTING = re.compile(r'^(?:KEY|STORE|ENV)\("([^"]+)",\s*(\w+),(?:\s*[a-z][\w.]*,)?(?:\s*(?:NULL|"([^"]*)"),)?'
                      r"\s*(\d+),\s*(\d+),", re.M)

@@ -21,6 +21,7 @@ import compat_operator as operator
 import compat_packages as packages
 import compat_policies as policies
 import compat_promotion as promotion
+import compat_scans as scans
 import compat_tour as tour
 from compat_compare import changed_answers, changed_values
 from compat_installation import Installation
@@ -67,6 +68,8 @@ def installation(tmp_path_factory, name, release):
 
 def look(site):
     seen = advisories.look(site) if site.release.at_least("0.4.0") else {}
+    if site.release.at_least("0.5.0"):
+        seen |= scans.look(site)
     if site.release.at_least("0.3.0"):
         seen |= automation.look(site) | promotion.look(site) | moving.look(site)
     seen |= packages.look(site) | accounts.look(site) | policies.look(site) | policies.look_at_marks(site)
@@ -93,6 +96,9 @@ def use(site, upstream, issuer, directory, old_server):
     if site.release.at_least("0.4.0"):
         advisories.fill(site)
         advisories.tour(site)
+    if site.release.at_least("0.5.0"):
+        scans.fill(site)
+        scans.tour(site)
     tour.tour(site, issuer)
     tour.knock(site)
     used = SimpleNamespace(site=site, cached=packages.cached_files(site), data=look(site),

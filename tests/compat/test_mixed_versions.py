@@ -286,8 +286,12 @@ def test_a_stale_mapping_does_not_grant_the_new_role(mapped, holders, updated_ms
     assert db.execute("SELECT enabled FROM role").fetchall() == [(enabled,)]
 
 
-def test_retention_frees_layers_only_after_the_upgrade(held_node):
+@pytest.mark.long
+def test_retention_frees_layers_only_after_the_upgrade(make_node):
     """A node of 0.4.0 does not note that a push has found a layer."""
+    held_node = make_node(start=False)
+    run_release(held_node, "0.4.0")
+    replace(held_node.start(), TODAY, hold=True)
     admin, layer = held_node.admin(), b"layer"
     make_repo(admin, "images")
     push_blob(admin, "images/app", layer)
