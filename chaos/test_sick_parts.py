@@ -3,12 +3,14 @@
 
 Invariants: the cluster routes around the node and keeps serving, the node returns when it has recovered, and
 no acknowledged upload is lost. `scripts/bench sickness` measures how long that takes."""
+import contextlib
 import itertools
 import json
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from pantera import PASSWORD, USER, Client, wait_until
+from pantera import PASSWORD, USER, Client, figure_of, wait_until
 from replicas import check_replicas
 from sick_cluster import ROWS, SickCluster, Uploads
 
@@ -57,3 +59,30 @@ def test_the_cluster_routes_around_a_sick_node(request, tmp_path, role, sickness
         for upload in uploads.acknowledged():
             assert next(readers).get(upload.path).body == upload.content, upload.path
         check_replicas(site.cluster)
+
+
+@pytest.mark.long
+def test_equally_slow_disks_cause_no_elections(tmp_path):
+    with SickCluster(tmp_path, "leader", device_count=3) as site, Uploads(site.client) as uploads:
+        wait_for_steady_uploads(uploads)
+        term, enough = figure_of(site.admin, "pantera_cluster_term"), len(uploads.acknowledged()) + 200
+        with contextlib.ExitStack() as faults:
+            for device in site.devices:
+                faults.enter_context(device.erratic())
+            wait_until("200 uploads", lambda: len(uploads.acknowledged()) >= enough, 90, 0.2)
+        assert figure_of(site.admin, "pantera_cluster_term") == term
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("role", ["leader", "follower"])
+def test_a_removal_is_cancelled_if_a_stalled_disk_would_be_needed(tmp_path, role):
+    with SickCluster(tmp_path, role) as site, Uploads(site.client) as uploads, ThreadPoolExecutor() as pool:
+        leaving = site.healthy[1]
+        wait_for_steady_uploads(uploads)
+        removal = pool.submit(Client(site.healthy[0], token=site.admin.authorization.split()[1], timeout=60).api,
+                              "DELETE", f"/cluster/members/{leaving.id}")
+        wait_until("the removal begins", lambda: is_out_of_rotation(leaving))
+        with site.device.stalled():
+            assert removal.result().status in (409, 503)
+            leaving.wait_ready(45)
+            wait_for_steady_uploads(uploads)

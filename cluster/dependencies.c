@@ -5,7 +5,7 @@
  * the requests that do reach it as well as it can.
  *
  * A node leaves its traffic only to members whose failing storages are a proper subset of its own. Therefore
- * a majority always stays, even if several nodes decide at the same time.
+ * somebody always stays, even if several nodes decide at the same time.
  *
  * A report is JSON: {serves, lost_storage?, failures, probes}. Nodes with nothing to report send none, and
  * neither do nodes of 0.5.0, so these never count towards the majority. */
@@ -100,8 +100,9 @@ static bool has_proof(const struct dependency_report *other, const struct depend
     return good.last_ms >= bad.first_ms + OVERLAP_MS && bad.last_ms >= good.first_ms + OVERLAP_MS;
 }
 
-/* Leaving needs a proof. Staying away does not, so one failed probe of another node changes nothing. */
-static bool majority_has(struct cluster *c, const char *storage)
+/* Leaving needs a majority, and a proof from each of its nodes. Staying away needs only one node that serves,
+ * so neither a failed probe nor a restart of another node sends clients back to this one. */
+static bool others_have(struct cluster *c, const char *storage)
 {
     const struct dependency_report *own = &c->dependencies.own;
     unsigned count = 0;
@@ -111,7 +112,7 @@ static bool majority_has(struct cluster *c, const char *storage)
         if (other && could_take_over(other, own, storage))
             count += c->dependencies.has_lost_storage || has_proof(other, own, storage);
     }
-    return 2 * count > voters_count(c);
+    return c->dependencies.has_lost_storage ? count > 0 : 2 * count > voters_count(c);
 }
 
 static const char *lost_storage_find(struct cluster *c)
@@ -121,7 +122,7 @@ static const char *lost_storage_find(struct cluster *c)
     const json_t *verdict;
 
     json_object_foreach (verdicts_of(own), name, verdict)
-        if (is_failing(own, name) && majority_has(c, name))
+        if (is_failing(own, name) && others_have(c, name))
             return name;
     return NULL;
 }

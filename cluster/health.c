@@ -127,6 +127,21 @@ static bool peer_keeps_up(const struct peer *p)
     return p->confirmed && !lag_is_behind(p->progress.lag_us);
 }
 
+bool voter_is_stalled(struct cluster *c, int id)
+{
+    const struct peer *p = peer_find(c, id);
+
+    if (id == c->options->id)
+        return progress_is_stalled(c);
+    /* A member that cannot store the new term never answers this leader. */
+    return lag_is_stalled(p->confirmed ? p->progress.lag_us : clock_mono_us() - c->elected_us);
+}
+
+bool voter_keeps_up(struct cluster *c, int id)
+{
+    return id == c->options->id ? !lag_is_behind(progress_lag_us(c)) : peer_keeps_up(peer_find(c, id));
+}
+
 static bool would_lead_sooner(const struct peer *p, const struct peer *other)
 {
     if (peer_keeps_up(p) != peer_keeps_up(other))
@@ -135,7 +150,7 @@ static bool would_lead_sooner(const struct peer *p, const struct peer *other)
         return !p->pace.slow;
     if (p->applied != other->applied)
         return p->applied > other->applied;
-    return p->progress.last_entry_us < other->progress.last_entry_us;
+    return p->progress.slowest_entry_us < other->progress.slowest_entry_us;
 }
 
 /* Returns the voter that should lead next, or 0. libraft would choose by the log alone, but a member's log
@@ -203,7 +218,7 @@ static const char *unfitness_reason(struct cluster *c, const struct peer *succes
         return "the disk of this node is nearly full";
     if (!peer_keeps_up(successor))
         return NULL;
-    if (progress_leader_is_stuck(c))
+    if (progress_leader_is_stuck(c, &successor->progress))
         return "writes on this node are stalled";
     if (member_has_lost_storage(c, c->options->id))
         return "this node has lost a storage";

@@ -40,6 +40,9 @@ unsigned voters_count(const struct cluster *c);
 bool peer_is_voter(struct cluster *c, const struct peer *p); /* and not this node */
 bool voter_answers(struct cluster *c, int id);
 unsigned voters_answering_but(struct cluster *c, int id);
+/* For the leader, about a voter that answers. One that is slow, or has not told its lag yet, is neither. */
+bool voter_is_stalled(struct cluster *c, int id);
+bool voter_keeps_up(struct cluster *c, int id);
 int sound_voter_but(struct cluster *c, int id); /* one that answers and can serve; 0: none */
 int successor_choose(struct cluster *c);        /* the sound voter that should lead next; 0: none */
 bool member_stands_aside(struct cluster *c, int id);

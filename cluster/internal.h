@@ -493,6 +493,7 @@ void keys_rotate(struct cluster *c, struct proposal *command); /* leader, no oth
 /* members.c */
 void members_change(struct cluster *c, bool add, int id, const char *address, struct proposal *command);
 enum err members_refuse_removal(struct cluster *c, int id, struct why *why); /* no majority would answer */
+bool members_keep_up_without(struct cluster *c, int id); /* stricter: a majority of them is not behind */
 void members_step(struct cluster *c);
 bool members_may_change(struct cluster *c); /* this node leads, and no other change is under way */
 void members_note_peers(struct cluster *c); /* gives each member of the configuration its `struct peer` */

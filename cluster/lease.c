@@ -287,7 +287,7 @@ bool lease_ping(struct cluster *c, int from, const void *data, size_t size)
     c->promised_to = from;
     c->is_released = false;
     struct buf b;
-    buf_init(&b, 64);
+    buf_init(&b, 256);
     buf_u64(&b, term);
     buf_u64(&b, leader_time);
     buf_u64(&b, now);
@@ -295,6 +295,7 @@ bool lease_ping(struct cluster *c, int from, const void *data, size_t size)
     buf_u8(&b, (uint8_t)disk_state(c->disk));
     agreement_report_write(c, &b);
     progress_report_write(c, &b);
+    check(buf_err(&b) == OK);
     peer_send(c, from, FRAME_PONG, b.data, b.length);
     buf_free(&b);
     return true;

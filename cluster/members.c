@@ -64,19 +64,48 @@ static void change_remove(struct cluster *c, int id, struct proposal *p)
     started(c, guard_remove(&c->guard, &c->change, (raft_id)id, on_changed), p, "removing", id);
 }
 
+/* The voters that would have to carry the cluster without the member `id`. */
+struct remaining {
+    unsigned all, writing, keeping_up;
+};
+
+static struct remaining remaining_without(struct cluster *c, int id)
+{
+    struct remaining r = { .all = voters_count(c) - 1 };
+
+    for (unsigned i = 0; i < c->raft.configuration.n; i++) {
+        int voter = (int)c->raft.configuration.servers[i].id;
+        if (voter == id || !voter_answers(c, voter))
+            continue;
+        r.writing += !voter_is_stalled(c, voter);
+        r.keeping_up += voter_keeps_up(c, voter);
+    }
+    return r;
+}
+
 enum err members_refuse_removal(struct cluster *c, int id, struct why *why)
 {
     const struct peer *p = peer_find(c, id);
     if (!p || !peer_is_voter(c, p))
         return OK;
-    unsigned left = voters_count(c) - 1, answering = voters_answering_but(c, id);
-    if (2 * answering > left)
+    struct remaining r = remaining_without(c, id);
+    if (2 * r.writing > r.all)
         return OK;
     return fail(
         why, ERR_CONFLICT,
         "without node %d, only %u of %u members would answer, and the cluster would stop: first start or "
-        "remove the members that `pantera cluster status` shows as unreachable",
-        id, answering, left);
+        "remove the members that `pantera cluster status` shows as unreachable or stalled",
+        id, r.writing, r.all);
+}
+
+bool members_keep_up_without(struct cluster *c, int id)
+{
+    const struct peer *p = peer_find(c, id);
+
+    if (!p || !peer_is_voter(c, p))
+        return true;
+    struct remaining r = remaining_without(c, id);
+    return 2 * r.keeping_up > r.all;
 }
 
 void members_change(struct cluster *c, bool add, int id, const char *address, struct proposal *command)
@@ -149,7 +178,7 @@ bool members_join(struct cluster *c, int from, const void *data, size_t size)
     if (!member && !admission_may_join(c, p, address))
         return true;
     if (fresh && member && role != RAFT_SPARE) {
-        if (others_join(c, from) || members_refuse_removal(c, from, NULL))
+        if (others_join(c, from) || !members_keep_up_without(c, from))
             return true;
         change_remove(c, from, NULL);
     } else if (fresh && !member) {
@@ -363,7 +392,7 @@ void members_command(struct cluster *c, struct proposal *p)
         compare_command(c, p);
     } else if (!c->leader) {
         batch_enqueue(c, p); /* forwarded like any operation */
-    } else if (is_transfer && progress_leader_is_stuck(c) && !handover_is_under_way(c)) {
+    } else if (is_transfer && lag_is_behind(progress_lag_us(c)) && !handover_is_under_way(c)) {
         handover_command(c, id, p); /* no other change could end */
     } else if (!guard_own_applied(&c->guard)) {
         batch_enqueue(c, p); /* until this new leader is ready */

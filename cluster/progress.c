@@ -6,8 +6,9 @@
  *   lag of 1 s  behind:  campaigns late, is not chosen as a successor, and limits the entries that it takes
  *   lag of 8 s  stalled: hands over the leadership, and gets no lease while a majority can write
  *
- * A disk can also be slow without ever falling that far behind. So each node remembers how long its last
- * entry took, and a leader that is slow for entry after entry hands over to a much faster member. */
+ * A disk can also be slow without ever falling that far behind. So each node remembers how long its recent
+ * entries took, and a leader that is slow for entry after entry hands over to a member that was much faster
+ * for all of them. One lucky write proves nothing: if all disks are slow, an election only makes it worse. */
 #include "cluster/internal.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
@@ -60,30 +61,59 @@ bool progress_is_stalled(const struct cluster *c)
 void progress_entry_applied(struct cluster *c, uint64_t waited_us)
 {
     struct progress *p = &c->progress;
+    uint64_t entry_us = c->guard.last_append_us + waited_us;
 
-    p->last_entry_us = c->guard.last_append_us + waited_us;
-    if (p->last_entry_us < SLOW_ENTRY_US)
+    p->entry_us[p->entry_count++ % PROGRESS_RECENT_ENTRIES] = entry_us;
+    if (entry_us < SLOW_ENTRY_US)
         p->slow_entries = 0;
     else if (p->slow_entries++ == 0)
         p->slow_since_us = clock_mono_us();
     p->is_slow = p->slow_entries >= SLOW_ENTRIES_MIN && clock_mono_us() - p->slow_since_us >= SLOW_FOR_US;
 }
 
+static uint64_t slowest_entry_us(const struct progress *p)
+{
+    uint64_t slowest_us = 0;
+
+    for (unsigned i = 0; i < PROGRESS_RECENT_ENTRIES; i++)
+        slowest_us = max_u64(slowest_us, p->entry_us[i]);
+    return slowest_us;
+}
+
+/* The mean of the recent entries that belong to the present series of slow ones. There must be one. */
+static uint64_t mean_slow_entry_us(const struct progress *p)
+{
+    unsigned count = p->slow_entries < PROGRESS_RECENT_ENTRIES ? p->slow_entries : PROGRESS_RECENT_ENTRIES;
+    uint64_t sum_us = 0;
+
+    for (unsigned i = 1; i <= count; i++)
+        sum_us += p->entry_us[(p->entry_count - i) % PROGRESS_RECENT_ENTRIES];
+    return sum_us / count;
+}
+
 /* --- decisions --- */
 
+/* A member that is slow itself does not count, because it might not even win its election in time. */
+static bool is_much_faster(const struct progress_report *other, uint64_t own_us)
+{
+    uint64_t other_us = max_u64(other->lag_us, other->slowest_entry_us);
+
+    return other_us < SLOW_ENTRY_US && TIMES_AS_FAST * other_us < own_us;
+}
+
 /* No node serves until a new leader has applied its first entry, so a new leader gets less time. */
-bool progress_leader_is_stuck(const struct cluster *c)
+bool progress_leader_is_stuck(const struct cluster *c, const struct progress_report *other)
 {
     uint64_t lag_us = progress_lag_us(c);
 
-    return guard_own_applied(&c->guard) ? lag_is_stalled(lag_us) : lag_is_behind(lag_us);
+    if (lag_is_stalled(lag_us))
+        return true;
+    return !guard_own_applied(&c->guard) && lag_is_behind(lag_us) && is_much_faster(other, lag_us);
 }
 
 bool progress_is_outpaced(const struct cluster *c, const struct progress_report *other)
 {
-    uint64_t other_us = max_u64(other->lag_us, other->last_entry_us);
-
-    return c->progress.is_slow && TIMES_AS_FAST * other_us < c->progress.last_entry_us;
+    return c->progress.is_slow && is_much_faster(other, mean_slow_entry_us(&c->progress));
 }
 
 /* A member that is behind must still campaign in the end, because it may have the only complete log. If it
@@ -122,7 +152,7 @@ void progress_report_write(const struct cluster *c, struct buf *b)
 
     buf_u8(b, lag_is_stalled(lag_us)); /* all that 0.5.0 reads and sends */
     buf_u64(b, lag_us);
-    buf_u64(b, c->progress.last_entry_us);
+    buf_u64(b, slowest_entry_us(&c->progress));
 }
 
 struct progress_report progress_report_read(struct cursor *at)
@@ -133,7 +163,7 @@ struct progress_report progress_report_read(struct cursor *at)
         report.lag_us = STALLED_US;
     if (cursor_left(at) > 0) {
         report.lag_us = cursor_u64(at);
-        report.last_entry_us = cursor_u64(at);
+        report.slowest_entry_us = cursor_u64(at);
     }
     return report;
 }

@@ -14,11 +14,14 @@ struct cluster;
 /* What a member reports to the leader with each PONG. */
 struct progress_report {
     uint64_t lag_us;
-    uint64_t last_entry_us; /* how long the member needed for the last entry that it applied */
+    uint64_t slowest_entry_us; /* the longest time that the member needed for one of its recent entries */
 };
 
+enum { PROGRESS_RECENT_ENTRIES = 8 };
+
 struct progress {
-    uint64_t last_entry_us;
+    uint64_t entry_us[PROGRESS_RECENT_ENTRIES]; /* a ring with the times of the recent entries */
+    uint64_t entry_count;
     unsigned slow_entries;  /* in a row, up to the last entry */
     uint64_t slow_since_us; /* when the first of them was applied */
     bool is_slow;           /* that series is long enough to blame the disk */
@@ -34,8 +37,8 @@ bool progress_is_stalled(const struct cluster *c);
 /* Call it after each entry, with the time from its commit until the replica had it. */
 void progress_entry_applied(struct cluster *c, uint64_t waited_us);
 
-/* Whether the leader makes so little progress that any member which is not behind should replace it. */
-bool progress_leader_is_stuck(const struct cluster *c);
+/* Whether the leader makes so little progress that the other member, which is not behind, should replace it. */
+bool progress_leader_is_stuck(const struct cluster *c, const struct progress_report *other);
 /* Whether this node has been slow for some time, and the other member is several times as fast. */
 bool progress_is_outpaced(const struct cluster *c, const struct progress_report *other);
 /* How much longer than the others this node waits before it campaigns. */

@@ -83,7 +83,8 @@ static void removal_complete(struct cluster *c, int id)
     if (members_refuse_removal(c, id, &refusal) != OK) {
         readmit(c, id, &refusal);
     } else if (!is_self) {
-        members_change(c, false, id, NULL, command_take(c, id));
+        if (members_keep_up_without(c, id)) /* or else wait: the member that is behind recovers, or stalls */
+            members_change(c, false, id, NULL, command_take(c, id));
     } else if (successor_choose(c)) {
         handover_begin(c, 0);
     } else {

@@ -31,6 +31,7 @@ class Device:
     no write, but the page cache above it keeps working, as with a cloud volume that has stalled."""
 
     def __init__(self, folder, stack):
+        os.makedirs(folder)
         self.outer, self.path = f"{folder}/outer", f"{folder}/volume"
         for image, size, place in ((f"{folder}/image", "400M", self.outer),
                                    (f"{self.outer}/image", "300M", self.path)):
@@ -58,6 +59,11 @@ class Device:
         """The device stalls again and again, with just enough time in between to complete its queue."""
         return self.frozen_by(
             f'for _ in $(seq 240); do fsfreeze -f "$0"; sleep {SLOW_DEVICE_SECONDS}; fsfreeze -u "$0"; done')
+
+    def erratic(self):
+        """Like slow(), with pauses of 0.1 to 0.9 seconds."""
+        return self.frozen_by('for _ in $(seq 240); do fsfreeze -f "$0"; sleep 0.$(shuf -i 100-900 -n 1); '
+                              'fsfreeze -u "$0"; done')
 
     @contextlib.contextmanager
     def full(self):
@@ -159,9 +165,9 @@ def haproxy_start(cluster, stack):
 class SickCluster(contextlib.ExitStack):
     """`with SickCluster(...) as site` starts everything. `site.patient` is the node that can fall sick."""
 
-    def __init__(self, folder, role):
+    def __init__(self, folder, role, device_count=1):
         super().__init__()
-        self.folder, self.role = str(folder), role
+        self.folder, self.role, self.device_count = str(folder), role, device_count
 
     def __enter__(self):
         try:
@@ -172,13 +178,15 @@ class SickCluster(contextlib.ExitStack):
         return self
 
     def start(self):
-        self.device = Device(self.folder, self)
+        self.devices = [Device(f"{self.folder}/device-{number}", self) for number in range(self.device_count)]
+        self.device = self.devices[0]
         self.bucket = self.enter_context(contextlib.closing(NodeBucket()))
         self.cluster = Cluster(f"{self.folder}/cluster", self.bucket.storage(),
                                {"http_server": {"trusted_proxies": ["127.0.0.1/32"]}})
         self.callback(self.cluster.stop)
         self.patient, *self.healthy = self.cluster.nodes
-        self.patient.data = self.patient.config["home"] = f"{self.device.path}/data"
+        for node, device in zip(self.cluster.nodes, self.devices):
+            node.data = node.config["home"] = f"{device.path}/data"
         for node in self.cluster.nodes:
             give_own_key(node)
         self.cluster.start()

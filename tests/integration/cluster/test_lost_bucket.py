@@ -137,17 +137,18 @@ def test_a_storage_that_is_broken_for_all_does_not_hide_a_lost_one(cluster, buck
 
 
 @pytest.mark.long
-def test_the_node_returns_when_the_others_are_no_majority(cluster, bucket, other_bucket):
+def test_the_node_stays_away_while_one_other_can_take_over(cluster, bucket, other_bucket):
     first, second, sick = cluster.nodes
-    add_storage(admin_of(first), "minor", other_bucket)
+    admin = admin_of(first)
+    add_storage(admin, "minor", other_bucket)
     with bucket.fault("unreachable", sick):
         wait_until("the node stops taking traffic", lambda: has_lost_storage(sick))
-        with other_bucket.fault("unreachable", second):
+        second.stop()
+        second.start()
+        assert "takes traffic again" not in sick.log().decode()
+        with other_bucket.fault("unreachable", first, second):
             sick.wait_ready()
         wait_until("the node stops taking traffic again", lambda: has_lost_storage(sick))
-        assert nodes_that_stopped(cluster) == [sick.id]
-        second.stop()
-        sick.wait_ready()
 
 
 @pytest.mark.long
