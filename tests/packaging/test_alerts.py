@@ -59,6 +59,8 @@ CASES = {
     "upstream": ([HEALTHY | {UPSTREAM: ONE}], ["UpstreamFails"]),
     "password": ([HEALTHY | {PASSWORD: ONE}], ["UpstreamRejectsCredentials"]),
     "store": ([HEALTHY, HEALTHY | {STORE: ONE}], ["StoreFails"]),
+    "store-reasons": ([HEALTHY | {STORE: "1x117 0 0 0", STORE.replace("unavailable", "timeout"): BRIEFLY}],
+                      ["StoreFails"]),
     "directory": ([HEALTHY | {"pantera_ldap_server_failures_total": RISING}], ["DirectoryFails"]),
     "webhook": ([HEALTHY | {"pantera_webhooks_failing": ONE}], ["WebhookFails"]),
     "periodic": ([HEALTHY | {GARBAGE: ONE}], ["PeriodicWorkFails"]),

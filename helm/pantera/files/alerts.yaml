@@ -135,11 +135,11 @@ groups:
           summary: "{{ $labels.instance }}: the volume '{{ $labels.volume }}' has {{ $value | humanize1024 }}B left"
           description: "Uploads get 507 when only the reserve is left."
       - alert: PanteraStoreFails
-        expr: pantera_store_failing > 0
+        expr: sum without (reason) (pantera_store_failing) > 0
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }}: requests to the storage {{ with $labels.store }}'{{ . }}'{{ else }}of a repository{{ end }} fail: {{ $labels.reason }}"
+          summary: "{{ $labels.instance }}: requests to the storage {{ with $labels.store }}'{{ . }}'{{ else }}of a repository{{ end }} keep failing"
           description: "`pantera cluster status` shows the error, and whether the node has stopped taking traffic."
       - alert: PanteraObjectsMissing
         expr: increase(pantera_store_missing_objects_total[15m]) > 0
