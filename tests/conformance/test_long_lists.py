@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A publish appends to a long list of releases instead of rewriting it (ADR 0030). Everything that reads or
 changes the list must see the appended releases, in every format and on every node."""
+import hashlib
 import json
 import os
 import sqlite3
@@ -10,6 +11,7 @@ from contextlib import closing
 import pytest
 
 from backups import wait_job
+from deb_kit import packages as deb_packages, small_deb
 from drivers import FORMATS
 from pantera import Cluster, wait_until
 from places import Place
@@ -21,7 +23,6 @@ KINDS = {kind.name: kind for kind in FORMATS}
 every_format = pytest.mark.parametrize("kind", [
     pytest.param(kind, id=kind.name, marks=[] if kind.name in IN_DEFAULT_TIER else pytest.mark.long)
     for kind in FORMATS if kind.name not in WITHOUT_LIST])
-
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):
@@ -117,6 +118,32 @@ def test_a_lost_list_is_rebuilt_with_its_appended_versions(site, kind):
 
     job = site.admin.must("POST", "/check", {"repair": True, "quick": True}, status=(202,))
     wait_job(site.nodes, job["id"], site.admin.clients[0].authorization)
+    package.check()
+
+
+def test_the_list_of_gems_has_the_digest_of_all_versions(site):
+    """Only the appended versions are hashed, so the digest continues from a stored state."""
+    kind = KINDS["gem"]
+    package = Package(site, kind).grow()
+
+    def check_digest():
+        info, versions = (site.admin.repo("GET", f"/{package.repo}/{path}").body
+                          for path in (f"info/{package.name}", "versions"))
+        assert versions.split()[-1].decode() == hashlib.md5(info).hexdigest()
+
+    check_digest()
+    assert kind.delete(site.admin, package.repo, package.name, package.versions[-2]).status < 300
+    check_digest()
+    package.grow()
+    check_digest()
+
+
+def test_a_deb_that_was_just_appended_joins_a_second_suite(site):
+    package = Package(site, KINDS["deb"]).grow()
+    again = small_deb(package.name, package.versions[-1])
+    assert site.admin.repo("PUT", f"/{package.repo}/?suite=testing", again).status < 300
+    assert list(deb_packages(site.admin, "testing", repo=package.repo)) == [(package.name, package.versions[-1])]
+    package.publish()
     package.check()
 
 

@@ -77,9 +77,10 @@ struct suite_kind { /* static const; the member `suite` of struct format */
     enum err (*render)(const struct suite *s, struct suite_documents *ret, struct why *why);
     /* Instead of all of the above, for one text that only grows, because clients continue where they
      * stopped: appends lines about the package to `ret`. `told`: what clients know already, as *ret_told
-     * said after the last change; "" at first. */
-    enum err (*tell)(const struct releases *all, const char *package, const char *told, const char **ret_told,
-                     struct buf *ret, struct why *why);
+     * said after the last change; "" at first. `is_addition`: `all` has only the releases that were published
+     * since then. */
+    enum err (*tell)(const struct releases *all, bool is_addition, const char *package, const char *told,
+                     const char **ret_told, struct buf *ret, struct why *why);
     /* Writes the same text without lines that later ones replace. */
     void (*shorten)(const char *data, size_t size, struct buf *ret);
 };

@@ -13,6 +13,7 @@
 #include "pantera/base/budget.h"
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
+#include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 #include "pantera/packages/gzip.h"
 #include "pantera/packages/suite.h"
@@ -37,44 +38,57 @@ static void add_new(struct buf *ret, const char *list, const char *other, const 
     json_decref(known);
 }
 
-static void info_digest(const struct releases *all, char ret_hex[33])
+/* Returns the state of the MD5 of /info/NAME, or NULL. `saved`: its state before these releases, if they are
+ * not the first. */
+static const char *info_digest(const struct releases *all, const char *saved, char ret_hex[33])
 {
-    struct digester *d = digester_new(DIGEST_MD5);
-    struct digest_values digests;
+    unsigned char md5[16];
     struct buf info;
 
     buf_init(&info, GEM_LIST_MOST);
     (void)gem_info_render(NULL, all, &info, &(struct document_answer){ 0 }, NULL);
-    digester_update(d, info.data, info.length);
-    digester_final(d, &digests);
-    digester_free(d);
+    size_t head = saved ? strcspn(info.data, "\n") + 1 : 0;
+    const char *state = md5_continue(all->arena, saved, info.data + head, info.length - head, md5);
     buf_free(&info);
-    hex_encode(digests.md5, 16, ret_hex);
+    if (state)
+        hex_encode(md5, sizeof md5, ret_hex);
+    return state;
 }
 
-/* `told` is what a client knows that has read all lines: "1.0.0,1.1.0-java MD5". */
-static enum err versions_tell(const struct releases *all, const char *package, const char *told,
-                              const char **ret_told, struct buf *ret, struct why *why)
+static const char *numbers_of(const struct releases *all)
 {
-    struct buf now, changes;
-    char md5[33];
+    struct strbuf numbers = strbuf_in(all->arena);
 
-    (void)why;
-    buf_init(&now, GEM_LIST_MOST);
-    buf_init(&changes, GEM_LIST_MOST);
     for (unsigned i = 0; i < all->count; i++)
         if (all->list[i].state != RELEASE_YANKED)
-            (void)buf_printf(&now, "%s%s", now.length ? "," : "",
-                             gem_number(all->arena, all->list[i].version, all->list[i].variant));
-    info_digest(all, md5);
-    (void)buf_printf(&now, " %s", md5);
-    add_new(&changes, now.data, told, "");
-    add_new(&changes, told, now.data, "-");
+            strbuf_printf(&numbers, "%s%s", numbers.length ? "," : "",
+                          gem_number(all->arena, all->list[i].version, all->list[i].variant));
+    return numbers.text;
+}
+
+/* `told` is what a client knows that has read all lines, and the state of that MD5:
+ * "1.0.0,1.1.0-java MD5 STATE". Earlier releases stored no state. */
+static enum err versions_tell(const struct releases *all, bool is_addition, const char *package,
+                              const char *told, const char **ret_told, struct buf *ret, struct why *why)
+{
+    const char *numbers = numbers_of(all), *last_blank = strrchr(told, ' ');
+    const char *saved = last_blank ? last_blank + 1 : "";
+    struct buf changes;
+    char md5[33];
+
+    const char *state = info_digest(all, is_addition ? saved : NULL, md5);
+    if (!state)
+        return fail(why, ERR_INTERNAL, "the stored state of the gem '%.200s' is damaged", package);
+    buf_init(&changes, GEM_LIST_MOST);
+    add_new(&changes, numbers, is_addition ? "" : told, "");
+    if (!is_addition)
+        add_new(&changes, told, numbers, "-");
     if (changes.length)
         (void)buf_printf(ret, "%s %s %s\n", package, changes.data, md5);
-    *ret_told = arena_strdup(all->arena, now.data);
-    buf_free(&now);
     buf_free(&changes);
+    int kept = is_addition ? (int)strcspn(told, " ") : 0;
+    *ret_told = arena_printf(all->arena, "%.*s%s%s %s %s", kept, told, kept && *numbers ? "," : "", numbers,
+                             md5, state);
     return OK;
 }
 

@@ -15,8 +15,11 @@
 #include "pantera/packages/gzip.h"
 
 enum { NAME_BYTES = 8, READ_AHEAD = 32 };
-#define SHARD_MOST KIB(256) /* bytes of entries: a larger shard is divided */
-#define SHARD_SIZE KIB(128) /* into shards of this size */
+/* A shard with more bytes of entries than the limit is divided into shards of half the limit. Small shards
+ * are cheap to rewrite, but the list of a large index would get long. */
+#define SHARD_LIMIT_LOWEST KIB(32)
+#define SHARD_LIMIT_HIGHEST KIB(256)
+#define INDEX_BYTES_PER_LIMIT 64
 #define FRAME_MOST KIB(16)
 #define UNPACKED_MOST MIB(64) /* one entry can be large: the list of files of a package */
 
@@ -90,11 +93,17 @@ static bool is_within(const char *key, const char *first, const char *end)
     return strcmp(key, first) >= 0 && (!end || strcmp(key, end) < 0);
 }
 
-/* Can the shard contain a key of the package? They lie between "PACKAGE " and "PACKAGE!". */
-static bool may_have(const char *package, const char *first, const char *end, struct arena *a)
+/* Can the change concern the shard? The keys of a package lie between "PACKAGE " and "PACKAGE!". */
+static bool may_concern(const struct shard_change *change, const char *first, const char *end,
+                        struct arena *a)
 {
-    return strcmp(first, arena_printf(a, "%s!", package)) < 0 &&
-           (!end || strcmp(arena_printf(a, "%s ", package), end) < 0);
+    if (!change->only_adds)
+        return strcmp(first, arena_printf(a, "%s!", change->package)) < 0 &&
+               (!end || strcmp(arena_printf(a, "%s ", change->package), end) < 0);
+    for (unsigned i = 0; i < change->count; i++)
+        if (is_within(change->entries[i].key, first, end))
+            return true;
+    return false;
 }
 
 /* --- new shards --- */
@@ -142,8 +151,18 @@ static void fresh_add(struct fresh_list *all, struct arena *a, const char *first
     buf_free(&table);
 }
 
-/* Writes entries as one shard, or as several if they are too large for one. */
-static void fresh_divide(struct fresh_list *all, struct arena *a, const char *first,
+static size_t shard_limit(const struct shards *s, size_t new_bytes)
+{
+    size_t index_bytes = new_bytes + (s->count ? s->list[s->count - 1].plain_until.size : 0);
+    size_t limit = index_bytes / INDEX_BYTES_PER_LIMIT;
+
+    if (limit < SHARD_LIMIT_LOWEST)
+        return SHARD_LIMIT_LOWEST;
+    return limit < SHARD_LIMIT_HIGHEST ? limit : SHARD_LIMIT_HIGHEST;
+}
+
+/* Writes entries as one shard of `s`, or as several if they are too large for one. */
+static void fresh_divide(struct fresh_list *all, struct arena *a, const struct shards *s, const char *first,
                          const struct entries *entries)
 {
     size_t total = 0, size = 0;
@@ -151,8 +170,9 @@ static void fresh_divide(struct fresh_list *all, struct arena *a, const char *fi
 
     for (unsigned i = 0; i < entries->count; i++)
         total += entries->list[i].size;
-    for (unsigned i = 0; total > SHARD_MOST && i < entries->count; i++) {
-        if (i > from && size + entries->list[i].size > SHARD_SIZE) {
+    size_t limit = shard_limit(s, total);
+    for (unsigned i = 0; total > limit && i < entries->count; i++) {
+        if (i > from && size + entries->list[i].size > limit / 2) {
             fresh_add(all, a, from ? entries->list[from].key : first, &entries->list[from], i - from);
             from = i;
             size = 0;
@@ -192,10 +212,20 @@ static unsigned add_new(struct shard_work *c, const char *first, const char *end
     return added;
 }
 
-static bool is_changed(const struct shard_work *c, const char *key)
+static bool change_replaces(const struct shard_change *change, const char *key)
 {
-    for (unsigned i = 0; i < c->count; i++)
-        if (is_of(key, c->changes[i].package))
+    if (!change->only_adds)
+        return is_of(key, change->package);
+    for (unsigned i = 0; i < change->count; i++)
+        if (strcmp(change->entries[i].key, key) == 0)
+            return true;
+    return false;
+}
+
+bool shard_changes_replace(const struct shard_change *changes, unsigned count, const char *key)
+{
+    for (unsigned i = 0; i < count; i++)
+        if (change_replaces(&changes[i], key))
             return true;
     return false;
 }
@@ -228,7 +258,7 @@ static bool replace(struct shard_work *c, const struct shard *s, const char *end
     buf_init(&text, (size_t)s->plain + KIB(128));
     bool good = entries_read(&old, &c->arena, s, file, &text);
     for (unsigned i = 0; good && i < old.count; i++)
-        if (!is_changed(c, old.list[i].key))
+        if (!shard_changes_replace(c->changes, c->count, old.list[i].key))
             entries_add(&new, &c->arena, &old.list[i]);
     if (good && (add_new(c, s->first, end, &new) || new.count < old.count)) {
         if (new.count)
@@ -238,7 +268,7 @@ static bool replace(struct shard_work *c, const struct shard *s, const char *end
             if (!has_entry(&new, &old.list[i]))
                 c->files->gone(c->files, &old.list[i]);
         if (*ret_replaced && (new.count || !*s->first))
-            fresh_divide(&c->fresh, &c->arena, s->first, &new);
+            fresh_divide(&c->fresh, &c->arena, c->shards, s->first, &new);
     }
     buf_free(&text);
     return good;
@@ -256,7 +286,7 @@ static enum err replace_all(struct shard_work *c, struct why *why)
         bool concerned = false;
         ends[i] = end_of(s, &s->list[i]);
         for (unsigned j = 0; j < c->count && !concerned; j++)
-            concerned = may_have(c->changes[j].package, s->list[i].first, ends[i], &c->arena);
+            concerned = may_concern(&c->changes[j], s->list[i].first, ends[i], &c->arena);
         if (concerned)
             waits = !(files[i] = c->files->read(c->files, s->list[i].file)) || waits;
     }
@@ -270,7 +300,7 @@ static enum err replace_all(struct shard_work *c, struct why *why)
         struct entries all = { 0 };
         if (add_new(c, "", NULL, &all))
             qsort(all.list, all.count, sizeof *all.list, by_key);
-        fresh_divide(&c->fresh, &c->arena, "", &all);
+        fresh_divide(&c->fresh, &c->arena, s, "", &all);
     }
     return OK;
 }

@@ -45,12 +45,14 @@ struct shard_entry {
     size_t size;
 };
 
-/* The new entries of a package; they replace all old ones. */
+/* The new entries of a package. They replace all its old ones, or with `only_adds` those with their keys. */
 struct shard_change {
     const char *package;
     struct shard_entry *entries;
     unsigned count;
+    bool only_adds;
 };
+bool shard_changes_replace(const struct shard_change *changes, unsigned count, const char *key);
 
 /* Gives access to the files of shards. `read`: NULL: the file is requested, and will be there later. `done`:
  * the bytes are not needed any more. `write` copies. `retire`: no index names the file any more. `gone`: the

@@ -18,8 +18,10 @@
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
 #include "pantera/base/work.h"
+#include "pantera/meta/artifacts/document_tail.h"
 #include "pantera/meta/time.h"
 #include "pantera/registry/mend.h"
+#include "pantera/registry/tail.h"
 #include "src/packages/suite/suite_build.h"
 
 enum { CLAIM_MS = 10000, PARALLEL = 8, MENDS_MOST = 8 };
@@ -262,11 +264,30 @@ static void on_loaded(enum err e, const struct why *why, const char *data, size_
         buf_init(&f->data, size);
         (void)buf_add(&f->data, data, size);
         hex_encode(digests->sha256, 32, f->sha256);
+        f->has_tail = document_has_tail(b->worker->reader, b->repo.id, f->path);
     } else if (e != ERR_NOT_FOUND && !b->err) {
         b->err = e;
         b->why = *why;
     }
     load_more(b);
+}
+
+/* False: the list has changed in another way too, so all of it is needed. */
+static bool additions_load(struct build *b, struct suite_file *f)
+{
+    unsigned char since[32], revision[32];
+
+    if (!f->since || strlen(f->since) != 2 * sizeof since || !hex_decode(f->since, 2 * sizeof since, since))
+        return false;
+    buf_init(&f->data, TAIL_BYTES_MAX);
+    if (!document_additions_read(b->worker->reader, b->repo.id, f->path, since, &f->data, revision)) {
+        buf_free(&f->data);
+        return false;
+    }
+    hex_encode(revision, sizeof revision, f->sha256);
+    f->is_addition = f->has_tail = true;
+    f->state = FILE_HERE;
+    return true;
 }
 
 static void load_more(struct build *b)
@@ -275,7 +296,7 @@ static void load_more(struct build *b)
     const struct repo *repo = repo_ref_get(b->worker->registry, &b->repo);
 
     for (; repo && !b->err && b->busy < PARALLEL && b->next_file < m->file_count; b->next_file++) {
-        if (m->files[b->next_file]->state != FILE_WANTED)
+        if (m->files[b->next_file]->state != FILE_WANTED || additions_load(b, m->files[b->next_file]))
             continue;
         struct loading *l = malloc(sizeof *l);
         check(l != NULL);

@@ -17,7 +17,11 @@ struct suite_file { /* something to read */
     const char *path;
     enum file_state state;
     struct buf data;
-    char sha256[65]; /* of SUITE_STATE; "": there is none */
+    char sha256[65]; /* or the revision of a list with a tail; "": there is no such file */
+    /* Only for lists of releases: */
+    const char *since; /* in, optional: a revision; what was appended after it is enough */
+    bool is_addition;  /* out: `data` has only that, and all of it are new releases */
+    bool has_tail;     /* out: the list takes appends */
 };
 
 struct suite_output { /* something to write */
@@ -59,6 +63,7 @@ struct suite_make {
     struct index_work *indexes, *changing;
     unsigned index_count, index_room;
     json_t *state;
+    bool *only_adds; /* for each row: the package has only gained releases */
     bool placed, loaded;
     struct buf lines; /* suite_log.c */
 };
@@ -71,14 +76,21 @@ void suite_make_free(struct suite_make *m); /* what it owns */
 /* --- for suite_make.c and suite_log.c --- */
 
 enum err suite_log_make(struct suite_make *m, struct why *why); /* like suite_make, for suite_kind.tell */
+struct suite_file *suite_file_at(struct suite_make *m, const char *path); /* asks for it, if nobody has */
 /* False: the file is not here yet. A missing file has no data. */
 bool suite_read(struct suite_make *m, const char *path, const struct buf **ret);
 struct suite_output *suite_output(struct suite_make *m, const char *path, const char *content_type,
                                   size_t limit);
 void suite_retire(struct suite_make *m, const char *path); /* clients may still read the file for a while */
 bool suite_is_retired(const json_t *state, const char *path);
-enum err suite_state_read(struct suite_make *m, const struct buf *data, struct why *why);
-void suite_state_write(struct suite_make *m); /* as the last output */
+enum err suite_state_read(struct suite_make *m, struct why *why); /* AGAIN: it is not here yet */
+void suite_state_write(struct suite_make *m);                     /* as the last output */
+
+/* suite_releases.c; both need the state. False: the lists of the changed packages are not here yet. */
+bool suite_releases_ready(struct suite_make *m);
+/* Call it once for each package. `ret` has all its releases, or only those that the sets lack. */
+enum err suite_releases_read(struct suite_make *m, const char *package, struct releases *ret,
+                             bool *ret_is_addition, struct why *why);
 
 /* --- for suite_build.c and suite_get.c --- */
 

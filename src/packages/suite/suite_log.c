@@ -35,16 +35,15 @@ static bool told_read(struct suite_make *m, const char *package, const struct bu
 static enum err tell_package(struct suite_make *m, const char *package, struct why *why)
 {
     struct arena *a = &m->arena;
-    const struct buf *document, *before;
+    const struct buf *before;
     struct releases all;
+    bool is_addition;
 
-    (void)suite_read(m, releases_path(a, package), &document);
     (void)told_read(m, package, &before);
     const char *told = before && before->data ? before->data : "", *now = told;
-    releases_init(&all, a);
-    enum err e = releases_read(&all, document->data, document->length, why);
+    enum err e = suite_releases_read(m, package, &all, &is_addition, why);
     if (!e)
-        e = m->kind->tell(&all, package, told, &now, &m->lines, why);
+        e = m->kind->tell(&all, is_addition, package, told, &now, &m->lines, why);
     if (!e && strcmp(now, told) != 0)
         (void)buf_puts(&suite_output(m, told_path(a, package), "text/plain", TEXT_MOST)->data, now);
     return e;
@@ -52,16 +51,14 @@ static enum err tell_package(struct suite_make *m, const char *package, struct w
 
 static enum err tell_all(struct suite_make *m, struct why *why)
 {
-    const struct buf *state, *file;
-    bool waits = !suite_read(m, SUITE_STATE, &state);
-    enum err e = waits || m->state ? OK : suite_state_read(m, state, why);
+    const struct buf *file;
+    enum err e = suite_state_read(m, why);
 
     if (e)
         return e;
-    for (unsigned i = 0; i < m->row_count; i++) {
-        waits = !suite_read(m, releases_path(&m->arena, m->rows[i].package), &file) || waits;
-        waits = !m->state || !told_read(m, m->rows[i].package, &file) || waits;
-    }
+    bool waits = !suite_releases_ready(m);
+    for (unsigned i = 0; i < m->row_count; i++)
+        waits = !told_read(m, m->rows[i].package, &file) || waits;
     if (waits)
         return ERR_AGAIN;
     buf_init(&m->lines, TEXT_MOST);
@@ -133,11 +130,12 @@ enum err suite_log_make(struct suite_make *m, struct why *why)
 {
     enum err e = m->placed ? OK : tell_all(m, why);
 
-    if (e || !m->lines.length)
+    if (e || (!m->lines.length && !m->output_count))
         return e;
     if (!json_object_get(m->state, "log"))
         json_object_set_new(m->state, "log", json_array());
-    e = piece_write(m, json_object_get(m->state, "log"), why);
+    if (m->lines.length)
+        e = piece_write(m, json_object_get(m->state, "log"), why);
     if (!e)
         suite_state_write(m);
     return e;

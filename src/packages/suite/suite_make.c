@@ -7,7 +7,8 @@
  *   render   root documents of the suites whose indexes changed; state.json
  *
  * state.json: {"suites": {SUITE: {INDEX: {"file": path of its list of shards, sizes, digests}}},
- *              "retired": [[path, settled time], ...], "log": see suite_log.c} */
+ *              "retired": [[path, settled time], ...], "log": see suite_log.c,
+ *              "indexed": see suite_releases.c} */
 #include <stdlib.h>
 #include <string.h>
 
@@ -42,7 +43,7 @@ struct made_documents {
 
 /* --- files --- */
 
-static struct suite_file *file_of(struct suite_make *m, const char *path)
+struct suite_file *suite_file_at(struct suite_make *m, const char *path)
 {
     for (unsigned i = 0; i < m->file_count; i++)
         if (strcmp(m->files[i]->path, path) == 0 && m->files[i]->state != FILE_DONE)
@@ -59,7 +60,7 @@ static struct suite_file *file_of(struct suite_make *m, const char *path)
 
 bool suite_read(struct suite_make *m, const char *path, const struct buf **ret)
 {
-    const struct suite_file *f = file_of(m, path);
+    const struct suite_file *f = suite_file_at(m, path);
 
     *ret = &f->data;
     return f->state == FILE_HERE || f->state == FILE_MISSING;
@@ -116,7 +117,7 @@ static const struct buf *shard_read(struct shard_files *files, const char *file)
 static void shard_done(struct shard_files *files, const char *file)
 {
     struct suite_make *m = container_of(files, struct suite_make, shard_files);
-    struct suite_file *f = file_of(m, shard_path(&m->arena, file));
+    struct suite_file *f = suite_file_at(m, shard_path(&m->arena, file));
 
     buf_free(&f->data);
     f->state = FILE_DONE;
@@ -175,7 +176,7 @@ static struct index_work *index_of(struct suite_make *m, const char *suite, cons
                               .name = arena_strdup(a, name),
                               .changes = arena_alloc(a, (m->row_count + 1) * sizeof *x->changes) };
     for (unsigned i = 0; i < m->row_count; i++)
-        x->changes[i].package = m->rows[i].package;
+        x->changes[i] = (struct shard_change){ .package = m->rows[i].package, .only_adds = m->only_adds[i] };
     x->changes[m->row_count].package = "";
     return x;
 }
@@ -223,55 +224,54 @@ static void include_all(struct suite_make *m)
     }
 }
 
-static enum err place_package(struct suite_make *m, unsigned row, const struct buf *document, struct why *why)
+static void place_package(struct suite_make *m, unsigned row, const struct releases *all)
 {
     struct suite_places places = { .make = m, .row = row };
-    struct releases all;
 
-    releases_init(&all, &m->arena);
-    enum err e = releases_read(&all, document->data, document->length, why);
-    for (unsigned i = 0; i < all.count && !e; i++) {
-        places.release = &all.list[i];
-        m->kind->place(&all.list[i], m->rows[row].package, m->config, &places);
+    for (unsigned i = 0; i < all->count; i++) {
+        places.release = &all->list[i];
+        m->kind->place(&all->list[i], m->rows[row].package, m->config, &places);
     }
-    if (!e && m->kind->gather)
-        m->kind->gather(&all, &places);
-    return e;
+    if (m->kind->gather)
+        m->kind->gather(all, &places);
 }
 
-enum err suite_state_read(struct suite_make *m, const struct buf *data, struct why *why)
+enum err suite_state_read(struct suite_make *m, struct why *why)
 {
-    const char *suite, *name;
-    json_t *indexes, *index;
+    const struct buf *data;
 
+    if (m->state)
+        return OK;
+    if (!suite_read(m, SUITE_STATE, &data))
+        return ERR_AGAIN;
     m->state = data->data ? json_loadb(data->data, data->length, 0, NULL)
                           : json_pack("{s:{}, s:[]}", "suites", "retired");
     if (!json_is_object(json_object_get(m->state, "suites")) ||
         !json_is_array(json_object_get(m->state, "retired")))
         return fail(why, ERR_INTERNAL, "%s of repository '%s' is damaged", SUITE_STATE, m->repo);
-    json_object_foreach (json_object_get(m->state, "suites"), suite, indexes)
-        json_object_foreach (indexes, name, index)
-            index_of(m, suite, name)->known = true;
     return OK;
 }
 
 static enum err place_all(struct suite_make *m, struct why *why)
 {
-    const struct buf *state, *document;
-    bool waits = !suite_read(m, SUITE_STATE, &state);
+    const char *suite, *name;
+    json_t *indexes, *index;
+    enum err e = suite_state_read(m, why);
 
+    if (e || !suite_releases_ready(m))
+        return e ? e : ERR_AGAIN;
+    struct releases *lists = arena_alloc(&m->arena, m->row_count * sizeof *lists);
+    m->only_adds = arena_alloc(&m->arena, m->row_count * sizeof *m->only_adds);
     for (unsigned i = 0; i < m->row_count; i++)
-        waits = !suite_read(m, releases_path(&m->arena, m->rows[i].package), &document) || waits;
-    if (waits)
-        return ERR_AGAIN;
-    enum err e = suite_state_read(m, state, why);
-    for (unsigned i = 0; i < m->row_count && !e; i++) {
-        (void)suite_read(m, releases_path(&m->arena, m->rows[i].package), &document);
-        e = place_package(m, i, document, why);
-    }
-    if (!e)
-        include_all(m);
-    return e;
+        if ((e = suite_releases_read(m, m->rows[i].package, &lists[i], &m->only_adds[i], why)))
+            return e;
+    json_object_foreach (json_object_get(m->state, "suites"), suite, indexes)
+        json_object_foreach (indexes, name, index)
+            index_of(m, suite, name)->known = true;
+    for (unsigned i = 0; i < m->row_count; i++)
+        place_package(m, i, &lists[i]);
+    include_all(m);
+    return OK;
 }
 
 /* --- indexes --- */
@@ -302,10 +302,10 @@ static enum err list_read(struct suite_make *m, const char *suite, const char *n
     return shards_read(ret, &m->arena, list->data, list->length, why);
 }
 
-static bool is_queued(const struct suite_make *m, const char *package, size_t length)
+static bool is_queued(const struct suite_make *m, const char *package)
 {
     for (unsigned i = 0; i < m->row_count; i++)
-        if (strncmp(m->rows[i].package, package, length) == 0 && !m->rows[i].package[length])
+        if (strcmp(m->rows[i].package, package) == 0)
             return true;
     return false;
 }
@@ -327,7 +327,7 @@ static enum err index_begin(struct suite_make *m, struct index_work *x, struct w
         (e = shards_entries(&included, &m->shard_files, &entries, &count, why)))
         return e;
     for (unsigned i = 0; i < count; i++)
-        if (!is_queued(m, entries[i].key, strcspn(entries[i].key, " ")))
+        if (!shard_changes_replace(x->changes, m->row_count, entries[i].key))
             entry_add(m, x, m->row_count, &entries[i]);
     x->loaded = true;
     return OK;
@@ -495,7 +495,7 @@ void suite_state_write(struct suite_make *m)
 
 static enum err render_all(struct suite_make *m, struct why *why)
 {
-    bool all = is_queued(m, SUITE_ROOTS, strlen(SUITE_ROOTS));
+    bool all = is_queued(m, SUITE_ROOTS);
     const char *suite;
     json_t *indexes;
     enum err e = OK;

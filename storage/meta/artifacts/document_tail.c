@@ -113,6 +113,48 @@ void document_tail_read_kept(struct meta_reader *r, int64_t id, struct buf *ret)
     entries_read(q, ret);
 }
 
+bool document_has_tail(struct meta_reader *r, int64_t repo_id, const char *path)
+{
+    if (!document_tails_available(r))
+        return false;
+    struct sql *q = sql_read(r, LAST_ROW("1"));
+    sql_bind(q, "is", repo_id, path);
+    bool found = sql_row(q);
+    sql_end(q);
+    return found;
+}
+
+/* An entry can only repeat the key of the row before it (src/registry/write/tail.c). The search goes
+ * backwards, because the revision is usually the last but one. */
+bool document_additions_read(struct meta_reader *r, int64_t repo_id, const char *path,
+                             const unsigned char since[32], struct buf *ret, unsigned char ret_revision[32])
+{
+    const char *previous_key = NULL;
+    bool are_new = true;
+    struct arena a;
+
+    if (!document_tails_available(r))
+        return false;
+    struct sql *q =
+        sql_read(r, "SELECT key, entry, revision FROM document_tail WHERE repo_id = ?1 AND path = ?2 "
+                    "AND position >= (SELECT position FROM document_tail WHERE repo_id = ?1 "
+                    "AND path = ?2 AND revision = ?3 ORDER BY position DESC LIMIT 1) "
+                    "ORDER BY position");
+    sql_bind(q, "isb", repo_id, path, (const void *)since, (size_t)32);
+    arena_init(&a);
+    while (are_new && sql_row(q)) {
+        const char *key = sql_str(q, 0, &a);
+        are_new = sql_digest(q, 2, ret_revision, 32) && (!previous_key || strcmp(key, previous_key) != 0);
+        if (previous_key)
+            (void)buf_puts(ret, sql_str(q, 1, NULL));
+        previous_key = key;
+    }
+    bool found = previous_key && are_new && buf_err(ret) == OK;
+    sql_end(q);
+    arena_release(&a);
+    return found;
+}
+
 /* --- inside operations --- */
 
 void document_revision_get(struct txn *t, int64_t repo_id, const char *path, unsigned char revision[32])

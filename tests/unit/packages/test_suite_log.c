@@ -47,8 +47,8 @@ static void file_put(const char *path, const struct buf *data)
 
 /* --- one change: "NAME TEXT" --- */
 
-static enum err tell(const struct releases *all, const char *package, const char *told, const char **ret_told,
-                     struct buf *ret, struct why *why)
+static enum err tell(const struct releases *all, bool is_addition, const char *package, const char *told,
+                     const char **ret_told, struct buf *ret, struct why *why)
 {
     (void)all, (void)why;
     *ret_told = strcmp(told, "first") == 0 ? "second" : "first";

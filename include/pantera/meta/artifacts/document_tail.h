@@ -39,4 +39,10 @@ void document_tail_read(struct meta_reader *r, int64_t repo_id, const char *path
 /* The same for a document that a deletion has kept. `id`: of its deleted_row. */
 void document_tail_read_kept(struct meta_reader *r, int64_t id, struct buf *ret);
 
+bool document_has_tail(struct meta_reader *r, int64_t repo_id, const char *path); /* also an empty one */
+/* Reads the entries that follow the revision `since`, and the revision that they lead to. False: the document
+ * was rewritten meanwhile, or one of the entries replaces an earlier one. */
+bool document_additions_read(struct meta_reader *r, int64_t repo_id, const char *path,
+                             const unsigned char since[32], struct buf *ret, unsigned char ret_revision[32]);
+
 #endif
