@@ -8,12 +8,19 @@
 static void on_copied(struct http_request *req, enum err e, const struct why *why,
                       const struct copy_result *result)
 {
-    if (e)
+    const json_t *need;
+    size_t i;
+
+    if (e) {
         reply_refuse(req, e, why);
-    else
-        reply_done(req, 200,
-                   json_pack("{s:I, s:I, s:I}", "files", (json_int_t)result->files, "bytes",
-                             (json_int_t)result->bytes, "transferred", (json_int_t)result->transferred));
+        return;
+    }
+    json_array_foreach (result->left_behind, i, need)
+        reply_warn(req, "%s", json_get_text(need, "message"));
+    reply_done(req, 200,
+               json_pack("{s:I, s:I, s:I, s:O*}", "files", (json_int_t)result->files, "bytes",
+                         (json_int_t)result->bytes, "transferred", (json_int_t)result->transferred,
+                         "left_behind", json_array_size(result->left_behind) ? result->left_behind : NULL));
 }
 
 /* False: the error was sent. */
@@ -25,7 +32,7 @@ static bool path_read(struct http_request *req, const char **path)
 void copy_post(struct http_request *req)
 {
     json_t *body = req->call->body;
-    struct copy_order o = { .from = req->params[0] };
+    struct copy_order o = { .from = req->params[0], .finds_left_behind = true };
 
     o.to = json_string_at(body, "to");
     o.package = json_string_at(body, "package");

@@ -190,6 +190,9 @@ bool format_has_contents(const char *format, const char *path); /* by the file's
 /* A new object {readme?, dependencies?: [{name, versions}]}; empty if the file cannot be read. Blocks, so
  * call it on a pool thread. */
 json_t *format_contents(const char *format, const char *repo, const char *path, int fd);
+/* The same for only the array of dependencies, with those that a page leaves out, such as a parent POM. NULL:
+ * the file cannot be read. */
+json_t *format_needs_read(const char *format, const char *repo, const char *path, int fd);
 
 /* --- how security tools name packages (ecosystem.c). A subject is {format, package, versions}, as the
  *     operation block.add takes it. --- */

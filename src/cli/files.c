@@ -7,7 +7,7 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
-#include "src/cli/cli.h"
+#include "src/cli/release.h"
 
 /* `endpoint` ends where `value` belongs: "/tree?path=". */
 static const char *path_of(struct cli *cli, const char *repository, const char *endpoint, const char *value)
@@ -99,11 +99,17 @@ static void findings_print(struct cli *cli, const json_t *version)
                                                "WAIVED:waived", "SUMMARY:summary", NULL });
 }
 
+json_t *cli_packages_fetch(struct cli *cli, const char *repository, const char *prefix, int *ret_exit)
+{
+    return list_fetch(cli, path_of(cli, repository, "/packages?limit=1000&prefix=", prefix), "after",
+                      ret_exit);
+}
+
 int cli_package_list(struct cli *cli, int argc, char **argv)
 {
     int code = CLI_OK;
-    const char *path = path_of(cli, argv[0], "/packages?limit=1000&prefix=", argc > 1 ? argv[1] : "");
-    const json_t *rows = json_in(&cli->arena, list_fetch(cli, path, "after", &code));
+    const json_t *rows =
+        json_in(&cli->arena, cli_packages_fetch(cli, argv[0], argc > 1 ? argv[1] : "", &code));
 
     if (!rows)
         return code;
@@ -142,6 +148,8 @@ int cli_package_show(struct cli *cli, int argc, char **argv)
 
 int cli_package_delete(struct cli *cli, int argc, char **argv)
 {
+    if (release_is_pattern(argv[1]) || cli_option(cli, "dry-run"))
+        return release_delete(cli, argv);
     const char *package = path_of(cli, argv[0], "/packages/", argv[1]);
     return cli_do(cli, "DELETE",
                   arena_printf(&cli->arena, "%s?version=%s", package, cli_escape(cli, argv[2])), NULL);
@@ -204,11 +212,15 @@ static int copy_send(struct cli *cli, const char *repository, json_t *order, boo
                       (const char *const[]){ "FILES:files", "BYTES:bytes", "TRANSFERRED:transferred", NULL });
 }
 
-static json_t *version_order(struct cli *cli, char **argv)
+static int version_send(struct cli *cli, char **argv, bool move)
 {
-    return json_pack("{s:s, s:s, s:s, s:s?, s:s?}", "package", argv[1], "version", argv[2], "to", argv[3],
-                     "to_package", cli_option(cli, "to-package"), "to_version",
-                     cli_option(cli, "to-version"));
+    json_t *order = json_pack("{s:s, s:s, s:s, s:s?, s:s?, s:b}", "package", argv[1], "version", argv[2],
+                              "to", argv[3], "to_package", cli_option(cli, "to-package"), "to_version",
+                              cli_option(cli, "to-version"), "move", move);
+
+    if (order && release_is_pattern(argv[1]))
+        return release_promote(cli, argv, json_in(&cli->arena, order));
+    return copy_send(cli, argv[0], order, move);
 }
 
 static json_t *path_order(int argc, char **argv)
@@ -219,12 +231,12 @@ static json_t *path_order(int argc, char **argv)
 
 int cli_package_copy(struct cli *cli, int argc, char **argv)
 {
-    return copy_send(cli, argv[0], version_order(cli, argv), false);
+    return version_send(cli, argv, false);
 }
 
 int cli_package_move(struct cli *cli, int argc, char **argv)
 {
-    return copy_send(cli, argv[0], version_order(cli, argv), true);
+    return version_send(cli, argv, true);
 }
 
 int cli_file_copy(struct cli *cli, int argc, char **argv)

@@ -11,10 +11,10 @@
 #include "pantera/base/budget.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
-#include "pantera/format.h"
 #include "pantera/meta/artifacts/deleted.h"
 #include "pantera/meta/artifacts/document_tail.h"
 #include "pantera/meta/policy/notation.h"
+#include "pantera/meta/repositories/format.h"
 #include "pantera/registry/task.h"
 #include "src/packages/publish/publication.h"
 
@@ -183,7 +183,7 @@ static void restore_commit(struct restore *r)
     struct upload *u = package_change(req, repo, on_committed);
     container_of(u, struct publication, upload)->deleted_id = r->way->deleted_id;
     r->restoring = (struct package_restoring){ .edit = { r->model, r->package, releases_restore },
-                                               .rules = format_rules(repo->type),
+                                               .rules = type_rules(repo->type),
                                                .before = r->before.data,
                                                .before_size = r->before.length,
                                                .files = r->files,

@@ -21,10 +21,13 @@ struct copy_order {
     const char *to_path;                 /* NULL: the same */
     bool move;
     bool dry_run; /* changes nothing. It does not try the write policy, the quota and the read-only mode */
+    bool finds_left_behind;
 };
 struct copy_result {
     unsigned files;             /* that the target has now, without documents */
     int64_t bytes, transferred; /* of these files; of those that had to go into another store */
+    /* [{package, version, message}]: what the version needs, and only the source has. The request's; or NULL. */
+    json_t *left_behind;
 };
 typedef void copy_cb(struct http_request *req, enum err e, const struct why *why,
                      const struct copy_result *result);
@@ -53,6 +56,9 @@ struct copy_plan {
     unsigned count;
     /* True if the leader reads what such a file contains. `complete` sets it. */
     bool (*has_contents)(struct arena *a, const char *type, const char *path);
+    /* format_has_contents and format_needs_read. `complete` sets them too. */
+    bool (*names_needs)(const char *format, const char *path);
+    json_t *(*needs_read)(const char *format, const char *repo, const char *path, int fd);
     /* Only during format.copy: */
     struct http_request *req;
     const struct repo *from, *to;

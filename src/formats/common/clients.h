@@ -81,6 +81,7 @@ struct package_contents {
     struct contents_member manifest, readme, *reading;
     json_t *dependencies; /* by name */
     json_t *declared;     /* [[name, versions]]: a name can have a range for each platform; or NULL */
+    bool wants_parents;   /* also the descriptors that the package builds on, which are no part of it */
     json_t *facts;        /* summary, license and links */
     json_t *element;      /* the texts in an XML element, by name */
 };

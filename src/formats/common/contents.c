@@ -212,9 +212,10 @@ static void facts_move(struct package_contents *c, json_t *result)
         json_object_set(result, "links", c->facts);
 }
 
-static json_t *contents_read(const char *format, const char *path, int fd, json_t *declared)
+static json_t *contents_read(const char *format, const char *path, int fd, json_t *declared,
+                             bool wants_parents)
 {
-    struct package_contents c = { .declared = declared };
+    struct package_contents c = { .declared = declared, .wants_parents = wants_parents };
     json_t *result = json_object();
     bool has_manifest = false;
 
@@ -248,7 +249,7 @@ static json_t *contents_read(const char *format, const char *path, int fd, json_
 json_t *contents_declared(struct arena *a, const char *format, const char *path, int fd)
 {
     json_t *declared = json_in(a, json_array());
-    const json_t *contents = json_in(a, contents_read(format, path, fd, declared));
+    const json_t *contents = json_in(a, contents_read(format, path, fd, declared, false));
 
     return json_object_get(contents, "dependencies") ? declared : NULL;
 }
@@ -258,6 +259,7 @@ struct opening {
     int fd;
     size_t size;
     struct arena *arena;
+    bool wants_all_needs;
     json_t *contents; /* the arena's */
 };
 
@@ -269,6 +271,7 @@ static void opening_arguments(struct parcel *p, void *call)
     parcel_text(p, &o->format);
     parcel_text(p, &o->path);
     PARCEL_NUMBER(p, o->size);
+    PARCEL_NUMBER(p, o->wants_all_needs);
     parcel_file(p, &o->fd);
 }
 
@@ -277,7 +280,8 @@ static enum err opening_run(void *call, struct why *why)
     struct opening *o = call;
 
     budget_begin(o->size);
-    o->contents = json_in(o->arena, contents_read(o->format, o->path, o->fd, NULL));
+    json_t *declared = o->wants_all_needs ? json_in(o->arena, json_array()) : NULL;
+    o->contents = json_in(o->arena, contents_read(o->format, o->path, o->fd, declared, o->wants_all_needs));
     return budget_end(OK, "the package", why);
 }
 
@@ -304,11 +308,13 @@ static const struct sandbox_job contents_job = {
     .results = opening_results,
 };
 
-json_t *format_contents(const char *format, const char *repo, const char *path, int fd)
+static json_t *contents_open(const char *format, const char *repo, const char *path, int fd,
+                             bool wants_all_needs)
 {
     struct arena a;
     struct stat st;
-    struct opening o = { format, path, fd, fstat(fd, &st) == 0 ? (size_t)st.st_size : 0, &a, NULL };
+    struct opening o = { format,          path, fd, fstat(fd, &st) == 0 ? (size_t)st.st_size : 0, &a,
+                         wants_all_needs, NULL };
     const struct sandbox_order order = {
         .repo = repo, .file = path, .arena = &a, .input_bytes = o.size, .blame = ERR_BAD_REQUEST
     };
@@ -319,4 +325,18 @@ json_t *format_contents(const char *format, const char *repo, const char *path, 
         e ? json_object() : json_incref(o.contents); /* the page still shows the index's facts */
     arena_release(&a);
     return contents;
+}
+
+json_t *format_contents(const char *format, const char *repo, const char *path, int fd)
+{
+    return contents_open(format, repo, path, fd, false);
+}
+
+json_t *format_needs_read(const char *format, const char *repo, const char *path, int fd)
+{
+    json_t *contents = contents_open(format, repo, path, fd, true);
+    json_t *needs = json_incref(json_object_get(contents, "dependencies"));
+
+    json_decref(contents);
+    return needs;
 }

@@ -65,6 +65,8 @@ static enum err complete(struct copy_plan *plan, struct why *why)
     for (unsigned i = 0; model_has_loose_files(model) && i < plan->count; i++)
         plan->items[i]->rule = FILE_REPLACE;
     plan->has_contents = inventory_wanted;
+    plan->names_needs = format_has_contents;
+    plan->needs_read = format_needs_read;
     return format->copy ? format->copy(plan, why) : OK;
 }
 

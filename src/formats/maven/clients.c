@@ -48,29 +48,44 @@ static const char *resolved(struct package_contents *c, const char *value)
     return *defined ? defined : value;
 }
 
-/* Dependencies of tests do not reach the package's users. */
-static void dependency_close(struct package_contents *c)
+#define MANAGED "project/dependencyManagement/dependencies/dependency"
+
+/* Ends an element with coordinates. */
+static void dependency_close(struct package_contents *c, bool is_needed)
 {
     static const char *const fields[] = { "groupId", "artifactId", "version", "scope" };
     const char *group = resolved(c, json_get_text(c->element, "groupId")),
                *artifact = json_get_text(c->element, "artifactId");
 
-    if (*group && *artifact && strcmp(json_get_text(c->element, "scope"), "test") != 0)
+    if (*group && *artifact && is_needed)
         contents_depend(c, arena_printf(&c->arena, "%s:%s", group, artifact),
                         resolved(c, json_get_text(c->element, "version")));
     for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
         json_object_del(c->element, fields[i]);
 }
 
+static bool has_scope(const struct package_contents *c, const char *scope)
+{
+    return strcmp(json_get_text(c->element, "scope"), scope) == 0;
+}
+
+/* Dependencies of tests do not reach the package's users. */
 static void pom_close(void *arg, const char *path, const char *text)
 {
     struct package_contents *c = arg;
     const char *name = path_file_name(path);
 
-    if (fnmatch("project/dependencies/dependency/*", path, FNM_PATHNAME) == 0)
+    if (fnmatch("project/parent/*", path, FNM_PATHNAME) == 0)
+        json_object_set_new(c->element, name, json_string(text)); /* and a property, below */
+    if (fnmatch("project/dependencies/dependency/*", path, FNM_PATHNAME) == 0 ||
+        fnmatch(MANAGED "/*", path, FNM_PATHNAME) == 0)
         json_object_set_new(c->element, name, json_string(text));
     else if (strcmp(path, "project/dependencies/dependency") == 0)
-        dependency_close(c);
+        dependency_close(c, !has_scope(c, "test"));
+    else if (strcmp(path, MANAGED) == 0)
+        dependency_close(c, c->wants_parents && has_scope(c, "import"));
+    else if (strcmp(path, "project/parent") == 0)
+        dependency_close(c, c->wants_parents);
     else if (fnmatch("project/properties/*", path, FNM_PATHNAME) == 0)
         json_object_set_new(c->element, arena_printf(&c->arena, "${%s}", name), json_string(text));
     else if (strcmp(path, "project/version") == 0 || strcmp(path, "project/groupId") == 0 ||

@@ -2,9 +2,10 @@
 /* Runs a copy. The commit repeats the conditions under which the plan was made. If one of them no longer
  * holds, because another change came first, the copy begins again.
  *
- *   PLAN → READ → GATE → STORE → COMMIT → INDEX → answer
+ *   PLAN → READ → NEEDS → GATE → STORE → COMMIT → INDEX → answer
  *
  *   READ   for each item: compares the rows; loads documents and followed files, which can add items
+ *   NEEDS  waits on the file that names the version's dependencies
  *   GATE   waits on the findings of the contents, if the target has a rule for them
  *   STORE  for each item: waits on new documents, and on bytes that go into another store
  *   INDEX  waits on the indexes of whole repositories (suite.h) */
@@ -344,6 +345,20 @@ static enum err listed_check(struct copying *c)
     return OK;
 }
 
+static void plan_check(struct copying *c)
+{
+    const struct repo *from, *to;
+
+    if (!repos_get(c, &from, &to))
+        return;
+    enum err e = plan_completeness_check(c, from);
+    e = e ? e : listed_check(c);
+    if (e)
+        copying_end(c, e, &c->why);
+    else
+        gate_check(c, from, to, on_gate_checked);
+}
+
 static void read_next(struct copying *c)
 {
     const struct repo *from, *to;
@@ -360,13 +375,11 @@ static void read_next(struct copying *c)
             return;
         }
     }
-    e = e ? e : plan_completeness_check(c, from);
-    e = e ? e : listed_check(c);
     c->at = 0;
     if (e)
         copying_end(c, e, &c->why);
     else
-        gate_check(c, from, to, on_gate_checked);
+        left_behind_find(c, from, plan_check);
 }
 
 /* --- PLAN --- */

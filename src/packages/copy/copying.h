@@ -58,6 +58,8 @@ enum err plan_completeness_check(struct copying *c, const struct repo *from);
 /* documents.c, on a pool thread: computes the new document of both sides, and adds the files that the entries
  * name to the plan. */
 enum err documents_change(struct copying *c, struct step *s);
+/* left_behind.c: sets c->result.left_behind, if the order asks for it. May call `done` at once. */
+void left_behind_find(struct copying *c, const struct repo *from, void (*done)(struct copying *c));
 /* gate.c: applies the target's rule for advisories to the plan. `done` finds the result in c->err. */
 void gate_check(struct copying *c, const struct repo *from, const struct repo *to,
                 void (*done)(struct copying *c));

@@ -48,6 +48,16 @@ static bool is_complete(const struct copying *c, const struct repo *from, const 
     return release_is_complete(c->task.worker->reader, from->id, from->type, path);
 }
 
+/* An error has no warnings, so it names what else the user will need. */
+static enum err incomplete_refuse(struct copying *c, const char *path)
+{
+    const char *needed = json_get_text(json_array_get(c->result.left_behind, 0), "package");
+
+    return fail(&c->why, ERR_CONFLICT,
+                "'%.110s' belongs to an incomplete version: finish its upload, or delete the version%s%.60s",
+                path, *needed ? ". The target also lacks " : "", needed);
+}
+
 enum err plan_completeness_check(struct copying *c, const struct repo *from)
 {
     for (unsigned i = 0; i < c->plan.count; i++) {
@@ -58,9 +68,7 @@ enum err plan_completeness_check(struct copying *c, const struct repo *from)
         bool stays_incomplete = file_identify(&c->try_arena, from->type, s->item.path).completed_by != NULL;
         bool is_requested_version = i == 0 && !c->order.path;
         if (is_requested_version || !stays_incomplete)
-            return fail(&c->why, ERR_CONFLICT,
-                        "'%.150s' belongs to an incomplete version: finish its upload, or delete the version",
-                        s->item.path);
+            return incomplete_refuse(c, s->item.path);
     }
     return OK;
 }

@@ -1,0 +1,264 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `pantera package copy`, `move` and `delete` for a whole release: all packages that fit a pattern, at one
+ * version. Each package is one commit, so the command can be repeated after any interruption.
+ *
+ * A promotion first tries every package in a dry run, which also tells what each one needs from the source.
+ * It then promotes those needs first, so the target never offers a version that cannot be built. */
+#include "src/cli/release.h"
+
+#include <fnmatch.h>
+#include <string.h>
+
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+
+struct release_command {
+    struct cli *cli;
+    const char *repository, *pattern, *version;
+    bool is_dry_run;
+    json_t *members; /* {package: its row for the output} */
+    /* Only for a promotion: */
+    const json_t *order; /* the request for any of the members */
+    json_t *needs;       /* {package: the answer's `left_behind`}, of those that still wait */
+    json_t *promoted;    /* the rows, in the order of promotion */
+};
+
+bool release_is_pattern(const char *package)
+{
+    return strchr(package, '*') != NULL;
+}
+
+static const char *version_path(struct cli *cli, const char *repository, const char *package,
+                                const char *version)
+{
+    const char *path = cli_path(cli, "repositories", repository, "/packages/");
+
+    return arena_printf(&cli->arena, "%s%s?version=%s", path, percent_encode(&cli->arena, package, true),
+                        cli_escape(cli, version));
+}
+
+/* --- the members --- */
+
+/* Sets *ret if the repository has this version of the package. */
+static int version_look_up(struct cli *cli, const char *repository, const char *package, const char *version,
+                           bool *ret)
+{
+    struct cli_request r = { .method = "GET",
+                             .path = version_path(cli, repository, package, version),
+                             .quiet = true };
+    const json_t *page = json_in(&cli->arena, cli_send(cli, &r));
+
+    *ret = json_array_size(json_object_get(page, "versions")) > 0;
+    return r.status == 404 ? CLI_OK : cli_report(cli, &r, page);
+}
+
+/* Siblings share the pattern's npm scope, folder or Maven group, which includes its subgroups. */
+static bool is_sibling(const char *pattern, const char *package)
+{
+    size_t length = strcspn(pattern, "*");
+
+    while (length > 0 && !strchr(":/", pattern[length - 1]))
+        length--;
+    if (length == 0 || strncmp(package, pattern, length - 1) != 0)
+        return false;
+    return package[length - 1] == pattern[length - 1] ||
+           (pattern[length - 1] == ':' && package[length - 1] == '.');
+}
+
+/* A few old npm packages have an asterisk in their name. Such a name stands only for itself. */
+static bool is_a_name(const json_t *packages, const char *pattern)
+{
+    const json_t *package;
+    size_t i;
+
+    json_array_foreach (packages, i, package)
+        if (strcmp(json_get_text(package, "title"), pattern) == 0)
+            return true;
+    return false;
+}
+
+/* Adds the packages with the version to `members` if they fit the pattern, and otherwise to `siblings`. */
+static int packages_find(const struct release_command *c, const char *repository, const char *version,
+                         json_t *members, json_t *siblings)
+{
+    struct cli *cli = c->cli;
+    int code = CLI_OK;
+    const json_t *packages = json_in(&cli->arena, cli_packages_fetch(cli, repository, "", &code)), *package;
+    bool is_literal = is_a_name(packages, c->pattern);
+    size_t i;
+
+    json_array_foreach (packages, i, package) {
+        const char *title = json_get_text(package, "title");
+        bool fits = is_literal ? strcmp(title, c->pattern) == 0
+                               : fnmatch(c->pattern, title, FNM_NOESCAPE | FNM_CASEFOLD) == 0;
+        bool has_version = false;
+        if (code == CLI_OK && (fits || is_sibling(c->pattern, title)))
+            code = version_look_up(cli, repository, title, version, &has_version);
+        if (has_version)
+            json_object_set_new(
+                fits ? members : siblings, title,
+                json_pack("{s:s, s:s, s:b}", "package", title, "version", version, "dry_run", c->is_dry_run));
+    }
+    return code;
+}
+
+static int command_begin(struct release_command *c, struct cli *cli, char **argv)
+{
+    json_t *siblings = json_in(&cli->arena, json_object()), *row;
+    json_t *warnings = json_in(&cli->arena, json_array());
+    const char *package;
+
+    *c = (struct release_command){ .cli = cli,
+                                   .repository = argv[0],
+                                   .pattern = argv[1],
+                                   .version = argv[2],
+                                   .is_dry_run = cli_option(cli, "dry-run") != NULL,
+                                   .members = json_in(&cli->arena, json_object()) };
+    int code = packages_find(c, c->repository, c->version, c->members, siblings);
+    json_object_foreach (siblings, package, row)
+        json_array_append_new(warnings,
+                              json_sprintf("%s %s does not fit the pattern, and stays behind in '%s'",
+                                           package, c->version, c->repository));
+    cli_warn(cli, warnings);
+    return code;
+}
+
+/* --- deleting --- */
+
+int release_delete(struct cli *cli, char **argv)
+{
+    struct release_command c;
+    json_t *deleted = json_in(&cli->arena, json_array()), *row;
+    const char *package;
+    int code = command_begin(&c, cli, argv);
+
+    json_object_foreach (c.members, package, row) {
+        if (code == CLI_OK && !c.is_dry_run)
+            code = cli_do(cli, "DELETE", version_path(cli, c.repository, package, c.version), NULL);
+        if (code == CLI_OK)
+            json_array_append(deleted, row);
+    }
+    if (code != CLI_OK && json_array_size(deleted) > 0)
+        cli_say("%zu of %zu packages are deleted. Repeat the command for the others",
+                json_array_size(deleted), json_object_size(c.members));
+    if (code != CLI_OK)
+        return code;
+    if (json_array_size(deleted) == 0)
+        cli_say("nothing to delete: '%s' has no %s %s", c.repository, c.pattern, c.version);
+    return cli_show(cli, json_incref(deleted),
+                    (const char *const[]){ "PACKAGE:package", "VERSION:version", NULL });
+}
+
+/* --- promoting --- */
+
+/* What a member needs from another member does not stay behind, so it is no reason for a warning. */
+static void warnings_print(const struct release_command *c, json_t *warnings, const json_t *left_behind)
+{
+    const json_t *need;
+    size_t i;
+
+    json_array_foreach (left_behind, i, need) {
+        if (!json_object_get(c->members, json_get_text(need, "package")) ||
+            strcmp(json_get_text(need, "version"), c->version) != 0)
+            continue;
+        for (size_t k = json_array_size(warnings); k-- > 0;)
+            if (json_equal(json_array_get(warnings, k), json_object_get(need, "message")))
+                json_array_remove(warnings, k);
+    }
+    cli_warn(c->cli, warnings);
+}
+
+static int member_send(const struct release_command *c, const char *package, bool is_dry_run)
+{
+    struct cli *cli = c->cli;
+    json_t *order = json_deep_copy(c->order), *row = json_object_get(c->members, package);
+
+    json_object_set_new(order, "package", json_string(package));
+    json_object_set_new(order, "dry_run", json_boolean(is_dry_run));
+    struct cli_request r = { .method = "POST",
+                             .path = cli_path(cli, "repositories", c->repository, "/copy"),
+                             .text = json_text(&cli->arena, order),
+                             .quiet = true };
+    json_t *answer = json_in(&cli->arena, cli_send(cli, &r));
+    int code = cli_report(cli, &r, answer);
+    if (code != CLI_OK)
+        return code;
+    json_t *left_behind = json_object_get(answer, "left_behind");
+    warnings_print(c, r.warnings, left_behind);
+    if (is_dry_run)
+        json_object_set(c->needs, package, left_behind ? left_behind : json_null());
+    for (const char *const *key = (const char *const[]){ "files", "bytes", "transferred", NULL }; *key; key++)
+        json_object_set(row, *key, json_object_get(answer, *key));
+    return CLI_OK;
+}
+
+/* Promotes the members that `package` needs, and then itself. Leaving c->needs first ends any cycle. */
+static int member_promote(const struct release_command *c, const char *package)
+{
+    const json_t *needs = json_in(&c->cli->arena, json_incref(json_object_get(c->needs, package))), *need;
+    int code = CLI_OK;
+    size_t i;
+
+    if (json_object_del(c->needs, package) != 0)
+        return CLI_OK;
+    json_array_foreach (needs, i, need)
+        if (code == CLI_OK)
+            code = member_promote(c, json_get_text(need, "package"));
+    if (code == CLI_OK && !c->is_dry_run)
+        code = member_send(c, package, false);
+    if (code == CLI_OK)
+        json_array_append(c->promoted, json_object_get(c->members, package));
+    return code;
+}
+
+/* The source has nothing that fits. That is a success if an earlier run has moved the release. */
+static int earlier_run_find(const struct release_command *c)
+{
+    struct arena *a = &c->cli->arena;
+    const char *target = json_get_text(c->order, "to"), *renamed = json_string_at(c->order, "to_version");
+    json_t *found = json_in(a, json_object());
+    int code = packages_find(c, target, renamed ? renamed : c->version, found, json_in(a, json_object()));
+
+    if (code != CLI_OK)
+        return code;
+    if (json_object_size(found) == 0) {
+        cli_say("'%s' has no %s %s; `pantera package list %s` shows its packages", c->repository, c->pattern,
+                c->version, c->repository);
+        return cli_exit_code(404);
+    }
+    cli_say("nothing is left in '%s', and '%s' has %s %s already", c->repository, target, c->pattern,
+            c->version);
+    return CLI_OK;
+}
+
+int release_promote(struct cli *cli, char **argv, const json_t *order)
+{
+    struct release_command c;
+    const char *package;
+    json_t *row;
+    int code = command_begin(&c, cli, argv);
+
+    c.order = order;
+    c.needs = json_in(&cli->arena, json_object());
+    c.promoted = json_in(&cli->arena, json_array());
+    if (code == CLI_OK && json_object_size(c.members) == 0)
+        code = earlier_run_find(&c);
+    if (json_object_size(c.members) > 1 && json_string_at(order, "to_package")) {
+        cli_say("--to-package names one image, but the pattern fits %zu", json_object_size(c.members));
+        return CLI_USAGE;
+    }
+    json_object_foreach (c.members, package, row)
+        if (code == CLI_OK)
+            code = member_send(&c, package, true);
+    json_object_foreach (c.members, package, row)
+        if (code == CLI_OK)
+            code = member_promote(&c, package);
+    if (code != CLI_OK && json_object_size(c.members) > 0 && !c.is_dry_run)
+        cli_say("%zu of %zu packages are promoted. Repeat the command for the others",
+                json_array_size(c.promoted), json_object_size(c.members));
+    if (code != CLI_OK)
+        return code;
+    return cli_show(cli, json_incref(c.promoted),
+                    (const char *const[]){ "PACKAGE:package", "VERSION:version", "FILES:files", "BYTES:bytes",
+                                           "TRANSFERRED:transferred", NULL });
+}
