@@ -79,8 +79,8 @@ def test_a_removal_is_cancelled_if_a_stalled_disk_would_be_needed(tmp_path, role
     with SickCluster(tmp_path, role) as site, Uploads(site.client) as uploads, ThreadPoolExecutor() as pool:
         leaving = site.healthy[1]
         wait_for_steady_uploads(uploads)
-        removal = pool.submit(Client(site.healthy[0], token=site.admin.authorization.split()[1], timeout=60).api,
-                              "DELETE", f"/cluster/members/{leaving.id}")
+        operator = Client(site.healthy[0], token=site.admin.authorization.split()[1], timeout=60)
+        removal = pool.submit(operator.api, "DELETE", f"/cluster/members/{leaving.id}")
         wait_until("the removal begins", lambda: is_out_of_rotation(leaving))
         with site.device.stalled():
             assert removal.result().status in (409, 503)

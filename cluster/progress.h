@@ -37,7 +37,7 @@ bool progress_is_stalled(const struct cluster *c);
 /* Call it after each entry, with the time from its commit until the replica had it. */
 void progress_entry_applied(struct cluster *c, uint64_t waited_us);
 
-/* Whether the leader makes so little progress that the other member, which is not behind, should replace it. */
+/* Whether the leader makes so little progress that the other member, which keeps up, should replace it. */
 bool progress_leader_is_stuck(const struct cluster *c, const struct progress_report *other);
 /* Whether this node has been slow for some time, and the other member is several times as fast. */
 bool progress_is_outpaced(const struct cluster *c, const struct progress_report *other);

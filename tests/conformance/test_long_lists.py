@@ -11,7 +11,8 @@ from contextlib import closing
 import pytest
 
 from backups import wait_job
-from deb_kit import packages as deb_packages, small_deb
+from deb_kit import packages as deb_packages
+from deb_kit import small_deb
 from drivers import FORMATS
 from pantera import Cluster, wait_until
 from places import Place
@@ -142,7 +143,8 @@ def test_a_deb_that_was_just_appended_joins_a_second_suite(site):
     package = Package(site, KINDS["deb"]).grow()
     again = small_deb(package.name, package.versions[-1])
     assert site.admin.repo("PUT", f"/{package.repo}/?suite=testing", again).status < 300
-    assert list(deb_packages(site.admin, "testing", repo=package.repo)) == [(package.name, package.versions[-1])]
+    listed = deb_packages(site.admin, "testing", repo=package.repo)
+    assert list(listed) == [(package.name, package.versions[-1])]
     package.publish()
     package.check()
 

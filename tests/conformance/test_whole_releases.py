@@ -23,11 +23,13 @@ def packages_in(rows):
 
 @pytest.mark.parametrize("kind", VERSIONED, ids=str)
 def test_a_release_is_moved_and_deleted(place, cli, kind):
-    staging, target, names = place.repository(kind), place.repository(kind), (kind.packages[0], kind.packages[-1])
+    staging, target = place.repository(kind), place.repository(kind)
+    names = (kind.packages[0], kind.packages[-1])
     for name, version in ((names[0], "1.0.0"), (names[0], "1.1.0"), (names[1], "1.1.0")):
         assert kind.publish(place.admin, staging, name, version).status < 300
     listed = place.admin.must("GET", f"/repositories/{staging}/packages")["items"]
-    (version,) = {row["version"] for item in listed for row in cli.json("package", "show", staging, item["name"])
+    (version,) = {row["version"] for item in listed
+                  for row in cli.json("package", "show", staging, item["name"])
                   if kind.spelled("1.1.0") in row["version"]}
 
     def versions(repo):
@@ -63,7 +65,8 @@ def maven_build(place):
     parent = f"<parent>{coordinates('com.acme:root:1.4')}</parent>"
     deploy(place, staging, "com.acme:bom:7")
     deploy(place, staging, "com.acme:root:1.4", "<dependencyManagement><dependencies><dependency>"
-           f"{coordinates('com.acme:bom:7')}<scope>import</scope></dependency></dependencies></dependencyManagement>")
+           f"{coordinates('com.acme:bom:7')}<scope>import</scope></dependency>"
+           "</dependencies></dependencyManagement>")
     deploy(place, staging, "com.acme:lib:1.4", parent)
     deploy(place, staging, "com.acme:app:1.4",
            f"{parent}<dependencies><dependency>{coordinates('com.acme:lib')}</dependency></dependencies>")
@@ -99,7 +102,8 @@ def test_one_conflict_stops_the_release_before_any_change(place, cli, maven_buil
 
 def test_npm_packages_that_need_each_other_are_all_promoted(place, cli):
     staging, target = (place.repository(KINDS["npm"]) for _ in range(2))
-    needs = {"@acme/a": {"dependencies": {"@acme/b": "^2.0.0"}}, "@acme/b": {"peerDependencies": {"@acme/c": "*"}},
+    needs = {"@acme/a": {"dependencies": {"@acme/b": "^2.0.0"}},
+             "@acme/b": {"peerDependencies": {"@acme/c": "*"}},
              "@acme/c": {"dependencies": {"@acme/a": "2.0.0"}}, "@other/d": {}}
     for name, manifest in needs.items():
         assert publish(place.admin, name, "2.0.0", staging, tgz(name, "2.0.0", **manifest)).status < 300

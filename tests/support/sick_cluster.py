@@ -185,7 +185,7 @@ class SickCluster(contextlib.ExitStack):
                                {"http_server": {"trusted_proxies": ["127.0.0.1/32"]}})
         self.callback(self.cluster.stop)
         self.patient, *self.healthy = self.cluster.nodes
-        for node, device in zip(self.cluster.nodes, self.devices):
+        for node, device in zip(self.cluster.nodes, self.devices, strict=False):
             node.data = node.config["home"] = f"{device.path}/data"
         for node in self.cluster.nodes:
             give_own_key(node)

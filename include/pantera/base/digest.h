@@ -57,8 +57,8 @@ void sha256_end(const struct sha256_state *s, unsigned char ret[32]); /* `s` can
 /* As text, "<base64url of chain and rest>"; the size is the caller's to keep. */
 char *sha256_save(const struct sha256_state *s, struct arena *a);
 bool sha256_restore(struct sha256_state *s, struct arena *a, const char *text, uint64_t size);
-/* The same for MD5, in one step: continues the state `saved`, or begins if that is NULL. Returns the new state
- * as a word without blanks, or NULL if `saved` is damaged. */
+/* The same for MD5, in one step: continues the state `saved`, or begins if that is NULL. Returns the new
+ * state as a word without blanks, or NULL if `saved` is damaged. */
 const char *md5_continue(struct arena *a, const char *saved, const void *data, size_t size,
                          unsigned char ret[16]);
 

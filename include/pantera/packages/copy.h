@@ -26,7 +26,8 @@ struct copy_order {
 struct copy_result {
     unsigned files;             /* that the target has now, without documents */
     int64_t bytes, transferred; /* of these files; of those that had to go into another store */
-    /* [{package, version, message}]: what the version needs, and only the source has. The request's; or NULL. */
+    /* [{package, version, message}]: what the version needs and only the source has. The request's, or
+     * NULL. */
     json_t *left_behind;
 };
 typedef void copy_cb(struct http_request *req, enum err e, const struct why *why,

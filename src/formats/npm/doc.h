@@ -58,7 +58,8 @@ enum err npm_doc_tag(json_t *doc, const char *tag, const char *version, struct w
  * added to `removed`, an array; deprecations and maintainers are copied. Everything else is
  * ignored, also tags: they have their own requests, and npm would make a prerelease `latest` when
  * it removes a version. `revision` NULL: removes nothing. CONFLICT: the document has changed since
- * that revision, or else since the `_rev` in `wanted`. FORBIDDEN: versions are missing, but `may_remove` is false. */
+ * that revision, or else since the `_rev` in `wanted`. FORBIDDEN: versions are missing, but
+ * `may_remove` is false. */
 enum err npm_doc_replace(json_t *doc, const json_t *wanted, const char *revision, bool may_remove,
                          json_t *removed, struct why *why);
 /* Removes a version and its tags. `latest` moves to its stand-in. NOT_FOUND. */

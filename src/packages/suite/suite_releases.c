@@ -2,8 +2,8 @@
 /* Reads the releases of a changed package for the next sets. If releases were only appended to its list
  * (ADR 0030), it reads only those, so that a publish does not cost more as the package gets older.
  *
- * For this, state.json has "indexed": {PACKAGE: the revision of its list that the sets contain}, with the most
- * recent package last. Forgetting a package is harmless: its whole list is read once. */
+ * For this, state.json has "indexed": {PACKAGE: the revision of its list that the sets contain}, with the
+ * most recent package last. Forgetting a package is harmless: its whole list is read once. */
 #include "pantera/base/json.h"
 #include "src/packages/suite/suite_build.h"
 

@@ -58,7 +58,7 @@ def test_an_older_version_stands_in_until_the_latest_is_restored(admin):
 
 def test_a_blocked_latest_has_the_same_stand_in(admin):
     release(admin, "1.0.0", "1.1.0@beta", "2.0.0@beta", "1.2.0")
-    admin.must("POST", "/blocks", {"format": "npm", "package": "lib", "versions": "1.2.0", "reason": "broken"})
+    admin.must("POST", "/blocks", {"format": "npm", "package": "lib", "versions": "1.2.0", "reason": "bad"})
     assert tags(admin) == {"latest": "1.0.0", "beta": "2.0.0"}
 
 
