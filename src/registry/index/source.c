@@ -147,13 +147,11 @@ static void on_given(enum err e, const struct why *why, const char *data, size_t
     source_done(s, e, why);
 }
 
-static void on_root_read(struct source *root, void *arg);
-
 /* Under a limit of memory, a large index of an upstream waits for the sandbox on the disk. A root document
  * does not, because the server reads it. */
 static bool may_stay_in_file(const struct source *s)
 {
-    if (!s->pub.proxied || s->done == on_root_read)
+    if (!s->pub.proxied || source_is_read_for_link(s))
         return false;
     return s->document->kind->streamed || resources_get().memory_limited;
 }
@@ -506,61 +504,12 @@ static void ask_document(struct source *s, const struct repo *repo)
     flight_join(s->worker, repo, &o, &s->chase->follower);
 }
 
-/* --- documents whose URL each remote tells in a root document --- */
-
-static enum err link_find(struct source *s, const struct source *root, const char **ret_url, struct why *why)
-{
-    const struct document_link *link = s->document->link;
-
-    if (root->err) {
-        *why = root->why;
-        return root->err;
-    }
-    if (root->pub.data[strspn(root->pub.data, " \t\r\n\xef\xbb\xbf")] != '{')
-        return fail(why, ERR_UPSTREAM, "'%.100s' of '%.60s' is not JSON", link->root->path, s->repo.name);
-    const char *url = link->find(&root->pub, s->document, &s->arena);
-    if (!url)
-        return fail(why, ERR_NOT_FOUND, "'%.100s' of '%.60s' does not say where '%.80s' is", link->root->path,
-                    s->repo.name, s->document->path);
-    *ret_url = arena_strdup(&s->arena, url_resolve(&s->arena, root->pub.url ? root->pub.url : "", url));
-    return OK;
-}
-
-static void link_next(struct source *s);
-
-static void on_root_read(struct source *root, void *arg)
-{
-    struct source *s = arg;
-    struct remote_urls *urls = s->urls;
-    struct why why = { "" };
-    enum err e = link_find(s, root, &urls->list[urls->count++], &why);
-
-    if (e && (!urls->err || urls->err == ERR_NOT_FOUND)) {
-        urls->err = e;
-        urls->why = why;
-    }
-    source_free(root);
-    link_next(s);
-}
-
-static void on_root_opened(struct source *root, void *arg)
-{
-    source_read(root, on_root_read, arg);
-}
-
-/* Reads the root document of the next remote. After the last, asks those that have told a URL. */
-static void link_next(struct source *s)
+void source_ask_linked(struct source *s)
 {
     const struct repo *repo = source_repo(s);
-    const struct repo_rules *rules = repo ? &repo_entry_of(repo)->rules : NULL;
     const struct remote_urls *urls = s->urls;
     bool found = false;
 
-    if (rules && urls->count < rules->remote_count) {
-        (void)source_open_at(s->worker, repo, s->document->link->root, rules->remotes[urls->count].url, false,
-                             s->caller, on_root_opened, s);
-        return;
-    }
     for (unsigned i = 0; i < urls->count; i++)
         found = found || urls->list[i];
     if (repo && found)
@@ -576,7 +525,7 @@ static void ask_upstream(struct source *s, const struct repo *repo)
 
     s->urls = d->link || s->only_remote ? arena_alloc(&s->arena, sizeof *s->urls) : NULL;
     if (d->link) {
-        link_next(s);
+        source_links_find(s);
         return;
     }
     for (unsigned i = 0; s->urls && i < rules->remote_count; i++, s->urls->count++)

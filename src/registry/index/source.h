@@ -79,6 +79,12 @@ void source_free(struct source *s); /* not while a `done` is still to run */
 void source_read_stored(struct source *s, source_cb *done, void *arg);
 void source_drop_stored(struct source *s);
 
+/* source_link.c: fills s->urls from the remotes' root documents, and then calls source_ask_linked, which asks
+ * those that have named a URL. */
+void source_links_find(struct source *s);
+void source_ask_linked(struct source *s);
+bool source_is_read_for_link(const struct source *s); /* it is such a root document */
+
 /* The next page's URL from a Link header (or NULL) of the response from `base`; NULL: there is
  * none. */
 const char *url_next(struct arena *a, const char *base, const char *link);
