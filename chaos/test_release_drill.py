@@ -157,7 +157,7 @@ def npm_workspace(home):
             "name": f"@acme/{name}", "version": "1.0.0",
             "dependencies": {f"@acme/{needed}": "1.0.0"} if needed else {}}))
     (root / ".changeset").mkdir()
-    (root / ".changeset/config.json").write_text(json.dumps({"changelog": False, "fixed": [["@acme/*"]]}))
+    (root / ".changeset/config.json").write_text(json.dumps({"changelog": False}))
     return root
 
 
@@ -189,7 +189,8 @@ def test_changesets(make_cluster, tmp_path):
         assert first.returncode == 0, first
         company.cli("package", "move", "staging", "@acme/*", "1.0.0", "releases")
         with company.consumers(resolver, real_build) as seen:
-            (root / ".changeset/feature.md").write_text('---\n"@acme/util": minor\n---\n\nA feature.\n')
+            bumps = "".join(f'"@acme/{name}": minor\n' for name in MODULES)
+            (root / ".changeset/feature.md").write_text(f"---\n{bumps}---\n\nA feature.\n")
             assert changeset("version").returncode == 0
             company.publishing.trigger = "core"
             assert changeset("publish", "--no-git-tag").returncode != 0

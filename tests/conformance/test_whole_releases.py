@@ -24,7 +24,7 @@ def packages_in(rows):
 @pytest.mark.parametrize("kind", VERSIONED, ids=str)
 def test_a_release_is_moved_and_deleted(place, cli, kind):
     staging, target = place.repository(kind), place.repository(kind)
-    names = (kind.packages[0], kind.packages[-1])
+    names = kind.packages[::2] if kind.name == "helm" else kind.packages[:2]  # lib-2x looks like a version
     for name, version in ((names[0], "1.0.0"), (names[0], "1.1.0"), (names[1], "1.1.0")):
         assert kind.publish(place.admin, staging, name, version).status < 300
     listed = place.admin.must("GET", f"/repositories/{staging}/packages")["items"]
