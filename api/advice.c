@@ -8,6 +8,7 @@
 #include "pantera/meta/policy/advisory_rule.h"
 #include "pantera/auth/patterns.h"
 #include "pantera/base/json.h"
+#include "pantera/base/url_mask.h"
 #include "pantera/base/text.h"
 #include "pantera/format/pattern_warning.h"
 #include "pantera/meta/policy/block.h"
@@ -171,7 +172,7 @@ static void advisory_rule_advise(struct http_request *req, const json_t *repo)
 
 void advise_repository(struct http_request *req, const json_t *repo)
 {
-    const json_t *rule;
+    const json_t *rule, *remote;
     size_t i;
 
     if (req->call->draft && !may_repo(req->principal, req->params[0], REPO_READ))
@@ -187,6 +188,14 @@ void advise_repository(struct http_request *req, const json_t *repo)
         age_advise(req, i + 1, rule, "older_than");
         age_advise(req, i + 1, rule, "unused_for");
     }
+    json_array_foreach (json_object_get(repo, "remotes"), i, remote)
+        if (url_has_credentials(json_get_text(remote, "url")))
+            reply_warn(
+                req,
+                "the URL of remote %zu seems to contain a user and a password, but they are read as a host, "
+                "a port and a path. Give them as keys of their own. If the '@' is part of the path, write it "
+                "as %%40",
+                i + 1);
 }
 
 void advise_storage_change(struct http_request *req, const char *name, const char *storage)

@@ -5,7 +5,6 @@
 
 #include "internal.h"
 #include "pantera/base/json.h"
-#include "pantera/base/url_mask.h"
 #include "pantera/meta/secret.h"
 
 enum { TEXT_MOST = 4096, PRIORITY_MOST = 1000000 };
@@ -24,10 +23,6 @@ static enum err url_check(const char *url, struct why *why)
         e = fail_input(why, "url",
                        "'remotes[].url' must be a URL like https://host/path, without user "
                        "and password (they are keys of their own)");
-    else if (url_has_credentials(url))
-        e = fail_input(why, "url",
-                       "'remotes[].url' seems to contain a user and a password, which are keys of their own. "
-                       "If the '@' is part of the path, write it as %%40");
     else if (strpbrk(url, "?#"))
         e = fail_input(why, "url", "'remotes[].url' must have no query and no fragment");
     arena_release(&a);

@@ -2,10 +2,12 @@
 /* Reads the state of a resource for the audit log, before and after a
  * change; one audit_family per kind of resource. The log must never show a secret: password hashes
  * are not read at all, and configurations go through audit_redact. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "pantera/base/digest.h"
 #include "pantera/base/text.h"
+#include "pantera/base/url_mask.h"
 #include "pantera/meta/secret.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
@@ -27,6 +29,16 @@ static void redact_one(json_t *value)
 static bool is_sealed(const json_t *value)
 {
     return strncmp(json_string_value(value), "s1.", 3) == 0;
+}
+
+static void redact_url(json_t *value)
+{
+    char *text = strdup(json_string_value(value));
+
+    check(text != NULL);
+    url_credentials_mask(text);
+    json_string_set(value, text);
+    free(text);
 }
 
 static void redact(json_t *value, bool secret, unsigned depth)
@@ -54,6 +66,8 @@ static void redact(json_t *value, bool secret, unsigned depth)
             else
                 redact(member, secret, depth + 1);
         }
+    } else if (json_is_string(value) && url_has_credentials(json_string_value(value))) {
+        redact_url(value);
     }
 }
 

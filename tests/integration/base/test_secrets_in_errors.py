@@ -81,10 +81,10 @@ def test_a_password_that_begins_like_a_port_is_recognized(make_node, server):
 
     for path in f"/{SECRET}@{host}/", f"/a/{SECRET}@{host}":
         r = put(path)
-        assert r.status == 400 and b"%40" in r.body and SECRET.encode() not in r.body, r
-    assert not server.log
+        assert r.status < 300 and b"%40" in r.body and SECRET.encode() not in r.body, r
     for path in "/@scope/name", "/npm/lib@1.2.3/", "/lib@v1.2.3", "/ann%40team/":
-        assert put(path).status < 300, path
+        r = put(path)
+        assert r.status < 300 and b"%40" not in r.body.replace(path.encode(), b""), r
     assert SECRET.encode() not in admin.api("GET", "/audit").body + admin.node.log()
 
 
