@@ -154,7 +154,7 @@ static void on_applied(struct raft_apply *req, int status, void *result)
     c->in_flight = NULL;
     if (status == 0) {
         histogram_add(&c->commit_times, clock_mono_us() - b->proposed_us);
-        pace_committed(c, b->index, b->proposed_us);
+        pace_committed(c, b->index, b->proposed_us, clock_mono_us());
         proposal_queue_gather(c, b->count);
         to_fence(c, b);
         return;

@@ -415,7 +415,7 @@ void forward_answer(struct cluster *c, struct proposal *p);
 void forward_to_next_leader(struct cluster *c, struct proposal *command);
 
 /* pace.c */
-void pace_committed(struct cluster *c, uint64_t index, uint64_t proposed_us);
+void pace_committed(struct cluster *c, uint64_t index, uint64_t proposed_us, uint64_t now_us);
 void pace_applied(struct cluster *c, struct peer *p, uint64_t now_us); /* after p->applied has grown */
 void pace_step(struct cluster *c, uint64_t now_us);
 bool pace_withholds_lease(struct cluster *c, const struct peer *p);

@@ -14,7 +14,6 @@
  * Neither happens to more members than a majority can do without: every write waits for a majority, so it
  * would only take them away from clients. */
 #include "cluster/internal.h"
-#include "pantera/base/clock.h"
 #include "pantera/base/log.h"
 
 enum {
@@ -58,10 +57,8 @@ static void charge(struct cluster *c, struct peer *p, uint64_t now_us)
     m->charged_us = now_us;
 }
 
-void pace_committed(struct cluster *c, uint64_t index, uint64_t proposed_us)
+void pace_committed(struct cluster *c, uint64_t index, uint64_t proposed_us, uint64_t now_us)
 {
-    uint64_t now_us = clock_mono_us();
-
     for (struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++)
         if (p->id && !p->pace.index) {
             p->pace.index = index;

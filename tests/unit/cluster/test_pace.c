@@ -50,7 +50,7 @@ static unsigned slow_after(unsigned ms, const unsigned lag_ms[FOLLOWERS])
                 c->peers[i].applied = now_ms - lag_ms[i];
                 pace_applied(c, &c->peers[i], now_ms * 1000);
             }
-        pace_committed(c, now_ms, now_ms * 1000);
+        pace_committed(c, now_ms, now_ms * 1000, now_ms * 1000);
         if (now_ms % 20 == 0)
             pace_step(c, now_ms * 1000);
     }

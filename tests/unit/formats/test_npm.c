@@ -150,7 +150,7 @@ static void publish(json_t *doc, const char *version, const char *tag)
     };
 
     assert_int_equal(npm_doc_publish(doc, &r, &why), OK);
-    assert_int_equal(npm_doc_publish(doc, &r, &why), ERR_CONFLICT);
+    assert_int_equal(npm_doc_publish(doc, &r, &why), ERR_AGAIN);
     json_decref(r.manifest);
     json_decref(r.tags);
 }

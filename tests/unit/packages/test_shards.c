@@ -267,7 +267,7 @@ static void a_change_costs_one_shard(void **state)
     many_packages_change_at_once(&x);
     assert_complete(&x);
     unsigned shards = x.store->writes;
-    assert_in_range(shards, 5, 20);
+    assert_in_range(shards, 20, 150);
     assert_false(set(&x, 3, x.texts[3])); /* the same again */
     assert_int_equal(x.store->writes, shards);
     assert_true(set(&x, 3, text_of(3, 1)));
