@@ -100,33 +100,61 @@ static void additions_restore(const struct package_restoring *r, const struct re
     }
 }
 
-/* A restored version gets a tag back if no other version has it now, and takes `latest` back from the older
- * version that stood in for it. A copy moves every tag forwards, as a publication would. */
-static void tag_offer(const struct package_restoring *r, json_t *tags, const char *tag,
-                      const struct release *release)
+/* False if somebody has moved `latest` further back than the deletion of `restored` did. */
+static bool is_stand_in(const struct meta_format *rules, const struct releases *all, const char *latest,
+                        const char *restored)
 {
-    const char *now = json_get_text(tags, tag);
-    bool is_latest = strcmp(tag, "latest") == 0;
-
-    /* The first version of a package is the latest under any tag, but that must not spread by a copy. */
-    if (is_latest && release->is_off_latest && r->copied_version)
-        return;
-    if (!*now || ((is_latest || r->copied_version) && r->rules->version_compare &&
-                  r->rules->version_compare(release->version, now) > 0))
-        json_object_set_new(tags, tag, json_string(release->version));
+    for (const struct release *r = all->list; r < all->list + all->count; r++)
+        if (!r->is_off_latest && !version_is_prerelease(rules, r->version) &&
+            rules->version_compare(r->version, latest) > 0 &&
+            rules->version_compare(r->version, restored) < 0)
+            return false;
+    return true;
 }
 
-static void tags_restore(const struct package_restoring *r, json_t *tags, json_t *before,
+/* The first version of a package is the latest under any tag. Such a version brings `latest` only to a
+ * package that was empty too, and loses it to any regular release. */
+static bool takes_latest(const struct package_restoring *r, struct releases *all,
+                         const struct release *release)
+{
+    const char *now = json_get_text(all->tags, "latest");
+    const struct release *holder = releases_find(all, now, NULL);
+
+    if (release->is_off_latest)
+        return all->count == 1;
+    if (!*now || (holder && holder->is_off_latest))
+        return true;
+    if (!r->rules->version_compare || r->rules->version_compare(release->version, now) <= 0)
+        return false;
+    return r->copied_version || is_stand_in(r->rules, all, now, release->version);
+}
+
+/* A restored version gets a tag back only if no other version has it now. A copy also moves tags forwards,
+ * as a publication would. */
+static bool takes_tag(const struct package_restoring *r, struct releases *all, const char *tag,
+                      const struct release *release)
+{
+    const char *now = json_get_text(all->tags, tag);
+
+    if (strcmp(tag, "latest") == 0)
+        return takes_latest(r, all, release);
+    return !*now || (r->copied_version && r->rules->version_compare &&
+                     r->rules->version_compare(release->version, now) > 0);
+}
+
+static void tags_restore(const struct package_restoring *r, struct releases *all, json_t *before,
                          const struct release *release)
 {
     const char *tag;
     json_t *tagged;
 
     json_object_foreach (before, tag, tagged)
-        if (json_is_string(tagged) && strcmp(json_string_value(tagged), release->version) == 0)
-            tag_offer(r, tags, tag, release);
-    if (r->copied_version && !version_is_prerelease(r->rules, release->version))
-        tag_offer(r, tags, "latest", release);
+        if (json_is_string(tagged) && strcmp(json_string_value(tagged), release->version) == 0 &&
+            takes_tag(r, all, tag, release))
+            json_object_set_new(all->tags, tag, json_string(release->version));
+    if (r->copied_version && !release->is_off_latest && !version_is_prerelease(r->rules, release->version) &&
+        takes_latest(r, all, release))
+        json_object_set_new(all->tags, "latest", json_string(release->version));
 }
 
 enum err releases_restore(const struct releases_edit *edit, struct releases *all, struct upload *u,
@@ -150,7 +178,7 @@ enum err releases_restore(const struct releases_edit *edit, struct releases *all
             continue;
         releases_add(all, release);
         if (all->tags)
-            tags_restore(r, all->tags, before.tags, release);
+            tags_restore(r, all, before.tags, release);
         for (unsigned f = 0; f < release->file_count; f++)
             if (!release->files[f].may_miss)
                 upload_restore(u, arena_strdup(&u->arena, release->files[f].path));

@@ -278,6 +278,15 @@ static json_t *stand_in_find(const struct composing *c, const json_t *tags, cons
     return stand_in;
 }
 
+/* True if the version is the latest of its member only because it was the first one there. */
+static bool is_only_first(const struct composing *c, const char *version)
+{
+    const json_t *place = json_object_get(c->versions, version);
+    const struct version_of *v = place ? &c->list[json_integer_value(place)] : NULL;
+
+    return v && v->is_hosted && span_get(manifest_read(v).all, NPM_CHANNEL).size > 0;
+}
+
 /* Merges the tags. If the `latest` version is blocked, the tag moves to the newest allowed version
  * that is not newer, so that a next major version does not become `latest` by accident. */
 static void tags_join(struct composing *c, const json_t *theirs, bool blocked)
@@ -292,6 +301,8 @@ static void tags_join(struct composing *c, const json_t *theirs, bool blocked)
     json_t *stand_in = is_lost ? stand_in_find(c, theirs, latest) : NULL;
     if (stand_in)
         json_object_set_new(tags, "latest", stand_in);
+    if (json_object_get(tags, "latest") && is_only_first(c, json_get_text(c->tags, "latest")))
+        json_object_del(c->tags, "latest");
     json_object_update_missing(c->tags, tags);
     json_decref(tags);
 }

@@ -211,6 +211,20 @@ static bool is_same(const json_t *manifest, const struct npm_release *r)
     return same;
 }
 
+/* A repeated publication moves no tag, so it must not succeed if it names another tag than the first did. */
+static bool asks_for_new_tag(const json_t *doc, const struct npm_release *r)
+{
+    const json_t *manifest = json_object_get(json_object_get(doc, "versions"), r->version);
+    const char *channel = json_get_text(manifest, NPM_CHANNEL), *tag;
+    json_t *version;
+
+    json_object_foreach (r->tags, tag, version)
+        if (strcmp(tag, *channel ? channel : "latest") != 0 &&
+            !json_equal(version, json_object_get(json_object_get(doc, "dist-tags"), tag)))
+            return true;
+    return false;
+}
+
 static const struct meta_format version_order = { .version_compare = npm_version_compare };
 
 /* The first version is always the latest, as in npm's registry. After that, a version without any tag only
@@ -230,10 +244,11 @@ enum err npm_doc_publish(json_t *doc, const struct npm_release *r, struct why *w
 {
     json_t *versions = object_of(doc, "versions"), *tags = object_of(doc, "dist-tags"), *version;
     const char *tag, *channel = NULL;
-    bool is_first = !json_object_get(object_of(doc, "time"), "created"); /* `versions` can be an excerpt */
+    /* An excerpt (tail.c) has no versions either, but it has the date. */
+    bool is_first = json_object_size(versions) == 0 && !json_object_get(object_of(doc, "time"), "created");
     char text[32];
 
-    if (is_same(json_object_get(versions, r->version), r))
+    if (is_same(json_object_get(versions, r->version), r) && (r->moved || !asks_for_new_tag(doc, r)))
         return ERR_AGAIN;
     if (json_object_get(versions, r->version))
         return fail(why, ERR_CONFLICT, "you cannot publish over the previously published versions: %s",

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from npm_kit import packument, publish, put_npm
+from npm_kit import packument, publish, put_npm, tgz
 
 
 @pytest.fixture
@@ -85,3 +85,29 @@ def test_the_second_of_two_simultaneous_deprecations_must_be_repeated(admin):
     assert send(first) < 300 and send(second) == 409 and send(edited("2.0.0")) < 300
     assert [version.get("deprecated") for version in packument(admin, "lib")["versions"].values()] == [
         "do not use"] * 2
+
+
+def test_a_first_version_is_the_latest_until_a_regular_one_comes(admin):
+    admin.must("PUT", "/repositories/all", {"repo": {"type": "npm-group", "members": ["npm", "releases"]}})
+    release(admin, "2.0.0@next")
+    promote(admin, "2.0.0")
+    assert tags(admin, "releases") == {"latest": "2.0.0", "next": "2.0.0"}
+    release(admin, "1.0.0")
+    promote(admin, "1.0.0")
+    release(admin, "3.0.0-beta.1@next")
+    assert tags(admin, "all") == {"latest": "1.0.0", "next": "3.0.0-beta.1"}
+
+
+def test_a_restore_respects_a_latest_that_somebody_chose(admin):
+    release(admin, "1.1.0", "1.2.0", "1.3.0")
+    delete(admin, "1.3.0")
+    admin.put("/npm/-/package/lib/dist-tags/latest", b'"1.1.0"')
+    admin.must("POST", "/repositories/npm/restore", {"path": "lib/-/lib-1.3.0.tgz"})
+    assert tags(admin) == {"latest": "1.1.0"}
+
+
+def test_the_same_tarball_under_another_tag_is_refused(admin):
+    release(admin, "1.0.0")
+    data = tgz("lib", "2.0.0")
+    responses = [publish(admin, "lib", "2.0.0", data=data, tag=tag) for tag in ("next", "next", "latest")]
+    assert [response.status for response in responses] == [201, 201, 409]
