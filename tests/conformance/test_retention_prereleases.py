@@ -51,3 +51,13 @@ def test_the_key_is_a_switch_that_only_narrows_a_rule(site, rule):
     refused = site.client.api("PUT", "/repositories/refused",
                               {"repo": {"type": "npm", "storage": "default", "retention": [rule]}})
     assert refused.status == 400 and b"prerelease" in refused.body
+
+
+@pytest.mark.parametrize("name, versions", [
+    ("maven", ["1.2-JIRA-12-SNAPSHOT", "1.2.BUILD-SNAPSHOT", "1.3-jre-rc1"]),
+    ("pypi", ["1.1.0.post1.dev3", "1.1.0.post1.dev4"]),
+    ("docker", ["1.2-alpine-rc1", "1.2-alpine-rc2"])])
+def test_unusual_prereleases_displace_no_release(site, name, versions):
+    site.create(name)
+    site.publish("1.0.0", "1.1.0", *versions)
+    assert selected(site, prerelease=False, keep_versions=2) == []

@@ -245,6 +245,8 @@ static enum maturity maturity_of(const struct trial *t, const struct retention_f
     struct written named =
         package_of_file(t->arena, type, file->path, (struct written){ t->package, file->version });
 
+    if (file_identify(t->arena, type, file->path).is_prerelease) /* also the snapshot of a branch */
+        return MATURITY_PRERELEASE;
     return version_maturity(package_rules(t->arena, type, named.name), named.versions ? named.versions : "");
 }
 

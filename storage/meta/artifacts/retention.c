@@ -6,6 +6,7 @@
 #include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
@@ -25,6 +26,7 @@
 enum { KEEP_DAYS = 400, UNUSED_DAYS_MOST = 366 };
 /* Raise it when the same rules begin to delete more, so that the next run looks at all packages again. */
 enum { RULES_MEANING = 2 };
+#define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 #define FULL_NOTES_SCHEMA "evicted_file" /* a table of 0.5.0, so no node runs an earlier release */
 
 /* --- rules --- */
@@ -312,16 +314,31 @@ const char **retention_changed(struct meta_reader *r, struct arena *a, const str
 
 enum point { POINT_NONE, POINT_MATCH, POINT_MATURITY, POINT_KEEP, POINT_OLDER, POINT_UNUSED };
 
+static bool has_prerelease_word(const char *version)
+{
+    static const char *const words[] = { "alpha", "beta", "dev", "pre", "preview", "rc", "snapshot", NULL };
+
+    for (const char *at = version; (at = strpbrk(at, LETTERS)); at += strspn(at, LETTERS))
+        for (const char *const *word = words; *word; word++)
+            if (strspn(at, LETTERS) == strlen(*word) && strncasecmp(at, *word, strlen(*word)) == 0)
+                return true;
+    return false;
+}
+
+/* Rules delete by this answer, so a version has no maturity if its order and its words disagree. That is so
+ * for "1.3-jre-rc1", which sorts after 1.3, and for conda's "1.1.1w", which sorts before 1.1.1. */
 enum maturity version_maturity(const struct meta_format *rules, const char *version)
 {
-    const char *number = version + (*version == 'v');
+    const char *number = version + (*version == 'v'), *suffix = number + strspn(number, "0123456789.");
     size_t digits = strspn(number, "0123456789");
 
     if (digits == 0 || (number[digits] && !strchr(".-+~:!", number[digits])))
         return MATURITY_NONE;
     if (!rules->version_compare) /* the tags of images */
         rules = &natural_rules;
-    return version_is_prerelease(rules, version) ? MATURITY_PRERELEASE : MATURITY_RELEASE;
+    if (version_is_prerelease(rules, version))
+        return strlen(suffix) == 1 ? MATURITY_NONE : MATURITY_PRERELEASE;
+    return has_prerelease_word(version) ? MATURITY_NONE : MATURITY_RELEASE;
 }
 
 static bool path_fits(const struct retention_rule *rule, const struct retention_facts *f)

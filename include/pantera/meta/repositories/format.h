@@ -36,7 +36,7 @@ struct file_identity {
     const char *group, *name, *reference, *classifier, *extension;
     const char *build;  /* one of several builds of the version; later builds sort higher by strverscmp */
     int64_t built_ms;   /* the latest time at which `build` can have begun, by the client's clock */
-    bool is_prerelease; /* as Nexus' searches see it */
+    bool is_prerelease; /* by the format's own mark, such as -SNAPSHOT; few formats set it */
 
     /* A way in which clients reach the version, or its build, without knowing the number. Retention keeps the
      * newest of each alias, and shows this text as its reason. */
