@@ -54,14 +54,14 @@ static bool has_only_poms(struct upload *u, struct worker *w, const struct repo 
     return count == PRECEDENT_FILES;
 }
 
-static enum release_part part_of(struct arena *a, const struct maven_path *p, bool pom_is_whole)
+static enum release_part part_of(struct arena *a, const struct maven_path *p, enum release_part pom_part)
 {
     if (maven_is_ivy_descriptor(a, p->name, p->release))
         return PART_MAIN;
     if (is_supplement(p))
         return PART_SUPPLEMENT;
     if (maven_is_pom(p))
-        return pom_is_whole ? PART_MAIN : PART_DESCRIPTOR;
+        return pom_part;
     return p->kind == MAVEN_ARTIFACT && !p->classifier ? PART_MAIN : PART_VARIANT;
 }
 
@@ -79,11 +79,12 @@ void maven_file_describe(struct upload *u, struct worker *w, const struct repo *
                          const struct maven_deployed_file *file)
 {
     const struct maven_path *p = file->path;
-    bool pom_is_whole = file->packaging == PACKAGING_NO_FILE;
+    enum release_part pom_part = file->packaging == PACKAGING_NO_FILE ? PART_MAIN : PART_DESCRIPTOR;
 
+    /* Scripts often leave the packaging out, and then send only files with a classifier. */
     if (maven_is_pom(p) && file->packaging == PACKAGING_UNSTATED)
-        pom_is_whole = has_only_poms(u, w, repo);
-    u->part = part_of(&u->arena, p, pom_is_whole);
+        pom_part = has_only_poms(u, w, repo) ? PART_MAIN : PART_SUPPLEMENT;
+    u->part = part_of(&u->arena, p, pom_part);
     u->continues = file->client_sends_metadata && metadata_follows(&u->arena, p);
 }
 

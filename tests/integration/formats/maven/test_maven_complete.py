@@ -105,6 +105,7 @@ def lib_fixture(admin):
     ((".pom", ".jar"), ""),
     ((".jar",), ""),
     (("-linux.zip",), ""),
+    ((".pom", "-linux.zip"), ""),
     ((".pom",), "<packaging>pom</packaging>"),
     ((".pom",), "<distributionManagement><relocation/></distributionManagement>"),
     ((".pom", ".pom.asc", ".module", "-linux.jar", ".war.asc", ".war"), "<packaging>war</packaging>"),
