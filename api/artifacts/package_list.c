@@ -198,7 +198,8 @@ static void listing_done(struct search_job *j)
 {
     const struct package_listing *l = j->arg;
 
-    reply_json(j->req, 200, json_pack("{s:O, s:b}", "items", l->items, "hasMore", l->more));
+    reply_json(j->req, 200,
+               json_pack("{s:O, s:b, s:s}", "items", l->items, "hasMore", l->more, "type", l->type));
 }
 
 void packages_list(struct http_request *req)

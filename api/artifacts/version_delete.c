@@ -2,6 +2,8 @@
 /* Deletes one version of a hosted package. Its files go one after the other through format_remove, so the
  * format's indexes are right after each step, and a repeated request completes an interrupted one. Many files
  * that no index names, such as the builds of a snapshot, go in batches. */
+#include <string.h>
+
 #include "api/artifacts/artifacts.h"
 #include "api/internal.h"
 #include "pantera/base/text.h"
@@ -20,15 +22,44 @@ struct removal {
     bool tree;
 };
 
+/* Writes the stored spelling of the version into the request. */
+static void version_respell(struct http_request *req, const struct repo *repo, const char *version)
+{
+    const char *name = req->rest;
+
+    package_respell(worker_of(req)->reader, &req->arena, repo->id, repo->type, &name, &version);
+    req->query = arena_printf(&req->arena, "version=%s", percent_encode(&req->arena, version, false));
+}
+
+/* Lists files of the request's version. When none is left, package_files finds a version that only sorts the
+ * same, such as Maven's 1.0.0 for 1.0. That is another release, unless the format gives both one key. */
+static unsigned files_find(struct http_request *req, const struct repo *repo, const char **name,
+                           const char **version, unsigned limit, struct package_file_row *ret)
+{
+    const struct package_model *model = package_model(repo->type);
+    struct arena *a = &req->arena;
+    const char *wanted = query_get(a, req->query, "version");
+
+    *name = req->rest;
+    *version = wanted;
+    unsigned count =
+        package_files(worker_of(req)->reader, a, repo->id, repo->type, name, version, limit, ret);
+    if (strcmp(*version, wanted) == 0)
+        return count;
+    const char *key = model->version_key ? model->version_key(a, wanted) : NULL;
+    const char *found_key = key ? model->version_key(a, *version) : NULL;
+    return found_key && strcmp(key, found_key) == 0 ? count : 0;
+}
+
 /* Each step reads the request again, because formats use req->context while they delete. */
 static struct removal removal_next(struct http_request *req, const struct repo *repo)
 {
     struct arena *a = &req->arena;
-    const char *name = req->rest, *version = query_get(a, req->query, "version");
+    const char *name, *version;
     const struct notation *notation = format_rules(repo->type)->notation;
     struct package_file_row file;
 
-    if (!package_files(worker_of(req)->reader, a, repo->id, repo->type, &name, &version, 1, &file))
+    if (!files_find(req, repo, &name, &version, 1, &file))
         return (struct removal){ 0 };
     if (notation && notation->parent) /* the packages inside the version go with it */
         return (struct removal){ arena_printf(a, "%s/%s", name, version), true };
@@ -38,13 +69,12 @@ static struct removal removal_next(struct http_request *req, const struct repo *
 /* False: the version has few files, or its format must see each of them. */
 static bool batch_remove(struct http_request *req, const struct repo *repo, registry_done_cb *done)
 {
-    const char *name = req->rest, *version = query_get(&req->arena, req->query, "version");
+    const char *name, *version;
     struct package_file_row files[BATCH_FILES_MAX];
 
     if (!model_has_loose_files(package_model(repo->type)))
         return false;
-    unsigned count = package_files(worker_of(req)->reader, &req->arena, repo->id, repo->type, &name, &version,
-                                   BATCH_FILES_MAX, files);
+    unsigned count = files_find(req, repo, &name, &version, BATCH_FILES_MAX, files);
     if (count < BATCH_FILES_MIN)
         return false;
     const struct reach *reach = req->reach;
@@ -117,6 +147,8 @@ void packages_version_delete(struct http_request *req)
 
     if (!repo)
         return;
+    if (version)
+        version_respell(req, repo, version);
     if (!version)
         reply_fail_missing(req, "version", "'version' is required: the version to delete");
     else if (repository_kind(repo) != REPO_LOCAL)

@@ -11,6 +11,8 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/format.h"
+#include "pantera/meta/repositories/format.h"
 
 struct release_command {
     struct cli *cli;
@@ -39,17 +41,32 @@ static const char *version_path(struct cli *cli, const char *repository, const c
 
 /* --- the members --- */
 
-/* Sets *ret if the repository has this version of the package. */
+/* Sets *ret to the version as the repository spells it, or to NULL if the package has no such version. */
 static int version_look_up(struct cli *cli, const char *repository, const char *package, const char *version,
-                           bool *ret)
+                           const char **ret)
 {
     struct cli_request r = { .method = "GET",
                              .path = version_path(cli, repository, package, version),
                              .quiet = true };
     const json_t *page = json_in(&cli->arena, cli_send(cli, &r));
 
-    *ret = json_array_size(json_object_get(page, "versions")) > 0;
+    *ret = json_string_at(json_array_get(json_object_get(page, "versions"), 0), "version");
     return r.status == 404 ? CLI_OK : cli_report(cli, &r, page);
+}
+
+static json_t *row_new(const struct release_command *c, const char *package, const char *version)
+{
+    return json_pack("{s:s, s:s, s:b}", "package", package, "version", version, "dry_run", c->is_dry_run);
+}
+
+/* Compares as the format does, which may ignore case or separators. A key would lose Maven's colon. */
+static bool name_fits(const struct release_command *c, const char *type, const char *title)
+{
+    struct arena *a = &c->cli->arena;
+
+    if (strchr(c->pattern, ':'))
+        return fnmatch(c->pattern, title, FNM_NOESCAPE) == 0;
+    return fnmatch(package_key(a, type, c->pattern), package_key(a, type, title), FNM_NOESCAPE) == 0;
 }
 
 /* Siblings share the pattern's npm scope, folder or Maven group, which includes its subgroups. */
@@ -77,48 +94,62 @@ static bool is_a_name(const json_t *packages, const char *pattern)
     return false;
 }
 
-/* Adds the packages with the version to `members` if they fit the pattern, and otherwise to `siblings`. */
+/* Adds the packages that fit the pattern and have the version to `members`, and warns about near misses. The
+ * version must be spelled exactly, because formats disagree on whether 1.0.0 is the release 1.0. */
 static int packages_find(const struct release_command *c, const char *repository, const char *version,
-                         json_t *members, json_t *siblings)
+                         json_t *members, json_t *warnings)
 {
     struct cli *cli = c->cli;
     int code = CLI_OK;
-    const json_t *packages = json_in(&cli->arena, cli_packages_fetch(cli, repository, "", &code)), *package;
-    bool is_literal = is_a_name(packages, c->pattern);
+    const char *path = cli_path(cli, "repositories", repository, "/packages?limit=1");
+    const char *type = json_get_text(json_in(&cli->arena, cli_must(cli, "GET", path, NULL, &code)), "type");
+    const json_t *package;
     size_t i;
 
+    if (code != CLI_OK)
+        return code;
+    const json_t *packages = json_in(&cli->arena, cli_packages_fetch(cli, repository, "", &code));
+    bool is_literal = is_a_name(packages, c->pattern);
     json_array_foreach (packages, i, package) {
-        const char *title = json_get_text(package, "title");
-        bool fits = is_literal ? strcmp(title, c->pattern) == 0
-                               : fnmatch(c->pattern, title, FNM_NOESCAPE | FNM_CASEFOLD) == 0;
-        bool has_version = false;
+        const char *title = json_get_text(package, "title"), *found = NULL;
+        bool fits = is_literal ? strcmp(title, c->pattern) == 0 : name_fits(c, type, title);
         if (code == CLI_OK && (fits || is_sibling(c->pattern, title)))
-            code = version_look_up(cli, repository, title, version, &has_version);
-        if (has_version)
-            json_object_set_new(
-                fits ? members : siblings, title,
-                json_pack("{s:s, s:s, s:b}", "package", title, "version", version, "dry_run", c->is_dry_run));
+            code = version_look_up(cli, repository, title, version, &found);
+        const char *flaw = fits ? "spells the version differently" : "does not fit the pattern";
+        if (found && fits && strcmp(found, version) == 0)
+            json_object_set_new(members, title, row_new(c, title, found));
+        else if (found)
+            json_array_append_new(
+                warnings, json_sprintf("%s %s %s, and stays behind in '%s'", title, found, flaw, repository));
     }
+    return code;
+}
+
+/* For the dry run of a single package, which the server finds under any spelling. */
+static int package_find_one(const struct release_command *c)
+{
+    const char *found;
+    int code = version_look_up(c->cli, c->repository, c->pattern, c->version, &found);
+
+    if (found)
+        json_object_set_new(c->members, c->pattern, row_new(c, c->pattern, found));
     return code;
 }
 
 static int command_begin(struct release_command *c, struct cli *cli, char **argv)
 {
-    json_t *siblings = json_in(&cli->arena, json_object()), *row;
     json_t *warnings = json_in(&cli->arena, json_array());
-    const char *package;
 
+    meta_set_formats(format_rules); /* for package_key */
     *c = (struct release_command){ .cli = cli,
                                    .repository = argv[0],
                                    .pattern = argv[1],
                                    .version = argv[2],
                                    .is_dry_run = cli_option(cli, "dry-run") != NULL,
                                    .members = json_in(&cli->arena, json_object()) };
-    int code = packages_find(c, c->repository, c->version, c->members, siblings);
-    json_object_foreach (siblings, package, row)
-        json_array_append_new(warnings,
-                              json_sprintf("%s %s does not fit the pattern, and stays behind in '%s'",
-                                           package, c->version, c->repository));
+    if (!release_is_pattern(c->pattern))
+        return package_find_one(c);
+    int code = packages_find(c, c->repository, c->version, c->members, warnings);
     cli_warn(cli, warnings);
     return code;
 }
@@ -139,7 +170,7 @@ int release_delete(struct cli *cli, char **argv)
             json_array_append(deleted, row);
     }
     if (code != CLI_OK && json_array_size(deleted) > 0)
-        cli_say("%zu of %zu packages are deleted. Repeat the command for the others",
+        cli_say("%zu of %zu packages are deleted. When the cause is gone, repeat the command",
                 json_array_size(deleted), json_object_size(c.members));
     if (code != CLI_OK)
         return code;
@@ -217,7 +248,7 @@ static int earlier_run_find(const struct release_command *c)
     struct arena *a = &c->cli->arena;
     const char *target = json_get_text(c->order, "to"), *renamed = json_string_at(c->order, "to_version");
     json_t *found = json_in(a, json_object());
-    int code = packages_find(c, target, renamed ? renamed : c->version, found, json_in(a, json_object()));
+    int code = packages_find(c, target, renamed ? renamed : c->version, found, json_in(a, json_array()));
 
     if (code != CLI_OK)
         return code;
@@ -254,7 +285,7 @@ int release_promote(struct cli *cli, char **argv, const json_t *order)
         if (code == CLI_OK)
             code = member_promote(&c, package);
     if (code != CLI_OK && json_object_size(c.members) > 0 && !c.is_dry_run)
-        cli_say("%zu of %zu packages are promoted. Repeat the command for the others",
+        cli_say("%zu of %zu packages are promoted. When the cause is gone, repeat the command",
                 json_array_size(c.promoted), json_object_size(c.members));
     if (code != CLI_OK)
         return code;

@@ -116,3 +116,40 @@ def test_a_name_with_an_asterisk_is_no_pattern(place, cli):
     for name in ("a*", "ab"):
         assert publish(place.admin, name, "1.0.0", repo).status < 300
     assert packages_in(cli.json("package", "delete", repo, "a*", "1.0.0")) == ["a*"]
+
+
+def test_versions_that_only_sort_the_same_are_other_releases(place, cli):
+    repo = place.repository(KINDS["maven"])
+    for module in ("com.acme:a:1.0", "com.acme:a:1.0.0", "com.acme:b:1.0.Final", "com.ACME:c:1.0"):
+        deploy(place, repo, module)
+    assert packages_in(cli.json("package", "delete", repo, "com.acme:*", "1.0")) == ["com.acme:a"]
+    assert "com.acme:b 1.0.Final spells the version differently" in cli.err
+    assert [item["latest"] for item in cli.json("package", "list", repo)] == ["1.0", "1.0.0", "1.0.Final"]
+
+
+def test_a_pattern_is_spelled_as_the_format_allows(place, cli):
+    kind = KINDS["pypi"]
+    repo = place.repository(kind)
+    assert kind.publish(place.admin, repo, "acme-lib", "1.0").status < 300
+    for name in ("Acme_*", "Acme_Lib"):
+        assert len(cli.json("package", "delete", repo, name, "1.0", "--dry-run")) == 1
+
+
+def test_a_deleted_release_stops_its_rebuild_until_it_is_freed(place, cli):
+    staging, target = place.repository(KINDS["maven"]), place.repository(KINDS["maven"], write_policy="once")
+    deploy(place, target, "com.acme:b:1.0")
+    cli("package", "delete", target, "com.acme:*", "1.0")
+    for module in ("com.acme:a:1.0", "com.acme:b:1.0"):
+        deploy(place, staging, module, content="rebuilt")
+    cli("package", "move", staging, "com.acme:*", "1.0", target, code=FAILED)
+    assert "package free" in cli.err and cli.json("package", "list", target) == []
+    cli("package", "free", target, "com.acme:*", "1.0")
+    assert len(cli.json("package", "move", staging, "com.acme:*", "1.0", target)) == 2
+
+
+def test_a_broken_deploy_is_repeated_without_an_administrator(place, cli):
+    repo = place.repository(KINDS["maven"], keep_deleted="7d")
+    maven = {"User-Agent": "Apache-Maven/3.9.9"}
+    assert place.admin.repo("PUT", f"/{repo}/com/acme/a/1.0/a-1.0.jar", b"first", maven).status == 201
+    cli("package", "delete", repo, "com.acme:*", "1.0")
+    deploy(place, repo, "com.acme:a:1.0", content="rebuilt")

@@ -14,6 +14,7 @@
 #include "pantera/base/text.h"
 #include "pantera/base/work.h"
 #include "pantera/meta/artifacts/artifact.h"
+#include "pantera/meta/artifacts/pin_preview.h"
 #include "pantera/packages/suite.h"
 #include "src/packages/copy/copying.h"
 
@@ -315,6 +316,10 @@ static enum err file_compare(struct copying *c, struct step *s, const struct rep
         return fail(&c->why, ERR_CONFLICT,
                     "'%.60s' has '%.120s' with other content, which you cannot replace", to->name,
                     s->item.to);
+    if (c->order.dry_run && !*s->target.sha256 &&
+        (e = pin_preview(c->task.worker->reader, &c->try_arena, to->id, s->item.to, s->file.digests.sha256,
+                         &c->why)))
+        return e;
     c->result.files++;
     c->result.bytes += s->file.size;
     c->result.transferred += s->held || registry_share_store(from, to) ? 0 : s->file.size;
@@ -340,7 +345,9 @@ static enum err listed_check(struct copying *c)
 {
     for (unsigned i = 0; c->listed && i < c->plan.count; i++)
         if (!step_at(c, i)->item.document && !step_at(c, i)->held)
-            return fail(&c->why, ERR_CONFLICT, "'%.60s' has %.80s %.60s already, with other files",
+            return fail(&c->why, ERR_CONFLICT,
+                        "'%.60s' has %.80s %.60s already, with other files. Upload further files, such as "
+                        "symbols, there",
                         c->to.name, c->plan.order.package, c->plan.order.version);
     return OK;
 }

@@ -5,7 +5,9 @@
 #include <string.h>
 
 #include "pantera/base/text.h"
+#include "pantera/meta/artifacts/pin_preview.h"
 #include "pantera/meta/repositories/format.h"
+#include "storage/meta/artifacts/arrival.h"
 #include "storage/meta/ops.h"
 
 #define DIGITS "0123456789"
@@ -17,22 +19,21 @@ struct pin_policy {
     bool promises; /* that versions keep their bytes */
 };
 
-/* False: the repository cannot have pins. */
-static bool policy_read(struct txn *t, int64_t repo_id, struct pin_policy *ret)
+#define POLICY_SQL                                                                                           \
+    "SELECT name, type, coalesce(config ->> '$.repo.write_policy', ''), "                                    \
+    "config ->> '$.repo.redeploy' IS 'allow', config ->> '$.repo.keep_deleted' IS NOT NULL, "                \
+    "EXISTS (SELECT 1 FROM pin WHERE repo_id = ?1) FROM repository WHERE id = ?1 AND type NOT LIKE "         \
+    "'%-proxy'"
+
+/* Ends `q`, which is POLICY_SQL. False: the repository cannot have pins. */
+static bool policy_parse(struct sql *q, struct arena *a, int64_t repo_id, struct pin_policy *ret)
 {
-    if (!txn_has(t, "pin"))
-        return false;
-    struct sql *q = sql_txn(t, "SELECT name, type, coalesce(config ->> '$.repo.write_policy', ''), "
-                               "config ->> '$.repo.redeploy' IS 'allow', "
-                               "config ->> '$.repo.keep_deleted' IS NOT NULL, "
-                               "EXISTS (SELECT 1 FROM pin WHERE repo_id = ?1) "
-                               "FROM repository WHERE id = ?1 AND type NOT LIKE '%-proxy'");
     *ret = (struct pin_policy){ 0 };
     sql_bind(q, "i", repo_id);
     if (sql_row(q)) {
-        const char *policy = sql_str(q, 2, txn_arena(t));
-        ret->repo = sql_str(q, 0, txn_arena(t));
-        ret->type = sql_str(q, 1, txn_arena(t));
+        const char *policy = sql_str(q, 2, a);
+        ret->repo = sql_str(q, 0, a);
+        ret->type = sql_str(q, 1, a);
         ret->rules = type_rules(ret->type);
         ret->is_once = strcmp(policy, "once") == 0;
         ret->allows_overwrites = !ret->is_once && (strcmp(policy, "allow") == 0 || sql_int(q, 3));
@@ -41,6 +42,11 @@ static bool policy_read(struct txn *t, int64_t repo_id, struct pin_policy *ret)
     }
     sql_end(q);
     return ret->rules != NULL;
+}
+
+static bool policy_read(struct txn *t, int64_t repo_id, struct pin_policy *ret)
+{
+    return txn_has(t, "pin") && policy_parse(sql_txn(t, POLICY_SQL), txn_arena(t), repo_id, ret);
 }
 
 /* --- identity --- */
@@ -134,13 +140,23 @@ static bool stored_file_read(struct txn *t, int64_t repo_id, const char *path, s
     return found;
 }
 
+static bool was_released(struct txn *t, const struct pin_policy *policy, const struct written_file *file)
+{
+    struct sql *q = sql_txn(t, "SELECT 1 FROM incomplete_release WHERE repo_id = ? AND prefix = ?");
+
+    sql_bind(q, "is", file->repo_id, release_prefix(txn_arena(t), policy->type, file->path, NULL, NULL));
+    bool is_incomplete = sql_row(q);
+    sql_end(q);
+    return !is_incomplete;
+}
+
 void pin_deleted(struct txn *t, int64_t repo_id, const char *path)
 {
     struct pin_policy policy;
     struct written_file file;
 
     if (policy_read(t, repo_id, &policy) && policy.promises && stored_file_read(t, repo_id, path, &file) &&
-        is_final(t, &policy, &file))
+        is_final(t, &policy, &file) && was_released(t, &policy, &file))
         pin_write(t, &policy, &file, false);
 }
 
@@ -264,6 +280,24 @@ enum err pin_refuses(struct txn *t, const struct written_file *file, struct why 
     return holder.path && !holder.has_same_bytes ? pin_refusal(a, &policy, &holder, why) : OK;
 }
 
+enum err pin_preview(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
+                     const unsigned char sha256[32], struct why *why)
+{
+    struct pin_policy policy;
+    enum err e = OK;
+
+    if (!reader_has(r, "pin") || !policy_parse(sql_read(r, POLICY_SQL), a, repo_id, &policy) ||
+        policy.allows_overwrites)
+        return OK;
+    struct sql *q = sql_read(r, "SELECT version, package FROM pin WHERE repo_id = ? AND path = ? "
+                                "AND sha256 <> ? AND (is_promoted OR ?)");
+    sql_bind(q, "isbi", repo_id, path, (const void *)sha256, (size_t)32, (int64_t)policy.promises);
+    if (sql_row(q))
+        e = pin_refusal(a, &policy, &(struct holder){ path, sql_str(q, 0, a), sql_str(q, 1, a) }, why);
+    sql_end(q);
+    return e;
+}
+
 /* --- freeing --- */
 
 /* The spelling under which a version is pinned. An exact match wins. */
@@ -298,6 +332,11 @@ static struct sql *named_pins(struct txn *t, const struct pin_policy *policy, co
         q = sql_txn(t, "SELECT path FROM pin WHERE repo_id = ?1 AND path = ?2 UNION ALL "
                        "SELECT path FROM pin WHERE repo_id = ?1 AND path > ?2 || '/' AND path < ?2 || '0'");
         sql_bind(q, "is", repo_id, path); /* '0' is the byte after '/' */
+    } else if (!path && package && version && strchr(package, '*')) {
+        q = sql_txn(t, "SELECT path FROM pin INDEXED BY pin_by_version WHERE repo_id = ?1 AND package >= ?2 "
+                       "AND package < ?2 || char(1114111) AND package GLOB ?3 AND version = ?4");
+        package = package_key(a, policy->type, package);
+        sql_bind(q, "isss", repo_id, arena_strndup(a, package, strcspn(package, "*?[")), package, version);
     } else if (!path && package && version) {
         package = package_key(a, policy->type, package);
         version = pinned_spelling(t, policy, repo_id, package, version);

@@ -3,7 +3,8 @@
  * the files that an upload cannot overwrite there. When such a file is deleted or promoted, a pin records its
  * digest, and stays until an administrator frees it. An older schema has no pins, and nothing is rejected.
  *
- * Ops: pin.free {repo_id, package, version} or {repo_id, path} → {files, more}. `path` can be a folder. */
+ * Ops: pin.free {repo_id, package, version} or {repo_id, path} → {files, more}. `path` can be a folder,
+ * and `package` a pattern. */
 #ifndef STORAGE_META_ARTIFACTS_PIN_H
 #define STORAGE_META_ARTIFACTS_PIN_H
 
