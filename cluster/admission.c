@@ -108,9 +108,12 @@ static void shut_out(struct cluster *c)
 
 static void forget_rejoined(struct cluster *c)
 {
-    for (struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++)
+    for (struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++) {
+        if (peer_is_voter(c, p))
+            p->was_member_us = clock_mono_us();
         if (p->excluded || (peer_is_voter(c, p) && p->hello.member && !p->hello.diverged))
             p->is_rejoining = false;
+    }
 }
 
 void admission_step(struct cluster *c)

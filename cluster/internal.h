@@ -140,11 +140,12 @@ struct peer {
         uint64_t debt_us;
         uint64_t charged_us, judged_us; /* until when the debt has grown, and shrunk */
     } pace;
-    bool excluded;         /* an operator removed it (admission.c) */
-    bool is_rejoining;     /* a member that has lost its data, and is removed only to be added again */
-    uint64_t remove_at_us; /* it is excluded but still a member (removal.c); 0: it is not */
-    uint64_t warned_us;    /* do not log again before then that it wants to join */
-    char key_ids[KEY_IDS]; /* the keys that it has confirmed (keys.c) */
+    bool excluded;          /* an operator removed it (admission.c) */
+    bool is_rejoining;      /* a member that has lost its data, and is removed only to be added again */
+    uint64_t was_member_us; /* when it was last seen in the configuration; 0: never */
+    uint64_t remove_at_us;  /* it is excluded but still a member (removal.c); 0: it is not */
+    uint64_t warned_us;     /* do not log again before then that it wants to join */
+    char key_ids[KEY_IDS];  /* the keys that it has confirmed (keys.c) */
 };
 
 struct forward { /* our operation, which the leader runs */

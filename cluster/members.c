@@ -131,6 +131,8 @@ static void change_promote(struct cluster *c, int id)
 
 /* --- joining, at the leader --- */
 
+enum { REQUEST_DELAY_MAX_US = 5000000 };
+
 static void join_ready(struct cluster *c, int id)
 {
     struct buf b;
@@ -170,8 +172,10 @@ bool members_join(struct cluster *c, int from, const void *data, size_t size)
     int role;
     struct peer *p = peer_find(c, from);
     bool member = c->running && node_is_member(c, from, &role);
-    /* All members get this request, so the next leader also knows why the node has left the configuration. */
-    if (fresh && member)
+    /* All members get this request, so the next leader also knows why the node has left the configuration.
+     * The leader's removal can arrive a moment before the request. */
+    bool was_member = p->was_member_us && clock_mono_us() - p->was_member_us < REQUEST_DELAY_MAX_US;
+    if (fresh && (member || was_member))
         p->is_rejoining = true;
     if (!c->running || !members_may_change(c))
         return true; /* it asks again */

@@ -80,7 +80,7 @@ static uint64_t slowest_entry_us(const struct progress *p)
     return slowest_us;
 }
 
-/* The mean of the recent entries that belong to the present series of slow ones. There must be one. */
+/* The mean of the recent entries that belong to the present series of slow ones. */
 static uint64_t mean_slow_entry_us(const struct progress *p)
 {
     unsigned count = p->slow_entries < PROGRESS_RECENT_ENTRIES ? p->slow_entries : PROGRESS_RECENT_ENTRIES;
@@ -88,7 +88,7 @@ static uint64_t mean_slow_entry_us(const struct progress *p)
 
     for (unsigned i = 1; i <= count; i++)
         sum_us += p->entry_us[(p->entry_count - i) % PROGRESS_RECENT_ENTRIES];
-    return sum_us / count;
+    return count ? sum_us / count : 0;
 }
 
 /* --- decisions --- */
