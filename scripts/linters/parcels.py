@@ -20,7 +20,7 @@ CROSSINGS = {
     "upload": Crossing(INSPECT, "request_parcel config_parcel inspection_results",
                        "arena format already again needless part continues"),
     "upload_file": Crossing(INSPECT, "changes_parcel content_parcel"),
-    "release": Crossing(INSPECT, "release_parcel", "shared hosted record"),
+    "release": Crossing(INSPECT, "release_parcel", "shared hosted record is_off_latest"),
     "release_file": Crossing(INSPECT, "release_parcel", "url may_miss"),
     "document": Crossing(READERS, "document_parcel given_document_parcel",
                          "link owns reach digest_folder signs takes_any_copy is_for_scan"),

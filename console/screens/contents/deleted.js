@@ -36,7 +36,7 @@ export async function deleted([name], query, reader) {
         h('small', null, size(item.size), ' · ', t('deleted.until', {date: dateTime(item.until)}))),
       time(item.deleted),
       mayRestore &&
-        action(label, () => restore(name, item.path, reader, item.id), {name: `${label}: ${item.path}`}));
+          action(label, () => restore(name, item.path, reader, item.id), {name: `${label}: ${item.path}`}));
   const askForFolder = () => formDialog(
       t('deleted.restore folder'), [{name: 'path', type: 'text', required: true, label: t('folder')}],
       (/** @type {Json} */ value) => restore(name, value.path, reader), label);

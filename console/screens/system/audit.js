@@ -66,8 +66,7 @@ function details(item) {
       'div', null,
       facts(
           [t('audit.time'), dateTime(item.time)], [t('field.action'), item.action],
-          [t('address'), item.address], [t('request'), item.request_id],
-          [t('audit.token'), item.token_id]),
+          [t('address'), item.address], [t('request'), item.request_id], [t('audit.token'), item.token_id]),
       changes.length > 0 &&
           table(
               t('audit.changes', {n: item.seq}), [t('audit.value'), t('audit.before'), t('audit.after')],

@@ -47,16 +47,17 @@ function busiestTable(items, reader) {
                  {kind: 'quiet', name: t('load.limit account', {name: account})}),
     },
   ];
-  return items.length ? sortableTable({label: t('busiest accounts'), columns, items}) : h('p', null, t('load.none'));
+  return items.length ? sortableTable({label: t('busiest accounts'), columns, items}) :
+                        h('p', null, t('load.none'));
 }
 
 /** @type {(limit: Json, reader: Reader) => HTMLElement} */
-const limitRow = ({account, requests_per_minute: perMinute}, reader) => row(
-    h('span', {class: 'stack grow'}, h('strong', null, account),
-      h('small', null, perMinute ? t('load.allowed', {n: number(perMinute)}) : t('load.exempt'))),
-    action(
-        t('remove'), () => reader.send('DELETE', limitApi(account)),
-        {kind: 'quiet', name: `${t('remove')}: ${account}`}));
+const limitRow = ({account, requests_per_minute: perMinute}, reader) =>
+    row(h('span', {class: 'stack grow'}, h('strong', null, account),
+          h('small', null, perMinute ? t('load.allowed', {n: number(perMinute)}) : t('load.exempt'))),
+        action(
+            t('remove'), () => reader.send('DELETE', limitApi(account)),
+            {kind: 'quiet', name: `${t('remove')}: ${account}`}));
 
 /** @type {ScreenMaker} */
 export async function load(_, query, reader) {
@@ -71,5 +72,7 @@ export async function load(_, query, reader) {
       h('div', {class: 'spaced'},
         card(
             {title: t('load.limits'), lead: t('load.limits.why')},
-            rows(limits.items.map((/** @type {Json} */ limit) => limitRow(limit, reader)), t('load.no limits')))));
+            rows(
+                limits.items.map((/** @type {Json} */ limit) => limitRow(limit, reader)),
+                t('load.no limits')))));
 }

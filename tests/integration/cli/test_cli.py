@@ -624,7 +624,8 @@ def test_help_has_valid_examples(new):
         examples = re.findall(r"(?m)^  pantera (.*)", cli("help", noun).split("\n\n")[1])
         assert examples and all(example.startswith(noun) for example in examples), noun
         for example in examples if noun not in ("login", "logout", "completion", "version") else ():
-            cli(*shlex.split(example), code=SIGN_IN)
+            if not example.startswith("go pack"):  # it needs no server
+                cli(*shlex.split(example), code=SIGN_IN)
 
 
 def test_usage(new):
