@@ -19,6 +19,8 @@
 #include "src/packages/suite/suite_build.h"
 
 enum { RETIRED_MOST = 2000, DELETED_MOST = 1000, OLD_MS = 2 * TIME_SETTLE_MS };
+/* Only the server reads the pieces of a log, and only for a moment. Each publish rewrites this list. */
+enum { RETIRED_PIECES_MAX = 256 };
 #define DOCUMENT_MOST MIB(64)
 
 struct index_work {
@@ -471,12 +473,12 @@ static enum err suite_render(struct suite_make *m, const char *name, json_t *ind
 static void retired_delete(struct suite_make *m)
 {
     json_t *retired = json_object_get(m->state, "retired"), *kept = json_array(), *item;
-    size_t count = json_array_size(retired), i;
+    size_t count = json_array_size(retired), limit = m->kind->tell ? RETIRED_PIECES_MAX : RETIRED_MOST, i;
 
     m->deleted = arena_alloc(&m->arena, DELETED_MOST * sizeof *m->deleted);
     json_array_foreach (retired, i, item) {
         int64_t since = json_integer_value(json_array_get(item, 1));
-        bool old = (since && m->settled_ms - since >= OLD_MS) || count - i > RETIRED_MOST;
+        bool old = (since && m->settled_ms - since >= OLD_MS) || count - i > limit;
         const char *path = json_string_value(json_array_get(item, 0));
         if (old && path && m->deleted_count < DELETED_MOST)
             m->deleted[m->deleted_count++] = arena_strdup(&m->arena, path);

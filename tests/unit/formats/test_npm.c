@@ -367,7 +367,7 @@ static void move_in(json_t *doc, const char *version)
 
     assert_int_equal(npm_doc_publish(doc, &r, &why), OK);
     assert_int_equal(npm_doc_publish(doc, &r, &why), ERR_AGAIN);
-    r.facts.digests.sha1[0] = 8;
+    r.facts.digests.sha1[0] = r.facts.digests.sha512[0] = 8;
     assert_int_equal(npm_doc_publish(doc, &r, &why), ERR_CONFLICT);
     json_decref(r.manifest);
 }
