@@ -125,6 +125,10 @@ static void check_stalled_leader(struct machine *leader, struct machine *followe
     run_for(SECOND);
     const bool *is_acknowledged = clients_write(follower);
     run_for(HANDED_OVER - SECOND);
+    /* With four voters the successor needs all three healthy votes. If its request overtakes the release of
+     * one promise, that takes several more elections. */
+    if (voters_count(leader->cluster) == 4)
+        run_for((uint64_t)2 * SECOND);
     if (leader->cluster->leader || !*is_acknowledged)
         violated("writes wait for node %d, whose %s is stalled", leader->id, part_name(part));
     if (part == LOG && leader->cluster->raft.current_term != term)
