@@ -65,14 +65,17 @@ class Package:
                 "written_kb": (after.written_bytes - before.written_bytes) / 1024 / count}
 
     def first_read(self):
-        times = []
+        times, cpu_times = [], []
         for _ in range(FIRST_READS):
             self.grow_to(self.count + 1)
-            began = time.monotonic()
+            before = usage_of(self.node)
             response = self.kind.index(self.admin, "r", self.kind.packages[0])
-            times.append(time.monotonic() - began)
+            after = usage_of(self.node)
+            times.append(after.seconds - before.seconds)
+            cpu_times.append(after.cpu_seconds - before.cpu_seconds)
             assert response.status == 200, response
-        return {"per_s": 1 / statistics.median(times), "p50_ms": 1000 * statistics.median(times)}
+        return {"per_s": 1 / statistics.median(times), "p50_ms": 1000 * statistics.median(times),
+                "cpu_ms": 1000 * statistics.mean(cpu_times)}
 
 
 def growth():
