@@ -51,6 +51,6 @@ void writer_step(struct cluster *c); /* every turn of the loop */
 /* True if the replica has all committed entries, no batch is open, and no job runs. */
 bool writer_is_free(const struct cluster *c);
 void writer_submit(struct cluster *c, const struct writer_job *job); /* only while no job runs */
-uint64_t writer_work_age_us(const struct cluster *c); /* of the oldest job or entry; 0: there is none */
+uint64_t writer_work_age_us(const struct cluster *c); /* of its oldest work; 0 if the writer is idle */
 
 #endif

@@ -170,7 +170,7 @@ void guard_before_apply(struct guard *g);
  * when libraft returns. */
 void guard_heartbeat_now(struct guard *g);
 
-/* How long the oldest unfinished write to the log has been running. 0: there is none. */
+/* Returns how long the oldest unfinished write to the log has been running, or 0 if the log is idle. */
 uint64_t guard_append_age_us(const struct guard *g);
 
 /* Leader: the last entry that server `i` of the configuration is known to have stored. */

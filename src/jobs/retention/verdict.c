@@ -120,7 +120,7 @@ const char *judge_belongs_to(struct judge *j, struct arena *a, const char *path)
 
 /* --- names in the package's document --- */
 
-/* Reads the stored object of a document, and adds its tail. `ret` stays empty if there is none. */
+/* Reads the stored object of a document, and adds its tail. A missing document leaves `ret` empty. */
 static enum err document_read(struct judge *j, struct arena *a, const char *path, struct buf *ret,
                               struct why *why)
 {

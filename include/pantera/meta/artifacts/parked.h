@@ -24,7 +24,7 @@ struct parked_object {
     unsigned char sha256[32];
     bool is_deleted; /* The collector has finished with the key. */
 };
-/* Reads the first parked object whose key follows `after`. False: there is none. */
+/* Reads the first parked object whose key follows `after`. Returns false after the last one. */
 bool parked_next(struct meta_reader *r, struct arena *a, const char *after, struct parked_object *ret);
 
 #endif
