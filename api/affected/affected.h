@@ -22,6 +22,7 @@ enum affected_list {
 struct affected_gaps {
     int64_t images, platforms, deleted_images, files; /* with unknown contents */
     int64_t images_without_base;
+    int64_t unscannable; /* charts, caches and the like, without an SBOM */
     int64_t dropped, dropped_images;
     int64_t hosted_downloads;
     int64_t oldest_scan_ms;

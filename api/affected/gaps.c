@@ -183,6 +183,11 @@ static void content_gaps(struct affected *f)
     if (gaps->images_without_base)
         gap_add(f, "bases", "%s whose SBOM lists no package of a base image; run `pantera scan`",
                 count_text(f, gaps->images_without_base, "image"));
+    if (gaps->unscannable)
+        gap_add(f, "artifacts",
+                "%s that no scanner can read: charts, files, build caches or images with "
+                "layers on another server",
+                count_text(f, gaps->unscannable, "artifact"));
     if (gaps->deleted_images)
         gap_add(f, "deleted", "%s with unknown contents, pulled before the deletion",
                 count_text(f, gaps->deleted_images, "deleted image"));

@@ -354,6 +354,7 @@ static void gaps_count(const struct holder_visit *v)
                 gaps->oldest_scan_ms = d->scanned_ms;
         }
     gaps->dropped_images += gaps->dropped > dropped_before;
+    gaps->unscannable += h->unscannable && !h->is_deleted;
     gaps->images_without_base += contents_lack_base(h);
     contents_uncovered(v->cache, h, gaps->scanned_families, gaps->unchecked_families);
     if (!h->problem)

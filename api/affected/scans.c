@@ -39,6 +39,8 @@ static const char *part_due_reason(const struct due_search *s, const struct cont
 {
     int64_t scanned_ms = 0;
 
+    if (part->unscannable)
+        return NULL;
     for (const struct contents_document *d = part->documents; d; d = d->next)
         if ((d->has_vulnerabilities || !s->wants_vulnerabilities) && d->scanned_ms > scanned_ms)
             scanned_ms = d->scanned_ms;

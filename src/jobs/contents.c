@@ -79,12 +79,38 @@ static void batch_add(json_t *file, size_t rows)
     current.rows += rows;
 }
 
+static bool lacks_foreign_layer(const struct file_inventory *v)
+{
+    struct registry *registry = current.worker->registry;
+    const struct repo *repo = registry_repo(registry, v->repo);
+    const json_t *path;
+    struct registry_stat stat;
+    size_t i;
+
+    json_array_foreach (v->foreign_layers, i, path)
+        if (repo && json_is_string(path) &&
+            registry_stat(registry, v->arena, repo, json_string_value(path), &stat) == ERR_NOT_FOUND)
+            return true;
+    return false;
+}
+
+/* Returns why no scanner can read a manifest's contents, or NULL. */
+static const char *unscannable_reason(const struct file_inventory *v)
+{
+    if (v->kind == INVENTORY_CACHE)
+        return "it is a build cache";
+    if (v->kind == INVENTORY_ARTIFACT)
+        return "it is not a container image";
+    return lacks_foreign_layer(v) ? "some of its layers are on another server" : NULL;
+}
+
 static void inventory_batch(const struct file_inventory *v)
 {
-    static const char *const kinds[INVENTORY_KINDS] = { [INVENTORY_OTHER] = CONTENT_OTHER,
-                                                        [INVENTORY_PACKAGE] = CONTENT_PACKAGE,
-                                                        [INVENTORY_SBOM] = CONTENT_SBOM,
-                                                        [INVENTORY_IMAGE] = CONTENT_IMAGE };
+    static const char *const kinds[INVENTORY_KINDS] = {
+        [INVENTORY_OTHER] = CONTENT_OTHER, [INVENTORY_PACKAGE] = CONTENT_PACKAGE,
+        [INVENTORY_SBOM] = CONTENT_SBOM,   [INVENTORY_IMAGE] = CONTENT_IMAGE,
+        [INVENTORY_CACHE] = CONTENT_IMAGE, [INVENTORY_ARTIFACT] = CONTENT_IMAGE
+    };
 
     for (size_t at = 0; at < json_array_size(v->items);) {
         json_t *items = json_array();
@@ -93,10 +119,10 @@ static void inventory_batch(const struct file_inventory *v)
             json_array_append(items, json_array_get(v->items, at++));
         batch_add(json_pack("{s:o}", "items", items), rows);
     }
-    batch_add(json_pack("{s:s, s:O, s:O, s:b, s:s, s:I, s:s}", "kind", kinds[v->kind], "links", v->links,
-                        "platforms", v->platforms, "attachment", v->is_attachment, "families",
+    batch_add(json_pack("{s:s, s:O, s:O, s:b, s:s, s:I, s:s, s:s*}", "kind", kinds[v->kind], "links",
+                        v->links, "platforms", v->platforms, "attachment", v->is_attachment, "families",
                         contents_families(v->arena, v->items), "dropped", (json_int_t)v->dropped, "tool",
-                        v->tool),
+                        v->tool, "problem", unscannable_reason(v)),
               1 + json_array_size(v->links));
 }
 
@@ -112,7 +138,8 @@ static void file_end(enum err e, const struct why *why)
     if (e == OK) {
         inventory_batch(&current.inventory);
     } else {
-        bool retry = e != ERR_BAD_REQUEST && e != ERR_TOO_BIG;
+        bool is_gone = e == ERR_NOT_FOUND && file->was_read;
+        bool retry = e != ERR_BAD_REQUEST && e != ERR_TOO_BIG && !is_gone;
         const char *problem = retry ? "a file is not available at the moment" : why_text(why, e);
         log_info("jobs", "the contents of %s/%s are unknown: %s", file->repo, file->path, why_text(why, e));
         batch_add(json_pack("{s:s, s:o, s:b}", "kind", CONTENT_UNREAD, "problem",

@@ -21,7 +21,15 @@ bool inventory_is_named_like_sbom(const char *path);
  * `fixed` is null if it is unknown, because "" says that there is no fix. */
 enum { INVENTORY_DESCRIPTION_MAX = 3000, INVENTORY_TOOL_MAX = 100 };
 
-enum inventory_kind { INVENTORY_OTHER, INVENTORY_PACKAGE, INVENTORY_SBOM, INVENTORY_IMAGE, INVENTORY_KINDS };
+enum inventory_kind {
+    INVENTORY_OTHER,
+    INVENTORY_PACKAGE,
+    INVENTORY_SBOM,
+    INVENTORY_IMAGE,
+    INVENTORY_CACHE,
+    INVENTORY_ARTIFACT,
+    INVENTORY_KINDS
+};
 
 struct file_inventory {
     struct arena *arena;
@@ -34,9 +42,10 @@ struct file_inventory {
     enum inventory_kind kind;
     bool is_attachment; /* pantera/meta/artifacts/attachment.h */
     json_t *items, *links;
-    json_t *platforms; /* the names of an index's members, such as "linux/arm64", by their paths */
-    unsigned dropped;  /* packages of an SBOM without a readable package URL */
-    const char *tool;  /* that wrote the SBOM, as in "syft 1.38.0"; or "" */
+    json_t *platforms;      /* the names of an index's members, such as "linux/arm64", by their paths */
+    json_t *foreign_layers; /* the paths of an image's layers that the repository does not need to have */
+    unsigned dropped;       /* packages of an SBOM without a readable package URL */
+    const char *tool;       /* that wrote the SBOM, as in "syft 1.38.0"; or "" */
 };
 /* Runs in the sandbox. UNAVAILABLE: another try can succeed. */
 MUST_USE enum err file_inventory_read(struct file_inventory *v, struct why *why);

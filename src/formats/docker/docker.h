@@ -71,6 +71,18 @@ bool oci_range_parse(const char *text, int64_t *ret_first, int64_t *ret_last);
 
 /* --- manifest.c: pure, for a pool thread --- */
 
+enum oci_kind {
+    OCI_KIND_IMAGE, /* a file system to run, or an index of such */
+    /* A runtime may run it, but it does not clearly declare a file system. Users see it as an image. It may
+     * also be an unknown kind of signature, so retention keeps it as long as its subject. */
+    OCI_KIND_UNUSUAL_IMAGE,
+    OCI_KIND_PLATFORM,   /* an image that is a member of an index */
+    OCI_KIND_ATTACHMENT, /* a signature, attestation or SBOM: claims no name, and has the age of its image */
+    OCI_KIND_CACHE,      /* BuildKit's build cache */
+    OCI_KIND_ARTIFACT,   /* anything else: a chart, a WebAssembly module, files */
+    OCI_KINDS
+};
+
 struct oci_reference {
     struct oci_digest digest;
     bool manifest; /* otherwise a blob */
@@ -80,7 +92,7 @@ enum oci_dated { OCI_DATED_BY_NOTHING, OCI_DATED_BY_CONFIG, OCI_DATED_BY_IMAGE }
 struct oci_manifest {
     const char *media_type;
     const char *artifact_type; /* shown in a referrers list; or NULL */
-    bool is_attachment;
+    enum oci_kind kind;
     json_t *doubtful_layers; /* of an attachment, otherwise NULL; the arena releases it */
     bool has_subject;
     struct oci_digest subject;
@@ -109,12 +121,14 @@ int64_t oci_created_ms(const char *text);
 /* The annotation org.opencontainers.image.created; 0: missing. */
 int64_t oci_manifest_created_ms(const struct oci_manifest *m);
 
-/* --- attachment.c: pure --- */
+/* --- kind.c: pure --- */
 
-/* True if the manifest only says something about an image, as a signature does. */
-bool oci_is_attachment(const json_t *manifest);
-/* True if the manifest declares a file system to run. False for attachments and unknown artifacts. */
-bool oci_is_plain_image(const json_t *manifest);
+/* Only the caller can know whether an index lists the manifest. */
+enum oci_kind oci_kind_of(const json_t *manifest, bool is_listed_by_index);
+/* "image", "platform", "attachment", "cache" or "artifact". */
+const char *oci_kind_name(enum oci_kind kind);
+/* True for a layer that clients may fetch from another server, such as the base of a Windows image. */
+bool oci_layer_is_foreign(const json_t *layer);
 /* Returns a new list with the digests of an attachment's layers that a runtime could unpack. The attachment
  * holds no program if oci_layer_is_text is true for each. */
 json_t *oci_doubtful_layers(const json_t *manifest, const char *media_type);

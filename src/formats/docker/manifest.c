@@ -20,13 +20,6 @@ static bool is_image(const char *type)
     return strcmp(type, TYPE_OCI_MANIFEST) == 0 || strcmp(type, TYPE_DOCKER_MANIFEST) == 0;
 }
 
-/* image-spec: layers that clients fetch from another server, marked by their type or by URLs. */
-static bool is_elsewhere(const json_t *descriptor, const char *type)
-{
-    return json_array_size(json_object_get(descriptor, "urls")) > 0 || strstr(type, ".nondistributable.") ||
-           strncmp(type, "application/vnd.docker.image.rootfs.foreign.", 44) == 0;
-}
-
 struct parse {
     struct arena *arena;
     bool theirs; /* from upstream: oci_manifest_read */
@@ -67,11 +60,10 @@ static enum err descriptor_digest(struct parse *p, const json_t *descriptor, con
 
 static enum err add_blob(struct parse *p, const json_t *descriptor, const char *where)
 {
-    const char *type = json_string_value(json_object_get(descriptor, "mediaType"));
     struct oci_reference r = { .manifest = false };
     enum err e = descriptor_digest(p, descriptor, where, &r.digest);
 
-    if (e || is_elsewhere(descriptor, type ? type : ""))
+    if (e || oci_layer_is_foreign(descriptor))
         return e;
     return reference_add(p, &r);
 }
@@ -226,8 +218,8 @@ static void read_artifact(struct parse *p, const json_t *root)
     if ((!type || !*type) && is_image(p->m->media_type))
         type = json_string_value(json_object_get(json_object_get(root, "config"), "mediaType"));
     p->m->artifact_type = type && *type ? arena_strdup(p->arena, type) : NULL;
-    p->m->is_attachment = oci_is_attachment(root);
-    if (p->m->is_attachment)
+    p->m->kind = oci_kind_of(root, false);
+    if (p->m->kind == OCI_KIND_ATTACHMENT)
         p->m->doubtful_layers = json_in(p->arena, oci_doubtful_layers(root, p->m->media_type));
     if (json_is_object(annotations)) {
         p->m->annotations = json_incref(annotations);

@@ -71,7 +71,7 @@ static const char *tag_belongs_to(struct arena *a, const char *path, const char 
 {
     struct file_identity tag = file_identify(a, "docker", path);
 
-    if (tag.belongs_to && oci_is_plain_image(json_in(a, json_read(data, size, 0, NULL))))
+    if (tag.belongs_to && oci_kind_of(json_in(a, json_read(data, size, 0, NULL)), false) == OCI_KIND_IMAGE)
         return NULL;
     return tag.belongs_to;
 }
@@ -92,7 +92,7 @@ bool oci_needs(struct arena *a, const char *path, const char *data, size_t size,
     oci_digests_need(a, image, json_text(a, json_incref(root)), ret); /* without the sender's escapes */
     own_parts_set(a, image, root, ret);
     subject = descriptor_digest(json_object_get(root, "subject"));
-    if (subject && !oci_is_plain_image(root) && oci_digest_parse(subject, &digest))
+    if (subject && oci_kind_of(root, false) != OCI_KIND_IMAGE && oci_digest_parse(subject, &digest))
         ret->belongs_to = manifest_path(a, image, &digest);
     json_decref(root);
     return true;

@@ -94,7 +94,7 @@ static void manifest_put(struct upload *u, const char *path, const char *version
                                          .content_type = p->m.media_type,
                                          .data = u->parts->data,
                                          .size = u->parts->size,
-                                         .is_attachment = p->m.is_attachment && !is_chosen_tag,
+                                         .is_attachment = p->m.kind == OCI_KIND_ATTACHMENT && !is_chosen_tag,
                                          .version = version,
                                          .rule = rule });
 }

@@ -139,7 +139,7 @@ static const char *subject_of(const struct document_request *q, const struct oci
     struct oci_digest subject = m->subject;
     bool has_subject = by_digest(reference) ? m->has_subject : oci_tag_subject(q->arena, reference, &subject);
 
-    return m->is_attachment && has_subject ? oci_digest_text(q->arena, &subject) : NULL;
+    return m->kind == OCI_KIND_ATTACHMENT && has_subject ? oci_digest_text(q->arena, &subject) : NULL;
 }
 
 /* {repo, judged, digest, created, ask?, image?, parts, subject?, layers?}. `ask`: the digest of the object

@@ -73,7 +73,7 @@ static enum err gaps_check(struct copy_gate *g, const struct contents_report *re
     const json_t *gap;
     size_t i;
 
-    if (!problem && !report->has_sbom) {
+    if (!problem && !report->has_sbom && !report->unscannable) {
         problem = "it has no SBOM";
         json_array_append_new(report->unchecked, json_string("the contents are unknown: it has no SBOM"));
     }

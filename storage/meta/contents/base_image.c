@@ -28,7 +28,7 @@ static bool part_describes_base(struct arena *a, const struct contents_part *par
 
 bool contents_part_lacks_base(const struct contents_holder *h, const struct contents_part *part)
 {
-    if (!h->is_image || part->problem || part_describes_base(h->arena, part))
+    if (!h->is_image || part->problem || part->unscannable || part_describes_base(h->arena, part))
         return false;
     bool is_only_platform = h->part_count == 2; /* so the SBOM of the index describes it */
     return !is_only_platform || !part_describes_base(h->arena, &h->parts[0]);

@@ -468,6 +468,9 @@ static json_t *draft_gaps(const struct report_draft *d, json_t *uncovered)
 
     if (d->report.problem)
         json_array_append_new(gaps, json_sprintf("the contents are unknown: %s", d->report.problem));
+    if (d->report.unscannable)
+        json_array_append_new(gaps,
+                              json_sprintf("no scanner can read the contents: %s", d->report.unscannable));
     if (json_object_size(uncovered))
         json_array_append_new(gaps, json_sprintf("no source of advisories and no scan covers: %s",
                                                  json_keys_text(d->arena, uncovered, SIZE_MAX)));
@@ -497,6 +500,7 @@ struct contents_report contents_report(struct findings_cache *cache, struct aren
         int64_t repo_id = cache->target_id ? cache->target_id : h->repo_id;
         if (h->problem)
             d.report.problem = h->problem;
+        d.report.unscannable = h->unscannable;
         d.lacks_base |= contents_lack_base(h);
         contents_uncovered(cache, h, scanned, uncovered);
         for (unsigned p = 0; p < h->part_count; p++)

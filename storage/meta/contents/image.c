@@ -151,7 +151,7 @@ static const char *part_problem(const struct contents_part *part)
     for (const struct contents_document *d = part->documents; d; d = d->next)
         if (d->scanned_ms && d->is_sbom)
             return NULL;
-    if (part->problem || part_has_sbom(part))
+    if (part->problem || part->unscannable || part_has_sbom(part))
         return part->problem;
     return part->documents ? "the scan has found no package" : "no SBOM is attached";
 }
@@ -212,7 +212,8 @@ static void platform_add(struct image_walk *w, struct contents_part *index, stru
 #define SELECT_LINKS(platform)                                                                               \
     "SELECT l.part, l.is_platform, " platform ", f.id, ifnull(f.kind, ''), "                                 \
     "iif(f.kind = '" CONTENT_UNREAD "', ifnull(f.problem, '" NOT_READ_YET "'), NULL), "                      \
-    "EXISTS (SELECT 1 FROM artifact a WHERE a.repo_id = l.repo_id AND a.path = l.part) "                     \
+    "EXISTS (SELECT 1 FROM artifact a WHERE a.repo_id = l.repo_id AND a.path = l.part), "                    \
+    "iif(f.kind = '" CONTENT_IMAGE "', f.problem, NULL) "                                                    \
     "FROM content_link l LEFT JOIN content_file f ON f.repo_id = l.repo_id AND f.path = l.part "             \
     "WHERE l.repo_id = ? AND l.whole = ?"
 
@@ -221,7 +222,7 @@ static void platform_add(struct image_walk *w, struct contents_part *index, stru
 /* NOLINTNEXTLINE(misc-no-recursion): VISITS_MAX limits the depth */
 static void links_follow(struct image_walk *w, struct contents_part *part, const char *path)
 {
-    enum { PATH, IS_PLATFORM, PLATFORM, ID, KIND, PROBLEM, IS_STORED };
+    enum { PATH, IS_PLATFORM, PLATFORM, ID, KIND, PROBLEM, IS_STORED, UNSCANNABLE };
     struct meta_reader *r = w->reader;
     struct arena *a = w->holder->arena;
     bool takes_deleted = w->holder->is_deleted || !part->is_stored;
@@ -236,7 +237,8 @@ static void links_follow(struct image_walk *w, struct contents_part *part, const
         const struct contents_part linked = { .path = sql_str(q, PATH, a),
                                               .platform = sql_str(q, PLATFORM, a),
                                               .is_stored = sql_int(q, IS_STORED) != 0,
-                                              .problem = sql_str(q, PROBLEM, a) };
+                                              .problem = sql_str(q, PROBLEM, a),
+                                              .unscannable = sql_str(q, UNSCANNABLE, a) };
         if (sql_int(q, IS_PLATFORM) && strcmp(kind, CONTENT_OTHER) != 0)
             platform_add(w, part, linked);
         else if (!linked.is_stored && !takes_deleted)
@@ -283,19 +285,29 @@ static const char *index_problem(const struct image_walk *w)
     return problem ? arena_printf(h->arena, "%s (%s)", problem, names.text) : NULL;
 }
 
-/* False: the manifest is an attachment or another artifact. *ret_problem is NULL if it has been read. */
+static const char *holder_unscannable(const struct contents_holder *h)
+{
+    for (unsigned p = h->part_count > 1 ? 1 : 0; p < h->part_count; p++)
+        if (h->parts[p].unscannable && !part_has_sbom(&h->parts[p]))
+            return h->parts[p].unscannable;
+    return NULL;
+}
+
+/* Sets `problem` if the manifest has not been read, and `unscannable`. False: it is an attachment. */
 static bool manifest_may_be_image(struct meta_reader *r, const struct contents_holder *h,
-                                  const char **ret_problem)
+                                  struct contents_part *whole)
 {
     struct sql *q = sql_read(r, "SELECT kind, problem FROM content_file WHERE repo_id = ? AND path = ?");
 
     sql_bind(q, "is", h->repo_id, h->path);
     bool has_row = sql_row(q);
     const char *kind = has_row ? sql_str(q, 0, NULL) : CONTENT_UNREAD;
+    const char *problem = has_row ? sql_str(q, 1, h->arena) : NULL;
     bool may_be_image = strcmp(kind, CONTENT_OTHER) != 0;
-    *ret_problem = NULL;
     if (strcmp(kind, CONTENT_UNREAD) == 0)
-        *ret_problem = has_row && !sql_null(q, 1) ? sql_str(q, 1, h->arena) : NOT_READ_YET;
+        whole->problem = problem ? problem : NOT_READ_YET;
+    else
+        whole->unscannable = problem;
     sql_end(q);
     return may_be_image;
 }
@@ -306,7 +318,7 @@ bool image_describe(struct meta_reader *r, struct contents_holder *h)
     struct contents_part whole = { .path = m.path, .digest = m.digest };
     struct image_walk walk = { .reader = r, .holder = h };
 
-    if (!m.digest || !manifest_may_be_image(r, h, &whole.problem))
+    if (!m.digest || !manifest_may_be_image(r, h, &whole))
         return false;
     whole.is_stored = manifest_file(r, h->arena, &m) != NULL;
     if (!whole.is_stored && !manifest_was_pulled(sql_read(r, SELECT_PULL), h->arena, h->family, &m))
@@ -324,6 +336,7 @@ bool image_describe(struct meta_reader *r, struct contents_holder *h)
         image_walk(&walk, whole);
     }
     h->problem = h->part_count > 1 ? index_problem(&walk) : h->parts[0].problem;
+    h->unscannable = holder_unscannable(h);
     if (walk.visits > VISITS_MAX)
         h->problem = "too many manifests are attached";
     return true;

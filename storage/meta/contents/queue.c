@@ -33,7 +33,8 @@ static unsigned content_files_read(struct sql *q, struct arena *a, struct conten
                                               .repo = sql_str(q, 2, a),
                                               .type = sql_str(q, 3, a),
                                               .path = sql_str(q, 4, a),
-                                              .has_old_items = sql_int(q, 5) != 0 };
+                                              .has_old_items = sql_int(q, 5) != 0,
+                                              .was_read = sql_int(q, 6) != 0 };
     sql_end(q);
     return count;
 }
@@ -43,7 +44,7 @@ unsigned contents_after(struct meta_reader *r, struct arena *a, int64_t cursor, 
 {
     struct sql *q =
         sql_read(r, "SELECT a.doc, a.repo_id, coalesce(r.name, ''), coalesce(r.type, ''), a.path, "
-                    "false FROM artifact a LEFT JOIN repository r ON r.id = a.repo_id "
+                    "false, false FROM artifact a LEFT JOIN repository r ON r.id = a.repo_id "
                     "WHERE a.doc > ? ORDER BY a.doc LIMIT ?");
 
     sql_bind(q, "ii", cursor, (int64_t)limit);
@@ -54,7 +55,8 @@ unsigned contents_after(struct meta_reader *r, struct arena *a, int64_t cursor, 
 unsigned contents_due(struct meta_reader *r, struct arena *a, int64_t now_ms, unsigned limit,
                       struct content_file *ret)
 {
-    struct sql *q = sql_read(r, "SELECT f.id, r.id, r.name, r.type, f.path, f.kind = '" CONTENT_SBOM "' "
+    struct sql *q = sql_read(r, "SELECT f.id, r.id, r.name, r.type, f.path, f.kind = '" CONTENT_SBOM "', "
+                                "f.kind <> '" CONTENT_UNREAD "' "
                                 "FROM content_file f "
                                 "CROSS JOIN repository r ON r.id = f.repo_id "
                                 "WHERE f.due_ms <= ? ORDER BY f.due_ms LIMIT ?");
@@ -274,28 +276,37 @@ static void links_add(struct txn *t, int64_t repo_id, int64_t file_id, const jso
 static void file_put(struct txn *t, const json_t *file)
 {
     int64_t id = arg_int(file, "id", 0);
-    struct sql *q =
-        sql_txn(t, "SELECT repo_id, problem, path FROM content_file WHERE id = ? AND due_ms IS NOT NULL");
+    struct sql *q = sql_txn(
+        t, "SELECT repo_id, problem, path, kind FROM content_file WHERE id = ? AND due_ms IS NOT NULL");
 
     sql_bind(q, "i", id);
     int64_t repo_id = sql_row(q) ? sql_int(q, 0) : 0;
     int64_t pause_ms = repo_id && sql_null(q, 1) ? RETRY_SOON_MS : RETRY_LATER_MS;
     const char *path = repo_id ? sql_str(q, 2, txn_arena(t)) : NULL;
+    const char *old_kind = repo_id ? sql_str(q, 3, txn_arena(t)) : NULL;
     sql_end(q);
     if (!repo_id)
         return;
     content_items_add(t, id, json_object_get(file, "items"));
+    if (json_object_get(file, "links")) /* an older release may have found others */
+        check(sql_do(t, "DELETE FROM content_link WHERE file_id = ?", "i", id) == OK);
     links_add(t, repo_id, id, file);
     if (!arg_text(file, "kind"))
         return;
     if (json_flag_at(file, "attachment"))
         attachment_mark(t, repo_id, path, true);
     int64_t due_ms = json_is_true(json_object_get(file, "retry")) ? txn_now(t) + pause_ms : 0;
+    if (strcmp(arg_text(file, "kind"), CONTENT_UNREAD) == 0 && strcmp(old_kind, CONTENT_UNREAD) != 0) {
+        check(sql_do(t, "UPDATE content_file SET due_ms = nullif(?, 0) WHERE id = ?", "ii", due_ms, id) ==
+              OK);
+        return;
+    }
     check(sql_do(t, "UPDATE content_file SET kind = ?, problem = ?, due_ms = nullif(?, 0) WHERE id = ?",
                  "ssii", arg_text(file, "kind"), arg_text(file, "problem"), due_ms, id) == OK);
     if (!txn_has(t, "content_image") || strcmp(arg_text(file, "kind"), CONTENT_PACKAGE) == 0)
         return;
-    content_file_complete(t, id, file);
+    if (strcmp(old_kind, arg_text(file, "kind")) != 0) /* or its findings would be announced again */
+        content_file_complete(t, id, file);
     if (strcmp(arg_text(file, "kind"), CONTENT_IMAGE) == 0)
         check(sql_do(t, "INSERT OR IGNORE INTO content_image (file_id, digest) VALUES (?, ?)", "is", id,
                      manifest_name_of(txn_arena(t), repo_id, path).digest) == OK);

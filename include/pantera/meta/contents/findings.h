@@ -24,9 +24,10 @@ struct contents_report {
     const struct component_finding **findings; /* the most severe one comes first */
     unsigned count;
     bool has_sbom;
-    const char *problem; /* why the contents are not wholly known, or NULL */
-    json_t *unchecked;   /* one text for each gap */
-    const char *tool;    /* of the oldest scan, or NULL */
+    const char *problem;     /* why the contents are not wholly known, or NULL */
+    const char *unscannable; /* why a scan could not tell more, or NULL */
+    json_t *unchecked;       /* one text for each gap */
+    const char *tool;        /* of the oldest scan, or NULL */
     int64_t scanned_ms;
 };
 

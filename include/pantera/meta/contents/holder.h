@@ -27,7 +27,8 @@ struct contents_part {
     const char *platform;      /* "linux/arm64", or NULL */
     bool is_stored;
     const struct contents_document *documents;
-    const char *problem; /* why its contents are unknown, or NULL */
+    const char *problem;     /* why its contents are unknown, or NULL */
+    const char *unscannable; /* why no scanner can read it, or NULL; a missing SBOM is then no `problem` */
 };
 
 struct contents_holder {
@@ -40,7 +41,8 @@ struct contents_holder {
     /* The first part is the holder itself. The platforms of an index follow. */
     struct contents_part *parts;
     unsigned part_count;
-    const char *problem; /* why the contents are not wholly known, as a text for people; or NULL */
+    const char *problem;     /* why the contents are not wholly known, as a text for people; or NULL */
+    const char *unscannable; /* that of a part without an SBOM, or NULL */
 };
 typedef void contents_holder_cb(const struct contents_holder *holder, void *arg);
 

@@ -22,8 +22,8 @@
 #define CONTENT_PACKAGE "package"
 #define CONTENT_SBOM "sbom"
 #define CONTENT_VULNERABILITY_SCAN "vulnerabilities"
-#define CONTENT_IMAGE "image" /* also an index of images */
-#define CONTENT_OTHER "other" /* attachments, signatures and charts */
+#define CONTENT_IMAGE "image" /* any manifest that people pull; its `problem` says why it cannot be scanned */
+#define CONTENT_OTHER "other" /* attachments */
 
 /* The stored cursor may be this far behind, so that files without contents cause few writes. */
 enum { CONTENTS_CURSOR_LAG = 2000 };
@@ -32,6 +32,7 @@ struct content_file {
     int64_t id; /* from contents_after: the file's number */
     int64_t repo_id;
     const char *repo, *type, *path;
+    bool was_read;      /* by an older release; the result stays if the file cannot be read again */
     bool has_old_items; /* an older release has read it, so queue it anew first */
 };
 int64_t contents_cursor(struct meta_reader *r);

@@ -68,6 +68,17 @@ static size_t documents_link(struct file_inventory *v, const char *image, const 
     return count;
 }
 
+static void foreign_layers_list(struct file_inventory *v, const char *image, const json_t *layers)
+{
+    const json_t *layer;
+    struct oci_digest digest;
+    size_t i;
+
+    json_array_foreach (layers, i, layer)
+        if (oci_layer_is_foreign(layer) && oci_digest_parse(json_get_text(layer, "digest"), &digest))
+            json_array_append_new(v->foreign_layers, json_string(blob_path(v->arena, image, &digest)));
+}
+
 enum err image_links_read(struct file_inventory *v, const char *text, struct why *why)
 {
     const json_t *manifest = json_in(v->arena, json_read_foreign(text, v->size, 0, NULL));
@@ -82,15 +93,26 @@ enum err image_links_read(struct file_inventory *v, const char *text, struct why
     const json_t *layers = json_object_get(manifest, json_object_get(manifest, "blobs") ? "blobs" : "layers");
     const json_t *members = json_object_get(manifest, "manifests");
     bool is_sbom = oci_type_is_sbom(json_get_text(manifest, "artifactType")) || oci_type_is_sbom(config);
+    enum oci_kind kind = oci_kind_of(manifest, false);
 
-    v->is_attachment = oci_is_attachment(manifest);
+    v->is_attachment = kind == OCI_KIND_ATTACHMENT;
     link_add(v, subject, v->path, false);
     link_add(v, file.belongs_to, v->path, false);
-    members_link(v, file.package, members, subject || file.belongs_to);
+    if (kind != OCI_KIND_CACHE) /* whose members are layers */
+        members_link(v, file.package, members, subject || file.belongs_to);
     size_t documents = documents_link(v, file.package, layers, is_sbom);
 
-    bool is_document = documents && documents == json_array_size(layers);
+    bool is_document = kind != OCI_KIND_IMAGE && documents && documents == json_array_size(layers);
     /* A tag is read only for its link. Its manifest is a file of its own. */
-    v->kind = v->is_attachment || is_document || file.belongs_to ? INVENTORY_OTHER : INVENTORY_IMAGE;
+    if (v->is_attachment || file.belongs_to || (is_document && (subject || kind != OCI_KIND_ARTIFACT))) {
+        v->kind = INVENTORY_OTHER;
+    } else if (kind == OCI_KIND_CACHE) {
+        v->kind = INVENTORY_CACHE;
+    } else if (kind == OCI_KIND_ARTIFACT) {
+        v->kind = INVENTORY_ARTIFACT;
+    } else {
+        v->kind = INVENTORY_IMAGE;
+        foreign_layers_list(v, file.package, layers);
+    }
     return OK;
 }

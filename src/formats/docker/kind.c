@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Decides whether a manifest is an attachment: a signature, an attestation or an SBOM. Attachments claim no
- * name and have the age of their image. Anybody can give an image a subject or a signature's tag, so the
- * content decides, and in doubt a manifest gets no such favour. Retention needs the opposite proof, because
- * it deletes: oci_is_plain_image. */
+/* Gives each manifest its kind. Anybody can give an image a subject, an artifactType, an annotation or a
+ * signature's tag, and runtimes ignore them all. So the configuration and the layers decide, and in doubt a
+ * manifest counts as an image. Pure. */
 #include <ctype.h>
 #include <string.h>
 
@@ -10,6 +9,7 @@
 #include "pantera/base/text.h"
 #include "src/formats/docker/docker.h"
 
+#define TYPE_BUILDKIT_CACHE "application/vnd.buildkit.cacheconfig."
 #define DIGEST_OF_EMPTY_OBJECT "sha256:44136fa355b3678a1146ad16f7e8649e94fb4fc21fe77e8310c060f61caaff8a"
 
 bool oci_tag_subject(struct arena *a, const char *tag, struct oci_digest *ret)
@@ -104,7 +104,7 @@ static bool config_is_empty(const json_t *config)
     return !config || strcmp(json_get_text(config, "digest"), DIGEST_OF_EMPTY_OBJECT) == 0;
 }
 
-bool oci_is_attachment(const json_t *manifest)
+static bool is_attachment(const json_t *manifest)
 {
     const json_t *config = json_object_get(manifest, "config"), *layers = json_object_get(manifest, "layers");
     const json_t *members = json_object_get(manifest, "manifests");
@@ -122,7 +122,7 @@ bool oci_is_attachment(const json_t *manifest)
     return config_is_empty(config) || list_has_only(layers, layer_is_statement);
 }
 
-bool oci_is_plain_image(const json_t *manifest)
+static bool is_plain_image(const json_t *manifest)
 {
     const json_t *config = json_object_get(manifest, "config");
 
@@ -130,6 +130,101 @@ bool oci_is_plain_image(const json_t *manifest)
         return list_has_any(json_object_get(manifest, "manifests"), member_is_platform);
     return config_is_of_image(config) && !config_is_empty(config) &&
            list_has_any(json_object_get(manifest, "layers"), layer_is_file_system);
+}
+
+static bool type_begins_with(const json_t *descriptor, const char *prefix)
+{
+    return strncmp(json_get_text(descriptor, "mediaType"), prefix, strlen(prefix)) == 0;
+}
+
+static bool config_is_of_cache(const json_t *config)
+{
+    return type_begins_with(config, TYPE_BUILDKIT_CACHE);
+}
+
+static bool member_is_of_cache(const json_t *member)
+{
+    return config_is_of_cache(member) || type_begins_with(member, "application/vnd.oci.image.layer.") ||
+           type_begins_with(member, "application/vnd.docker.image.rootfs.");
+}
+
+/* BuildKit writes its cache as an image manifest, or as an index that lists layers. */
+static bool is_cache(const json_t *manifest)
+{
+    const json_t *members = json_object_get(manifest, "manifests");
+
+    if (members)
+        return list_has_any(members, config_is_of_cache) && list_has_only(members, member_is_of_cache);
+    return config_is_of_cache(json_object_get(manifest, "config"));
+}
+
+static bool layer_is_wasm(const json_t *layer)
+{
+    return strstr(json_get_text(layer, "mediaType"), "wasm") != NULL;
+}
+
+static bool layer_is_named_file(const json_t *layer)
+{
+    return json_string_at(json_object_get(layer, "annotations"), "org.opencontainers.image.title") != NULL;
+}
+
+/* Docker also runs an image whose configuration has one of the generic types of early registries. */
+static bool config_may_be_of_image(const json_t *config)
+{
+    const char *type = json_get_text(config, "mediaType");
+
+    return !*type || config_is_of_image(config) || strcmp(type, "application/octet-stream") == 0 ||
+           strcmp(type, "application/json") == 0 || strcmp(type, "text/html") == 0;
+}
+
+static bool is_artifact(const json_t *manifest)
+{
+    const json_t *config = json_object_get(manifest, "config"), *layers = json_object_get(manifest, "layers");
+    const json_t *members = json_object_get(manifest, "manifests");
+
+    if (members) /* An index with members is what they are. */
+        return !config && !json_array_size(members);
+    if (!config)
+        return true;
+    if (config_may_be_of_image(config))
+        return (list_has_any(layers, layer_is_wasm) && !list_has_any(layers, layer_is_file_system)) ||
+               (config_is_empty(config) && list_has_only(layers, layer_is_named_file));
+    /* In Docker's own format, podman does not look at the type of the configuration. */
+    return config_is_empty(config) || !type_begins_with(manifest, TYPE_DOCKER_MANIFEST) ||
+           !list_has_any(layers, layer_is_file_system);
+}
+
+enum oci_kind oci_kind_of(const json_t *manifest, bool is_listed_by_index)
+{
+    if (is_attachment(manifest))
+        return OCI_KIND_ATTACHMENT;
+    if (is_plain_image(manifest))
+        return is_listed_by_index ? OCI_KIND_PLATFORM : OCI_KIND_IMAGE;
+
+    bool is_unambiguous = !has_unknown_key(manifest) && !has_unknown_key(json_object_get(manifest, "config"));
+    if (is_unambiguous && is_cache(manifest))
+        return OCI_KIND_CACHE;
+    if (is_unambiguous && is_artifact(manifest))
+        return OCI_KIND_ARTIFACT;
+    return is_listed_by_index ? OCI_KIND_PLATFORM : OCI_KIND_UNUSUAL_IMAGE;
+}
+
+const char *oci_kind_name(enum oci_kind kind)
+{
+    static const char *const names[OCI_KINDS] = {
+        [OCI_KIND_IMAGE] = "image",       [OCI_KIND_UNUSUAL_IMAGE] = "image",
+        [OCI_KIND_PLATFORM] = "platform", [OCI_KIND_ATTACHMENT] = "attachment",
+        [OCI_KIND_CACHE] = "cache",       [OCI_KIND_ARTIFACT] = "artifact",
+    };
+
+    return names[kind];
+}
+
+bool oci_layer_is_foreign(const json_t *layer)
+{
+    return json_array_size(json_object_get(layer, "urls")) > 0 ||
+           strstr(json_get_text(layer, "mediaType"), ".nondistributable.") ||
+           type_begins_with(layer, "application/vnd.docker.image.rootfs.foreign.");
 }
 
 /* --- the bytes of layers, because podman unpacks a layer whatever its type says --- */
