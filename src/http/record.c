@@ -100,7 +100,11 @@ const char *record_trace_id(const struct http_request *req)
         at += lengths[i] + 1;
     }
     const char *id = header + lengths[0] + 1;
-    return strspn(at, hex) == 2 && strspn(id, "0") < lengths[1] ? id : NULL;
+    const char *parent = id + lengths[1] + 1;
+    if (strspn(at, hex) != 2 || strspn(id, "0") == lengths[1] || strspn(parent, "0") == lengths[2])
+        return NULL;
+    bool is_later_version = strncmp(header, "00", 2) != 0; /* which may have more fields */
+    return at[2] == 0 || (is_later_version && at[2] == '-') ? id : NULL;
 }
 
 /* Takes only the message, because the rest of a body may hold a secret. */

@@ -184,7 +184,8 @@ def test_long_texts_and_ids(site):
         line = client.line("GET", f"/{repo}/{name}", None, {"traceparent": f"00-{'a' * 32}-{'b' * 16}-01"})
         assert line["trace.id"] == "a" * 32
         assert line["error.message"]
-    for wrong in ("0", "00-abc", f"00-{'0' * 32}-{'b' * 16}-01"):
+    for wrong in ("0", "00-abc", f"00-{'0' * 32}-{'b' * 16}-01", f"00-{'a' * 32}-{'0' * 16}-01",
+                  f"00-{'a' * 32}-{'b' * 16}-01-more"):
         assert "trace.id" not in client.line("GET", f"/{repo}/a", None, {"traceparent": wrong})
 
 
