@@ -27,6 +27,7 @@ struct affected_gaps {
     int64_t hosted_downloads;
     int64_t oldest_scan_ms;
     json_t *unchecked_families, *scanned_families;
+    json_t *ids_without_cve; /* of findings in scans */
     json_t *hosted_repos, *unseen_names;
     json_t *other_versions; /* of the last package: seen, but not in its range */
     json_t *odd_versions;   /* "PACKAGE@VERSION": seen, but the format cannot read the version */

@@ -173,6 +173,7 @@ static void affected_begin(struct http_request *req, json_t *questions, bool is_
                                       .hosted_repos = json_in(a, json_object()),
                                       .unseen_names = json_in(a, json_object()),
                                       .other_versions = json_in(a, json_object()),
+                                      .ids_without_cve = json_in(a, json_object()),
                                       .odd_versions = json_in(a, json_object()) },
                             .unchecked = json_in(a, json_array()) };
     for (int list = 0; list < LISTS; list++) {

@@ -118,6 +118,9 @@ static void source_gaps(struct affected *f)
     if (json_object_size(f->gaps.scanned_families))
         gap_add(f, "scans", "only scans cover the packages of %s, and the oldest knows no advisory after %s",
                 names_text(f, f->gaps.scanned_families), date_text(f, f->gaps.oldest_scan_ms));
+    if (json_object_size(f->gaps.ids_without_cve))
+        gap_add(f, "ids", "findings for which the scanner has named no CVE, so ask for each: %s",
+                names_text(f, f->gaps.ids_without_cve));
     const json_t *outdated = advisory_sources_outdated(f->reader, f->arena);
     json_array_foreach (outdated, i, url) {
         const char *source = json_string_value(url);

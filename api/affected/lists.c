@@ -200,7 +200,8 @@ static void package_search(struct affected *f, const char *key, const json_t *pa
 struct holder_visit {
     struct affected *affected;
     struct findings_cache *cache;
-    json_t *listed_parts; /* whose pulls are listed, because indexes can share a platform */
+    const json_t *ids_without_cve; /* by document; NULL: no question names a CVE */
+    json_t *listed_parts;          /* whose pulls are listed, because indexes can share a platform */
 
     const struct contents_holder *holder;
     const struct search_repo *repo; /* NULL: it is deleted */
@@ -350,6 +351,8 @@ static void gaps_count(const struct holder_visit *v)
         for (const struct contents_document *d = h->parts[p].documents; d; d = d->next) {
             has_documents = true;
             gaps->dropped += d->dropped;
+            const char *id = arena_printf(h->arena, "%lld", (long long)d->id);
+            json_object_update(gaps->ids_without_cve, json_object_get(v->ids_without_cve, id));
             if (d->has_vulnerabilities && (!gaps->oldest_scan_ms || d->scanned_ms < gaps->oldest_scan_ms))
                 gaps->oldest_scan_ms = d->scanned_ms;
         }
@@ -399,6 +402,9 @@ void affected_lists_make(struct affected *f)
     const json_t *package;
     const char *key;
 
+    for (size_t i = 0; i < json_array_size(f->advisories) && !visit.ids_without_cve; i++)
+        if (strncasecmp(json_string_value(json_array_get(f->advisories, i)), "CVE-", 4) == 0)
+            visit.ids_without_cve = contents_ids_without_cve(f->reader, f->arena);
     job_repos_sort(f->job);
     json_object_foreach (f->packages, key, package)
         package_search(f, key, package);

@@ -216,6 +216,8 @@ static void report_read(struct work *work)
                        json_pack("{s:s, s:I, s:I, s:I, s:s}", "tool", v->tool, "components", components,
                                  "vulnerabilities", (json_int_t)json_object_size(vulnerabilities), "dropped",
                                  (json_int_t)v->dropped, "families", contents_families(v->arena, v->items)));
+    if (*v->frozen)
+        json_object_set_new(s->facts, "frozen", json_string(v->frozen));
 }
 
 static void on_report_read(struct work *work)

@@ -5,7 +5,7 @@ import pytest
 
 import tools
 
-VERSIONS = {"syft": "1.44", "trivy": "0.70"}
+VERSIONS = {"syft": "1.44", "trivy": "0.70", "grype": "0.110"}
 OFFLINE = {
     "SYFT_CHECK_FOR_APP_UPDATE": "false",
     "TRIVY_SKIP_VERSION_CHECK": "true",
@@ -13,6 +13,10 @@ OFFLINE = {
     "TRIVY_SKIP_DB_UPDATE": "true",
     "TRIVY_SKIP_JAVA_DB_UPDATE": "true",
     "TRIVY_OFFLINE_SCAN": "true",
+    "GRYPE_CHECK_FOR_APP_UPDATE": "false",
+    "GRYPE_DB_AUTO_UPDATE": "false",
+    "GRYPE_DB_VALIDATE_AGE": "false",
+    "GRYPE_DB_VALIDATE_BY_HASH_ON_START": "false",
 }
 
 

@@ -9,6 +9,7 @@
 
 #include "pantera/base/arena.h"
 #include "pantera/base/err.h"
+#include "pantera/base/scan_report.h"
 #include "pantera/meta/advisories/advisory.h"
 
 /* True if a visible file of a repository of this type is worth reading. */
@@ -46,6 +47,7 @@ struct file_inventory {
     json_t *foreign_layers; /* the paths of an image's layers that the repository does not need to have */
     unsigned dropped;       /* packages of an SBOM without a readable package URL */
     const char *tool;       /* that wrote the SBOM, as in "syft 1.38.0"; or "" */
+    const char *frozen;     /* of a scan: one of SCAN_FROZEN_*, or "" */
 };
 /* Runs in the sandbox. UNAVAILABLE: another try can succeed. */
 MUST_USE enum err file_inventory_read(struct file_inventory *v, struct why *why);

@@ -12,25 +12,18 @@
 #include <unistd.h>
 
 #include "pantera/base/clock.h"
+#include "pantera/base/json.h"
 #include "pantera/base/limits.h"
+#include "pantera/base/text.h"
 #include "pantera/base/typed.h"
 #include "src/cli/scan/scan.h"
 
 #define REPORT_MAX MIB(64)
 enum { POLL_MS = 20, LOG_TAIL_BYTES = 2000, OPEN_FOLDERS_MAX = 16 };
 
-const struct scan_tool *scan_tool_find(const char *name)
+static const char *folder_path(const struct scanner *s, struct arena *a, const char *name)
 {
-    static const struct scan_tool tools[] = {
-        { "syft", false, { "scan", "--output=cyclonedx-json" }, "oci-dir:", NULL },
-        { "grype", true, { "--output=cyclonedx-json" }, "oci-dir:", NULL },
-        { "trivy", true, { "image", "--format=cyclonedx", "--scanners=vuln" }, "--input=", "--timeout" },
-    };
-
-    for (size_t i = 0; i < sizeof tools / sizeof *tools; i++)
-        if (strcmp(tools[i].name, name) == 0)
-            return &tools[i];
-    return NULL;
+    return arena_printf(a, "%s/%s", s->folder, name);
 }
 
 /* --- cleaning up --- */
@@ -75,6 +68,11 @@ void scanner_open(struct scanner *s)
 {
     static const int numbers[SCANNER_SIGNALS] = { SIGINT, SIGTERM, SIGHUP, SIGQUIT };
 
+    for (char **entry = environ; *entry; entry++)
+        if (scan_tool_may_filter_by(s->tool, *entry))
+            cli_say("warning: %s does not get %.*s, because a stored report must be complete; "
+                    "make exceptions with `pantera advisory waive`",
+                    s->tool->name, (int)strcspn(*entry, "="), *entry);
     for (size_t i = 0; i < SCANNER_SIGNALS; i++) {
         struct sigaction former;
         uv_signal_init(&s->cli->loop.uv, &s->signals[i]);
@@ -93,21 +91,54 @@ void scanner_close(struct scanner *s)
 
 /* --- the process --- */
 
-static char **tool_arguments(const struct scanner *s, struct arena *a, const char *layout)
-{
-    enum { OWN_MAX = 8 };
-    char **list = (char **)arena_alloc(a, (OWN_MAX + json_array_size(s->arguments)) * sizeof *list);
-    char **next = list;
+/* One run of the tool. */
+struct tool_call {
+    char **arguments;
+    size_t count;
+    const char *output; /* a name in the folder */
+};
 
-    *next++ = arena_strdup(a, s->program);
-    for (const char *const *word = s->tool->arguments; *word; word++)
-        *next++ = arena_strdup(a, *word);
-    *next++ = arena_printf(a, "%s%s", s->tool->layout_prefix, layout);
+static void call_add(struct tool_call *call, struct arena *a, const char *argument)
+{
+    call->arguments[call->count++] = arena_strdup(a, argument);
+}
+
+/* Has room for the time limit and all of the user's arguments. */
+static struct tool_call call_new(const struct scanner *s, struct arena *a, const char *const *arguments,
+                                 const char *output)
+{
+    size_t room = SCAN_ARGUMENTS_MAX + 2 + json_array_size(s->arguments);
+    struct tool_call call = { (char **)arena_alloc(a, room * sizeof(char *)), .output = output };
+
+    call_add(&call, a, s->program);
+    for (; *arguments; arguments++)
+        call_add(&call, a, text_replace(a, *arguments, "{folder}", s->tool_folder));
+    return call;
+}
+
+static struct tool_call scan_call(const struct scanner *s, struct arena *a)
+{
+    struct tool_call call = call_new(s, a, s->tool->arguments, "report");
+
     if (s->tool->timeout_option)
-        *next++ = arena_printf(a, "%s=%lldms", s->tool->timeout_option, (long long)s->timeout_ms);
+        call_add(&call, a, arena_printf(a, "%s=%lldms", s->tool->timeout_option, (long long)s->timeout_ms));
     for (size_t i = 0; i < json_array_size(s->arguments); i++)
-        *next++ = arena_strdup(a, json_string_value(json_array_get(s->arguments, i)));
-    return list;
+        call_add(&call, a, json_string_value(json_array_get(s->arguments, i)));
+    return call;
+}
+
+static struct tool_call details_call(const struct scanner *s, struct arena *a)
+{
+    struct tool_call call = call_new(s, a, s->tool->details_arguments, SCAN_DETAILS);
+    const char *option = s->tool->database_option, *previous = "";
+
+    for (size_t i = 0; i < json_array_size(s->arguments); i++) {
+        const char *argument = json_string_value(json_array_get(s->arguments, i));
+        if (strncmp(argument, option, strlen(option)) == 0 || strcmp(previous, option) == 0)
+            call_add(&call, a, argument);
+        previous = argument;
+    }
+    return call;
 }
 
 /* Leaves out our credentials. The tool unpacks layers into our folder, so a killed one leaves no files. */
@@ -120,32 +151,29 @@ static char **tool_environment(const struct scanner *s, struct arena *a)
     char **list = (char **)arena_alloc(a, (count + 3) * sizeof *list), **next = list;
     for (char **entry = environ; *entry; entry++)
         if (strncmp(*entry, "PANTERA_", strlen("PANTERA_")) != 0 &&
-            strncmp(*entry, "TMPDIR=", strlen("TMPDIR=")) != 0)
+            strncmp(*entry, "TMPDIR=", strlen("TMPDIR=")) != 0 && !scan_tool_may_filter_by(s->tool, *entry))
             *next++ = *entry;
     *next++ = arena_strdup(a, "NO_COLOR=1");
     *next = arena_printf(a, "TMPDIR=%s", s->folder);
     return list;
 }
 
-struct tool_files {
-    const char *layout, *report, *log;
-};
-
-static enum err tool_start(struct scanner *s, struct arena *a, const struct tool_files *files,
-                           struct why *why)
+static enum err tool_start(struct scanner *s, struct arena *a, const struct tool_call *call, struct why *why)
 {
     posix_spawn_file_actions_t actions;
     posix_spawnattr_t attributes;
 
     posix_spawn_file_actions_init(&actions);
     posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-    posix_spawn_file_actions_addopen(&actions, STDOUT_FILENO, files->report, O_WRONLY | O_CREAT, 0600);
-    posix_spawn_file_actions_addopen(&actions, STDERR_FILENO, files->log, O_WRONLY | O_CREAT, 0600);
+    posix_spawn_file_actions_addopen(&actions, STDOUT_FILENO, folder_path(s, a, call->output),
+                                     O_WRONLY | O_CREAT, 0600);
+    posix_spawn_file_actions_addopen(&actions, STDERR_FILENO, folder_path(s, a, "log"),
+                                     O_WRONLY | O_CREAT | O_APPEND, 0600);
     posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
     posix_spawnattr_init(&attributes);
     posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSID);
-    int error = posix_spawnp(&s->pid, s->program, &actions, &attributes, tool_arguments(s, a, files->layout),
-                             tool_environment(s, a));
+    int error =
+        posix_spawnp(&s->pid, s->program, &actions, &attributes, call->arguments, tool_environment(s, a));
     posix_spawn_file_actions_destroy(&actions);
     posix_spawnattr_destroy(&attributes);
     if (error == 0)
@@ -156,7 +184,7 @@ static enum err tool_start(struct scanner *s, struct arena *a, const struct tool
                 strerror(error));
 }
 
-static enum err tool_wait(struct scanner *s, struct why *why)
+static enum err tool_wait(struct scanner *s, bool *ret_is_end_of_life, struct why *why)
 {
     uint64_t end_ms = clock_mono_ms() + (uint64_t)s->timeout_ms;
     char limit[TYPED_DURATION_ROOM];
@@ -175,7 +203,8 @@ static enum err tool_wait(struct scanner *s, struct why *why)
         return fail(why, ERR_IO, "cannot wait for %s: %s", s->tool->name, strerror(errno));
     if (WIFSIGNALED(status))
         return fail(why, ERR_IO, "%s was ended by signal %d", s->tool->name, WTERMSIG(status));
-    if (WEXITSTATUS(status) != 0)
+    *ret_is_end_of_life = WEXITSTATUS(status) != 0 && WEXITSTATUS(status) == s->tool->end_of_life_status;
+    if (WEXITSTATUS(status) != 0 && !*ret_is_end_of_life)
         return fail(why, ERR_IO, "%s exited with %d", s->tool->name, WEXITSTATUS(status));
     return OK;
 }
@@ -218,6 +247,56 @@ static enum err report_read(struct arena *a, const char *path, struct scan_repor
     return ret->size == size ? OK : fail(why, ERR_IO, "cannot read the report");
 }
 
+/* Borrowed from the arena. NULL: the tool has given none, as a script around it may do. */
+static const json_t *details_read(struct scanner *s, struct arena *a)
+{
+    if (*s->tool->details_arguments) {
+        const struct tool_call call = details_call(s, a);
+        struct why why;
+        bool unused;
+        if (tool_start(s, a, &call, &why) != OK || tool_wait(s, &unused, &why) != OK)
+            return NULL;
+    }
+    return json_in(a, json_load_file(folder_path(s, a, SCAN_DETAILS), JSON_ALLOW_NUL, NULL));
+}
+
+/* Leaves a report that is not JSON to the server, which reads XML too, and names what is wrong. */
+static void report_complete(struct scanner *s, struct arena *a, bool is_end_of_life,
+                            struct scan_report *report)
+{
+    json_t *document = json_in(a, json_read_foreign(report->text, report->size, 0, NULL));
+
+    if (!json_is_object(document))
+        return;
+    const json_t *details = details_read(s, a);
+    if (details)
+        s->tool->details_add(a, document, details);
+    else
+        cli_say("  warning: %s gave no details, such as the age of its database", s->tool->name);
+    if (is_end_of_life)
+        report_mark_frozen(document, SCAN_FROZEN_DISTRIBUTION);
+    report->text = json_text(a, json_incref(document));
+    report->size = strlen(report->text);
+}
+
+static enum err tool_run(struct scanner *s, struct arena *a, struct scan_report *ret, struct why *why)
+{
+    const struct tool_call call = scan_call(s, a);
+    bool is_end_of_life = false;
+    FILE *empty = fopen(folder_path(s, a, SCAN_EMPTY_FILE), "we");
+
+    if (!empty || fclose(empty) != 0)
+        return fail(why, ERR_IO, "cannot write to %s: %s", s->folder, strerror(errno));
+    enum err e = tool_start(s, a, &call, why);
+    if (e == OK)
+        e = tool_wait(s, &is_end_of_life, why);
+    if (e == OK)
+        e = report_read(a, folder_path(s, a, call.output), ret, why);
+    if (e == OK && s->tool->details_add)
+        report_complete(s, a, is_end_of_life, ret);
+    return e;
+}
+
 enum err scanner_run(struct scanner *s, struct arena *a, const json_t *target, struct scan_report *ret,
                      struct why *why)
 {
@@ -230,20 +309,16 @@ enum err scanner_run(struct scanner *s, struct arena *a, const json_t *target, s
         s->is_unusable = true;
         return fail(why, ERR_IO, "cannot make a folder in %s: %s; set TMPDIR", parent, strerror(errno));
     }
-    const struct tool_files files = {
-        .layout = arena_printf(a, "%s/image", s->folder),
-        .report = arena_printf(a, "%s/report", s->folder),
-        .log = arena_printf(a, "%s/log", s->folder),
-    };
-    enum err e = scan_pull(s->cli, a, target, files.layout, why);
+    /* The tools take these characters for the start of a digest, a tag or another path. */
+    int alias = strpbrk(s->folder, "@:,") ? open(s->folder, O_PATH | O_CLOEXEC) : -1;
+    s->tool_folder = alias < 0 ? s->folder : arena_printf(a, "/proc/%d/fd/%d", (int)getpid(), alias);
+    enum err e = scan_pull(s->cli, a, target, folder_path(s, a, SCAN_LAYOUT), why);
     if (e == OK)
-        e = tool_start(s, a, &files, why);
-    if (e == OK)
-        e = tool_wait(s, why);
-    if (e == OK)
-        e = report_read(a, files.report, ret, why);
+        e = tool_run(s, a, ret, why);
     if (e != OK)
-        log_tail_say(s, files.log);
+        log_tail_say(s, folder_path(s, a, "log"));
+    if (alias >= 0)
+        close(alias);
     folder_remove(s);
     return e;
 }

@@ -136,6 +136,7 @@ const struct format conda_format = {
     .clients = &conda_clients,
     .rules.identify = identify_conda,
     .rules.variant = variant_conda,
+    .rules.is_unknown_to_scanners = true,
     .rules.model = &conda_model,
     .rules.notation = &conda_notation,
     .rules.package_key = lower_case_key,

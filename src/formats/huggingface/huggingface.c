@@ -158,6 +158,7 @@ const struct format huggingface_format = {
     .rules.conceals_names = true,
     .rules.identify = identify_huggingface,
     .rules.variant = variant_huggingface,
+    .rules.is_unknown_to_scanners = true,
     .rules.model = &huggingface_model,
     .rules.notation = &huggingface_notation,
     .rules.package_key = lower_case_key,

@@ -4,15 +4,22 @@
 
 #include "storage/meta/contents/internal.h"
 
-const char *document_distribution_family(struct arena *a, const struct contents_document *document)
+bool family_is_distribution(const char *family)
 {
     static const char *const distributions[] = { "deb", "rpm", "apk", "alpm", "ebuild", "nix" };
 
+    for (size_t i = 0; i < sizeof distributions / sizeof *distributions; i++)
+        if (strcmp(family, distributions[i]) == 0)
+            return true;
+    return false;
+}
+
+const char *document_distribution_family(struct arena *a, const struct contents_document *document)
+{
     for (char *rest = arena_strdup(a, document->families); rest;) {
         const char *family = strsep(&rest, " ");
-        for (size_t i = 0; i < sizeof distributions / sizeof *distributions; i++)
-            if (strcmp(family, distributions[i]) == 0)
-                return distributions[i];
+        if (family_is_distribution(family))
+            return family;
     }
     return NULL;
 }

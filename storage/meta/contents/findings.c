@@ -298,13 +298,10 @@ static bool has_outdated_source(struct findings_cache *cache)
     return json_array_size(cache->outdated_sources) > 0;
 }
 
-/* A scanner says nothing about a kind of packages that it does not list, such as those of a distribution
- * that it does not know. */
 static bool part_is_scanned(struct arena *a, const struct contents_part *part, const char *family)
 {
     for (const struct contents_document *d = part->documents; d; d = d->next)
-        if (d->has_vulnerabilities &&
-            strstr(arena_printf(a, " %s ", d->families), arena_printf(a, " %s ", family)))
+        if (document_checks(a, d, family))
             return true;
     return false;
 }
@@ -340,9 +337,9 @@ struct report_draft {
     struct arena *arena;
     struct contents_report report;
     int64_t dropped, unversioned;
-    int64_t oldest_scan_ms;      /* for vulnerabilities, or 0 */
-    const char *unproven_family; /* of a distribution in which a scanner has found nothing, or NULL */
-    json_t *frozen_families;     /* as keys: their sources have brought no recent record */
+    int64_t oldest_scan_ms;  /* for vulnerabilities, or 0 */
+    json_t *scan_doubts;     /* as keys */
+    json_t *frozen_families; /* as keys: their sources have brought no recent record */
     bool lacks_base;
 };
 
@@ -400,15 +397,14 @@ static void draft_add(struct report_draft *d, const struct cached_finding *cache
     }
 }
 
-/* A scanner without data for a release of a distribution writes the same report as for a clean image. Only a
- * finding proves that it has the data. `reported` has the families of its findings as keys. */
+/* `reported` has the families of the scan's findings as keys. */
 static void draft_note_scan(struct report_draft *d, const struct contents_document *scan,
                             const json_t *reported)
 {
-    const char *family = document_distribution_family(d->arena, scan);
+    const char *doubt = scan_doubt(d->arena, scan, reported);
 
-    if (family && !json_object_get(reported, family))
-        d->unproven_family = family;
+    if (doubt)
+        json_object_set_new(d->scan_doubts, doubt, json_null());
     if (!d->oldest_scan_ms || scan->scanned_ms < d->oldest_scan_ms)
         d->oldest_scan_ms = scan->scanned_ms;
 }
@@ -450,13 +446,13 @@ static void scan_gaps_add(const struct report_draft *d, json_t *scanned, json_t 
 {
     enum { DAY_S = 24 * 3600 };
     long long age_s = (clock_wall_ms() - d->oldest_scan_ms) / 1000;
+    const json_t *unused;
+    const char *doubt;
 
     if (d->lacks_base)
         json_array_append_new(gaps, json_string(CONTENTS_NO_BASE "; run `pantera scan`"));
-    if (d->unproven_family)
-        json_array_append_new(gaps, json_sprintf("the scan reports nothing for %s: these packages are clean, "
-                                                 "or the scanner has no data for the distribution",
-                                                 d->unproven_family));
+    json_object_foreach (d->scan_doubts, doubt, unused)
+        json_array_append_new(gaps, json_string(doubt));
     if (json_object_size(scanned) && age_s > SCAN_MAX_AGE_S)
         json_array_append_new(gaps, json_sprintf("the scan is %lld days old, and nothing else covers: %s",
                                                  age_s / DAY_S, json_keys_text(d->arena, scanned, SIZE_MAX)));
@@ -492,7 +488,10 @@ static json_t *draft_gaps(const struct report_draft *d, json_t *uncovered)
 struct contents_report contents_report(struct findings_cache *cache, struct arena *a,
                                        const struct contents_holder *holders, unsigned count)
 {
-    struct report_draft d = { .cache = cache, .arena = a, .frozen_families = json_in(a, json_object()) };
+    struct report_draft d = { .cache = cache,
+                              .arena = a,
+                              .scan_doubts = json_in(a, json_object()),
+                              .frozen_families = json_in(a, json_object()) };
     json_t *uncovered = json_in(a, json_object()), *scanned = json_in(a, json_object());
 
     cache->reports++;

@@ -111,11 +111,11 @@ bool image_is_listed_by_index(struct meta_reader *r, const struct contents_holde
 
 /* --- documents --- */
 
-#define SELECT_DOCUMENT(facts) "SELECT kind, " facts " FROM content_file WHERE id = ?"
+#define SELECT_DOCUMENT(facts) "SELECT kind, ifnull(problem, ''), " facts " FROM content_file WHERE id = ?"
 
 void part_document_add(struct meta_reader *r, struct arena *a, struct contents_part *part, int64_t id)
 {
-    enum { KIND, FAMILIES, DROPPED, TOOL, SCANNED };
+    enum { KIND, FROZEN, FAMILIES, DROPPED, TOOL, SCANNED };
     struct sql *q =
         sql_read(r, reader_has(r, "content_image")
                         ? SELECT_DOCUMENT("ifnull(families, ''), dropped, ifnull(tool, ''), scanned_ms")
@@ -130,6 +130,7 @@ void part_document_add(struct meta_reader *r, struct arena *a, struct contents_p
                                        .dropped = sql_int(q, DROPPED),
                                        .tool = sql_str(q, TOOL, a),
                                        .scanned_ms = sql_int(q, SCANNED),
+                                       .frozen = sql_int(q, SCANNED) ? sql_str(q, FROZEN, a) : "",
                                        .next = part->documents };
         d.is_sbom = d.scanned_ms ? *d.families != 0 : strcmp(kind, CONTENT_SBOM) == 0;
         part->documents = arena_memdup(a, &d, sizeof d);

@@ -75,5 +75,14 @@ void content_file_keep(struct txn *t, int64_t repo_id, const char *path);
 
 /* base_image.c: the family of a Linux distribution's packages that the document lists, or NULL. */
 const char *document_distribution_family(struct arena *a, const struct contents_document *document);
+bool family_is_distribution(const char *family);
+
+/* --- coverage.c --- */
+
+/* True if the document is a scan that has looked for the vulnerabilities of this type of packages. */
+bool document_checks(struct arena *a, const struct contents_document *d, const char *family);
+/* Why a scan for vulnerabilities may have missed some, or NULL. `reported` has the families of its findings
+ * as keys. */
+const char *scan_doubt(struct arena *a, const struct contents_document *scan, const json_t *reported);
 
 #endif

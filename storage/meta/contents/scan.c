@@ -48,7 +48,8 @@ static const char *scan_path(struct txn *t, const json_t *args)
     return arena_printf(txn_arena(t), "%s/%s", json_get_text(args, "digest"), scan_kind(args));
 }
 
-/* An image has one scan of each kind, so a list of packages does not replace a list of vulnerabilities. */
+/* An image has one scan of each kind, so a list of packages does not replace a list of vulnerabilities.
+ * The `problem` of a scan is which of its feeds were frozen. */
 enum err op_scan_store(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     int64_t id = arg_int(args, "id", 0);
@@ -58,8 +59,8 @@ enum err op_scan_store(struct txn *t, const json_t *args, json_t **ret_result, s
     if (e != OK)
         return e;
     content_file_forget(t, SCANS_REPO_ID, path);
-    check(sql_do(t, "UPDATE content_file SET path = ?, kind = ?, scanned_ms = ? WHERE id = ?", "ssii", path,
-                 kind, txn_now(t), id) == OK);
+    check(sql_do(t, "UPDATE content_file SET path = ?, kind = ?, scanned_ms = ?, problem = ? WHERE id = ?",
+                 "ssisi", path, kind, txn_now(t), arg_text(args, "frozen"), id) == OK);
     content_file_complete(t, id, args);
     content_file_keep(t, SCANS_REPO_ID, path);
     *ret_result = json_pack("{s:I}", "scanned_ms", (json_int_t)txn_now(t));

@@ -10,6 +10,7 @@ import sys
 
 import pytest
 
+import scanner_databases
 import scanners
 from command_line import FAILED, NOT_FOUND, USAGE, Cli
 from download_record import affected, downloads
@@ -228,9 +229,9 @@ def test_a_private_authority(cli, tmp_path):
 @pytest.mark.parametrize("tool", ["syft", "trivy"])
 def test_real_tools_find_a_source_package(bench, cli, syft, tmp_path, tool):
     repo, program = bench.repository("docker"), syft
-    if tool == "trivy":  # Without its database it can only list components.
-        program, words = tmp_path / tool, "[word for word in sys.argv if word != '--scanners=vuln']"
-        write_program(program, f"import os, sys\nos.execv({scanners.install(tool)!r}, {words})")
+    if tool == "trivy":
+        program = scanners.install(tool)
+        scanner_databases.write_trivy(tmp_path / ".cache/trivy")
     alpine = {
         "etc/os-release": b"ID=alpine\nVERSION_ID=3.19.1\n",
         "etc/alpine-release": b"3.19.1\n",

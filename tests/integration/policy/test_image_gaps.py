@@ -78,6 +78,18 @@ def test_only_a_finding_shows_that_a_scanner_knows_the_distribution(node):
     assert warnings(admin, "staging", "production") == ""
 
 
+def test_an_uploaded_report_is_found_by_the_cves_that_it_links_to(bench):
+    admin, repo = bench.admin, bench.repository("docker")
+    links = [{"url": "https://vendor.example/security/cve/CVE-2099-7001/"}]
+    findings = [flaw(OPENSSL, "low") | {"id": name} for name in ("SUSE-SU-2099:1-1", "ALAS-2099-1")]
+    scan(admin, push(admin, repo), [OPENSSL], findings[0] | {"advisories": links}, findings[1])
+    answer = admin.must("GET", "/affected?q=CVE-2099-7001")
+    assert [item["repository"] for item in answer["contained"]["items"]] == [repo]
+    assert [gap["message"].split(": ")[1] for gap in answer["unchecked"] if gap["kind"] == "ids"] == [
+        "ALAS-2099-1"
+    ]
+
+
 def test_an_old_scan_is_a_gap(node):
     scan(node.admin(), push(node.admin(), "staging"), [OPENSSL], flaw(OPENSSL, "low"))
     with stopped_replica(node) as db:

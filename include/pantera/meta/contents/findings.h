@@ -47,6 +47,9 @@ struct contents_report contents_report_files(struct findings_cache *cache, struc
  * to `scanned` if a scanner has looked for their vulnerabilities, and otherwise to `unchecked`. */
 void contents_uncovered(struct findings_cache *cache, const struct contents_holder *holder, json_t *scanned,
                         json_t *unchecked);
+/* A question about a CVE misses the findings that have neither a CVE nor an imported record. Returns their
+ * ids as {ID OF A DOCUMENT: {ID: null}}, which belongs to `a`. */
+json_t *contents_ids_without_cve(struct meta_reader *r, struct arena *a);
 /* Attackers publish malware under the names of companies' own packages. True if the finding is of that kind:
  * it condemns a whole name, whose `version` is hosted here, and which no proxy has had. */
 bool finding_is_namesake(struct meta_reader *r, struct arena *a, const struct finding *f,

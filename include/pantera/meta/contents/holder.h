@@ -8,6 +8,7 @@
 #ifndef PANTERA_META_CONTENTS_HOLDER_H
 #define PANTERA_META_CONTENTS_HOLDER_H
 
+#include "pantera/base/scan_report.h"
 #include "pantera/meta.h"
 
 struct contents_document {
@@ -18,6 +19,7 @@ struct contents_document {
     int64_t dropped;          /* components without a package URL, which no advisory can match */
     const char *tool;         /* or "" */
     int64_t scanned_ms;       /* 0: it is no scan */
+    const char *frozen;       /* one of SCAN_FROZEN_*, or "" */
     const struct contents_document *next;
 };
 

@@ -7,7 +7,7 @@
  *            families?, dropped?, tool?}]}: adds the items; `kind` completes the file. A file that has
  *            changed since is skipped.
  *          scan.add {id?, items} → {id}: begins a scan, or adds to it.
- *          scan.store {id, digest, vulnerabilities: bool, families, dropped, tool} → {scanned_ms}
+ *          scan.store {id, digest, vulnerabilities: bool, families, dropped, tool, frozen?} → {scanned_ms}
  *          contents.sweep {}: deletes some items of files that are gone.
  * Threads: the reader's. Strings are the arena's. */
 #ifndef PANTERA_META_CONTENTS_QUEUE_H

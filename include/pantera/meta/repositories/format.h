@@ -84,7 +84,8 @@ struct meta_format {
     /* The normal forms of a pattern and of the name that it is compared with. NULL: package_key. */
     const char *(*pattern_key)(struct arena *a, const char *pattern);
     const char *(*pattern_name)(struct arena *a, const char *package);
-    bool whole_indexes; /* a signature covers the indexes, so every reader gets them unfiltered */
+    bool is_unknown_to_scanners; /* scanners may list its packages, but have no advisories for them */
+    bool whole_indexes;          /* a signature covers the indexes, so every reader gets them unfiltered */
     /* Compares two versions as this format's clients do: <0, 0, >0. Takes any text, because some come
      * from upstream. NULL: versions have no order. */
     int (*version_compare)(const char *a, const char *b);

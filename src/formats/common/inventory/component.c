@@ -104,14 +104,15 @@ static bool purl_complete(struct sbom *s, const struct component *c, const char 
     return true;
 }
 
-static json_t *package_describe(struct sbom *s, const struct purl *p)
+static json_t *package_describe(struct sbom *s, const struct purl *p, const char *own_name)
 {
     const char *version = NULL;
 
     if (p->version)
         version = version_read(s->arena, package_rules(s->arena, p->type, p->name), p->version);
-    return json_pack("{s:s, s:s, s:s*}", "format", type_family(s->arena, p->type), "package", p->name,
-                     "version", version ? version : p->version);
+    return json_pack("{s:s, s:s, s:s*, s:s*, s:s*}", "format", type_family(s->arena, p->type), "package",
+                     p->name, "version", version ? version : p->version, "own_name", own_name,
+                     "source_version", p->source.versions);
 }
 
 /* The jars of Gradle and sbt do not say their group, so syft takes a word of the manifest, or repeats the
@@ -135,7 +136,7 @@ static bool names_index(struct sbom *s, const struct component *c, const struct 
     package_index(s, p->type, name_without_guessed_group(c, p->name), p->version);
     package_index(s, p->type, p->source.name, p->source.versions);
     if (s->references && c->reference)
-        json_object_set_new(s->references, c->reference, package_describe(s, p));
+        json_object_set_new(s->references, c->reference, package_describe(s, p, c->name));
     return true;
 }
 
@@ -195,5 +196,5 @@ const json_t *component_find(struct sbom *s, const char *reference)
         return found;
     if (!purl_complete(s, &(struct component){ 0 }, reference, &p))
         p = (struct purl){ .type = PURL_GENERIC, .name = reference };
-    return json_in(s->arena, package_describe(s, &p));
+    return json_in(s->arena, package_describe(s, &p, NULL));
 }

@@ -146,7 +146,7 @@ static enum err inventory_run(void *call, struct why *why)
     v->links = json_in(v->arena, json_array());
     v->platforms = json_in(v->arena, json_object());
     v->foreign_layers = json_in(v->arena, json_array());
-    v->tool = "";
+    v->tool = v->frozen = "";
     budget_begin(v->size);
     enum err e = is_document ? document_read(v, why) : dependencies_read(v, why);
     if (e == OK && (json_array_size(v->items) > ITEMS_MAX || json_array_size(v->links) > LINKS_MAX))
@@ -182,12 +182,14 @@ static void inventory_results(struct parcel *p, void *call, enum err e)
     parcel_bool(p, &v->is_attachment);
     PARCEL_NUMBER(p, v->dropped);
     parcel_text(p, &v->tool);
+    parcel_text(p, &v->frozen);
     parcel_json(p, &v->items);
     parcel_json(p, &v->links);
     parcel_json(p, &v->platforms);
     parcel_json(p, &v->foreign_layers);
     parcel_require(p, json_is_object(v->platforms) && json_object_size(v->platforms) <= LINKS_MAX);
     parcel_require(p, strlen(v->tool) <= INVENTORY_TOOL_MAX && utf8_valid(v->tool, strlen(v->tool)));
+    parcel_require(p, strlen(v->frozen) <= INVENTORY_TOOL_MAX && utf8_valid(v->frozen, strlen(v->frozen)));
     parcel_require(p, tuples_valid(v->items, ITEMS_MAX, 3, INVENTORY_DESCRIPTION_MAX));
     parcel_require(p, tuples_valid(v->links, LINKS_MAX, 2, TEXT_MAX));
 }

@@ -290,6 +290,21 @@ static enum err document_convert(struct arena *a, struct span *document, struct 
     return OK;
 }
 
+static const char *frozen_feeds_read(struct span document)
+{
+    struct span properties = member(member(document, "metadata"), "properties"), property;
+    const char *frozen = "";
+
+    for (struct span_walk items = span_items(properties); span_next_item(&items, &property);) {
+        if (!span_is(member(property, "name"), "\"" SCAN_FROZEN_PROPERTY "\""))
+            continue;
+        if (!span_is(member(property, "value"), "\"" SCAN_FROZEN_DISTRIBUTION "\""))
+            return SCAN_FROZEN_ALL;
+        frozen = SCAN_FROZEN_DISTRIBUTION;
+    }
+    return frozen;
+}
+
 static enum err scan_read(struct sbom *s, struct span document, struct why *why)
 {
     enum err e = document_convert(s->arena, &document, why);
@@ -299,6 +314,7 @@ static enum err scan_read(struct sbom *s, struct span document, struct why *why)
     if (!span_read(document.at, document.size, &document) || !is_cyclonedx(document))
         return fail(why, ERR_BAD_REQUEST, "the report is not a complete CycloneDX document in JSON or XML");
     s->inventory->kind = INVENTORY_SBOM; /* also if the scanner has found nothing */
+    s->inventory->frozen = frozen_feeds_read(document);
     return json_document_read(s, document, why);
 }
 

@@ -11,7 +11,7 @@ struct sbom {
     struct file_inventory *inventory;
     struct arena *arena;
     json_t *seen;       /* the indexed packages and findings, as keys */
-    json_t *references; /* {bom-ref: {format, package, version}}; NULL if no vulnerability needs them */
+    json_t *references; /* by bom-ref, for component_find; NULL if no vulnerability needs them */
 };
 
 /* An entry of an SBOM. Each string can be NULL. */
@@ -32,8 +32,8 @@ void component_purl_add(struct sbom *s, struct component *c, const char *identif
 /* Reads SPDX's free text about the source, or NULL. */
 void component_source_read(struct sbom *s, struct component *c, const char *text);
 void component_index(struct sbom *s, const struct component *c);
-/* {format, package, version} for a bom-ref, a BOM-link or a package URL. Any other text becomes the name of a
- * generic package. Borrowed. */
+/* {format, package, version, own_name?, source_version?} for a bom-ref, a BOM-link or a package URL. Any
+ * other text becomes the name of a generic package. Borrowed. */
 const json_t *component_find(struct sbom *s, const char *reference);
 /* The beginning of a text as one line, with at most `most` bytes. */
 const char *sbom_excerpt(struct sbom *s, const char *text, size_t most);

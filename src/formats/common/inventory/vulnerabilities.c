@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Turns the vulnerabilities of a CycloneDX document into items (pantera/format/inventory.h). */
+#include <ctype.h>
 #include <string.h>
 #include <strings.h>
 
@@ -35,6 +36,20 @@ static void id_add(struct sbom *s, json_t *ids, const json_t *object)
         json_object_set_new(ids, id, json_null());
 }
 
+/* The advisories of distributions, such as SUSE's, link to a page for each of their CVEs. */
+static void linked_cves_add(json_t *ids, const json_t *entry)
+{
+    const json_t *link;
+    size_t i;
+
+    json_array_foreach (json_object_get(entry, "advisories"), i, link) {
+        const char *id = strstr(json_get_text(link, "url"), "/CVE-");
+        size_t length = id ? strspn(id + 1, "CVE-0123456789") : 0;
+        if (length >= strlen("CVE-2000-0000") && length <= ID_MAX)
+            json_object_setn_new(ids, id + 1, length, json_null());
+    }
+}
+
 static json_t *ids_read(struct sbom *s, const json_t *entry)
 {
     json_t *ids = json_in(s->arena, json_object());
@@ -44,6 +59,10 @@ static json_t *ids_read(struct sbom *s, const json_t *entry)
     id_add(s, ids, entry);
     json_array_foreach (json_object_get(entry, "references"), i, reference)
         id_add(s, ids, reference);
+    /* The links of a CVE or of GitHub's advisory also lead to other flaws. */
+    const char *own = json_get_text(entry, "id");
+    if (json_object_size(ids) == 1 && strncmp(own, "CVE-", 4) != 0 && strncmp(own, "GHSA-", 5) != 0)
+        linked_cves_add(ids, entry);
     if (json_object_size(ids) == 0) /* The specification demands no id. */
         json_object_set_new(ids, "UNNAMED", json_null());
     return ids;
@@ -86,12 +105,24 @@ static enum severity severity_choose(const json_t *entry)
     return of_source != SEVERITY_UNKNOWN ? of_source : highest;
 }
 
+/* Scanners give the fixed version of the source package, which lacks an epoch that only the binary has. */
+static const char *fix_with_epoch(struct sbom *s, const json_t *component, const char *fix)
+{
+    const char *version = json_get_text(component, "version");
+    int digits = (int)strspn(version, "0123456789");
+
+    if (version[digits] != ':' || strchr(fix, ':') || !isdigit((unsigned char)*fix) ||
+        !strstr(version, json_get_text(component, "source_version")))
+        return fix;
+    return arena_printf(s->arena, "%.*s:%s", digits, version, fix);
+}
+
 /* Keeps the lowest candidate above the component's version in *fix. */
 static void fix_consider(struct sbom *s, const json_t *component, const char *candidate, const char **fix)
 {
     const struct meta_format *rules =
         package_rules(s->arena, json_get_text(component, "format"), json_get_text(component, "package"));
-    const char *version = version_read(s->arena, rules, candidate);
+    const char *version = version_read(s->arena, rules, fix_with_epoch(s, component, candidate));
 
     if (!version || !rules->version_compare)
         return;
@@ -112,19 +143,31 @@ static const char *first_listed_version(struct sbom *s, const json_t *listed)
     return arena_strndup(s->arena, bound, strcspn(bound, "|"));
 }
 
-/* Trivy recommends "Upgrade a to version 1.2, 2.1; Upgrade b to version 3". Returns "" if there is no fix,
- * and NULL if the report does not tell: older releases of Grype list no versions at all. */
+/* Trivy recommends "Upgrade a to version 1.2, 2.1; Upgrade b to version 3", with the name of the package URL
+ * or the component's own. Returns the text from the component's versions on, or NULL. */
+static const char *advice_find(struct sbom *s, const struct vulnerability *v, const json_t *component)
+{
+    const char *names[] = { json_string_at(component, "package"), json_string_at(component, "own_name") };
+
+    for (size_t i = 0; i < sizeof names / sizeof *names && names[i]; i++) {
+        const char *phrase = arena_printf(s->arena, " %s to version ", names[i]);
+        const char *found = strcasestr(v->recommendation, phrase);
+        if (found)
+            return found + strlen(phrase);
+    }
+    return NULL;
+}
+
+/* Returns "" if there is no fix, and NULL if the report does not tell: Grype lists no versions at all. */
 static const char *fix_find(struct sbom *s, const struct vulnerability *v, const json_t *target,
                             const json_t *component)
 {
-    const char *phrase = arena_printf(s->arena, " %s to version ", json_get_text(component, "package"));
-    const char *advice = strcasestr(v->recommendation, phrase), *fix = "";
+    const char *advice = advice_find(s, v, component), *fix = "";
     const json_t *versions = json_object_get(target, "versions"), *listed;
     bool is_unfixed = !advice && json_array_size(versions) > 0;
     size_t i;
 
     if (advice) {
-        advice += strlen(phrase);
         for (char *rest = arena_strndup(s->arena, advice, strcspn(advice, ";")); rest && !budget_spent();)
             fix_consider(s, component, typed_trim(s->arena, strsep(&rest, ",")), &fix);
     }
