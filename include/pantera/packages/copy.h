@@ -41,6 +41,11 @@ struct copy_item {
     enum file_rule rule;        /* if the target has other bytes */
     bool optional;              /* the source need not have it */
     bool shared;                /* other versions may need it, so a move leaves it in the source */
+    bool is_alias;              /* gives a file that is in the plan a second name in the target */
+    /* For a small file that collects entries, such as signatures: true if `whole` has every entry of `part`.
+     * The target keeps its own file, unless the source's has all of its entries and `rule` allows replacing
+     * it. If entries stay behind, the copy warns. Both texts are NUL-terminated. Pure. */
+    bool (*includes)(const char *whole, const char *part);
     /* Adds what a small file refers to; or NULL. `data` is NUL-terminated. Pure. */
     void (*follow)(struct copy_plan *plan, const struct copy_item *item, const char *data, size_t size);
     /* If set, the file is a document. Its `change` finds a package_restoring in u->format, and adds the
@@ -64,7 +69,7 @@ struct copy_plan {
     struct http_request *req;
     const struct repo *from, *to;
 };
-/* Adds a copy of `item`, unless the plan has its path already. Pure. */
+/* Adds a copy of `item`, unless the plan has its path already and it is no alias. Pure. */
 void copy_add(struct copy_plan *plan, const struct copy_item *item);
 /* Adds all files below a folder of the source, as `like` describes them. Only during format.copy. */
 void copy_add_folder(struct copy_plan *plan, const char *folder, const struct copy_item *like);

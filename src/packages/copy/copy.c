@@ -14,8 +14,10 @@
 #include "pantera/base/text.h"
 #include "pantera/base/work.h"
 #include "pantera/meta/artifacts/artifact.h"
+#include "pantera/meta/artifacts/immutable.h"
 #include "pantera/meta/artifacts/pin_preview.h"
 #include "pantera/packages/suite.h"
+#include "pantera/reply.h"
 #include "src/packages/copy/copying.h"
 
 enum { TRIES = 20 };
@@ -228,6 +230,20 @@ static void on_gate_checked(struct copying *c)
 
 /* --- READ --- */
 
+/* True if source and target have different collections of entries under this name. */
+static bool entries_differ(const struct step *s)
+{
+    return s->item.includes && *s->target.sha256 && strcmp(s->source.sha256, s->target.sha256) != 0;
+}
+
+static void entries_compare(struct step *s)
+{
+    if (s->item.includes(s->target.data, s->source.data))
+        return;
+    s->held = s->item.rule != FILE_REPLACE || !s->item.includes(s->source.data, s->target.data);
+    s->loses_entries = s->held;
+}
+
 /* Pool thread. */
 static void item_read(struct work *work)
 {
@@ -237,6 +253,8 @@ static void item_read(struct work *work)
     c->err = OK;
     if (s->item.follow)
         s->item.follow(&c->plan, &s->item, s->source.data, s->source.size);
+    if (entries_differ(s) && s->target.data)
+        entries_compare(s);
     if (s->item.document)
         c->err = documents_change(c, s);
 }
@@ -250,6 +268,11 @@ static void on_item_read(struct work *work)
         copying_end(c, c->err, &c->why);
     else
         read_next(c);
+}
+
+static size_t item_limit(const struct copy_item *item)
+{
+    return item->document ? item->document->limit : FOLLOWED_LIMIT;
 }
 
 static void side_keep(struct copying *c, struct side *side, const char *data, size_t size,
@@ -287,10 +310,10 @@ static void on_source_loaded(enum err e, const struct why *why, const char *data
         return;
     }
     side_keep(c, &s->source, data, size, digests);
-    if (!s->item.document)
+    if (!s->item.document && !entries_differ(s))
         work_submit_to(WORK_UPLOADS, &c->work, &c->task.worker->loop, item_read, on_item_read);
     else if (repos_get(c, &from, &to))
-        registry_load(c->task.worker, to, s->item.to, s->item.document->limit, on_target_loaded, c);
+        registry_load(c->task.worker, to, s->item.to, item_limit(&s->item), on_target_loaded, c);
 }
 
 /* Applies the rules of the target that the leader does not know. */
@@ -310,8 +333,11 @@ static enum err file_compare(struct copying *c, struct step *s, const struct rep
     hex_encode(s->file.digests.sha256, 32, s->source.sha256);
     if (!registry_stat(c->task.worker->registry, &c->try_arena, to, s->item.to, &stat))
         hex_encode(stat.digests.sha256, 32, s->target.sha256);
-    s->held =
-        *s->target.sha256 && (s->item.rule == FILE_KEEP || strcmp(s->source.sha256, s->target.sha256) == 0);
+    if (entries_differ(s) && file_is_immutable(&c->try_arena, json_object_get(to->config, "repo"), s->item.to,
+                                               s->file.version ? s->file.version : ""))
+        s->item.rule = FILE_KEEP;
+    bool stays = s->item.rule == FILE_KEEP || s->item.includes; /* until the entries have been compared */
+    s->held = *s->target.sha256 && (stays || strcmp(s->source.sha256, s->target.sha256) == 0);
     if (*s->target.sha256 && !s->held && s->item.rule == FILE_FINAL)
         return fail(&c->why, ERR_CONFLICT,
                     "'%.60s' has '%.120s' with other content, which you cannot replace", to->name,
@@ -352,6 +378,20 @@ static enum err listed_check(struct copying *c)
     return OK;
 }
 
+static void lost_entries_warn(struct copying *c)
+{
+    for (unsigned i = 0; i < c->plan.count; i++) {
+        const struct step *s = step_at(c, i);
+        if (!s->loses_entries)
+            continue;
+        reply_warn(c->task.req, "Some signatures or attestations in the tag %s were not copied, because %s.",
+                   path_file_name(s->item.to),
+                   s->item.rule == FILE_REPLACE
+                       ? "the target has others that would be lost. Add them in the target"
+                       : "the target's tag cannot be replaced. Add sha256-* to its write_policy_except");
+    }
+}
+
 static void plan_check(struct copying *c)
 {
     const struct repo *from, *to;
@@ -360,6 +400,7 @@ static void plan_check(struct copying *c)
         return;
     enum err e = plan_completeness_check(c, from);
     e = e ? e : listed_check(c);
+    lost_entries_warn(c);
     if (e)
         copying_end(c, e, &c->why);
     else
@@ -377,8 +418,7 @@ static void read_next(struct copying *c)
         struct step *s = step_at(c, c->at);
         e = item_compare(c, s, from, to);
         if (!e && s->file.path && (s->item.document || s->item.follow)) {
-            size_t limit = s->item.document ? s->item.document->limit : FOLLOWED_LIMIT;
-            registry_load(c->task.worker, from, s->item.path, limit, on_source_loaded, c);
+            registry_load(c->task.worker, from, s->item.path, item_limit(&s->item), on_source_loaded, c);
             return;
         }
     }

@@ -22,7 +22,8 @@ struct step {
     struct copy_item item;
     struct stored_file file; /* in the source; file.path NULL: an optional item is missing */
     struct side source, target;
-    bool held; /* the target has the file already */
+    bool held;          /* the target has the file already */
+    bool loses_entries; /* it keeps its own file, which lacks entries of the source's */
 };
 
 struct copying {

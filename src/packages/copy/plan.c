@@ -15,7 +15,7 @@ void copy_add(struct copy_plan *plan, const struct copy_item *item)
 {
     struct copying *c = container_of(plan, struct copying, plan);
 
-    if (plan->count > COPY_FILES || json_object_get(c->paths, item->path))
+    if (plan->count > COPY_FILES || (!item->is_alias && json_object_get(c->paths, item->path)))
         return;
     json_object_set_new(c->paths, item->path, json_true());
     struct step *s = arena_alloc(plan->arena, sizeof *s);

@@ -3,32 +3,50 @@
 #include <fnmatch.h>
 #include <string.h>
 
+#include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/artifacts/immutable.h"
 #include "pantera/meta/policy/notation.h"
 #include "storage/meta/artifacts/objects.h"
 
-static bool is_excepted(struct txn *t, const char *type, const struct written_file *f)
+static bool may_change(struct arena *a, const char *type, const json_t *exceptions, const char *path,
+                       const char *version)
 {
-    struct sql *q = sql_txn(t, "SELECT j.value FROM repository r, "
-                               "json_each(r.config, '$.repo.write_policy_except') j WHERE r.id = ?");
-    bool found = false;
+    struct file_identity file = file_identify(a, type, path);
+    const json_t *exception;
+    size_t i;
 
-    sql_bind(q, "i", f->repo_id);
-    while (!found && sql_row(q)) {
-        struct pattern p = pattern_read(txn_arena(t), type, PATTERN_OF_WRITE_POLICY, sql_str(q, 0, NULL));
-        const char *name = p.subject == SUBJECT_PATH ? f->path : path_file_name(f->path);
-        found = (p.subject != SUBJECT_VERSION && fnmatch(p.key, name, 0) == 0) ||
-                (*f->version && fnmatch(p.key, f->version, 0) == 0);
+    json_array_foreach (exceptions, i, exception) {
+        struct pattern p =
+            pattern_read(a, file.package ? type : "", PATTERN_OF_WRITE_POLICY, json_string_value(exception));
+        const char *name = p.subject == SUBJECT_PATH ? path : path_file_name(path);
+        if ((p.subject != SUBJECT_VERSION && fnmatch(p.key, name, 0) == 0) ||
+            (*version && fnmatch(p.key, version, 0) == 0))
+            return true;
     }
-    sql_end(q);
-    return found;
+    return file.is_replaceable;
+}
+
+bool file_is_immutable(struct arena *a, const json_t *repo, const char *path, const char *version)
+{
+    const json_t *exceptions = json_object_get(repo, "write_policy_except");
+
+    return strcmp(json_get_text(repo, "write_policy"), "once") == 0 &&
+           !may_change(a, json_get_text(repo, "type"), exceptions, path, version);
 }
 
 bool write_policy_may_change(struct txn *t, const char *type, const struct written_file *f)
 {
-    struct file_identity file = file_identify(txn_arena(t), type, f->path);
+    struct arena *a = txn_arena(t);
+    struct sql *q = sql_txn(t, "SELECT j.value FROM repository r, "
+                               "json_each(r.config, '$.repo.write_policy_except') j WHERE r.id = ?");
+    json_t *exceptions = json_in(a, json_array());
 
-    return file.is_replaceable || is_excepted(t, file.package ? type : "", f);
+    sql_bind(q, "i", f->repo_id);
+    while (sql_row(q))
+        json_array_append_new(exceptions, json_string(sql_str(q, 0, NULL)));
+    sql_end(q);
+    return may_change(a, type, exceptions, f->path, f->version);
 }
 
 enum err write_policy_refuses(struct txn *t, const struct written_file *f, struct why *why)

@@ -56,12 +56,39 @@ static void referrers_follow(struct copy_plan *plan, const struct copy_item *ite
     json_decref(list);
 }
 
-/* Signatures are referrers, or have tags that are made from the digest. Such a tag that the target has
- * already stays, because it may hold signatures that the source does not have. */
+/* cosign adds each signature as a layer. The tag that stands in for the referrers API is an index. */
+static const json_t *entries_read(struct arena *a, const char *text)
+{
+    const json_t *manifest = json_in(a, json_read(text, strlen(text), 0, NULL));
+    const json_t *members = json_object_get(manifest, "manifests");
+
+    return members ? members : json_object_get(manifest, "layers");
+}
+
+static bool signatures_include(const char *whole, const char *part)
+{
+    struct arena a;
+    const json_t *entry;
+    size_t i, found = 0;
+
+    arena_init(&a);
+    const json_t *offered = entries_read(&a, whole), *wanted = entries_read(&a, part);
+    json_t *known = json_in(&a, json_object());
+    json_array_foreach (offered, i, entry)
+        json_object_set_new(known, json_text(&a, json_incref((json_t *)entry)), json_true());
+    json_array_foreach (wanted, i, entry)
+        found += json_object_get(known, json_text(&a, json_incref((json_t *)entry))) != NULL;
+    bool has_all = json_is_array(wanted) && found == json_array_size(wanted);
+    arena_release(&a);
+    return has_all;
+}
+
+/* Signatures are referrers, or have tags that are made from the digest. */
 static void companions_add(struct copy_plan *plan, const struct oci_digest *digest)
 {
     static const char *const suffixes[] = { "", ".sig", ".att", ".sbom" };
     struct arena *a = plan->arena;
+    bool may_overwrite = plan->items[0]->rule == FILE_REPLACE;
 
     copy_add(plan, &(struct copy_item){ .path = referrers_path(a, plan->order.package, digest),
                                         .to = referrers_path(a, plan->order.to_package, digest),
@@ -72,7 +99,8 @@ static void companions_add(struct copy_plan *plan, const struct oci_digest *dige
     for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes; i++) {
         const char *tag = arena_printf(a, "%s-%s%s", digest->algorithm, digest->hex, suffixes[i]);
         part_add(plan, (struct copy_item){ .path = tag_path(a, plan->order.package, tag),
-                                           .rule = FILE_KEEP,
+                                           .rule = may_overwrite ? FILE_REPLACE : FILE_KEEP,
+                                           .includes = signatures_include,
                                            .follow = tag_follow });
     }
 }
@@ -114,10 +142,11 @@ enum err oci_copy(struct copy_plan *plan, struct why *why)
     const struct copy_order *o = &plan->order;
     struct copy_item *named = plan->items[0];
     bool by_digest = !oci_tag_valid(o->version);
+    bool gets_tag = !by_digest || strcmp(o->version, o->to_version) != 0;
 
-    if (by_digest && (o->move || strcmp(o->version, o->to_version) != 0))
-        return fail(why, ERR_BAD_REQUEST, "name a tag: a digest can be copied, but not moved or tagged");
-    if (!oci_name_valid(o->to_package) || (!by_digest && !oci_tag_valid(o->to_version)))
+    if (by_digest && o->move)
+        return fail(why, ERR_BAD_REQUEST, "a digest cannot be moved: move one of its tags, or copy it");
+    if (!oci_name_valid(o->to_package) || (gets_tag && !oci_tag_valid(o->to_version)))
         return fail_input(why, o->to_package, "'%.100s:%.100s' is not the name and tag of an image",
                           o->to_package, o->to_version);
     if (!oci_may(plan->req, o->from, o->package, OCI_PULL) ||
@@ -126,10 +155,17 @@ enum err oci_copy(struct copy_plan *plan, struct why *why)
         return fail(why, ERR_FORBIDDEN, "you need pull%s on the source image and push on the target image",
                     o->move ? " and delete" : "");
     named->name = o->to_package;
-    named->version = o->to_version;
+    named->version = by_digest ? o->version : o->to_version;
     named->to = by_digest ? arena_printf(plan->arena, "%s%s", o->to_package, named->path + strlen(o->package))
                           : tag_path(plan->arena, o->to_package, o->to_version);
     named->follow = by_digest ? manifest_follow : tag_follow;
     named->rule = oci_may(plan->req, o->to, o->to_package, OCI_OVERWRITE) ? FILE_REPLACE : FILE_FINAL;
+    if (by_digest && gets_tag)
+        copy_add(plan, &(struct copy_item){ .path = named->path,
+                                            .to = tag_path(plan->arena, o->to_package, o->to_version),
+                                            .name = o->to_package,
+                                            .version = o->to_version,
+                                            .rule = named->rule,
+                                            .is_alias = true });
     return OK;
 }
