@@ -86,6 +86,7 @@ struct config {
     uint64_t dashboard_interval_ms; /* default 10 s */
     /* meta.docker: "PLACE=REPOSITORY"; NULL-terminated, or NULL */
     const char **root_ports, **root_hosts, **root_mirrors;
+    int image_token_s;
     /* meta.dialects */
     struct config_dialect packyard, denia, panguard;
     bool nexus, artifactory;       /* their addresses answer on the repository port */

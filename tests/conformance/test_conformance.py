@@ -195,14 +195,15 @@ def test_a_read_only_repository_refuses_changes(place, kind):
 
 @every_format
 def test_a_full_repository_refuses_uploads(place, kind):
-    """With 507 and the quota. Deletions make room."""
+    """With 507 and the quota; container clients print only the message of a 4xx. Deletions make room."""
     repo, package = place.repository(kind), kind.packages[0]
     published(place, kind, repo, package, "1.0.0")
     last = kind.requests(place.admin, repo, package, "1.1.0")[-1]  # docker has pushed the layers by then
     config = place.admin.must("GET", f"/repositories/{repo}")
     place.admin.must("PUT", f"/repositories/{repo}", {"repo": {**config["repo"], "quota": 1}})
     refused = place.admin.repo(*last)
-    assert refused.status == 507 and b"quota of 1 byte" in refused.body, refused
+    status = 403 if kind.name == "docker" else 507
+    assert refused.status == status and b"quota of 1 byte" in refused.body, refused
     assert kind.versions(place.admin, repo, package) == {"1.0.0"}
     assert kind.delete(place.admin, repo, package, "1.0.0").status < 300
     place.admin.must("PUT", f"/repositories/{repo}", config)

@@ -72,9 +72,7 @@ struct format_clients { /* static const; every member is optional, except `upstr
     const char *osv_omits; /* a prefix of versions */
 
     /* --- pages and commands --- */
-    /* Words in the User-Agent of clients that read versions from a folder's listing. They take only HTML, but
-     * do not say so. The last one is NULL. */
-    const char *folder_readers[4];
+    bool has_folder_readers; /* some clients read versions from a folder's listing */
     /* Where clients look for a package: a path in the repository or, with a slash before it, of the server.
      * {repo} is the repository's name, {name} the package's, as index_name spells it. Default: "{name}". */
     const char *index_path;

@@ -11,6 +11,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/format/clients.h"
+#include "pantera/http/agent.h"
 #include "pantera/http/tether.h"
 #include "pantera/registry/completion.h"
 #include "pantera/registry/document.h"
@@ -144,12 +145,8 @@ static const char *choose(const char *accept)
 
 static bool is_resolver(const struct listing *l)
 {
-    const char *const *name = format_find(l->repo->format)->clients->folder_readers;
-    const char *agent = http_header(l->req, "user-agent");
-
-    while (agent && *name && !strstr(agent, *name))
-        name++;
-    return agent && *name;
+    return format_find(l->repo->format)->clients->has_folder_readers &&
+           agent_has(l->req, AGENT_READS_HTML_LISTINGS);
 }
 
 static void listing_reply(const struct listing *l)

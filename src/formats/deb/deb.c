@@ -11,6 +11,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/format.h"
+#include "pantera/http/agent.h"
 #include "pantera/reply.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/verbs.h"
@@ -121,11 +122,10 @@ static void deb_put(struct http_request *req, const struct repo *repo, const cha
     }
     const char *target = arena_printf(a, "dists/%s/%s/%s", suite ? suite : place.suite,
                                       component ? component : place.component, path_file_name(path));
-    const char *agent = http_header(req, "user-agent");
     const struct publish *kind = kind_of(path);
     if (kind == &deb_changes)
         deb_changes_put(req, repo, target);
-    else if (kind == &deb_source && agent && strncmp(agent, "dput", 4) == 0)
+    else if (kind == &deb_source && agent_has(req, AGENT_UPLOADS_DESCRIPTION_FIRST))
         package_publish(req, repo, target, &deb_source_early);
     else
         package_publish(req, repo, target, kind);

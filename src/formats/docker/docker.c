@@ -10,6 +10,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/format.h"
+#include "pantera/http/agent.h"
 #include "pantera/worker.h"
 #include "src/formats/common/account_routes.h"
 #include "src/formats/common/clients.h"
@@ -44,8 +45,13 @@ static const char *error_code(int status)
     }
 }
 
+/* Docker prints the message of a 4xx at once. After a 5xx it repeats the whole upload five times, and then
+ * prints only the status line. */
 static void oci_error(struct http_request *req, struct reply_error *e)
 {
+    if (e->cause == CAUSE_QUOTA)
+        e->status = 403;
+    e->reason = e->status >= 500;
     reply_error_body(req, e, errors(error_code(e->status), reply_error_message(e)));
     e->challenged = true;
     if (e->status == 401)
@@ -176,9 +182,8 @@ static enum oci_action action_of(const struct http_request *req, enum oci_what w
 static bool announces_push(const struct http_request *req)
 {
     const struct principal *user = req->principal;
-    const char *agent = http_header(req, "user-agent");
 
-    if (agent && (strstr(agent, "oras/") || strstr(agent, "notation/")))
+    if (agent_has(req, AGENT_READS_WITH_PUSH_TOKEN))
         return false;
     return user->scope && !scope_names_repositories(user) && strstr(user->scope, "push");
 }

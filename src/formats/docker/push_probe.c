@@ -4,22 +4,16 @@
  * counts as part of a push. */
 #include "src/formats/docker/push_probe.h"
 
-#include <string.h>
-
+#include "pantera/http/agent.h"
 #include "src/formats/common/verbs.h"
 #include "src/formats/docker/docker.h"
 
-/* oras and helm check by digest, and crane also by tag. Runtimes must keep seeing upstream's error. */
+/* Runtimes must keep seeing upstream's error. */
 static bool client_checks_before_push(const struct oci_call *c)
 {
-    const char *agent = http_header(c->req, "user-agent");
-    struct oci_digest digest;
+    bool is_digest = oci_digest_parse(c->reference, &(struct oci_digest){ 0 });
 
-    if (!agent)
-        return false;
-    if (strstr(agent, "go-containerregistry"))
-        return true;
-    return (strstr(agent, "oras") || strstr(agent, "Helm/")) && oci_digest_parse(c->reference, &digest);
+    return agent_has(c->req, is_digest ? AGENT_PROBES_DIGESTS : AGENT_PROBES_TAGS);
 }
 
 bool push_probe_answer(struct oci_call *c, const struct repo *group)
@@ -42,9 +36,7 @@ bool push_probe_answer(struct oci_call *c, const struct repo *group)
  * another rule can therefore get no better token. */
 bool push_probe_answer_unknown(struct oci_call *c, const struct repo *target, enum oci_what what)
 {
-    const char *agent = http_header(c->req, "user-agent");
-
-    if (!agent || !strstr(agent, "go-containerregistry"))
+    if (!agent_has(c->req, AGENT_PROBES_TAGS))
         return false;
     if ((what != OCI_BLOB && what != OCI_MANIFEST) || !oci_is_push_probe(c, target))
         return false;

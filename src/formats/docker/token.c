@@ -1,18 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/docker/token.c: sign-in. Basic works for every request. Clients that prefer Bearer
- * use Basic once, at /v2/token, and get a token for five minutes. The token allows the part of the
+ * use Basic once, at /v2/token, and get a short-lived token. The token allows the part of the
  * requested `scope` that its user is allowed: pull, push or delete one image, list names. Without a
  * scope it is good only for /v2/ itself. If the user signed in with a token, the new token expires
  * no later than that one. */
 #include <string.h>
+#include <strings.h>
 
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
+#include "pantera/http/agent.h"
 #include "pantera/worker.h"
 #include "src/formats/common/verbs.h"
 #include "src/formats/docker/docker.h"
 
-#define TOKEN_MS (300ll * 1000)
+#define BASIC_CHALLENGE "Basic realm=\"pantera\""
+#define ANONYMOUS_TOKEN_MS (24LL * 3600 * 1000)
 
 /* This server's URL for clients, without a slash at the end. NULL: unknown. */
 static const char *place(struct http_request *req)
@@ -64,12 +67,11 @@ static bool proxy_confirms_place(const struct http_request *req)
     return scheme && host && strcmp(scheme, req->tls ? "https" : "http") == 0 && strcmp(host, req->host) == 0;
 }
 
-/* Version 0.21.5 of crane's library refuses a token service at a private address, even the registry's own. */
-static bool refuses_realm(const char *agent, const char *host)
+static bool refuses_realm(const struct http_request *req, const char *host)
 {
     bool is_address = *host == '[' || host[strspn(host, "0123456789.")] == '\0';
 
-    return is_address && strstr(agent, "0.21.5");
+    return is_address && agent_has(req, AGENT_REFUSES_PRIVATE_REALM);
 }
 
 /* crane and other programs with its library skip manifests that exist, so a group needs the scope of a token
@@ -77,10 +79,10 @@ static bool refuses_realm(const char *agent, const char *host)
  * them, as behind a proxy that ends TLS. */
 static bool needs_token(struct http_request *req)
 {
-    const char *agent = http_header(req, "user-agent"), *base = worker_of(req)->config->base_url;
+    const char *base = worker_of(req)->config->base_url;
     const char *host = arena_strndup(&req->arena, req->host, strcspn(req->host, ":"));
 
-    if (!agent || !strstr(agent, "go-containerregistry") || refuses_realm(agent, host))
+    if (!agent_has(req, AGENT_PROBES_TAGS) || refuses_realm(req, host))
         return false;
     if (base && *base)
         return strstr(base, arena_printf(&req->arena, "://%s", req->host)) != NULL;
@@ -102,7 +104,7 @@ static void challenge(struct http_request *req, const char *scope, const char *e
      * request. But clients without credentials give up at a Basic challenge. So if anonymous users
      * can read something, send only the Bearer challenge. */
     if (!error && !(at && (auth_anonymous(worker_of(req)->auth) || needs_token(req))))
-        http_set_header(req, "WWW-Authenticate", "Basic realm=\"pantera\"");
+        http_set_header(req, "WWW-Authenticate", BASIC_CHALLENGE);
     if (at)
         http_set_header(req, "WWW-Authenticate",
                         arena_printf(&req->arena,
@@ -111,9 +113,23 @@ static void challenge(struct http_request *req, const char *scope, const char *e
                                      scope ? "\"" : "", error ? error : ""));
 }
 
+static bool token_was_rejected(const struct http_request *req)
+{
+    const char *credentials = http_header(req, "authorization");
+
+    return !req->principal && credentials && strncasecmp(credentials, "Bearer ", 7) == 0;
+}
+
+/* containerd 1.7 fetches a new token only if the challenge has an error (RFC 6750 §3.1). Earlier versions
+ * never do, but they switch to the password if nothing else is offered. */
 void oci_challenge(struct http_request *req)
 {
-    challenge(req, scope_asked(req), NULL);
+    if (!token_was_rejected(req))
+        challenge(req, scope_asked(req), NULL);
+    else if (req->record.token_owner && agent_has(req, AGENT_KEEPS_EXPIRED_TOKEN))
+        http_set_header(req, "WWW-Authenticate", BASIC_CHALLENGE);
+    else
+        challenge(req, scope_asked(req), ",error=\"invalid_token\"");
 }
 
 /* Clients ask for the scope by themselves, so people see this message when the limits of their own token
@@ -269,6 +285,15 @@ static const char *scopes_granted(struct http_request *req)
     return granted;
 }
 
+/* An anonymous client has no password to fall back on. Its token allows only what anyone may do at the time
+ * of each request, so it can outlast any pull. */
+static int64_t token_lifetime_ms(struct http_request *req)
+{
+    const struct principal *user = req->principal;
+
+    return user->anonymous ? ANONYMOUS_TOKEN_MS : worker_of(req)->config->image_token_s * 1000LL;
+}
+
 void oci_token(struct http_request *req, const struct repo *repo, const char *const *values)
 {
     struct token_order *order;
@@ -276,7 +301,8 @@ void oci_token(struct http_request *req, const struct repo *repo, const char *co
     (void)repo, (void)values;
     http_set_header(req, "Docker-Distribution-API-Version", "registry/2.0");
     order = arena_alloc(&req->arena, sizeof *order);
-    *order =
-        (struct token_order){ .type = TOKEN_ACCESS, .lifetime_ms = TOKEN_MS, .scope = scopes_granted(req) };
+    *order = (struct token_order){ .type = TOKEN_ACCESS,
+                                   .lifetime_ms = token_lifetime_ms(req),
+                                   .scope = scopes_granted(req) };
     auth_issue(worker_of(req)->auth, req, req->principal, order, 1, on_issued, NULL);
 }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "pantera/base/json.h"
+#include "pantera/http/agent.h"
 #include "pantera/registry/reach.h"
 #include "src/formats/common/account_routes.h"
 #include "src/formats/common/clients.h"
@@ -114,9 +115,7 @@ static void huggingface_handle(struct http_request *req, const struct repo *repo
 /* The target does not identify the client, because other formats also have paths with "/resolve/". */
 static void huggingface_refused(struct http_request *req, enum err e)
 {
-    const char *agent = http_header(req, "user-agent");
-
-    if (!agent || !strstr(agent, "hf_hub/"))
+    if (!agent_has(req, AGENT_READS_HUB_ERRORS))
         return;
     req->error_form = hub_error;
     if (e == ERR_NOT_FOUND) /* Without the code, the client blames the connection. */

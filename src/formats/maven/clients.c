@@ -124,7 +124,7 @@ static const char *folders(struct arena *a, const char *name)
 #define MAVEN_COMMAND                                                                                        \
     MAVEN_VALUE("settings.mirrors[0].url") " && echo && " MAVEN_VALUE("project.repositories[0].url")
 #define MAVEN_CLIENTS                                                                                        \
-    .folder_readers = { "Gradle/", "Apache Ivy", "Coursier/" }, .name_always = "^[^/]+[.:][^/]+$",           \
+    .has_folder_readers = true, .name_always = "^[^/]+[.:][^/]+$",                                           \
     .name_seldom = ":[0-9]+\\.[0-9]|" NAME_WITH_VERSION, .suffixes = { ".jar", ".war", ".aar", ".pom" },     \
     .index_path = "{name}/maven-metadata.xml", .index_name = folders,                                        \
     .contents = { { "*.pom", NULL, NULL, from_xml, .key = NULL } }, .purl = "maven", .osv = "Maven",         \

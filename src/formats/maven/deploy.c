@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "pantera/base/text.h"
+#include "pantera/http/agent.h"
 #include "pantera/registry/completion.h"
 #include "src/formats/maven/maven.h"
 #include "src/formats/maven/version.h"
@@ -14,9 +15,7 @@ enum { OPEN_DEPLOYS_MAX = 32, PRECEDENT_FILES = 3 };
 
 bool maven_client_sends_metadata(const struct http_request *req)
 {
-    const char *agent = req ? http_header(req, "user-agent") : NULL;
-
-    return agent && (strstr(agent, "Apache-Maven/") == agent || strstr(agent, "Gradle/") == agent);
+    return req && agent_has(req, AGENT_UPLOADS_METADATA_LAST);
 }
 
 /* --- files --- */

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "pantera/base/text.h"
+#include "pantera/http/agent.h"
 #include "pantera/registry/stage.h"
 #include "src/registry/index/result_file.h"
 #include "src/registry/proxy/serve.h"
@@ -42,15 +43,15 @@ bool resume_is_in_doubt(struct serve *s)
 /* After a 200, these clients drop their part or check a digest. wget would skip as many bytes as it has. */
 static bool client_takes_whole_file(const struct serve *s)
 {
-    const char *agent = http_header(s->req, "user-agent");
     const char *name = unverified_file_name(&s->req->arena, NULL, &s->want.expected);
     bool asks_by_digest = name && text_has_suffix(s->req->target, name);
 
     if (http_header(s->req, "if-range"))
         return true;
-    if (!agent || strstr(agent, "Wget") || !range_is_open(s->req))
+    if (!http_header(s->req, "user-agent") || agent_has(s->req, AGENT_SKIPS_RECEIVED_BYTES) ||
+        !range_is_open(s->req))
         return false;
-    return asks_by_digest || strstr(agent, "hf_hub/");
+    return asks_by_digest || agent_has(s->req, AGENT_RESTARTS_DOWNLOADS);
 }
 
 /* An If-Range that never holds gives the whole file, and also prevents a redirect. */

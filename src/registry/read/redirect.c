@@ -6,14 +6,15 @@
 #include <string.h>
 
 #include "pantera/base/text.h"
+#include "pantera/http/agent.h"
 
 /* A client repeats its conditions at the bucket, where the object has another ETag and date. A browser would
  * save the file under the object's random name. */
 static bool request_can_follow(const struct http_request *req)
 {
-    const char *agent = http_header(req, "user-agent"), *range = http_header(req, "range");
+    const char *range = http_header(req, "range");
 
-    if (req->method != HTTP_M_GET || req->explanation || (agent && strstr(agent, "Mozilla/")))
+    if (req->method != HTTP_M_GET || req->explanation || agent_has(req, AGENT_IS_BROWSER))
         return false;
     if (range && strchr(range, ',')) /* S3 serves only one range. */
         return false;

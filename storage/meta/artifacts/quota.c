@@ -53,8 +53,9 @@ enum err quota_refuses(struct txn *t, int64_t repo_id, const json_t *args, int64
     q = sql_txn(t, "SELECT json_extract(config, '$.repo.quota'), name FROM repository WHERE id = ?");
     sql_bind(q, "i", repo_id);
     if (sql_row(q) && (quota = sql_int(q, 0)) > 0 && used > quota)
-        e = fail(why, ERR_NO_SPACE, "repository '%.100s' has a quota of %lld bytes, and %lld are used",
-                 sql_str(q, 1, NULL), (long long)quota, (long long)before);
+        e = fail_because(why, ERR_NO_SPACE, CAUSE_QUOTA,
+                         "repository '%.100s' has a quota of %lld bytes, and %lld are used",
+                         sql_str(q, 1, NULL), (long long)quota, (long long)before);
     sql_end(q);
     return e;
 }

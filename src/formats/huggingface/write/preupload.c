@@ -8,6 +8,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/base/work.h"
+#include "pantera/http/agent.h"
 #include "pantera/registry/task.h"
 #include "src/formats/huggingface/write/write.h"
 
@@ -125,11 +126,9 @@ static void on_preupload_done(struct work *work)
  * the client needs a variable for LFS, so there this holds only for `datasets`. */
 static const char *shard_pattern(const struct hub_call *call)
 {
-    const char *agent = http_header(call->req, "user-agent");
-
     if (!call->at.model.is_dataset)
         return NULL;
-    if (agent && strstr(agent, "hf_hub/2.") && !strstr(agent, "datasets/"))
+    if (agent_has(call->req, AGENT_AVOIDS_LFS) && !agent_has(call->req, AGENT_RELIES_ON_LFS))
         return NULL;
     return "*.parquet";
 }
