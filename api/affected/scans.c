@@ -13,6 +13,7 @@
 #include "pantera/base/work.h"
 #include "pantera/format/inventory.h"
 #include "pantera/meta/contents/queue.h"
+#include "pantera/meta/contents/refusal.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/offer.h"
 #include "pantera/registry/reach.h"
@@ -28,6 +29,7 @@ struct due_search {
     const char *repo, *image; /* NULL: all */
     int64_t oldest_ms;
     bool wants_vulnerabilities;
+    struct pull_rules pull_rules;
     json_t *items, *digests;
     json_t *blocked;        /* as keys: the images that would be due if a scanner could download them */
     struct offers **offers; /* one for each repository of the job */
@@ -50,6 +52,8 @@ static const char *part_due_reason(const struct due_search *s, const struct cont
         return part->problem;
     if (contents_part_lacks_base(h, part))
         return CONTENTS_NO_BASE;
+    if (pull_rules_need_scans(&s->pull_rules, h->repo_id))
+        return "pulls are refused until it is scanned";
     return s->wants_vulnerabilities ? "no scanner has looked for vulnerabilities" : NULL;
 }
 
@@ -86,6 +90,7 @@ static void due_find(struct search_job *j, struct meta_reader *r)
     struct due_search *s = j->arg;
 
     s->reader = r;
+    s->pull_rules = pull_rules_read(r, &j->arena, NULL);
     job_repos_sort(j);
     s->blocked = json_in(&j->arena, json_object());
     s->offers = (struct offers **)arena_alloc(&j->arena, (j->repo_count + 1) * sizeof(struct offers *));

@@ -9,7 +9,7 @@
 #include "pantera/base/json.h"
 #include "pantera/format/inventory.h"
 #include "pantera/meta/artifacts/package.h"
-#include "pantera/meta/policy/advisory_rule.h"
+#include "pantera/meta/contents/refusal.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/search_job.h"
 
@@ -44,7 +44,7 @@ static json_t *findings_json(struct meta_reader *r, struct arena *a, const struc
         const struct component_finding *found = report->findings[i];
         json_t *shown = finding_json(a, &found->finding, found->version);
         json_object_set_new(shown, "contained_version", json_string(found->version));
-        json_object_set_new(shown, "waived", json_boolean(finding_waived_until(r, &found->finding, repo_id)));
+        json_object_set_new(shown, "waived", json_boolean(component_waived_until(r, found, repo_id)));
         json_array_append_new(list, shown);
     }
     return list;
@@ -87,7 +87,7 @@ void version_contents_note(json_t *version, int64_t repo_id, const char *path)
 }
 
 struct page_contents {
-    const char *type;
+    const char *repo, *type; /* that the caller has asked */
     bool wants_findings;
     json_t *sources; /* for each version its SOURCES or null; the pool replaces them by the new members */
     json_t *page;    /* only the loop uses it */
@@ -100,6 +100,7 @@ static void page_evaluate(struct search_job *j, struct meta_reader *r)
 {
     struct page_contents *p = j->arg;
     struct findings_cache *cache = findings_cache_new(r, &j->arena);
+    const struct pull_rules rules = pull_rules_read(r, &j->arena, p->repo);
     const json_t *source;
     struct arena a;
     size_t i;
@@ -108,11 +109,15 @@ static void page_evaluate(struct search_job *j, struct meta_reader *r)
     sql_snapshot_begin(r);
     json_array_foreach (p->sources, i, source) {
         int64_t repo_id = json_integer_value(json_object_get(source, "repo_id"));
-        struct contents_report report =
-            contents_report_files(cache, &a, repo_id, p->type, json_object_get(source, "paths"));
+        const json_t *paths = json_object_get(source, "paths");
+        struct contents_report report = contents_report_files(cache, &a, repo_id, p->type, paths);
         json_t *members = summary_json(&report);
         if (p->wants_findings && report.count)
             json_object_set_new(members, "findings", findings_json(r, &a, &report, repo_id));
+        const struct pulled_image image = { repo_id, p->type, json_string_value(json_array_get(paths, 0)) };
+        const char *refusal = image.path ? pull_verdict_of(r, cache, &a, &rules, &image).refusal : NULL;
+        if (refusal)
+            json_object_set_new(members, "pull_refusal", json_text_foreign(refusal, strlen(refusal)));
         json_array_set_new(p->sources, i, members);
         arena_reset(&a);
     }
@@ -131,7 +136,7 @@ static void on_page_evaluated(struct search_job *j)
     p->done(j->req, p->arg);
 }
 
-void package_page_contents_add(struct http_request *req, json_t *page, bool wants_findings,
+void package_page_contents_add(struct http_request *req, const char *repo, json_t *page, bool wants_findings,
                                void (*done)(struct http_request *req, void *arg), void *arg)
 {
     json_t *sources = json_in(&req->arena, json_array()), *version;
@@ -151,7 +156,8 @@ void package_page_contents_add(struct http_request *req, json_t *page, bool want
     struct search_job *j = search_job_new(req, (const char *const[]){ NULL });
     if (!j)
         return;
-    const struct page_contents p = { .type = arena_strdup(&j->arena, json_get_text(page, "type")),
+    const struct page_contents p = { .repo = arena_strdup(&j->arena, repo),
+                                     .type = arena_strdup(&j->arena, json_get_text(page, "type")),
                                      .wants_findings = wants_findings,
                                      .sources = json_in(&j->arena, json_deep_copy(sources)),
                                      .page = page,

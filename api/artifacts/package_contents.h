@@ -21,7 +21,7 @@ void package_row_contents_add(const struct row_contents *row, json_t *item);
 void version_contents_note(json_t *version, int64_t repo_id, const char *path);
 /* Evaluates the notes of the page's array of versions on the pool. Calls `done`, unless it has sent an error
  * or the client is gone. */
-void package_page_contents_add(struct http_request *req, json_t *page, bool wants_findings,
+void package_page_contents_add(struct http_request *req, const char *repo, json_t *page, bool wants_findings,
                                void (*done)(struct http_request *req, void *arg), void *arg);
 
 #endif

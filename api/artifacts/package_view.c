@@ -571,7 +571,7 @@ static void on_about(struct http_request *req, const struct releases *about, voi
     json_t *sorted = versions_sort(&req->arena, v->rules, json_object_get(v->page, "versions"));
     json_object_set_new(v->page, "versions", sorted);
     set_text(v->page, "latest", v->version ? NULL : latest_of(v->rules, sorted));
-    package_page_contents_add(req, v->page, v->version != NULL, on_contents_added, v);
+    package_page_contents_add(req, asked->name, v->page, v->version != NULL, on_contents_added, v);
 }
 
 static void on_images(struct http_request *req, json_t *images, void *arg)

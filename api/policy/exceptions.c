@@ -194,7 +194,8 @@ static bool has_rule(struct http_request *req, const char *name)
 {
     const struct repo *repo = registry_repo(worker_of(req)->registry, name);
 
-    return repo && json_get_nested(repo->config, "repo.advisories");
+    return repo &&
+           (json_get_nested(repo->config, "repo.advisories") || json_get_nested(repo->config, "repo.pulls"));
 }
 
 void waivers_post(struct http_request *req)
@@ -212,8 +213,7 @@ void waivers_post(struct http_request *req)
     json_object_set_new(body, "advisory", json_string(advisory));
     struct findings found = findings_of_advisory(worker_of(req)->reader, &req->arena, advisory);
     if (repo && !type_is_proxy(row.type) && !has_rule(req, repo))
-        reply_fail_input(req, "repo",
-                         "'repo' must be a proxy, or a target of promotions with a rule for advisories");
+        reply_fail_input(req, "repo", "'repo' must be a proxy, or have a rule for advisories or pulls");
     else if (found.count && found.items->is_malware)
         reply_fail_text(req, ERR_BAD_REQUEST,
                         "a waiver does not lift the block of malware; release the version");

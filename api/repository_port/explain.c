@@ -21,6 +21,7 @@
 #include "pantera/meta/policy/advisory_rule.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/registry/document.h"
+#include "pantera/registry/pull_gate.h"
 #include "pantera/registry/reach.h"
 #include "pantera/reply/explain.h"
 
@@ -262,6 +263,9 @@ static const char *index_url(struct http_request *req, const char *repository, c
         return format_index(&req->arena, "", repository, package);
     struct written w = explain_package(req, repo, package);
     const char *url = format_index(&req->arena, repo->format, repository, w.name);
+    if (w.versions && registry_gates_pulls(repo)) /* only a manifest shows what the rule for pulls decides */
+        return text_replace(&req->arena, url, "/tags/list",
+                            arena_printf(&req->arena, "/manifests/%s", w.versions));
     if (!strstr(url, "{suite}"))
         return url;
     const char *suite = percent_encode(&req->arena, suite_choose(req, repo), true);

@@ -88,6 +88,9 @@ static void findings_print(struct cli *cli, const json_t *version)
         cli_print_line(arena_printf(&cli->arena, "Tool: %s", tool));
     if (scanned)
         cli_print_line(arena_printf(&cli->arena, "Scanned: %s", scanned));
+    if (json_string_at(version, "pull_refusal"))
+        cli_print_line(
+            arena_printf(&cli->arena, "Pulls are refused: %s", json_get_text(version, "pull_refusal")));
     if (!json_array_size(findings))
         return;
     json_array_foreach (findings, i, finding)

@@ -19,6 +19,7 @@
 /* The parsed configuration of a proxy or a group (rules.c). The repo_entry owns the strings. */
 struct repo_rules {
     enum repo_kind kind;
+    bool gates_pulls; /* it has a rule for pulls of images, or a repository below it has one */
     /* proxies */
     struct upstream_remote *remotes; /* in the order of requests */
     unsigned remote_count;
@@ -81,6 +82,7 @@ struct registry {
     struct relay_sender *relay_senders;
     struct source *refreshes; /* of expired indexes; no request owns them */
     struct policy_cache *policies;
+    struct pull_gate *pull_gate;
     uint64_t all_upstreams;        /* block.c: no upstream is blocked while GEN_BLOCK is this */
     uint64_t all_digests;          /* the same for digests */
     struct ownership_trace *trace; /* while ownership.c decides; or NULL */
@@ -96,6 +98,10 @@ void registry_read_begin(struct registry *r);
 void registry_read_end(struct registry *r);
 /* Call it before reading the rows below a folder, so that ownership.c learns what its answer depends on. */
 void ownership_depends_on(struct registry *r, int64_t repo_id, const char *folder);
+
+/* policy/pull_gate.c */
+struct pull_gate *pull_gate_new(struct worker *w);
+void pull_gate_free(struct pull_gate *gate);
 
 /* Fills `e->rules` from `e->config`. Logs unreadable remotes and leaves the proxy without any. */
 void rules_load(struct registry *r, struct repo_entry *e);

@@ -62,6 +62,7 @@ struct registry *registry_new(struct worker *w)
     r->downloads = downloads_new(w);
     keys_ref(w->cluster);
     r->policies = policies_new();
+    r->pull_gate = pull_gate_new(w);
     composed_open(w->config->cache_index_bytes);
     r->sweep_timer = calloc(1, sizeof *r->sweep_timer);
     check(r->sweep_timer && uv_timer_init(&w->loop.uv, r->sweep_timer) == 0);
@@ -137,6 +138,7 @@ void registry_free(struct registry *r)
     downloads_free(r->downloads);
     composed_close();
     policies_free(r->policies);
+    pull_gate_free(r->pull_gate);
     keys_unref();
     free(r);
 }

@@ -13,6 +13,7 @@
 #include "pantera/meta/policy/cooldown.h"
 #include "pantera/meta/repositories/repository.h"
 #include "pantera/registry/document.h"
+#include "pantera/meta/contents/refusal.h"
 #include "src/registry/internal.h"
 
 #define DOCUMENT_TTL_MS (10ll * 60 * 1000)
@@ -105,4 +106,10 @@ void rules_load(struct registry *r, struct repo_entry *e)
         proxy_load(r, e, repo);
     else if (e->rules.kind == REPO_GROUP)
         group_load(r, e, repo);
+    if (*type_versions(e->pub.type)) {
+        struct arena a;
+        arena_init(&a);
+        e->rules.gates_pulls = pull_rules_read(r->worker->reader, &a, e->pub.name).count > 0;
+        arena_release(&a);
+    }
 }

@@ -59,13 +59,18 @@ static const struct watched {
     { "retired_name", GEN_FOLDER, INT_AND_TEXT },
     { "block", GEN_BLOCK, TWO_TEXTS },
     { "advisory_package", GEN_BLOCK, TWO_TEXTS },
+    { "advisory", GEN_CONTENTS, WHOLE },
+    { "advisory_alias", GEN_CONTENTS, WHOLE },
+    { "content_file", GEN_CONTENTS, WHOLE },
+    { "content_kept", GEN_CONTENTS, WHOLE },
+    { "content_link", GEN_CONTENTS, WHOLE },
     /* clang-format off */
     UNCACHED("advisory_relation"), UNCACHED("advisory_coverage"),
-    UNCACHED("advisory"), UNCACHED("advisory_alias"), UNCACHED("advisory_source"), UNCACHED("advisory_match"),
+    UNCACHED("advisory_source"), UNCACHED("advisory_match"),
     UNCACHED("audit"), UNCACHED("audit_anchor"), UNCACHED("counter"), UNCACHED("deleted_artifact"),
     UNCACHED("audit_token"), UNCACHED("caller_minute"), UNCACHED("storage_key"),
-    UNCACHED("content_file"), UNCACHED("content_item"), UNCACHED("content_link"), UNCACHED("content_package"),
-    UNCACHED("content_image"), UNCACHED("content_kept"), UNCACHED("content_unmatched"),
+    UNCACHED("content_item"), UNCACHED("content_package"),
+    UNCACHED("content_image"), UNCACHED("content_unmatched"),
     UNCACHED("advisory_spelling"),
     UNCACHED("device_login"), UNCACHED("download"), UNCACHED("excluded_member"), UNCACHED("garbage"),
     UNCACHED("download_erasure"), UNCACHED("download_gap"), UNCACHED("download_record"),
@@ -187,6 +192,8 @@ static void hold(struct meta *m, const struct watched *w, sqlite3_changeset_iter
         hold_folders(m, sqlite3_value_int64(first), text_of(key_value(change, op, 1)) + 1);
     if (m->schema < V0_3 && (w->kind == GEN_BLOCK || w->kind == GEN_COOLDOWN))
         hold_present_keys(m, w->kind, first, text_of(key_value(change, op, 1)));
+    if (w->kind == GEN_BLOCK)
+        gen_hold(&m->held, GEN_CONTENTS, 0);
     if (w->kind == GEN_COOLDOWN)
         gen_hold(&m->held, w->kind, gen_artifact_hash(sqlite3_value_int64(first), ""));
 }

@@ -50,6 +50,7 @@ REPOSITORY_VALUES = {
     "deny_upstream": ["corp-*"], "cache.metadata.grace": "1m", "cache.keep_vanished": True, "quota": 10**9,
     "retention": [{"keep_versions": 5}], "keep_deleted": "14d", "write_policy": "once",
     "write_policy_except": ["latest"], "expiring_paths": ["APKINDEX.tar.gz"],
+    "pulls.refuse_from": "high", "pulls.only_fixed": True, "pulls.refuse_unscanned": True,
     "origin": "Acme", "label": "Acme",
     "refuse_files": ["*.pkl"], "share_gated": True, "share_private": True,
 }

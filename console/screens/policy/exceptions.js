@@ -60,11 +60,13 @@ export async function waiverDialog(reader, given) {
 }
 
 /**
- * The rule that refuses a version's contents belongs to the repository that it is copied to.
+ * The rule that refuses a version's contents belongs to the repository that it is copied to or pulled
+ * from.
  * @type {(reader: Reader, advisory: string, type: string) => Promise<void>}
  */
 export async function promotionWaiverDialog(reader, advisory, type) {
-  const values = await repositoryNames((other) => other === type);
+  const values =
+      await repositoryNames((other) => other === type || (type === 'docker' && other.startsWith('docker-')));
   const target = {name: 'repo', type: 'word', label: t('waiver.target'), required: true, values};
   formDialog(
       `${t('waive')}: ${advisory}`, [target, ...TERMS],

@@ -48,8 +48,9 @@ function findingRow(f, waive) {
 }
 
 /** @type {(version: Json, waive: Waive, isHosted: boolean) => Content} */
-export function findingsCard({findings = [], contents, digest, version}, waive, isHosted) {
-  if (!findings.length && !contents) return null;
+export function findingsCard(
+    {findings = [], contents, digest, version, pull_refusal: reason}, waive, isHosted) {
+  if (!findings.length && !contents && !reason) return null;
   const {known = true, unchecked = [], tool, scanned} = contents ?? {};
   const origin =
       [tool && t('finding.tool', {tool}), scanned && t('finding.scanned', {date: dateTime(scanned)})];
@@ -59,6 +60,7 @@ export function findingsCard({findings = [], contents, digest, version}, waive, 
         lead: origin.filter(Boolean).join(' · '),
         actions: !known && isHosted && waiveButton(digest ?? version, true, waive),
       },
+      reason && notice('warn', t('finding.pulls refused', {reason})),
       unchecked.length > 0 && notice('warn', gapList(unchecked)),
       findings.length > 0 &&
           h('ul', {class: 'rows'}, findings.map((/** @type {Json} */ f) => findingRow(f, waive))));

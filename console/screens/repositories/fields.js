@@ -17,6 +17,7 @@ const SECTIONS = Object.entries({
   storage: /^(storage|quota|content-length-max)$/,
   cooldown: /^cooldown\./,
   advisories: /^advisories\./,
+  pulls: /^pulls\./,
   cache: /^cache\./,
   cleanup: /^(retention|keep_deleted)$/,
   resolving: /^(order|deny_upstream|allow_upstream|partial_indexes)$/,

@@ -27,9 +27,10 @@ enum gen_kind {
     GEN_QUEUE,    /* the repository's id            packages that its indexes do not show yet */
     GEN_BLOCK,    /* gen_block_hash(kind, key)      blocks of a key; key "": of a whole kind */
     GEN_FOLDER, /* as GEN_ARTIFACT                any artifact below a folder, at any depth; a retired name */
-    GEN_PACKAGE, /* gen_package_hash(repo, name)   the visible files of a package; "": of any package */
-    GEN_USE,     /* of the family's name           the set of versions that were downloaded */
-    GEN_COMMIT,  /* 0                              any row */
+    GEN_PACKAGE,  /* gen_package_hash(repo, name)   the visible files of a package; "": of any package */
+    GEN_USE,      /* of the family's name           the set of versions that were downloaded */
+    GEN_CONTENTS, /* 0                             the contents of any file, a scan, an advisory or a block */
+    GEN_COMMIT,   /* 0                              any row */
     GEN_KINDS
 };
 #define GEN_BUCKETS 4096

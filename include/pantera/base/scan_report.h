@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What `pantera scan` adds to a scanner's report, and the server reads from it. */
+/* What `pantera scan` tells the server, beyond a scanner's own report. */
 #ifndef PANTERA_SCAN_REPORT_H
 #define PANTERA_SCAN_REPORT_H
 
@@ -7,5 +7,8 @@
 #define SCAN_FROZEN_PROPERTY "pantera:frozen-feeds"
 #define SCAN_FROZEN_DISTRIBUTION "distribution"
 #define SCAN_FROZEN_ALL "all"
+
+/* Marks a download as a scanner's. It counts only from a user who may store reports. */
+#define SCAN_PURPOSE_HEADER "Pantera-Purpose: scan"
 
 #endif

@@ -105,11 +105,26 @@ static void policies_plan(struct migration *m, const json_t *project, json_t *co
     if (*json_get_text(json_object_get(project, "metadata"), "retention_id"))
         plan_leave(m, "retention of project", from,
                    "its rules say what to keep, and ours what to delete; write them by hand");
-    if (is_on(project, "prevent_vul") || is_on(project, "enable_content_trust") ||
-        is_on(project, "enable_content_trust_cosign"))
-        plan_leave(
-            m, "pull policy of project", from,
-            "Harbor refuses vulnerable or unsigned images, also to the copy; Pantera serves what it has");
+    if (is_on(project, "enable_content_trust") || is_on(project, "enable_content_trust_cosign"))
+        plan_leave(m, "pull policy of project", from,
+                   "Harbor refuses unsigned images, also to the copy; Pantera checks no signatures");
+}
+
+/* "Prevent vulnerable images from running" also refuses images without a scan. */
+static void pull_rule_plan(struct migration *m, const json_t *project, json_t *config)
+{
+    const char *severity =
+        text_lower(&m->cli->arena, json_get_text(json_object_get(project, "metadata"), "severity"));
+
+    if (!is_on(project, "prevent_vul"))
+        return;
+    if (strcmp(severity, "medium") != 0 && strcmp(severity, "high") != 0 && strcmp(severity, "critical") != 0)
+        severity = "low";
+    json_object_set_new(config, "pulls",
+                        json_pack("{s:s, s:b}", "refuse_from", severity, "refuse_unscanned", true));
+    plan_leave(m, "scan results and CVE allowlists of project", json_get_text(project, "name"),
+               "pulls are refused here until `pantera scan` has run; add exceptions with `pantera advisory "
+               "waive`. Harbor refuses vulnerable images to the copy too");
 }
 
 static void project_plan(struct migration *m, const json_t *project, json_t *held)
@@ -140,6 +155,7 @@ static void project_plan(struct migration *m, const json_t *project, json_t *hel
                         json_object_get(json_object_get(quota, "used"), "storage"));
         policies_plan(m, project, config);
     }
+    pull_rule_plan(m, project, config);
     if (is_on(project, "public"))
         plan_grant(m, "anonymous", plan_entry(m, from), NULL, MAY_READ);
     members_plan(m, project, held);

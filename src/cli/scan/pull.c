@@ -28,7 +28,7 @@ static struct answer pull_ask(const struct pull *p, const char *kind, const char
         arena_printf(p->arena, "%s/v2/%s", import_repo_url(p->cli), percent_encode(p->arena, path, true));
 
     return ask(p->cli, p->arena,
-               (struct question){ .url = url, .header = "Pantera-Purpose: scan", .ours = true, .to = to });
+               (struct question){ .url = url, .header = SCAN_PURPOSE_HEADER, .ours = true, .to = to });
 }
 
 /* A digest becomes the name of a file. */

@@ -304,6 +304,13 @@ static const struct repo_field docker_fields[] = {
       .help = "Refuse a promotion only for findings that have a fix" },
     { "advisories.refuse_unknown_contents", FIELD_SWITCH, IN_LOCAL, .since = V0_5, .standard = "false",
       .help = "Refuse promotions that have neither an SBOM nor a scan" },
+    { "pulls.refuse_from", FIELD_WORD, IN_ALL, .since = V0_6, .standard = "never",
+      .words = "never low medium high critical",
+      .help = "Refuse pulls of images that have a finding of this severity or a higher one" },
+    { "pulls.only_fixed", FIELD_SWITCH, IN_ALL, .since = V0_6, .standard = "false",
+      .help = "Refuse a pull only for findings that have a fix" },
+    { "pulls.refuse_unscanned", FIELD_SWITCH, IN_ALL, .since = V0_6, .standard = "false",
+      .help = "Refuse pulls of images that have not been scanned" },
     { 0 },
 };
 

@@ -167,6 +167,7 @@ struct oci_call { /* in the request's arena, like all that its members point to 
     const char *short_image;
     enum err short_err; /* what the request for short_image gave */
     struct why short_why;
+    struct oci_digest digest;      /* of the manifest that is about to be sent */
     bool has_other_image;          /* remote.c: `image` is one that shares the wanted layer */
     bool tag_moved;                /* remote_manifest.c: the request has begun again because of that */
     struct {                       /* the manifest that a proxy or a group last tried to send */
@@ -199,6 +200,9 @@ void oci_upload(struct oci_call *c, const struct repo *repo);
 /* Records the download of a tag, or of a manifest that is sent as a document. A HEAD of a tag counts, because
  * clients pull by the digest that it gives. */
 void oci_note_pull(struct oci_call *c, const struct repo *repo, const char *version);
+/* Calls `allowed`, or replies if a rule for pulls refuses the manifest that `member` would send. */
+void oci_pull_check(struct oci_call *c, const struct repo *repo, const struct repo *member,
+                    const struct oci_digest *digest, void (*allowed)(void *arg), void *arg);
 void oci_manifest(struct oci_call *c, const struct repo *repo);        /* manifests.c */
 extern const struct publish oci_manifest_publish;                      /* push.c */
 void oci_manifest_put(struct oci_call *c, const struct repo *repo);    /* push.c */

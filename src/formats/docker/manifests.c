@@ -6,9 +6,11 @@
 #include <strings.h>
 
 #include "pantera/registry/download_recorder.h"
+#include "pantera/registry/pull_gate.h"
 #include "pantera/registry/reuse.h"
 #include "pantera/registry/stage.h"
 #include "pantera/worker.h"
+#include "src/formats/common/verbs.h"
 #include "src/formats/docker/docker.h"
 
 static void failed(struct http_request *req, enum err e, const struct why *why)
@@ -75,6 +77,39 @@ void oci_note_pull(struct oci_call *c, const struct repo *repo, const char *vers
         download_recorder_note(c->req, repo, tag_path(a, c->short_image, version), c->short_image, version);
 }
 
+void oci_pull_check(struct oci_call *c, const struct repo *repo, const struct repo *member,
+                    const struct oci_digest *digest, void (*allowed)(void *arg), void *arg)
+{
+    if (!registry_gates_pulls(repo)) {
+        allowed(arg);
+        return;
+    }
+    /* Clients give up a push if its check for an existing manifest fails. */
+    const struct repo *target = format_target(c->req, repo, REPO_WRITE);
+    if (repository_kind(target) == REPO_LOCAL && oci_is_push_probe(c, target)) {
+        allowed(arg);
+        return;
+    }
+    const char *path = manifest_path(&c->req->arena, c->image, digest);
+    registry_pull_check(c->req, &(struct pull_request){ repo, member, path, allowed, failed, arg });
+}
+
+static void manifest_send(void *call)
+{
+    struct oci_call *c = call;
+    struct http_request *req = c->req;
+    const struct repo *repo = oci_repo(c);
+
+    if (!repo)
+        return;
+    http_set_header(req, "Docker-Content-Digest", oci_digest_text(&req->arena, &c->digest));
+    http_set_header(req, "Vary", "Accept");
+    if (!strchr(c->reference, ':'))
+        oci_note_pull(c, repo, c->reference);
+    if (!registry_get(req, repo, manifest_path(&req->arena, c->image, &c->digest), failed))
+        unknown(c);
+}
+
 static void manifest_get(struct oci_call *c, const struct repo *repo)
 {
     struct http_request *req = c->req;
@@ -102,12 +137,8 @@ static void manifest_get(struct oci_call *c, const struct repo *repo)
                  "manifest %.140s is of type %.100s, which Accept does not name", c->reference,
                  stat.content_type);
     } else {
-        http_set_header(req, "Docker-Content-Digest", oci_digest_text(&req->arena, &digest));
-        http_set_header(req, "Vary", "Accept");
-        if (!by_digest)
-            oci_note_pull(c, repo, c->reference);
-        if (!registry_get(req, repo, manifest_path(&req->arena, c->image, &digest), failed))
-            unknown(c);
+        c->digest = digest;
+        oci_pull_check(c, repo, repo, &digest, manifest_send, c);
     }
 }
 

@@ -9,7 +9,7 @@
  *   JUDGE   by tag and digest (registry_judge); an allowed manifest allows its parts (registry_parts)
  *           and its attachments
  *   LAYERS  reads the layers of such an attachment, which must be text; then FACTS again
- *   ANSWER  the manifest with the judged digest */
+ *   ANSWER  the manifest with the judged digest, unless a rule for pulls refuses it */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,6 +18,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/registry/download_recorder.h"
+#include "pantera/registry/pull_gate.h"
 #include "pantera/registry/stage.h"
 #include "pantera/worker.h"
 #include "src/formats/docker/docker.h"
@@ -319,8 +320,9 @@ static void on_pulled(void *arg)
     hosted_use_note(c, repo, digest);
 }
 
-static void answer(struct ask *q)
+static void manifest_send(void *ask)
 {
+    struct ask *q = ask;
     const struct repo *repo = oci_repo(q->call);
     struct document d;
 
@@ -332,6 +334,22 @@ static void answer(struct ask *q)
     q->call->pull.path = d.path;
     q->call->pull.digest = q->digest;
     registry_document(q->call->req, repo, &d, on_answer_failed);
+}
+
+/* Sends the manifest that JUDGE has chosen. A refusal is final: another member could have another image under
+ * the same tag. */
+static void answer(struct ask *q)
+{
+    struct oci_call *c = q->call;
+    const struct repo *repo = oci_repo(c);
+    const struct repo *member = repo_ref_get(worker_of(c->req)->registry, &c->pull.member);
+
+    if (!repo)
+        return;
+    if (member && oci_digest_parse(q->digest, &c->digest))
+        oci_pull_check(c, repo, member, &c->digest, manifest_send, q);
+    else
+        oci_fail(c->req, 503, "UNAVAILABLE", "the group has changed meanwhile; try again");
 }
 
 static void on_parts(struct http_request *req, enum err e, const struct why *why, void *arg)
@@ -577,8 +595,8 @@ void remote_manifest(struct oci_call *c, const struct repo *repo)
     }
     *q = (struct ask){ .call = c, .dates = "" };
     c->req->context = c;
-    if (remote_judges(c, repo))
+    if (registry_gates_pulls(repo) || remote_judges(c, repo))
         ask_facts(q);
     else
-        answer(q);
+        manifest_send(q);
 }

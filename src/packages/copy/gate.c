@@ -8,9 +8,8 @@
 #include "pantera/base/text.h"
 #include "pantera/base/work.h"
 #include "pantera/meta/artifacts/package.h"
-#include "pantera/meta/contents/findings.h"
 #include "pantera/meta/contents/queue.h"
-#include "pantera/meta/policy/advisory_rule.h"
+#include "pantera/meta/contents/refusal.h"
 #include "pantera/reply.h"
 #include "src/packages/copy/copying.h"
 
@@ -34,34 +33,14 @@ struct copy_gate {
 
 /* --- on the pool --- */
 
-static bool finding_is_refused(const struct copy_gate *g, const struct component_finding *found)
-{
-    if (found->finding.is_malware || found->block_id)
-        return advisory_rule_refuses(&g->rule);
-    struct advisory_rule rule = g->rule;
-    if (found->is_fix_unknown)
-        rule.only_fixed = false;
-    return advisory_rule_matches(&rule, &found->finding) &&
-           !finding_waived_until(g->reader, &found->finding, g->rule.repo_id);
-}
-
 static enum err findings_check(const struct copy_gate *g, const struct contents_report *report,
                                struct why *why)
 {
-    const struct component_finding *first = NULL;
-    unsigned count = 0;
+    const char *refused = findings_refused(g->reader, g->arena, &g->rule, 0, report).text;
 
-    for (unsigned i = 0; i < report->count; i++)
-        if (finding_is_refused(g, report->findings[i]) && count++ == 0)
-            first = report->findings[i];
-    if (!first)
+    if (!refused)
         return OK;
-    const char *fix = finding_first_fix(g->arena, &first->finding, first->version);
-    return fail(why, ERR_FORBIDDEN,
-                REASON_VULNERABLE "'%.40s' refuses %u finding%s, first %.40s (%s) in %.70s %.30s%s%.30s",
-                g->copying->to.name, count, count == 1 ? "" : "s", first->finding.id,
-                severity_name(first->finding.severity), first->finding.package, first->version,
-                fix ? ", fixed in " : "", fix ? fix : "");
+    return fail(why, ERR_FORBIDDEN, REASON_VULNERABLE "'%.40s' refuses %s", g->copying->to.name, refused);
 }
 
 /* `subject` is what a waiver names to let this image or version pass although its contents are unknown. */

@@ -102,6 +102,23 @@ const char *contents_image_path(struct meta_reader *r, struct arena *a, int64_t 
     return path;
 }
 
+struct contents_holder image_holder_at(struct meta_reader *r, struct arena *a, int64_t repo_id,
+                                       const char *type, const char *path)
+{
+    struct contents_holder h = {
+        .arena = a, .repo_id = repo_id, .family = type_family(a, type), .path = path
+    };
+
+    if (strstr(path, TAGS)) {
+        struct sql *q = sql_read(r, SELECT_MANIFEST_OF_TAG);
+        sql_bind(q, "is", repo_id, path);
+        if (sql_row(q))
+            h.path = sql_str(q, 0, a);
+        sql_end(q);
+    }
+    return h;
+}
+
 /* --- packages --- */
 
 /* `ids`: those of the holder's rows f in content_file, between commas. */
@@ -232,16 +249,7 @@ bool contents_of_file(struct meta_reader *r, struct arena *a, int64_t repo_id, c
         sql_end(q);
         return found;
     }
-    *ret = (struct contents_holder){
-        .arena = a, .repo_id = repo_id, .family = type_family(a, type), .path = path
-    };
-    if (strstr(path, TAGS)) {
-        struct sql *q = sql_read(r, SELECT_MANIFEST_OF_TAG);
-        sql_bind(q, "is", repo_id, path);
-        if (sql_row(q))
-            ret->path = sql_str(q, 0, a);
-        sql_end(q);
-    }
+    *ret = image_holder_at(r, a, repo_id, type, path);
     return image_describe(r, ret);
 }
 

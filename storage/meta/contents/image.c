@@ -313,7 +313,8 @@ static bool manifest_may_be_image(struct meta_reader *r, const struct contents_h
     return may_be_image;
 }
 
-bool image_describe(struct meta_reader *r, struct contents_holder *h)
+/* `is_served`: the manifest counts as stored, although a proxy may not have kept it. */
+static bool image_describe_as(struct meta_reader *r, struct contents_holder *h, bool is_served)
 {
     struct manifest_name m = manifest_name_of(h->arena, h->repo_id, h->path);
     struct contents_part whole = { .path = m.path, .digest = m.digest };
@@ -321,7 +322,7 @@ bool image_describe(struct meta_reader *r, struct contents_holder *h)
 
     if (!m.digest || !manifest_may_be_image(r, h, &whole))
         return false;
-    whole.is_stored = manifest_file(r, h->arena, &m) != NULL;
+    whole.is_stored = is_served || manifest_file(r, h->arena, &m) != NULL;
     if (!whole.is_stored && !manifest_was_pulled(sql_read(r, SELECT_PULL), h->arena, h->family, &m))
         return false;
     if (!whole.is_stored && whole.problem)
@@ -341,4 +342,14 @@ bool image_describe(struct meta_reader *r, struct contents_holder *h)
     if (walk.visits > VISITS_MAX)
         h->problem = "too many manifests are attached";
     return true;
+}
+
+bool image_describe(struct meta_reader *r, struct contents_holder *h)
+{
+    return image_describe_as(r, h, false);
+}
+
+bool image_describe_served(struct meta_reader *r, struct contents_holder *h)
+{
+    return image_describe_as(r, h, true);
 }

@@ -56,10 +56,16 @@ const char *manifest_file(struct meta_reader *r, struct arena *a, const struct m
 /* Completes a holder that has its arena, repository, family and path. False: it is no image, or it is gone
  * and nobody has pulled it. */
 bool image_describe(struct meta_reader *r, struct contents_holder *h);
+/* The same for a manifest that is about to be sent, and so is not gone. */
+bool image_describe_served(struct meta_reader *r, struct contents_holder *h);
 bool image_is_listed_by_index(struct meta_reader *r, const struct contents_holder *h);
 void part_document_add(struct meta_reader *r, struct arena *a, struct contents_part *part, int64_t id);
 
-/* --- search.c --- */
+/* --- holder.c --- */
+
+/* A holder for image_describe. `path` is that of a tag or a manifest. */
+struct contents_holder image_holder_at(struct meta_reader *r, struct arena *a, int64_t repo_id,
+                                       const char *type, const char *path);
 
 /* --- for operations --- */
 

@@ -424,8 +424,8 @@ def test_harbor(make_node, harbor, tmp_path):
         "configurations": {},
         "systeminfo": {"auth_mode": "db_auth"},
         "projects": [
-            {"project_id": 1, "name": "shop", "metadata": {"public": "false", "retention_id": "4"},
-             "chart_count": 12},
+            {"project_id": 1, "name": "shop", "chart_count": 12,
+             "metadata": {"public": "false", "retention_id": "4", "prevent_vul": "true", "severity": "high"}},
             {"project_id": 2, "name": "hub", "registry_id": 7, "metadata": {"public": "true"}},
         ],
         "registries/7": {"url": harbor.url, "type": "docker-hub"},
@@ -447,6 +447,10 @@ def test_harbor(make_node, harbor, tmp_path):
     pantera("migrate", "run")
     pantera("migrate", "verify")
     ben = Client(node, "ben", "old-ben")
+    rule = admin.must("GET", "/repositories/shop")["repo"]["pulls"]
+    assert rule == {"refuse_from": "high", "refuse_unscanned": True}
+    oci.expect(ben, "GET", f"/v2/shop/team/app/manifests/{untagged}", 403)
+    admin.must("PUT", f"/scans/{untagged}", {"bomFormat": "CycloneDX"})
     oci.expect(ben, "GET", f"/v2/shop/team/app/manifests/{untagged}", 200)
     assert [m["digest"] for m in oci.referrers(ben, "shop/team/app", tagged).json()["manifests"]] == [
         signature

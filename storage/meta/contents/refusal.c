@@ -1,0 +1,221 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Applies the rules for promotions and pulls to findings: pantera/meta/contents/refusal.h. */
+#include "pantera/meta/contents/refusal.h"
+
+#include <string.h>
+
+#include "pantera/base/json.h"
+#include "pantera/meta/repositories/format.h"
+#include "pantera/meta/repositories/group.h"
+#include "pantera/meta/repositories/repository.h"
+#include "storage/meta/contents/internal.h"
+
+static int64_t earlier(int64_t a_ms, int64_t b_ms)
+{
+    return a_ms < b_ms ? a_ms : b_ms;
+}
+
+static int64_t later(int64_t a_ms, int64_t b_ms)
+{
+    return a_ms > b_ms ? a_ms : b_ms;
+}
+
+/* --- findings --- */
+
+static int64_t id_waived_until(struct meta_reader *r, const char *id, int64_t repo_id)
+{
+    return finding_waived_until(r, &(struct finding){ .ids = &id, .id_count = 1 }, repo_id);
+}
+
+int64_t component_waived_until(struct meta_reader *r, const struct component_finding *found, int64_t repo_id)
+{
+    const struct finding *f = &found->finding;
+    int64_t advisory_ms = 0, all_cves_ms = INT64_MAX;
+    bool has_cve = false;
+
+    if (!found->is_from_scan)
+        return finding_waived_until(r, f, repo_id);
+    for (unsigned i = 0; i < f->id_count; i++) {
+        int64_t until_ms = id_waived_until(r, f->ids[i], repo_id);
+        if (strncmp(f->ids[i], "CVE-", strlen("CVE-")) == 0) {
+            all_cves_ms = earlier(all_cves_ms, until_ms);
+            has_cve = true;
+        } else {
+            advisory_ms = later(advisory_ms, until_ms);
+        }
+    }
+    return has_cve ? later(advisory_ms, all_cves_ms) : advisory_ms;
+}
+
+/* Lowers *waiver_end_ms if a waiver lets the finding pass. */
+static bool finding_is_refused(struct meta_reader *r, struct advisory_rule rule, int64_t member_id,
+                               const struct component_finding *found, int64_t *waiver_end_ms)
+{
+    if (found->finding.is_malware || found->block_id)
+        return advisory_rule_refuses(&rule);
+    if (found->is_fix_unknown)
+        rule.only_fixed = false;
+    if (!advisory_rule_matches(&rule, &found->finding))
+        return false;
+    int64_t waived_ms = component_waived_until(r, found, rule.repo_id);
+    if (member_id && member_id != rule.repo_id)
+        waived_ms = later(waived_ms, component_waived_until(r, found, member_id));
+    if (waived_ms)
+        *waiver_end_ms = earlier(*waiver_end_ms, waived_ms);
+    return !waived_ms;
+}
+
+struct refused_findings findings_refused(struct meta_reader *r, struct arena *a,
+                                         const struct advisory_rule *rule, int64_t member_id,
+                                         const struct contents_report *report)
+{
+    struct refused_findings refused = { .waiver_end_ms = INT64_MAX };
+    const struct component_finding *first = NULL;
+    unsigned count = 0;
+
+    for (unsigned i = 0; i < report->count; i++)
+        if (finding_is_refused(r, *rule, member_id, report->findings[i], &refused.waiver_end_ms) &&
+            count++ == 0)
+            first = report->findings[i];
+    if (!first)
+        return refused;
+    const char *fix = finding_first_fix(a, &first->finding, first->version);
+    refused.text =
+        arena_printf(a, "%u finding%s, first %.40s (%s) in %.70s %.30s%s%.30s", count, count == 1 ? "" : "s",
+                     first->finding.id, severity_name(first->finding.severity), first->finding.package,
+                     first->version, fix ? ", fixed in " : "", fix ? fix : "");
+    return refused;
+}
+
+/* --- the rules for pulls --- */
+
+struct rules_reading {
+    struct meta_reader *reader;
+    struct arena *arena;
+    struct pull_rules rules;
+    struct group group; /* of the last repository */
+};
+
+static void own_rule_add(const char *name, const char *unused_type, void *arg)
+{
+    struct rules_reading *reading = arg;
+    struct pull_rules *rules = &reading->rules;
+    struct arena *a = reading->arena;
+    struct repository_row row;
+
+    if (repository_get(reading->reader, a, name, &row) != OK || !*type_versions(row.type))
+        return;
+    const json_t *config = json_in(a, json_loads(row.config, 0, NULL));
+    const json_t *keys = json_get_nested(config, "repo.pulls");
+    struct pull_rule rule = { .findings = advisory_rule_read(row.id, row.type, keys),
+                              .refuses_unscanned = json_flag_at(keys, "refuse_unscanned") };
+    struct group_member self = { row.id, name, type_is_proxy(row.type) };
+    struct group group = { .members = &self, .member_count = 1 };
+    bool is_group = !self.proxy && row.type[type_format_length(row.type)];
+    if (is_group)
+        group = reading->group = group_resolve(reading->reader, a, row.type, config);
+    if (!advisory_rule_refuses(&rule.findings) && !rule.refuses_unscanned)
+        return;
+    for (unsigned i = 0; i < group.member_count; i++) {
+        rule.member_id = group.members[i].id;
+        rule.member_is_proxy = group.members[i].proxy;
+        rules->items = arena_grow(a, rules->items, rules->count, sizeof *rules->items);
+        rules->items[rules->count++] = rule;
+    }
+}
+
+struct pull_rules pull_rules_read(struct meta_reader *r, struct arena *a, const char *repo)
+{
+    struct rules_reading reading = { .reader = r, .arena = a };
+
+    if (!repo) {
+        repository_each(r, NULL, NULL, own_rule_add, &reading);
+        return reading.rules;
+    }
+    own_rule_add(repo, NULL, &reading);
+    const struct group_texts below = reading.group.names;
+    for (unsigned i = 0; i < below.count; i++)
+        own_rule_add(below.list[i], NULL, &reading);
+    return reading.rules;
+}
+
+bool pull_rules_need_scans(const struct pull_rules *rules, int64_t member_id)
+{
+    for (unsigned i = 0; i < rules->count; i++)
+        if (rules->items[i].member_id == member_id && rules->items[i].refuses_unscanned)
+            return true;
+    return false;
+}
+
+/* --- the verdict on a pull --- */
+
+/* An attached SBOM is no scan, because the publisher of the image has written it. */
+static bool part_has_scan(const struct contents_part *part)
+{
+    for (const struct contents_document *d = part->documents; d; d = d->next)
+        if (d->scanned_ms)
+            return true;
+    return false;
+}
+
+/* A proxy fetches each platform when a client asks for it. So one scanned platform is enough for its index,
+ * or the first pull of another one would stop all users. That platform is still refused by its digest. */
+static void scans_check(struct meta_reader *r, const struct pull_rule *rule, const struct contents_holder *h,
+                        struct pull_verdict *verdict)
+{
+    const struct contents_part *unscanned = NULL;
+    bool has_scanned = false;
+
+    for (unsigned p = h->part_count > 1 ? 1 : 0; p < h->part_count; p++) {
+        const struct contents_part *part = &h->parts[p];
+        if (part->unscannable || !part->digest || (!part->is_stored && !rule->member_is_proxy))
+            continue;
+        int64_t passes_ms = INT64_MAX;
+        if (!part_has_scan(part))
+            passes_ms = later(id_waived_until(r, part->digest, rule->findings.repo_id),
+                              id_waived_until(r, part->digest, rule->member_id));
+        if (passes_ms) {
+            verdict->until_ms = earlier(verdict->until_ms, passes_ms);
+            has_scanned = true;
+        } else if (!unscanned) {
+            unscanned = part;
+        }
+    }
+    if (!unscanned || (has_scanned && rule->member_is_proxy))
+        return;
+    verdict->is_provisional = unscanned->problem && strcmp(unscanned->problem, NOT_READ_YET) == 0;
+    verdict->refusal =
+        arena_printf(h->arena,
+                     "UNSCANNED: only scanned images can be pulled here. Try again after the next "
+                     "run of `pantera scan`, or ask an administrator to scan or waive %.80s",
+                     unscanned->digest);
+}
+
+struct pull_verdict pull_verdict_of(struct meta_reader *r, struct findings_cache *cache, struct arena *a,
+                                    const struct pull_rules *rules, const struct pulled_image *image)
+{
+    struct pull_verdict verdict = { .until_ms = INT64_MAX };
+    struct contents_report report = { 0 };
+
+    if (!rules->count)
+        return verdict;
+    struct contents_holder h = image_holder_at(r, a, image->member_id, image->type, image->path);
+    if (!image_describe_served(r, &h) || (h.parts[0].unscannable && !part_has_scan(&h.parts[0])))
+        return verdict;
+    for (unsigned i = 0; i < rules->count && !verdict.refusal; i++) {
+        const struct pull_rule *rule = &rules->items[i];
+        if (rule->member_id != image->member_id)
+            continue;
+        if (!report.unchecked && advisory_rule_refuses(&rule->findings))
+            report = contents_report(cache, a, &h, 1);
+        struct refused_findings refused = findings_refused(r, a, &rule->findings, rule->member_id, &report);
+        verdict.until_ms = earlier(verdict.until_ms, refused.waiver_end_ms);
+        if (refused.text)
+            verdict.refusal = arena_printf(
+                a, REASON_VULNERABLE "the image has %.175s. Update it, or ask an administrator for a waiver",
+                refused.text);
+        else if (rule->refuses_unscanned)
+            scans_check(r, rule, &h, &verdict);
+    }
+    return verdict;
+}
