@@ -7,7 +7,7 @@ import {h} from './dom.js';
 import {readme} from './readme.js';
 import {aboutCard, stateTag} from './screens/package/about.js';
 import {versionActions} from './screens/package/actions.js';
-import {imageFacts, imageParts, shortName} from './screens/package/image.js';
+import {imageFacts, imageParts, manifestKindTag, shortName} from './screens/package/image.js';
 import {promotionWaiverDialog, releaseDialog, waiverDialog} from './screens/policy/exceptions.js';
 import {briefFindingTags, findingsCard} from './screens/policy/findings.js';
 import {dateTime, number, size, t, translated, when} from './texts.js';
@@ -132,7 +132,7 @@ export async function packagePage([repository, name], query, reader) {
            (isOfContents ? promotionWaiverDialog(reader, advisory, formatOf(about.type)) :
                            waiverDialog(reader, {advisory, repo: member})));
   const {main, side} =
-      image ? imageParts(repository, about, image, query) : await packageParts(repository, about, version);
+      await (image ? imageParts(repository, about, image, query) : packageParts(repository, about, version));
   const explain = !reader.me.anonymous &&
       h('a', {href: `/console/explain?${new URLSearchParams({repository, package: name})}`},
         t('explain link'));
@@ -144,7 +144,10 @@ export async function packagePage([repository, name], query, reader) {
         title: about.title,
         above: [[t('repositories'), '/console/repositories'], [repository, repositoryUrl(repository)]],
         badge: formatBadge(about.type, 'large'),
-        beside: [h('span', {class: 'version shown'}, shortName(version.version)), stateTag(version), newer],
+        beside: [
+          h('span', {class: 'version shown'}, shortName(version.version)), manifestKindTag(version),
+          stateTag(version), newer
+        ],
         lead: version.summary ?? about.summary,
         actions: versionActions(repository, about, version, reader),
       },

@@ -40,6 +40,15 @@ json_t *artifacts_checksums(const struct digest_values *d);
  * release `name` `version`, of which no file is here yet. */
 json_t *artifacts_install(struct http_request *req, const struct repo *repo, const char *path,
                           const char *name, const char *version);
+/* The same for a tag or a digest. `image` comes from format_images. */
+json_t *artifacts_image_install(struct http_request *req, const struct repo *repo, const char *name,
+                                const char *version, const json_t *image);
+
+/* package_images.c: gives the versions of a member's page, which are by name, their kinds and downloads. */
+void package_images_describe(struct http_request *req, const struct repo *member, const char *package,
+                             const json_t *images, json_t *versions);
+/* Moves platforms and attachments from the sorted versions of a page to its `parts`. */
+void package_parts_separate(json_t *page);
 
 /* package_merge.c: adds the page of a group's later member to `page`. Both have their versions by name. */
 void package_page_merge(json_t *page, const json_t *later);

@@ -9,6 +9,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/policy/advisory_rule.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/registry/document.h"
@@ -45,7 +46,8 @@ bool package_row_is_later(const struct meta_format *rules, const struct package_
         return *a->latest;
     if (rules->version_compare)
         return version_latest_compare(rules, a->latest, b->latest) > 0;
-    return a->updated_ms > b->updated_ms;
+    bool a_is_default = strcmp(a->latest, "latest") == 0, b_is_default = strcmp(b->latest, "latest") == 0;
+    return a_is_default == b_is_default ? a->updated_ms > b->updated_ms : a_is_default;
 }
 
 static bool row_is_shown(const struct package_listing *l, const struct member_row *m)
@@ -150,6 +152,10 @@ static void findings_add(const struct package_listing *l, const struct package_r
     const struct row_contents contents = { l->reader, l->findings, l->reach,   l->latest_member,
                                            l->type,   row->name,   row->latest };
 
+    if (*type_versions(l->type))
+        json_object_set_new(
+            item, "kind",
+            json_string(manifest_facts_get(l->reader, a, l->latest_member, row->name, row->latest).kind));
     if (*type_versions(l->type) || !offers_from_proxy(l->offers, l->reader, l->latest_member)) {
         package_row_contents_add(&contents, item);
         return;

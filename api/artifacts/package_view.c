@@ -22,6 +22,7 @@
 #include "pantera/http/tether.h"
 #include "pantera/meta/accounts/trust.h"
 #include "pantera/meta/artifacts/completion.h"
+#include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "pantera/meta/policy/advisory_rule.h"
@@ -169,17 +170,18 @@ static void incomplete_mark(struct http_request *req, const struct repo *member,
 static void image_version_add(struct http_request *req, const struct repo *asked, const struct view *v,
                               const json_t *image, const char *version)
 {
-    const char *url_path = arena_printf(&req->arena, "%s/manifests/%s", v->package, version);
     json_t *item = version_of(v, version);
 
     if (!item)
         return;
     json_object_set(item, "digest", json_object_get(image, "digest"));
     json_object_set(item, "size", json_object_get(image, "size"));
+    if (!v->version || json_array_size(json_object_get(image, "tags"))) /* else it may be a platform */
+        json_object_set(item, "kind", json_object_get(image, "kind"));
     if (!json_object_get(item, "published"))
         json_object_set(item, "published", json_object_get(image, "pushed"));
-    if (v->version && !json_object_get(item, "install"))
-        json_object_set_new(item, "install", artifacts_install(req, asked, url_path, NULL, NULL));
+    if (v->version)
+        json_object_set_new(item, "install", artifacts_image_install(req, asked, v->package, version, image));
 }
 
 static void images_add(struct http_request *req, const struct repo *asked, const struct view *v)
@@ -356,6 +358,14 @@ static bool has_latest_tag(const json_t *item)
     return false;
 }
 
+/* A bare digest or a build cache is the latest version only if there is nothing else. */
+static bool is_last_resort(const json_t *item)
+{
+    const char *kind = json_string_at(item, "kind");
+
+    return kind && (strchr(json_get_text(item, "version"), ':') || strcmp(kind, MANIFEST_CACHE) == 0);
+}
+
 /* The version that a client gets if it names no version. NULL: all are incomplete. */
 static const char *latest_of(const struct meta_format *rules, const json_t *sorted)
 {
@@ -368,8 +378,9 @@ static const char *latest_of(const struct meta_format *rules, const json_t *sort
         const struct latest_claim claim = {
             .version = version,
             .is_blocked = json_object_get(item, "blocked") != NULL,
-            .is_yanked = strcmp(json_get_text(item, "state"), release_state_name(RELEASE_YANKED)) == 0,
-            .is_tagged = has_latest_tag(item),
+            .is_yanked = strcmp(json_get_text(item, "state"), release_state_name(RELEASE_YANKED)) == 0 ||
+                         is_last_resort(item),
+            .is_tagged = has_latest_tag(item) || (rules->versions && strcmp(version, "latest") == 0),
         };
         if (json_object_get(item, "incomplete"))
             continue;
@@ -479,6 +490,8 @@ static json_t *page_make(struct http_request *req, const struct repo *asked, con
     v->released = json_in(a, json_object());
     files_add(req, asked, v);
     images_add(req, asked, v);
+    if (v->images)
+        package_images_describe(req, member, v->package, v->version ? NULL : v->images, v->versions);
     upstream_dates_add(req, member, v);
     cooldown_rows(worker_of(req)->reader, member->id, package_key(a, member->type, v->package), decided_add,
                   v);
@@ -570,7 +583,10 @@ static void on_about(struct http_request *req, const struct releases *about, voi
         (void)member_knows(req, member, v);
     json_t *sorted = versions_sort(&req->arena, v->rules, json_object_get(v->page, "versions"));
     json_object_set_new(v->page, "versions", sorted);
-    set_text(v->page, "latest", v->version ? NULL : latest_of(v->rules, sorted));
+    if (!v->version && *type_versions(asked->type))
+        package_parts_separate(v->page);
+    if (!v->version)
+        set_text(v->page, "latest", latest_of(v->rules, json_object_get(v->page, "versions")));
     package_page_contents_add(req, asked->name, v->page, v->version != NULL, on_contents_added, v);
 }
 

@@ -9,6 +9,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/format/view.h"
+#include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/registry/offer.h"
@@ -129,7 +130,12 @@ static json_t *found_describe(struct search_job *j, struct meta_reader *r, const
     check(best != NULL);
     bool is_named = f->version && best->hit->version &&
                     version_is(format_rules(best->repo->type), best->hit->version, f->version);
-    return json_pack("{s:s, s:s, s:s, s:o, s:s*, s:s*, s:s}", "name",
+    const char *kind = NULL;
+    if (*type_versions(best->repo->type))
+        kind = manifest_facts_get(r, a, best->repo->id, latest.name,
+                                  is_named ? best->hit->version : latest.latest)
+                   .kind;
+    return json_pack("{s:s*, s:s, s:s, s:s, s:o, s:s*, s:s*, s:s}", "kind", kind, "name",
                      package_title(a, best->repo->type, latest.name, latest.path), "format", f->format,
                      "repository", best->repo->name, "repositories", repositories, "latest",
                      *latest.latest ? latest.latest : NULL, "version", is_named ? best->hit->version : NULL,

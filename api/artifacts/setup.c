@@ -12,6 +12,7 @@
 #include "pantera/base/text.h"
 #include "pantera/format.h"
 #include "pantera/meta/artifacts/artifact.h"
+#include "pantera/meta/artifacts/manifest.h"
 #include "pantera/registry/document.h"
 
 /* Where clients find the repository. */
@@ -44,20 +45,37 @@ static bool is_hosted_file(struct http_request *req, const struct repo *repo, co
     return false;
 }
 
+static json_t *commands_list(struct http_request *req, const struct repo *repo, const char *path,
+                             struct pull_place *place)
+{
+    const char *lines[PULL_LINES];
+    json_t *list = json_array();
+
+    place->own = !place->upstream || is_hosted_file(req, repo, path);
+    unsigned n = format_pull(&req->arena, repo->format, place, repo->name, path, lines);
+    for (unsigned i = 0; i < n; i++)
+        json_array_append_new(list, json_string(lines[i]));
+    return list;
+}
+
 json_t *artifacts_install(struct http_request *req, const struct repo *repo, const char *path,
                           const char *name, const char *version)
 {
     struct pull_place place = place_of(req, repo);
-    const char *lines[PULL_LINES];
-    json_t *list = json_array();
 
     place.name = name;
     place.version = version;
-    place.own = !place.upstream || is_hosted_file(req, repo, path);
-    unsigned n = format_pull(&req->arena, repo->format, &place, repo->name, path, lines);
-    for (unsigned i = 0; i < n; i++)
-        json_array_append_new(list, json_string(lines[i]));
-    return list;
+    return commands_list(req, repo, path, &place);
+}
+
+json_t *artifacts_image_install(struct http_request *req, const struct repo *repo, const char *name,
+                                const char *version, const json_t *image)
+{
+    struct pull_place place = place_of(req, repo);
+
+    place.version = version;
+    place.image = image;
+    return commands_list(req, repo, image_reference_path(&req->arena, name, version), &place);
 }
 
 /* --- set-up --- */

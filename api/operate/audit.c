@@ -14,6 +14,8 @@
 #include "pantera/base/text.h"
 #include "pantera/base/work.h"
 #include "pantera/http/tether.h"
+#include "pantera/meta/artifacts/manifest.h"
+#include "pantera/meta/repositories/format.h"
 #include "pantera/meta/audit/audit.h"
 
 /* --- lists --- */
@@ -50,16 +52,27 @@ static json_t *value_json(const char *text)
     return value ? value : json_null();
 }
 
-static json_t *row_json(const struct audit_row *row)
+/* The resource as people write it: REPOSITORY/NAME:TAG in place of the path of a tag. */
+static const char *resource_name(struct http_request *req, const char *resource)
+{
+    struct arena *a = &req->arena;
+    const struct repo *repo =
+        registry_repo(worker_of(req)->registry, arena_strndup(a, resource, strcspn(resource, "/")));
+
+    return repo && *type_versions(repo->type) ? image_path_to_name(a, resource) : resource;
+}
+
+static json_t *row_json(struct http_request *req, const struct audit_row *row)
 {
     char time[32], hash[65];
     hex_encode(row->hash, 32, hash);
-    return json_pack("{s:I, s:s, s:I, s:s, s:s, s:s, s:s, s:s, s:s, s:o, s:o, s:s, s:s*}", "seq",
+    return json_pack("{s:I, s:s, s:I, s:s, s:s, s:s, s:s, s:s, s:s, s:o, s:o, s:s, s:s*, s:s}", "seq",
                      (json_int_t)row->seq, "time", clock_rfc3339(row->time_ms, time), "time_ms",
                      (json_int_t)row->time_ms, "actor", row->actor, "address", row->address, "request_id",
                      row->request_id, "action", row->action, "resource_type", row->type, "resource",
                      row->resource, "before", value_json(row->before), "after", value_json(row->after),
-                     "hash", hash, "token_id", row->token_id);
+                     "hash", hash, "token_id", row->token_id, "resource_name",
+                     resource_name(req, row->resource));
 }
 
 static const char *text_arg(struct http_request *req, const char *name)
@@ -93,9 +106,13 @@ void audit_get(struct http_request *req)
     query.offset = page.page * page.size;
     query.limit = page.size;
     audit_list(worker_of(req)->reader, &req->arena, &query, &rows, &count, &total);
+    if (total == 0 && query.resource && strchr(query.resource, ':')) { /* rows have the paths of images */
+        query.resource = image_name_to_path(&req->arena, query.resource);
+        audit_list(worker_of(req)->reader, &req->arena, &query, &rows, &count, &total);
+    }
     json_t *items = json_array();
     for (unsigned i = 0; i < count; i++)
-        json_array_append_new(items, row_json(&rows[i]));
+        json_array_append_new(items, row_json(req, &rows[i]));
     reply_json(req, 200, api_page_json(&page, items, total));
 }
 

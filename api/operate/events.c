@@ -82,7 +82,8 @@ static const char *commit_type(const json_t *before, const json_t *after)
     json_t *file;
 
     json_object_foreach ((json_t *)after, path, file)
-        if (!json_equal(file, json_object_get(before, path)))
+        if (!json_equal(json_object_get(file, "sha256"),
+                        json_object_get(json_object_get(before, path), "sha256")))
             return "artifact_published";
     return json_object_size(before) > json_object_size(after) ? "artifact_deleted" : "artifact_changed";
 }
@@ -90,6 +91,38 @@ static const char *commit_type(const json_t *before, const json_t *after)
 static bool is_match(const struct audit_row *row)
 {
     return strcmp(row->action, "advisory.match") == 0;
+}
+
+/* `file` is the state that the audit log has of a tag or a manifest. */
+static void image_facts_set(json_t *data, const json_t *file)
+{
+    if (!json_object_get(file, "kind"))
+        return;
+    json_object_set(data, "package", json_object_get(file, "package"));
+    json_object_set(data, "version", json_object_get(file, "version"));
+    json_object_set_new(data, "digest", json_sprintf("sha256:%s", json_get_text(file, "sha256")));
+    json_object_set(data, "kind", json_object_get(file, "kind"));
+}
+
+/* A commit is about the image at `path`. Its version is the first of that image's tags among the files. */
+static void image_facts_add(json_t *data, const char *path, json_t *files)
+{
+    const json_t *named = json_object_get(files, path);
+    json_t *tags = json_array(), *file;
+    const char *key;
+
+    image_facts_set(data, named);
+    json_object_foreach (files, key, file) {
+        bool is_same = json_equal(json_object_get(file, "sha256"), json_object_get(named, "sha256")) &&
+                       json_equal(json_object_get(file, "package"), json_object_get(named, "package"));
+        if (is_same && !strchr(json_get_text(file, "version"), ':'))
+            json_array_append(tags, json_object_get(file, "version"));
+    }
+    if (json_array_size(tags) && strchr(json_get_text(data, "version"), ':'))
+        json_object_set(data, "version", json_array_get(tags, 0));
+    if (json_array_size(tags) > 1)
+        json_object_set(data, "tags", tags);
+    json_decref(tags);
 }
 
 /* The event without its framing: {type, timestamp, data}. NULL: the row is no event. */
@@ -125,6 +158,12 @@ static json_t *event_json(const struct audit_row *row, enum permission *ret_need
     json_t *files = strcmp(type, "artifact_deleted") == 0 ? before : after;
     if (json_object_size(files))
         json_object_set(data, "files", files);
+    if (commit && path)
+        image_facts_add(data, path + 1, files);
+    if (strcmp(row->action, "artifact.delete") == 0 && row->before) {
+        before = json_loads(row->before, 0, NULL);
+        image_facts_set(data, before);
+    }
     json_decref(before);
     json_decref(after);
     return json_pack("{s:I, s:s, s:s, s:o}", "id", (json_int_t)row->seq, "type", type, "timestamp",
@@ -277,7 +316,10 @@ static json_t *event_part(struct http_request *req, const struct event *e, const
         json_decref(event);
         return NULL;
     }
-    json_object_set_new(data, "path", json_string(json_object_iter_key(json_object_iter(files))));
+    path = json_object_iter_key(json_object_iter(files));
+    json_object_set_new(data, "path", json_string(path));
+    json_object_del(data, "tags");
+    image_facts_add(data, path, files);
     return event;
 }
 

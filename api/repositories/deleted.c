@@ -11,6 +11,7 @@
 #include "pantera/base/text.h"
 #include "pantera/format.h"
 #include "pantera/meta/artifacts/artifact.h"
+#include "pantera/meta/artifacts/manifest.h"
 #include "pantera/packages/package.h"
 #include "pantera/packages/package_restore.h"
 
@@ -38,21 +39,32 @@ static const char *marker_of(struct arena *a, const struct deleted_row *row)
     return base64url_encode(a, text, strlen(text));
 }
 
-static json_t *copy_json(const struct deleted_row *row)
+/* As artifacts_path, but people can also name an image by its tag or digest. */
+static const char *path_read(struct http_request *req, const struct repo *repo, const char *text,
+                             enum artifacts_path_kind kind)
+{
+    return artifacts_path(
+        req, text && *type_versions(repo->type) ? image_name_to_path(&req->arena, text) : text, kind);
+}
+
+static json_t *copy_json(struct arena *a, const struct repo *repo, const struct deleted_row *row)
 {
     char deleted[32], until[32], sha256[65];
 
     hex_encode(row->digests.sha256, sizeof row->digests.sha256, sha256);
-    return json_pack("{s:I, s:s, s:s?, s:I, s:s, s:s, s:s}", "id", (json_int_t)row->id, "path", row->path,
-                     "version", row->version, "size", (json_int_t)row->size, "sha256", sha256, "deleted",
-                     clock_rfc3339(row->deleted_ms, deleted), "until", clock_rfc3339(row->until_ms, until));
+    const char *name = *type_versions(repo->type) ? image_path_to_name(a, row->path) : row->path;
+    return json_pack("{s:I, s:s, s:s, s:s?, s:I, s:s, s:s, s:s}", "id", (json_int_t)row->id, "path",
+                     row->path, "name", name, "version", row->version, "size", (json_int_t)row->size,
+                     "sha256", sha256, "deleted", clock_rfc3339(row->deleted_ms, deleted), "until",
+                     clock_rfc3339(row->until_ms, until));
 }
 
 void deleted_get(struct http_request *req)
 {
     struct arena *a = &req->arena;
     const struct repo *repo = artifacts_repo(req, REPO_READ);
-    const char *path = repo ? artifacts_query_path(req, PATH_ROOT_TOO) : NULL;
+    const char *text = query_get(a, req->query, "path");
+    const char *path = repo ? path_read(req, repo, text ? text : "", PATH_ROOT_TOO) : NULL;
     struct deleted_row after, *rows = arena_alloc(a, ROWS * sizeof *rows);
 
     if (!path)
@@ -64,7 +76,7 @@ void deleted_get(struct http_request *req)
     unsigned count = deleted_copies(worker_of(req)->reader, a, repo->id, path, &after, ROWS, rows);
     json_t *items = json_array();
     for (unsigned i = 0; i < count; i++)
-        json_array_append_new(items, copy_json(&rows[i]));
+        json_array_append_new(items, copy_json(a, repo, &rows[i]));
     const char *marker = count == ROWS ? marker_of(a, &rows[count - 1]) : NULL;
     reply_json(req, 200,
                json_pack("{s:o, s:s?, s:b}", "items", items, "marker", marker, "hasMore", !!marker));
@@ -112,7 +124,7 @@ void restore_files_post(struct http_request *req)
     const json_t *id = json_object_get(req->call->body, "id");
     struct why why;
 
-    if (!format || !(path = artifacts_path(req, text, PATH_ANY)))
+    if (!format || !(path = path_read(req, repo, text, PATH_ANY)))
         return;
     if (format->rules.is_its_files)
         way->restored = format->restored;
@@ -135,7 +147,7 @@ void free_version_post(struct http_request *req)
     const struct repo *repo = artifacts_repo(req, REPO_READ);
     const char *text = json_string_at(req->call->body, "path"), *path = NULL;
 
-    if (!repo || (text && !(path = artifacts_path(req, text, PATH_ANY))))
+    if (!repo || (text && !(path = path_read(req, repo, text, PATH_ANY))))
         return;
     api_propose(req, "pin.free",
                 json_pack("{s:I, s:s*, s:s*, s:s*}", "repo_id", (json_int_t)repo->id, "path", path, "package",

@@ -93,7 +93,7 @@ static bool is_wanted(const struct webhook *hook, const json_t *event, int64_t s
     bool named = is_listed(hook->events, json_get_text(event, "type"));
     int64_t ignored;
 
-    if (!named && json_array_size(hook->events))
+    if ((!named && json_array_size(hook->events)) || !webhook_message_is_wanted(hook, event))
         return false;
     if (!json_array_size(hook->repositories))
         return true;

@@ -7,6 +7,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/artifacts/manifest.h"
 
 enum { LINE_BYTES = 500 }; /* Slack takes 3,000 characters, and escaping can make five of one */
 
@@ -47,12 +48,13 @@ static json_t *lines_make(struct arena *a, const json_t *event)
 {
     json_t *lines = json_in(a, json_array()), *value;
     const char *key;
+    bool is_image = json_get_nested(event, "data.kind") && json_get_nested(event, "data.digest");
 
     json_array_append_new(lines,
                           line_make(a, "Pantera", text_replace(a, json_get_text(event, "type"), "_", " ")));
     json_object_foreach (json_object_get(event, "data"), key, value) {
         const char *text = value_text(a, value);
-        if (*text)
+        if (*text && !(is_image && strcmp(key, "path") == 0))
             json_array_append_new(lines, line_make(a, key, text));
     }
     return lines;
@@ -90,6 +92,30 @@ static json_t *teams_message(struct arena *a, const json_t *lines)
     json_t *card = json_pack("{s:s, s:s, s:o}", "type", "AdaptiveCard", "version", "1.2", "body", body);
     return json_pack("{s:s, s:[{s:s, s:o}]}", "type", "message", "attachments", "contentType",
                      "application/vnd.microsoft.card.adaptive", "content", card);
+}
+
+static bool takes_type(const struct webhook *hook, const char *type)
+{
+    return !json_array_size(hook->events) || json_has_text(hook->events, type);
+}
+
+/* A push has events for each layer, platform and attestation, and two for its tag. People want one message. */
+bool webhook_message_is_wanted(const struct webhook *hook, const json_t *event)
+{
+    const json_t *data = json_object_get(event, "data");
+    const char *type = json_get_text(event, "type"), *kind = json_string_at(data, "kind");
+    bool is_about_files =
+        strncmp(type, "artifact_", strlen("artifact_")) == 0 || strcmp(type, "version_published") == 0;
+
+    if (!is_about_files || strcmp(hook->format, WEBHOOK_STANDARD) == 0)
+        return true;
+    if (!kind)
+        return !strstr(json_get_text(data, "path"), "/_blobs/sha");
+    if (strcmp(type, "version_published") == 0)
+        return !takes_type(hook, "artifact_published");
+    if (strcmp(kind, MANIFEST_ATTACHMENT) == 0)
+        return false;
+    return strcmp(type, "artifact_deleted") == 0 || !strchr(json_get_text(data, "version"), ':');
 }
 
 const char *webhook_message(struct arena *a, const char *format, const json_t *event)

@@ -42,6 +42,8 @@ const void *webhook_secret_key(struct arena *a, const char *secret, size_t *ret_
 
 /* The body of the request for `event`, in a webhook's format. */
 const char *webhook_message(struct arena *a, const char *format, const json_t *event);
+/* False for an event that would be noise in a chat. A standard webhook gets every event. */
+bool webhook_message_is_wanted(const struct webhook *hook, const json_t *event);
 
 /* --- order.c --- */
 

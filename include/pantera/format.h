@@ -162,6 +162,7 @@ struct pull_place {
     const char *url;            /* of the repository port, without a slash at the end */
     const char *host;           /* the "host:port" of `url` */
     const char *name, *version; /* only without a path */
+    const json_t *image;        /* what format_images says about the version, or NULL */
     bool upstream;              /* the repository is a proxy or a group */
     bool own;             /* the package, or for a set-up some packages, come from a hosted repository */
     const char *known_as; /* the repository's setting `repository`; NULL: clients know it by its name */

@@ -43,7 +43,7 @@ int cli_audit_list(struct cli *cli, int argc, char **argv)
     if (cli->json) {
         cli_print_json(found);
     } else {
-        cli_table(json_object_get(found, "items"),
+        cli_table(cli_rows_prefer(json_object_get(found, "items"), "resource_name", "resource"),
                   (const char *const[]){ "SEQ:seq", "TIME:time", "ACTOR:actor", "FROM:address",
                                          "ACTION:action", "WHAT:resource_type", "NAME:resource", NULL });
         cli_page_say(found);

@@ -156,6 +156,8 @@ void cli_tame(char *text);
 void cli_print_line(const char *text); /* tamed; NULL: nothing */
 /* Prints a table. Columns are "TITLE:member", ended by NULL. Joins arrays with commas; uses cli_tame. */
 void cli_table(const json_t *rows, const char *const columns[]);
+/* Replaces `key` in the rows that have `better_key`, which older servers lack. Returns `rows`. */
+json_t *cli_rows_prefer(json_t *rows, const char *better_key, const char *key);
 /* Prints JSON with --json, otherwise a table. Takes rows. */
 int cli_show(const struct cli *cli, json_t *rows, const char *const columns[]);
 

@@ -108,6 +108,14 @@ json_t *cli_packages_fetch(struct cli *cli, const char *repository, const char *
                       ret_exit);
 }
 
+static bool any_has_kind(const json_t *rows)
+{
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        if (json_object_get(json_array_get(rows, i), "kind"))
+            return true;
+    return false;
+}
+
 int cli_package_list(struct cli *cli, int argc, char **argv)
 {
     int code = CLI_OK;
@@ -118,11 +126,38 @@ int cli_package_list(struct cli *cli, int argc, char **argv)
         return code;
     if (cli->json)
         cli_print_json(rows);
+    else if (any_has_kind(rows))
+        versions_print(cli, rows,
+                       (const char *const[]){ "NAME:name", "LATEST:latest", "UPDATED:updated", "KIND:kind",
+                                              "SEVERITY:severity", "FIXED:fixed", "FINDINGS:found", NULL });
     else
         versions_print(cli, rows,
                        (const char *const[]){ "NAME:name", "LATEST:latest", "UPDATED:updated",
                                               "SEVERITY:severity", "FIXED:fixed", "FINDINGS:found", NULL });
     return CLI_OK;
+}
+
+/* One row for each tag, and one for each image without a tag. */
+static void images_print(struct cli *cli, const json_t *versions)
+{
+    json_t *tagged = json_in(&cli->arena, json_object()), *rows = json_in(&cli->arena, json_array()), *row;
+    size_t i;
+
+    json_array_foreach (versions, i, row)
+        if (!strchr(json_get_text(row, "version"), ':'))
+            json_object_set_new(tagged, json_get_text(row, "digest"), json_null());
+    json_array_foreach (versions, i, row) {
+        const char *version = json_get_text(row, "version");
+        if (json_object_get(tagged, version) && !json_object_get(row, "blocked"))
+            continue;
+        json_object_set(row, strchr(version, ':') ? "digest" : "tag", json_object_get(row, "version"));
+        json_array_append(rows, row);
+    }
+    versions_print(cli, rows,
+                   (const char *const[]){ "TAG:tag", "DIGEST:digest", "KIND:kind", "SIZE:size",
+                                          "PUBLISHED:published", "BY:by", "DOWNLOADS:downloads",
+                                          "SEVERITY:severity", "FIXED:fixed", "FINDINGS:found",
+                                          "BLOCKED:blocked", NULL });
 }
 
 int cli_package_show(struct cli *cli, int argc, char **argv)
@@ -140,13 +175,34 @@ int cli_package_show(struct cli *cli, int argc, char **argv)
         cli_print_json(rows);
         return CLI_OK;
     }
-    versions_print(cli, rows,
-                   (const char *const[]){ "VERSION:version", "PUBLISHED:published", "BY:by",
-                                          "DOWNLOADS:downloads", "STATE:state", "SEVERITY:severity",
-                                          "FIXED:fixed", "FINDINGS:found", "BLOCKED:blocked", NULL });
+    if (any_has_kind(rows))
+        images_print(cli, rows);
+    else
+        versions_print(cli, rows,
+                       (const char *const[]){ "VERSION:version", "PUBLISHED:published", "BY:by",
+                                              "DOWNLOADS:downloads", "STATE:state", "SEVERITY:severity",
+                                              "FIXED:fixed", "FINDINGS:found", "BLOCKED:blocked", NULL });
     if (argc > 2)
         findings_print(cli, json_array_get(rows, 0));
     return CLI_OK;
+}
+
+int cli_package_history(struct cli *cli, int argc, char **argv)
+{
+    const char *path = path_of(cli, argv[0], "/tag-history?package=", argv[1]);
+    int code = CLI_OK;
+
+    if (argc > 2)
+        path = arena_printf(&cli->arena, "%s&tag=%s", path, cli_escape(cli, argv[2]));
+    json_t *rows = list_fetch(cli, path, "marker", &code);
+    if (!rows)
+        return code;
+    if (!json_array_size(rows) && !cli->json)
+        cli_say("no changes are recorded. Check the name; only hosted tags have a history, which begins with "
+                "0.6.0");
+    return cli_show(cli, rows,
+                    (const char *const[]){ "TIME:time", "TAG:tag", "ACTION:action", "BY:actor", "FROM:from",
+                                           "TO:to", "SOURCE:source", NULL });
 }
 
 int cli_package_delete(struct cli *cli, int argc, char **argv)

@@ -119,6 +119,17 @@ void cli_table(const json_t *rows, const char *const columns[])
         }
 }
 
+json_t *cli_rows_prefer(json_t *rows, const char *better_key, const char *key)
+{
+    json_t *row;
+    size_t i;
+
+    json_array_foreach (rows, i, row)
+        if (json_object_get(row, better_key))
+            json_object_set(row, key, json_object_get(row, better_key));
+    return rows;
+}
+
 int cli_show(const struct cli *cli, json_t *rows, const char *const columns[])
 {
     if (cli->json)

@@ -173,6 +173,10 @@ int cli_retention_show(struct cli *cli, int argc, char **argv)
     json_t *kept = json_array(), *rest = json_in(&cli->arena, json_pack("{s:o}", "kept", kept));
     json_t *going = marked_pages(cli, path, rest, &code);
 
+    if (!cli->json) { /* an image's digest says more than the path of its tag */
+        cli_rows_prefer(going, "digest", "path");
+        cli_rows_prefer(kept, "digest", "path");
+    }
     if (going)
         code = cli_show(cli, json_incref(only_kept ? kept : going), columns);
     if (going && !only_kept && !cli->json && json_array_size(kept)) {
@@ -198,6 +202,8 @@ int cli_repo_deleted(struct cli *cli, int argc, char **argv)
                                 arena_printf(&cli->arena, "%s/deleted?path=%s", path_of(cli, argv[0]),
                                              argc > 1 ? cli_escape(cli, argv[1]) : ""),
                                 NULL, &code);
+    if (!cli->json)
+        cli_rows_prefer(rows, "name", "path");
     return rows ? cli_show(cli, rows,
                            (const char *const[]){ "PATH:path", "SIZE:size", "DELETED:deleted", "UNTIL:until",
                                                   "ID:id", NULL })

@@ -14,6 +14,7 @@
 #include "pantera/base/work.h"
 #include "pantera/format/inventory.h"
 #include "pantera/jobs.h"
+#include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/contents/queue.h"
 #include "pantera/registry.h"
 #include "pantera/registry/stage.h"
@@ -94,23 +95,29 @@ static bool lacks_foreign_layer(const struct file_inventory *v)
     return false;
 }
 
+static bool manifest_is(const struct file_inventory *v, const char *kind)
+{
+    return v->manifest_kind && strcmp(v->manifest_kind, kind) == 0;
+}
+
 /* Returns why no scanner can read a manifest's contents, or NULL. */
 static const char *unscannable_reason(const struct file_inventory *v)
 {
-    if (v->kind == INVENTORY_CACHE)
+    if (v->kind != INVENTORY_IMAGE)
+        return NULL;
+    if (manifest_is(v, MANIFEST_CACHE))
         return "it is a build cache";
-    if (v->kind == INVENTORY_ARTIFACT)
+    if (manifest_is(v, MANIFEST_ARTIFACT))
         return "it is not a container image";
     return lacks_foreign_layer(v) ? "some of its layers are on another server" : NULL;
 }
 
 static void inventory_batch(const struct file_inventory *v)
 {
-    static const char *const kinds[INVENTORY_KINDS] = {
-        [INVENTORY_OTHER] = CONTENT_OTHER, [INVENTORY_PACKAGE] = CONTENT_PACKAGE,
-        [INVENTORY_SBOM] = CONTENT_SBOM,   [INVENTORY_IMAGE] = CONTENT_IMAGE,
-        [INVENTORY_CACHE] = CONTENT_IMAGE, [INVENTORY_ARTIFACT] = CONTENT_IMAGE
-    };
+    static const char *const kinds[INVENTORY_KINDS] = { [INVENTORY_OTHER] = CONTENT_OTHER,
+                                                        [INVENTORY_PACKAGE] = CONTENT_PACKAGE,
+                                                        [INVENTORY_SBOM] = CONTENT_SBOM,
+                                                        [INVENTORY_IMAGE] = CONTENT_IMAGE };
 
     for (size_t at = 0; at < json_array_size(v->items);) {
         json_t *items = json_array();
@@ -119,10 +126,11 @@ static void inventory_batch(const struct file_inventory *v)
             json_array_append(items, json_array_get(v->items, at++));
         batch_add(json_pack("{s:o}", "items", items), rows);
     }
-    batch_add(json_pack("{s:s, s:O, s:O, s:b, s:s, s:I, s:s, s:s*}", "kind", kinds[v->kind], "links",
-                        v->links, "platforms", v->platforms, "attachment", v->is_attachment, "families",
+    batch_add(json_pack("{s:s, s:O, s:O, s:b, s:s, s:I, s:s, s:s*, s:s*}", "kind", kinds[v->kind], "links",
+                        v->links, "platforms", v->platforms, "attachment",
+                        manifest_is(v, MANIFEST_ATTACHMENT), "families",
                         contents_families(v->arena, v->items), "dropped", (json_int_t)v->dropped, "tool",
-                        v->tool, "problem", unscannable_reason(v)),
+                        v->tool, "problem", unscannable_reason(v), "manifest_kind", v->manifest_kind),
               1 + json_array_size(v->links));
 }
 

@@ -87,6 +87,7 @@ static const struct watched {
     UNCACHED("evicted_file"), /* It changes only together with `artifact` or `upstream_purge`. */
     UNCACHED("document_tail"), /* It changes only together with the document's row of `artifact`. */
     UNCACHED("pin"),
+    UNCACHED("tag_change"),
     UNCACHED("webhook"), UNCACHED("webhook_delivery"), UNCACHED("rewrite"), UNCACHED("periodic_work"),
     UNCACHED("store_usage"), UNCACHED("parked_piece"),
     /* clang-format on */

@@ -55,7 +55,8 @@ REPOSITORY_VALUES = {
     "refuse_files": ["*.pkl"], "share_gated": True, "share_private": True,
 }
 REMOTE_VALUES = {"auth_host": "localhost", "refuses_unknown": True, "aws": True}
-RULE_VALUES = {"match": "*", "older_than": "90d", "unused_for": "30d", "keep_versions": 5, "prerelease": True}
+RULE_VALUES = {"match": "*", "older_than": "90d", "unused_for": "30d", "keep_versions": 5, "prerelease": True,
+               "except": ["v*"]}
 LDAP = {
     "start-tls": False, "client-cert-file": "/missing.pem", "client-key-file": "/missing.key",
     "bind-dn": "cn=reader", "bind-password": "secret", "schema": "openldap", "user-base": "ou=people",

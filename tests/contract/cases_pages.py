@@ -56,3 +56,16 @@ def _(s):
     assert repo in [item["repository"] for item in r["stored"]["items"]], r
     s.expect(400, "GET", "/affected")
     s.expect(404, "GET", "/affected?q=CVE-1999-0")
+
+
+@case("GET /repositories/:name/tag-history", "200; 400, permission on the repository")
+def _(s):
+    repo = s.name("repo")
+    s.expect(200, "PUT", f"/repositories/{repo}", {"repo": {"type": "docker", "storage": "default"}})
+    index = b'{"schemaVersion": 2, "manifests": []}'
+    assert s.raw("repo", "PUT", f"/v2/{repo}/app/manifests/1", index, {"Authorization": "Bearer " + s.admin}).status == 201
+    url = f"/repositories/{repo}/tag-history?package=app"
+    assert [item["tag"] for item in s.expect(200, "GET", url).json()["items"]] == ["1"]
+    s.expect((403, 404), "GET", url, as_=no_right_on_it(s, repo))
+    s.expect(400, "GET", url + "&marker=next")
+    s.expect(400, "GET", f"/repositories/{s.repo()}/tag-history?package=app")

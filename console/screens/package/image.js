@@ -9,11 +9,19 @@ import {card} from '../../ui/parts.js';
 import {sortableTable} from '../../ui/table.js';
 import {briefFindingTags} from '../policy/findings.js';
 
+import {historyCard} from './history.js';
+
 /**
  * The beginning of a digest is enough to tell images apart.
  * @param {string} version
  */
 export const shortName = (version) => version.replace(/^(sha\d+:[0-9a-f]{12})[0-9a-f]+$/, '$1');
+
+/**
+ * Images are the usual case, so only other kinds get a tag.
+ * @param {Json} image
+ */
+export const manifestKindTag = ({kind}) => kind && kind !== 'image' && tag(t(`image.kind.${kind}`), 'info');
 
 /** @param {string} digest */
 const digestField = (digest) => copyField(digest, shortName(digest), shortName(digest));
@@ -54,6 +62,7 @@ function imagesCard(repository, about, shown) {
           'span', {class: 'chips', 'aria-current': image.digest === shown.digest && 'true'},
           image.tags.length ? image.tags.map((/** @type {string} */ name) => link(name, name)) :
                               link(image.digest, t('image.untagged')),
+          manifestKindTag(image),
           image.referrers?.some((/** @type {Json} */ r) => r.kind === 'signature') &&
               tag([icon('shield'), t('referrer.signature')]),
           isBlocked(image) && tag(t('blocked'), 'bad'), briefFindingTags(versionOf.get(image.digest) ?? {})),
@@ -147,7 +156,7 @@ function platformCards(image, query) {
 function referrersCard(repository, about, {referrers = []}) {
   const line = (/** @type {Json} */ {digest, kind, artifact_type: type}) => {
     const text = t(`referrer.${kind}`);
-    const isHere = about.versions.some((/** @type {Json} */ v) => v.version === digest);
+    const isHere = [...about.versions, ...about.parts ?? []].some((v) => v.version === digest);
     return row(
         h('span', {class: 'symbol'}, icon(kind === 'signature' ? 'shield' : 'file')),
         h('span', {class: 'stack grow'},
@@ -165,9 +174,9 @@ function referrersCard(repository, about, {referrers = []}) {
  * @param {Json} image the one that is shown, with its layers
  * @param {URLSearchParams} query
  */
-export const imageParts = (repository, about, image, query) => ({
+export const imageParts = async (repository, about, image, query) => ({
   main: [
-    imagesCard(repository, about, image), platformCards(image, query),
+    imagesCard(repository, about, image), await historyCard(repository, about), platformCards(image, query),
     pairsCard(t('image.annotations'), image.annotations)
   ],
   side: [

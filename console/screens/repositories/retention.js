@@ -23,6 +23,7 @@ const RULE_FIELDS = [
     textOf: (/** @type {string} */ value) => (value === 'true' ? t('rule.prereleases') : t('rule.releases')),
   },
   {name: 'match', type: 'text', hint: t('rule.match example')},
+  {name: 'except', type: 'list', hint: t('rule.except example')},
 ];
 
 /** @type {import('../../ui/table.js').Column[]} */

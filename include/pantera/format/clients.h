@@ -82,6 +82,8 @@ struct format_clients { /* static const; every member is optional, except `upstr
      * file's identity. {if_own} holds for a hosted file, {if_foreign} for others, {if_named} if name and
      * version are known. A line is left out if a value is missing. Without any, the file is downloaded. */
     const char *pull;
+    /* Replaces `pull` for one of the results of `images`, or is NULL. */
+    const char *(*image_pull)(struct arena *a, const json_t *image, const char *version, bool is_plain_http);
     struct contents_source contents[4]; /* what a page reads from a file; every row that matches counts */
     /* For a format whose versions are container images (format_images), or NULL. */
     void (*images)(struct http_request *req, const struct repo *repo, const char *name, const char *reference,

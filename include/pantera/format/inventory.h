@@ -27,8 +27,7 @@ enum inventory_kind {
     INVENTORY_PACKAGE,
     INVENTORY_SBOM,
     INVENTORY_IMAGE,
-    INVENTORY_CACHE,
-    INVENTORY_ARTIFACT,
+
     INVENTORY_KINDS
 };
 
@@ -41,7 +40,7 @@ struct file_inventory {
 
     /* The results, which the arena owns. */
     enum inventory_kind kind;
-    bool is_attachment; /* pantera/meta/artifacts/attachment.h */
+    const char *manifest_kind; /* pantera/meta/artifacts/manifest.h; NULL for other files */
     json_t *items, *links;
     json_t *platforms;      /* the names of an index's members, such as "linux/arm64", by their paths */
     json_t *foreign_layers; /* the paths of an image's layers that the repository does not need to have */

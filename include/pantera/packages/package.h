@@ -128,11 +128,12 @@ enum file_rule {
 struct upload_file {
     const char *path; /* in the repository */
     const char *content_type;
-    const char *data;    /* NULL: the uploaded file */
-    size_t size;         /* of `data` */
-    bool hidden;         /* people do not see it in lists */
-    bool is_attachment;  /* it does not make its name ours */
-    const char *version; /* for search; NULL: the release's */
+    const char *data;          /* NULL: the uploaded file */
+    size_t size;               /* of `data` */
+    bool hidden;               /* people do not see it in lists */
+    bool is_attachment;        /* it does not make its name ours */
+    const char *manifest_kind; /* pantera/meta/artifacts/manifest.h, or NULL */
+    const char *version;       /* for search; NULL: the release's */
     enum file_rule rule;
     const char *reason; /* why a FILE_FINAL can't change; NULL: releases never do */
 };

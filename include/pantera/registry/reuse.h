@@ -17,6 +17,10 @@ typedef void registry_reuse_cb(bool is_gone, void *arg);
  * unless the request ends first. */
 bool registry_reuse(struct http_request *req, const struct repo *repo, const char *path,
                     registry_reuse_cb *done, void *arg);
+/* The same for a file that the client would otherwise upload again: the file gets the date of a new upload.
+ * False: the file is missing. */
+bool registry_renew(struct http_request *req, const struct repo *repo, const char *path,
+                    registry_reuse_cb *done, void *arg);
 /* The time by which a format may delete stored files that no client has come back for. Unlike the wall clock,
  * it does not jump ahead. */
 int64_t registry_settled_ms(struct worker *w);

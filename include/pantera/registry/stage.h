@@ -72,6 +72,7 @@ struct commit_what { /* options for one name; all may be 0 */
     const char *name, *version; /* for search; NULL: taken from the path */
     bool hidden;                /* the management API neither finds nor lists it */
     bool is_attachment;         /* it does not make its name ours */
+    const char *manifest_kind;  /* pantera/meta/artifacts/manifest.h, or NULL */
     bool if_absent;             /* PRECONDITION if the path exists */
     /* 64 hex digits: PRECONDITION unless the path has the bytes with that digest; "": as
      * if_absent. */

@@ -64,9 +64,13 @@ unsigned format_pull(struct arena *a, const char *format, const struct pull_plac
                      const char *path, const char *ret[PULL_LINES])
 {
     const json_t *values = values_of_package(a, format, place, repo, path);
-    const char *pull = format_clients(format)->pull;
+    const struct format_clients *clients = format_clients(format);
+    const char *pull = clients->pull;
     unsigned n = 0;
 
+    if (place->image && clients->image_pull)
+        pull = clients->image_pull(a, place->image, place->version,
+                                   json_is_string(json_object_get(values, "if_http")));
     for (char *lines = pull ? arena_strdup(a, pull) : NULL; lines && n < PULL_LINES;) {
         const char *text = line_fill(a, values, strsep(&lines, "\n"));
         if (text)

@@ -3,6 +3,9 @@
  * them, and what other registries call this format. pantera/format/clients.h explains each member. */
 #include <string.h>
 
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/artifacts/manifest.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/docker/image/image.h"
 
@@ -41,6 +44,23 @@ static bool is_part(struct registry *r, struct arena *a, const struct repo *repo
     return !registry_list(r, a, repo, manifests, NULL, 1, &entries, &count, &more);
 }
 
+#define REFERENCE "{host}/{repo}/{name}{version}"
+
+static const char *image_pull(struct arena *a, const json_t *image, const char *version, bool is_plain_http)
+{
+    const char *kind = json_get_text(image, "kind"), *option = is_plain_http ? " --plain-http" : "";
+    bool is_chart = strstr(json_get_text(image, "artifact_type"), "vnd.cncf.helm.") != NULL;
+
+    if (strcmp(kind, MANIFEST_CACHE) == 0)
+        return "docker buildx build --cache-from type=registry,ref=" REFERENCE " .";
+    if (strcmp(kind, MANIFEST_ARTIFACT) != 0 && strcmp(kind, MANIFEST_ATTACHMENT) != 0)
+        return "docker pull " REFERENCE;
+    if (is_chart && oci_tag_valid(version)) /* Helm writes the '+' of a version as '_' in the tag. */
+        return arena_printf(a, "helm pull%s oci://{host}/{repo}/{name} --version %s", option,
+                            text_replace(a, version, "_", "+"));
+    return arena_printf(a, is_chart ? "helm pull%s oci://" REFERENCE : "oras pull%s " REFERENCE, option);
+}
+
 const struct format_clients docker_clients = {
     .name_seldom = "^[^/]+\\.[a-z]+/",
     .images = oci_images,
@@ -49,7 +69,8 @@ const struct format_clients docker_clients = {
     .index_path = "/v2/{repo}/{name}/tags/list",
     .purl = "docker",
     .purl_separator = "/",
-    .pull = "docker pull {host}/{repo}/{name}{version}",
+    .pull = "docker pull " REFERENCE,
+    .image_pull = image_pull,
     .upstream_command = "docker info --format '{{.RegistryConfig.Mirrors}} {{.IndexServerAddress}}'",
     .upstream = { .indexes = { { .path = "v2/" } },
                   .surplus = { "/v2", "/v1" },

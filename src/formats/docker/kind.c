@@ -7,6 +7,7 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/artifacts/manifest.h"
 #include "src/formats/docker/docker.h"
 
 #define TYPE_BUILDKIT_CACHE "application/vnd.buildkit.cacheconfig."
@@ -212,9 +213,9 @@ enum oci_kind oci_kind_of(const json_t *manifest, bool is_listed_by_index)
 const char *oci_kind_name(enum oci_kind kind)
 {
     static const char *const names[OCI_KINDS] = {
-        [OCI_KIND_IMAGE] = "image",       [OCI_KIND_UNUSUAL_IMAGE] = "image",
-        [OCI_KIND_PLATFORM] = "platform", [OCI_KIND_ATTACHMENT] = "attachment",
-        [OCI_KIND_CACHE] = "cache",       [OCI_KIND_ARTIFACT] = "artifact",
+        [OCI_KIND_IMAGE] = MANIFEST_IMAGE,       [OCI_KIND_UNUSUAL_IMAGE] = MANIFEST_IMAGE,
+        [OCI_KIND_PLATFORM] = MANIFEST_PLATFORM, [OCI_KIND_ATTACHMENT] = MANIFEST_ATTACHMENT,
+        [OCI_KIND_CACHE] = MANIFEST_CACHE,       [OCI_KIND_ARTIFACT] = MANIFEST_ARTIFACT,
     };
 
     return names[kind];

@@ -162,15 +162,41 @@ static bool reuse_begins(struct oci_call *c, const struct repo *repo)
            registry_reuse(c->req, repo, manifest_path(&c->req->arena, c->image, &digest), on_reused, c);
 }
 
+static void manifest_read(struct oci_call *c, const struct repo *repo)
+{
+    if (repository_kind(repo) != REPO_LOCAL)
+        remote_manifest(c, repo);
+    else if (!reuse_begins(c, repo))
+        manifest_get(c, repo);
+}
+
+static void on_renewed(bool is_gone, void *call)
+{
+    const struct repo *repo = oci_repo(call);
+
+    if (repo)
+        manifest_read(call, repo);
+}
+
+/* crane and the tools that are built on it end a push when they find that the tag has the digest already. Only
+ * the scope of the token tells such a request from a pull. */
+static bool renewal_begins(struct oci_call *c, const struct repo *repo)
+{
+    const struct principal *p = c->req->principal;
+    const struct repo *target = format_target(c->req, repo, REPO_WRITE);
+
+    return p->scope && !scope_names_repositories(p) && repository_kind(target) == REPO_LOCAL &&
+           oci_tag_valid(c->reference) && oci_is_push_probe(c, target) &&
+           registry_renew(c->req, target, tag_path(&c->req->arena, c->image, c->reference), on_renewed, c);
+}
+
 void oci_manifest(struct oci_call *c, const struct repo *repo)
 {
     switch (c->req->method) {
     case HTTP_M_GET:
     case HTTP_M_HEAD:
-        if (repository_kind(repo) != REPO_LOCAL)
-            remote_manifest(c, repo);
-        else if (!reuse_begins(c, repo))
-            manifest_get(c, repo);
+        if (!renewal_begins(c, repo))
+            manifest_read(c, repo);
         return;
     case HTTP_M_PUT: oci_manifest_put(c, repo); return;
     case HTTP_M_DELETE: oci_manifest_delete(c, repo); return;

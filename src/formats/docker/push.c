@@ -95,6 +95,7 @@ static void manifest_put(struct upload *u, const char *path, const char *version
                                          .data = u->parts->data,
                                          .size = u->parts->size,
                                          .is_attachment = p->m.kind == OCI_KIND_ATTACHMENT && !is_chosen_tag,
+                                         .manifest_kind = oci_kind_name(p->m.kind),
                                          .version = version,
                                          .rule = rule });
 }

@@ -73,9 +73,9 @@ static void set_fill(struct parts_plan *plan, enum part_set set,
     arena_release(&a);
 }
 
-static bool is_marked(const struct part_node *node)
+static bool is_released(const struct part_node *node)
 {
-    return node->is_marked;
+    return node->is_marked || node->part.is_matched_by_tag;
 }
 
 static bool must_stay(const struct part_node *node)
@@ -252,7 +252,7 @@ enum err parts_plan_make(struct parts_plan *plan, struct judge *j, struct arena 
         return e;
     }
     plan->doomed = arena_alloc(a, plan->count * sizeof(struct part_node *));
-    set_fill(plan, PART_RELEASED, is_marked);
+    set_fill(plan, PART_RELEASED, is_released);
     decide(plan);
     if (!has_work(plan))
         atomic_store(&idle_packages[hash % IDLE_SLOTS], hash);

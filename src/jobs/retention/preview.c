@@ -9,6 +9,8 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/time.h"
 #include "pantera/worker/task.h"
 #include "src/jobs/retention/parts_plan.h"
@@ -45,16 +47,34 @@ bool previews_idle(void)
 
 /* --- the preview's thread --- */
 
-static json_t *verdict_json(const struct verdict *v)
+static void image_facts_add(const struct judge *j, struct arena *a, const struct verdict *v, json_t *item)
+{
+    struct meta_reader *reader = j->job->worker.reader;
+    struct artifact_row row;
+    char hex[65];
+
+    if (!*v->version || artifact_get(reader, a, j->rules->repo_id, v->facts.path, &row) != OK)
+        return;
+    hex_encode(row.digests.sha256, sizeof row.digests.sha256, hex);
+    json_object_set_new(item, "digest", json_sprintf("sha256:%s", hex));
+    json_object_set_new(
+        item, "kind",
+        json_string(manifest_facts_get(reader, a, j->rules->repo_id, v->package, v->version).kind));
+}
+
+static json_t *verdict_json(const struct judge *j, struct arena *a, const struct verdict *v)
 {
     char changed[32], downloaded[32];
+    json_t *item = json_pack(
+        "{s:s, s:s, s:s*, s:s, s:I, s:I, s:s, s:s?, s:s}", "package", v->package, "version", v->version,
+        "build", v->build, "path", v->facts.path, "files", (json_int_t)v->file_count, "size",
+        (json_int_t)v->bytes, "changed", clock_rfc3339(v->facts.changed_ms, changed), "downloaded",
+        v->facts.downloaded_ms ? clock_rfc3339(v->facts.downloaded_ms, downloaded) : NULL, "reason",
+        v->reason);
 
-    return json_pack("{s:s, s:s, s:s*, s:s, s:I, s:I, s:s, s:s?, s:s}", "package", v->package, "version",
-                     v->version, "build", v->build, "path", v->facts.path, "files", (json_int_t)v->file_count,
-                     "size", (json_int_t)v->bytes, "changed", clock_rfc3339(v->facts.changed_ms, changed),
-                     "downloaded",
-                     v->facts.downloaded_ms ? clock_rfc3339(v->facts.downloaded_ms, downloaded) : NULL,
-                     "reason", v->reason);
+    if (judge_has_parts(j))
+        image_facts_add(j, a, v, item);
+    return item;
 }
 
 /* Takes `item`. */
@@ -81,7 +101,7 @@ static void item_add_part(const struct retention_part *part, void *item)
 /* The item of a version also counts the parts that go with it. */
 static void going_add(struct preview *p, struct arena *a, struct parts_plan *plan, const struct verdict *v)
 {
-    json_t *item = verdict_json(v);
+    json_t *item = verdict_json(plan->judge, a, v);
 
     parts_plan_claim(plan, v->facts.path, item_add_part, item);
     list_add(&p->going, a, item);
@@ -104,7 +124,7 @@ static void leftovers_add(struct preview *p, struct arena *a, struct parts_plan 
             .facts = { .path = part->path,
                        .changed_ms = part->changed_ms,
                        .downloaded_ms = part->downloaded_ms },
-            .reason = part->rule ? arena_printf(a, "no version needs it, %s", retention_reason(a, part->rule))
+            .reason = part->rule ? retention_part_reason(a, part)
                                  : "no version needs it, and what it belonged to is deleted",
         };
         going_add(p, a, plan, &v);
@@ -128,7 +148,7 @@ static void package_add(struct preview *p, struct judge *judge, const char *pack
         if (v->goes)
             going_add(p, &a, &plan, v);
         else if ((v->spared || p->all_kept) && !parts_plan_deletes(&plan, v->facts.path))
-            list_add(&p->kept, &a, verdict_json(v));
+            list_add(&p->kept, &a, verdict_json(judge, &a, v));
     }
     leftovers_add(p, &a, &plan);
     arena_release(&a);
@@ -146,6 +166,7 @@ static void page_fill(struct preview *p)
         return;
     for (unsigned i = 0; i < rules->warning_count; i++)
         json_array_append_new(p->page.warnings, json_string(rules->warnings[i]));
+    retention_patterns_check(reader, a, rules->repo, rules->type, rules->given, p->page.warnings);
     const char **names = arena_alloc(a, PAGE_PACKAGES * sizeof *names);
     unsigned count = retention_packages(reader, a, rules, p->after, PAGE_PACKAGES, names);
     judge_init(&judge, &p->job, rules, time_settled(reader));

@@ -21,6 +21,7 @@
 #include "pantera/meta/artifacts/document_tail.h"
 #include "pantera/meta/artifacts/attachment.h"
 #include "pantera/meta/artifacts/completion.h"
+#include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/policy/block.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/registry.h"
@@ -259,6 +260,9 @@ static struct verdict *verdict_add(struct trial *t, const struct retention_file 
                            .build = build,
                            .facts.path = first->path,
                            .serial = t->serial };
+    v->facts.package = t->package;
+    v->facts.versions = &first->version;
+    v->facts.version_count = *first->version != 0;
     v->facts.maturity = maturity_of(t, first);
     v->facts.newer = arena_alloc(t->arena, (t->judge->rules->count + 1) * sizeof *v->facts.newer);
     return v;
@@ -497,7 +501,9 @@ static void spare_companion(struct trial *t, struct verdict *v)
 
     if (!v->belongs_to || !file_get(t->judge, t->arena, v->belongs_to, &whole))
         return;
-    const char *reason = arena_printf(t->arena, "it belongs to %s, and goes with it", v->belongs_to);
+    const char *reason =
+        arena_printf(t->arena, "it belongs to %s, and goes with it",
+                     *t->judge->rules->folder ? image_path_to_name(t->arena, v->belongs_to) : v->belongs_to);
     if (*t->judge->rules->folder) {
         v->goes = false;
         v->spared = true;

@@ -152,6 +152,7 @@ static void changes_parcel(struct parcel *p, struct publication *pub)
         parcel_line(p, &f->content_type);
         parcel_line(p, &f->version);
         parcel_line(p, &f->reason);
+        parcel_line(p, &f->manifest_kind);
         parcel_bool(p, &f->hidden);
         parcel_bool(p, &f->is_attachment);
         PARCEL_BELOW(p, f->rule, FILE_KEEP + 1);

@@ -370,6 +370,7 @@ void named_add(struct publication *p, struct commit *c, const struct named *n)
                                 .version = f->version ? f->version : p->upload.release.version,
                                 .hidden = f->hidden,
                                 .is_attachment = f->is_attachment,
+                                .manifest_kind = f->manifest_kind,
                                 .if_absent = f->rule != FILE_REPLACE && !n->is_renewed };
     char hex[65];
 

@@ -87,6 +87,7 @@ static void commit_what(struct commit *c, json_t *item, const struct commit_what
     set_text(c, item, "content_type", what->content_type);
     set_text(c, item, "name", what->name);
     set_text(c, item, "version", what->version);
+    set_text(c, item, "manifest_kind", what->manifest_kind);
     set_text(c, item, "if_sha256", what->if_sha256 && *what->if_sha256 ? what->if_sha256 : NULL);
     if (what->is_attachment)
         json_object_set_new(item, "attachment", json_true());

@@ -10,6 +10,7 @@
 #include "pantera/worker.h"
 #include "pantera/registry/task.h"
 #include "src/registry/internal.h"
+#include "src/registry/write/staging.h"
 
 struct reuse {
     struct request_task task;
@@ -39,6 +40,18 @@ bool registry_is_damaged(struct http_request *req, const struct repo *repo, cons
            object_is_damaged(worker_of(req), row.key);
 }
 
+static void use_note(struct http_request *req, const struct repo *repo, const char *path, bool renews,
+                     registry_reuse_cb *done, void *arg)
+{
+    struct reuse *reuse = task_new(sizeof *reuse, req, NULL);
+    struct commit *c = commit_new(worker_of(req), repo, NULL);
+
+    reuse->done = done;
+    reuse->arg = arg;
+    commit_add(c, json_pack("{s:s, s:b, s:b}", "path", path, "exists", true, "renews", renews), "expect");
+    commit_run(c, on_noted, reuse);
+}
+
 bool registry_reuse(struct http_request *req, const struct repo *repo, const char *path,
                     registry_reuse_cb *done, void *arg)
 {
@@ -47,11 +60,17 @@ bool registry_reuse(struct http_request *req, const struct repo *repo, const cha
 
     if (!file_is_idle(w->reader, repo->id, path, wall_ms > settled_ms ? wall_ms : settled_ms))
         return false;
-    struct reuse *reuse = task_new(sizeof *reuse, req, NULL);
-    reuse->done = done;
-    reuse->arg = arg;
-    struct commit *c = commit_new(w, repo, NULL);
-    commit_expect(c, path, true, NULL);
-    commit_run(c, on_noted, reuse);
+    use_note(req, repo, path, false, done, arg);
+    return true;
+}
+
+bool registry_renew(struct http_request *req, const struct repo *repo, const char *path,
+                    registry_reuse_cb *done, void *arg)
+{
+    struct artifact_row row;
+
+    if (artifact_get(worker_of(req)->reader, &req->arena, repo->id, path, &row) != OK)
+        return false;
+    use_note(req, repo, path, true, done, arg);
     return true;
 }

@@ -19,6 +19,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/attachment.h"
+#include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/repositories/format.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/internal.h"
@@ -141,6 +142,16 @@ static json_t *digests_json(struct release_members members)
     return files;
 }
 
+static void image_facts_add(const struct settlement *s, const struct release_member *tag, json_t *release)
+{
+    const char *kind = manifest_kind_get(s->txn, s->repo_id, tag->path);
+    char hex[65];
+
+    hex_encode(tag->sha256, sizeof tag->sha256, hex);
+    json_object_set_new(release, "digest", json_sprintf("sha256:%s", hex));
+    json_object_set_new(release, "kind", json_string(kind ? kind : MANIFEST_IMAGE));
+}
+
 static void announce(const struct settlement *s, struct release_members members)
 {
     if (s->is_import || members.count == 0)
@@ -154,6 +165,8 @@ static void announce(const struct settlement *s, struct release_members members)
                                 "publisher", main->owner ? main->owner : actor, "files", files);
     if (release && json_object_size(files) < members.count)
         json_object_set_new(release, "has_more_files", json_true());
+    if (*type_versions(s->type))
+        image_facts_add(s, main, release);
     const struct audit_entry entry = { .actor = actor ? actor : "system",
                                        .address = arg_text(s->envelope, "address"),
                                        .request_id = arg_text(s->envelope, "request_id"),

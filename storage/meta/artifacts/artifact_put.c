@@ -7,6 +7,8 @@
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/artifacts/blob.h"
+#include "pantera/meta/artifacts/manifest.h"
+#include "pantera/meta/artifacts/tag_history.h"
 #include "pantera/meta/search/search.h"
 #include "pantera/meta/artifacts/attachment.h"
 #include "pantera/meta/contents/queue.h"
@@ -257,6 +259,13 @@ static void row_write(struct txn *t, struct put *p, const struct current *c, int
     store_count_file(t, p->repo_id, p->path, 1);
 }
 
+static const char *put_action(const struct put *p)
+{
+    if (p->restored)
+        return "restore";
+    return p->origin.from ? "import" : "push";
+}
+
 /* Lets the path name the blob. The caller has already added the reference. */
 static enum err path_set(struct txn *t, struct put *p, const struct current *c, int64_t blob, struct why *why)
 {
@@ -281,6 +290,8 @@ static enum err path_set(struct txn *t, struct put *p, const struct current *c, 
         properties_drop(t, p->repo_id, p->path);
     if (c->hidden)
         document_tail_drop(t, p->repo_id, p->path);
+    if (file.replaces || !c->exists)
+        tag_history_add(t, p->repo_id, p->path, p->digests.sha256, put_action(p));
     row_write(t, p, c, blob);
     if (file.replaces && !p->hidden)
         attachment_mark(t, p->repo_id, p->path, false);
@@ -363,6 +374,7 @@ bool path_duplicate(struct txn *t, int64_t repo_id, const char *from, const char
 
 void artifact_row_delete(struct txn *t, int64_t repo_id, const char *path)
 {
+    tag_history_add(t, repo_id, path, NULL, "delete");
     store_count_file(t, repo_id, path, -1);
     check(!sql_do(t, "DELETE FROM artifact WHERE repo_id = ? AND path = ?", "is", repo_id, path));
     document_tail_drop(t, repo_id, path);
@@ -467,7 +479,8 @@ static enum err item_restore(struct txn *t, struct put *p, int64_t deleted_id, s
         file_use_note(t, p->repo_id, p->path);
         return OK;
     }
-    q = sql_txn(t, "SELECT blob_id, size, content_type, owner, name, version, hidden, created_ms "
+    q = sql_txn(t, "SELECT blob_id, size, content_type, owner, name, version, hidden, created_ms, "
+                   "(SELECT sha256 FROM blob WHERE id = blob_id) "
                    "FROM deleted_artifact WHERE repo_id = ? AND path = ? AND id <= ? "
                    "ORDER BY id DESC LIMIT 1");
     sql_bind(q, "isi", p->repo_id, p->path, deleted_id);
@@ -480,6 +493,7 @@ static enum err item_restore(struct txn *t, struct put *p, int64_t deleted_id, s
         p->version = sql_str(q, 5, txn_arena(t));
         p->hidden = sql_int(q, 6) != 0;
         created = sql_int(q, 7);
+        sql_digest(q, 8, p->digests.sha256, sizeof p->digests.sha256);
     }
     sql_end(q);
     if (!blob)
@@ -525,6 +539,18 @@ static enum err item_delete(struct txn *t, const json_t *item, const struct put 
     return e ? e : path_delete_logged(t, item, p, why);
 }
 
+/* Gives a file the date and the rank of a new upload, unless the repository takes no uploads. */
+static void row_renew(struct txn *t, const struct put *p)
+{
+    const struct written_file file = { .repo_id = p->repo_id, .path = p->path, .name = "", .version = "" };
+
+    if (write_policy_refuses(t, &file, &(struct why){ "" }) == OK)
+        (void)sql_do(t, /* older schemas lack the serial */
+                     "UPDATE artifact SET modified_ms = max(modified_ms + 1, ?), replaced_serial = ? "
+                     "WHERE repo_id = ? AND path = ?",
+                     "iiis", txn_date(t), counter_next(t, "artifact_doc"), p->repo_id, p->path);
+}
+
 static enum err item_expect(struct txn *t, const json_t *item, const struct put *p, struct why *why)
 {
     bool exists = json_is_true(json_object_get(item, "exists"));
@@ -536,6 +562,8 @@ static enum err item_expect(struct txn *t, const json_t *item, const struct put 
     if (!exists)
         return OK;
     file_use_note(t, p->repo_id, p->path);
+    if (json_is_true(json_object_get(item, "renews")))
+        row_renew(t, p);
     return conditions_check(p, &c, why);
 }
 
@@ -571,6 +599,9 @@ static enum err item_inherit(struct txn *t, const json_t *item, const struct put
     if ((e = conditions_check(&original, &from, why)) || !to.exists ||
         memcmp(from.sha256, to.sha256, 32) != 0)
         return e;
+    tag_history_set_source(t, p->repo_id, p->path, original.repo_id);
+    if (!image_reference_at(txn_arena(t), p->path).is_tag)
+        manifest_kind_set(t, p->repo_id, p->path, manifest_kind_get(t, original.repo_id, original.path));
     pin_promoted(t, original.repo_id, original.path, p->repo_id);
     properties_copy(t, original.repo_id, original.path, p->repo_id, p->path);
     import_label_copy(t, original.repo_id, original.path, p->repo_id, p->path);
@@ -665,6 +696,9 @@ static enum err items_run(struct txn *t, const json_t *args, json_t **ret_result
         e = item_run(t, args, item, why);
         if (e == OK && json_is_true(json_object_get(item, "attachment")))
             attachment_mark(t, arg_int(args, "repo_id", 0), arg_text(item, "path"), true);
+        if (e == OK)
+            manifest_kind_set(t, arg_int(args, "repo_id", 0), arg_text(item, "path"),
+                              arg_text(item, "manifest_kind"));
     }
     return e;
 }

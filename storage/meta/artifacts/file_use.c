@@ -2,8 +2,8 @@
 /* Notes when files were used last, and compares that with what a deletion expects (file_use.h). */
 #include "storage/meta/artifacts/file_use.h"
 
+#include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/artifacts/retention.h"
-#include "pantera/meta/repositories/format.h"
 #include "pantera/meta/time.h"
 #include "storage/meta/ops.h"
 
@@ -39,19 +39,9 @@ bool file_is_idle(struct meta_reader *r, int64_t repo_id, const char *path, int6
     return is_idle(dates_read(sql_read(r, SELECT_DATES), repo_id, path), now_ms);
 }
 
-static bool has_shared_parts(struct txn *t, int64_t repo_id)
-{
-    struct sql *q = sql_txn(t, "SELECT type FROM repository WHERE id = ?");
-
-    sql_bind(q, "i", repo_id);
-    const char *type = sql_row(q) ? sql_str(q, 0, txn_arena(t)) : NULL;
-    sql_end(q);
-    return type && !type_is_proxy(type) && *type_versions(type);
-}
-
 void file_use_note(struct txn *t, int64_t repo_id, const char *path)
 {
-    if (!has_shared_parts(t, repo_id))
+    if (!repository_hosts_images(t, repo_id))
         return;
     int64_t date_ms = txn_date(t);
     if (is_idle(dates_read(sql_txn(t, SELECT_DATES), repo_id, path), date_ms))

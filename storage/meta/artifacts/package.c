@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "pantera/meta/artifacts/completion.h"
+#include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/policy/notation.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/sql.h"
@@ -39,6 +40,15 @@ static bool is_tag(struct sql *q, const struct meta_format *rules)
     return strstr(sql_str(q, 3, NULL), rules->versions) && strncmp(sql_str(q, 1, NULL), "sha256-", 7) != 0;
 }
 
+/* False if the repository lacks the tag, and for a build cache, which nobody would call the latest version. */
+static bool tag_can_be_latest(struct arena *a, const struct package_source *source, const char *name,
+                              const char *tag)
+{
+    const char *kind = manifest_facts_get(source->reader, a, source->repo_id, name, tag).kind;
+
+    return kind && strcmp(kind, MANIFEST_CACHE) != 0;
+}
+
 /* Reads on from the newest file of a package, because that file can be a fix of an old version. `accepts`
  * may be NULL. */
 static const char *latest_find(struct sql *q, struct arena *a, const struct package_source *source,
@@ -49,9 +59,12 @@ static const char *latest_find(struct sql *q, struct arena *a, const struct pack
     const char *latest = "", *previous = "";
     unsigned versions = 0;
 
+    if (has_tags && tag_can_be_latest(a, source, name, "latest") &&
+        (!accepts || accepts("latest", image_reference_path(a, name, "latest"), arg)))
+        return "latest";
     do {
         if (strcmp(sql_str(q, 1, NULL), previous) == 0 || !*sql_str(q, 1, NULL) ||
-            (has_tags && !is_tag(q, rules)))
+            (has_tags && !(is_tag(q, rules) && tag_can_be_latest(a, source, name, sql_str(q, 1, NULL)))))
             continue;
         const char *version = sql_str(q, 1, a), *path = sql_str(q, 3, NULL);
         bool is_later = !*latest || version_latest_compare(rules, version, latest) > 0;

@@ -20,6 +20,7 @@
 #include "pantera/meta/repositories/repository.h"
 #include "pantera/meta/time.h"
 #include "storage/meta/artifacts/objects.h"
+#include "storage/meta/artifacts/retention_internal.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/policy/natural_order.h"
 
@@ -35,8 +36,13 @@ static const struct rule_key {
     const char *name;
     int since;
 } rule_keys[] = {
-    { "match", V0_2 },         { "older_than", V0_2 }, { "unused_for", V0_2 },
-    { "keep_versions", V0_2 }, { "prerelease", V0_6 }, { 0 },
+    { "match", V0_2 },
+    { "older_than", V0_2 },
+    { "unused_for", V0_2 },
+    { "keep_versions", V0_2 },
+    { "prerelease", V0_6 },
+    { "except", V0_6 },
+    { 0 },
 };
 
 void retention_needs(const json_t *rules, struct version_need *need)
@@ -59,28 +65,53 @@ static enum err duration_read(const json_t *rule, const char *key, int64_t most_
     return value ? typed_duration_check(key, *ret_text, 1, most_ms, ret_ms, why) : OK;
 }
 
+static bool is_pattern(const json_t *value)
+{
+    return json_string_length(value) > 0 && json_string_length(value) <= LIMIT_PATH;
+}
+
+static enum err except_read(const json_t *rule, struct retention_rule *ret, struct why *why)
+{
+    enum { EXCEPTIONS_MAX = 100 };
+
+    ret->except = json_object_get(rule, "except");
+    bool is_valid =
+        !ret->except || (json_is_array(ret->except) && json_array_size(ret->except) <= EXCEPTIONS_MAX);
+    for (size_t i = 0; is_valid && i < json_array_size(ret->except); i++)
+        is_valid = is_pattern(json_array_get(ret->except, i));
+    if (!is_valid)
+        return fail_input(why, "except",
+                          "except must be a list of up to %d patterns, like [\"v*\", \"stable\"]",
+                          EXCEPTIONS_MAX);
+    return OK;
+}
+
 static enum err rule_read(const json_t *rule, struct retention_rule *ret, struct why *why)
 {
     const json_t *match = json_object_get(rule, "match"), *keep = json_object_get(rule, "keep_versions");
     const json_t *prerelease = json_object_get(rule, "prerelease");
-    size_t known = 0, selectors = (match != NULL) + (prerelease != NULL);
+    size_t known = 0,
+           selectors = (match != NULL) + (prerelease != NULL) + (json_object_get(rule, "except") != NULL);
     enum err e;
 
     for (const struct rule_key *key = rule_keys; key->name; key++)
         known += json_object_get(rule, key->name) != NULL;
     if (known != json_object_size(rule) || known == selectors)
-        return fail(why, ERR_BAD_REQUEST,
-                    "a rule has older_than, unused_for or keep_versions, and perhaps match and prerelease");
+        return fail(
+            why, ERR_BAD_REQUEST,
+            "a rule has older_than, unused_for or keep_versions, and perhaps match, except and prerelease");
     if (prerelease && !json_is_boolean(prerelease))
         return fail_input(why, "prerelease", "prerelease must be true or false");
     if (prerelease)
         ret->maturity = json_is_true(prerelease) ? MATURITY_PRERELEASE : MATURITY_RELEASE;
     ret->match = json_string_value(match);
-    if (match && (!ret->match || !*ret->match || strlen(ret->match) > LIMIT_PATH))
+    if (match && !is_pattern(match))
         return fail_input(why, "match", "match must be a pattern like \"*-SNAPSHOT/*\"");
     ret->keep_versions = json_integer_value(keep);
     if (keep && (ret->keep_versions < 1 || ret->keep_versions > INT32_MAX))
         return fail_input(why, "keep_versions", "keep_versions must be a number from 1");
+    if ((e = except_read(rule, ret, why)))
+        return e;
     e = duration_read(rule, "older_than", 36500 * DAY_MS, &ret->older_than, &ret->older_ms, why);
     return e ? e
              : duration_read(rule, "unused_for", UNUSED_DAYS_MOST * DAY_MS, &ret->unused_for, &ret->unused_ms,
@@ -190,9 +221,13 @@ const struct retention *retention_with(struct meta_reader *r, struct arena *a, c
     t->text = arena_printf(a, "%d %s", RULES_MEANING, text);
     free(text);
     t->repo_id = row.id;
+    t->given = rules;
     t->repo = row.name;
     t->type = row.type;
     stored_rules_read(a, rules, t);
+    for (struct retention_rule *rule = t->rules; rule < t->rules + t->count; rule++)
+        rule->matches_tags =
+            rule->match && has_parts(row.type) && !retention_pattern_is_old(r, row.id, rule->match);
     t->noted_ms = noted_since(r);
     t->fully_noted_ms = fully_noted_since(r);
     t->folder = type_is_proxy(row.type) ? "" : type_versions(row.type); /* what goes is fetched again */
@@ -213,6 +248,23 @@ const char *retention_reason(struct arena *a, const struct retention_rule *rule)
         text = arena_printf(a, "%s%snot among the newest %lld", text, *text ? ", " : "",
                             (long long)rule->keep_versions);
     return text;
+}
+
+/* Only the builds of a tag have a rank, so `keep_versions` is no reason for other parts. */
+const char *retention_part_reason(struct arena *a, const struct retention_part *part)
+{
+    struct retention_rule rule = *part->rule;
+    struct strbuf text = strbuf_in(a);
+
+    rule.keep_versions = 0;
+    const char *age = retention_reason(a, &rule);
+    strbuf_printf(&text, "no version needs it%s%s", *age ? ", " : "", age);
+    if (part->build_of && part->rule->keep_versions)
+        strbuf_printf(&text, ", not among the newest %lld builds of '%s'",
+                      (long long)part->rule->keep_versions, part->build_of);
+    else if (part->build_of)
+        strbuf_printf(&text, ", an earlier build of '%s'", part->build_of);
+    return text.text;
 }
 
 /* --- packages --- */
@@ -312,7 +364,7 @@ const char **retention_changed(struct meta_reader *r, struct arena *a, const str
 
 /* --- points --- */
 
-enum point { POINT_NONE, POINT_MATCH, POINT_MATURITY, POINT_KEEP, POINT_OLDER, POINT_UNUSED };
+enum point { POINT_NONE, POINT_MATCH, POINT_EXCEPT, POINT_MATURITY, POINT_KEEP, POINT_OLDER, POINT_UNUSED };
 
 static bool has_prerelease_word(const char *version)
 {
@@ -343,12 +395,13 @@ enum maturity version_maturity(const struct meta_format *rules, const char *vers
 
 static bool path_fits(const struct retention_rule *rule, const struct retention_facts *f)
 {
-    return !rule->match || fnmatch(rule->match, f->path, 0) == 0;
+    return !rule->match || fnmatch(rule->match, f->path, 0) == 0 || retention_matches_by_tag(rule, f);
 }
 
 bool retention_rule_matches(const struct retention_rule *rule, const struct retention_facts *f)
 {
-    return path_fits(rule, f) && (rule->maturity == MATURITY_NONE || rule->maturity == f->maturity);
+    return path_fits(rule, f) && !retention_is_excepted(rule, f) &&
+           (rule->maturity == MATURITY_NONE || rule->maturity == f->maturity);
 }
 
 /* The first point of the rule that does not fit. */
@@ -360,8 +413,10 @@ static enum point point_missed(const struct retention *t, const struct retention
 
     used = used > noted_ms ? used : noted_ms;
     used = used > f->changed_ms ? used : f->changed_ms;
+    if (!path_fits(rule, f))
+        return POINT_MATCH;
     if (!retention_rule_matches(rule, f))
-        return path_fits(rule, f) ? POINT_MATURITY : POINT_MATCH;
+        return retention_is_excepted(rule, f) ? POINT_EXCEPT : POINT_MATURITY;
     if (f->newer && f->newer[rule - t->rules] < rule->keep_versions)
         return POINT_KEEP;
     if (rule->older_ms && f->changed_ms >= now_ms - rule->older_ms)
@@ -395,6 +450,8 @@ const char *retention_objection(struct arena *a, const struct retention *t, cons
         const char *comma = text.length ? ", " : "";
         if (point == POINT_KEEP)
             strbuf_printf(&text, "%samong the newest %lld", comma, (long long)rule->keep_versions);
+        else if (point == POINT_EXCEPT)
+            strbuf_printf(&text, "%sexcepted from the rule", comma);
         else if (point == POINT_MATURITY)
             strbuf_printf(&text, "%snot a %s", comma,
                           rule->maturity == MATURITY_RELEASE ? "release" : "prerelease");
@@ -403,7 +460,9 @@ const char *retention_objection(struct arena *a, const struct retention *t, cons
         else if (point == POINT_UNUSED)
             strbuf_printf(&text, "%snot known to be unused for %s", comma, rule->unused_for);
     }
-    return text.length ? text.text : "no rule matches its path";
+    if (text.length)
+        return text.text;
+    return *t->folder ? "no rule matches its tag" : "no rule matches its path";
 }
 
 /* --- runs --- */
@@ -513,6 +572,7 @@ void retention_note_change(struct txn *t, int64_t repo_id, const json_t *old, co
                  "INSERT INTO retention (repo_id, rules, done_ms) VALUES (?1, '', ?2) "
                  "ON CONFLICT (repo_id) DO UPDATE SET rules = '', done_ms = ?2",
                  "ii", repo_id, txn_date(t)) == OK);
+    retention_patterns_note(t, repo_id, json_get_nested(old, "repo.retention"), rules);
     /* Older schemas lack the column. */
     (void)sql_do(t, "UPDATE retention SET changed_settled_ms = ? WHERE repo_id = ?", "ii", txn_settled(t),
                  repo_id);

@@ -5,6 +5,7 @@
 
 #include "pantera/meta/artifacts/retention.h"
 #include "storage/meta/artifacts/objects.h"
+#include "storage/meta/artifacts/retention_internal.h"
 #include "storage/meta/artifacts/same_bytes.h"
 #include "storage/meta/ops.h"
 
@@ -34,7 +35,9 @@ unsigned retention_parts(struct meta_reader *r, struct arena *a, const struct re
                                     .hidden = sql_int(q, 6) != 0,
                                     .version = sql_int(q, 7) != 0 };
         sql_digest(q, 5, p.sha256, sizeof p.sha256);
-        struct retention_facts facts = { p.path, NULL, p.changed_ms, p.downloaded_ms, MATURITY_NONE };
+        struct retention_facts facts = { .path = p.path,
+                                         .changed_ms = p.changed_ms,
+                                         .downloaded_ms = p.downloaded_ms };
         p.rested = p.changed_ms < now_ms - DAY_MS && p.used_ms < now_ms - DAY_MS &&
                    p.downloaded_ms + DAY_MS < now_ms;
         p.rule = !p.version && p.rested ? retention_rule_for(t, &facts, now_ms) : NULL;
@@ -42,6 +45,7 @@ unsigned retention_parts(struct meta_reader *r, struct arena *a, const struct re
         list[n++] = p;
     }
     sql_end(q);
+    retention_builds_evaluate(r, a, t, package, now_ms, list, n);
     *ret = list;
     return n;
 }

@@ -68,6 +68,7 @@ struct audit_trace {
     json_t *envelope;                  /* {"actor", "address", "request_id", "token_id"}, or NULL */
     const char *name;
     json_t *before;
+    const struct audit_trace *outer; /* of the operation that this one is an item of, or NULL */
 };
 /* True if audit.def lists the operation. */
 bool audit_ruled(const char *op);
@@ -84,6 +85,12 @@ struct audit_entry {
     const json_t *before, *after;
 };
 void audit_append(struct txn *t, const struct audit_entry *e);
+/* The user who has asked for the running operation, or "system". */
+const char *audit_actor(struct txn *t);
+/* An operation's row is named after only one of its files. This adds a row for another one, so that a search
+ * for its path finds the change. */
+void audit_append_file(struct txn *t, const char *action, int64_t repo_id, const char *path,
+                       const json_t *before, const json_t *after);
 /* Appends the row of a restore, with a number above all that the first cluster can have given out. Only such
  * a row may follow a gap in the numbers. */
 #define AUDIT_RESTORE "cluster.restore"

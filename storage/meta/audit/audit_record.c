@@ -10,6 +10,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "storage/meta/audit/audit.h"
+#include "storage/meta/internal.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/sql.h"
 
@@ -62,6 +63,8 @@ void audit_begin(struct txn *t, const char *op, json_t *args, struct audit_trace
     const struct rule *rule = rule_of(op);
     *ret = (struct audit_trace){ .op = op, .envelope = json_incref(json_object_get(args, "_audit")) };
     json_object_del(args, "_audit");
+    ret->outer = t->trace;
+    t->trace = ret;
     ret->wanted = rule ? !rule->silent && (!rule->asked || ret->envelope) : ret->envelope != NULL;
     if (!ret->wanted)
         return;
@@ -113,6 +116,38 @@ void audit_end(struct txn *t, const json_t *args, const json_t *result, bool cha
     }
     json_decref(trace->envelope);
     json_decref(trace->before);
+    t->trace = trace->outer;
+}
+
+static const char *envelope_text(const struct txn *t, const char *key)
+{
+    return t->trace ? arg_text(t->trace->envelope, key) : NULL;
+}
+
+const char *audit_actor(struct txn *t)
+{
+    const char *actor = envelope_text(t, "actor");
+
+    return actor ? actor : "system";
+}
+
+void audit_append_file(struct txn *t, const char *action, int64_t repo_id, const char *path,
+                       const json_t *before, const json_t *after)
+{
+    json_t *file = json_pack("{s:I, s:s}", "repo_id", (json_int_t)repo_id, "path", path);
+    const struct audit_entry e = { .actor = audit_actor(t),
+                                   .address = envelope_text(t, "address"),
+                                   .request_id = envelope_text(t, "request_id"),
+                                   .token_id = envelope_text(t, "token_id"),
+                                   .action = action,
+                                   .type = "artifact",
+                                   .resource = audit_family_artifact.name(t, file),
+                                   .before = before,
+                                   .after = after };
+
+    if (!t->trace || !t->trace->wanted || strcmp(t->trace->name, e.resource) != 0)
+        audit_append(t, &e);
+    json_decref(file);
 }
 
 /* --- the chain --- */

@@ -8,6 +8,7 @@
 #include "pantera/base/digest.h"
 #include "pantera/base/text.h"
 #include "pantera/base/url_mask.h"
+#include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/secret.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
@@ -262,6 +263,18 @@ static const char *artifact_name(struct txn *t, const json_t *args)
     return repo ? repo : path ? path : "";
 }
 
+/* Events name a tag or a manifest as people do. They are made from the row alone, so it has these facts. */
+static void image_facts_add(struct txn *t, int64_t repo_id, const char *path, json_t *file)
+{
+    struct image_reference image = image_reference_at(txn_arena(t), path);
+
+    if (!image.package || !repository_hosts_images(t, repo_id))
+        return;
+    const char *kind = manifest_kind_get(t, repo_id, path);
+    json_object_update_new(file, json_pack("{s:s, s:s, s:s}", "package", image.package, "version",
+                                           image.version, "kind", kind ? kind : MANIFEST_IMAGE));
+}
+
 static json_t *artifact_read(struct txn *t, const json_t *args, bool after)
 {
     const char *sha = arg_text(args, "sha256");
@@ -280,6 +293,8 @@ static json_t *artifact_read(struct txn *t, const json_t *args, bool after)
         artifact = json_pack("{s:s, s:I}", "sha256", hex, "size", (json_int_t)sql_int(q, 1));
     }
     sql_end(q);
+    if (artifact)
+        image_facts_add(t, arg_int(args, "repo_id", 0), arg_text(args, "path"), artifact);
     return artifact;
 }
 const struct audit_family audit_family_artifact = { artifact_name, artifact_read };

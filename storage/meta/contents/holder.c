@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "pantera/base/text.h"
+#include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/repositories/format.h"
 #include "storage/meta/contents/internal.h"
 
@@ -87,9 +88,8 @@ void contents_images_with(struct meta_reader *r, const char *ids, contents_holde
 const char *contents_image_path(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *name,
                                 const char *reference)
 {
-    if (strchr(reference, ':'))
-        return arena_printf(a, "%s" MANIFESTS "%s", name, text_replace(a, reference, ":", "/"));
-    const char *path = arena_printf(a, "%s" TAGS "%s", name, reference);
+    const char *path = image_reference_path(a, name, reference);
+
     if (*reference)
         return path;
     struct sql *q = sql_read(r, "SELECT path FROM artifact WHERE repo_id = ?1 AND path > ?2 AND "

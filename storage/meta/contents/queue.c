@@ -6,6 +6,7 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
+#include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/repositories/format.h"
 #include "pantera/meta/artifacts/attachment.h"
 #include "storage/meta/artifacts/objects.h"
@@ -293,6 +294,7 @@ static void file_put(struct txn *t, const json_t *file)
     links_add(t, repo_id, id, file);
     if (!arg_text(file, "kind"))
         return;
+    manifest_kind_set(t, repo_id, path, arg_text(file, "manifest_kind"));
     if (json_flag_at(file, "attachment"))
         attachment_mark(t, repo_id, path, true);
     int64_t due_ms = json_is_true(json_object_get(file, "retry")) ? txn_now(t) + pause_ms : 0;

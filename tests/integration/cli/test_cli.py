@@ -23,6 +23,7 @@ from command_line import Cli, FAILED, NOT_FOUND, OK, SIGN_IN, TABLE, UNAVAILABLE
 OTHER = "Another-Pass-2!"
 # Commands that other files drive.
 ELSEWHERE = {"migrate": "test_migrate.py", "export": "test_migrate.py",
+             "package history": "test_docker_kinds.py",
              "version": "test_cli_usage.py", "config": "test_config_in_git.py",
              "scan": "test_scan_command.py", "go": "test_format_go_pack.py",
              "setup": "test_setup.py", "explain": "test_setup.py", "affected": "test_affected.py",

@@ -88,6 +88,7 @@ async function image() {
   assert.equal(await page.locator('.images tbody tr').count(), 2);
   assert.match(await page.locator('.images tbody tr').first().textContent(),
     new RegExp(`SignatureUnknown contents${order.digest.slice(7, 19)}linux/amd64linux/arm6464.\\d kB`));
+  await see('Tag history');
   await inspect('image');
   await follow('linux/arm64');
   await see(/^linux\/arm64 · 32/);

@@ -36,6 +36,8 @@ def test_packages_and_images(make_node, tmp_path):
     """Search, yank, block and delete; an image's platforms; its layers cannot be deleted."""
     node, admin = site(make_node)
     push_platform(admin, "images/web", "amd64", [900], "0.9")
+    admin.must("POST", "/repositories/images/copy",
+               {"to": "images", "package": "web", "version": "0.9", "to_version": "latest"})
     digest, _ = push_signed_image(admin, "images/web", ["1.0", "latest"])
     admin.must("PUT", "/repositories/released", {"repo": {"type": "cargo", "storage": "default"}})
     group = {"type": "cargo-group", "members": ["crates", "released"]}

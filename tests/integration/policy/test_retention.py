@@ -127,6 +127,7 @@ def test_images_without_a_tag(make_node):
     signature = image(b"signature", subject=child)
     backdate(node, 10)
     client.close()
+    image(b"previous", "latest")  # with the next one, the two builds that the rule keeps
     new = image(b"new", "latest")
     job = client.must("POST", "/retention", status=(202,))
     row = wait_job([node], job["id"], client.authorization)

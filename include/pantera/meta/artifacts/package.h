@@ -18,7 +18,8 @@ struct package_row {
 };
 /* Lists at most `limit` packages whose names begin with `prefix`, in byte order. `after`: the last name of
  * the previous page; NULL: from the start. Needs one seek for each package, and reads at most
- * its 1000 newest rows of the index. Where versions have no order, the latest is the one stored last. */
+ * its 1000 newest rows of the index. Where versions have no order, the latest is the tag `latest`,
+ * or else the one stored last. */
 unsigned package_list(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *prefix,
                       const char *after, unsigned limit, struct package_row *ret);
 /* package_row.latest among the versions that `accepts` accepts. `path`: a file of the version. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The retention rules of a repository, and the rows that they judge.
- * What:  `retention` in a repository's configuration is a list of {match?, older_than?, unused_for?,
+ * What:  `retention` in a repository's configuration is a list of {match?, except?, older_than?, unused_for?,
  *        keep_versions?}. A version goes if one rule fits it in every point.
  * Not:   what stays although a rule fits it (src/jobs/retention/verdict.c).
  * Words: a version is what the files of a package with the same version have in common. A file without a
@@ -28,7 +28,9 @@ struct meta_format;
 enum maturity { MATURITY_NONE, MATURITY_RELEASE, MATURITY_PRERELEASE };
 
 struct retention_rule {
-    const char *match;                   /* pattern for the path of the version's first file; NULL: any */
+    const char *match;    /* pattern for the path of the version's first file; NULL: any */
+    bool matches_tags;    /* `match` is also compared with the tags of images */
+    const json_t *except; /* patterns for paths and versions that the rule leaves alone, or NULL */
     const char *older_than, *unused_for; /* as configured, or NULL */
     int64_t older_ms, unused_ms;
     int64_t keep_versions;  /* 0: no matter how many versions are newer */
@@ -41,6 +43,7 @@ struct retention {
     int64_t noted_ms;               /* downloads are known since then; 0: none was noted */
     int64_t fully_noted_ms;         /* the same for the downloads that 0.4.0 did not note */
     const char *folder;             /* only files below such a folder are versions ("/_tags/"); "": all */
+    const json_t *given;            /* the rules as they were written, also the suspended ones */
     struct retention_rule rules[RETENTION_RULES];
     unsigned count;
     const char *warnings[RETENTION_RULES]; /* one for each stored rule that is suspended */
@@ -65,6 +68,9 @@ struct retention_facts {
     int64_t *newer;
     int64_t changed_ms, downloaded_ms;
     enum maturity maturity;
+    const char *package;
+    const char *const *versions; /* its version, or the former tags of a manifest; other parts have none */
+    unsigned version_count;
 };
 
 enum maturity version_maturity(const struct meta_format *rules, const char *version);
@@ -76,6 +82,9 @@ int64_t download_last_ms(struct meta_reader *r, int64_t repo_id, const char *pat
 
 /* Checks `retention` in a repository's configuration. BAD_REQUEST. */
 enum err retention_check(const json_t *rules, struct why *why);
+/* Appends a text to the array `warnings` for each pattern that cannot match an image. */
+void retention_patterns_check(struct meta_reader *r, struct arena *a, const char *repo, const char *type,
+                              const json_t *rules, json_t *warnings);
 void retention_needs(const json_t *rules, struct version_need *need); /* the marks of their keys */
 /* Reads the rules of a repository. The result and its strings are the arena's. NULL: it has none, or the
  * tables do not exist yet. */
@@ -132,6 +141,8 @@ struct retention_part {
     bool hidden, version;
     bool rested; /* neither changed nor downloaded for a day, so no push or pull is under way */
     const struct retention_rule *rule; /* NULL unless it has rested and a rule fits it */
+    const char *build_of;              /* the tag whose earlier build this manifest is, or NULL */
+    bool is_matched_by_tag;            /* `rule` names a former tag, so its own parts go with it */
 };
 /* The parts and versions of a package, by path. */
 unsigned retention_parts(struct meta_reader *r, struct arena *a, const struct retention *t,
@@ -147,6 +158,7 @@ const char *retention_named_part(struct meta_reader *r, struct arena *a, const s
 bool file_is_idle(struct meta_reader *r, int64_t repo_id, const char *path, int64_t now_ms);
 /* "older than 90d, not among the newest 5" */
 const char *retention_reason(struct arena *a, const struct retention_rule *rule);
+const char *retention_part_reason(struct arena *a, const struct retention_part *part); /* it has a rule */
 bool retention_wanted(struct meta_reader *r); /* a repository has rules */
 /* Daily runs leave changed rules alone for a day, or until somebody has run them. Returns the end of this
  * time, by the wall clock, or 0. */

@@ -179,7 +179,7 @@ static void inventory_results(struct parcel *p, void *call, enum err e)
     if (e)
         return;
     PARCEL_BELOW(p, v->kind, INVENTORY_KINDS);
-    parcel_bool(p, &v->is_attachment);
+    parcel_line(p, &v->manifest_kind);
     PARCEL_NUMBER(p, v->dropped);
     parcel_text(p, &v->tool);
     parcel_text(p, &v->frozen);

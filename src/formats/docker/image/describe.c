@@ -69,13 +69,22 @@ static json_t *platform_name(const json_t *platform)
                : NULL;
 }
 
+/* A build cache can be an index that lists layers. */
+static json_t *layers_of(const json_t *manifest)
+{
+    json_t *members = json_object_get(manifest, "manifests");
+
+    return members && oci_kind_of(manifest, false) == OCI_KIND_CACHE ? members
+                                                                     : json_object_get(manifest, "layers");
+}
+
 /* The history has an entry for each step of the build, also for steps that made no layer. */
-static json_t *layers_describe(const json_t *manifest, const json_t *history)
+static json_t *layers_describe(const json_t *layers, const json_t *history)
 {
     json_t *list = json_array(), *layer;
     size_t step = 0, i;
 
-    json_array_foreach (json_object_get(manifest, "layers"), i, layer) {
+    json_array_foreach (layers, i, layer) {
         if (i == LAYERS_MAX)
             break;
         while (json_is_true(json_object_get(json_array_get(history, step), "empty_layer")))
@@ -110,13 +119,14 @@ static json_t *platform_describe(struct describing *d, const char *digest, const
     json_object_set_new(item, "platform", platform_name(named ? named : config));
     if (!manifest)
         return item;
-    json_array_foreach (json_object_get(manifest, "layers"), i, layer)
+    const json_t *layers = layers_of(manifest);
+    json_array_foreach (layers, i, layer)
         size += i < REFERENCES_LIMIT ? size_of(layer) : 0;
     json_object_set_new(item, "size", json_integer(size));
     if (!d->f->detailed)
         return item;
     const json_t *run = json_object_get(config, "config");
-    json_object_set_new(item, "layers", layers_describe(manifest, json_object_get(config, "history")));
+    json_object_set_new(item, "layers", layers_describe(layers, json_object_get(config, "history")));
     member_copy(item, "created", config, "created", JSON_STRING);
     member_copy(item, "labels", run, "Labels", JSON_OBJECT);
     member_copy(item, "entrypoint", run, "Entrypoint", JSON_ARRAY);
@@ -199,7 +209,9 @@ static void manifest_describe(struct describing *d, json_t *image, const json_t 
     json_int_t size = 0;
     size_t i;
 
-    if (json_object_get(manifest, "manifests"))
+    enum oci_kind kind = oci_kind_of(manifest, false);
+    json_object_set_new(image, "kind", json_string(oci_kind_name(kind)));
+    if (json_object_get(manifest, "manifests") && kind != OCI_KIND_CACHE)
         index_describe(d, manifest, platforms, referrers);
     else
         json_array_append_new(platforms, platform_describe(d, digest, manifest, NULL));

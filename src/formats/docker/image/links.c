@@ -95,7 +95,7 @@ enum err image_links_read(struct file_inventory *v, const char *text, struct why
     bool is_sbom = oci_type_is_sbom(json_get_text(manifest, "artifactType")) || oci_type_is_sbom(config);
     enum oci_kind kind = oci_kind_of(manifest, false);
 
-    v->is_attachment = kind == OCI_KIND_ATTACHMENT;
+    v->manifest_kind = oci_kind_name(kind);
     link_add(v, subject, v->path, false);
     link_add(v, file.belongs_to, v->path, false);
     if (kind != OCI_KIND_CACHE) /* whose members are layers */
@@ -104,15 +104,9 @@ enum err image_links_read(struct file_inventory *v, const char *text, struct why
 
     bool is_document = kind != OCI_KIND_IMAGE && documents && documents == json_array_size(layers);
     /* A tag is read only for its link. Its manifest is a file of its own. */
-    if (v->is_attachment || file.belongs_to || (is_document && (subject || kind != OCI_KIND_ARTIFACT))) {
-        v->kind = INVENTORY_OTHER;
-    } else if (kind == OCI_KIND_CACHE) {
-        v->kind = INVENTORY_CACHE;
-    } else if (kind == OCI_KIND_ARTIFACT) {
-        v->kind = INVENTORY_ARTIFACT;
-    } else {
-        v->kind = INVENTORY_IMAGE;
-        foreign_layers_list(v, file.package, layers);
-    }
+    bool accompanies = kind == OCI_KIND_ATTACHMENT || file.belongs_to ||
+                       (is_document && (subject || kind != OCI_KIND_ARTIFACT));
+    v->kind = accompanies ? INVENTORY_OTHER : INVENTORY_IMAGE;
+    foreign_layers_list(v, file.package, layers);
     return OK;
 }

@@ -1,79 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Only what a scanner can read is due for a scan, and no label hides a runnable image."""
-import json
-
+"""Scans, lists, events and histories speak of names, tags, digests and kinds."""
 import pytest
 
-from oci import OCI_INDEX, make_repo, manifest, push_blob, push_manifest, sha
-from pantera import wait_until
-
-CONFIG = "application/vnd.oci.image.config.v1+json"
-LAYER = "application/vnd.oci.image.layer.v1.tar+gzip"
-CACHE = "application/vnd.buildkit.cacheconfig.v0"
-FOREIGN = {"mediaType": "application/vnd.docker.image.rootfs.foreign.diff.tar.gzip", "digest": sha(b"windows"),
-           "size": 7, "urls": ["https://layers.example/windows"]}
-UNSCANNABLE = {
-    "chart": {"config": "application/vnd.cncf.helm.config.v1+json",
-              "layer": "application/vnd.cncf.helm.chart.content.v1.tar+gzip"},
-    "wasm": {"config": "application/vnd.wasm.config.v0+json", "layer": "application/wasm"},
-    "spin": {"layer": "application/vnd.wasm.content.layer.v1+wasm"},
-    "files": {"config": "application/vnd.oci.empty.v1+json", "artifactType": "application/vnd.unknown.artifact.v1"},
-    "cache": {"config": CACHE},
-    "windows": {"base": [FOREIGN]},
-}
-RUNNABLE = {
-    "plain": {},
-    "typed": {"artifactType": "application/vnd.cncf.helm.config.v1+json"},
-    "typed-as-sbom": {"artifactType": "application/spdx+json"},
-    "annotated": {"annotations": {"vnd.docker.reference.type": "attestation-manifest"}},
-    "with-urls": {"layer_fields": {"urls": ["https://layers.example/stored"]}},
-    "generic-config": {"config": "application/octet-stream"},
-}
-
-
-def push(admin, name, tag="1", config=CONFIG, layer=LAYER, base=(), layer_fields=None, **more):
-    layers = [*base, push_blob(admin, name, f"{name} {tag}".encode()) | {"mediaType": layer} | (layer_fields or {})]
-    data = manifest(push_blob(admin, name, b'{"os": "linux"}') | {"mediaType": config}, layers, **more)
-    push_manifest(admin, name, data, tag)
-    return {"mediaType": json.loads(data)["mediaType"], "digest": sha(data), "size": len(data)}
-
-
-def push_index(admin, name, members, tag="1"):
-    data = json.dumps({"schemaVersion": 2, "mediaType": OCI_INDEX, "manifests": members}).encode()
-    push_manifest(admin, name, data, tag, OCI_INDEX)
-    return sha(data)
-
-
-def fill(admin):
-    make_repo(admin, "dev")
-    make_repo(admin, "prod", advisories={"refuse_unknown_contents": True})
-    for name, shape in (UNSCANNABLE | RUNNABLE).items():
-        push(admin, f"dev/{name}", **shape)
-    push_index(admin, "dev/cache-index", [push_blob(admin, "dev/cache-index", kind.encode()) | {"mediaType": kind}
-                                          for kind in (LAYER, CACHE)])
-    module = push(admin, "dev/wasm-index", None, **UNSCANNABLE["wasm"])
-    push_index(admin, "dev/wasm-index", [module | {"platform": {"os": "wasip1", "architecture": "wasm"}}])
-
-
-def check(admin):
-    def due():
-        return sorted(item["image"] for item in admin.must("GET", "/scans/due")["items"])
-
-    def gaps():
-        return {gap["kind"]: gap["message"] for gap in admin.must("GET", "/affected?q=npm:a")["unchecked"]}
-
-    def promote(name):
-        return admin.api("POST", "/repositories/dev/copy", {"to": "prod", "package": name, "version": "1"})
-
-    others = [*UNSCANNABLE, "cache-index", "wasm-index"]
-    wait_until("the manifests are read", lambda: gaps().get("artifacts", "").startswith(f"{len(others)} "))
-    wait_until("only images are due", lambda: due() == sorted(RUNNABLE))
-    assert gaps()["images"].startswith(f"{len(RUNNABLE)} images")
-    for name in RUNNABLE:
-        assert promote(name).status == 403, name
-    for name in others:
-        answer = promote(name)
-        assert answer.status == 200 and "no scanner can read" in answer.json()["warnings"][0], (name, answer)
+import image_kinds
+from command_line import Cli
+from fake_clock import stopped_replica
+from image_kinds import UNSCANNABLE, push, push_platforms
+from oci import expect, make_repo
+from pantera import USER, wait_until
+from webhook_receiver import Receiver
 
 
 @pytest.fixture(name="admin")
@@ -81,6 +16,134 @@ def admin_fixture(make_node):
     return make_node().admin()
 
 
+@pytest.fixture(name="cli")
+def cli_fixture(admin, tmp_path):
+    cli = Cli(tmp_path / "home", f"http://127.0.0.1:{admin.node.api_port}")
+    return cli.login()
+
+
+def history(client, repo, query="app"):
+    items = client.must("GET", f"/repositories/{repo}/tag-history?package={query}")["items"]
+    return [(item["tag"], item["action"], item["actor"], item["from"], item["to"]) for item in reversed(items)]
+
+
 def test_only_runnable_images_are_due_and_need_known_contents(admin):
-    fill(admin)
-    check(admin)
+    image_kinds.fill(admin)
+    image_kinds.check(admin)
+
+
+def test_lists_and_pages_show_tags_with_their_kinds(admin, cli):
+    make_repo(admin, "d")
+    latest = push_platforms(admin, "d/app", "latest")
+    plain = push(admin, "d/app", "2")["digest"]
+    push(admin, "d/app", latest.replace(":", "-") + ".sig", layer="application/vnd.dev.cosign.simplesigning.v1+json")
+    push(admin, "d/built", "1")
+    push(admin, "d/built", "buildcache", **UNSCANNABLE["cache"])
+    push(admin, "d/chart", "1.0.0_b1", **UNSCANNABLE["chart"])
+    push(admin, "d/files", "1", **UNSCANNABLE["files"])
+    expect(admin, "GET", "/v2/d/app/manifests/2", 200)
+
+    rows = admin.must("GET", "/repositories/d/packages")["items"]
+    assert [(row["latest"], row["kind"]) for row in rows] == [
+        ("latest", "image"), ("1", "image"), ("1.0.0_b1", "artifact"), ("1", "artifact")]
+    assert admin.must("GET", "/search/packages?q=chart")["items"][0]["kind"] == "artifact"
+    assert admin.must("GET", "/repositories/d/packages/built")["latest"] == "1"
+    page = admin.must("GET", "/repositories/d/packages/app")
+    assert page["latest"] == "latest"
+    assert [change[0] for change in history(admin, "d")] == ["latest", "2"]
+    assert {v["version"] for v in page["versions"]} == {"latest", "2", latest, plain}
+    assert sorted(part["kind"] for part in page["parts"]) == ["attachment"] * 3 + ["platform"] * 2
+
+    def table():
+        return {line.split()[0]: line.split() for line in cli("package", "show", "d", "app").splitlines()[1:]}
+    wait_until("the download is counted", lambda: table()["2"][6] == "1")
+    assert {tag: row[1:3] for tag, row in table().items()} == {"latest": [latest, "image"], "2": [plain, "image"]}
+
+    def command(name, version):
+        return admin.must("GET", f"/repositories/d/packages/{name}?version={version}")["versions"][0]["install"]
+    host = f"127.0.0.1:{admin.node.port}"
+    assert command("app", "2") == [f"docker pull {host}/d/app:2"]
+    assert command("chart", "1.0.0_b1") == [f"helm pull --plain-http oci://{host}/d/chart --version 1.0.0+b1"]
+    assert command("files", "1") == [f"oras pull --plain-http {host}/d/files:1"]
+    assert "--cache-from" in command("built", "buildcache")[0]
+
+
+def test_a_tag_has_a_history_and_an_audit_trail(admin, cli):
+    make_repo(admin, "dev")
+    make_repo(admin, "prod", keep_deleted="1d", write_policy="allow")
+    admin.put_user("bob", roles=["admin"])
+    tested = push(admin, "dev/app", "stable")["digest"]
+    cli("package", "copy", "dev", "app", "stable", "prod")
+    bob = admin.node.client().login("bob")
+    for _ in range(2):  # the second push changes nothing
+        other = push(bob, "prod/app", "stable")["digest"]
+    expect(bob, "DELETE", f"/v2/prod/app/manifests/{other}", 202)
+    assert "app:stable" in cli("repo", "deleted", "prod", "app:stable")
+    cli("repo", "restore", "prod", "app:stable")
+    push(admin, "prod/app", "next")
+
+    changes = [("stable", "promote", USER, None, tested), ("stable", "push", "bob", tested, other),
+               ("stable", "delete", "bob", other, None), ("stable", "restore", USER, None, other)]
+    assert history(admin, "prod", "app:stable") == changes == history(admin, "prod")[:-1]
+    assert cli("package", "history", "prod", "app", "stable").splitlines()[-1].split()[1:] == [
+        "stable", "promote", USER, "-", tested, "dev"]
+    rows = admin.must("GET", "/audit?resource=prod/app:stable")["items"]
+    assert rows == admin.must("GET", "/audit?resource=prod/app/_tags/stable")["items"]
+    assert [row["actor"] for row in rows if row["action"] != "version.publish"] == [USER, "bob", "bob", USER]
+    assert "_tags" not in cli("audit", "--resource", "prod/app:stable")
+    cli("audit", "verify")
+
+    cli("repo", "move", "prod", "live")
+    make_repo(admin, "prod")
+    assert history(admin, "live", "app&tag=stable") == changes and history(admin, "prod") == []
+
+
+def test_the_history_has_pages_and_is_only_for_readers_of_the_image(admin, cli):
+    for repo in ("dev", "d"):
+        make_repo(admin, repo)
+    push(admin, "dev/app", "0")
+    cli("package", "copy", "dev", "app", "0", "d")
+    push(admin, "d/secret", "1")
+    admin.put_role("team", {"d/app": ["read"]})
+    admin.put_user("ann", roles=["team"])
+    ann = admin.node.client().login("ann")
+    (promotion,) = ann.must("GET", "/repositories/d/tag-history?package=app")["items"]
+    assert promotion["action"] == "promote" and "source" not in promotion
+    assert history(ann, "d", "secret") == [] != history(admin, "d", "secret")
+    assert ann.api("GET", "/repositories/dev/tag-history?package=app").status in (403, 404)
+
+    data = expect(admin, "GET", "/v2/d/app/manifests/0", 200)
+    for first in (1, 61):
+        query = "&".join(f"tag={n}" for n in range(first, first + 60))
+        expect(admin, "PUT", f"/v2/d/app/manifests/{data.headers['Docker-Content-Digest']}?{query}", 201, data.body)
+    listed = cli.json("package", "history", "d", "app")
+    assert [item["tag"] for item in listed] == [str(n) for n in range(120, -1, -1)]
+
+
+def test_old_entries_expire_unless_the_image_that_the_tag_left_is_stored(admin):
+    make_repo(admin, "d")
+    first, second = (push(admin, "d/app", "main", build=build)["digest"] for build in "12")
+    with stopped_replica(admin.node) as db:
+        db.execute("UPDATE tag_change SET expires_ms = -1")
+    admin.close()
+    push(admin, "d/other", "1")
+    assert history(admin, "d") == [("main", "push", USER, first, second)]
+
+
+def test_events_name_the_tag_and_a_chat_gets_one_message(admin):
+    make_repo(admin, "d")
+    with Receiver() as chat, Receiver() as standard:
+        admin.must("PUT", "/webhooks/chat", {"url": chat.url, "format": "slack", "repositories": ["d"]})
+        admin.must("PUT", "/webhooks/standard", {"url": standard.url, "repositories": ["d"]})
+        index = push_platforms(admin, "d/app", "release-7")
+        chart = push(admin, "d/chart", "1.0", **UNSCANNABLE["chart"])["digest"]
+        expect(admin, "DELETE", "/v2/d/chart/manifests/1.0", 202)
+        wait_until("the messages", lambda: "deleted" in str(chat.taken) and "_deleted" in str(standard.taken))
+    lines = [[block["text"]["text"] for block in message["blocks"]] for message in chat.taken]
+    assert len(lines) == 3 and "_tags" not in str(lines)
+    assert lines[0][1:] == ["repository: d", "package: app", "version: release-7", f"digest: {index}", "kind: image"]
+    facts = {(event["type"], *(event["data"].get(key) for key in ("package", "version", "digest", "kind")))
+             for event in standard.taken}
+    assert facts >= {("artifact_published", "app", "release-7", index, "image"),
+                     ("version_published", "chart", "1.0", chart, "artifact"),
+                     ("artifact_deleted", "chart", "1.0", chart, "artifact")}

@@ -1,0 +1,101 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Retention rules name the tags of images, and count the earlier builds of a tag that moves."""
+import json
+from urllib.parse import quote
+
+import pytest
+
+from backups import wait_job
+from fake_clock import backdate
+from image_kinds import push, push_platforms
+from oci import call, expect, make_repo, tags
+from pantera import wait_until
+
+REPO = "/repositories/images"
+
+
+@pytest.fixture(name="admin")
+def admin_fixture(make_node):
+    node = make_node()
+    make_repo(node.admin(), "images")
+    return node.admin()
+
+
+def age(admin):
+    backdate(admin.node, 10)
+    admin.close()
+
+
+def preview(admin, *rules):
+    return admin.must("GET", f"{REPO}/retention?rules={quote(json.dumps(rules))}")
+
+
+def going(admin, *rules):
+    return sorted(f"{item['package']}:{item['version']}" for item in preview(admin, *rules)["items"])
+
+
+def wait_for_time(admin):
+    wait_until("the cluster's time", lambda: going(admin, {"older_than": "1d"}))
+
+
+def run(admin, *rules):
+    admin.must("PATCH", REPO, {"repo": {"retention": rules}})
+    job = admin.must("POST", "/retention", status=(202,))["id"]
+    assert wait_job([admin.node], job, admin.authorization)["state"] == "done"
+
+
+def test_patterns_match_tags_and_warn_if_they_cannot(admin):
+    for name in ("app", "team/web"):
+        for tag in ("pr-1", "v1"):
+            push(admin, f"images/{name}", tag)
+    age(admin)
+    wait_for_time(admin)
+    reviews = ["app:pr-1", "team/web:pr-1"]
+    for keys, expected in (({"match": "pr-*"}, reviews), ({"match": "*:pr-[[:digit:]]"}, reviews),
+                           ({"match": "*/_tags/pr-*"}, reviews), ({"except": ["v*"]}, reviews),
+                           ({"match": "app:pr-*"}, reviews[:1]), ({"match": "team/*:pr-*"}, reviews[1:]),
+                           ({"match": "app:*", "except": ["*:v1"]}, reviews[:1])):
+        assert going(admin, {"older_than": "5d"} | keys) == expected, keys
+        assert preview(admin, {"older_than": "5d"} | keys)["warnings"] == []
+    for pattern in ("^pr-.*$", "App:pr-*", "app@sha256:*", "team/web", "app:", "images/app:pr-*"):
+        rule = {"match": pattern, "older_than": "5d"}
+        saved = admin.must("PATCH", REPO, {"repo": {"retention": [rule]}})
+        assert pattern in saved["warnings"][0] and pattern in preview(admin, rule)["warnings"][0]
+        assert going(admin, rule) == []
+    assert admin.api("PATCH", REPO, {"repo": {"retention": [{"except": ["v*"]}]}}).status == 400
+    run(admin, {"match": "pr-*", "older_than": "5d"})
+    assert tags(admin, "images/app") == ["v1"]
+    assert admin.must("GET", f"{REPO}/tag-history?package=app")["items"][0]["actor"] == "system"
+
+
+def test_keep_versions_counts_the_builds_of_each_tag(admin):
+    builds = [push_platforms(admin, "images/app", "main", str(n)) for n in range(4)]
+    others = [push(admin, "images/app", "dev", build=str(n))["digest"] for n in range(2)]
+    loose = push(admin, "images/app", None)["digest"]
+    age(admin)
+    wait_for_time(admin)
+    reasons = {item["version"]: item["reason"] for item in preview(admin, {"keep_versions": 3})["items"]}
+    assert reasons == {builds[0]: "no version needs it, not among the newest 3 builds of 'main'",
+                       loose: "no version needs it"}
+    assert going(admin, {"match": "*/_tags/main", "keep_versions": 1}) == []
+    assert going(admin, {"keep_versions": 3, "except": ["main"]}) == [f"app:{loose}"]
+
+    rule = {"match": "main", "keep_versions": 2}
+    assert [item["files"] for item in preview(admin, rule)["items"]] == [7, 7]  # index, 3 manifests, 3 layers
+    run(admin, rule)
+    stored = [call(admin, "HEAD", f"/v2/images/app/manifests/{digest}").status == 200
+              for digest in (*builds, *others, loose)]
+    assert stored == [False, False, True, True, True, True, True]
+    assert len(admin.must("GET", f"{REPO}/packages/app")["parts"]) == 6
+
+
+def test_only_the_head_of_a_push_renews_a_tag(admin):
+    for tag in ("pushed", "pulled", "polled"):
+        push(admin, "images/app", tag)
+    age(admin)
+    wait_for_time(admin)
+    for tag, actions in (("pushed", "push,pull"), ("pulled", "pull")):
+        token = expect(admin, "GET", f"/v2/token?scope=repository:images/app:{actions}", 200).json()["token"]
+        expect(admin.node.client(token=token), "HEAD", f"/v2/images/app/manifests/{tag}", 200)
+    expect(admin, "HEAD", "/v2/images/app/manifests/polled", 200)
+    assert going(admin, {"older_than": "5d"}) == ["app:polled", "app:pulled"]
