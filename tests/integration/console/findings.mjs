@@ -21,6 +21,7 @@ await run(async () => {
   await download.saveAs(order.csv);
   await page.getByRole('link', { name: 'staging-web' }).first().click();
   for (const text of ['npm:shown 1.0.0', 'fixed in 2.0.0', 'Tool: grype 1 · Scanned', 'covers: apk']) await see(text);
+  await see('Pulls are refused. VULNERABLE');
   await inspect('image-findings');
   await waive(order.advisory);
   await page.goto(`${home}/console/repositories/staging`);

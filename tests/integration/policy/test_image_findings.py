@@ -364,6 +364,7 @@ def test_the_console(make_node, tmp_path):
         lambda: [p["platform"] for p in ask(admin, advisory)["pulls"]["items"]] == ["linux/arm64"] * 2,
     )
     admin.must("DELETE", "/repositories/old")
+    admin.must("PATCH", "/repositories/staging", {"repo": {"pulls": {"refuse_from": "high"}}})
     use("findings", [node], tmp_path, advisory=advisory, bare=bare["digest"], csv=str(export))
     rows = {row["kind"]: row for row in csv.DictReader(export.read_text("utf-8-sig").splitlines())}
     assert (rows["verdict"]["reason"], rows["hosted"]["package"]) == ("affected", "shown")
