@@ -40,8 +40,8 @@ static void on_made(struct compose_wait *wait, struct composed *c)
     source_drop_stored(s);
     x->result = c;
     s->read = true;
-    s->err = c->err;
-    s->why = *c->why;
+    s->outcome.err = c->err;
+    s->outcome.why = *c->why;
     s->pub.data = c->data ? c->data : "";
     s->pub.size = c->size;
     s->pub.in_file = c->file != NULL;
@@ -53,8 +53,8 @@ static void on_stored(struct source *s, void *arg)
 {
     struct derived *x = arg;
 
-    if (s->err) {
-        composed_fail(x->making, s->err, &s->why);
+    if (s->outcome.err) {
+        composed_fail(x->making, s->outcome.err, &s->outcome.why);
         return;
     }
     derived_key(x); /* again: the bytes may have changed */

@@ -326,15 +326,6 @@ static void gather_key(struct gather *g)
     buf_free(&b);
 }
 
-/* In a strict group: the first member that failed. Otherwise NULL. */
-static const struct source *gather_unknown(const struct gather *g)
-{
-    for (unsigned i = 0; g->strict && i < g->count; i++)
-        if (g->sources[i]->err && g->sources[i]->err != ERR_NOT_FOUND && !g->sources[i]->concealed)
-            return g->sources[i];
-    return NULL;
-}
-
 /* What the client has asked for. The indexes of a suite are files beside or below its root. */
 static const char *requested_name(const struct document *d)
 {
@@ -346,44 +337,48 @@ static const char *requested_name(const struct document *d)
     return d->path;
 }
 
+static struct outcome member_outcome(const struct gather *g, const struct source *s)
+{
+    struct outcome o = s->outcome;
+
+    if (g->may_conceal)
+        outcome_accept_denial(&o, requested_name(&g->document), s->pub.repo);
+    if (o.err && o.err != ERR_NOT_FOUND && g->strict)
+        fail(&o.why, o.err, "'%.60s', a member, has no answer: %s", s->pub.repo,
+             why_text(&s->outcome.why, o.err));
+    return o;
+}
+
 /* Removes members that failed or do not have the document. An error if none is left, or if one
  * failed in a strict group. */
 static enum err gather_sift(struct gather *g, struct buf *left_out, struct why *why)
 {
-    enum err worst = OK;
+    struct outcome worst = { .err = OK };
     unsigned n = 0;
-    struct why doubt = { "" };
-    const struct source *unknown = gather_unknown(g);
 
-    if (unknown)
-        return fail(why, unknown->err, "'%.60s', a member, has no answer: %s", unknown->pub.repo,
-                    why_text(&unknown->why, unknown->err));
     for (unsigned i = 0; i < g->count; i++) {
         struct source *s = g->sources[i];
-        if (!s->err) {
+        if (!s->outcome.err) {
             g->sources[n++] = s;
             continue;
         }
-        if (s->concealed && g->may_conceal) {
-            fail(&doubt, s->err, "; '%.40s' does not say whether it has it: %s", s->pub.repo, s->why.text);
-        } else if (s->err != ERR_NOT_FOUND) {
+        struct outcome o = member_outcome(g, s);
+        if (o.err != ERR_NOT_FOUND && !g->strict)
             log_warn("registry", "'%s' has no '%s' to give: %s", s->pub.repo, g->document.path,
-                     why_text(&s->why, s->err));
-            *why = worst ? *why : s->why;
-            worst = worst ? worst : s->err;
-        }
-        if (s->err != ERR_NOT_FOUND)
+                     why_text(&o.why, o.err));
+        if (outcome_kind(&o) > OUTCOME_ABSENT)
             (void)buf_printf(left_out, "%s%s", left_out->length ? ", " : "", s->pub.repo);
+        outcome_merge(&worst, o);
         source_free(s);
     }
     g->count = n;
-    if (n)
+    if (n && (!g->strict || outcome_kind(&worst) <= OUTCOME_DENIED))
         return OK;
-    if (!worst)
-        worst = fail_because(why, ERR_NOT_FOUND, *doubt.text ? CAUSE_MEMBER_SILENT : CAUSE_NONE,
-                             "'%.200s' not found%s", requested_name(&g->document), doubt.text);
+    if (outcome_kind(&worst) <= OUTCOME_ABSENT)
+        worst = outcome_not_found(requested_name(&g->document));
+    *why = worst.why;
     if (cluster_current(g->worker->cluster))
-        return worst;
+        return worst.err;
     why->text[0] = 0; /* it may be wrong, as the replica may be behind */
     return ERR_NOT_CURRENT;
 }
@@ -454,16 +449,17 @@ static void gather_read(struct gather *g)
 
 /* --- OPEN --- */
 
-static void source_explain(struct http_request *req, const struct source *s, bool may_conceal)
+static void source_explain(const struct gather *g, const struct source *s)
 {
-    explain(req, "index", s->repo.name,
-            !s->err                                                    ? EXPLAIN_PASSED
-            : s->err == ERR_NOT_FOUND || (s->concealed && may_conceal) ? EXPLAIN_SKIPPED
-                                                                       : EXPLAIN_REFUSED,
-            "%s",
-            s->err     ? why_text(&s->why, s->err)
-            : s->stale ? "is served from the cache, as upstream does not answer"
-                       : "has it");
+    const struct outcome *o = &s->outcome;
+
+    if (o->err)
+        explain(g->req, "index", s->repo.name,
+                member_outcome(g, s).err == ERR_NOT_FOUND ? EXPLAIN_SKIPPED : EXPLAIN_REFUSED, "%s",
+                why_text(&o->why, o->err));
+    else
+        explain(g->req, "index", s->repo.name, EXPLAIN_PASSED, "%s",
+                s->stale ? "is served from the cache, as upstream does not answer" : "has it");
 }
 
 /* Members are opened side by side. The request waits for an upstream as long as one of them does. */
@@ -493,7 +489,7 @@ static void sources_record(const struct gather *g)
             continue;
         record_member(g->req, s->repo.name, "miss");
         record_upstream(g->req, s->asked_url);
-        if (s->err != OK && s->err != ERR_NOT_FOUND)
+        if (s->outcome.err != OK && s->outcome.err != ERR_NOT_FOUND)
             return;
     }
 }
@@ -510,7 +506,7 @@ static void gather_opened(struct gather *g)
     }
     sources_record(g);
     for (unsigned i = 0; g->req->explanation && i < g->count; i++)
-        source_explain(g->req, g->sources[i], g->may_conceal);
+        source_explain(g, g->sources[i]);
     for (unsigned i = 0; i < g->count; i++)
         if (g->sources[i]->stale)
             stale_answer_mark(g->req, repo_ref_get(g->worker->registry, &g->sources[i]->repo));

@@ -148,7 +148,7 @@ static void on_read(struct source *s, void *survey)
     struct survey *v = survey;
 
     v->source = s;
-    v->err = s->err;
+    v->err = s->outcome.err;
     if (!v->parent) /* The format derives the paths of the content from the document's own. */
         v->document.path = v->comparison->source->document->path;
     if (v->err == OK)

@@ -35,8 +35,8 @@ static void parts_end(struct parts *p)
     for (unsigned i = 0; !p->err && i < p->count; i++)
         list[i] = p->sources[i]->pub;
     if (p->err) {
-        s->err = p->err;
-        s->why = p->why;
+        s->outcome.err = p->err;
+        s->outcome.why = p->why;
     } else {
         s->pub.parts = list;
         s->pub.part_count = p->count;
@@ -48,9 +48,9 @@ static void on_read(struct source *part, void *arg)
 {
     struct parts *p = arg;
 
-    if (part->err && !p->err && !(part->err == ERR_NOT_FOUND && part->document->optional)) {
-        p->err = part->err == ERR_NOT_FOUND ? ERR_UPSTREAM : part->err;
-        p->why = part->why;
+    if (part->outcome.err && !p->err && !(part->outcome.err == ERR_NOT_FOUND && part->document->optional)) {
+        p->err = part->outcome.err == ERR_NOT_FOUND ? ERR_UPSTREAM : part->outcome.err;
+        p->why = part->outcome.why;
     }
     p->bytes += source_is_streamed(&part->pub) ? 0 : part->pub.size;
     if (!p->err && part->pub.proxied && p->bytes > UPSTREAM_MOST)

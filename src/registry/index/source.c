@@ -34,13 +34,15 @@ struct source_chase {
     struct source *source;
 };
 
+static void source_end(struct source *s, struct outcome outcome)
+{
+    s->outcome = outcome;
+    s->done(s, s->arg);
+}
+
 static void source_done(struct source *s, enum err e, const struct why *why)
 {
-    s->err = e;
-    s->concealed = s->concealed && e == ERR_UPSTREAM_REFUSED; /* another form may have ended otherwise */
-    if (e && why)
-        s->why = *why;
-    s->done(s, s->arg);
+    source_end(s, outcome_of(e, why));
 }
 
 static const struct repo *source_repo(struct source *s)
@@ -73,15 +75,15 @@ static void take_bytes(struct source *s, const char *data, size_t size)
 
 static void on_dated(struct source *s)
 {
-    source_done(s, s->err, &s->why);
+    s->done(s, s->arg);
 }
 
 static void on_parts(struct source *s)
 {
-    if (!s->err && s->pub.proxied && s->policy && s->document->kind->undated)
+    if (!s->outcome.err && s->pub.proxied && s->policy && s->document->kind->undated)
         dates_learn(s, on_dated);
     else
-        source_done(s, s->err, &s->why);
+        s->done(s, s->arg);
 }
 
 static void source_evicted(struct source *s);
@@ -96,7 +98,7 @@ static void on_bytes(struct source *s, enum err e, const struct why *why)
     }
     if (e == ERR_NOT_FOUND && s->pub.proxied)
         source_evicted(s);
-    else if (e == ERR_STORE_DOWN && s->pub.proxied && !s->unreachable)
+    else if (e == ERR_STORE_DOWN && s->pub.proxied && !s->store_failure)
         source_unreachable(s, why);
     else if (e)
         source_done(s, e, why);
@@ -165,7 +167,7 @@ void source_read_stored(struct source *s, source_cb *done, void *arg)
     s->done = done;
     s->arg = arg;
     s->reading = true;
-    if (s->err || s->read) {
+    if (s->outcome.err || s->read) {
         s->done(s, s->arg);
     } else if (!repo) {
         source_done(s, ERR_NOT_FOUND, NULL);
@@ -192,7 +194,7 @@ void source_read(struct source *s, source_cb *done, void *arg)
         d->composed = true;
         s->document = d;
     }
-    if (s->document->composed && !s->err)
+    if (s->document->composed && !s->outcome.err)
         derived_read(s, done, arg);
     else
         source_read_stored(s, done, arg);
@@ -305,7 +307,7 @@ static void open_cached(struct source *s, const struct repo *repo)
 {
     struct why why = { "" };
 
-    s->stale = stale_known(s->repo.id, s->path);
+    s->stale = path_is_stale(s->repo.id, s->path);
     s->opened = s->path;
     enum err e = open_artifact(s, repo, &why);
     if (e == OK && s->earlier && (s->stale || repo_entry_of(repo)->rules.is_offline)) {
@@ -357,32 +359,41 @@ static bool is_cached(struct source *s)
     return true;
 }
 
-/* With cache.keep_vanished, opens the copy of a document that upstream no longer has. But if the document has
- * another form, upstream may only have changed to that. */
-static bool open_vanished(struct source *s, const struct repo *repo)
+static bool is_just_confirmed(struct source *s, const struct repo *repo, const char *path, int64_t ttl_ms)
 {
-    if (!repo_entry_of(repo)->rules.keeps_vanished || s->document->kind->instead || !is_cached(s))
-        return false;
-    if (s->earlier) /* The content of the current copy will never come. */
-        stale_note(repo, s->path);
-    else
-        fresh_note(s->repo.id, s->path);
-    open_cached(s, repo);
-    return true;
+    const struct path_rules rules = { .ttl_ms = ttl_ms };
+
+    return path_plan(s->worker, repo, path, true, &rules) == PLAN_SERVE && !path_is_stale(repo->id, path);
 }
 
-/* Upstream does not give the document: opens the next form of it, or fails with `e`. Object stores refuse a
+static struct path_rules source_rules(struct source *s, const struct repo *repo)
+{
+    const struct document *d = s->document;
+    struct path_rules rules = path_rules_of(repo);
+
+    if (d->kind->instead) /* If the document has another form, upstream may only have changed to that. */
+        rules.keeps_vanished = false;
+    if (s->earlier && !path_is_stale(repo->id, s->path))
+        rules.ttl_ms = 0; /* Which copy is right depends on whether upstream works now. */
+    else if (s->takes_expired)
+        rules.grace_ms = repo_entry_of(repo)->rules.document_grace_ms;
+    if (d->forever || (d->signs && !is_just_confirmed(s, repo, d->signs, JUST_NOW_MS)))
+        rules.ttl_ms = TTL_FOREVER;
+    return rules;
+}
+
+/* Upstream does not give the document: opens the next form of it, or ends with `o`. Object stores refuse a
  * file that they lack. In an outage, only a stored form helps. */
-static void open_instead(struct source *s, const struct repo *repo, enum err e, const struct why *why)
+static void open_instead(struct source *s, const struct repo *repo, struct outcome o)
 {
     const struct document *d = s->document;
     struct document other;
     struct registry_stat row;
 
     if (!d->kind->instead || !d->kind->instead(d, &s->arena, &other) ||
-        (e != ERR_NOT_FOUND && e != ERR_UPSTREAM_REFUSED &&
+        (outcome_kind(&o) > OUTCOME_REJECTED &&
          registry_stat(s->worker->registry, &s->arena, repo, other.path, &row) != OK)) {
-        source_done(s, e, why);
+        source_end(s, o);
         return;
     }
     s->document = arena_memdup(&s->arena, &other, sizeof other);
@@ -397,7 +408,7 @@ static void on_vanished_forgotten(void *source)
 
 /* Deletes the index of a package that upstream has removed. Otherwise downloads on all nodes would go on
  * trusting it. False: there is no such copy. */
-static bool vanished_forget(struct source *s, const struct why *why)
+static bool vanished_forget(struct source *s)
 {
     struct warm_entry *entry;
 
@@ -406,23 +417,29 @@ static bool vanished_forget(struct source *s, const struct why *why)
         return false;
     const char *key = arena_strdup_or_null(&s->arena, entry->unstored ? NULL : entry->row.key);
     warm_release(entry);
-    s->why = *why;
     if (key)
         copy_forget(s->worker, s->repo.id, s->path, key, on_vanished_forgotten, s);
     return key != NULL;
 }
 
-/* Not every copy is deleted when upstream removes its document. An outage must not bring it back. */
-static bool was_removed(struct source *s, const struct repo *repo)
+static void source_settle(struct source *s, const struct repo *repo, struct flight_view *v)
 {
-    struct absence absence = absence_recall(s->worker, repo, s->path);
-    struct upstream_row row;
+    const struct path_rules rules = source_rules(s, repo);
+    enum answer answer = flight_settle(v, repo, s->path, is_cached(s), &rules);
 
-    if (absence.status != ABSENCE_BY_404 ||
-        (repo_entry_of(repo)->rules.keeps_vanished && !s->document->kind->instead))
-        return false;
-    return upstream_row_get(s->worker->reader, &s->arena, repo->id, s->path, &row) == OK &&
-           row.checked_ms < absence.checked_ms;
+    if (answer == ANSWER_COPY && v->outcome.err &&
+        s->earlier) /* The current copy's content will never come. */
+        path_note_checked(repo->id, s->path, true);
+    if (answer == ANSWER_COPY || answer == ANSWER_STALE_COPY) {
+        figure_add(repo, FIGURE_STALE, answer == ANSWER_STALE_COPY && !s->background);
+        open_cached(s, repo);
+        return;
+    }
+    s->stale = answer == ANSWER_STALE_ABSENCE;
+    if (v->outcome.denied_with == 401 && !s->document->package)
+        v->outcome.denied_with = 0; /* For an index of many packages, the remote needs credentials. */
+    if (s->stale || v->outcome.err != ERR_NOT_FOUND || !vanished_forget(s))
+        open_instead(s, repo, v->outcome);
 }
 
 static void ask_document(struct source *s, const struct repo *repo);
@@ -444,29 +461,14 @@ static void on_wake(struct follower *f)
     bool asks_again = flight_failed_for_other(f, &v);
     flight_leave(f);
     s->chase = NULL;
-    if (!repo) {
+    if (!repo)
         source_done(s, ERR_NOT_FOUND, NULL);
-    } else if (asks_again) {
+    else if (asks_again)
         ask_document(s, repo);
-    } else if (!v.err) {
-        open_cached(s, repo);
-    } else if (s->unreachable) {
-        source_done(s, ERR_STORE_DOWN, NULL);
-    } else if (v.err == ERR_NOT_FOUND && (open_vanished(s, repo) || vanished_forget(s, &v.why))) {
-        /* the copy is served, or deleted */
-    } else if (v.err == ERR_NOT_FOUND || !is_cached(s)) {
-        s->stale = v.is_stale;
-        /* A 401 for an index of many packages says that the remote needs credentials. */
-        s->concealed = v.concealed == CONCEALED_BY_403 || (v.concealed && s->document->package);
-        open_instead(s, repo, v.err, &v.why);
-    } else if (was_removed(s, repo)) {
-        s->stale = true;
-        open_instead(s, repo, ERR_NOT_FOUND, NULL);
-    } else {
-        figure_add(repo, FIGURE_STALE, !s->background);
-        stale_note(repo, s->path);
-        open_cached(s, repo);
-    }
+    else if (v.outcome.err && s->store_failure)
+        source_done(s, ERR_STORE_DOWN, s->store_failure);
+    else
+        source_settle(s, repo, &v);
 }
 
 static void ask_document(struct source *s, const struct repo *repo)
@@ -476,7 +478,7 @@ static void ask_document(struct source *s, const struct repo *repo)
                               .caller = s->caller,
                               .document = true,
                               .background = s->background,
-                              .unreachable = s->unreachable,
+                              .unreachable = s->store_failure != NULL,
                               .url_path = d->url_path,
                               .urls = s->urls,
                               .accept = d->accept,
@@ -515,7 +517,7 @@ void source_ask_linked(struct source *s)
     if (repo && found)
         ask_document(s, repo);
     else
-        source_done(s, urls->err ? urls->err : ERR_NOT_FOUND, &urls->why);
+        source_end(s, urls->missing.err ? urls->missing : outcome_not_found(s->path));
 }
 
 static void ask_upstream(struct source *s, const struct repo *repo)
@@ -541,8 +543,7 @@ static void source_unreachable(struct source *s, const struct why *why)
 
     policy_view_release(s->policy);
     s->pub.policy = s->policy = NULL;
-    s->unreachable = true;
-    s->why = *why;
+    s->store_failure = arena_memdup(&s->arena, why, sizeof *why);
     if (repo)
         ask_upstream(s, repo);
     else
@@ -550,25 +551,6 @@ static void source_unreachable(struct source *s, const struct why *why)
 }
 
 /* --- opening --- */
-
-/* Is there a copy that upstream has confirmed less than `ttl` milliseconds ago? */
-static bool is_younger(struct source *s, int64_t ttl)
-{
-    const struct document *d = s->document;
-
-    if (!is_cached(s))
-        return false;
-    if (d->signs &&
-        (stale_known(s->repo.id, d->signs) || !copy_is_younger(s->worker, s->repo.id, d->signs, JUST_NOW_MS)))
-        return true;
-    return d->forever || copy_is_younger(s->worker, s->repo.id, s->path, ttl);
-}
-
-static bool is_known_missing(struct source *s, const struct repo *repo)
-{
-    absence_doubt_if_listed(s->worker, &s->arena, repo, s->document, s->path);
-    return missing_known(repo->id, s->path);
-}
 
 static struct source *source_new(struct worker *w, const struct repo *repo, const struct document *d,
                                  uint64_t caller, source_cb *done, void *arg)
@@ -630,26 +612,29 @@ static void refresh_begin(const struct source *expired, const struct repo *repo)
 
 static void open_or_ask(struct source *s, const struct repo *repo)
 {
-    const struct repo_rules *rules = &repo_entry_of(repo)->rules;
-    /* Which copy is right depends on whether upstream works now. */
-    bool must_ask = s->earlier && !stale_known(repo->id, s->path);
+    const struct path_rules rules = source_rules(s, repo);
+    bool has_copy = is_cached(s);
+    enum plan plan = path_plan(s->worker, repo, s->path, has_copy, &rules);
 
-    if (s->is_patient && stale_known(repo->id, s->path) && flight_is_running(repo->id, s->path)) {
-        ask_upstream(s, repo); /* Another request has stopped waiting for this flight. */
-    } else if (is_younger(s, must_ask ? 0 : rules->document_ttl_ms)) {
+    if (plan == PLAN_NOT_FOUND && path_doubt_if_listed(s->worker, &s->arena, repo, s->document, s->path))
+        plan = path_plan(s->worker, repo, s->path, has_copy, &rules);
+    if (s->is_patient && path_is_stale(repo->id, s->path) && flight_is_running(repo->id, s->path))
+        plan = PLAN_ASK; /* Another request has stopped waiting for this flight. */
+    switch (plan) {
+    case PLAN_SERVE:
         figure_add(repo, FIGURE_HIT, !s->background && !s->is_unjudged);
         open_cached(s, repo);
-    } else if (is_known_missing(s, repo)) {
-        figure_add(repo, FIGURE_NEGATIVE, !s->background);
-        if (!open_vanished(s, repo))
-            open_instead(s, repo, ERR_NOT_FOUND, NULL);
-    } else if (!must_ask && s->takes_expired && rules->document_grace_ms &&
-               is_younger(s, rules->document_ttl_ms + rules->document_grace_ms)) {
+        break;
+    case PLAN_SERVE_AND_REFRESH:
         figure_add(repo, FIGURE_EXPIRED, 1);
         refresh_begin(s, repo);
         open_cached(s, repo);
-    } else {
-        ask_upstream(s, repo);
+        break;
+    case PLAN_NOT_FOUND:
+        figure_add(repo, FIGURE_NEGATIVE, !s->background);
+        open_instead(s, repo, outcome_of(ERR_NOT_FOUND, NULL));
+        break;
+    case PLAN_ASK: ask_upstream(s, repo); break;
     }
 }
 
@@ -663,12 +648,13 @@ static void on_compared(struct source *s)
         source_done(s, ERR_NOT_FOUND, NULL);
 }
 
-static bool is_just_confirmed(struct source *s, const struct repo *repo)
+static bool needs_comparison(struct source *s, const struct repo *repo)
 {
     const struct repo_rules *rules = &repo_entry_of(repo)->rules;
     int64_t ttl_ms = rules->document_ttl_ms < JUST_NOW_MS ? rules->document_ttl_ms : JUST_NOW_MS;
 
-    return !rules->is_offline && !stale_known(repo->id, s->path) && is_younger(s, ttl_ms);
+    return !s->background && earlier_exists(s) &&
+           (rules->is_offline || !is_cached(s) || !is_just_confirmed(s, repo, s->path, ttl_ms));
 }
 
 static void open_proxy(struct source *s, const struct repo *repo)
@@ -678,7 +664,7 @@ static void open_proxy(struct source *s, const struct repo *repo)
                                             (unsigned long long)hash_text(s->only_remote), s->document->path)
                              : s->document->path;
     s->earlier = NULL;
-    if (!s->background && earlier_exists(s) && !is_just_confirmed(s, repo))
+    if (needs_comparison(s, repo))
         earlier_compare(s, on_compared);
     else
         open_or_ask(s, repo);

@@ -17,13 +17,11 @@ struct source {
     struct policy_view *policy; /* or NULL */
     unsigned char sha256[32];
     bool read;
-    bool stale;       /* upstream does not answer and may have a newer one */
-    int64_t until_ms; /* when to ask upstream again for missing dates; 0: never */
-    enum err err;     /* NOT_FOUND: the repository has no such document */
-    struct why why;
-    bool concealed;        /* of an error: upstream refused in a way that may only mean NOT_FOUND */
-    const char *remote;    /* the URL of the remote that gave the bytes, or NULL */
-    enum wait_place place; /* where its fetch waits */
+    bool stale;             /* upstream does not answer and may have a newer one */
+    int64_t until_ms;       /* when to ask upstream again for missing dates; 0: never */
+    struct outcome outcome; /* NOT_FOUND: the repository has no such document */
+    const char *remote;     /* the URL of the remote that gave the bytes, or NULL */
+    enum wait_place place;  /* where its fetch waits */
     bool has_fetched;
     const char *asked_url; /* of the remote that was asked last; or NULL */
     source_cb *on_place;   /* may be set after source_open; runs when `place` changes */
@@ -42,16 +40,16 @@ struct source {
     const char *earlier; /* the path of the copy that stands in for it in an outage (earlier.h); or NULL */
     const char *opened;  /* `path` or `earlier` */
     bool is_bare;        /* source_read_bare */
-    const char *only_remote;     /* the URL of the one remote to ask; NULL: all */
-    struct remote_urls *urls;    /* NULL: each remote has the document at its url_path */
-    bool is_unjudged;            /* no client gets it, so it needs no view of the policy */
-    bool takes_expired;          /* a copy within its grace period will do */
-    bool is_patient;             /* as in struct follower */
-    bool background;             /* it only refreshes the copy */
-    bool reading;                /* source_read_stored has been called */
-    bool unreachable;            /* the store of the copy has failed, as `why` says */
-    unsigned evictions;          /* how often the copy was gone before it was read */
-    struct source *next, **prev; /* in registry->refreshes */
+    const char *only_remote;         /* the URL of the one remote to ask; NULL: all */
+    struct remote_urls *urls;        /* NULL: each remote has the document at its url_path */
+    bool is_unjudged;                /* no client gets it, so it needs no view of the policy */
+    bool takes_expired;              /* a copy within its grace period will do */
+    bool is_patient;                 /* as in struct follower */
+    bool background;                 /* it only refreshes the copy */
+    bool reading;                    /* source_read_stored has been called */
+    const struct why *store_failure; /* The store does not give the copy; or NULL. */
+    unsigned evictions;              /* how often the copy was gone before it was read */
+    struct source *next, **prev;     /* in registry->refreshes */
     source_cb *done;
     void *arg;
     ARENA_ROOM(room, 256);

@@ -10,9 +10,9 @@ static enum err link_find(struct source *s, const struct source *root, const cha
 {
     const struct document_link *link = s->document->link;
 
-    if (root->err) {
-        *why = root->why;
-        return root->err;
+    if (root->outcome.err) {
+        *why = root->outcome.why;
+        return root->outcome.err;
     }
     if (root->pub.data[strspn(root->pub.data, " \t\r\n\xef\xbb\xbf")] != '{')
         return fail(why, ERR_UPSTREAM, "'%.100s' of '%.60s' is not JSON", link->root->path, s->repo.name);
@@ -31,10 +31,7 @@ static void on_root_read(struct source *root, void *arg)
     struct why why = { "" };
     enum err e = link_find(s, root, &urls->list[urls->count++], &why);
 
-    if (e && (!urls->err || urls->err == ERR_NOT_FOUND)) {
-        urls->err = e;
-        urls->why = why;
-    }
+    outcome_merge(&urls->missing, outcome_of(e, &why));
     source_free(root);
     source_links_find(s);
 }

@@ -162,7 +162,7 @@ static bool is_name(const char *text)
 static void on_facts(const struct located *found, void *arg)
 {
     const struct file_facts *facts = found->facts;
-    enum err e = found->err;
+    enum err e = found->outcome.err;
     struct learning *l = arg;
     struct registry *r = l->worker->registry;
     struct warm_entry *entry;
@@ -179,7 +179,7 @@ static void on_facts(const struct located *found, void *arg)
     else
         l->facts.digests = facts->digests; /* an index may have given them before a further document failed */
     if (e || r->closing || entry_get(r, l->repo.id, l->path, &entry)) {
-        learning_end(l, e, found->why);
+        learning_end(l, e, &found->outcome.why);
         return;
     }
     copy_compare(l, entry, found->trail);

@@ -102,9 +102,13 @@ static void on_wake(struct follower *f)
         ask(d, repo, (unsigned)(date - d->list));
         return;
     }
-    if (v.err == ERR_NOT_FOUND)
+    if (repo) {
+        const struct path_rules rules = path_rules_of(repo);
+        (void)flight_settle(&v, repo, date->path, false, &rules);
+    }
+    if (v.outcome.err == ERR_NOT_FOUND)
         date->released_ms = 0;
-    else if (v.err || !date_row(d->source, date))
+    else if (v.outcome.err || !date_row(d->source, date))
         not_answered(d, date);
     dates_learn_next(d);
 }
@@ -135,7 +139,7 @@ static void dates_learn_next(struct dates *d)
         struct document_date *date = &d->list[d->next];
         if (date_row(s, date))
             ;
-        else if (repo && missing_known(repo->id, date_path(&s->arena, date->path)))
+        else if (repo && !path_may_exist(s->worker, repo, date_path(&s->arena, date->path)))
             date->released_ms = 0;
         else if (d->failed || !repo)
             not_answered(d, date);
@@ -156,9 +160,10 @@ static void want_run(struct work *work)
 
     s->pub.dates = d->list;
     s->pub.date_count = d->count;
-    enum err e = reader_undated(s, d->list + d->count, DOCUMENT_DATES - d->count, &d->wanted, &s->why);
+    enum err e =
+        reader_undated(s, d->list + d->count, DOCUMENT_DATES - d->count, &d->wanted, &s->outcome.why);
     if (e)
-        s->err = e;
+        s->outcome.err = e;
     s->pub.dates = NULL;
     s->pub.date_count = 0;
 }

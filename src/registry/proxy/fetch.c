@@ -77,7 +77,7 @@ static bool on_data(struct upstream_request *r, const void *data, size_t size)
     if (f->awaits_mark && web_page_has_mark(f->order.html_marks, data, size))
         f->awaits_mark = false;
     if (!f->awaits_mark)
-        f->absence = ABSENCE_NONE;
+        f->record.absence = ABSENCE_NONE;
     if (f->ask == ASK_ACCEPTED)
         absence_streak_note(f->repo.id, false);
     flight_heard(f);
@@ -210,16 +210,14 @@ static enum err may_ask(struct upstream_request *r, const char *url, struct why 
 
     if (e) {
         ask_enter(f, ASK_REFUSED);
-        f->worst = e;
-        f->worst_why = *why;
+        f->outcome = outcome_of(e, why);
     }
     return e;
 }
 
 static void ask_refuse(struct flight *f, enum err e, const struct why *why)
 {
-    f->worst = e;
-    f->worst_why = *why;
+    f->outcome = outcome_of(e, why);
     ask_cancel(f, ASK_REFUSED);
 }
 
@@ -309,42 +307,24 @@ static void on_head(struct upstream_request *r)
         head_accept(f, length, text);
 }
 
-static void change_until(struct flight *f, void *arg)
+static void remote_give_up(struct flight *f, struct outcome outcome)
 {
-    f->view.until_ms = *(const int64_t *)arg;
-}
-
-static void note_worst(struct flight *f, enum err e, const struct why *why)
-{
-    const struct upstream_request *r = &f->request;
-    bool listed = f->facts.url || f->facts.package || f->page; /* so upstream knows the name */
-
-    if (e == ERR_UPSTREAM_REFUSED && r->concealed && !listed && (!f->some_failed || f->concealed))
-        f->concealed = r->status == 403 ? CONCEALED_BY_403 : CONCEALED_BY_401;
-    else
-        f->concealed = NOT_CONCEALED;
-    /* The first error counts. But a later error that a retry may overcome replaces a refusal. */
-    if (f->some_failed && (f->worst != ERR_UPSTREAM_REFUSED || e == ERR_UPSTREAM_REFUSED))
-        return;
-    f->some_failed = true;
-    f->worst = e;
-    f->worst_why = *why;
-}
-
-void flight_again(struct flight *f, enum err e, const struct why *why)
-{
-    if (e)
-        note_worst(f, e, why);
+    outcome_merge(&f->outcome, outcome);
     if (!intake_forget(f)) {
         log_warn("registry", "upstream of '%s' broke off in '%s': %s", f->repo.name, f->order.path,
-                 why_text(why, e));
-        flight_end(f, e ? e : ERR_UPSTREAM, why);
+                 why_text(&outcome.why, outcome.err));
+        flight_end(f, outcome.err == ERR_NOT_FOUND ? ERR_UPSTREAM : outcome.err, &outcome.why);
         return;
     }
     f->remote++;
     f->bodily = false;
     f->unproven_ends = 0;
     flight_next(f);
+}
+
+void flight_again(struct flight *f, enum err e, const struct why *why)
+{
+    remote_give_up(f, outcome_of(e, why));
 }
 
 void flight_restart(struct flight *f)
@@ -373,7 +353,7 @@ static bool may_compare(struct flight *f)
 {
     struct upstream_row row;
 
-    return f->known && f->order.digest_header && !f->bodily && !f->page &&
+    return f->record.has_copy && f->order.digest_header && !f->bodily && !f->page &&
            !upstream_row_get(f->worker->reader, &f->arena, f->repo.id, f->order.path, &row) &&
            strcmp(row.remote, f->remote_url) == 0;
 }
@@ -388,13 +368,13 @@ static bool announces_cached(struct flight *f)
            memcmp(row.digests.sha256, f->announced.sha256, sizeof row.digests.sha256) == 0;
 }
 
-/* This says whether the answer to a HEAD leaves open what a GET would get. */
-static bool needs_get(const struct flight *f, bool good)
+/* True if this error for a HEAD leaves open what a GET would get. */
+static bool head_proves_nothing(const struct flight *f)
 {
     const struct upstream_request *r = &f->request;
 
     if (f->comparing)
-        return good || head_is_refused(r);
+        return head_is_refused(r);
     if (!flight_bodiless(f) || f->bodily)
         return false;
     if (f->order.sizes) /* Some servers have no route for HEAD, and a wrong 404 would be remembered. */
@@ -413,18 +393,19 @@ static bool has_other_length(const struct flight *f)
 static void ask_failed(struct flight *f)
 {
     const struct upstream_request *r = &f->request;
-    int64_t until_ms = clock_wall_ms() + r->retry_after_ms;
-    struct why why = r->why;
-    enum err e = r->err ? r->err : ERR_UPSTREAM;
+    struct outcome outcome = outcome_of(r->err ? r->err : ERR_UPSTREAM, &r->why);
+    bool is_listed = f->facts.url || f->facts.package || f->page; /* so upstream knows the name */
 
     if ((r->outcome == UPSTREAM_FAILED || r->outcome == UPSTREAM_TOO_MANY) && reconnect_later(f))
         return;
     remote_error_note(f);
     if (r->outcome == UPSTREAM_NOT_FOUND)
-        e = f->page || f->reconnect.active ? ERR_UPSTREAM : OK;
-    if (r->err == ERR_UNAVAILABLE && r->retry_after_ms > 0 && !f->some_failed)
-        flight_changed(f, change_until, &until_ms);
-    flight_again(f, e, &why);
+        outcome.err = f->page || f->reconnect.active ? ERR_UPSTREAM : ERR_NOT_FOUND;
+    if (r->err == ERR_UPSTREAM_REFUSED && r->concealed && !is_listed)
+        outcome.denied_with = r->status == 403 ? 403 : 401;
+    if (r->err == ERR_UNAVAILABLE && r->retry_after_ms > 0)
+        outcome.until_ms = clock_wall_ms() + r->retry_after_ms;
+    remote_give_up(f, outcome);
 }
 
 /* Notes what the end of a request says about the remote. */
@@ -450,7 +431,70 @@ static bool lacks_api(const struct flight *f)
 {
     int status = f->request.status;
 
-    return f->order.optional && !f->known && (status == 400 || status == 405 || status == 406);
+    return f->order.optional && !f->record.has_copy && (status == 400 || status == 405 || status == 406);
+}
+
+static void ask_again_with_get(struct flight *f)
+{
+    f->bodily = true;
+    flight_next(f);
+}
+
+static void rest_ask_again(struct flight *f)
+{
+    if (!reconnect_later(f))
+        flight_again(f, ERR_UPSTREAM, &(struct why){ "upstream does not send the rest of the file" });
+}
+
+/* The response had no good status, or has broken off. */
+static void error_handle(struct flight *f)
+{
+    const struct upstream_request *r = &f->request;
+
+    if (f->reconnect.active && r->status == 416)
+        flight_differs(f);
+    else if (head_proves_nothing(f))
+        ask_again_with_get(f);
+    else if (r->outcome == UPSTREAM_NOT_MODIFIED && f->record.has_copy)
+        flight_unchanged(f);
+    else if (r->status != 416 || !resume_not(f))
+        ask_failed(f);
+}
+
+/* Only the headers of this good response were wanted. */
+static void head_handle(struct flight *f)
+{
+    if (f->order.date)
+        flight_dated(f);
+    else if (f->order.peek)
+        flight_end(f, OK, NULL);
+    else if (announces_cached(f))
+        flight_unchanged(f);
+    else
+        ask_again_with_get(f);
+}
+
+/* The body of a good response has ended. */
+static void body_handle(struct flight *f)
+{
+    struct why why;
+
+    if (has_other_length(f)) {
+        flight_differs(f);
+    } else if (f->reconnect.active && f->position < f->view.length) {
+        rest_ask_again(f);
+    } else if (f->next_page) {
+        f->page++;
+        flight_next(f);
+    } else if (end_is_unproven(f)) {
+        end_confirm(f);
+    } else if (answer_is_cut(f)) {
+        flight_again(f, fail(&why, ERR_UPSTREAM, "upstream sent '%.150s' without its end", f->order.path),
+                     &why);
+    } else {
+        flight_enter(f, FLIGHT_RECEIVED);
+        flight_pump(f);
+    }
 }
 
 static void on_done(struct upstream_request *r)
@@ -479,44 +523,26 @@ static void on_done(struct upstream_request *r)
     }
     figure_add(flight_repo(f), FIGURE_OUTCOMES + (unsigned)r->outcome, 1);
     remote_assess(f, was);
-    if (was == ASK_REFUSED) {
-        flight_end(f, f->worst, &f->worst_why);
-    } else if (was == ASK_WEB_PAGE) {
-        flight_again(
-            f, fail(&why, ERR_UPSTREAM, "upstream sent a web page instead of '%.150s'", f->order.path), &why);
-    } else if (was == ASK_CANCELED) {
+    switch (was) {
+    case ASK_REFUSED: flight_end_with(f, f->outcome); break;
+    case ASK_WEB_PAGE:
+        fail(&why, ERR_UPSTREAM, "upstream sent a web page instead of '%.150s'", f->order.path);
+        flight_again(f, ERR_UPSTREAM, &why);
+        break;
+    case ASK_CANCELED:
         flight_enter(f, FLIGHT_SEAL);
         intake_finish(f); /* It reports the stage's error. */
-    } else if (was == ASK_CHANGED || (f->reconnect.active && r->status == 416) ||
-               (good && has_other_length(f))) {
-        flight_differs(f);
-    } else if (was == ASK_UNFIT || (good && f->reconnect.active && f->position < f->view.length)) {
-        if (!reconnect_later(f))
-            flight_again(f, fail(&why, ERR_UPSTREAM, "upstream does not send the rest of the file"), &why);
-    } else if (good && f->order.date) {
-        flight_dated(f);
-    } else if (was == ASK_PEEKED || (good && f->order.peek)) {
-        flight_end(f, OK, NULL);
-    } else if (good && f->comparing && announces_cached(f)) {
-        flight_unchanged(f);
-    } else if (needs_get(f, good)) {
-        f->bodily = true;
-        flight_next(f); /* the same remote, with GET */
-    } else if (good && f->next_page) {
-        f->page++;
-        flight_next(f);
-    } else if (good && end_is_unproven(f)) {
-        end_confirm(f);
-    } else if (good && answer_is_cut(f)) {
-        flight_again(f, fail(&why, ERR_UPSTREAM, "upstream sent '%.150s' without its end", f->order.path),
-                     &why);
-    } else if (good) {
-        flight_enter(f, FLIGHT_RECEIVED);
-        flight_pump(f);
-    } else if (r->outcome == UPSTREAM_NOT_MODIFIED && f->known) {
-        flight_unchanged(f);
-    } else if (r->status != 416 || !resume_not(f)) {
-        ask_failed(f);
+        break;
+    case ASK_CHANGED: flight_differs(f); break;
+    case ASK_UNFIT: rest_ask_again(f); break;
+    case ASK_PEEKED: flight_end(f, OK, NULL); break;
+    default:
+        if (!good)
+            error_handle(f);
+        else if (flight_bodiless(f))
+            head_handle(f);
+        else
+            body_handle(f);
     }
     flight_unref(owner);
 }
@@ -528,7 +554,8 @@ static void conditions_add(struct flight *f, const char **headers, unsigned *n)
 {
     struct upstream_row row;
 
-    if (!f->known || upstream_row_get(f->worker->reader, &f->arena, f->repo.id, f->order.path, &row) ||
+    if (!f->record.has_copy ||
+        upstream_row_get(f->worker->reader, &f->arena, f->repo.id, f->order.path, &row) ||
         strcmp(row.remote, f->remote_url) != 0)
         return;
     if (row.etag)
@@ -539,27 +566,20 @@ static void conditions_add(struct flight *f, const char **headers, unsigned *n)
         headers[(*n)++] = arena_printf(&f->arena, "Range: bytes=%zu-", f->before_size - 1);
 }
 
-static void change_concealed(struct flight *f, void *arg)
-{
-    (void)arg;
-    f->view.concealed = f->concealed;
-}
-
+/* No remote has sent the file. */
 static void flight_none(struct flight *f)
 {
-    struct why why;
+    const struct why removed = { "the remote was removed during the download" };
 
     if (f->reconnect.active)
-        note_worst(f, fail(&why, ERR_UPSTREAM, "the remote was removed during the download"), &why);
-    if (f->some_failed) {
-        if (f->concealed)
-            flight_remember_absence(f, f->concealed == CONCEALED_BY_401 ? ABSENCE_BY_401 : ABSENCE_BY_403);
-        flight_changed(f, change_concealed, NULL);
-        flight_end(f, f->worst, &f->worst_why);
-        return;
+        outcome_merge(&f->outcome, outcome_of(ERR_UPSTREAM, &removed));
+    if (outcome_kind(&f->outcome) <= OUTCOME_ABSENT) {
+        f->outcome = outcome_not_found(f->order.path);
+        flight_remember_absence(f, ABSENCE_BY_404);
+    } else if (f->outcome.denied_with) {
+        flight_remember_absence(f, (enum absence_status)f->outcome.denied_with);
     }
-    flight_remember_absence(f, ABSENCE_BY_404);
-    flight_end(f, fail(&why, ERR_NOT_FOUND, "'%.200s' not found", f->order.path), &why);
+    flight_end_with(f, f->outcome);
 }
 
 /* The remote whose index gave the file's URL. No other is asked: the file may need the credentials of that
@@ -669,14 +689,14 @@ void flight_fetch(struct flight *f)
         flight_end(f, e, &why);
         return;
     }
-    if (f->order.urls && f->order.urls->err && f->order.urls->err != ERR_NOT_FOUND)
-        note_worst(f, f->order.urls->err, &f->order.urls->why);
+    if (f->order.urls)
+        f->outcome = f->order.urls->missing;
     f->remote = f->facts.url && repo ? index_remote(f, &repo_entry_of(repo)->rules) : 0;
     if (f->order.sizes && f->facts.size > 0 && f->facts.size < LARGE_FILE_BYTES)
         flight_end(f, OK, NULL); /* The file will be fetched anyway. */
     else if (f->received)
         reconnect_take_over(f);
-    else if (f->known && f->order.resumed)
+    else if (f->record.has_copy && f->order.resumed)
         flight_resume(f);
     else
         flight_next(f);

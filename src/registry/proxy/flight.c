@@ -29,6 +29,7 @@
 #include "pantera/meta/artifacts/upstream.h"
 #include "src/registry/index/source.h"
 #include "src/registry/proxy/relay.h"
+#include "src/registry/proxy/remote_health.h"
 #include "src/registry/proxy/unverified.h"
 
 enum {
@@ -182,11 +183,23 @@ void flight_look(struct follower *f, struct flight_view *ret)
     const struct flight *flight = f->flight;
 
     uv_mutex_lock(&lock);
-    bool is_overdue = flight->overdue.over && !flight->view.over && !flight->begun;
-    *ret = is_overdue && (flight->overdue.is_stale || !f->is_patient) ? flight->overdue : flight->view;
+    *ret = flight->view;
+    if (flight->is_overdue && !ret->over && !flight->begun && !(f->is_patient && ret->record.has_copy)) {
+        *ret = (struct flight_view){ .over = true, .record = ret->record, .fd = -1, .length = -1 };
+        ret->outcome.err = fail(&ret->outcome.why, ERR_UPSTREAM_TIMEOUT,
+                                "the upstream of '%.100s' does not answer", flight->repo.name);
+    }
     if (ret->place == WAIT_NONE) /* The flight is still in its first state. */
         ret->place = wait_place_of(FLIGHT_CLAIM);
     uv_mutex_unlock(&lock);
+}
+
+enum answer flight_settle(struct flight_view *v, const struct repo *proxy, const char *path, bool has_copy,
+                          const struct path_rules *rules)
+{
+    if (v->record.has_copy != has_copy) /* A copy was stored or evicted during the flight. */
+        v->record = (struct path_record){ .has_copy = has_copy };
+    return path_settle(proxy, path, &v->record, rules, &v->outcome);
 }
 
 bool flight_commits(struct follower *f, struct flight_view *ret)
@@ -238,22 +251,18 @@ void flight_leave(struct follower *f)
 
 /* --- its end --- */
 
-struct ending {
-    enum err err;
-    const struct why *why;
-};
-
 /* With the lock held. The next request finds the artifact or begins a new flight. */
 static void change_over(struct flight *f, void *arg)
 {
-    const struct ending *end = arg;
     struct flight **at = place_of(f->repo.id, f->order.path);
 
     while (*at != f)
         at = &(*at)->next;
     *at = f->next;
     flying--;
-    flight_view_end(f, &f->view, end->err, end->why);
+    f->view.over = true;
+    f->view.outcome = f->outcome;
+    f->view.record = f->record;
 }
 
 static void release_claim(struct flight *f)
@@ -263,22 +272,25 @@ static void release_claim(struct flight *f)
     flight_claim_ended(f);
 }
 
-static void end_announce(struct flight *f, enum err e, const struct why *why)
+static void end_announce(void *flight)
 {
-    flight_changed(f, change_over, &(struct ending){ e, why });
+    struct flight *f = flight;
+
+    flight_changed(f, change_over, NULL);
     pending_remove(&f->pending);
     flight_unref(f);
 }
 
-static void on_unverified_noted(void *flight)
-{
-    struct flight *f = flight;
-
-    end_announce(f, f->worst, &f->worst_why);
-}
-
 void flight_end(struct flight *f, enum err e, const struct why *why)
 {
+    flight_end_with(f, outcome_of(e, why));
+}
+
+void flight_end_with(struct flight *f, struct outcome outcome)
+{
+    f->outcome = outcome;
+    if (outcome.err == ERR_FORBIDDEN)
+        f->outcome.until_ms = f->blocked_until_ms;
     flight_enter(f, FLIGHT_OVER);
     flight_stop(f);
     release_claim(f);
@@ -286,15 +298,13 @@ void flight_end(struct flight *f, enum err e, const struct why *why)
     if (f->mine_next)
         f->mine_next->mine_prev = f->mine_prev;
     if (f->view.good || f->view.visible <= 0 || f->worker->registry->closing || intake_forget(f)) {
-        end_announce(f, e, why);
+        end_announce(f);
         return;
     }
     /* Clients ask for the rest as soon as their downloads are cut, so the note comes first. */
-    f->worst = e;
-    f->worst_why = why ? *why : (struct why){ "" };
     unverified_note_write(f->worker, f->repo.id,
                           unverified_file_name(&f->arena, f->order.path, &f->order.expected), f->view.fd,
-                          f->view.visible, on_unverified_noted, f);
+                          f->view.visible, end_announce, f);
 }
 
 static _Atomic bool is_abandoning, is_ending_all;
@@ -527,7 +537,6 @@ static struct flight *flight_new(struct worker *w, const struct repo *repo, cons
     arena_init(&f->arena);
     f->worker = w;
     f->repo = repo_ref_of(repo);
-    f->ttl_ms = repo_entry_of(repo)->rules.missing_ttl_ms;
     order_copy(f, o);
     f->view.fd = -1;
     f->view.length = -1;
@@ -535,7 +544,7 @@ static struct flight *flight_new(struct worker *w, const struct repo *repo, cons
     f->refs = 2; /* of registry->flights and of the `begin` task */
     f->relay.progress_ms = clock_mono_ms();
     f->pulse_ms = f->relay.progress_ms + SLOW_MS;
-    f->missing_stamp = missing_stamp(f->repo.id);
+    f->notes_stamp = path_notes_stamp(f->repo.id);
     f->purge_stamp = gen_get(GEN_PURGE, (uint64_t)f->repo.id);
     random_hex(f->token, 16);
     figure_add(repo, FIGURE_MISS, !o->background);
@@ -553,27 +562,27 @@ static bool needs_claim(struct flight *f)
 {
     const struct repo *proxy = flight_repo(f);
 
-    if (cluster_alone(f->worker->cluster) || f->known || f->order.peek)
+    if (cluster_alone(f->worker->cluster) || f->record.has_copy || f->order.peek)
         return false;
     if (proxy && repo_entry_of(proxy)->rules.is_offline)
         return false;
-    return f->absence == ABSENCE_NONE && !absence_streak_is_long(f->repo.id);
+    return f->record.absence == ABSENCE_NONE && !absence_streak_is_long(f->repo.id);
 }
 
 static void on_begin(struct task *task)
 {
     struct flight *f = container_of(task, struct flight, begin);
-    struct why why;
+    const struct repo *proxy = flight_repo(f);
 
     if (f->state != FLIGHT_OVER) {
         struct upstream_row origin;
         bool ignores_row =
             f->order.unreachable || unstored_origin(&f->arena, f->repo.id, f->order.path, &origin);
         f->skips_store = f->order.unreachable;
-        f->known = (f->order.document || f->order.refresh) && !ignores_row && is_there(f);
-        if (!ignores_row && flight_recall_absence(f))
-            flight_end(f, fail(&why, ERR_NOT_FOUND, "'%.200s' not found", f->order.path), &why);
-        else if (ignores_row || !needs_claim(f))
+        bool revalidates = (f->order.document || f->order.refresh) && !ignores_row && is_there(f);
+        if (proxy && !ignores_row)
+            f->record = path_record_read(f->worker, proxy, f->order.path, revalidates);
+        if (ignores_row || !needs_claim(f))
             flight_locate(f);
         else
             claim_ask(f);

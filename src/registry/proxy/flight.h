@@ -14,7 +14,7 @@
 
 #include "pantera/http/record.h"
 #include "pantera/registry/document.h"
-#include "src/registry/internal.h"
+#include "src/registry/proxy/path_record.h"
 
 /* A smaller file arrives so soon that HEAD, ranges and conditions can wait for its stored copy. */
 enum { LARGE_FILE_BYTES = 1 << 20 };
@@ -23,8 +23,7 @@ enum { LARGE_FILE_BYTES = 1 << 20 };
 struct remote_urls {
     const char *list[UPSTREAM_REMOTES]; /* in the order of the remotes; NULL: it is not asked */
     unsigned count;
-    enum err err; /* why one has no URL. Unless that is NOT_FOUND, it may have the document */
-    struct why why;
+    struct outcome missing; /* why some have no URL. Unless they lack the document, they may have it */
 };
 
 /* What to fetch. flight_join copies it. */
@@ -62,19 +61,15 @@ struct flight_order {
 };
 
 struct flight_view {
-    bool over;     /* the flight has ended */
-    bool answered; /* a remote has begun to send the file */
-    bool good;     /* all bytes are here and verified; the row may follow later */
-    enum err err;  /* when over */
-    struct why why;
-    /* Of an error: each remote lacks the path or may be concealing that (upstream_request.concealed). */
-    enum concealment { NOT_CONCEALED, CONCEALED_BY_401, CONCEALED_BY_403 } concealed;
-    uint64_t caller;       /* the caller that has started the flight */
-    bool is_stale;         /* of an error: upstream fails, and gave this answer earlier */
-    int64_t until_ms;      /* of an error: when a retry may help; 0: not known */
-    uint64_t judged;       /* stamp of the policy that judged it; 0: not judged yet */
-    enum wait_place place; /* where the flight waits */
-    const char *asked_url; /* of the remote that was asked last; or NULL */
+    bool over;                 /* the flight has ended */
+    bool answered;             /* a remote has begun to send the file */
+    bool good;                 /* all bytes are here and verified; the row may follow later */
+    struct outcome outcome;    /* when over; followers pass it to flight_settle */
+    struct path_record record; /* when over: what else the flight knows about the path */
+    uint64_t caller;           /* the caller that has started the flight */
+    uint64_t judged;           /* stamp of the policy that judged it; 0: not judged yet */
+    enum wait_place place;     /* where the flight waits */
+    const char *asked_url;     /* of the remote that was asked last; or NULL */
     /* the scratch file; fd -1: there is none (yet) */
     int fd;
     const char *memory;       /* instead of the scratch file, when good; or NULL */
@@ -111,8 +106,11 @@ void flight_look(struct follower *f, struct flight_view *ret);
  * path again, in its own turn. */
 static inline bool flight_failed_for_other(const struct follower *f, const struct flight_view *v)
 {
-    return v->over && v->err == ERR_TOO_MANY && v->caller != f->caller;
+    return v->over && v->outcome.err == ERR_TOO_MANY && v->caller != f->caller;
 }
+/* path_settle for a flight that is over. `has_copy`: the follower could serve a copy now. */
+enum answer flight_settle(struct flight_view *v, const struct repo *proxy, const char *path, bool has_copy,
+                          const struct path_rules *rules);
 /* Call it before a client gets the first byte: from then on the flight can't restart with another
  * remote. *ret is the state at that moment. False: there are no bytes to send. */
 bool flight_commits(struct follower *f, struct flight_view *ret);
@@ -137,51 +135,6 @@ static inline bool head_is_refused(const struct upstream_request *r)
 {
     return r->status == 400 || r->status == 403 || r->status == 405 || r->status == 501;
 }
-
-/* --- paths that upstream does not have: missing.c; shared by the process --- */
-bool missing_known(int64_t repo_id, const char *path);
-/* `stamp`: what missing_stamp gave before the request to upstream. */
-uint64_t missing_stamp(int64_t repo_id);
-void missing_note(int64_t repo_id, const char *path, int64_t asked_ms, int64_t ttl_ms, uint64_t stamp);
-
-/* The same for a file that the proxy's index lacks. The note holds while the index has this generation. */
-bool unlisted_known(int64_t repo_id, const char *path, uint64_t index_stamp);
-void unlisted_note(const struct repo *proxy, const char *path, uint64_t index_stamp);
-
-/* --- when a document was last known to be current: missing.c; shared by the process --- */
-void fresh_note(int64_t repo_id, const char *path); /* now */
-/* Has upstream confirmed the copy less than `ttl_ms` ago? */
-bool copy_is_younger(struct worker *w, int64_t repo_id, const char *path, int64_t ttl_ms);
-
-/* The document is served although upstream could not say whether it has changed. It counts as fresh
- * for a short pause. fresh_note ends that. */
-void stale_note(const struct repo *proxy, const char *path);
-bool stale_known(int64_t repo_id, const char *path);
-
-/* --- doubts: missing.c; shared by the process --- */
-/* Applies document_kind.listed_in to `path`, which is that of `d` or of the file that `d` describes. */
-void absence_doubt_if_listed(struct worker *w, struct arena *a, const struct repo *proxy,
-                             const struct document *d, const char *path);
-/* True if what upstream said at that time no longer saves asking it again. */
-bool answer_is_doubted(int64_t repo_id, const char *path, int64_t asked_ms);
-/* Doubts an index for a request that began at that time, at most once in some seconds. False: not now. */
-bool index_recheck(int64_t repo_id, const char *path, int64_t request_ms);
-
-/* --- how an upstream behaves at present: missing.c; shared by the process --- */
-enum { SILENCE_MS = 2000 };
-void remote_silence_note(int64_t repo_id, const char *url, bool is_silent);
-bool remote_is_silent(int64_t repo_id, const char *url);
-void path_delay_note(int64_t repo_id, const char *path, uint64_t delay_ms);
-uint64_t path_delay_ms(int64_t repo_id, const char *path); /* of upstream's last answer, if that was late */
-/* The time until which upstream has asked for a pause (429); wall clock. */
-void rate_limit_note(int64_t repo_id, int64_t until_ms);
-int64_t rate_limit_until_ms(int64_t repo_id);
-/* Counts the paths in a row that upstream has lacked. */
-void absence_streak_note(int64_t repo_id, bool is_absent);
-bool absence_streak_is_long(int64_t repo_id);
-/* Notes a path that the remote has refused. True if it has refused several different ones in a row. */
-bool refusal_streak_add(int64_t repo_id, const char *url, const char *path);
-void refusal_streak_end(int64_t repo_id, const char *url);
 
 /* --- outage.c --- */
 /* Before the error `e` is sent: tells the client how long to wait, if it has too many queued requests, or if

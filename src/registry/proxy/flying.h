@@ -30,7 +30,7 @@ enum ask_state {
     ASK_ACCEPTED, /* waits for the first byte of its body */
     ASK_BODY,     /* takes bytes */
     ASK_PAUSED,   /* the stage or the scratch file has no room */
-    ASK_REFUSED,  /* ends, because policy or a limit forbids it; `worst` has the reason */
+    ASK_REFUSED,  /* ends, because policy or a limit forbids it; flight.outcome has the reason */
     ASK_WEB_PAGE, /* ends, because upstream sends a web page instead of the file */
     ASK_PEEKED,   /* It ends, because the headers were all that was needed. */
     ASK_UNFIT,    /* It ends, because nothing proves that the part belongs to the bytes that are here. */
@@ -102,7 +102,7 @@ struct flight {
     struct follower *followers;
     bool begun; /* a client has got bytes */
     struct flight_view view;
-    struct flight_view overdue; /* While it is `over`, upstream is silent, and followers see this view. */
+    bool is_overdue; /* Upstream is silent, so followers that have another answer stop waiting. */
 
     /* --- only for the worker that runs the flight --- */
     struct flight *mine_next, **mine_prev; /* registry->flights */
@@ -110,34 +110,30 @@ struct flight {
     struct worker *worker;
     struct arena arena;
     struct repo_ref repo;
-    int64_t ttl_ms; /* how long a 404 is remembered */
     struct flight_order order;
     struct document index; /* order.index, copied */
     uint64_t tried_ms;     /* the last fetch.claim */
     uint64_t pulse_ms, policy_stamp;
+    int64_t blocked_until_ms; /* by the policy's last verdict */
     struct relay relay;
     struct reconnect reconnect;
     /* the claim */
     enum claim_state claim_state;
     char token[33];
-    uint64_t artifact_stamp, claim_stamp, missing_stamp, purge_stamp;
+    uint64_t artifact_stamp, claim_stamp, notes_stamp, purge_stamp;
     struct task begin;
     struct proposal claim, end;
     /* the request to upstream */
     struct file_facts facts;
-    unsigned remote;             /* index of the current one */
-    unsigned page;               /* number of the current page, if the document is paged */
-    const char *next_page;       /* absolute URL; NULL: this is the last page */
-    enum absence_status absence; /* what upstream said earlier, until it says something else */
-    uint64_t asked_ms;           /* when the current request began */
-    uint64_t silent_at_ms;       /* Upstream counts as silent if nothing arrives until then. */
-    bool some_failed;
-    enum concealment concealed; /* of all failures so far */
-    enum err worst;
-    struct why worst_why;
+    unsigned remote;           /* index of the current one */
+    unsigned page;             /* number of the current page, if the document is paged */
+    const char *next_page;     /* absolute URL; NULL: this is the last page */
+    struct path_record record; /* Its absence ends when upstream shows that it has the path. */
+    uint64_t asked_ms;         /* when the current request began */
+    uint64_t silent_at_ms;     /* Upstream counts as silent if nothing arrives until then. */
+    struct outcome outcome;    /* the worst of the remotes so far */
     struct upstream_request request;
     enum ask_state ask;
-    bool known;            /* the document is cached: ask conditionally */
     bool awaits_mark;      /* the answer is a web page, so far without any of order.html_marks */
     bool bodily;           /* ask the current remote with GET, because HEAD was not enough */
     bool comparing;        /* the request is a HEAD for the digest of a cached document */
@@ -180,6 +176,7 @@ bool flight_follow_running(int64_t repo_id, const char *path, struct follower *f
 bool flight_has_begun(struct flight *f);
 /* Ends the flight. Followers see `e`; OK: the result is stored, or is an unstored copy. */
 void flight_end(struct flight *f, enum err e, const struct why *why);
+void flight_end_with(struct flight *f, struct outcome outcome);
 const struct repo *flight_repo(struct flight *f); /* NULL: deleted meanwhile */
 
 /* scratch.c */
@@ -211,7 +208,7 @@ void flight_ask_resume(struct flight *f);
 void flight_differs(struct flight *f); /* Upstream's file is not the one whose beginning is here. */
 void flight_show_head(struct flight *f, int64_t length, const struct digest_values *wanted);
 void flight_fetch(struct flight *f); /* begins with the first remote */
-/* The remote failed with `e`, or does not have the file (OK). Tries the next one, but ends the
+/* The remote failed with `e`, or does not have the file. Tries the next one, but ends the
  * flight if a client has already got bytes. */
 void flight_again(struct flight *f, enum err e, const struct why *why);
 void flight_stop(struct flight *f);    /* for flight_end: cancels the request, drops the bytes */
@@ -250,12 +247,9 @@ void flight_dated(struct flight *f);     /* upstream answered a question for a d
 /* Call it when all bytes have come. False: a check must run first, which then pumps or drops the bytes. */
 bool packed_end_is_settled(struct flight *f);
 /* outage.c */
-bool flight_recall_absence(struct flight *f); /* True: it is so recent that upstream need not be asked. */
 void flight_remember_absence(struct flight *f, enum absence_status status);
 /* Is the refusal a web page or plain text, from a remote that does not otherwise refuse unknown names? */
 bool flight_meets_firewall(struct flight *f);
-/* Writes the end into a view. An outage becomes the absence that is known. */
-void flight_view_end(const struct flight *f, struct flight_view *v, enum err e, const struct why *why);
 void flight_asked(struct flight *f);      /* A request has been submitted. */
 void flight_heard(struct flight *f);      /* Bytes have arrived. */
 void flight_note_delay(struct flight *f); /* The request has ended. */
@@ -269,9 +263,7 @@ void flight_locate(struct flight *f);
 /* Looks a file up in a proxy's indexes. `done` runs once, maybe inside the call, and borrows the
  * facts. Their url is absolute or NULL. */
 struct located {
-    enum err err;
-    const struct why *why;
-    bool concealed;   /* of an error: as in struct source */
+    struct outcome outcome;
     bool stale_lacks; /* of an error: an index that cannot be refreshed does not name the file */
     const struct file_facts *facts;
     const struct index_trail *trail;

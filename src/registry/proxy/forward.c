@@ -13,6 +13,7 @@
 #include "pantera/registry/reach.h"
 #include "src/registry/members.h"
 #include "src/registry/proxy/flight.h"
+#include "src/registry/proxy/remote_health.h"
 
 #define PIECE KIB(128) /* the most that the HTTP client gives at once */
 #define COLLECTED_MOST MIB(32)

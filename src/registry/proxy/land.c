@@ -59,7 +59,7 @@ static void on_landed(struct proposal *p)
         flight_claim_ended(f);
         unstored_drop(f->repo.id, f->order.path);
         if (f->order.document || f->order.refresh)
-            fresh_note(f->repo.id, f->order.path);
+            path_note_checked(f->repo.id, f->order.path, false);
         flight_end(f, OK, NULL);
     }
     flight_unref(f);
@@ -134,7 +134,7 @@ static bool land_accept(struct flight *f)
         return false;
     }
     e = content_judge(f->worker->registry, f->repo.id, &digests, f->remote_url, f->final_url, &why);
-    if (!e && f->known && flight_repo(f) && repo_entry_of(flight_repo(f))->rules.is_offline)
+    if (!e && f->record.has_copy && flight_repo(f) && repo_entry_of(flight_repo(f))->rules.is_offline)
         e = fail(&why, ERR_UNAVAILABLE, "the proxy has gone offline, so its copy stays");
     if (e) {
         flight_end(f, e, &why);
@@ -287,7 +287,7 @@ void flight_unchanged(struct flight *f)
     const struct repo *proxy = flight_repo(f);
     bool is_back = proxy && absence_recall(f->worker, proxy, f->order.path).status != ABSENCE_NONE;
 
-    fresh_note(f->repo.id, f->order.path);
+    path_note_checked(f->repo.id, f->order.path, false);
     if (!upstream_row_get(f->worker->reader, &f->arena, f->repo.id, f->order.path, &row) &&
         (is_back || clock_wall_ms() - row.checked_ms > REFRESH_MS)) {
         p = calloc(1, sizeof *p);

@@ -16,11 +16,6 @@
 #include "src/registry/policy/identity.h"
 #include "src/registry/proxy/flying.h"
 
-static void change_until(struct flight *f, void *arg)
-{
-    f->view.until_ms = *(const int64_t *)arg;
-}
-
 static void change_judged(struct flight *f, void *arg)
 {
     f->view.judged = *(const uint64_t *)arg;
@@ -40,21 +35,18 @@ enum err flight_judge(struct flight *f, int64_t released_ms, struct why *why)
 {
     const struct repo *repo = flight_repo(f);
     bool record = !f->order.peek || f->order.sizes;
-    int64_t until_ms = 0;
     enum err e = OK;
 
     f->policy_stamp = policy_stamp_now(f, repo); /* before judging */
     if (repo && f->order.package && f->order.version) {
         const struct policy_download download = { f->order.path, f->order.package, f->order.version,
                                                   released_ms, .record = record };
-        e = policy_enforce(f->worker, repo, &download, why, &until_ms);
+        e = policy_enforce(f->worker, repo, &download, why, &f->blocked_until_ms);
     }
     if (!e && repo && f->order.unnamed)
         e = policy_enforce_unnamed(f->worker, repo, f->order.path, f->order.package, f->order.version,
-                                   released_ms, record, why, &until_ms);
-    if (e)
-        flight_changed(f, change_until, &until_ms);
-    else if (f->policy_stamp)
+                                   released_ms, record, why, &f->blocked_until_ms);
+    if (!e && f->policy_stamp)
         flight_changed(f, change_judged, &f->policy_stamp);
     return e;
 }
@@ -88,14 +80,14 @@ struct locating {
     struct index_trail trail; /* its count is the number of levels in use */
     struct source *source;
     const char *remote; /* source->remote */
-    bool concealed;     /* source->concealed */
     bool stale;         /* upstream does not answer and may have a newer index */
     bool stale_lacks;
     bool index_lacks; /* a current index was read, and does not name the file */
     bool is_patient;  /* nothing but upstream can answer for the file */
     struct file_facts facts;
-    enum err err, failure; /* of this document; of the search, if no other document names the file */
-    struct why why, failure_why;
+    enum err err; /* of this document */
+    struct why why;
+    struct outcome failure; /* of the search, if no other document names the file */
     located_cb *done;
     void *arg;
 };
@@ -106,7 +98,7 @@ static void index_close(struct locating *l)
     l->source = NULL;
 }
 
-static void locating_end(struct locating *l, enum err e, const struct why *why)
+static void locating_end(struct locating *l, struct outcome o)
 {
     const struct repo *repo = repo_ref_get(l->worker->registry, &l->repo);
 
@@ -114,17 +106,11 @@ static void locating_end(struct locating *l, enum err e, const struct why *why)
         l->facts.digests = registry_accepted(repo, l->want.path);
         l->facts.size = 0;
         if (l->want.index_optional && !l->want.named_by_index)
-            e = OK;
+            o = outcome_of(OK, NULL);
     }
-    if (repo && e == ERR_NOT_FOUND && l->index_lacks && !l->want.named_by_index && !l->index.forever)
+    if (repo && o.err == ERR_NOT_FOUND && l->index_lacks && !l->want.named_by_index && !l->index.forever)
         absence_remember(l->worker, repo, l->want.path, ABSENCE_UNLISTED, clock_wall_ms());
-    l->done(&(struct located){ .err = e,
-                               .why = why,
-                               .concealed = e && l->concealed && l->trail.count == 1,
-                               .stale_lacks = e && l->stale_lacks,
-                               .facts = &l->facts,
-                               .trail = &l->trail },
-            l->arg);
+    l->done(&(struct located){ o, o.err && l->stale_lacks, &l->facts, &l->trail }, l->arg);
     index_close(l);
     arena_release(&l->arena);
     free(l);
@@ -159,7 +145,7 @@ static void locate_next(struct locating *l)
     while (level->tried == level->count && level > l->levels)
         level--;
     if (level->tried == level->count || !repo) {
-        locating_end(l, l->failure ? l->failure : ERR_NOT_FOUND, &l->failure_why);
+        locating_end(l, l->failure.err ? l->failure : outcome_of(ERR_NOT_FOUND, NULL));
         return;
     }
     l->trail.count = (unsigned)(level - l->levels) + 1;
@@ -170,13 +156,12 @@ static void locate_next(struct locating *l)
                          l->is_patient, l->caller, on_index_opened, l);
 }
 
-/* This document does not lead to the file. An index that cannot be read outweighs one without the file. */
-static void locate_failed(struct locating *l, enum err e, const struct why *why)
+/* This document does not lead to the file. */
+static void locate_failed(struct locating *l, struct outcome o)
 {
-    if (!l->failure || (l->failure == ERR_NOT_FOUND && e != ERR_NOT_FOUND)) {
-        l->failure = e;
-        l->failure_why = *why;
-    }
+    if (l->trail.count > 1) /* An index has led here, so upstream knows the name. */
+        o.denied_with = 0;
+    outcome_merge(&l->failure, o);
     locate_next(l);
 }
 
@@ -194,20 +179,22 @@ static void on_located(struct work *work)
     struct locating *l = container_of(work, struct locating, work);
 
     if (l->err)
-        locate_failed(l, l->err, &l->why);
+        locate_failed(l, outcome_of(l->err, &l->why));
     else if (l->facts.next && l->trail.count < LOCATE_DEPTH)
         locate_among(l, l->facts.next, l->facts.next_count);
     else
-        locating_end(l, OK, &l->why);
+        locating_end(l, outcome_of(OK, NULL));
 }
 
 /* There is no such document, or it cannot be read. */
-static void locate_none(struct locating *l, enum err e, const struct why *why)
+static void locate_none(struct locating *l, struct outcome o)
 {
-    if (e == ERR_NOT_FOUND && l->want.index_optional && !l->want.indexes && l->trail.count == 1)
-        locating_end(l, OK, why);
+    if (o.denied_with && (l->want.index_optional || l->want.named_by_index))
+        o = outcome_of(ERR_NOT_FOUND, &o.why);
+    if (o.err == ERR_NOT_FOUND && l->want.index_optional && !l->want.indexes && l->trail.count == 1)
+        locating_end(l, outcome_of(OK, NULL));
     else
-        locate_failed(l, e, why);
+        locate_failed(l, o);
 }
 
 static void on_index_read(struct source *s, void *arg)
@@ -215,8 +202,8 @@ static void on_index_read(struct source *s, void *arg)
     struct locating *l = arg;
 
     l->source = s;
-    if (s->err) {
-        locate_none(l, s->err, &s->why);
+    if (s->outcome.err) {
+        locate_none(l, s->outcome);
     } else {
         l->stale = s->stale && !l->index.forever;
         work_submit_index(sources_input(&s->pub, 1), &l->work, &l->worker->loop, locate_run, on_located);
@@ -230,9 +217,6 @@ static void on_index_opened(struct source *s, void *arg)
 
     l->source = s;
     l->remote = arena_strdup_or_null(&l->arena, s->remote);
-    if (s->concealed && (l->want.index_optional || l->want.named_by_index))
-        s->err = ERR_NOT_FOUND;
-    l->concealed = s->concealed;
     l->trail.hashes[depth] = gen_artifact_hash(l->repo.id, s->path);
     l->trail.stamps[depth] = gen_get(GEN_ARTIFACT, l->trail.hashes[depth]);
     source_read(s, on_index_read, l);
@@ -319,18 +303,12 @@ static void fetch_located(struct flight *f)
         evicted_file_facts(f->worker->reader, f->repo.id, f->order.path, evicted_date_take, f);
     enum err e = f->facts.released_ms ? flight_judge(f, f->facts.released_ms, &why) : OK;
 
-    if (f->absence == ABSENCE_UNLISTED) /* The index has the file now. */
-        f->absence = ABSENCE_NONE;
+    if (f->record.absence == ABSENCE_UNLISTED) /* The index has the file now. */
+        f->record.absence = ABSENCE_NONE;
     if (e)
         flight_end(f, e, &why);
     else
         flight_fetch(f);
-}
-
-static void change_concealed(struct flight *f, void *arg)
-{
-    (void)arg;
-    f->view.concealed = CONCEALED_BY_403;
 }
 
 static void on_facts(const struct located *found, void *arg)
@@ -339,10 +317,8 @@ static void on_facts(const struct located *found, void *arg)
 
     if (f->state == FLIGHT_OVER) {
         /* the node is stopping */
-    } else if (found->err) {
-        if (found->concealed)
-            flight_changed(f, change_concealed, NULL);
-        flight_end(f, found->err, found->why);
+    } else if (found->outcome.err) {
+        flight_end_with(f, found->outcome);
     } else {
         f->facts = file_facts_copy(&f->arena, found->facts);
         fetch_located(f);

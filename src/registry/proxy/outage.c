@@ -1,12 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the followers of a flight get if upstream fails or is silent:
+/* What a flight does for the sake of outages: it remembers upstream's "not there", and it notices silence.
  *
- *     the path has a copy         the error, and they serve the copy
- *     upstream lacked it before   that answer again
- *     upstream was never asked    the error. Going on without this proxy could install a stranger's package.
- *
- * In the first two cases, followers wait only SILENCE_MS, and not at all for a remote that is known to be
- * silent. The flight goes on without them, so a late answer serves later requests. */
+ * Followers that have a copy or an earlier "not there" to fall back on (decide.h) wait only SILENCE_MS, and
+ * not at all for a remote that is known to be silent. The flight goes on without them, so a late answer
+ * serves later requests. */
 #include <string.h>
 
 #include "pantera/base/clock.h"
@@ -15,37 +12,15 @@
 #include "src/registry/proxy/flying.h"
 #include "src/registry/proxy/remote_health.h"
 
-bool err_is_outage(enum err e)
-{
-    return e == ERR_UPSTREAM || e == ERR_UPSTREAM_TIMEOUT || e == ERR_UPSTREAM_REFUSED ||
-           e == ERR_UNAVAILABLE || e == ERR_TOO_MANY;
-}
-
 /* --- absences --- */
-
-bool flight_recall_absence(struct flight *f)
-{
-    const struct repo *proxy = flight_repo(f);
-
-    if (!proxy || f->known || f->order.unreachable)
-        return false;
-    struct absence absence = absence_recall(f->worker, proxy, f->order.path);
-    int64_t age_ms = clock_wall_ms() - absence.checked_ms;
-    f->absence = absence.status;
-    if (absence.status != ABSENCE_BY_404 || absence.is_doubted || age_ms < 0 || age_ms >= f->ttl_ms ||
-        answer_is_doubted(proxy->id, f->order.path, absence.checked_ms))
-        return false;
-    missing_note(proxy->id, f->order.path, absence.checked_ms, f->ttl_ms, f->missing_stamp);
-    return true;
-}
 
 /* Mirrors often get an index before its files. The 404 of a listed file is dated back, so every node soon
  * asks again, but still has the answer for an outage. */
-static int64_t absence_date_ms(const struct flight *f)
+static int64_t absence_date_ms(const struct flight *f, const struct repo *proxy)
 {
     enum { LISTED_TTL_MS = 5000 };
-    bool is_listed = !f->known && (f->facts.url || f->facts.digests.kinds || f->facts.package);
-    int64_t back_ms = f->ttl_ms - LISTED_TTL_MS;
+    bool is_listed = !f->record.has_copy && (f->facts.url || f->facts.digests.kinds || f->facts.package);
+    int64_t back_ms = path_rules_of(proxy).absence_ttl_ms - LISTED_TTL_MS;
 
     if (!is_listed || back_ms < 0 || back_ms > ABSENCE_AGE_MAX_MS / 2)
         return clock_wall_ms();
@@ -57,15 +32,14 @@ void flight_remember_absence(struct flight *f, enum absence_status status)
     const struct repo *proxy = flight_repo(f);
 
     /* A refusal after a 404 is a failure, such as a firewall's. */
-    if (!proxy || (status != ABSENCE_BY_404 && (f->known || f->absence == ABSENCE_BY_404)))
+    if (!proxy || (status != ABSENCE_BY_404 && (f->record.has_copy || f->record.absence == ABSENCE_BY_404)))
         return;
-    f->absence = ABSENCE_NONE; /* The flight has today's answer. */
     if ((f->order.peek && !f->order.sizes) || f->order.unreachable)
         return;
     if (status == ABSENCE_BY_404)
-        missing_note(proxy->id, f->order.path, absence_date_ms(f), f->ttl_ms, f->missing_stamp);
+        path_note_absent(proxy->id, f->order.path, absence_date_ms(f, proxy), f->notes_stamp);
     if (f->purge_stamp == gen_get(GEN_PURGE, (uint64_t)proxy->id))
-        absence_remember(f->worker, proxy, f->order.path, status, absence_date_ms(f));
+        absence_remember(f->worker, proxy, f->order.path, status, absence_date_ms(f, proxy));
     absence_streak_note(proxy->id, true);
 }
 
@@ -79,44 +53,25 @@ bool flight_meets_firewall(struct flight *f)
     const struct repo_rules *rules = &repo_entry_of(proxy)->rules;
     if (f->remote < rules->remote_count && rules->remotes[f->remote].refuses_unknown)
         return false;
-    return f->known || remotes_answer_404(f->worker->reader, proxy->id, rules->remotes_hash);
-}
-
-void flight_view_end(const struct flight *f, struct flight_view *v, enum err e, const struct why *why)
-{
-    v->over = true;
-    v->err = e;
-    if (why)
-        v->why = *why;
-    if (f->absence == ABSENCE_NONE || !err_is_outage(e))
-        return;
-    v->is_stale = true;
-    v->until_ms = 0;
-    if (f->absence == ABSENCE_BY_401 || f->absence == ABSENCE_BY_403) {
-        v->concealed = f->absence == ABSENCE_BY_401 ? CONCEALED_BY_401 : CONCEALED_BY_403;
-        v->err = fail(&v->why, ERR_UPSTREAM_REFUSED, "upstream answered %d when it last worked", f->absence);
-    } else {
-        v->concealed = NOT_CONCEALED;
-        v->err = fail(&v->why, ERR_NOT_FOUND, "'%.200s' not found", f->order.path);
-    }
+    return f->record.has_copy || remotes_answer_404(f->worker->reader, proxy->id, rules->remotes_hash);
 }
 
 /* --- silence --- */
 
+static bool has_fallback(const struct flight *f)
+{
+    return f->record.has_copy || f->record.absence != ABSENCE_NONE;
+}
+
 static void change_overdue(struct flight *f, void *arg)
 {
-    struct why why;
-
-    f->overdue = (struct flight_view){ .fd = -1, .length = -1 };
-    if (!*(bool *)arg)
-        return;
-    fail(&why, ERR_UPSTREAM_TIMEOUT, "the upstream of '%.100s' does not answer", f->repo.name);
-    flight_view_end(f, &f->overdue, ERR_UPSTREAM_TIMEOUT, &why);
+    f->is_overdue = *(bool *)arg;
+    f->view.record = f->record;
 }
 
 static void overdue_set(struct flight *f, bool is_overdue)
 {
-    if (is_overdue != f->overdue.over && (!is_overdue || f->known || f->absence != ABSENCE_NONE))
+    if (is_overdue != f->is_overdue && (!is_overdue || has_fallback(f)))
         flight_changed(f, change_overdue, &is_overdue);
 }
 
@@ -130,7 +85,7 @@ void flight_note_delay(struct flight *f)
     bool is_late = is_good && delay_ms > SILENCE_MS && delay_ms <= DELAY_MAX_MS;
 
     if (f->order.keeps_earlier)
-        path_delay_note(f->repo.id, f->order.path, is_late ? delay_ms : 0);
+        path_note_delay(f->repo.id, f->order.path, is_late ? delay_ms : 0);
 }
 
 void flight_asked(struct flight *f)
@@ -157,7 +112,7 @@ void flight_silence_check(struct flight *f, uint64_t now_ms)
         return;
     f->silent_at_ms = now_ms + SILENCE_MS;
     /* The first fetch of a file may be slow for reasons of its own, such as a scan or another host. */
-    if (f->known || f->absence != ABSENCE_NONE) {
+    if (has_fallback(f)) {
         remote_silence_note(f->repo.id, f->remote_url, true);
         remote_failure_note(f, FAILURE_TIMEOUT, "upstream does not answer in time");
     }

@@ -86,7 +86,8 @@ static void on_unpacked(struct work *work)
     if (f) { /* Otherwise the flight has dropped these bytes. */
         f->job = NULL;
         f->needs_unpacking = false;
-        f->is_doubtful = p->is_cut && f->order.in_folder && !f->known; /* A plain file can be any part. */
+        f->is_doubtful =
+            p->is_cut && f->order.in_folder && !f->record.has_copy; /* A plain file can be any part. */
         if (p->is_cut && !f->is_doubtful)
             flight_again(f, fail(&why, ERR_UPSTREAM, "upstream sent '%.150s' without its end", f->order.path),
                          &why);

@@ -20,24 +20,17 @@
 #include "src/registry/policy/identity.h"
 #include "src/registry/policy/policy_view.h"
 #include "src/registry/proxy/flying.h"
+#include "src/registry/proxy/remote_health.h"
 #include "src/registry/proxy/serve.h"
 
 enum { LOOK_UP_MS = 250 }; /* for reading a stored index, whose digest a later member must match */
 
 /* --- errors --- */
 
-/* Chooses the error to reply with if several members fail: a block (FORBIDDEN), else the first
- * failure that a retry may overcome, else the first UPSTREAM_REFUSED, else NOT_FOUND. */
-void serve_note(struct serve *s, enum err e, const struct why *why, int64_t until_ms)
+void serve_note_refusal(struct serve *s, const struct why *why, int64_t until_ms)
 {
-    bool worse = !s->err || s->err == ERR_NOT_FOUND || (e == ERR_FORBIDDEN && s->err != ERR_FORBIDDEN) ||
-                 (s->err == ERR_UPSTREAM_REFUSED && e != ERR_UPSTREAM_REFUSED);
-
-    if (!worse || (s->err && e == ERR_NOT_FOUND))
-        return;
-    s->err = e;
-    s->why = *why;
-    s->until_ms = until_ms;
+    outcome_merge(&s->worst, (struct outcome){ .err = ERR_FORBIDDEN, .why = *why, .until_ms = until_ms });
+    explain(s->req, "policy", s->members.list[s->at].name, EXPLAIN_REFUSED, "%s", why->text);
 }
 
 void serve_fail(struct serve *s)
@@ -46,16 +39,18 @@ void serve_fail(struct serve *s)
         s->failed(s->req, ERR_NOT_CURRENT, &(struct why){ "" });
         return;
     }
-    if (s->err == ERR_FORBIDDEN)
-        usage_blocked(s->req, repo_ref_get(s->worker->registry, &s->repo));
-    rate_limit_pass_on(s->req, repo_ref_get(s->worker->registry, &s->repo), s->err);
-    if (s->err == ERR_FORBIDDEN || s->err == ERR_UNAVAILABLE)
-        retry_after_set(s->req, s->until_ms);
-    if (!s->err && s->req->reach && s->want.named_by_index)
-        s->err = reach_refusal(s->req->reach, s->req, s->want.path, &s->why);
-    if (!s->err)
-        s->err = fail(&s->why, ERR_NOT_FOUND, "'%.200s' not found", s->want.path);
-    s->failed(s->req, s->err, &s->why);
+    const struct repo *repo = repo_ref_get(s->worker->registry, &s->repo);
+    struct outcome *o = &s->worst;
+    if (o->err == ERR_FORBIDDEN)
+        usage_blocked(s->req, repo);
+    rate_limit_pass_on(s->req, repo, o->err);
+    if (o->err == ERR_FORBIDDEN || o->err == ERR_UNAVAILABLE)
+        retry_after_set(s->req, o->until_ms);
+    if (!o->err && s->req->reach && s->want.named_by_index)
+        o->err = reach_refusal(s->req->reach, s->req, s->want.path, &o->why);
+    if (!o->err)
+        *o = outcome_not_found(s->want.path);
+    s->failed(s->req, o->err, &o->why);
 }
 
 /* --- what the index says --- */
@@ -73,16 +68,16 @@ void serve_note_unlisted(const struct serve *s)
     const struct repo *proxy = serve_member(s);
 
     if (proxy && !s->want.indexes)
-        unlisted_note(proxy, s->want.path, s->index_stamp);
+        path_note_unlisted(proxy->id, s->want.path, s->index_stamp);
 }
 
 bool serve_known_unlisted(const struct serve *s)
 {
     const struct document *index = s->want.index_optional ? NULL : s->want.index;
-    int64_t proxy = s->members.list[s->at].id;
+    const struct repo *proxy = serve_member(s);
 
-    return unlisted_known(proxy, s->want.path, index_stamp(s)) ||
-           (index && !index->kind->instead && missing_known(proxy, index->path));
+    return proxy && (path_is_unlisted(proxy, s->want.path, index_stamp(s)) ||
+                     (index && !index->kind->instead && path_is_absent(proxy, index->path)));
 }
 
 static void on_index_answer(enum err e, const struct why *why, const struct file_facts *facts, void *arg)
@@ -207,13 +202,13 @@ static bool stays_listed(const struct serve *s, enum err e)
     return listed;
 }
 
-void serve_next(struct serve *s, enum err e, const struct why *why, int64_t until_ms)
+void serve_next(struct serve *s, struct outcome o)
 {
     waiting_end(s);
-    serve_note(s, e, why, until_ms);
-    explain(s->req, e == ERR_FORBIDDEN ? "policy" : "upstream", s->members.list[s->at].name,
-            e == ERR_NOT_FOUND ? EXPLAIN_SKIPPED : EXPLAIN_REFUSED, "%s", why_text(why, e));
-    if (!s->promised && stays_listed(s, e))
+    outcome_merge(&s->worst, o);
+    explain(s->req, o.err == ERR_FORBIDDEN ? "policy" : "upstream", s->members.list[s->at].name,
+            o.err == ERR_NOT_FOUND ? EXPLAIN_SKIPPED : EXPLAIN_REFUSED, "%s", why_text(&o.why, o.err));
+    if (!s->promised && stays_listed(s, o.err))
         s->promised = &s->candidates[s->at].facts->digests;
     s->candidates[s->at].withheld = true;
     if (s->unreachable)
@@ -248,7 +243,7 @@ static void on_patience_over(uv_timer_t *timer)
         serve_flight_is_answered(s) || !has_substitute(s))
         return;
     fail(&why, ERR_UPSTREAM_TIMEOUT, "the upstream of '%.100s' does not answer", s->members.list[s->at].name);
-    serve_next(s, ERR_UPSTREAM_TIMEOUT, &why, 0);
+    serve_next(s, outcome_of(ERR_UPSTREAM_TIMEOUT, &why));
 }
 
 static void patience_begin(struct serve *s, const struct repo *proxy)
@@ -321,8 +316,8 @@ static bool serve_blocked(struct serve *s, const struct repo *repo)
         if (!v->rows[i].seen_ms && strcmp(v->rows[i].version, version) == 0)
             verdict = policy_age_verdict(v, version, told_ms > 0 ? told_ms : 0, clock_wall_ms());
     if (!verdict.allowed && strcmp(verdict.reason, "UNKNOWN_AGE") != 0) {
-        serve_note(s, policy_refuse(&why, v, package, version, &verdict), &why, verdict.until_ms);
-        explain(s->req, "policy", repo->name, EXPLAIN_REFUSED, "%s", why.text);
+        (void)policy_refuse(&why, v, package, version, &verdict);
+        serve_note_refusal(s, &why, verdict.until_ms);
     }
     policy_view_release(v);
     return !verdict.allowed && strcmp(verdict.reason, "UNKNOWN_AGE") != 0;
@@ -338,10 +333,13 @@ static bool index_failed(struct serve *s, const struct repo *proxy)
 
     if (!c->err || c->err == goes_on)
         return false;
-    if (err_is_outage(c->err) && absence_recall(s->worker, proxy, s->want.path).status != ABSENCE_NONE)
+    const struct path_record record = path_record_read(s->worker, proxy, s->want.path, false);
+    const struct path_rules rules = path_rules_of(proxy);
+    struct outcome outcome = outcome_of(fail(&why, c->err, "%s", c->why), &why);
+    if (proxy_settle(&record, &rules, &outcome) == ANSWER_STALE_ABSENCE)
         stale_answer_mark(s->req, proxy);
     else
-        serve_note(s, fail(&why, c->err, "%s", c->why), &why, 0);
+        outcome_merge(&s->worst, outcome);
     explain(s->req, "index", s->members.list[s->at].name,
             c->err == ERR_NOT_FOUND ? EXPLAIN_SKIPPED : EXPLAIN_REFUSED, "%s", c->why);
     return true;
@@ -354,8 +352,8 @@ static bool serve_upstream(struct serve *s, const struct repo *proxy)
     const struct file_want *want = &s->want;
 
     if (want->index)
-        absence_doubt_if_listed(s->worker, &s->req->arena, proxy, want->index, want->path);
-    if (missing_known(proxy->id, want->path)) {
+        path_doubt_if_listed(s->worker, &s->req->arena, proxy, want->index, want->path);
+    if (!path_may_exist(s->worker, proxy, want->path)) {
         record_member(s->req, proxy->name, "negative");
         figure_add(proxy, FIGURE_NEGATIVE, 1);
         explain(s->req, "negative cache", proxy->name, EXPLAIN_SKIPPED,
@@ -420,7 +418,7 @@ static bool indexes_recheck(struct serve *s)
     bool needs_index = want->index && want->locate && !want->index_optional && !want->named_by_index;
     bool repeats = false;
 
-    if (s->has_rechecked || !needs_index || want->facts || (s->err && s->err != ERR_NOT_FOUND))
+    if (s->has_rechecked || !needs_index || want->facts || (s->worst.err && s->worst.err != ERR_NOT_FOUND))
         return false;
     s->has_rechecked = true;
     s->at = 0;

@@ -68,10 +68,7 @@ struct serve { /* the request's memory */
     bool unreachable;     /* the current member has the file, but its store fails */
     bool refreshing;      /* the flight asks whether the current member's copy has changed */
     unsigned fetches;     /* flights that have stored the file for this request */
-    /* the error to reply with: serve_note */
-    enum err err;
-    struct why why;
-    int64_t until_ms;
+    struct outcome worst; /* of the members so far; the reply if none has the file */
     /* what was sent */
     bool begun, sending, ended;
     bool peeks; /* an explanation, which only asks whether upstream has the file */
@@ -104,8 +101,8 @@ void resume_compare(struct serve *s, const struct repo *member); /* Then refuses
 /* --- serve.c --- */
 void serve_members(struct serve *s); /* goes on with the current member */
 /* The current member gave no file: goes on with the next one. */
-void serve_next(struct serve *s, enum err e, const struct why *why, int64_t until_ms);
-void serve_note(struct serve *s, enum err e, const struct why *why, int64_t until_ms);
+void serve_next(struct serve *s, struct outcome outcome);
+void serve_note_refusal(struct serve *s, const struct why *why, int64_t until_ms); /* by the policy */
 void serve_fail(struct serve *s);
 /* `stored`: reads the copy of the index that is here, however old it is. */
 void serve_ask_index(struct serve *s, bool stored, void (*resume)(struct serve *s));

@@ -96,7 +96,7 @@ static void serve_pump(struct serve *s, const struct flight_view *v)
         http_reply_end(s->req);
     } else if (v->over && !v->good) {
         s->ended = true;
-        record_failure(s->req, v->err, why_text(&v->why, v->err));
+        record_failure(s->req, v->outcome.err, why_text(&v->outcome.why, v->outcome.err));
         http_reply_abort(s->req);
     } else if (end > s->offset) {
         s->sending = true;
@@ -207,28 +207,27 @@ static void serve_begin(struct serve *s, const struct flight_view *v, const stru
         serve_pump(s, v);
 }
 
-/* A member that may only lack the file counts as one that lacks it. Clients such as go and Gradle
- * try several paths, and give up at a 403. */
-static void serve_failed(struct serve *s, const struct flight_view *v)
+static void serve_failed(struct serve *s, struct flight_view *v)
 {
-    const struct repo *repo = serve_member(s), *asked = repo_ref_get(s->worker->registry, &s->repo);
-    struct why why;
+    const struct repo *proxy = serve_member(s), *asked = repo_ref_get(s->worker->registry, &s->repo);
+    enum answer answer = ANSWER_OUTCOME;
 
-    if (v->is_stale)
-        stale_answer_mark(s->req, repo);
-    if (s->refreshing && repo && (v->err != ERR_NOT_FOUND || repo_entry_of(repo)->rules.keeps_vanished)) {
-        chase_end(s);
-        stale_note(repo, s->want.path);
-        serve_members(s); /* sends the old copy */
-    } else if (v->concealed && asked && members_may_conceal(asked)) {
-        serve_note_unlisted(s);
-        fail_because(&why, ERR_NOT_FOUND, CAUSE_MEMBER_SILENT,
-                     "'%.100s' not found; '%.40s' does not say whether it has it: %s", s->want.path,
-                     s->members.list[s->at].name, v->why.text);
-        serve_next(s, ERR_NOT_FOUND, &why, 0);
-    } else {
-        serve_next(s, v->err, &v->why, v->until_ms);
+    if (proxy) {
+        const struct path_rules rules = path_rules_of(proxy);
+        answer = flight_settle(v, proxy, s->want.path, s->refreshing, &rules);
     }
+    if (answer == ANSWER_COPY || answer == ANSWER_STALE_COPY) {
+        chase_end(s);
+        serve_members(s);
+        return;
+    }
+    if (answer == ANSWER_STALE_ABSENCE)
+        stale_answer_mark(s->req, proxy);
+    if (v->outcome.denied_with && asked && members_may_conceal(asked)) {
+        serve_note_unlisted(s);
+        outcome_accept_denial(&v->outcome, s->want.path, s->members.list[s->at].name);
+    }
+    serve_next(s, v->outcome);
 }
 
 /* False: the file must be judged once it is stored. The policy has changed since the flight was judged, or
@@ -334,14 +333,14 @@ static void on_wake(struct follower *f)
 
     flight_look(f, &v);
     flight_record(s, &v);
-    bool may_stream = !v.over || (v.err && v.good); /* also good bytes that were not stored */
+    bool may_stream = !v.over || (v.outcome.err && v.good); /* also good bytes that were not stored */
     bool failed_for_other = flight_failed_for_other(f, &v);
     if (s->begun) {
         serve_pump(s, &v);
     } else if (arriving_evaluate(s, &v, &why, &until_ms) != OK) {
-        serve_next(s, ERR_FORBIDDEN, &why, until_ms);
+        serve_next(s, (struct outcome){ .err = ERR_FORBIDDEN, .why = why, .until_ms = until_ms });
     } else if ((s->peeks || s->sizes) && !failed_for_other) {
-        if (v.over && v.err)
+        if (v.over && v.outcome.err)
             serve_failed(s, &v);
         else if (v.over && s->sizes)
             serve_sized(s, &v);
@@ -349,11 +348,11 @@ static void on_wake(struct follower *f)
             serve_found(s);
     } else if (may_stream && serve_try_begin(s, &v)) {
         return;
-    } else if (failed_for_other || (may_stream && v.over && v.err && f->late)) {
+    } else if (failed_for_other || (may_stream && v.over && v.outcome.err && f->late)) {
         chase_end(s); /* The file was not stored, so this request needs its own flight. */
         serve_members(s);
     } else if (v.over) {
-        if (v.err)
+        if (v.outcome.err)
             serve_failed(s, &v);
         else
             serve_landed(s);

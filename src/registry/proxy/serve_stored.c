@@ -58,8 +58,7 @@ static void on_unreachable(const struct why *why, void *arg)
     struct serve *s = arg;
 
     s->unreachable = true;
-    s->err = ERR_STORE_DOWN;
-    s->why = *why;
+    s->worst = outcome_of(ERR_STORE_DOWN, why);
     serve_refetch(s);
 }
 
@@ -118,9 +117,12 @@ static enum stored copy_refresh(struct serve *s, const struct repo *proxy, struc
     struct candidate *c = &s->candidates[s->at];
 
     entry->never_expires = entry->never_expires || !path_expires(&s->req->arena, proxy, s->want.path);
-    if (c->refreshed || s->peeks || s->want.expected.kinds || entry->never_expires ||
-        copy_is_younger(s->worker, proxy->id, s->want.path, repo_entry_of(proxy)->rules.document_ttl_ms))
+    if (c->refreshed || s->peeks || s->want.expected.kinds || entry->never_expires)
         return STORED_GOOD;
+    const struct path_rules rules = path_rules_of(proxy);
+    enum plan plan = path_plan(s->worker, proxy, s->want.path, true, &rules);
+    if (plan != PLAN_ASK)
+        return plan == PLAN_NOT_FOUND ? STORED_NONE : STORED_GOOD;
     c->refreshed = s->refreshing = true;
     serve_join(s, proxy);
     return STORED_WAITS;
@@ -128,8 +130,7 @@ static enum stored copy_refresh(struct serve *s, const struct repo *proxy, struc
 
 static enum stored refusal_note(struct serve *s, const struct why *why, int64_t until_ms)
 {
-    serve_note(s, ERR_FORBIDDEN, why, until_ms);
-    explain(s->req, "policy", s->members.list[s->at].name, EXPLAIN_REFUSED, "%s", why->text);
+    serve_note_refusal(s, why, until_ms);
     return STORED_BLOCKED;
 }
 
@@ -247,7 +248,7 @@ static enum stored stored_check(struct serve *s, const struct repo *member, stru
             return state;
         if (try_copy(s, member, entry))
             return STORED_WAITS;
-        if (!entry->never_expires && !s->want.named_by_index && stale_known(member->id, s->want.path))
+        if (!entry->never_expires && !s->want.named_by_index && path_is_stale(member->id, s->want.path))
             stale_answer_mark(s->req, member);
     } else if (s->want.named_by_index && !reach_has_stored(s->req->reach, s->worker, member, s->want.path)) {
         return STORED_NONE;
@@ -345,5 +346,5 @@ void serve_landed(struct serve *s)
     if (++s->fetches < FETCHES_MOST || s->candidates[s->at].withheld)
         serve_members(s);
     else
-        serve_next(s, evicted_too_often(s->want.path, &why), &why, 0);
+        serve_next(s, outcome_of(evicted_too_often(s->want.path, &why), &why));
 }

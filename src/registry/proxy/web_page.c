@@ -54,7 +54,7 @@ static bool may_name_page(const char *name)
 
 static bool has_earlier_answer(const struct flight *f)
 {
-    return f->known || f->absence != ABSENCE_NONE;
+    return f->record.has_copy || f->record.absence != ABSENCE_NONE;
 }
 
 static bool copy_is_html(const struct flight *f)
@@ -89,9 +89,9 @@ static bool may_be_html(const struct flight *f)
         return true;
     if ((o->package && o->version) || o->hidden)
         return false;
-    if (f->known)
+    if (f->record.has_copy)
         return copy_is_html(f);
-    return f->absence == ABSENCE_NONE || may_name_page(path_file_name(o->path));
+    return f->record.absence == ABSENCE_NONE || may_name_page(path_file_name(o->path));
 }
 
 static bool is_pom(const struct flight_order *o)
@@ -284,7 +284,7 @@ bool empty_answer_is_notice(const struct flight *f)
 {
     if (!f->order.document)
         return web_page_is_suspected(f);
-    return f->known && (web_page_is_suspected(f) || index_needs_bytes(f)) && !copy_is_empty(f);
+    return f->record.has_copy && (web_page_is_suspected(f) || index_needs_bytes(f)) && !copy_is_empty(f);
 }
 
 bool answer_is_doubtful(struct flight *f, const char *data, size_t size)
@@ -309,7 +309,7 @@ static bool needs_ending(const struct flight *f)
     const struct flight_order *o = &f->order;
 
     if (o->document)
-        return f->known;
+        return f->record.has_copy;
     return o->package && o->version && (is_archive(o->path) || is_pom(o) || is_json_descriptor(o));
 }
 

@@ -206,7 +206,7 @@ static void bytes_that_nobody_took_are_forgotten(void **state)
     assert_int_equal(v.visible, 0);
     allow(&open_until, 1);
     v = await(is_over);
-    assert_int_equal(v.err, OK);
+    assert_int_equal(v.outcome.err, OK);
     assert_int_equal(second(0), 1);
     fx_on_loop(&fx, leave);
 }
@@ -223,7 +223,7 @@ static void bytes_that_were_taken_end_the_fetch(void **state)
     assert_true(v.fd >= 0);
     allow(&broken_until, 1);
     v = await(is_over);
-    assert_int_not_equal(v.err, OK);
+    assert_int_not_equal(v.outcome.err, OK);
     assert_false(v.good);
     assert_int_equal(second(0), 0);
     fx_on_loop(&fx, leave);
