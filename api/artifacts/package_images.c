@@ -19,8 +19,8 @@ static void kinds_set(json_t *versions, const json_t *parts, const char *kind)
     }
 }
 
-/* `images` describes only the newest manifests, and the rows know a platform only when the leader has read its
- * index. Together they cover all. */
+/* `images` describes only the newest manifests, and the rows know a platform only when the leader has read
+ * its index. Together they cover all. */
 void package_images_describe(struct http_request *req, const struct repo *member, const char *package,
                              const json_t *images, json_t *versions)
 {

@@ -99,7 +99,7 @@ static bool takes_type(const struct webhook *hook, const char *type)
     return !json_array_size(hook->events) || json_has_text(hook->events, type);
 }
 
-/* A push has events for each layer, platform and attestation, and two for its tag. People want one message. */
+/* A push has events for each layer, platform and attestation, and two for its tag. A chat needs only one. */
 bool webhook_message_is_wanted(const struct webhook *hook, const json_t *event)
 {
     const json_t *data = json_object_get(event, "data");

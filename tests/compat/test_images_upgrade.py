@@ -18,7 +18,7 @@ def test_manifests_and_rules_of_the_last_release(make_node):
     make_repo(admin, "ruled", retention=[REVIEWS, {"match": "app/*", "keep_versions": 2}])
     builds = [image_kinds.push(admin, "ruled/app", "main", build=str(n))["digest"] for n in range(3)]
     image_kinds.push(admin, "ruled/web", "pr-1")
-    wait_until("the release has read the manifests", lambda: "not read" not in str(admin.must("GET", "/scans/due")))
+    wait_until("0.5.0 has read them", lambda: "not read" not in str(admin.must("GET", "/scans/due")))
     node.program = None
     backdate(node, 10)
     admin = node.admin()

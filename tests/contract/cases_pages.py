@@ -63,7 +63,8 @@ def _(s):
     repo = s.name("repo")
     s.expect(200, "PUT", f"/repositories/{repo}", {"repo": {"type": "docker", "storage": "default"}})
     index = b'{"schemaVersion": 2, "manifests": []}'
-    assert s.raw("repo", "PUT", f"/v2/{repo}/app/manifests/1", index, {"Authorization": "Bearer " + s.admin}).status == 201
+    head = {"Authorization": "Bearer " + s.admin}
+    assert s.raw("repo", "PUT", f"/v2/{repo}/app/manifests/1", index, head).status == 201
     url = f"/repositories/{repo}/tag-history?package=app"
     assert [item["tag"] for item in s.expect(200, "GET", url).json()["items"]] == ["1"]
     s.expect((403, 404), "GET", url, as_=no_right_on_it(s, repo))

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "pantera/base/json.h"
+#include "pantera/base/manifest_kind.h"
 #include "pantera/base/text.h"
-#include "pantera/meta/artifacts/manifest.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/docker/image/image.h"
 

@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "pantera/base/json.h"
+#include "pantera/base/manifest_kind.h"
 #include "pantera/base/text.h"
-#include "pantera/meta/artifacts/manifest.h"
 #include "src/formats/docker/docker.h"
 
 #define TYPE_BUILDKIT_CACHE "application/vnd.buildkit.cacheconfig."

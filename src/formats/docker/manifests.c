@@ -178,8 +178,8 @@ static void on_renewed(bool is_gone, void *call)
         manifest_read(call, repo);
 }
 
-/* crane and the tools that are built on it end a push when they find that the tag has the digest already. Only
- * the scope of the token tells such a request from a pull. */
+/* crane and the tools that are built on it end a push when they find that the tag has the digest already.
+ * Only the scope of the token tells such a request from a pull. */
 static bool renewal_begins(struct oci_call *c, const struct repo *repo)
 {
     const struct principal *p = c->req->principal;

@@ -40,7 +40,7 @@ static bool is_tag(struct sql *q, const struct meta_format *rules)
     return strstr(sql_str(q, 3, NULL), rules->versions) && strncmp(sql_str(q, 1, NULL), "sha256-", 7) != 0;
 }
 
-/* False if the repository lacks the tag, and for a build cache, which nobody would call the latest version. */
+/* False if the repository lacks the tag, and for a build cache, which is never the latest version. */
 static bool tag_can_be_latest(struct arena *a, const struct package_source *source, const char *name,
                               const char *tag)
 {

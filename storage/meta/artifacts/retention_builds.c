@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lets the retention rules count the earlier builds of a tag: the images that the tag has left. Each tag ranks
- * its own builds. So builds displace no tag, and a busy tag does not displace the builds of a quiet one. */
+/* Lets the retention rules count the earlier builds of a tag: the images that the tag has left. Each tag
+ * ranks its own builds. So builds displace no tag, and a busy tag does not displace a quiet one's builds. */
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>

@@ -8,14 +8,15 @@ from pantera import wait_until
 CONFIG = "application/vnd.oci.image.config.v1+json"
 LAYER = "application/vnd.oci.image.layer.v1.tar+gzip"
 CACHE = "application/vnd.buildkit.cacheconfig.v0"
-FOREIGN = {"mediaType": "application/vnd.docker.image.rootfs.foreign.diff.tar.gzip", "digest": sha(b"windows"),
-           "size": 7, "urls": ["https://layers.example/windows"]}
+FOREIGN = {"mediaType": "application/vnd.docker.image.rootfs.foreign.diff.tar.gzip",
+           "digest": sha(b"windows"), "size": 7, "urls": ["https://layers.example/windows"]}
 UNSCANNABLE = {
     "chart": {"config": "application/vnd.cncf.helm.config.v1+json",
               "layer": "application/vnd.cncf.helm.chart.content.v1.tar+gzip"},
     "wasm": {"config": "application/vnd.wasm.config.v0+json", "layer": "application/wasm"},
     "spin": {"layer": "application/vnd.wasm.content.layer.v1+wasm"},
-    "files": {"config": "application/vnd.oci.empty.v1+json", "artifactType": "application/vnd.unknown.artifact.v1"},
+    "files": {"config": "application/vnd.oci.empty.v1+json",
+              "artifactType": "application/vnd.unknown.artifact.v1"},
     "cache": {"config": CACHE},
     "windows": {"base": [FOREIGN]},
 }
@@ -30,8 +31,8 @@ RUNNABLE = {
 
 
 def push(admin, name, tag="1", config=CONFIG, layer=LAYER, base=(), layer_fields=None, build="", **more):
-    own = push_blob(admin, name, f"{name} {tag} {build}".encode()) | {"mediaType": layer} | (layer_fields or {})
-    layers = [*base, own]
+    own = push_blob(admin, name, f"{name} {tag} {build}".encode()) | {"mediaType": layer}
+    layers = [*base, own | (layer_fields or {})]
     data = manifest(push_blob(admin, name, b'{"os": "linux"}') | {"mediaType": config}, layers, **more)
     push_manifest(admin, name, data, tag)
     return {"mediaType": json.loads(data)["mediaType"], "digest": sha(data), "size": len(data)}
@@ -48,8 +49,10 @@ def push_platforms(admin, name, tag, build=""):
     members = [push(admin, name, None, build=f"{tag} {build} {machine}")
                | {"platform": {"os": "linux", "architecture": machine}} for machine in ("amd64", "arm64")]
     attestation = push(admin, name, None, layer="application/vnd.in-toto+json", build=f"{tag} {build}")
-    about = {"vnd.docker.reference.type": "attestation-manifest", "vnd.docker.reference.digest": members[0]["digest"]}
-    members.append(attestation | {"annotations": about, "platform": {"os": "unknown", "architecture": "unknown"}})
+    about = {"vnd.docker.reference.type": "attestation-manifest",
+             "vnd.docker.reference.digest": members[0]["digest"]}
+    nowhere = {"os": "unknown", "architecture": "unknown"}
+    members.append(attestation | {"annotations": about, "platform": nowhere})
     return push_index(admin, name, members, tag)
 
 
@@ -58,8 +61,8 @@ def fill(admin):
     make_repo(admin, "prod", advisories={"refuse_unknown_contents": True})
     for name, shape in (UNSCANNABLE | RUNNABLE).items():
         push(admin, f"dev/{name}", **shape)
-    push_index(admin, "dev/cache-index", [push_blob(admin, "dev/cache-index", kind.encode()) | {"mediaType": kind}
-                                          for kind in (LAYER, CACHE)])
+    blobs = [push_blob(admin, "dev/cache-index", t.encode()) | {"mediaType": t} for t in (LAYER, CACHE)]
+    push_index(admin, "dev/cache-index", blobs)
     module = push(admin, "dev/wasm-index", None, **UNSCANNABLE["wasm"])
     push_index(admin, "dev/wasm-index", [module | {"platform": {"os": "wasip1", "architecture": "wasm"}}])
 

@@ -6,13 +6,8 @@
 #ifndef PANTERA_META_MANIFEST_H
 #define PANTERA_META_MANIFEST_H
 
+#include "pantera/base/manifest_kind.h"
 #include "pantera/meta.h"
-
-#define MANIFEST_IMAGE "image"
-#define MANIFEST_PLATFORM "platform" /* never stored, because it lasts only as long as the index */
-#define MANIFEST_ATTACHMENT "attachment"
-#define MANIFEST_CACHE "cache"
-#define MANIFEST_ARTIFACT "artifact"
 
 struct image_reference {
     const char *package; /* NULL: the path is neither a tag nor a manifest */

@@ -1,8 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Scans, lists, events and histories speak of names, tags, digests and kinds."""
+from pathlib import Path
+
 import pytest
 
 import image_kinds
+from backups import back_up, folder_storage
 from command_line import Cli
 from fake_clock import stopped_replica
 from image_kinds import UNSCANNABLE, push, push_platforms
@@ -24,7 +27,7 @@ def cli_fixture(admin, tmp_path):
 
 def history(client, repo, query="app"):
     items = client.must("GET", f"/repositories/{repo}/tag-history?package={query}")["items"]
-    return [(item["tag"], item["action"], item["actor"], item["from"], item["to"]) for item in reversed(items)]
+    return [tuple(item[key] for key in ("tag", "action", "actor", "from", "to")) for item in reversed(items)]
 
 
 def test_only_runnable_images_are_due_and_need_known_contents(admin):
@@ -36,7 +39,8 @@ def test_lists_and_pages_show_tags_with_their_kinds(admin, cli):
     make_repo(admin, "d")
     latest = push_platforms(admin, "d/app", "latest")
     plain = push(admin, "d/app", "2")["digest"]
-    push(admin, "d/app", latest.replace(":", "-") + ".sig", layer="application/vnd.dev.cosign.simplesigning.v1+json")
+    signature = latest.replace(":", "-") + ".sig"
+    push(admin, "d/app", signature, layer="application/vnd.dev.cosign.simplesigning.v1+json")
     push(admin, "d/built", "1")
     push(admin, "d/built", "buildcache", **UNSCANNABLE["cache"])
     push(admin, "d/chart", "1.0.0_b1", **UNSCANNABLE["chart"])
@@ -57,10 +61,12 @@ def test_lists_and_pages_show_tags_with_their_kinds(admin, cli):
     def table():
         return {line.split()[0]: line.split() for line in cli("package", "show", "d", "app").splitlines()[1:]}
     wait_until("the download is counted", lambda: table()["2"][6] == "1")
-    assert {tag: row[1:3] for tag, row in table().items()} == {"latest": [latest, "image"], "2": [plain, "image"]}
+    assert {tag: row[1:3] for tag, row in table().items()} == {
+        "latest": [latest, "image"], "2": [plain, "image"]}
 
     def command(name, version):
-        return admin.must("GET", f"/repositories/d/packages/{name}?version={version}")["versions"][0]["install"]
+        (shown,) = admin.must("GET", f"/repositories/d/packages/{name}?version={version}")["versions"]
+        return shown["install"]
     host = f"127.0.0.1:{admin.node.port}"
     assert command("app", "2") == [f"docker pull {host}/d/app:2"]
     assert command("chart", "1.0.0_b1") == [f"helm pull --plain-http oci://{host}/d/chart --version 1.0.0+b1"]
@@ -115,7 +121,7 @@ def test_the_history_has_pages_and_is_only_for_readers_of_the_image(admin, cli):
     data = expect(admin, "GET", "/v2/d/app/manifests/0", 200)
     for first in (1, 61):
         query = "&".join(f"tag={n}" for n in range(first, first + 60))
-        expect(admin, "PUT", f"/v2/d/app/manifests/{data.headers['Docker-Content-Digest']}?{query}", 201, data.body)
+        expect(admin, "PUT", f"/v2/d/app/manifests/{promotion['to']}?{query}", 201, data.body)
     listed = cli.json("package", "history", "d", "app")
     assert [item["tag"] for item in listed] == [str(n) for n in range(120, -1, -1)]
 
@@ -130,6 +136,22 @@ def test_old_entries_expire_unless_the_image_that_the_tag_left_is_stored(admin):
     assert history(admin, "d") == [("main", "push", USER, first, second)]
 
 
+@pytest.mark.long
+def test_a_backup_has_the_history(admin, make_node, tmp_path):
+    make_repo(admin, "d")
+    for build in "12":
+        push(admin, "d/app", "main", build=build)
+    folder_storage(admin, tmp_path)
+    back_up(admin, [admin.node])
+    other = make_node()
+    folder_storage(other.admin(), tmp_path)
+    key = Path(admin.node.data, "cluster.key").read_text(encoding="ascii")
+    other.admin().must("POST", "/restore", {"storage": "backups", "secret_key": key}, status=(202,))
+    wait_until("the restore", lambda: other.client().api("GET", "/repositories/d").status == 200)
+    restored = history(other.client(), "d")
+    assert len(restored) == 2 and restored == history(admin, "d")
+
+
 def test_events_name_the_tag_and_a_chat_gets_one_message(admin):
     make_repo(admin, "d")
     with Receiver() as chat, Receiver() as standard:
@@ -141,7 +163,8 @@ def test_events_name_the_tag_and_a_chat_gets_one_message(admin):
         wait_until("the messages", lambda: "deleted" in str(chat.taken) and "_deleted" in str(standard.taken))
     lines = [[block["text"]["text"] for block in message["blocks"]] for message in chat.taken]
     assert len(lines) == 3 and "_tags" not in str(lines)
-    assert lines[0][1:] == ["repository: d", "package: app", "version: release-7", f"digest: {index}", "kind: image"]
+    assert lines[0][1:] == [
+        "repository: d", "package: app", "version: release-7", f"digest: {index}", "kind: image"]
     facts = {(event["type"], *(event["data"].get(key) for key in ("package", "version", "digest", "kind")))
              for event in standard.taken}
     assert facts >= {("artifact_published", "app", "release-7", index, "image"),
