@@ -33,6 +33,7 @@
 #include "pantera/registry.h"
 #include "pantera/registry/download_recorder.h"
 #include "pantera/registry/owner.h"
+#include "pantera/registry/parts.h"
 #include "pantera/sandbox.h"
 #include "pantera/upstream.h"
 #include "pantera/worker/periodic.h"
@@ -208,6 +209,7 @@ static void worker_stop(struct loop *loop)
 
 static bool start_workers(struct program *p)
 {
+    parts_collector_set(jobs_collect_parts);
     unsigned count = p->config->workers ? (unsigned)p->config->workers : resources_get().cores;
     p->worker_count = count > MOST_WORKERS ? MOST_WORKERS : count;
     p->descriptors = process_descriptors() / p->worker_count;
@@ -474,6 +476,7 @@ static bool settled(struct program *p)
 static void stop(struct program *p)
 {
     periodic_stop();
+    jobs_stop_collecting();
     work_queue_close(WORK_DIRECTORY);
     suite_waits_stop();
     for (uint64_t now_us = clock_mono_us(); registry_copies_pending(now_us);)

@@ -8,8 +8,11 @@
 #include "api/internal.h"
 #include "pantera/base/text.h"
 #include "pantera/format/view.h"
+#include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/artifacts/package.h"
+#include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/policy/notation.h"
+#include "pantera/meta/repositories/format.h"
 #include "pantera/packages/model.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/if_match.h"
@@ -128,6 +131,23 @@ static enum err name_check(struct http_request *req, const struct repo *repo, co
     return package_files_unambiguous(&req->arena, repo->type, name, files, count, why);
 }
 
+/* Deployments can pin the digest, so only a deletion by digest deletes an image. */
+static void tag_deletion_explain(struct http_request *req, const struct repo *repo, const char *path)
+{
+    struct artifact_row tag;
+    char hex[65];
+
+    if (!type_has_parts(repo->type) || !strstr(path, type_versions(repo->type)) ||
+        artifact_get(worker_of(req)->reader, &req->arena, repo->id, path, &tag) != OK)
+        return;
+    hex_encode(tag.digests.sha256, sizeof tag.digests.sha256, hex);
+    reply_warn(
+        req,
+        "deleting a tag keeps its image, which can still be pulled by digest and counts for the quota. "
+        "To delete the image with all its tags, run: pantera package delete %s %s sha256:%s",
+        repo->name, tag.name, hex);
+}
+
 static void remove_unless_part(struct http_request *req, enum err e, const char *whole)
 {
     struct why why = { "" };
@@ -158,6 +178,8 @@ void packages_version_delete(struct http_request *req)
         artifacts_missing(req, arena_printf(&req->arena, "%s %s", req->rest, version));
     else if (name_check(req, repo, version, &why))
         reply_fail(req, ERR_BAD_REQUEST, &why);
-    else if (if_match_admits_many(req, reply_changed))
+    else if (if_match_admits_many(req, reply_changed)) {
+        tag_deletion_explain(req, repo, first.path);
         format_whole_of(req, repo, first.path, remove_unless_part);
+    }
 }

@@ -22,4 +22,9 @@ bool jobs_idle(void);
 /* The version of the cluster that a kind of jobs needs. 0: there is no such kind. Any thread. */
 int job_kind_since(const char *name);
 
+/* The collector of pantera/registry/parts.h. jobs_stop_collecting ends its work at the next step. */
+struct parts_order;
+void jobs_collect_parts(struct worker *w, const struct parts_order *order);
+void jobs_stop_collecting(void); /* any thread */
+
 #endif

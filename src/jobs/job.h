@@ -145,4 +145,7 @@ int memory_file(struct why *why); /* This file is like a scratch file, but in me
 /* --- preview.c --- */
 bool previews_idle(void); /* any thread */
 
+/* --- collector.c --- */
+bool collector_idle(void); /* any thread */
+
 #endif

@@ -57,7 +57,7 @@ bool jobs_idle(void)
     for (unsigned i = 0; i < KINDS; i++)
         if (atomic_load(&jobs.running[i]))
             return false;
-    return previews_idle();
+    return previews_idle() && collector_idle();
 }
 
 /* --- proposals --- */

@@ -89,6 +89,7 @@ static const struct watched {
     UNCACHED("pin"),
     UNCACHED("tag_change"),
     UNCACHED("webhook"), UNCACHED("webhook_delivery"), UNCACHED("rewrite"), UNCACHED("periodic_work"),
+    UNCACHED("repository_blob"), UNCACHED("part_claim"), UNCACHED("collected_part"),
     UNCACHED("store_usage"), UNCACHED("parked_piece"),
     /* clang-format on */
 };

@@ -25,6 +25,7 @@
 #include <jansson.h>
 
 #include "pantera/registry/document.h"
+#include "pantera/registry/parts.h"
 #include "pantera/registry/stage.h"
 #include "pantera/sandbox/parcel.h"
 
@@ -197,6 +198,12 @@ void upload_delete(struct upload *u, const char *path, bool may_miss);
 /* For publish.compare, whose decision can depend on other files: if such a file has changed when the upload
  * is committed, `compare` runs again. `sha256` NULL: any bytes. */
 void upload_expect(struct upload *u, const char *path, bool exists, const unsigned char *sha256);
+/* For publish.compare: as commit_claim. */
+void upload_claim_part(struct upload *u, const char *path, enum claim_change change);
+/* For publish.compare, if it must read a file first: it pauses, and returns OK. upload_compare_resume then
+ * runs `compare` again, or ends the upload with the error. */
+void upload_compare_pause(struct upload *u);
+void upload_compare_resume(struct upload *u, enum err e, const struct why *why);
 /* For publish.compare: the client says that the incomplete release with this prefix has all its files. */
 void upload_finish(struct upload *u, const char *prefix);
 /* For publish.compare: the file could also be taken for one of `package`. FORBIDDEN: the caller may not write

@@ -38,5 +38,8 @@ void commit_restore_up_to(struct commit *c, int64_t deleted_id);
 struct deleted_row;
 void registry_look_deleted(struct worker *w, const struct deleted_row *row, stage_look_fn *look,
                            stage_looked_cb *done, void *arg);
+/* The same for the newest copy of a path. False: no copy is kept, and nothing is called. */
+bool registry_look_deleted_at(struct worker *w, struct arena *a, const struct repo *repo, const char *path,
+                              stage_look_fn *look, stage_looked_cb *done, void *arg);
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A client that finds a shared file, such as a layer, does not upload it, and relies on it later.
- * What:    notes that use before the client gets its answer, so that retention cannot delete the file in
+ * What:    claims the file before the client gets its answer, so that the push cannot lose it in
  *          between. A download is noted too, but only some seconds after its answer.
  * Threads: the worker's loop. */
 #ifndef PANTERA_REGISTRY_REUSE_H
@@ -13,7 +13,7 @@ bool registry_is_damaged(struct http_request *req, const struct repo *repo, cons
 
 /* `is_gone`: the file was deleted first. If the cluster cannot note the use, the file counts as present. */
 typedef void registry_reuse_cb(bool is_gone, void *arg);
-/* False: the file is missing or was used lately, so there is nothing to wait for. True: calls `done` later,
+/* False: the file is missing, so there is nothing to wait for. True: calls `done` later,
  * unless the request ends first. */
 bool registry_reuse(struct http_request *req, const struct repo *repo, const char *path,
                     registry_reuse_cb *done, void *arg);

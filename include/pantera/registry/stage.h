@@ -94,9 +94,6 @@ void commit_delete(struct commit *c, const char *path, const char *if_sha256, bo
 /* Changes nothing, but fails the commit with PRECONDITION if the path does not exist (or
  * exists). For rules that depend on other names. */
 void commit_expect(struct commit *c, const char *path, bool exists, const char *if_sha256);
-/* Fails the commit with PRECONDITION if the package has other files by now. `files`, `stamp`: the number of
- * those that are not hidden and the sum of their modified_ms, as the caller has seen them. */
-void commit_unchanged(struct commit *c, const char *package, int64_t files, int64_t stamp);
 /* For indexes of a whole repository (suite.h). commit_queue: the package has changed since they were
  * written. commit_indexed: this commit writes indexes that contain the package's change `serial`
  * (meta/artifacts/index_queue.h). */

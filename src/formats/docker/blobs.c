@@ -61,7 +61,8 @@ void oci_blob(struct oci_call *c, const struct repo *repo)
     }
     path = blob_path(&req->arena, c->image, &digest);
     if (req->method == HTTP_M_DELETE) {
-        registry_delete(req, repo, path, on_deleted);
+        if (!oci_answer_collected(c, repo, path))
+            registry_delete(req, repo, path, on_deleted);
         return;
     }
     bool is_push_probe = oci_is_push_probe(c, repo);

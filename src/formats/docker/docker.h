@@ -207,6 +207,15 @@ void oci_manifest(struct oci_call *c, const struct repo *repo);        /* manife
 extern const struct publish oci_manifest_publish;                      /* push.c */
 void oci_manifest_put(struct oci_call *c, const struct repo *repo);    /* push.c */
 void oci_manifest_delete(struct oci_call *c, const struct repo *repo); /* unpush.c */
+/* unpush.c. Replies to the DELETE of `path` with 202 if that file has just been deleted with its image. */
+bool oci_answer_collected(struct oci_call *c, const struct repo *repo, const char *path);
+struct upload;
+struct deleted_manifest;
+/* references.c, for publish.compare. NOT_FOUND: `m` refers to a part that is missing. `is_new`: `m` itself
+ * is not stored yet. *read is NULL at first, and keeps its value between the calls for one upload. */
+enum err oci_references_check(struct upload *u, struct worker *w, const struct repo *repo,
+                              const struct oci_manifest *m, bool is_new, struct deleted_manifest **read,
+                              struct why *why);
 struct format_needs;
 bool oci_needs(struct arena *a, const char *path, const char *data, size_t size, struct format_needs *ret);
 /* Adds the manifest and the blob of each digest in the text to ret->paths, except that of a base image. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/docker/needs.c: what a manifest needs, for retention and sweep.c. Every digest in its
+/* src/formats/docker/needs.c: what a manifest needs, for the collection of parts. Every digest in its
  * text counts, also in unknown media types. So a layer goes only if no manifest of the image mentions it.
  * The exception is the annotation that names a base image: the manifest lists that image's layers itself. */
 #include <string.h>

@@ -19,6 +19,7 @@ struct push { /* upload.format */
     unsigned tag_count;
     struct oci_manifest m;
     json_t *descriptor; /* for its subject's list of referrers */
+    struct deleted_manifest *deleted_manifests;
 };
 
 static void begin(struct upload *u, struct http_request *req, const struct repo *repo)
@@ -165,35 +166,20 @@ static void from_inspect(struct parcel *p, struct upload *u)
 
 /* --- what the manifest refers to must exist, unless the repository allows sparse manifests --- */
 
-static bool is_there(struct upload *u, struct worker *w, const struct repo *repo,
-                     const struct oci_reference *r, bool manifest)
-{
-    struct registry_stat stat;
-    const char *path = manifest ? manifest_path(&u->arena, u->package, &r->digest)
-                                : blob_path(&u->arena, u->package, &r->digest);
-
-    if (registry_stat(w->registry, &u->arena, repo, path, &stat))
-        return false;
-    upload_expect(u, path, true, NULL);
-    return true;
-}
-
 static enum err compare(struct upload *u, struct worker *w, const struct repo *repo, struct why *why)
 {
-    const struct push *p = u->format;
-    bool is_sparse = json_is_true(json_object_get(u->config, "sparse-manifests"));
+    struct push *p = u->format;
+    struct registry_stat stat;
+    struct oci_digest digest;
 
-    /* Retention keeps what the commit expects, so it also expects the files that may be missing. */
-    if (p->m.has_subject)
-        (void)is_there(u, w, repo, &(struct oci_reference){ .digest = p->m.subject }, true);
-    for (unsigned i = 0; i < p->m.reference_count; i++) {
-        const struct oci_reference *r = &p->m.references[i];
-        if (!is_there(u, w, repo, r, r->manifest) && !(r->either && is_there(u, w, repo, r, !r->manifest)) &&
-            !is_sparse)
-            return fail(why, ERR_NOT_FOUND, "%s is not in '%.100s/%.100s'",
-                        oci_digest_text(&u->arena, &r->digest), u->repo, u->package);
-    }
-    return OK;
+    if (!oci_digest_parse(u->release.version, &digest))
+        return fail(why, ERR_BAD_REQUEST, "the manifest has no valid digest");
+    const char *path = manifest_path(&u->arena, u->package, &digest);
+    if (p->tag_count == 0 && !p->m.has_subject) /* an index may follow */
+        upload_claim_part(u, path, CLAIM_ADD);
+    /* A client that only adds a tag has claimed nothing, and must not end the claims of other pushes. */
+    bool is_new = registry_stat(w->registry, &u->arena, repo, path, &stat) != OK;
+    return oci_references_check(u, w, repo, &p->m, is_new, &p->deleted_manifests, why);
 }
 
 static enum err referrer_add(struct upload *u, const char *data, size_t size, struct buf *ret,

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/docker/unpush.c: DELETE. Deleting a tag keeps its manifest. Deleting a manifest also
- * deletes its tags and its entry in its subject's list of referrers. The blobs stay, because other
- * manifests may need them.
+ * deletes its tags and its entry in its subject's list of referrers. A collection then deletes the
+ * layers, platforms and attachments that nothing else needs (pantera/registry/parts.h).
  *
- *   LOAD the manifest → PARSE (pool): its subject → TAGS, in slices → COMMIT
+ *   LOAD the manifest → PARSE (pool): its subject → TAGS, in slices → COMMIT → COLLECT
  *                                                     ↑_________________|  if a tag has moved, and
  *                                                        at the end, for tags that were pushed meanwhile */
 #include <stdlib.h>
@@ -11,10 +11,11 @@
 
 #include "pantera/base/text.h"
 #include "pantera/registry/if_match.h"
+#include "pantera/registry/parts.h"
 #include "pantera/registry/stage.h"
 #include "pantera/registry/task.h"
 #include "pantera/worker.h"
-#include "src/formats/docker/docker.h"
+#include "src/formats/docker/image/image.h"
 
 enum { SLICE = 200, TAGS_MOST = 4000, ATTEMPTS = 20 };
 
@@ -54,6 +55,24 @@ static void unpush_end(struct unpush *u, enum err e, const struct why *why)
         done(req, e, &text);
 }
 
+/* --- COLLECT --- */
+
+/* The image is deleted in any case. The daily retention job deletes the parts that are left. */
+static void on_collected(enum err e, const struct why *why, const struct parts_collected *sum, void *arg)
+{
+    unpush_end(arg, OK, NULL);
+}
+
+static void collect(struct unpush *u)
+{
+    const struct repo *repo = repo_again(u);
+
+    if (repo)
+        parts_collect_released(u->task.worker, repo, u->image, on_collected, u);
+    else
+        unpush_end(u, OK, NULL);
+}
+
 /* --- COMMIT --- */
 
 static void tags_begin(struct unpush *u);
@@ -63,7 +82,7 @@ static void on_committed(enum err e, const struct why *why, void *arg)
     struct unpush *u = arg;
 
     if (u->gone && (e == ERR_PRECONDITION || (!e && !u->more))) { /* done or pushed again */
-        unpush_end(u, OK, NULL);
+        collect(u);
         return;
     }
     u->gone = u->gone || (!e && !u->more);
@@ -76,13 +95,17 @@ static void on_committed(enum err e, const struct why *why, void *arg)
 static void add_names(void *arg, struct commit *c)
 {
     struct unpush *u = arg;
+    const struct repo *repo = repo_again(u);
 
     for (unsigned i = 0; i < u->tag_count; i++)
         commit_delete(c, tag_path(&u->tags_arena, u->image, u->tags[i]), u->hex, true);
     if (u->gone)
         commit_expect(c, u->path, false, NULL);
-    else if (!u->more)
-        commit_delete(c, u->path, u->hex, false);
+    if (u->gone || u->more)
+        return;
+    if (repo)
+        commit_release(c, repo, u->path);
+    commit_delete(c, u->path, u->hex, false);
 }
 
 static enum err apply(void *arg, const char *data, size_t size, struct buf *ret, struct why *why)
@@ -102,7 +125,7 @@ static void unpush_commit(struct unpush *u)
         return;
     }
     if (u->gone && u->tag_count == 0) {
-        unpush_end(u, OK, NULL);
+        collect(u);
         return;
     }
     if (u->gone || u->more || u->parsed || !u->m.has_subject) {
@@ -233,16 +256,51 @@ static void on_deleted(struct http_request *req, enum err e, const struct why *w
         http_reply(req, 202, NULL, NULL, 0);
 }
 
-void oci_manifest_delete(struct oci_call *c, const struct repo *repo)
+bool oci_answer_collected(struct oci_call *c, const struct repo *repo, const char *path)
 {
+    if (!registry_was_collected(c->req, repo, path))
+        return false;
+    reply_empty(c->req, 202);
+    return true;
+}
+
+static void delete_unless_listed(struct http_request *req, enum err e, const char *whole)
+{
+    struct oci_call *c = req->context;
+    const struct repo *repo = oci_repo(c);
     struct oci_digest digest;
 
-    if (oci_digest_parse(c->reference, &digest))
-        unpush(c->req, repo, c->image, &digest, on_deleted);
-    else if (strchr(c->reference, ':'))
+    if (!repo)
+        return;
+    if (e != OK) {
+        on_deleted(req, e, NULL);
+    } else if (whole) {
+        http_set_header(req, "Allow", "GET, HEAD, PUT");
+        oci_fail(req, 405, "DENIED",
+                 "%.160s lists this manifest and would break without it; delete that first", whole);
+    } else if (oci_digest_parse(c->reference, &digest)) {
+        unpush(req, repo, c->image, &digest, on_deleted);
+    }
+}
+
+void oci_manifest_delete(struct oci_call *c, const struct repo *repo)
+{
+    struct arena *a = &c->req->arena;
+    struct oci_digest digest;
+    bool by_digest = oci_digest_parse(c->reference, &digest);
+
+    if (!by_digest && strchr(c->reference, ':')) {
         oci_fail(c->req, 400, "DIGEST_INVALID", "'%.140s' is not a digest", c->reference);
+        return;
+    }
+    const char *path = by_digest ? manifest_path(a, c->image, &digest) : tag_path(a, c->image, c->reference);
+    if (oci_answer_collected(c, repo, path))
+        return;
+    c->req->context = c;
+    if (by_digest)
+        oci_tagged_index_of(c->req, repo, path, delete_unless_listed);
     else
-        registry_delete(c->req, repo, tag_path(&c->req->arena, c->image, c->reference), on_deleted);
+        registry_delete(c->req, repo, path, on_deleted);
 }
 
 /* "<image>/_manifests/<algorithm>/<hex>" */
@@ -256,8 +314,7 @@ bool oci_manifest_at(struct arena *a, const char *path, const char **ret_image, 
     return oci_digest_parse(arena_printf(a, "%.*s:%s", (int)(hex - at - 12), at + 12, hex + 1), ret);
 }
 
-/* Deletes for the management API. Deleting a folder does not update the lists of referrers: they
- * can name missing digests, which the specification allows. */
+/* Deletes for the management API. The folder of an image takes its lists of referrers along. */
 void oci_remove(struct http_request *req, const struct repo *repo, const char *path, bool tree,
                 registry_done_cb *done)
 {

@@ -12,6 +12,7 @@
 #include "pantera/base/text.h"
 #include "pantera/http/record.h"
 #include "pantera/http/tether.h"
+#include "pantera/registry/parts.h"
 #include "pantera/registry/session.h"
 #include "pantera/worker.h"
 #include "src/formats/docker/docker.h"
@@ -131,8 +132,10 @@ static void blob_name(struct step *s, const struct repo *repo)
 {
     struct commit_what what = { .content_type = "application/octet-stream", .hidden = true };
     struct commit *commit = commit_new(s->worker, repo, s->req);
+    const char *path = blob_path(&s->req->arena, s->call->image, &s->digest);
 
-    commit_put(commit, blob_path(&s->req->arena, s->call->image, &s->digest), s->stage, &what);
+    commit_put(commit, path, s->stage, &what);
+    commit_claim(commit, path, CLAIM_ADD);
     if (*s->id)
         commit_session(commit, s->id);
     commit_run(commit, on_named, s);
@@ -292,7 +295,9 @@ static void upload_mount(struct oci_call *c, const struct repo *repo, const char
     s = step_new(c, NULL);
     s->digest = d;
     s->mount = commit_new(s->worker, repo, req);
-    commit_link(s->mount, blob_path(&req->arena, c->image, &d), source, path, stat.digests.sha256, &what);
+    const char *target = blob_path(&req->arena, c->image, &d);
+    commit_link(s->mount, target, source, path, stat.digests.sha256, &what);
+    commit_claim(s->mount, target, CLAIM_ADD);
     registry_held(s->worker, source, path, on_held, s);
 }
 

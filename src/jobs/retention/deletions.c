@@ -2,7 +2,6 @@
 /* Commits deletions in the background. Each deletion is a commit of its own inside one artifact.commit, which
  * the leader ends between two of them when the budget of the write is spent. */
 #include "pantera/base/json.h"
-#include "pantera/base/text.h"
 #include "src/jobs/retention/run.h"
 
 enum { OFFERED_FILES_MAX = 400 }; /* a little more than one write takes */
@@ -16,34 +15,28 @@ json_t *deletion_append(const struct run *r, json_t *deletions)
     return deletion;
 }
 
-void deletion_add(json_t *deletion, const char *path, struct file_dates_seen seen)
+json_t *deletion_add(json_t *deletion, const char *path, struct file_dates_seen seen)
 {
-    json_array_append_new(json_object_get(deletion, "items"),
-                          json_pack("{s:s, s:s, s:b, s:I, s:I}", "do", "delete", "path", path, "may_miss",
-                                    true, "if_modified_ms", (json_int_t)seen.modified_ms, "if_used_ms",
-                                    (json_int_t)seen.used_ms));
+    json_t *item =
+        json_pack("{s:s, s:s, s:b, s:I, s:I}", "do", "delete", "path", path, "may_miss", true,
+                  "if_modified_ms", (json_int_t)seen.modified_ms, "if_used_ms", (json_int_t)seen.used_ms);
+
+    json_array_append_new(json_object_get(deletion, "items"), item);
+    return item;
 }
 
-void deletion_mark(const struct run *r, json_t *deletion, const char *package, const char *part)
+void deletion_mark(const struct run *r, json_t *deletion, const char *part)
 {
     struct meta_reader *reader = r->job->worker.reader;
     int64_t repo_id = r->rules->repo_id;
     struct artifact_row row, mark_row;
     struct arena a;
-    char sha256[65];
 
     arena_init(&a);
     const char *mark = arena_printf(&a, RETENTION_MARKS "%s", part);
     if (artifact_get(reader, &a, repo_id, part, &row) == OK &&
-        (artifact_get(reader, &a, repo_id, mark, &mark_row) != OK ||
-         mark_row.modified_ms < row.modified_ms)) {
-        hex_encode(row.digests.sha256, sizeof row.digests.sha256, sha256);
-        json_object_set_new(deletion, "store", json_string(row.store));
-        json_array_append_new(json_object_get(deletion, "items"),
-                              json_pack("{s:s, s:s, s:I, s:s, s:s, s:s, s:b}", "do", "link", "path", mark,
-                                        "from_repo", (json_int_t)repo_id, "from_path", part, "sha256", sha256,
-                                        "name", package, "hidden", true));
-    }
+        (artifact_get(reader, &a, repo_id, mark, &mark_row) != OK || mark_row.modified_ms < row.modified_ms))
+        (void)retention_mark_add(reader, deletion, repo_id, part);
     arena_release(&a);
 }
 
@@ -96,7 +89,7 @@ enum err deletions_step(struct run *r, const json_t *deletions, size_t *at, stru
     size_t count = offer_size(deletions, *at);
     enum err e = offer(r, deletions, at, count, why);
 
-    while (e != OK && count > 1 && job_step(r->job, NULL) == OK) {
+    while (e != OK && count > 1 && judge_step(&r->judge, NULL) == OK) {
         count /= 2;
         e = offer(r, deletions, at, count, why);
     }

@@ -9,7 +9,7 @@
 #include "src/jobs/retention/parts_plan.h"
 #include "src/jobs/retention/run.h"
 
-enum { PREPARED_AT_ONCE = 1000 };
+enum { PREPARED_AT_ONCE = 1000, PLANS_MAX = 3 };
 
 static const struct file_dates_seen any_dates = { ANY_DATE, ANY_DATE };
 
@@ -26,16 +26,16 @@ static struct part_node *part_to_mark(struct part_node *node)
     return NULL;
 }
 
-static void deletion_prepare(struct run *r, const struct parts_plan *plan, json_t *deletions,
-                             struct part_node *node)
+static void deletion_prepare(struct run *r, json_t *deletions, struct part_node *node)
 {
     json_t *deletion = deletion_append(r, deletions);
     const struct part_node *marked = part_to_mark(node);
 
     if (marked && !marked->is_marked)
-        deletion_mark(r, deletion, plan->package, marked->part.path);
-    deletion_add(deletion, node->part.path,
-                 (struct file_dates_seen){ node->part.changed_ms, node->part.used_ms });
+        deletion_mark(r, deletion, marked->part.path);
+    json_t *item = deletion_add(deletion, node->part.path,
+                                (struct file_dates_seen){ node->part.changed_ms, node->part.used_ms });
+    json_object_set_new(item, "collected", json_true());
     if (node->list)
         deletion_add(deletion, node->list, any_dates);
 }
@@ -44,8 +44,10 @@ static void deletion_note(struct run *r, struct part_node *node)
 {
     struct part_node *marked = part_to_mark(node);
 
-    if (marked)
+    if (marked && !marked->is_marked) {
         marked->is_marked = true;
+        marked->marked_ms = ANY_DATE;
+    }
     node->is_gone = true;
     job_add(r->job, "parts", 1);
     job_add(r->job, "bytes", node->part.size);
@@ -59,7 +61,7 @@ static enum err some_delete(struct run *r, struct parts_plan *plan, unsigned *at
     enum err e = OK;
 
     for (unsigned i = *at; i < plan->doomed_count && json_array_size(deletions) < PREPARED_AT_ONCE; i++)
-        deletion_prepare(r, plan, deletions, plan->doomed[i]);
+        deletion_prepare(r, deletions, plan->doomed[i]);
     while (e == OK && done < json_array_size(deletions))
         e = run_goes_on(r) ? deletions_step(r, deletions, &done, why) : ERR_CANCELED;
     for (size_t i = 0; i < done; i++)
@@ -87,6 +89,22 @@ static enum err doomed_delete(struct run *r, struct parts_plan *plan, struct why
     return e;
 }
 
+/* A part that a user has deleted leaves its list behind until its companions are gone too. */
+static void mark_deletion_prepare(struct run *r, struct arena *a, json_t *deletions,
+                                  const struct part_node *node)
+{
+    json_t *deletion = deletion_append(r, deletions);
+
+    deletion_add(deletion, arena_printf(a, RETENTION_MARKS "%s", node->part.path),
+                 (struct file_dates_seen){ node->marked_ms, ANY_DATE });
+    if (!node->is_gone || !node->list || node_list_has_present(&node->users))
+        return;
+    json_array_append_new(
+        json_object_get(deletion, "items"),
+        json_pack("{s:s, s:s, s:b}", "do", "expect", "path", node->part.path, "exists", false));
+    deletion_add(deletion, node->list, any_dates);
+}
+
 static enum err marks_delete(struct run *r, const struct parts_plan *plan, struct why *why)
 {
     json_t *deletions = json_in(plan->arena, json_array());
@@ -94,27 +112,46 @@ static enum err marks_delete(struct run *r, const struct parts_plan *plan, struc
 
     for (unsigned i = 0; i < plan->count; i++)
         if (part_mark_is_spent(&plan->nodes[i]))
-            deletion_add(deletion_append(r, deletions),
-                         arena_printf(plan->arena, RETENTION_MARKS "%s", plan->nodes[i].part.path),
-                         any_dates);
-    for (size_t done = 0; e == OK && done < json_array_size(deletions);)
+            mark_deletion_prepare(r, plan->arena, deletions, &plan->nodes[i]);
+    for (size_t done = 0; e == OK && done < json_array_size(deletions);) {
         e = run_goes_on(r) ? deletions_step(r, deletions, &done, why) : ERR_CANCELED;
+        if (e == ERR_PRECONDITION) { /* the part was pushed or released again */
+            done++;
+            e = OK;
+        }
+    }
     return e;
 }
 
-void parts_sweep(struct run *r, const char *package)
+static bool has_spared_any(const struct parts_plan *plan)
 {
-    struct parts_plan plan;
-    struct why why = { "" };
-    struct arena a;
+    for (unsigned i = 0; i < plan->count; i++)
+        if (plan->nodes[i].is_spared)
+            return true;
+    return false;
+}
 
-    arena_init(&a);
-    enum err e = parts_plan_make(&plan, &r->judge, &a, package, NULL, &why);
-    if (e == OK)
-        e = doomed_delete(r, &plan, &why);
-    if (e == OK)
-        e = marks_delete(r, &plan, &why);
-    if (e != OK)
-        run_fail(r, package, e, &why);
-    arena_release(&a);
+/* A part is also spared if its download was recorded meanwhile, so a deletion's user gets another plan. */
+unsigned parts_sweep(struct run *r, const char *package)
+{
+    unsigned seen = 0;
+    bool is_done = false;
+
+    for (unsigned plans = 0; !is_done && plans < PLANS_MAX; plans++) {
+        struct parts_plan plan;
+        struct why why = { "" };
+        struct arena a;
+        arena_init(&a);
+        enum err e = parts_plan_make(&plan, &r->judge, &a, package, NULL, &why);
+        if (e == OK)
+            e = doomed_delete(r, &plan, &why);
+        if (e == OK)
+            e = marks_delete(r, &plan, &why);
+        if (e != OK)
+            run_fail(r, package, e, &why);
+        seen = plans == 0 ? plan.listed_count : seen;
+        is_done = e != OK || !r->judge.follows_deletion || !has_spared_any(&plan);
+        arena_release(&a);
+    }
+    return seen;
 }

@@ -17,6 +17,14 @@ void node_list_add(struct arena *a, struct node_list *nodes, struct part_node *n
     nodes->list[nodes->count++] = node;
 }
 
+bool node_list_has_present(const struct node_list *nodes)
+{
+    for (unsigned i = 0; i < nodes->count; i++)
+        if (!nodes->list[i]->is_gone)
+            return true;
+    return false;
+}
+
 /* --- nodes --- */
 
 static int path_compare(const void *path, const void *node)
@@ -42,8 +50,9 @@ void parts_graph_list(struct parts_plan *plan)
     struct meta_reader *reader = j->job->worker.reader;
     const char *marks_folder = arena_printf(plan->arena, RETENTION_MARKS "%s", plan->package);
     struct retention_part *parts, *marks;
-    unsigned count = retention_parts(reader, plan->arena, j->rules, plan->package, j->now_ms, &parts);
+    /* The marks come first, because commits note their use of recent parts only while there are marks. */
     unsigned mark_count = retention_parts(reader, plan->arena, j->rules, marks_folder, j->now_ms, &marks);
+    unsigned count = retention_parts(reader, plan->arena, j->rules, plan->package, j->now_ms, &parts);
 
     plan->nodes = arena_alloc(plan->arena, (count + mark_count + 1) * sizeof *plan->nodes);
     for (plan->count = 0; plan->count < count; plan->count++)
@@ -58,8 +67,9 @@ void parts_graph_list(struct parts_plan *plan)
         }
         node->is_newer_than_mark = node->part.changed_ms > marks[i].changed_ms;
         node->is_marked = !node->is_newer_than_mark;
+        node->marked_ms = marks[i].changed_ms;
     }
-    plan->count = count;
+    plan->count = plan->listed_count = count;
     qsort(plan->nodes, plan->count, sizeof *plan->nodes, by_path);
 }
 

@@ -5,7 +5,16 @@
 
 #include <string.h>
 
+#include "pantera/base/clock.h"
 #include "pantera/base/digest.h"
+
+enum { JUST_MARKED_MS = 10 * 60 * 1000 };
+
+/* Before 0.6.0, pushes did not claim their parts, so only a day of rest showed that no push needs a part. */
+static bool parts_have_claims(const struct judge *j)
+{
+    return meta_reader_schema(j->job->worker.reader) >= V0_6;
+}
 
 /* --- packages in which nothing goes --- */
 
@@ -22,10 +31,12 @@ static uint64_t rows_hash(const struct parts_plan *plan)
     uint64_t hash;
 
     sha256_begin(&state);
+    sha256_more(&state, &(bool){ parts_have_claims(plan->judge) }, sizeof(bool));
     for (unsigned i = 0; i < plan->count; i++) {
         const struct part_node *node = &plan->nodes[i];
-        const int64_t facts[] = { node->part.rested, node->part.rule != NULL, node->is_marked, node->is_gone,
-                                  node->is_newer_than_mark };
+        const int64_t facts[] = { node->part.rested,    node->part.rule != NULL,  node->is_marked,
+                                  node->is_gone,        node->is_newer_than_mark, node->is_candidate,
+                                  node->is_just_marked, node->part.is_in_use };
         sha256_more(&state, node->part.path, strlen(node->part.path) + 1);
         sha256_more(&state, node->part.sha256, sizeof node->part.sha256);
         sha256_more(&state, facts, sizeof facts);
@@ -42,13 +53,27 @@ static bool is_in(const struct part_node *node, enum part_set set)
     return (node->sets & set) != 0;
 }
 
+static bool is_release(enum part_set set)
+{
+    return set == PART_RELEASED || set == PART_JUST_RELEASED;
+}
+
 /* Only a release passes through a part that is gone. */
 static void set_add(struct arena *a, struct node_list *pending, struct part_node *node, enum part_set set)
 {
-    if (is_in(node, set) || (node->is_gone && set != PART_RELEASED))
+    if (is_in(node, set) || (node->is_gone && !is_release(set)))
         return;
     node->sets |= set;
     node_list_add(a, pending, node);
+}
+
+/* A deletion does not release what was pushed after it. */
+static void set_add_parts(struct arena *a, struct node_list *pending, const struct part_node *node,
+                          const struct node_list *parts, enum part_set set)
+{
+    for (unsigned i = 0; i < parts->count; i++)
+        if (!node->is_gone || parts->list[i]->part.changed_ms <= node->marked_ms)
+            set_add(a, pending, parts->list[i], set);
 }
 
 /* Fills the set with its roots, all that they need, and their companions. A release takes only own parts. */
@@ -64,11 +89,8 @@ static void set_fill(struct parts_plan *plan, enum part_set set,
             set_add(&a, &pending, &plan->nodes[i], set);
     for (unsigned i = 0; i < pending.count; i++) {
         const struct part_node *node = pending.list[i];
-        const struct node_list *parts = set == PART_RELEASED ? &node->own : &node->needs;
-        for (unsigned k = 0; k < parts->count; k++)
-            set_add(&a, &pending, parts->list[k], set);
-        for (unsigned k = 0; k < node->companions.count; k++)
-            set_add(&a, &pending, node->companions.list[k], set);
+        set_add_parts(&a, &pending, node, is_release(set) ? &node->own : &node->needs, set);
+        set_add_parts(&a, &pending, node, &node->companions, set);
     }
     arena_release(&a);
 }
@@ -78,11 +100,14 @@ static bool is_released(const struct part_node *node)
     return node->is_marked || node->part.is_matched_by_tag;
 }
 
+static bool is_just_marked(const struct part_node *node)
+{
+    return node->is_just_marked;
+}
+
 static bool must_stay(const struct part_node *node)
 {
-    bool is_companion_version = node->part.version && node->subject;
-
-    return !node->part.rested || !(node->part.rule || is_in(node, PART_RELEASED) || is_companion_version);
+    return !node->is_candidate || node->is_spared;
 }
 
 static bool holds_parts(const struct part_node *node)
@@ -159,7 +184,7 @@ static void order_find(struct parts_plan *plan)
 static void decide(struct parts_plan *plan)
 {
     for (unsigned i = 0; i < plan->count; i++)
-        plan->nodes[i].sets &= PART_RELEASED;
+        plan->nodes[i].sets &= PART_RELEASED | PART_JUST_RELEASED;
     set_fill(plan, PART_NEEDED, must_stay);
     set_fill(plan, PART_HELD, holds_parts);
     order_find(plan);
@@ -199,7 +224,7 @@ bool part_mark_is_spent(const struct part_node *node)
         return node->is_newer_than_mark;
     if (!node->is_gone)
         return !depends_on_mark(node);
-    return !any_depends_on_mark(&node->own) && !any_depends_on_mark(&node->companions);
+    return !any_depends_on_mark(&node->own) && !node_list_has_present(&node->companions);
 }
 
 /* --- the plan --- */
@@ -210,17 +235,59 @@ static void going_apply(struct parts_plan *plan, const struct verdicts *going)
     for (unsigned i = 0; going && i < going->count; i++) {
         struct part_node *node =
             going->list[i].goes ? parts_graph_find(plan, going->list[i].facts.path) : NULL;
-        if (node)
+        if (node) {
             node->is_gone = node->is_marked = true;
+            node->marked_ms = INT64_MAX;
+        }
     }
 }
 
-static bool has_candidates(const struct parts_plan *plan)
+/* A hidden part needs no rule. The plan finds out later whether anything names it. */
+static bool is_unused_hidden(const struct judge *j, const struct retention_part *part)
 {
+    if (!part->hidden)
+        return false;
+    if (parts_have_claims(j))
+        return part->rested || part->changed_ms < j->unnamed_before_ms;
+    return part->rested && part->changed_ms < j->unnamed_before_ms;
+}
+
+/* Sets what the rows alone tell. Returns false if nothing in the package can be deleted. */
+static bool candidates_find_by_rows(struct parts_plan *plan)
+{
+    const struct judge *j = plan->judge;
+    int64_t just_marked_ms = j->follows_deletion ? clock_wall_ms() - JUST_MARKED_MS : INT64_MAX;
+    bool has_any = false;
+
+    for (unsigned i = 0; i < plan->count; i++) {
+        struct part_node *node = &plan->nodes[i];
+        node->is_candidate = node->part.rule || is_unused_hidden(j, &node->part);
+        node->is_just_marked = node->is_marked && node->marked_ms >= just_marked_ms;
+        has_any = has_any || node->is_candidate || node->is_marked || node->is_newer_than_mark;
+    }
+    return has_any;
+}
+
+static bool is_candidate_by_graph(const struct part_node *node, bool has_claims)
+{
+    const struct retention_part *part = &node->part;
+
+    if (!is_in(node, PART_RELEASED))
+        return part->rested && part->version && node->subject;
+    if (!has_claims)
+        return part->rested;
+    return part->hidden || !part->is_in_use || is_in(node, PART_JUST_RELEASED);
+}
+
+static void candidates_find_by_graph(struct parts_plan *plan)
+{
+    bool has_claims = parts_have_claims(plan->judge);
+
+    set_fill(plan, PART_RELEASED, is_released);
+    set_fill(plan, PART_JUST_RELEASED, is_just_marked);
     for (unsigned i = 0; i < plan->count; i++)
-        if (plan->nodes[i].part.rule || plan->nodes[i].is_marked || plan->nodes[i].is_newer_than_mark)
-            return true;
-    return false;
+        if (is_candidate_by_graph(&plan->nodes[i], has_claims))
+            plan->nodes[i].is_candidate = true;
 }
 
 static bool has_work(const struct parts_plan *plan)
@@ -244,15 +311,16 @@ enum err parts_plan_make(struct parts_plan *plan, struct judge *j, struct arena 
         return OK;
     parts_graph_list(plan);
     going_apply(plan, going);
+    bool has_candidates = candidates_find_by_rows(plan);
     uint64_t hash = rows_hash(plan);
-    bool is_idle = !has_candidates(plan) || atomic_load(&idle_packages[hash % IDLE_SLOTS]) == hash;
+    bool is_idle = !has_candidates || atomic_load(&idle_packages[hash % IDLE_SLOTS]) == hash;
     enum err e = is_idle ? OK : parts_graph_link(plan, why);
     if (is_idle || e != OK) {
         plan->count = 0;
         return e;
     }
     plan->doomed = arena_alloc(a, plan->count * sizeof(struct part_node *));
-    set_fill(plan, PART_RELEASED, is_released);
+    candidates_find_by_graph(plan);
     decide(plan);
     if (!has_work(plan))
         atomic_store(&idle_packages[hash % IDLE_SLOTS], hash);
@@ -261,7 +329,7 @@ enum err parts_plan_make(struct parts_plan *plan, struct judge *j, struct arena 
 
 void parts_plan_spare(struct parts_plan *plan, struct part_node *node)
 {
-    node->part.rested = false;
+    node->is_spared = true;
     decide(plan);
 }
 

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Decides which parts of a package retention deletes, such as manifests without a tag and their layers. The
- * job and its preview share this plan.
+/* Decides which parts of a package are deleted, such as the manifests and layers of a deleted image. The
+ * retention job, its preview and the collector share this plan.
  *
- * A part is a candidate if its grace period has passed, and either a rule matches it or retention has deleted
- * a version that it belonged to (RETENTION_MARKS). A candidate is deleted unless a remaining part or version
- * refers to it. A companion, such as a signature, is kept or deleted together with its subject. Deleting a
- * version makes candidates only of its own parts and their companions.
+ * These parts are candidates:
+ *   - those that a deletion has released (RETENTION_MARKS): its own parts and their companions. A manifest
+ *     that is still being pulled waits for a day, unless a user has just asked for the deletion.
+ *   - after a day of rest, those that a rule matches, and all hidden ones, which nobody can pull by name.
+ * A candidate is deleted unless a remaining part or version refers to it. A companion, such as a signature,
+ * is kept or deleted together with its subject.
  * Threads: a job's, because reading waits for the stores. */
 #ifndef JOBS_RETENTION_PARTS_PLAN_H
 #define JOBS_RETENTION_PARTS_PLAN_H
@@ -18,10 +20,11 @@ struct node_list {
 };
 
 enum part_set {
-    PART_RELEASED = 1 << 0, /* it belonged to a version that retention deletes */
+    PART_RELEASED = 1 << 0, /* it belonged to something that was deleted */
     PART_NEEDED = 1 << 1,   /* it stays */
     PART_HELD = 1 << 2,     /* it stays, and not just until something has rested */
     PART_ORDERED = 1 << 3,
+    PART_JUST_RELEASED = 1 << 4, /* by a deletion whose user is waiting */
 };
 
 struct part_node { /* a part or a version */
@@ -32,6 +35,9 @@ struct part_node { /* a part or a version */
     const char *list;          /* a hidden file that goes with it; or NULL */
     bool is_gone;              /* it is deleted, and at most its mark is left */
     bool is_marked, is_claimed;
+    int64_t marked_ms;
+    bool is_just_marked; /* by a deletion whose user is waiting */
+    bool is_candidate, is_spared;
     bool is_newer_than_mark; /* somebody has pushed or restored it since, so the mark does not count */
     unsigned sets;
 };
@@ -42,6 +48,7 @@ struct parts_plan { /* everything is the arena's */
     const char *package;
     struct part_node *nodes; /* by path */
     unsigned count;
+    unsigned listed_count;     /* also if the plan is empty */
     struct part_node **doomed; /* each one before the parts that it needs, and before its companions */
     unsigned doomed_count;
 };
@@ -68,5 +75,6 @@ void parts_graph_list(struct parts_plan *plan);                      /* makes th
 enum err parts_graph_link(struct parts_plan *plan, struct why *why); /* reads the parts that name others */
 struct part_node *parts_graph_find(const struct parts_plan *plan, const char *path); /* or NULL */
 void node_list_add(struct arena *a, struct node_list *nodes, struct part_node *node);
+bool node_list_has_present(const struct node_list *nodes); /* one that is not gone */
 
 #endif

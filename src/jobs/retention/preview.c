@@ -124,8 +124,7 @@ static void leftovers_add(struct preview *p, struct arena *a, struct parts_plan 
             .facts = { .path = part->path,
                        .changed_ms = part->changed_ms,
                        .downloaded_ms = part->downloaded_ms },
-            .reason = part->rule ? retention_part_reason(a, part)
-                                 : "no version needs it, and what it belonged to is deleted",
+            .reason = part->rule ? retention_part_reason(a, part) : "no version needs it",
         };
         going_add(p, a, plan, &v);
     }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Deletes the versions that the retention rules of the repositories name, unless they are in use (verdict.h),
- * and then the parts that no version needs (parts_plan.h). */
+ * and then the parts that no version needs (parts_plan.h), also in repositories without rules. */
 #include <string.h>
 
 #include "pantera/base/clock.h"
@@ -18,10 +18,11 @@ enum { PACKAGES_AT_ONCE = 1000 };
 static bool may_continue(const struct run *r, struct arena *a)
 {
     struct meta_reader *reader = r->job->worker.reader;
-    const struct retention *now = retention_of(reader, a, r->rules->repo);
+    const char *text = r->rules->text;
+    const struct retention *now = (text ? retention_of : retention_without_rules)(reader, a, r->rules->repo);
     struct why ignored;
 
-    return now && now->repo_id == r->rules->repo_id && strcmp(now->text, r->rules->text) == 0 &&
+    return now && now->repo_id == r->rules->repo_id && (!text || strcmp(now->text, text) == 0) &&
            !read_only_check(reader, r->rules->repo_id, &ignored);
 }
 
@@ -30,7 +31,7 @@ bool run_goes_on(struct run *r)
     struct arena a;
 
     arena_init(&a);
-    r->stopped = job_step(r->job, NULL) != OK || r->stopped || !may_continue(r, &a);
+    r->stopped = judge_step(&r->judge, NULL) != OK || r->stopped || !may_continue(r, &a);
     arena_release(&a);
     return !r->stopped;
 }
@@ -48,6 +49,11 @@ void run_fail(struct run *r, const char *what, enum err e, const struct why *why
 const char *run_request_id(const struct run *r, struct arena *a)
 {
     return arena_printf(a, "retention-%lld", (long long)r->job->id);
+}
+
+static void parts_collect_in(struct run *r, const char *package)
+{
+    parts_sweep(r, package);
 }
 
 static void apply_to(struct run *r, const char *package)
@@ -94,8 +100,7 @@ static void marks_sweep(struct run *r, const char *package)
     arena_release(&a);
 }
 
-/* `marked`: only for the packages that have marks. */
-static void packages_each(struct run *r, bool marked, void (*each)(struct run *r, const char *package))
+void run_packages_each(struct run *r, bool marked, void (*each)(struct run *r, const char *package))
 {
     const char *names[PACKAGES_AT_ONCE], *after = "";
     unsigned count = PACKAGES_AT_ONCE;
@@ -133,10 +138,10 @@ static void apply(struct run *r, int64_t since_ms)
     if (since_ms)
         apply_to_changed(r, since_ms);
     else
-        packages_each(r, false, apply_to);
+        run_packages_each(r, false, r->rules->text ? apply_to : parts_collect_in);
     versions_delete(r);
     if (*r->rules->folder)
-        packages_each(r, true, marks_sweep);
+        run_packages_each(r, true, marks_sweep);
     arena_release(&r->batch.arena);
     judge_release(&r->judge);
 }
@@ -144,7 +149,7 @@ static void apply(struct run *r, int64_t since_ms)
 static enum err repository_run(struct run *r, struct why *why)
 {
     struct meta_reader *reader = r->job->worker.reader;
-    int64_t since_ms = retention_done(reader, r->rules, r->now_ms);
+    int64_t since_ms = r->rules->text ? retention_done(reader, r->rules, r->now_ms) : 0;
     struct why refusal;
     enum err e;
 
@@ -153,7 +158,7 @@ static enum err repository_run(struct run *r, struct why *why)
         log_info("jobs", "retention leaves repository '%s' as it is: %s", r->rules->repo, refusal.text);
         return OK;
     }
-    if (json_is_true(json_object_get(r->job->args, "scheduled")) &&
+    if (r->rules->text && json_is_true(json_object_get(r->job->args, "scheduled")) &&
         clock_wall_ms() < retention_waits_until(reader, r->rules->repo_id)) {
         log_info("jobs",
                  "retention leaves repository '%s' as it is: its rules are less than a day old, "
@@ -172,6 +177,8 @@ static enum err repository_run(struct run *r, struct why *why)
     e = job_step(r->job, why);
     if (e || r->failed || r->stopped || r->waiting) /* the next run looks at these packages again */
         return e;
+    if (!r->rules->text)
+        return OK;
     return job_propose(r->job, "retention.done",
                        json_pack("{s:b, s:I, s:s, s:I}", "background", true, "repo_id",
                                  (json_int_t)r->rules->repo_id, "rules", r->rules->text, "done_ms",
@@ -208,6 +215,8 @@ enum err job_retention(struct job *j, struct why *why)
         arena_init(&a);
         r.failed = 0;
         r.rules = retention_of(j->worker.reader, &a, all.names[i]);
+        if (!r.rules)
+            r.rules = retention_without_rules(j->worker.reader, &a, all.names[i]);
         if (r.rules)
             e = repository_run(&r, why);
         r.failed += failed;

@@ -38,6 +38,8 @@ struct run {
 bool run_goes_on(struct run *r); /* reports the progress, and sets `stopped` */
 void run_fail(struct run *r, const char *what, enum err e, const struct why *why);
 const char *run_request_id(const struct run *r, struct arena *a); /* for the audit log */
+/* `marked`: only for the packages that have marks. */
+void run_packages_each(struct run *r, bool marked, void (*each)(struct run *r, const char *package));
 
 /* --- versions.c --- */
 /* Copies the verdict into the batch. If it does not fit, the batch is deleted first. */
@@ -51,8 +53,8 @@ void versions_delete(struct run *r); /* empties the batch */
 void listed_versions_delete(struct run *r);
 
 /* --- parts.c --- */
-/* Deletes the parts of a package that no version needs. */
-void parts_sweep(struct run *r, const char *package);
+/* Deletes the parts of a package that no version needs. Returns how many files it has looked at. */
+unsigned parts_sweep(struct run *r, const char *package);
 
 /* --- deletions.c: a deletion is a JSON object for a few files that go together --- */
 enum deletion_log {
@@ -64,9 +66,10 @@ struct file_dates_seen {
     int64_t modified_ms, used_ms; /* or ANY_DATE */
 };
 json_t *deletion_append(const struct run *r, json_t *deletions); /* the array owns the result */
-void deletion_add(json_t *deletion, const char *path, struct file_dates_seen seen);
+/* Returns the new item, which the deletion owns. */
+json_t *deletion_add(json_t *deletion, const char *path, struct file_dates_seen seen);
 /* Gives a part its mark (RETENTION_MARKS), unless it has one. */
-void deletion_mark(const struct run *r, json_t *deletion, const char *package, const char *part);
+void deletion_mark(const struct run *r, json_t *deletion, const char *part);
 void deletions_log(const struct run *r, json_t *deletions, enum deletion_log log);
 /* Commits some deletions from the index *at on, in order, and moves *at behind them. An error belongs to the
  * deletion at *at. PRECONDITION: one of its files has other dates by now. */

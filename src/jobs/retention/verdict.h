@@ -44,7 +44,9 @@ struct judge { /* of one repository */
     struct job *job;
     const struct retention *rules;
     int64_t now_ms;
-    const atomic_bool *abandoned; /* a preview sets it, because it cannot call job_step */
+    const atomic_bool *abandoned; /* a preview or a collector sets it, because it cannot call job_step */
+    bool follows_deletion;        /* somebody has just deleted an image, and expects its quota back */
+    int64_t unnamed_before_ms;    /* as in parts_order */
     /* private */
     const struct format *format;
     const struct package_model *model;

@@ -55,10 +55,10 @@ static void parts_release(struct run *r, json_t *deletion, const struct verdict 
 {
     if (!*r->rules->folder)
         return;
-    const char *part = retention_named_part(r->job->worker.reader, &r->batch.arena, r->rules, v->package,
-                                            v->files[0]->sha256);
+    const char *part = retention_named_part(r->job->worker.reader, &r->batch.arena, r->rules->repo_id,
+                                            r->rules->folder, v->package, v->files[0]->sha256);
     if (part)
-        deletion_mark(r, deletion, v->package, part);
+        deletion_mark(r, deletion, part);
 }
 
 static void deletions_append(struct run *r, json_t *deletions, const struct verdict *v)

@@ -9,6 +9,7 @@
 #include "pantera/registry/origin.h"
 #include "pantera/base/budget.h"
 #include "pantera/base/clock.h"
+#include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/repositories/format.h"
@@ -212,6 +213,30 @@ enum err upload_claim_name(struct upload *u, const char *package, struct why *wh
     return reach_has(reach, NULL, package) ? OK : reach_refusal(reach, NULL, package, why);
 }
 
+void upload_claim_part(struct upload *u, const char *path, enum claim_change change)
+{
+    struct publication *p = container_of(u, struct publication, upload);
+
+    if (!p->claims)
+        p->claims = json_in(&u->arena, json_object());
+    json_object_set_new(p->claims, path, json_integer(change));
+}
+
+void upload_compare_pause(struct upload *u)
+{
+    container_of(u, struct publication, upload)->is_compare_paused = true;
+}
+
+void upload_compare_resume(struct upload *u, enum err e, const struct why *why)
+{
+    struct publication *p = container_of(u, struct publication, upload);
+
+    if (e == OK)
+        compare_enter(p);
+    else
+        publication_end(p, e, why);
+}
+
 static bool is_in_other_store(struct publication *p, const struct repo *repo, const char *path)
 {
     struct repository_row repository;
@@ -272,16 +297,19 @@ void compare_enter(struct publication *p)
         return;
     u->already = false;
     p->expected_count = p->finished_count = p->stored_count = 0;
-    p->taking = false;
+    p->taking = p->is_compare_paused = false;
+    p->claims = NULL;
     publication_choose_document(p);
     e = reach_check(p);
     if (!e && p->kind && p->kind->compare)
         e = p->kind->compare(u, p->worker, repo, &p->why);
+    if (p->is_compare_paused)
+        return;
     if (reach_check(p)) { /* again, because `compare` can add files */
         publication_end(p, ERR_FORBIDDEN, &p->why);
         return;
     }
-    bool needs_commit = p->deleted_count || p->taking || p->finished_count || u->document;
+    bool needs_commit = p->deleted_count || p->taking || p->finished_count || p->claims || u->document;
     for (unsigned i = 0; !e && !u->already && i < p->name_count; i++)
         e = named_compare(p, repo, &p->names[i], &needs_commit);
     u->already = u->already || (!e && !needs_commit);
@@ -418,6 +446,15 @@ static void deletions_add(struct publication *p, struct commit *c)
     p->batches.deleted = count;
 }
 
+static void claims_add(const struct publication *p, struct commit *c)
+{
+    const json_t *change;
+    const char *path;
+
+    json_object_foreach (p->claims, path, change)
+        commit_claim(c, path, (enum claim_change)json_integer_value(change));
+}
+
 static void files_add(void *arg, struct commit *c)
 {
     struct publication *p = arg;
@@ -444,6 +481,7 @@ static void files_add(void *arg, struct commit *c)
     commit_if_match(c, p->if_match);
     for (unsigned i = 0; i < p->expected_count; i++)
         expected_add(c, &p->expected[i]);
+    claims_add(p, c);
     if (p->queued && !p->upload.already)
         commit_queue(c, p->queued);
 }

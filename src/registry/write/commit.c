@@ -5,6 +5,9 @@
 #include <string.h>
 
 #include "pantera/http/record.h"
+#include "pantera/meta/artifacts/retention.h"
+#include "pantera/meta/repositories/format.h"
+#include "pantera/registry/parts.h"
 #include "pantera/registry/origin.h"
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
@@ -195,12 +198,30 @@ void commit_expect(struct commit *c, const char *path, bool exists, const char *
                "expect");
 }
 
-void commit_unchanged(struct commit *c, const char *package, int64_t files, int64_t stamp)
+/* The mark is a commit of its own, because the part can be in another store than the repository's. */
+void commit_release(struct commit *c, const struct repo *repo, const char *path)
 {
-    commit_add(
-        c,
-        json_pack("{s:s, s:I, s:I}", "path", package, "files", (json_int_t)files, "stamp", (json_int_t)stamp),
-        "unchanged");
+    struct meta_reader *reader = c->worker->reader;
+    struct artifact_row row;
+    struct arena a;
+
+    if (!type_has_parts(repo->type))
+        return;
+    arena_init(&a);
+    const char *part = path, *versions = type_versions(repo->type);
+    if (strstr(path, versions) && artifact_get(reader, &a, repo->id, path, &row) == OK)
+        part = retention_named_part(reader, &a, repo->id, versions, row.name, row.digests.sha256);
+    json_t *mark = json_in(&a, json_pack("{s:I, s:[]}", "repo_id", (json_int_t)repo->id, "items"));
+    if (part && retention_mark_add(reader, mark, repo->id, part))
+        commit_add(c, json_pack("{s:O}", "commit", mark), "join");
+    arena_release(&a);
+}
+
+void commit_claim(struct commit *c, const char *path, enum claim_change change)
+{
+    if (!json_object_get(c->args, "claims"))
+        json_object_set_new(c->args, "claims", json_object());
+    json_object_set_new(json_object_get(c->args, "claims"), path, json_integer(change));
 }
 
 void commit_queue(struct commit *c, const char *package)

@@ -210,6 +210,17 @@ void registry_look_deleted(struct worker *w, const struct deleted_row *row, stag
     stage_adopt(w, row->store, row->key, row->size, &row->digests, on_read_adopted, r);
 }
 
+bool registry_look_deleted_at(struct worker *w, struct arena *a, const struct repo *repo, const char *path,
+                              stage_look_fn *look, stage_looked_cb *done, void *arg)
+{
+    struct deleted_row row;
+
+    if (deleted_before(w->reader, a, repo->id, path, INT64_MAX, &row) != OK)
+        return false;
+    registry_look_deleted(w, &row, look, done, arg);
+    return true;
+}
+
 int64_t registry_deleted_ms(struct worker *w, struct arena *a, const struct repo *repo, const char *path)
 {
     struct deleted_row row;

@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Notes that a client will rely on a stored file, by a commit that expects it (pantera/registry/reuse.h). */
+/* Notes that a client will rely on a stored file, by a commit that claims it (pantera/registry/reuse.h). */
 #include "pantera/registry/reuse.h"
 
-#include "pantera/base/clock.h"
-#include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/time.h"
 #include "pantera/registry/mend.h"
-#include "pantera/registry/stage.h"
+#include "pantera/registry/parts.h"
 #include "pantera/worker.h"
 #include "pantera/registry/task.h"
 #include "src/registry/internal.h"
@@ -49,6 +47,8 @@ static void use_note(struct http_request *req, const struct repo *repo, const ch
     reuse->done = done;
     reuse->arg = arg;
     commit_add(c, json_pack("{s:s, s:b, s:b}", "path", path, "exists", true, "renews", renews), "expect");
+    if (!renews)
+        commit_claim(c, path, CLAIM_ADD);
     commit_run(c, on_noted, reuse);
 }
 
@@ -56,9 +56,9 @@ bool registry_reuse(struct http_request *req, const struct repo *repo, const cha
                     registry_reuse_cb *done, void *arg)
 {
     struct worker *w = worker_of(req);
-    int64_t wall_ms = clock_wall_ms(), settled_ms = time_settled(w->reader);
+    struct artifact_row row;
 
-    if (!file_is_idle(w->reader, repo->id, path, wall_ms > settled_ms ? wall_ms : settled_ms))
+    if (artifact_get(w->reader, &req->arena, repo->id, path, &row) != OK)
         return false;
     use_note(req, repo, path, false, done, arg);
     return true;

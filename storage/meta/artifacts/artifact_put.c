@@ -18,6 +18,7 @@
 #include "storage/meta/artifacts/import_label.h"
 #include "storage/meta/artifacts/origin.h"
 #include "storage/meta/artifacts/objects.h"
+#include "storage/meta/artifacts/part_claim.h"
 #include "storage/meta/artifacts/pin.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
@@ -382,7 +383,9 @@ void artifact_row_delete(struct txn *t, int64_t repo_id, const char *path)
     contents_changed(t, repo_id, path);
 }
 
-enum err path_delete(struct txn *t, int64_t repo_id, const char *path, struct why *why)
+/* `is_collected`: nobody has asked to delete this very file, so an unfinished push may get it back. */
+static enum err file_delete(struct txn *t, int64_t repo_id, const char *path, bool is_collected,
+                            struct why *why)
 {
     struct sql *q = sql_txn(t, "SELECT blob_id, size, iif(doc IS NULL, NULL, name) FROM artifact "
                                "WHERE repo_id = ? AND path = ?");
@@ -404,7 +407,11 @@ enum err path_delete(struct txn *t, int64_t repo_id, const char *path, struct wh
     retired_add(t, repo_id, retired_type(t, repo_id), path, name);
     pin_deleted(t, repo_id, path);
     int64_t period = deleted_period(t, repo_id, &hidden);
-    bool kept = deleted_keep(t, repo_id, path, period, hidden);
+    bool kept = (is_collected ? deleted_keep_for_pushes : deleted_keep)(t, repo_id, path, period, hidden);
+    if (is_collected)
+        collected_part_add(t, repo_id, path);
+    else
+        part_claims_drop(t, repo_id, path);
     artifact_row_delete(t, repo_id, path);
     if (!kept) {
         blob_unref(t, blob);
@@ -413,6 +420,11 @@ enum err path_delete(struct txn *t, int64_t repo_id, const char *path, struct wh
     }
     stats_add(t, repo_id, -1, -size);
     return OK;
+}
+
+enum err path_delete(struct txn *t, int64_t repo_id, const char *path, struct why *why)
+{
+    return file_delete(t, repo_id, path, false, why);
 }
 
 enum err op_artifact_delete(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
@@ -491,7 +503,7 @@ static enum err item_restore(struct txn *t, struct put *p, int64_t deleted_id, s
         p->owner = sql_str(q, 3, txn_arena(t));
         p->name = sql_str(q, 4, txn_arena(t));
         p->version = sql_str(q, 5, txn_arena(t));
-        p->hidden = sql_int(q, 6) != 0;
+        p->hidden = (sql_int(q, 6) & DELETED_WAS_HIDDEN) != 0;
         created = sql_int(q, 7);
         sql_digest(q, 8, p->digests.sha256, sizeof p->digests.sha256);
     }
@@ -515,7 +527,7 @@ static enum err path_delete_logged(struct txn *t, const json_t *item, const stru
     struct audit_trace trace;
 
     if (!envelope)
-        return path_delete(t, p->repo_id, p->path, why);
+        return file_delete(t, p->repo_id, p->path, json_is_true(json_object_get(item, "collected")), why);
     json_t *args =
         json_pack("{s:I, s:s, s:O}", "repo_id", (json_int_t)p->repo_id, "path", p->path, "_audit", envelope);
     audit_begin(t, "artifact.delete", args, &trace);
@@ -751,6 +763,8 @@ enum err op_artifact_commit(struct txn *t, const json_t *args, json_t **ret_resu
         deleted_documents(t, arg_int(args, "repo_id", 0), items);
     if (!e)
         e = items_run(t, args, ret_result, why);
+    if (!e)
+        part_claims_apply(t, arg_int(args, "repo_id", 0), json_object_get(args, "claims"));
     if (!e && import)
         e = commit_imported(t, import, items, why);
     if (!e && session)

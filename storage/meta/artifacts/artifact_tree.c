@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "pantera/meta/artifacts/artifact.h"
+#include "pantera/meta/artifacts/manifest.h"
+#include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/search/search.h"
 #include "pantera/meta/contents/queue.h"
 #include "storage/meta/artifacts/import_label.h"
@@ -21,7 +23,7 @@ struct victim {
 #define VICTIM "path, blob_id, size, iif(doc IS NULL, NULL, name)" /* a hidden document has no name */
 
 /* Finds the file `path`, or the first file below the folder `path`: '0' is the byte after '/'. */
-static bool victim_find(struct txn *t, int64_t repo_id, const char *path, struct victim *ret)
+static bool file_find(struct txn *t, int64_t repo_id, const char *path, struct victim *ret)
 {
     struct arena *a = txn_arena(t);
     struct sql *q = sql_txn(t, "SELECT " VICTIM " FROM artifact WHERE repo_id = ?1 AND path = ?2 "
@@ -36,6 +38,19 @@ static bool victim_find(struct txn *t, int64_t repo_id, const char *path, struct
         };
     sql_end(q);
     return found;
+}
+
+/* The folder of an image takes along the server's own files about it: lists of referrers, and marks. */
+static bool victim_find(struct txn *t, int64_t repo_id, const char *path, struct victim *ret)
+{
+    struct arena *a = txn_arena(t);
+
+    if (file_find(t, repo_id, path, ret))
+        return true;
+    if (!repository_hosts_images(t, repo_id))
+        return false;
+    return file_find(t, repo_id, arena_printf(a, ".%s/%s", retired_type(t, repo_id), path), ret) ||
+           file_find(t, repo_id, arena_printf(a, RETENTION_MARKS "%s", path), ret);
 }
 
 /* Deletes the folder's imports of metadata only. True: more may be left. */
@@ -67,7 +82,7 @@ enum err op_artifact_delete_tree(struct txn *t, const json_t *args, json_t **ret
     do {
         retired_add(t, repo_id, type, file.path, file.name);
         pin_deleted(t, repo_id, file.path);
-        bool kept = deleted_keep(t, repo_id, file.path, period, true);
+        bool kept = deleted_keep_for_pushes(t, repo_id, file.path, period, true);
         artifact_row_delete(t, repo_id, file.path);
         if (!kept) {
             blob_unref(t, file.blob);

@@ -11,6 +11,7 @@
 #include "storage/meta/artifacts/arrival.h"
 #include "storage/meta/artifacts/import_label.h"
 #include "storage/meta/artifacts/objects.h"
+#include "storage/meta/artifacts/part_claim.h"
 #include "storage/meta/ops.h"
 
 #define PERIOD_MOST_MS (366ll * 24 * 3600 * 1000)
@@ -146,7 +147,7 @@ unsigned deleted_list(struct meta_reader *r, struct arena *a, int64_t repo_id, c
         return 0;
     q = sql_read(r, COLUMNS
                  "FROM (SELECT max(id) AS last FROM deleted_artifact WHERE repo_id = ?1 AND id <= ?2 "
-                 "AND (path = ?3 OR (path >= ?4 AND path < ?5)) GROUP BY path) "
+                 "AND (path = ?3 OR (path >= ?4 AND path < ?5)) AND " KEPT_FOR_USERS " GROUP BY path) "
                  "CROSS JOIN deleted_artifact d ON d.id = last JOIN blob b ON b.id = d.blob_id "
                  "WHERE NOT EXISTS (SELECT 1 FROM artifact a WHERE a.repo_id = ?1 AND a.path = d.path) "
                  "ORDER BY d.path LIMIT ?6");
@@ -201,6 +202,19 @@ bool deleted_keep(struct txn *t, int64_t repo_id, const char *path, int64_t peri
         document_tail_keep(t, repo_id, path, id);
     store_count_deleted(t, id, 1);
     return true;
+}
+
+bool deleted_keep_for_pushes(struct txn *t, int64_t repo_id, const char *path, int64_t period_ms, bool hidden)
+{
+    if (period_ms >= PART_CLAIM_MS || !part_is_claimed(t, repo_id, path))
+        return deleted_keep(t, repo_id, path, period_ms, hidden);
+    bool is_kept = deleted_keep(t, repo_id, path, PART_CLAIM_MS, true);
+    if (is_kept && period_ms == 0)
+        check(sql_do(t,
+                     "UPDATE deleted_artifact SET hidden = hidden | ? "
+                     "WHERE id = (SELECT max(id) FROM deleted_artifact)",
+                     "i", (int64_t)DELETED_FOR_PUSH) == OK);
+    return is_kept;
 }
 
 static bool is_hidden(struct txn *t, int64_t repo_id, const char *path, bool hidden)

@@ -2,6 +2,8 @@
 /* Notes when files were used last, and compares that with what a deletion expects (file_use.h). */
 #include "storage/meta/artifacts/file_use.h"
 
+#include <string.h>
+
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/time.h"
@@ -39,16 +41,37 @@ bool file_is_idle(struct meta_reader *r, int64_t repo_id, const char *path, int6
     return is_idle(dates_read(sql_read(r, SELECT_DATES), repo_id, path), now_ms);
 }
 
+/* True if a collection can take this part although it was used lately: it is hidden, or its package has
+ * marks. A collection reads the marks before the parts, so it sees every commit that came before them. */
+static bool is_collectable(struct txn *t, int64_t repo_id, const char *path)
+{
+    const char *package_end = strstr(path, "/_");
+
+    if (!package_end)
+        return false;
+    struct sql *q = sql_txn(t, "SELECT 1 FROM artifact WHERE repo_id = ?1 AND path = ?2 AND doc IS NULL "
+                               "UNION ALL SELECT 1 FROM artifact WHERE repo_id = ?1 "
+                               "AND path > ?3 || '/_' AND path < ?3 || '/`' LIMIT 1");
+    sql_bind(q, "iss", repo_id, path,
+             arena_printf(txn_arena(t), RETENTION_MARKS "%.*s", (int)(package_end - path), path));
+    bool found = sql_row(q);
+    sql_end(q);
+    return found;
+}
+
 void file_use_note(struct txn *t, int64_t repo_id, const char *path)
 {
     if (!repository_hosts_images(t, repo_id))
         return;
     int64_t date_ms = txn_date(t);
-    if (is_idle(dates_read(sql_txn(t, SELECT_DATES), repo_id, path), date_ms))
-        check(sql_do(t,
-                     "INSERT INTO download (repo_id, path, day, count, used_ms) VALUES (?1, ?2, ?3, 0, ?4) "
-                     "ON CONFLICT DO UPDATE SET day = max(day, ?3), used_ms = ?4",
-                     "isii", repo_id, path, date_ms / DAY_MS, date_ms) == OK);
+    struct file_dates dates = dates_read(sql_txn(t, SELECT_DATES), repo_id, path);
+    if (!is_idle(dates, date_ms) && !is_collectable(t, repo_id, path))
+        return;
+    check(sql_do(t,
+                 "INSERT INTO download (repo_id, path, day, count, used_ms) VALUES (?1, ?2, ?3, 0, ?4) "
+                 "ON CONFLICT DO UPDATE SET day = max(day, ?3), used_ms = ?4",
+                 "isii", repo_id, path, date_ms / DAY_MS,
+                 date_ms > dates.used_ms ? date_ms : dates.used_ms + 1) == OK);
 }
 
 enum err file_use_check(struct txn *t, int64_t repo_id, const json_t *item, struct why *why)

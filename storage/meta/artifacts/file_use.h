@@ -7,7 +7,7 @@
 
 #include "storage/meta/sql.h"
 
-/* Notes that a commit relies on this file, if its format has shared parts and the file is idle. */
+/* Notes that a commit relies on this file, if it is a shared part that a collection could be deleting. */
 void file_use_note(struct txn *t, int64_t repo_id, const char *path);
 /* PRECONDITION if the file's dates differ from the item's `if_modified_ms` or `if_used_ms`. */
 enum err file_use_check(struct txn *t, int64_t repo_id, const json_t *item, struct why *why);

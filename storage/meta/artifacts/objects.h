@@ -133,6 +133,13 @@ enum err document_tail_append(struct txn *t, int64_t repo_id, const json_t *item
 int64_t deleted_period(struct txn *t, int64_t repo_id, bool *ret_hidden);
 /* Call it before the row of a deleted file goes. True: the file is kept, with the reference to the blob. */
 bool deleted_keep(struct txn *t, int64_t repo_id, const char *path, int64_t period_ms, bool hidden);
+/* The same, but if an unfinished push relies on the file, it is kept for that push too (part_claim.h). */
+bool deleted_keep_for_pushes(struct txn *t, int64_t repo_id, const char *path, int64_t period_ms,
+                             bool hidden);
+void collected_part_add(struct txn *t, int64_t repo_id, const char *path); /* collected_part.c */
+/* The bits of deleted_artifact.hidden. Users can neither list nor restore a file that is kept for a push. */
+enum { DELETED_WAS_HIDDEN = 1, DELETED_FOR_PUSH = 2 };
+#define KEPT_FOR_USERS "hidden < 2"
 /* Before a commit that deletes files: also keeps the documents that it changes, as they list the files. */
 void deleted_documents(struct txn *t, int64_t repo_id, const json_t *items);
 bool deleted_holds(struct txn *t, const char *key, const char *store); /* the object of a deleted file */

@@ -179,12 +179,6 @@ static int64_t fully_noted_since(struct meta_reader *r)
     return since_ms;
 }
 
-/* True for hosted images, whose versions share manifests and layers. */
-static bool has_parts(const char *type)
-{
-    return !type_is_proxy(type) && *type_versions(type);
-}
-
 static bool is_in_group(struct meta_reader *r, const char *repo)
 {
     struct sql *q = sql_read(r, "SELECT 1 FROM repository g, json_each(g.config, '$.repo.members') m "
@@ -227,12 +221,26 @@ const struct retention *retention_with(struct meta_reader *r, struct arena *a, c
     stored_rules_read(a, rules, t);
     for (struct retention_rule *rule = t->rules; rule < t->rules + t->count; rule++)
         rule->matches_tags =
-            rule->match && has_parts(row.type) && !retention_pattern_is_old(r, row.id, rule->match);
+            rule->match && type_has_parts(row.type) && !retention_pattern_is_old(r, row.id, rule->match);
     t->noted_ms = noted_since(r);
     t->fully_noted_ms = fully_noted_since(r);
     t->folder = type_is_proxy(row.type) ? "" : type_versions(row.type); /* what goes is fetched again */
-    if (has_parts(row.type) && is_in_group(r, row.name))
+    if (type_has_parts(row.type) && is_in_group(r, row.name))
         t->noted_ms = t->fully_noted_ms;
+    return t;
+}
+
+const struct retention *retention_without_rules(struct meta_reader *r, struct arena *a, const char *repo)
+{
+    struct repository_row row;
+
+    if (repository_get(r, a, repo, &row) != OK || !type_has_parts(row.type))
+        return NULL;
+    struct retention *t = arena_alloc(a, sizeof *t);
+    t->repo_id = row.id;
+    t->repo = row.name;
+    t->type = row.type;
+    t->folder = type_versions(row.type);
     return t;
 }
 
@@ -515,7 +523,7 @@ static int64_t upgrade_waits_until(struct meta_reader *r, int64_t repo_id)
                                 "'retention_upgraded_ms')");
 
     sql_bind(q, "i", repo_id);
-    int64_t until_ms = sql_row(q) && has_parts(sql_str(q, 1, NULL)) ? sql_int(q, 0) + DAY_MS : 0;
+    int64_t until_ms = sql_row(q) && type_has_parts(sql_str(q, 1, NULL)) ? sql_int(q, 0) + DAY_MS : 0;
     sql_end(q);
     return until_ms;
 }

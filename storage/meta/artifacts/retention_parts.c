@@ -3,11 +3,19 @@
  * (pantera/meta/artifacts/retention.h). */
 #include <string.h>
 
+#include "pantera/base/text.h"
+#include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/artifacts/retention.h"
+#include "pantera/meta/repositories/format.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/artifacts/retention_internal.h"
 #include "storage/meta/artifacts/same_bytes.h"
 #include "storage/meta/ops.h"
+
+bool type_has_parts(const char *type)
+{
+    return !type_is_proxy(type) && !strstr(type, "-group") && *type_versions(type);
+}
 
 unsigned retention_parts(struct meta_reader *r, struct arena *a, const struct retention *t,
                          const char *package, int64_t now_ms, struct retention_part **ret)
@@ -38,8 +46,9 @@ unsigned retention_parts(struct meta_reader *r, struct arena *a, const struct re
         struct retention_facts facts = { .path = p.path,
                                          .changed_ms = p.changed_ms,
                                          .downloaded_ms = p.downloaded_ms };
-        p.rested = p.changed_ms < now_ms - DAY_MS && p.used_ms < now_ms - DAY_MS &&
-                   p.downloaded_ms + DAY_MS < now_ms;
+        p.is_in_use = p.used_ms > 0 && p.used_ms >= now_ms - DAY_MS;
+        p.is_in_use = p.is_in_use || (p.downloaded_ms > 0 && p.downloaded_ms + DAY_MS >= now_ms);
+        p.rested = p.changed_ms < now_ms - DAY_MS && !p.is_in_use;
         p.rule = !p.version && p.rested ? retention_rule_for(t, &facts, now_ms) : NULL;
         list = arena_grow(a, list, n, sizeof *list);
         list[n++] = p;
@@ -76,7 +85,7 @@ unsigned retention_part_owners(struct meta_reader *r, struct arena *a, const str
     return count;
 }
 
-const char *retention_named_part(struct meta_reader *r, struct arena *a, const struct retention *t,
+const char *retention_named_part(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *folder,
                                  const char *package, const unsigned char sha256[32])
 {
     struct sql *q =
@@ -85,8 +94,51 @@ const char *retention_named_part(struct meta_reader *r, struct arena *a, const s
                     "AND blob_id IN " BLOBS_WITH("?1") " LIMIT 1");
 
     /* Parts sort before the folder of versions. */
-    sql_bind(q, "biss", (const void *)sha256, (size_t)32, t->repo_id, package, t->folder);
+    sql_bind(q, "biss", (const void *)sha256, (size_t)32, repo_id, package, folder);
     const char *path = sql_row(q) ? sql_str(q, 0, a) : NULL;
     sql_end(q);
     return path;
+}
+
+bool retention_mark_add(struct meta_reader *r, json_t *commit, int64_t repo_id, const char *part)
+{
+    struct artifact_row row;
+    struct arena a;
+    char sha256[65];
+
+    arena_init(&a);
+    bool exists = artifact_get(r, &a, repo_id, part, &row) == OK;
+    if (exists) {
+        hex_encode(row.digests.sha256, sizeof row.digests.sha256, sha256);
+        json_object_set_new(commit, "store", json_string(row.store));
+        json_array_append_new(json_object_get(commit, "items"),
+                              json_pack("{s:s, s:s+, s:I, s:s, s:s, s:s*, s:b}", "do", "link", "path",
+                                        RETENTION_MARKS, part, "from_repo", (json_int_t)repo_id, "from_path",
+                                        part, "sha256", sha256, "name", row.name, "hidden", true));
+    }
+    arena_release(&a);
+    return exists;
+}
+
+bool retention_files_exceed(struct meta_reader *r, int64_t repo_id, const char *package, unsigned limit)
+{
+    struct sql *q = sql_read(r, "SELECT 1 FROM artifact WHERE repo_id = ? AND name = ? AND doc IS NOT NULL "
+                                "LIMIT 1 OFFSET ?");
+
+    sql_bind(q, "isi", repo_id, package, (int64_t)limit);
+    bool exceeds = sql_row(q);
+    sql_end(q);
+    return exceeds;
+}
+
+bool retention_parts_exist(struct meta_reader *r, int64_t before_ms)
+{
+    struct sql *q = sql_read(r, "SELECT type FROM repository WHERE created_ms < ? GROUP BY type");
+    bool exist = false;
+
+    sql_bind(q, "i", before_ms);
+    while (!exist && sql_row(q))
+        exist = type_has_parts(sql_str(q, 0, NULL));
+    sql_end(q);
+    return exist;
 }

@@ -374,9 +374,10 @@ static void members_rename(struct txn *t, const char *name, const char *new_name
 
 static bool has_restorable_files(struct txn *t, const char *name)
 {
-    return sql_exists(
-        t, "SELECT 1 FROM deleted_artifact WHERE repo_id = (SELECT id FROM repository WHERE name = ?)", "s",
-        name, NULL);
+    return sql_exists(t,
+                      "SELECT 1 FROM deleted_artifact WHERE repo_id = (SELECT id FROM repository WHERE name "
+                      "= ?) AND " KEPT_FOR_USERS,
+                      "s", name, NULL);
 }
 
 enum err op_repo_delete(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Counts the files of each repository in each store, so that neither a list of storages nor the deletion of
- * one reads all files.
+ * one reads all files. Also counts the files with equal bytes in each hosted docker repository, whose size
+ * includes a shared layer only once.
  *
- * After an upgrade, two rewrites count the existing rows in the order of their keys. Meanwhile an operation
+ * After an upgrade, rewrites count the existing rows in the order of their keys. Meanwhile an operation
  * counts only the rows that the rewrite has passed, because the rewrite will find the others. */
 #include "pantera/meta/repositories/store_usage.h"
 
@@ -56,15 +57,19 @@ bool repository_has_files(struct meta_reader *r, int64_t repo_id)
 
 /* --- for operations --- */
 
+#define FILE_COUNT(view, rewrite)                                                                            \
+    "INSERT INTO " view " SELECT repo_id, blob_id, ?3 FROM artifact WHERE repo_id = ?1 AND path = ?2 "       \
+    "AND NOT EXISTS (SELECT 1 FROM rewrite WHERE name = '" rewrite "' "                                      \
+    "AND (after IS NULL OR (?1, ?2) > (" AFTER_NUMBER ", " AFTER_PATH ")))"
+
 void store_count_file(struct txn *t, int64_t repo_id, const char *path, int64_t change)
 {
     if (txn_has(t, "store_usage"))
-        check(sql_do(t,
-                     "INSERT INTO store_usage_change SELECT repo_id, blob_id, ?3 FROM artifact "
-                     "WHERE repo_id = ?1 AND path = ?2 AND NOT EXISTS (SELECT 1 FROM rewrite "
-                     "WHERE name = 'count of files' "
-                     "AND (after IS NULL OR (?1, ?2) > (" AFTER_NUMBER ", " AFTER_PATH ")))",
-                     "isi", repo_id, path, change) == OK);
+        check(sql_do(t, FILE_COUNT("store_usage_change", "count of files"), "isi", repo_id, path, change) ==
+              OK);
+    if (txn_has(t, "repository_blob"))
+        check(sql_do(t, FILE_COUNT("repository_blob_change", "count of shared layers"), "isi", repo_id, path,
+                     change) == OK);
 }
 
 void store_count_deleted(struct txn *t, int64_t id, int64_t change)

@@ -16,7 +16,6 @@ from oci import (
     EMPTY,
     OCI_INDEX,
     OCI_MANIFEST,
-    ONE,
     SRC,
     Skopeo,
     call,
@@ -129,7 +128,7 @@ def registry_fixture(make_node):
     return Registry(make_node({"gc": {"interval": "100ms"}}))
 
 
-def test_what_skopeo_leaves_behind_goes(registry, tmp_path):
+def test_an_untagged_image_of_skopeo_goes(registry, tmp_path):
     """Also after a run that had nothing to do. The image that stays can be pulled."""
     skopeo, url = Skopeo(tmp_path / "skopeo"), f"docker://127.0.0.1:{registry.node.port}/images"
     for tag in ("kept", "deleted"):
@@ -137,8 +136,8 @@ def test_what_skopeo_leaves_behind_goes(registry, tmp_path):
         skopeo.run("copy", *DEST, f"oci:local:{tag}", f"{url}/{tag}:latest")
     registry.age()
     assert registry.run_as_previewed(OLD) == []
-    skopeo.run("delete", *ONE, f"{url}/deleted:latest")
-    assert len(registry.run_as_previewed(OLD)) == 2  # the configuration and the layer
+    expect(registry.client, "DELETE", "/v2/images/deleted/manifests/latest", 202)
+    assert [item["files"] for item in registry.run_as_previewed(OLD)] == [3]
     assert {path.split("/")[0] for path in registry.paths()} == {"kept"}
     skopeo.run("copy", *SRC, f"{url}/kept:latest", "dir:pulled")
 
@@ -281,16 +280,15 @@ def test_manifests_go_before_what_they_need(registry):
         assert order.index(path_of("manifests", image)) < min(layers)
 
 
-def test_a_layer_that_outlasts_its_manifest_goes_later(registry):
-    """No rule fits the layer's own path."""
+def test_a_push_keeps_a_layer_of_a_tag_that_goes(registry):
     registry.push("1.0", b"layer")
     registry.age()
     expect(registry.client, "HEAD", f"/v2/images/app/blobs/{sha(b'layer')}", 200)
     registry.run_as_previewed(OLD_TAGS)
-    assert {path for path in registry.paths() if path.startswith("app/")} == {path_of("blobs", b"layer")}
-    registry.age()
-    registry.run_as_previewed(OLD_TAGS)
     assert registry.paths() == set()
+    push_blob(registry.client, "images/app", EMPTY)
+    push_manifest(registry.client, "images/app", image_of(b"layer"), "2.0")
+    assert expect(registry.client, "GET", f"/v2/images/app/blobs/{sha(b'layer')}", 200).body == b"layer"
 
 
 @pytest.mark.parametrize("has_image", [True, False])

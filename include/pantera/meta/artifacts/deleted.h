@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Deleted files that can be restored for a while.
  * What:  with `keep_deleted` in the configuration of a hosted repository, every deletion keeps the file's row
- *        here for that time, and with it the object. It does not count for the quota.
+ *        here for that time, and with it the object. It does not count for the quota. The parts of
+ *        an image that an unfinished push relies on are kept for a day in any repository.
  * Use:   restore.h puts files back. Their rows stay here until their time is over.
  * Ops:   deleted.sweep {} → {more}: forgets files whose time is over. artifact.commit has the item
  *        "restore" {path}, which ignores copies after the commit's `deleted_id`, and "put" accepts the key

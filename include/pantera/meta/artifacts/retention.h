@@ -39,7 +39,7 @@ struct retention_rule {
 
 struct retention {
     int64_t repo_id;
-    const char *repo, *type, *text; /* text: differs if the rules do */
+    const char *repo, *type, *text; /* text: differs if the rules do; NULL: there are no rules */
     int64_t noted_ms;               /* downloads are known since then; 0: none was noted */
     int64_t fully_noted_ms;         /* the same for the downloads that 0.4.0 did not note */
     const char *folder;             /* only files below such a folder are versions ("/_tags/"); "": all */
@@ -92,6 +92,8 @@ const struct retention *retention_of(struct meta_reader *r, struct arena *a, con
 /* The same with the rules `draft` (borrowed; NULL: the stored ones) in place of the stored rules. */
 const struct retention *retention_with(struct meta_reader *r, struct arena *a, const char *repo,
                                        json_t *draft);
+/* For collecting the parts that nothing needs. NULL: the repository is gone, or its type has no parts. */
+const struct retention *retention_without_rules(struct meta_reader *r, struct arena *a, const char *repo);
 /* The run at `now_ms` needs only the packages that have changed since this time; 0: all. */
 int64_t retention_done(struct meta_reader *r, const struct retention *t, int64_t now_ms);
 /* The first `limit` packages after the name `after` (""): all of them, page by page. */
@@ -128,9 +130,10 @@ const struct retention_rule *retention_rule_for(const struct retention *t, const
 const char *retention_objection(struct arena *a, const struct retention *t, const struct retention_facts *f,
                                 int64_t now_ms);
 
-/* A mark says that retention has deleted the version that a part belonged to. It is a hidden copy of a part
- * that names others, at RETENTION_MARKS and the part's path, and stays until those others are gone too. Marks
- * of release 0.4.0 have other paths, and find their part by its bytes. */
+bool type_has_parts(const char *type); /* true for hosted images, whose versions share manifests and layers */
+/* A mark releases a part: it was deleted, or retention or a move has deleted a version that named it. It is
+ * a hidden copy of a part that names others, at RETENTION_MARKS and the part's path, and stays until those
+ * others are gone too. Marks of release 0.4.0 have other paths, and find their part by its bytes. */
 #define RETENTION_MARKS ".retention/"
 /* A file that can belong to several versions, such as a layer of an image, or a version's name. */
 struct retention_part {
@@ -139,7 +142,8 @@ struct retention_part {
     int64_t size, changed_ms;
     int64_t downloaded_ms, used_ms; /* the day and the moment of the last use; 0: not known */
     bool hidden, version;
-    bool rested; /* neither changed nor downloaded for a day, so no push or pull is under way */
+    bool is_in_use; /* downloaded, or relied on by a push, within the last day */
+    bool rested;    /* neither changed nor downloaded for a day, so no push or pull is under way */
     const struct retention_rule *rule; /* NULL unless it has rested and a rule fits it */
     const char *build_of;              /* the tag whose earlier build this manifest is, or NULL */
     bool is_matched_by_tag;            /* `rule` names a former tag, so its own parts go with it */
@@ -151,8 +155,16 @@ unsigned retention_parts(struct meta_reader *r, struct arena *a, const struct re
 unsigned retention_part_owners(struct meta_reader *r, struct arena *a, const struct retention *t,
                                const char *prefix, const char *after, unsigned limit, const char **ret);
 /* The path of the visible part that a version with these bytes names, or NULL. */
-const char *retention_named_part(struct meta_reader *r, struct arena *a, const struct retention *t,
+const char *retention_named_part(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *folder,
                                  const char *package, const unsigned char sha256[32]);
+/* Makes `commit`, the arguments of an artifact.commit, write the part's mark. False: the part is missing. */
+bool retention_mark_add(struct meta_reader *r, json_t *commit, int64_t repo_id, const char *part);
+/* True if a collection has deleted this part within the last day. */
+bool part_was_collected(struct meta_reader *r, int64_t repo_id, const char *path);
+/* True if the package has more than `limit` visible files. */
+bool retention_files_exceed(struct meta_reader *r, int64_t repo_id, const char *package, unsigned limit);
+/* True if a repository whose type has parts was created before that time. */
+bool retention_parts_exist(struct meta_reader *r, int64_t before_ms);
 /* True if the file exists, and nobody has changed or used it within the last hour. A commit that expects such
  * a part notes a use, which keeps retention from it for a day. */
 bool file_is_idle(struct meta_reader *r, int64_t repo_id, const char *path, int64_t now_ms);

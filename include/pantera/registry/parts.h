@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Frees the shared parts of deleted versions, such as the layers of an image.
+ * What:    the commit that deletes an image releases it, and a collection then deletes the released parts
+ *          that nothing else needs (docs/adr/0032-deleting-an-image.md). If no collection follows, the daily
+ *          retention job does that.
+ * Not:     the decision, which src/jobs/retention makes. The program connects the two at its start.
+ * Threads: the worker's loop. */
+#ifndef PANTERA_REGISTRY_PARTS_H
+#define PANTERA_REGISTRY_PARTS_H
+
+#include "pantera/registry/stage.h"
+#include "pantera/worker/task.h"
+
+/* Releases the visible part at `path`, or the one that the version at `path` names. Call it before
+ * commit_delete. It does nothing if the repository's format has no parts. */
+void commit_release(struct commit *c, const struct repo *repo, const char *path);
+/* Notes that one more unfinished push relies on this part, or one less. */
+enum claim_change { CLAIM_END = -1, CLAIM_ADD = 1 };
+void commit_claim(struct commit *c, const char *path, enum claim_change change);
+
+/* True if the file is missing because a collection has deleted it within the last day. */
+bool registry_was_collected(struct http_request *req, const struct repo *repo, const char *path);
+
+struct parts_collected {
+    int64_t seen, deleted, bytes; /* of files */
+};
+typedef void parts_collected_cb(enum err e, const struct why *why, const struct parts_collected *sum,
+                                void *arg);
+struct parts_order {
+    struct repo_ref repo;
+    const char *package; /* NULL: all packages */
+    /* Also deletes the hidden parts that nothing names and that were written before this time. 0: only those
+     * that have been unused for a day. */
+    int64_t unnamed_before_ms;
+    parts_collected_cb *done; /* runs once, later; or NULL */
+    void *arg;
+};
+typedef void parts_collector_fn(struct worker *w, const struct parts_order *order);
+void parts_collector_set(parts_collector_fn *collector); /* before the workers start */
+void parts_collect(struct worker *w, const struct parts_order *order);
+/* Collects in a package after a commit has released parts. `done` runs once, possibly inside the call. It
+ * waits for the collection, unless the package has so many files that a client would time out. */
+void parts_collect_released(struct worker *w, const struct repo *repo, const char *package,
+                            parts_collected_cb *done, void *arg);
+
+#endif

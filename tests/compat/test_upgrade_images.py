@@ -1,0 +1,38 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Images that 0.5.0 has stored count once, and the layers that its deletions left behind are collected."""
+from backups import wait_job
+from fake_clock import backdate
+from image_site import QUICK_GARBAGE, ImageSite, image_of
+from oci import sha
+from pantera import wait_until
+from upgrades import TODAY, replace, run_release, wait_state
+
+
+def test_shared_and_abandoned_layers(make_node):
+    node = make_node(QUICK_GARBAGE, start=False)
+    run_release(node, "0.5.0")
+    site = ImageSite([node.start()], node.dir, "images")
+    shared = image_of("shared", b"x" * 10_000)
+    for number in range(30):  # more rows than one step of the rewrite counts
+        site.push(f"images/app{number}", shared, "1")
+    site.delete("images/app0", site.push("images/app0", image_of("deleted", b"left behind")).digest)
+    assert site.used() > 300_000
+    wait_until("the cluster's time", lambda: site.select("SELECT 1 FROM counter WHERE name = 'settled_ms'"))
+    backdate(node, 2)
+
+    replace(node, TODAY, hold=True)
+    site.client = node.admin()
+    site.delete("images/app1", shared.digest)
+    assert not site.has("images/app1", "blobs", sha(shared.blobs[1]))
+
+    replace(node, TODAY)
+    site.client = node.admin()
+    wait_state(site.client, "done")
+    wait_until("the rewrites", lambda: not site.select("SELECT 1 FROM rewrite"))
+    job = site.client.must("POST", "/retention", status=(202,))["id"]
+    assert wait_job([node], job, site.client.authorization)["state"] == "done"
+    assert site.used() == len(shared.data) + sum(map(len, shared.blobs))
+    site.pull("images/app0", "1")
+    for number in (0, *range(2, 30)):
+        site.delete(f"images/app{number}", shared.digest)
+    site.wait_empty()
