@@ -20,6 +20,7 @@
 #include "pantera/registry/document.h"
 #include "pantera/registry/offer.h"
 #include "pantera/registry/reach.h"
+#include "pantera/registry/write_policy.h"
 
 enum { TREE_LIMIT = 1000 };
 
@@ -436,7 +437,10 @@ static void delete_body(struct http_request *req, json_t *body, bool tree)
 
     if (!repo || !(path = artifacts_path(req, text, tree ? PATH_ANY : PATH_FILE)))
         return;
-    if (json_flag_at(body, "force"))
+    if (json_flag_at(body, "force") && write_policy_protects_tags(json_object_get(repo->config, "repo")))
+        reply_fail_text(req, ERR_FORBIDDEN,
+                        "'force' could break an image, and '%.100s' has protect_immutable_tags", repo->name);
+    else if (json_flag_at(body, "force"))
         format_remove(req, repo, path, tree, reply_changed);
     else
         artifacts_remove(req, repo, path, tree, reply_changed);

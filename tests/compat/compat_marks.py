@@ -51,7 +51,7 @@ REPOSITORY_VALUES = {
     "retention": [{"keep_versions": 5}], "keep_deleted": "14d", "write_policy": "once",
     "write_policy_except": ["latest"], "expiring_paths": ["APKINDEX.tar.gz"],
     "pulls.refuse_from": "high", "pulls.only_fixed": True, "pulls.refuse_unscanned": True,
-    "origin": "Acme", "label": "Acme",
+    "protect_immutable_tags": True, "origin": "Acme", "label": "Acme",
     "refuse_files": ["*.pkl"], "share_gated": True, "share_private": True,
 }
 REMOTE_VALUES = {"auth_host": "localhost", "refuses_unknown": True, "aws": True}
@@ -92,7 +92,7 @@ def generated(row, name, address):
     keys = REPOSITORY_VALUES[key]
     for part in reversed(key.split(".")):
         keys = {part: keys}
-    if key == "write_policy_except":
+    if key in ("write_policy_except", "protect_immutable_tags"):
         keys["write_policy"] = "once"
     kind = row.owner or ("deb" if key == "signature" else "file")
     kind += {"IN_PROXY": "-proxy", "IN_GROUP": "-group"}.get(row.name[1].split()[0], "")

@@ -21,5 +21,6 @@ enum err write_policy_check(const json_t *repo, struct why *why);
  * decides. */
 bool write_policy_redeploys(const json_t *repo);
 bool write_policy_is_never(const json_t *repo);
+bool write_policy_protects_tags(const json_t *repo); /* protect_immutable_tags */
 
 #endif

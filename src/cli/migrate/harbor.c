@@ -98,9 +98,9 @@ static void policies_plan(struct migration *m, const json_t *project, json_t *co
     json_array_foreach (rules, i, rule)
         if (!json_is_true(json_object_get(rule, "disabled"))) {
             json_object_set_new(config, "write_policy", json_string("once"));
+            json_object_set_new(config, "protect_immutable_tags", json_true());
             plan_leave(m, "immutable tags of project", from,
-                       "no tag can move here until you name it in write_policy_except; who may delete can "
-                       "delete any tag");
+                       "no tag can be moved or deleted here until you list it in write_policy_except");
         }
     if (*json_get_text(json_object_get(project, "metadata"), "retention_id"))
         plan_leave(m, "retention of project", from,

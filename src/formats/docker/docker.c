@@ -295,6 +295,8 @@ static void docker_handle(struct http_request *req, const struct repo *repo, con
 static const struct repo_field docker_fields[] = {
     { "sparse-manifests", FIELD_SWITCH, IN_ALL, .since = V0_1, .standard = "false",
       .help = "Accept manifests that refer to images which are not here" },
+    { "protect_immutable_tags", FIELD_SWITCH, IN_LOCAL, .since = V0_6, .standard = "false",
+      .help = "Refuse to delete tags that the write policy makes immutable, and their images" },
     { "advisories.refuse_from", FIELD_WORD, IN_LOCAL, .since = V0_5, .standard = "never",
       .words = "never low medium high critical",
       .help = "Refuse promotions that contain a finding of this severity or a higher one" },

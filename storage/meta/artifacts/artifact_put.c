@@ -404,6 +404,8 @@ static enum err file_delete(struct txn *t, int64_t repo_id, const char *path, bo
         return OK;
     if (!blob)
         return fail(why, ERR_NOT_FOUND, "'%.200s' not found", path);
+    if (name && protected_tag_refuses(t, repo_id, path, why) != OK)
+        return ERR_FORBIDDEN;
     retired_add(t, repo_id, retired_type(t, repo_id), path, name);
     pin_deleted(t, repo_id, path);
     int64_t period = deleted_period(t, repo_id, &hidden);
@@ -441,7 +443,8 @@ enum err op_artifact_delete(struct txn *t, const json_t *args, json_t **ret_resu
         if (c.exists && !c.same_key)
             return fail(why, ERR_PRECONDITION, "'%.200s' has other bytes by now", path);
     }
-    return path_delete(t, arg_int(args, "repo_id", 0), path, why);
+    enum err e = protected_image_refuses(t, p.repo_id, path, why);
+    return e ? e : path_delete(t, p.repo_id, path, why);
 }
 
 /* --- artifact.commit: its items, in order --- */

@@ -77,6 +77,8 @@ enum err op_artifact_delete_tree(struct txn *t, const json_t *args, json_t **ret
         *ret_result = json_pack("{s:i, s:b}", "deleted", 0, "more", bare_labels_delete(t, repo_id, path));
         return OK;
     }
+    if (protected_image_refuses(t, repo_id, path, why) != OK)
+        return ERR_FORBIDDEN;
     type = retired_type(t, repo_id);
     period = deleted_period(t, repo_id, &hidden);
     do {

@@ -144,6 +144,10 @@ enum { DELETED_WAS_HIDDEN = 1, DELETED_FOR_PUSH = 2 };
 void deleted_documents(struct txn *t, int64_t repo_id, const json_t *items);
 bool deleted_holds(struct txn *t, const char *key, const char *store); /* the object of a deleted file */
 bool deleted_last_is(struct txn *t, int64_t repo_id, const char *path, int64_t blob_id);
+/* protected_tag.c: FORBIDDEN if the file is a protected tag. The second function also refuses a folder with
+ * such a tag, and any part of its image name, for deletions that have not checked what the tags need. */
+enum err protected_tag_refuses(struct txn *t, int64_t repo_id, const char *path, struct why *why);
+enum err protected_image_refuses(struct txn *t, int64_t repo_id, const char *path, struct why *why);
 /* write_policy.c: FORBIDDEN or CONFLICT if the repository does not take this visible file. */
 struct written_file {
     int64_t repo_id;

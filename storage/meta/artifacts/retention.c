@@ -12,6 +12,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/typed.h"
+#include "pantera/meta/artifacts/immutable.h"
 #include "pantera/meta/backup.h"
 #include "pantera/meta/job.h"
 #include "pantera/meta/policy/notation.h"
@@ -195,6 +196,14 @@ const struct retention *retention_of(struct meta_reader *r, struct arena *a, con
     return retention_with(r, a, repo, NULL);
 }
 
+/* If fewer tags are protected, the next run must look at all images again, as it does after new rules. */
+static const char *protection_text(struct arena *a, const json_t *config)
+{
+    if (!json_is_true(json_object_get(config, "protect_immutable_tags")))
+        return "";
+    return json_text(a, json_deep_copy(json_object_get(config, "write_policy_except")));
+}
+
 const struct retention *retention_with(struct meta_reader *r, struct arena *a, const char *repo,
                                        json_t *draft)
 {
@@ -212,7 +221,8 @@ const struct retention *retention_with(struct meta_reader *r, struct arena *a, c
         return NULL;
     text = json_dumps(rules, JSON_COMPACT | JSON_SORT_KEYS);
     check(text != NULL);
-    t->text = arena_printf(a, "%d %s", RULES_MEANING, text);
+    t->config = json_object_get(config, "repo");
+    t->text = arena_printf(a, "%d %s%s", RULES_MEANING, text, protection_text(a, t->config));
     free(text);
     t->repo_id = row.id;
     t->given = rules;
@@ -434,12 +444,22 @@ static enum point point_missed(const struct retention *t, const struct retention
     return POINT_NONE;
 }
 
+static bool is_protected(const struct retention *t, const struct retention_facts *f)
+{
+    struct arena a;
+
+    arena_init(&a);
+    bool found = tag_is_protected(&a, t->config, f->path);
+    arena_release(&a);
+    return found;
+}
+
 const struct retention_rule *retention_rule_for(const struct retention *t, const struct retention_facts *f,
                                                 int64_t now_ms)
 {
     for (unsigned i = 0; now_ms && i < t->count; i++)
         if (point_missed(t, &t->rules[i], f, now_ms) == POINT_NONE)
-            return &t->rules[i];
+            return is_protected(t, f) ? NULL : &t->rules[i];
     return NULL;
 }
 
@@ -452,6 +472,8 @@ const char *retention_objection(struct arena *a, const struct retention *t, cons
         return "the cluster's time is not settled yet";
     if (!t->count)
         return "all rules are suspended";
+    if (is_protected(t, f))
+        return "the tag is immutable and protected from deletion";
     for (unsigned i = 0; i < t->count; i++) {
         const struct retention_rule *rule = &t->rules[i];
         enum point point = point_missed(t, rule, f, now_ms);

@@ -460,6 +460,7 @@ def test_harbor(make_node, harbor, tmp_path):
     assert pantera.plan()["roles"]["harbor-robot$shop+ci"] == {"shop": ["read"]}
     assert pantera.plan()["roles"]["anonymous"] == {"hub": ["read"]}
     assert admin.must("GET", "/repositories/shop")["repo"]["write_policy"] == "once"
+    assert admin.must("GET", "/repositories/shop")["repo"]["protect_immutable_tags"] is True
 
 
 @pytest.mark.long

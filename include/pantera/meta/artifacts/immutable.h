@@ -11,5 +11,7 @@
 
 /* True if the write policy lets no other bytes replace the file. `version` may be "". */
 bool file_is_immutable(struct arena *a, const json_t *repo, const char *path, const char *version);
+/* True if the file is an immutable tag, and the repository protects those from deletion. */
+bool tag_is_protected(struct arena *a, const json_t *repo, const char *path);
 
 #endif

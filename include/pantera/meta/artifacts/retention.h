@@ -43,6 +43,7 @@ struct retention {
     int64_t noted_ms;               /* downloads are known since then; 0: none was noted */
     int64_t fully_noted_ms;         /* the same for the downloads that 0.4.0 did not note */
     const char *folder;             /* only files below such a folder are versions ("/_tags/"); "": all */
+    const json_t *config;           /* of the repository; NULL if there are no rules */
     const json_t *given;            /* the rules as they were written, also the suspended ones */
     struct retention_rule rules[RETENTION_RULES];
     unsigned count;
