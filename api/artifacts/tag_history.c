@@ -58,7 +58,7 @@ void tag_history_get(struct http_request *req)
     if (!repo)
         return;
     if (!*type_versions(repo->type)) {
-        reply_fail_text(req, ERR_BAD_REQUEST,
+        reply_fail_text(req, ERR_NOT_FOUND,
                         "only the tags of images have a history, and '%.100s' is of type %s", repo->name,
                         repo->type);
         return;

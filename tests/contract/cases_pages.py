@@ -69,4 +69,4 @@ def _(s):
     assert [item["tag"] for item in s.expect(200, "GET", url).json()["items"]] == ["1"]
     s.expect((403, 404), "GET", url, as_=no_right_on_it(s, repo))
     s.expect(400, "GET", url + "&marker=next")
-    s.expect(400, "GET", f"/repositories/{s.repo()}/tag-history?package=app")
+    s.expect(404, "GET", f"/repositories/{s.repo()}/tag-history?package=app")
