@@ -444,6 +444,7 @@ REPOSITORY_TYPES = {
         "pypi",
     ),
     **dict.fromkeys(("signing_keys_list", "signing_keys_post", "signing_keys_delete"), "deb"),
+    "tag_history_get": "docker",
 }
 
 
@@ -587,6 +588,7 @@ EXAMPLES = {
     "artifacts_delete": Example({"path": "dir/f"}),
     "packages_delete": Example({"path": "dir"}),
     "packages_version_delete": Example(query="version=1.0.0"),
+    "tag_history_get": Example(query="package=lts-basic"),
     "cache_delete": lambda s: Example(last=s.proxy),
     "packages_yank_post": Example(REASON),
     "packages_status_put": Example({"status": "quarantined", **REASON}),

@@ -38,14 +38,15 @@ NAMING_THE_USER = """conan.authenticate conan.credentials_check npm.npm_whoami p
     huggingface.hub_whoami"""
 READING_THE_API = """repositories_list repositories_get deleted_get retention_get artifacts_tree
     artifacts_get artifacts_pull artifacts_setup artifacts_download artifacts_download_token packages_list
-    search_packages_get properties_show
+    search_packages_get properties_show tag_history_get
     packages_get signing_keys_list search_get search_locate_get denia_images_list denia_registry_status
     denia_cache_status markdown_post"""
 # These answers are filtered, or are not about packages.
 READING_A_PART = """cargo.login_page hexpm.user_get repositories_list repositories_get artifacts_tree
     artifacts_setup packages_list search_packages_get search_get search_locate_get denia_images_list
     denia_registry_status denia_cache_status markdown_post nexus_repositories_get nexus_browse
-    artifactory_repositories_get artifactory_storage_get nexus_components_list nexus_assets_list"""
+    artifactory_repositories_get artifactory_storage_get nexus_components_list nexus_assets_list
+    tag_history_get"""
 OWN_TOKEN = "auth_me_get explain_get"
 OWN_ACCOUNT = """auth_sessions_get auth_me_get auth_generate_post auth_tokens_get devices_get devices_put
     mfa_status_get mfa_enrol_post mfa_confirm_post mfa_backup_codes_post mfa_disable_post denia_me
