@@ -26,11 +26,30 @@ static struct part_node *part_to_mark(struct part_node *node)
     return NULL;
 }
 
-static void deletion_prepare(struct run *r, json_t *deletions, struct part_node *node)
+/* Returns a new item of a commit, which fails it if the package has other visible files than the plan. */
+static json_t *unchanged_item(const struct parts_plan *plan)
+{
+    json_int_t files = 0, stamp = 0;
+
+    for (unsigned i = 0; i < plan->count; i++) {
+        const struct part_node *node = &plan->nodes[i];
+        if (node->is_gone || node->part.hidden)
+            continue;
+        files++;
+        stamp += node->part.changed_ms;
+    }
+    return json_pack("{s:s, s:s, s:I, s:I}", "do", "unchanged", "path", plan->package, "files", files,
+                     "stamp", stamp);
+}
+
+static void deletion_prepare(struct run *r, json_t *deletions, struct part_node *node, json_t *unchanged)
 {
     json_t *deletion = deletion_append(r, deletions);
     const struct part_node *marked = part_to_mark(node);
 
+    /* A commit does not note its use of a recent part unless something is released (file_use.h). */
+    if (!node->part.rested && !(node->sets & PART_RELEASED))
+        json_array_append(json_object_get(deletion, "items"), unchanged);
     if (marked && !marked->is_marked)
         deletion_mark(r, deletion, marked->part.path);
     json_t *item = deletion_add(deletion, node->part.path,
@@ -56,17 +75,18 @@ static void deletion_note(struct run *r, struct part_node *node)
 /* Deletes some parts from plan->doomed[*at] on, and moves *at behind them. */
 static enum err some_delete(struct run *r, struct parts_plan *plan, unsigned *at, struct why *why)
 {
-    json_t *deletions = json_array();
+    json_t *deletions = json_array(), *unchanged = unchanged_item(plan);
     size_t done = 0;
     enum err e = OK;
 
     for (unsigned i = *at; i < plan->doomed_count && json_array_size(deletions) < PREPARED_AT_ONCE; i++)
-        deletion_prepare(r, deletions, plan->doomed[i]);
+        deletion_prepare(r, deletions, plan->doomed[i], unchanged);
     while (e == OK && done < json_array_size(deletions))
         e = run_goes_on(r) ? deletions_step(r, deletions, &done, why) : ERR_CANCELED;
     for (size_t i = 0; i < done; i++)
         deletion_note(r, plan->doomed[(*at)++]);
     json_decref(deletions);
+    json_decref(unchanged);
     return e;
 }
 

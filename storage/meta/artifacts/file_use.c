@@ -41,18 +41,17 @@ bool file_is_idle(struct meta_reader *r, int64_t repo_id, const char *path, int6
     return is_idle(dates_read(sql_read(r, SELECT_DATES), repo_id, path), now_ms);
 }
 
-/* True if a collection can take this part although it was used lately: it is hidden, or its package has
- * marks. A collection reads the marks before the parts, so it sees every commit that came before them. */
-static bool is_collectable(struct txn *t, int64_t repo_id, const char *path)
+/* While a package has marks, a collection can take parts that were used lately. It reads the marks before the
+ * parts, so it sees every commit that came before them. */
+static bool package_has_marks(struct txn *t, int64_t repo_id, const char *path)
 {
     const char *package_end = strstr(path, "/_");
 
     if (!package_end)
         return false;
-    struct sql *q = sql_txn(t, "SELECT 1 FROM artifact WHERE repo_id = ?1 AND path = ?2 AND doc IS NULL "
-                               "UNION ALL SELECT 1 FROM artifact WHERE repo_id = ?1 "
-                               "AND path > ?3 || '/_' AND path < ?3 || '/`' LIMIT 1");
-    sql_bind(q, "iss", repo_id, path,
+    struct sql *q = sql_txn(t, "SELECT 1 FROM artifact WHERE repo_id = ?1 "
+                               "AND path > ?2 || '/_' AND path < ?2 || '/`' LIMIT 1");
+    sql_bind(q, "is", repo_id,
              arena_printf(txn_arena(t), RETENTION_MARKS "%.*s", (int)(package_end - path), path));
     bool found = sql_row(q);
     sql_end(q);
@@ -65,7 +64,7 @@ void file_use_note(struct txn *t, int64_t repo_id, const char *path)
         return;
     int64_t date_ms = txn_date(t);
     struct file_dates dates = dates_read(sql_txn(t, SELECT_DATES), repo_id, path);
-    if (!is_idle(dates, date_ms) && !is_collectable(t, repo_id, path))
+    if (!is_idle(dates, date_ms) && !package_has_marks(t, repo_id, path))
         return;
     check(sql_do(t,
                  "INSERT INTO download (repo_id, path, day, count, used_ms) VALUES (?1, ?2, ?3, 0, ?4) "
