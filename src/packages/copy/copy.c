@@ -87,18 +87,10 @@ static void on_target_indexed(enum err e, const struct why *why, void *arg)
 
 /* --- COMMIT --- */
 
-/* The move has succeeded in any case. The daily retention job deletes the parts that are left. */
-static void on_source_collected(enum err e, const struct why *why, const struct parts_collected *sum,
-                                void *arg)
-{
-    copying_end(arg, OK, NULL);
-}
-
 static void on_committed(enum err e, const struct why *why, void *arg)
 {
     struct copying *c = arg;
     const struct repo *to = repo_ref_get(c->task.worker->registry, &c->to);
-    const struct repo *from = repo_ref_get(c->task.worker->registry, &c->from);
 
     for (unsigned i = 0; !e && i < c->plan.count; i++) /* the commit took the stages */
         step_at(c, i)->source.stage = step_at(c, i)->target.stage = NULL;
@@ -106,8 +98,6 @@ static void on_committed(enum err e, const struct why *why, void *arg)
         try_begin(c);
     else if (!e && to && suite_kind_of(to))
         suite_wait(c->task.worker, &c->to, c->plan.order.package, on_target_indexed, c);
-    else if (!e && c->order.move && c->plan.order.version && from)
-        parts_collect_released(c->task.worker, from, c->plan.order.package, on_source_collected, c);
     else
         copying_end(c, e == ERR_PRECONDITION ? ERR_CONFLICT : e, why);
 }
@@ -149,8 +139,6 @@ static struct commit *removal_of(struct copying *c, const struct repo *from)
 {
     struct commit *commit = commit_new(c->task.worker, from, c->task.req);
 
-    if (c->plan.order.version)
-        commit_release(commit, from, step_at(c, 0)->item.path);
     for (unsigned i = 0; i < c->plan.count; i++) {
         const struct step *s = step_at(c, i);
         if (s->item.document)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Completes the copy of a tag or digest (format.copy): its manifest, the manifests of its platforms, their
- * layers, and the signatures, attestations and other referrers of each manifest. A move deletes only the
- * tag in the source, and leaves the rest to a collection, because other tags may need it. */
+ * layers, and the signatures, attestations and other referrers of each manifest. A move takes only the tag
+ * from the source, as deleting the tag would, because other tags may need the rest. */
 #include <string.h>
 
 #include "pantera/base/json.h"

@@ -39,6 +39,8 @@ def delete_version(site, version):
 def delete_by_move(site, index):
     site.client.must("POST", "/repositories/images/copy",
                      {"to": "other", "package": "app", "version": "1", "move": True})
+    site.pull(APP, index.digest)  # A move takes only the tag, because deployments may name the digest.
+    site.delete(APP, index.digest)
     assert site.select("SELECT DISTINCT r.name FROM repository r JOIN artifact ON repo_id = r.id") == [
         ("other",)]
     assert site.pull("other/app", "1") == index.digest

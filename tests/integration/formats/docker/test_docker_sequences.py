@@ -116,8 +116,6 @@ class Sequence:
         target.attachments.setdefault(image.digest, set()).update(place.attachments.get(image.digest, ()))
         if is_move:
             del place.tags[tag]
-        if is_move and image not in place.tags.values():
-            self.expect_deleted(place, image)
 
     def expect_deleted(self, place, image):
         for reference in (image.digest, *place.attachments.get(image.digest, ())):
