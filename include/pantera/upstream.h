@@ -75,6 +75,8 @@ enum upstream_outcome {
     UPSTREAM_BLOCKED, /* an address that needs meta.http_client.allow_upstreams */
 };
 
+enum { LIFETIME_UNKNOWN = -1 };
+
 struct upstream_request {
     /* in */
     const struct upstream_remote *remote; /* copied */
@@ -107,6 +109,10 @@ struct upstream_request {
     int status;      /* of the last answer; 0: there was none */
     int64_t length;  /* Content-Length; -1: unknown, or the answer is compressed */
     const char *url; /* of the answer, after redirects; valid until on_done returns */
+    /* Set in on_head too: the shortest lifetime that the answer or a redirect states, or LIFETIME_UNKNOWN.
+     * may_move: a temporary redirect has stated none. */
+    int64_t lifetime_ms;
+    bool may_move;
     /* REFUSED with 401 or 403, and wrong credentials are not the reason: none were sent, the token service
      * has accepted them, or the remote has refuses_unknown. Many registries answer so for names that they
      * lack. */

@@ -23,15 +23,16 @@ struct repo_rules {
     /* proxies */
     struct upstream_remote *remotes; /* in the order of requests */
     unsigned remote_count;
-    int64_t remotes_hash;      /* of their URLs; it is stored */
-    bool is_offline;           /* no remote is asked */
-    bool remembers_absences;   /* cache.negative.enabled */
-    int64_t document_ttl_ms;   /* how long a cached index is fresh */
-    int64_t missing_ttl_ms;    /* how long a 404 counts without asking again */
-    int64_t document_grace_ms; /* how long an expired index is served while it is refreshed */
-    bool keeps_vanished;       /* cache.keep_vanished */
-    bool has_quota;            /* its own, or that of all proxies */
-    const json_t *expiring;    /* patterns of paths whose files change; or NULL */
+    int64_t remotes_hash;            /* of their URLs; it is stored */
+    bool is_offline;                 /* no remote is asked */
+    bool remembers_absences;         /* cache.negative.enabled */
+    int64_t document_ttl_ms;         /* how long a cached index is fresh */
+    int64_t missing_ttl_ms;          /* how long a 404 counts without asking again */
+    int64_t document_grace_ms;       /* how long an expired index is served while it is refreshed */
+    bool keeps_vanished;             /* cache.keep_vanished */
+    bool has_quota;                  /* its own, or that of all proxies */
+    bool revalidates, forwards_urls; /* the keys revalidation and site_urls */
+    const json_t *expiring;          /* patterns of paths whose files change; or NULL */
     /* groups */
     struct group group;    /* any other repository is its own only member */
     const char *upload_to; /* the member that takes uploads, or NULL */
@@ -168,10 +169,10 @@ struct warm_entry {
     int64_t
         /* for Last-Modified: upstream's, if the file is a copy, because tools read it as a date */
         modified_ms;
-    unsigned open_number; /* how many files the worker had opened when it last opened this one */
-    bool never_expires;   /* serve_stored.c has found that out */
-    bool inspected;       /* registry_note_inspected */
-    bool unstored;        /* proxy/unstored.h; such an entry is not cached */
+    unsigned open_number;   /* how many files the worker had opened when it last opened this one */
+    int64_t fresh_until_ms; /* of a proxy's copy, as far as serve_stored.c has found out */
+    bool inspected;         /* registry_note_inspected */
+    bool unstored;          /* proxy/unstored.h; such an entry is not cached */
     enum { DESCRIPTOR_UNREAD, DESCRIPTOR_OF_LIBRARY, DESCRIPTOR_IS_PACKAGE } descriptor;
     struct timespec file_modified; /* when `fd` was opened */
     struct artifact_row row;

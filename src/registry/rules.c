@@ -10,6 +10,7 @@
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
+#include "pantera/meta/artifacts/upstream.h"
 #include "pantera/meta/policy/cooldown.h"
 #include "pantera/meta/repositories/repository.h"
 #include "pantera/registry/document.h"
@@ -40,6 +41,20 @@ static int64_t standard_grace_ms(int64_t ttl_ms)
     return ttl_ms < GRACE_MOST_MS ? ttl_ms : GRACE_MOST_MS;
 }
 
+/* An upgrade changes nothing for the proxies that exist, so only later ones have `word` as their default. */
+static bool word_applies(struct registry *r, const struct repo_entry *e, const json_t *value,
+                         const char *word)
+{
+    if (json_is_string(value))
+        return strcmp(json_string_value(value), word) == 0;
+    return !repository_predates_revalidation(r->worker->reader, e->pub.id);
+}
+
+bool registry_forwards_urls(const struct repo *proxy)
+{
+    return repo_entry_of(proxy)->rules.forwards_urls;
+}
+
 static void proxy_load(struct registry *r, struct repo_entry *e, const json_t *repo)
 {
     const json_t *cache = json_object_get(repo, "cache"), *negative = json_object_get(cache, "negative");
@@ -54,6 +69,8 @@ static void proxy_load(struct registry *r, struct repo_entry *e, const json_t *r
         rules->document_grace_ms = standard_grace_ms(rules->document_ttl_ms);
     rules->keeps_vanished = json_is_true(json_object_get(cache, "keep_vanished"));
     rules->expiring = json_object_get(repo, "expiring_paths");
+    rules->revalidates = word_applies(r, e, json_object_get(repo, "revalidation"), "http");
+    rules->forwards_urls = word_applies(r, e, json_object_get(repo, "site_urls"), "forward");
     rules->has_quota = json_object_get(repo, "quota") || r->worker->config->proxies_quota;
     (void)ttl_read(json_object_get(negative, "ttl"), &rules->missing_ttl_ms);
     rules->is_offline = json_flag_at(repo, "offline");

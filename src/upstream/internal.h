@@ -22,6 +22,13 @@ int64_t retry_after_parse(const char *value, int64_t wall_ms);
 /* The same for RateLimit, such as `"api";r=0;t=120`: the longest `t` of the quotas that are used up. */
 int64_t rate_limit_parse(const char *value);
 
+/* --- freshness.c: pure --- */
+struct caching_headers {
+    const char *cache_control, *expires, *date, *age; /* each may be NULL */
+};
+/* The time that is left of the response's lifetime, or LIFETIME_UNKNOWN. */
+int64_t lifetime_parse(const struct caching_headers *h, int64_t now_ms);
+
 /* --- breaker.c: pure --- */
 enum breaker_state { BREAKER_CLOSED, BREAKER_HALF_OPEN, BREAKER_OPEN };
 struct breaker {

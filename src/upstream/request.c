@@ -224,6 +224,25 @@ static void answer_begins(struct upstream_private *p)
         r->on_head(r);
 }
 
+static void lifetime_note(struct upstream_private *p)
+{
+    struct caching_headers headers = { .cache_control = "",
+                                       .expires = client_header(&p->call, "expires"),
+                                       .date = client_header(&p->call, "date"),
+                                       .age = client_header(&p->call, "age") };
+    struct upstream_request *r = p->request;
+    const char *value;
+    size_t at = 0;
+
+    while ((value = client_header_next(&p->call, "cache-control", &at)))
+        headers.cache_control = arena_printf(&p->arena, "%.1000s,%.1000s", headers.cache_control, value);
+    int64_t lifetime_ms = lifetime_parse(&headers, clock_wall_ms());
+    if (lifetime_ms == LIFETIME_UNKNOWN)
+        r->may_move |= request_is_redirected(p) && p->call.status != 301 && p->call.status != 308;
+    else if (r->lifetime_ms == LIFETIME_UNKNOWN || lifetime_ms < r->lifetime_ms)
+        r->lifetime_ms = lifetime_ms;
+}
+
 static void on_head(struct client_request *call)
 {
     struct upstream_private *p = call->arg;
@@ -231,8 +250,10 @@ static void on_head(struct client_request *call)
         p->next_step = STEP_TOKEN;
     } else if (request_is_redirected(p)) {
         p->next_step = STEP_HOP;
+        lifetime_note(p);
     } else {
         p->next_step = STEP_END;
+        lifetime_note(p);
         answer_begins(p);
     }
     if (!p->body && !p->canceled && call->length > DRAIN_MOST) {
@@ -606,6 +627,8 @@ enum err upstream_submit(struct upstream *u, struct upstream_request *r, struct 
     }
     copy_inputs(p);
     r->priv = p;
+    r->lifetime_ms = LIFETIME_UNKNOWN;
+    r->may_move = false;
     r->status = 0;
     r->length = -1;
     r->url = p->url.text;

@@ -52,6 +52,7 @@ REPOSITORY_VALUES = {
     "write_policy_except": ["latest"], "expiring_paths": ["APKINDEX.tar.gz"],
     "pulls.refuse_from": "high", "pulls.only_fixed": True, "pulls.refuse_unscanned": True,
     "protect_immutable_tags": True, "origin": "Acme", "label": "Acme",
+    "revalidation": "never", "site_urls": "ignore",
     "refuse_files": ["*.pkl"], "share_gated": True, "share_private": True,
 }
 REMOTE_VALUES = {"auth_host": "localhost", "refuses_unknown": True, "aws": True}

@@ -121,6 +121,9 @@ const struct repo **registry_members(struct registry *r, struct arena *a, const 
 /* The digest that `accept_files` of a proxy gives for `path`, in the place of upstream's. Kinds 0: none. */
 struct digest_values registry_accepted(const struct repo *proxy, const char *path);
 
+/* The key site_urls of a proxy: true if queries and requests for folders reach its upstream. */
+bool registry_forwards_urls(const struct repo *proxy);
+
 /* The resolved group (meta/repositories/group.h), valid as long as `repo`. */
 const struct group *registry_group(const struct repo *repo);
 
@@ -392,10 +395,24 @@ struct file_facts {
 };
 enum { LOCATE_DEPTH = 4, LOCATE_INDEXES = 256 };
 
+enum file_change {
+    FILE_IS_FIXED,   /* unless the format's identity or the proxy's expiring_paths say otherwise */
+    FILE_MAY_CHANGE, /* If no digest is known, HTTP's caching rules apply, as the key `revalidation` says. */
+    FILE_IS_LISTING, /* It expires as an index does. */
+};
+#define REVALIDATION_FIELD /* for format.fields, if the format has files that may change */                  \
+    {                                                                                                        \
+        "revalidation", FIELD_WORD, IN_PROXY,                                                                \
+            .since = V0_6, .words = "http never",                                                            \
+            .help = "Whether files without a digest follow upstream's caching headers; default: http, but "  \
+                    "never in proxies from before 0.6.0"                                                     \
+    }
+
 struct file_want {
     const char *path;              /* where it lives in a repository */
     const char *package, *version; /* for the policy; NULL: no version's file (keys, ...) */
     bool hidden;                   /* people cannot search or list it */
+    enum file_change change;
     bool in_folder;                /* `package` is a folder; search shows the file's own name */
     const char *url_path;          /* at the remote, encoded; NULL: `path`, encoded */
     const char *accept;            /* Accept header for upstream */

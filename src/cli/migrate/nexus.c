@@ -107,7 +107,8 @@ static void proxy_plan(struct migration *m, const json_t *old)
     if (entry_is(plan_entry(m, from), "file") &&
         json_integer_value(json_object_get(proxy, "contentMaxAge")) >= 0)
         plan_leave(m, "expiry of files in repository", from,
-                   "name the files that change upstream in expiring_paths");
+                   "files follow upstream's caching headers here; list those that change without them in "
+                   "expiring_paths");
     if (patterns_match("RELEASE SNAPSHOT", json_get_text(json_object_get(old, "maven"), "versionPolicy"), 0))
         plan_leave(m, "version policy of repository", from, "the proxy here fetches releases and snapshots");
     plan_upstream(m, from, url, json_is_object(json_object_get(client, "authentication")),

@@ -159,6 +159,7 @@ static const struct repo_field deb_fields[] = {
     { "label", FIELD_TEXT, IN_LOCAL, .since = V0_4,
       .help = "Label in the file Release; else the repository's name" },
     SUITE_SIGNATURE_FIELD,
+    REVALIDATION_FIELD,
     { 0 },
 };
 

@@ -13,6 +13,7 @@
 #include "src/formats/common/clients.h"
 #include "src/formats/common/listing.h"
 #include "src/formats/common/verbs.h"
+#include "src/formats/file/site.h"
 
 enum { SIGNED_URL_SECONDS = 86400 };
 
@@ -73,30 +74,6 @@ static void file_sign(struct http_request *req, const struct repo *repo, const c
     }
 }
 
-/* The package of a generic file is its folder: a group does not ask upstream about a folder that a
- * hosted member has. */
-static const char *package_of(struct http_request *req, const char *path)
-{
-    const char *slash = strrchr(path, '/');
-
-    return slash ? arena_strndup(&req->arena, path, (size_t)(slash - path)) : path;
-}
-
-/* Upstream's folders are unknown here, so a proxy lists only cached files. */
-static void file_get_elsewhere(struct http_request *req, const struct repo *repo, const char *path)
-{
-    struct file_want want = { .path = path,
-                              .digest_kinds = DIGEST_SHA256 | DIGEST_SHA1 | DIGEST_MD5,
-                              .package = package_of(req, path),
-                              .in_folder = true };
-    size_t n = strlen(path);
-
-    if (n && path[n - 1] != '/')
-        registry_file(req, repo, &want, reply_fail);
-    else
-        format_folder_get(req, repo, path);
-}
-
 /* Serves the index.html of a folder, if the repository does that. Programs that ask for JSON, and requests
  * for a page of the listing, still get the listing. False: nothing was sent. */
 static bool index_served(struct http_request *req, const struct repo *repo, const char *path)
@@ -125,7 +102,7 @@ static bool index_served(struct http_request *req, const struct repo *repo, cons
 static void file_get(struct http_request *req, const struct repo *repo, const char *path)
 {
     if (repository_kind(repo) != REPO_LOCAL)
-        file_get_elsewhere(req, repo, path);
+        site_get(req, repo, path);
     else if (!registry_get(req, repo, path, reply_fail) && !index_served(req, repo, path) &&
              !format_listing(req, repo, path))
         reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", path);
@@ -154,6 +131,10 @@ static const struct repo_field file_fields[] = {
       .help = "A folder that has an index.html serves it instead of a listing" },
     { "expiring_paths", FIELD_LIST, IN_PROXY, .since = V0_4,
       .help = "Files that change upstream and expire as indexes do, such as APKINDEX.tar.gz or PACKAGES*" },
+    REVALIDATION_FIELD,
+    { "site_urls", FIELD_WORD, IN_PROXY, .since = V0_6, .words = "forward ignore",
+      .help = "Whether queries and requests for folders reach upstream; default: forward, but ignore in "
+              "proxies from before 0.6.0" },
     { 0 },
 };
 

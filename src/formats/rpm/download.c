@@ -109,6 +109,7 @@ void rpm_download(struct http_request *req, const struct repo *repo, const char 
                                    .indexes = indexes_list,
                                    .locate = suite_locate,
                                    .looks_up = true,
+                                   .change = FILE_MAY_CHANGE,
                                    .named_by_index = true,
                                    .owns = rpm_owns };
         identity_guess(&req->arena, &want);

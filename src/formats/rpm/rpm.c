@@ -94,6 +94,7 @@ static const struct repo_field rpm_fields[] = {
     { "depth", FIELD_NUMBER, IN_ALL, .since = V0_2, .standard = "0", .most = DEPTH_MOST,
       .help = "The number of folders above repodata, as in the clients' URLs" },
     SUITE_SIGNATURE_FIELD,
+    REVALIDATION_FIELD,
     { 0 },
 };
 

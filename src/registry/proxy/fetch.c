@@ -17,6 +17,7 @@
 #include "pantera/meta/artifacts/upstream.h"
 #include "src/registry/index/source.h"
 #include "src/registry/proxy/flying.h"
+#include "src/registry/proxy/lifetime.h"
 #include "src/registry/proxy/remote_health.h"
 
 #define HEAD_TEXT_MOST 1024
@@ -235,6 +236,7 @@ static void head_accept(struct flight *f, int64_t length, const char *text)
         else
             ask_enter(f, ASK_ACCEPTED);
     } else {
+        f->lifetime_ms = lifetime_of_response(f, repo);
         intake_stage(f, repo, f->next_page ? -1 : length);
         intake_begin(f, text);
         reconnect_note_head(f);
@@ -446,6 +448,24 @@ static void rest_ask_again(struct flight *f)
         flight_again(f, ERR_UPSTREAM, &(struct why){ "upstream does not send the rest of the file" });
 }
 
+static const char *url_path_of(struct arena *a, const char *url)
+{
+    const char *host = strstr(url, "://"), *path = host ? host + 3 + strcspn(host + 3, "/") : url;
+
+    return arena_strndup(a, path, strcspn(path, "?"));
+}
+
+/* Validators belong to one file. If "latest" now leads to another, its 304 says nothing about the copy. Hosts
+ * and queries are not compared, because mirrors and signatures change with each request. */
+static bool redirect_has_moved(struct flight *f)
+{
+    struct upstream_row row;
+
+    return f->order.refresh && !f->bodily &&
+           upstream_row_get(f->worker->reader, &f->arena, f->repo.id, f->order.path, &row) == OK && row.url &&
+           strcmp(url_path_of(&f->arena, row.url), url_path_of(&f->arena, f->request.url)) != 0;
+}
+
 /* The response had no good status, or has broken off. */
 static void error_handle(struct flight *f)
 {
@@ -454,6 +474,8 @@ static void error_handle(struct flight *f)
     if (f->reconnect.active && r->status == 416)
         flight_differs(f);
     else if (head_proves_nothing(f))
+        ask_again_with_get(f);
+    else if (r->outcome == UPSTREAM_NOT_MODIFIED && redirect_has_moved(f))
         ask_again_with_get(f);
     else if (r->outcome == UPSTREAM_NOT_MODIFIED && f->record.has_copy)
         flight_unchanged(f);
@@ -648,7 +670,7 @@ void flight_next(struct flight *f)
     headers[n++] = wants_gzip(f) ? "Accept-Encoding: gzip" : "Accept-Encoding: identity";
     if (f->reconnect.active)
         reconnect_headers(f, headers, &n);
-    else if (!f->page)
+    else if (!f->page && !(f->order.refresh && f->bodily))
         conditions_add(f, headers, &n);
     f->request = (struct upstream_request){
         .remote = remote,

@@ -538,6 +538,7 @@ static struct flight *flight_new(struct worker *w, const struct repo *repo, cons
     f->worker = w;
     f->repo = repo_ref_of(repo);
     order_copy(f, o);
+    f->lifetime_ms = LIFETIME_UNKNOWN;
     f->view.fd = -1;
     f->view.length = -1;
     f->view.caller = o->caller;

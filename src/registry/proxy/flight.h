@@ -32,6 +32,7 @@ struct flight_order {
     uint64_t caller; /* as in upstream_request */
     bool document;   /* an index: asked for conditionally if it is cached */
     bool refresh;    /* the same for a file that changes */
+    bool may_change; /* as file_want.change: store how long the copy is fresh */
     bool date;       /* fetch only Last-Modified; `path` names the row that keeps it */
     bool peek;       /* only find out whether upstream has the file and the policy allows it; store nothing */
     bool sizes;      /* The peek answers a client's HEAD, so it counts like a download for the policy. */

@@ -135,12 +135,12 @@ struct flight {
     struct upstream_request request;
     enum ask_state ask;
     bool awaits_mark;      /* the answer is a web page, so far without any of order.html_marks */
-    bool bodily;           /* ask the current remote with GET, because HEAD was not enough */
+    bool bodily;           /* ask the current remote with a plain GET, because its answer proved nothing */
     bool comparing;        /* the request is a HEAD for the digest of a cached document */
     const char *asked_url; /* if it has redirected to final_url; else NULL */
     const char *remote_url, *final_url, *etag, *last_modified, *content_type;
     struct digest_values announced;
-    int64_t released_ms;
+    int64_t released_ms, lifetime_ms;
     char *before; /* the cached copy of a document that grows: ask only for the rest; or NULL */
     size_t before_size;
     /* the bytes */

@@ -243,6 +243,8 @@ void flight_land(struct flight *f)
     }
     json_object_set_new(args, "repo_id", json_integer(f->repo.id));
     json_object_set_new(args, "upstream", upstream_args(f));
+    if (f->order.may_change)
+        json_object_set_new(args, "lifetime_ms", json_integer(f->lifetime_ms));
     if (f->order.keeps_earlier)
         json_object_set_new(args, "keeps_earlier", json_true());
     if (f->order.digest_folder)

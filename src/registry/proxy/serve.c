@@ -11,6 +11,7 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/gen.h"
+#include "pantera/base/query_path.h"
 #include "pantera/base/text.h"
 #include "pantera/http/record.h"
 #include "pantera/registry/reach.h"
@@ -301,7 +302,7 @@ bool serve_defer(struct serve *s)
 static bool serve_blocked(struct serve *s, const struct repo *repo)
 {
     bool versioned = s->want.package && s->want.version;
-    const char *package = versioned ? s->want.package : s->want.path;
+    const char *package = versioned ? s->want.package : file_path_without_query(&s->req->arena, s->want.path);
     const char *version = versioned ? s->want.version : "";
     int64_t told_ms = serve_reported_date(s); /* another file of the version may be younger than this one */
     struct cooldown_verdict verdict;

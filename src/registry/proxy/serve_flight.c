@@ -13,6 +13,7 @@
 #include "pantera/registry/download_recorder.h"
 #include "pantera/reply/explain.h"
 #include "src/registry/policy/policy_view.h"
+#include "src/registry/proxy/lifetime.h"
 #include "src/registry/proxy/serve.h"
 #include "src/registry/read/damage.h"
 
@@ -213,7 +214,7 @@ static void serve_failed(struct serve *s, struct flight_view *v)
     enum answer answer = ANSWER_OUTCOME;
 
     if (proxy) {
-        const struct path_rules rules = path_rules_of(proxy);
+        const struct path_rules rules = copy_rules(s->worker, &s->req->arena, proxy, &s->want);
         answer = flight_settle(v, proxy, s->want.path, s->refreshing, &rules);
     }
     if (answer == ANSWER_COPY || answer == ANSWER_STALE_COPY) {
@@ -391,6 +392,7 @@ void serve_join(struct serve *s, const struct repo *repo)
         .facts = unnamed ? &unknown : c->facts,
         .unnamed = unnamed,
         .refresh = s->refreshing,
+        .may_change = s->want.change == FILE_MAY_CHANGE,
         .peek = s->peeks || s->sizes,
         .sizes = s->sizes,
         .background = c->sized, /* The miss has been counted. */

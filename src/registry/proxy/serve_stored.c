@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Answers a download with the file that the current member has stored. A proxy's copy must still be what its
  * index lists, and is judged each time, because the policy may have changed since it was fetched. */
-#include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "pantera/base/clock.h"
 #include "pantera/base/text.h"
 #include "pantera/http/record.h"
 #include "pantera/registry/reach.h"
@@ -13,6 +13,7 @@
 #include "pantera/reply/explain.h"
 #include "src/registry/policy/identity.h"
 #include "src/registry/policy/policy_view.h"
+#include "src/registry/proxy/lifetime.h"
 #include "src/registry/proxy/serve.h"
 
 enum stored {
@@ -97,30 +98,25 @@ static bool try_copy(struct serve *s, const struct repo *repo, struct warm_entry
 
 /* --- is the copy what upstream has? --- */
 
-static bool path_expires(struct arena *a, const struct repo *proxy, const char *path)
-{
-    const json_t *pattern;
-    size_t i;
-
-    json_array_foreach (repo_entry_of(proxy)->rules.expiring, i, pattern) {
-        const char *text = json_is_string(pattern) ? json_string_value(pattern) : "";
-        bool names_folders = strchr(text, '/') != NULL;
-        if (fnmatch(text + (*text == '/'), names_folders ? path : path_file_name(path), 0) == 0)
-            return true;
-    }
-    return file_identify(a, proxy->type, path).kind == FILE_CHANGING;
-}
-
-/* A file that changes under its name expires as an index does. */
+/* The entry remembers how long it is fresh, so that most downloads need no rules and no record. */
 static enum stored copy_refresh(struct serve *s, const struct repo *proxy, struct warm_entry *entry)
 {
     struct candidate *c = &s->candidates[s->at];
+    bool is_named_by_index = s->want.named_by_index && c->err != ERR_NOT_FOUND;
 
-    entry->never_expires = entry->never_expires || !path_expires(&s->req->arena, proxy, s->want.path);
-    if (c->refreshed || s->peeks || s->want.expected.kinds || entry->never_expires)
+    if (is_named_by_index || s->peeks || s->begun_ms < entry->fresh_until_ms)
         return STORED_GOOD;
-    const struct path_rules rules = path_rules_of(proxy);
-    enum plan plan = path_plan(s->worker, proxy, s->want.path, true, &rules);
+    const struct path_rules rules = copy_rules(s->worker, &s->req->arena, proxy, &s->want);
+    if (rules.ttl_ms == TTL_FOREVER) {
+        entry->fresh_until_ms = TTL_FOREVER;
+        return STORED_GOOD;
+    }
+    const struct path_record record = path_record_read(s->worker, proxy, s->want.path, true);
+    enum plan plan = c->refreshed ? PLAN_SERVE : proxy_plan(&record, &rules, clock_wall_ms());
+    if (plan == PLAN_SERVE && record.is_stale)
+        stale_answer_mark(s->req, proxy);
+    else if (plan == PLAN_SERVE)
+        entry->fresh_until_ms = record.checked_ms + rules.ttl_ms;
     if (plan != PLAN_ASK)
         return plan == PLAN_NOT_FOUND ? STORED_NONE : STORED_GOOD;
     c->refreshed = s->refreshing = true;
@@ -240,7 +236,7 @@ static enum stored stored_check(struct serve *s, const struct repo *member, stru
     if (repository_kind(member) == REPO_PROXY) {
         enum stored state =
             s->want.named_by_index ? copy_identify(s, member, entry) : copy_compare(s, member, entry);
-        if (state == STORED_GOOD && !s->want.named_by_index)
+        if (state == STORED_GOOD)
             state = copy_refresh(s, member, entry);
         if (state == STORED_GOOD)
             state = copy_evaluate(s, member, entry, serve_members);
@@ -248,8 +244,6 @@ static enum stored stored_check(struct serve *s, const struct repo *member, stru
             return state;
         if (try_copy(s, member, entry))
             return STORED_WAITS;
-        if (!entry->never_expires && !s->want.named_by_index && path_is_stale(member->id, s->want.path))
-            stale_answer_mark(s->req, member);
     } else if (s->want.named_by_index && !reach_has_stored(s->req->reach, s->worker, member, s->want.path)) {
         return STORED_NONE;
     }

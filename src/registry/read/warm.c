@@ -51,7 +51,7 @@ void warm_release(struct warm_entry *e)
 static uint64_t entry_progress(const struct warm_entry *e)
 {
     return 1 + e->allowed_stamp + e->ripe_stamp + e->confirmed_ms + (uint64_t)e->downloaded +
-           e->never_expires + e->inspected + e->descriptor;
+           (uint64_t)e->fresh_until_ms + e->inspected + e->descriptor;
 }
 
 static void on_dropped(struct cache_entry *cached)

@@ -71,7 +71,7 @@ static void entry_move(struct record_cursor *c, struct warm_entry *e, bool *has_
     MEMBER_MOVE(c, e->modified_ms);
     MEMBER_MOVE(c, e->released_ms);
     MEMBER_MOVE(c, e->checked_ms);
-    MEMBER_MOVE(c, e->never_expires);
+    MEMBER_MOVE(c, e->fresh_until_ms);
     MEMBER_MOVE(c, e->inspected);
     MEMBER_MOVE(c, e->descriptor);
     MEMBER_MOVE(c, e->trail.count);

@@ -10,7 +10,7 @@
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 
-enum { SEARCHES_KEPT = 1000 };
+enum { SEARCHES_KEPT = 1000, LIFETIME_SCHEMA = 63 };
 
 enum err upstream_row_get(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
                           struct upstream_row *ret)
@@ -30,6 +30,27 @@ enum err upstream_row_get(struct meta_reader *r, struct arena *a, int64_t repo_i
     }
     sql_end(q);
     return found ? OK : ERR_NOT_FOUND;
+}
+
+int64_t upstream_lifetime_get(struct meta_reader *r, int64_t repo_id, const char *path)
+{
+    if (meta_reader_schema(r) < LIFETIME_SCHEMA)
+        return -1;
+    struct sql *q =
+        sql_read(r, "SELECT ifnull(lifetime_ms, -1) FROM upstream WHERE repo_id = ? AND path = ?");
+    sql_bind(q, "is", repo_id, path);
+    int64_t lifetime_ms = sql_row(q) ? sql_int(q, 0) : -1;
+    sql_end(q);
+    return lifetime_ms;
+}
+
+bool repository_predates_revalidation(struct meta_reader *r, int64_t repo_id)
+{
+    struct sql *q = sql_read(r, "SELECT value FROM counter WHERE name = 'last_repository_of_0_5'");
+    bool predates = !sql_row(q) || repo_id <= sql_int(q, 0);
+
+    sql_end(q);
+    return predates;
 }
 
 int fetch_claim_node(struct meta_reader *r, int64_t repo_id, const char *path, int64_t after_ms)
@@ -136,6 +157,9 @@ static enum err row_put(struct txn *t, const json_t *args, struct why *why)
     if (arg_text(u, "asked") && txn_has(t, EVICTION_SCHEMA))
         check(!sql_do(t, "UPDATE upstream SET asked = ? WHERE repo_id = ? AND path = ?", "sis",
                       arg_text(u, "asked"), arg_int(args, "repo_id", 0), path));
+    if (json_object_get(args, "lifetime_ms")) /* Older schemas lack the column. */
+        (void)sql_do(t, "UPDATE upstream SET lifetime_ms = nullif(?, -1) WHERE repo_id = ? AND path = ?",
+                     "iis", arg_int(args, "lifetime_ms", -1), arg_int(args, "repo_id", 0), path);
     if (arg_text(args, "digest_folder"))
         copy_name_by_digest(t, arg_int(args, "repo_id", 0), path, arg_text(args, "digest_folder"));
     return OK;

@@ -4,6 +4,7 @@
  * this parser, so that one text means the same package everywhere. */
 #include <string.h>
 
+#include "pantera/base/query_path.h"
 #include "pantera/meta/policy/notation.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/policy/natural_order.h"
@@ -103,7 +104,8 @@ struct written package_of_file(struct arena *a, const char *type, const char *pa
     if (!stored.name || !stored.versions || !*stored.versions) {
         /* Releases up to 0.3.0 stored no version for a file whose name does not repeat its folders. */
         struct file_identity id = file_identify(a, type, path);
-        return id.folder ? (struct written){ id.package, id.version } : (struct written){ path, "" };
+        return id.folder ? (struct written){ id.package, id.version }
+                         : (struct written){ file_path_without_query(a, path), "" };
     }
     struct written parent = package_parent(a, type, stored.name);
     return parent.name ? parent : stored;

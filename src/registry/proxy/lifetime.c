@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The lifetimes of cached files (lifetime.h). */
+#include "src/registry/proxy/lifetime.h"
+
+#include <fnmatch.h>
+#include <string.h>
+
+#include "pantera/base/query_path.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/artifacts/upstream.h"
+#include "src/registry/proxy/flying.h"
+
+enum { LIFETIME_MAX_MS = 24 * 3600 * 1000 };
+
+static int64_t clamp(int64_t value, int64_t min, int64_t max)
+{
+    return value > max ? max : value < min ? min : value;
+}
+
+int64_t lifetime_of_response(struct flight *f, const struct repo *proxy)
+{
+    const struct upstream_request *r = &f->request;
+    int64_t ttl_ms = path_rules_of(proxy).ttl_ms, lifetime_ms = r->lifetime_ms;
+
+    if (f->order.expected.kinds || f->facts.digests.kinds)
+        return TTL_FOREVER;
+    if (r->may_move && (lifetime_ms == LIFETIME_UNKNOWN || lifetime_ms > ttl_ms))
+        return ttl_ms;
+    /* Without a validator, every check is a whole download. */
+    bool is_costly = !f->etag && !f->last_modified && (r->length < 0 || r->length >= LARGE_FILE_BYTES);
+    if (lifetime_ms == LIFETIME_UNKNOWN)
+        return lifetime_ms;
+    return clamp(lifetime_ms, is_costly ? ttl_ms : 0, LIFETIME_MAX_MS);
+}
+
+static bool path_expires(struct arena *a, const struct repo *proxy, const char *path)
+{
+    const json_t *pattern;
+    size_t i;
+
+    json_array_foreach (repo_entry_of(proxy)->rules.expiring, i, pattern) {
+        const char *text = json_is_string(pattern) ? json_string_value(pattern) : "";
+        bool names_folders = strchr(text, '/') != NULL;
+        if (fnmatch(text + (*text == '/'), names_folders ? path : path_file_name(path), 0) == 0)
+            return true;
+    }
+    return file_identify(a, proxy->type, path).kind == FILE_CHANGING;
+}
+
+static int64_t stored_lifetime_ms(struct worker *w, struct arena *a, const struct repo *proxy,
+                                  const char *path)
+{
+    int64_t lifetime_ms = upstream_lifetime_get(w->reader, proxy->id, path);
+    struct upstream_row row = { 0 };
+
+    if (lifetime_ms != LIFETIME_UNKNOWN)
+        return lifetime_ms;
+    if (upstream_row_get(w->reader, a, proxy->id, path, &row) != OK || !row.released_ms)
+        return LIFETIME_MAX_MS;
+    /* RFC 9111 §4.2.2: a file that has just changed is likely to change again soon. */
+    return clamp((row.checked_ms - row.released_ms) / 10, path_rules_of(proxy).ttl_ms, LIFETIME_MAX_MS);
+}
+
+struct path_rules copy_rules(struct worker *w, struct arena *a, const struct repo *proxy,
+                             const struct file_want *want)
+{
+    struct path_rules rules = path_rules_of(proxy);
+    const char *path = file_path_without_query(a, want->path);
+
+    if (want->expected.kinds) {
+        rules.ttl_ms = TTL_FOREVER;
+    } else if (want->change != FILE_IS_LISTING && !path_expires(a, proxy, path)) {
+        bool is_revalidated = want->change == FILE_MAY_CHANGE && repo_entry_of(proxy)->rules.revalidates &&
+                              !registry_accepted(proxy, want->path).kinds;
+        rules.ttl_ms = is_revalidated ? stored_lifetime_ms(w, a, proxy, want->path) : TTL_FOREVER;
+        rules.keeps_vanished = true; /* Builds still need a release that the site has removed. */
+    }
+    return rules;
+}
