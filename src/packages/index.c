@@ -27,20 +27,12 @@ struct refusal { /* of the last release that the policy left out */
     const char *version, *reason;
 };
 
-static void answer_expire(struct document_answer *answer, const struct policy_verdict_of *v)
-{
-    if (!v->allowed && v->until_ms && (!answer->valid_until_ms || v->until_ms < answer->valid_until_ms))
-        answer->valid_until_ms = v->until_ms;
-}
-
-static bool is_allowed(const struct document_source *s, const struct release *r,
-                       struct document_answer *answer, struct refusal *last)
+static bool is_allowed(const struct document_source *s, const struct release *r, struct refusal *last)
 {
     if (!s->policy)
         return true;
     struct policy_verdict_of v =
         policy_judge(s->policy, r->version, r->released_ms, r->file_count ? &r->files->digests : NULL);
-    answer_expire(answer, &v);
     if (!v.allowed)
         *last = (struct refusal){ r->version, v.reason };
     return v.allowed;
@@ -48,11 +40,11 @@ static bool is_allowed(const struct document_source *s, const struct release *r,
 
 /* Of equal releases the first one stays. */
 static void merge(struct releases *all, const struct document_source *s, const struct releases *from,
-                  struct document_answer *answer, struct refusal *last)
+                  struct refusal *last)
 {
     for (unsigned i = 0; i < from->count && !budget_spent(); i++) {
         const struct release *r = &from->list[i];
-        if (!releases_find(all, release_key(r), r->variant) && is_allowed(s, r, answer, last))
+        if (!releases_find(all, release_key(r), r->variant) && is_allowed(s, r, last))
             releases_add(all, r);
     }
 }
@@ -68,7 +60,7 @@ enum err package_compose(const struct document_request *q, const struct document
         enum err e = source_read(&sources[i], q, &one, why);
         if (e)
             return e;
-        merge(&all, &sources[i], &one, answer, &last);
+        merge(&all, &sources[i], &one, &last);
     }
     /* Resolvers try other candidates after a 404, but give up or ask for a password after a 403. */
     if (!all.count && last.reason)
@@ -121,8 +113,7 @@ enum err package_locate(const struct document_source *index, const struct file_w
     return e ? e : fail(why, ERR_NOT_FOUND, "'%.200s' is not in upstream's index", want->path);
 }
 
-bool package_allowed(const struct document_source *s, const struct listed_version *entry,
-                     struct document_answer *answer)
+bool package_allowed(const struct document_source *s, const struct listed_version *entry)
 {
     struct policy_verdict_of v = { .allowed = true };
     bool is_dated = entry->released_ms > 0;
@@ -140,6 +131,5 @@ bool package_allowed(const struct document_source *s, const struct listed_versio
     if (v.allowed && !(is_dated && entry->dates_download))
         v = policy_known(s->policy, name, entry->digests);
     arena_release(&a);
-    answer_expire(answer, &v);
     return v.allowed;
 }

@@ -77,12 +77,11 @@ static void page_of(const char *data, size_t size, bool html)
     struct why why = { "" };
     struct arena a;
     struct buf out;
-    int64_t until;
 
     arena_init(&a);
     buf_init(&out, PAGE_BYTES);
     q.arena = &a;
-    if (!page_compose(&q, &s, 1, &out, &until, &why) && html) {
+    if (!page_compose(&q, &s, 1, &out, &why) && html) {
         json_t *page = json_loadb(out.data, out.length, 0, NULL);
         check(page);
         json_decref(page);

@@ -32,4 +32,10 @@ bool clock_parse_rfc3339(const char *text, int64_t *ret_wall_ms);
 /* For the times in indexes, also with a blank for the T, and without an offset. 0: not a time, or NULL. */
 int64_t rfc3339_ms(const char *text);
 
+/* The earlier of two deadlines, of which 0 means "never". */
+static inline int64_t clock_earlier(int64_t a_ms, int64_t b_ms)
+{
+    return !a_ms || (b_ms && b_ms < a_ms) ? b_ms : a_ms;
+}
+
 #endif

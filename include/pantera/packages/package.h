@@ -350,9 +350,8 @@ struct listed_version {
     bool dates_download; /* the download has this date too, so a younger file of the version does not count */
 };
 /* For `compose` of a catalog (document_kind.catalog): false if the policy or the caller's reach leaves the
- * entry out. Updates answer->valid_until_ms. */
-bool package_allowed(const struct document_source *s, const struct listed_version *entry,
-                     struct document_answer *answer);
+ * entry out. */
+bool package_allowed(const struct document_source *s, const struct listed_version *entry);
 /* For `render`: tells the client in the header X-Pantera-Left-Out that the index lacks this version, because
  * clients cannot read its entry. */
 void package_left_out(const struct document_request *q, struct document_answer *answer, const char *version);

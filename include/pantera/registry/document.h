@@ -69,9 +69,13 @@ struct policy_verdict_of {
     int64_t until_ms;   /* when a block ends by itself; 0: unknown */
 };
 /* `released_ms` 0: upstream gives no date, so the setting "unknown" decides. `listed`: the digests of the
- * entry's file, perhaps without any kind; NULL: the question is about the whole version. Pure. */
+ * entry's file, perhaps without any kind; NULL: the question is about the whole version. If `compose` gets a
+ * refusal, its result expires when the refusal ends. */
 struct policy_verdict_of policy_judge(const struct policy_view *v, const char *version, int64_t released_ms,
                                       const struct digest_values *listed);
+/* A trial question: the verdict if the version had that date. It has no effect on the result's lifetime. */
+struct policy_verdict_of policy_suppose(const struct policy_view *v, const char *version,
+                                        int64_t released_ms);
 /* True if a stored file of the version has a date, which counts only for an entry with the same digests. */
 bool policy_knows_files(const struct policy_view *v, const char *version);
 /* For indexes without dates: refuses only versions that are already known to be blocked. The
@@ -203,8 +207,10 @@ struct document_file {
 struct document_answer {
     const char *content_type;  /* static or the arena's */
     const char *headers[4][2]; /* further headers: name, value */
-    int64_t valid_until_ms;    /* when the next block ends, which changes the result; 0: never */
-    const char *held;          /* set by the registry: explanation.held */
+    int64_t valid_until_ms;    /* when the result changes for a reason other than the policy; 0: never */
+    int64_t batch_ms; /* for costly results: the end of a refusal is rounded up to a multiple of this */
+    int64_t refusal_ends_ms; /* set by the registry: when the first refusal ends; 0: never */
+    const char *held;        /* set by the registry: explanation.held */
     const struct document_file *files;
     unsigned file_count;
 };

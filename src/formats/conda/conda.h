@@ -40,8 +40,7 @@ enum err conda_record_read(struct span record, bool upload, struct conda_record 
 /* The same for a record in a shard. False: it has no valid name and version. */
 bool conda_record_unpack(struct cursor *c, struct conda_record *ret);
 /* judged.c: package_allowed for a record. */
-bool conda_record_allowed(const struct document_source *s, const struct conda_record *r,
-                          struct document_answer *answer);
+bool conda_record_allowed(const struct document_source *s, const struct conda_record *r);
 
 extern const char *const conda_record_maps[]; /* the keys of the records in both forms; ends with NULL */
 

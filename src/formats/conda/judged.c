@@ -59,18 +59,16 @@ void conda_shard_name(const struct document_source *s, const char *package, cons
 
 /* --- the shard --- */
 
-bool conda_record_allowed(const struct document_source *s, const struct conda_record *r,
-                          struct document_answer *answer)
+bool conda_record_allowed(const struct document_source *s, const struct conda_record *r)
 {
     const struct listed_version entry = { r->name, r->version, r->released_ms, &r->digests,
                                           .dates_download = true };
 
-    return package_allowed(s, &entry, answer);
+    return package_allowed(s, &entry);
 }
 
 /* Appends the map of records at the cursor, without those that the policy refuses. */
-static void records_evaluate(const struct document_source *s, struct cursor *c, struct buf *ret,
-                             struct document_answer *answer)
+static void records_evaluate(const struct document_source *s, struct cursor *c, struct buf *ret)
 {
     struct msgpack_item map = msgpack_next(c);
     struct conda_record r;
@@ -83,7 +81,7 @@ static void records_evaluate(const struct document_source *s, struct cursor *c, 
         msgpack_skip(c);
         struct cursor record = *c;
         msgpack_skip(c);
-        if (!conda_record_unpack(&record, &r) || !conda_record_allowed(s, &r, answer))
+        if (!conda_record_unpack(&record, &r) || !conda_record_allowed(s, &r))
             continue;
         (void)buf_add(&allowed, from, (size_t)(c->at - from));
         count++;
@@ -108,7 +106,7 @@ static enum err shard_compose(const struct document_request *q, const struct doc
         struct cursor c = cursor_of(text.data, text.length);
         msgpack_text(&judged, *map);
         if (msgpack_enter(&c, *map))
-            records_evaluate(sources, &c, &judged, answer);
+            records_evaluate(sources, &c, &judged);
         else
             msgpack_map(&judged, 0);
         if (c.bad)

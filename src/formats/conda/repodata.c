@@ -26,9 +26,8 @@ struct merge {
     struct member *members;
     int count, source;                  /* source: the number of the current member */
     const struct document_source *from; /* its source */
-    struct document_answer *answer;
-    struct repodata_writer *out; /* NULL: only the owners are wanted */
-    bool first;                  /* the current map is still empty */
+    struct repodata_writer *out;        /* NULL: only the owners are wanted */
+    bool first;                         /* the current map is still empty */
     unsigned records;
 };
 
@@ -52,7 +51,7 @@ static void record_take(struct merge *m, struct span file, struct span record)
     struct conda_record r;
 
     if (conda_record_read(record, false, &r, NULL) || !is_taken(m, r.name) || !m->out ||
-        !conda_record_allowed(m->from, &r, m->answer))
+        !conda_record_allowed(m->from, &r))
         return;
     repodata_member(m->out, m->first, file, record);
     m->first = false;
@@ -163,9 +162,7 @@ static enum err repodata_compose(const struct document_request *q, const struct 
                                  unsigned count, struct buf *ret, struct document_answer *answer,
                                  struct why *why)
 {
-    struct merge m = {
-        .q = q, .rules = strchr(q->variant, '\n') + 1, .owners = json_object(), .answer = answer
-    };
+    struct merge m = { .q = q, .rules = strchr(q->variant, '\n') + 1, .owners = json_object() };
     bool packed = strncmp(q->variant, "zst", 3) == 0;
 
     enum err e = conda_hosted_names(sources, count, q->arena, &m.hosted, why);
@@ -173,8 +170,8 @@ static enum err repodata_compose(const struct document_request *q, const struct 
         e = members_open(&m, sources, count, why);
     if (!e && (e = render(&m, conda_folder_of(q->arena, q->path), packed, ret, q->spool)))
         fail(why, e, "the channel is too large for one document; use a client that reads shards");
-    if (m.records >= LARGE_RECORDS && answer->valid_until_ms)
-        answer->valid_until_ms += LARGE_PERIOD_MS - answer->valid_until_ms % LARGE_PERIOD_MS;
+    if (m.records >= LARGE_RECORDS)
+        answer->batch_ms = LARGE_PERIOD_MS;
     conda_answer(answer, content_type(packed));
     json_decref(m.owners);
     return members_close(&m, e, why);

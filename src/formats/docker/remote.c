@@ -233,15 +233,9 @@ static void tags_source(struct worker *w, const struct repo *repo, const char *p
 
 /* True if the policy is known to block the tag. A tag that no client has requested yet is judged at
  * its first request. */
-static bool is_held(const struct document_source *s, const char *tag, struct document_answer *answer)
+static bool is_held(const struct document_source *s, const char *tag)
 {
-    struct policy_verdict_of v = { .allowed = true };
-
-    if (s->policy)
-        v = policy_known(s->policy, tag, NULL);
-    if (!v.allowed && v.until_ms && (!answer->valid_until_ms || v.until_ms < answer->valid_until_ms))
-        answer->valid_until_ms = v.until_ms;
-    return !v.allowed;
+    return s->policy && !policy_known(s->policy, tag, NULL).allowed;
 }
 
 static int by_bytes(const void *left, const void *right)
@@ -250,7 +244,7 @@ static int by_bytes(const void *left, const void *right)
 }
 
 /* False: the source is not a list of tags. */
-static bool names_read(struct oci_names *n, const struct document_source *s, struct document_answer *answer)
+static bool names_read(struct oci_names *n, const struct document_source *s)
 {
     json_t *page, *item;
     size_t at = 0, i;
@@ -258,7 +252,7 @@ static bool names_read(struct oci_names *n, const struct document_source *s, str
     while (n->count < TAGS_LISTED && (page = page_next(s->data, s->size, &at))) {
         json_array_foreach (json_object_get(page, "tags"), i, item) {
             const char *tag = json_string_value(item);
-            if (n->count < TAGS_LISTED && tag && oci_tag_valid(tag) && !is_held(s, tag, answer))
+            if (n->count < TAGS_LISTED && tag && oci_tag_valid(tag) && !is_held(s, tag))
                 oci_names_add(n, tag);
         }
         json_decref(page);
@@ -273,7 +267,7 @@ static enum err compose_tags(const struct document_request *q, const struct docu
     struct oci_names names = { .arena = q->arena };
 
     for (unsigned i = 0; i < count; i++)
-        if (!names_read(&names, &sources[i], answer))
+        if (!names_read(&names, &sources[i]))
             return fail(why, ERR_UPSTREAM, "what '%.60s' gives is not a list of tags", sources[i].repo);
     json_t *out = json_array();
     if (names.count)

@@ -34,7 +34,7 @@ static json_t *recent_gems(const struct document_source *s, struct arena *a)
         size_t length = strcspn(line, " \n");
         const char *name = arena_strndup(a, line, length);
         if (line[length] == ' ' && gem_name_valid(name) &&
-            !policy_judge(s->policy, arena_printf(a, "%s 0", name), clock_wall_ms(), NULL).allowed)
+            !policy_suppose(s->policy, arena_printf(a, "%s 0", name), clock_wall_ms()).allowed)
             json_object_set_new(names, name, json_true());
         end = line;
     }
@@ -83,19 +83,15 @@ static json_t *dates_read(const struct document_source *s, struct arena *a)
 
 void gem_answer_expire(const struct document_source *sources, unsigned count, struct document_answer *answer)
 {
-    int64_t soon = clock_wall_ms() + PARTS_VALID_MS;
-
     for (unsigned i = 0; i < count; i++)
-        if (sources[i].proxied && sources[i].part_count &&
-            (!answer->valid_until_ms || soon < answer->valid_until_ms))
-            answer->valid_until_ms = soon;
+        if (sources[i].proxied && sources[i].part_count)
+            answer->valid_until_ms = clock_wall_ms() + PARTS_VALID_MS;
 }
 
 /* --- lines --- */
 
 struct sieve {
     const struct document_source *source;
-    struct document_answer *answer;
     const json_t *dates;
     json_t *changed;    /* the gems that have lost a version so far */
     struct arena arena; /* for one line */
@@ -109,7 +105,7 @@ static bool is_allowed(struct sieve *s, const char *name, const char *number)
                              : NULL;
     const struct listed_version entry = { name, version, json_integer_value(date), .dates_download = true };
 
-    return *number == '-' || package_allowed(s->source, &entry, s->answer);
+    return *number == '-' || package_allowed(s->source, &entry);
 }
 
 /* "NAME NUMBER,NUMBER DIGEST". A line needs a number, so one that loses all gets a removal ("-NUMBER"). */
@@ -144,13 +140,13 @@ static void line_sift(struct sieve *s, const char *line, size_t size, struct buf
 }
 
 void gem_lines_allowed(const struct document_source *source, const char *text, struct arena *a,
-                       struct buf *ret, struct document_answer *answer)
+                       struct buf *ret)
 {
     if (!source->policy && !source->reach) {
         (void)buf_puts(ret, text);
         return;
     }
-    struct sieve s = { source, answer, dates_read(source, a), .changed = json_in(a, json_object()) };
+    struct sieve s = { source, dates_read(source, a), .changed = json_in(a, json_object()) };
     for (size_t size; *text && !budget_spent(); text += size) {
         size = strcspn(text, "\n");
         size += text[size] == '\n';

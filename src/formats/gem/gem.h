@@ -48,7 +48,7 @@ extern const struct document_kind gem_versions, gem_names, gem_specs, gem_latest
 /* --- allowed.c: blocks and the cooldown in /versions --- */
 /* Appends the lines `text` of a source without the versions that its policy refuses. */
 void gem_lines_allowed(const struct document_source *source, const char *text, struct arena *a,
-                       struct buf *ret, struct document_answer *answer);
+                       struct buf *ret);
 /* For document_kind.parts: also reads the dates of the gems that upstream has changed last. */
 unsigned gem_dated_parts(const struct document_source *s, const struct document *d, struct arena *a,
                          struct document *ret, unsigned room);

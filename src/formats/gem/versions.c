@@ -274,7 +274,7 @@ static enum err add_upstream(struct buf *ret, const struct document_source *s, s
 
 /* `hosted`: the names of a group's hosted members; NULL: the repository is no group. */
 static enum err add_member(const struct document_request *q, const struct document_source *s, json_t *hosted,
-                           struct buf *ret, struct document_answer *answer, struct why *why)
+                           struct buf *ret, struct why *why)
 {
     struct buf lines, foreign;
     const struct buf *taken = s->proxied && hosted ? &foreign : &lines;
@@ -290,7 +290,7 @@ static enum err add_member(const struct document_request *q, const struct docume
     if (!e && taken == &foreign && lines.length)
         add_foreign(&foreign, lines.data, hosted, q->variant);
     if (!e && taken->length)
-        gem_lines_allowed(s, taken->data, q->arena, ret, answer);
+        gem_lines_allowed(s, taken->data, q->arena, ret);
     buf_free(&lines);
     buf_free(&foreign);
     return e;
@@ -305,11 +305,11 @@ static enum err versions_compose(const struct document_request *q, const struct 
 
     answer->content_type = "text/plain; charset=utf-8";
     if (!hosted && sources->proxied && !gem_is_classic(sources)) { /* clients have upstream's beginning */
-        gem_lines_allowed(sources, sources->data, q->arena, ret, answer);
+        gem_lines_allowed(sources, sources->data, q->arena, ret);
     } else {
         (void)buf_puts(ret, "---\n");
         for (const struct document_source *s = sources; s < sources + count; s++) {
-            enum err e = add_member(q, s, hosted, ret, answer, why);
+            enum err e = add_member(q, s, hosted, ret, why);
             if (e)
                 return e;
         }

@@ -81,8 +81,7 @@ static unsigned lines_of(const struct document_request *q, const struct document
 
 /* Removes blocked versions, from the highest down. *ret_unknown: the version whose date must be
  * read first. After the first allowed release, versions without a date count as old. */
-static void leave_out(struct line *lines, unsigned count, const char *dates, int64_t *until_ms,
-                      const char **ret_unknown)
+static void leave_out(struct line *lines, unsigned count, const char *dates, const char **ret_unknown)
 {
     bool found = false;
 
@@ -99,8 +98,6 @@ static void leave_out(struct line *lines, unsigned count, const char *dates, int
             }
             v.allowed = policy_judge(l->policy, l->version, 1, NULL).allowed; /* ignore the age */
         }
-        if (!v.allowed && v.until_ms && (!*until_ms || v.until_ms < *until_ms))
-            *until_ms = v.until_ms;
         found = found || (v.allowed && !strchr(l->version, '-'));
         if (!v.allowed)
             l->version = NULL;
@@ -127,7 +124,7 @@ static enum err list_compose(const struct document_request *q, const struct docu
     }
     if (n)
         qsort(lines, n, sizeof *lines, by_version);
-    leave_out(lines, n, q->variant, &answer->valid_until_ms, &unknown);
+    leave_out(lines, n, q->variant, &unknown);
     answer->content_type = "text/plain; charset=utf-8";
     (void)buf_puts(ret, "");
     if (unknown)
@@ -206,8 +203,6 @@ static enum err info_compose(const struct document_request *q, const struct docu
             v = policy_judge(sources[i].policy, info.version, info.released_ms, NULL);
         if (!v.allowed) {
             e = blocked(q, info.version, &v, why);
-            if (v.until_ms && (!answer->valid_until_ms || v.until_ms < answer->valid_until_ms))
-                answer->valid_until_ms = v.until_ms;
         } else if (!best || go_version_better(info.version, chosen.version)) {
             best = &sources[i];
             chosen = info;

@@ -108,7 +108,7 @@ static int lines_compare(const void *left, const void *right)
 }
 
 /* Keeps the first allowed line of each version. */
-static void lines_choose(struct chart_merge *m, struct document_answer *answer)
+static void lines_choose(struct chart_merge *m)
 {
     json_t *seen = json_in(m->request->arena, json_object());
     const char *name = "";
@@ -126,7 +126,7 @@ static void lines_choose(struct chart_merge *m, struct document_answer *answer)
         const struct listed_version listed = { name, line.version, line.created_ms, &digests,
                                                .dates_download = true };
         if ((line.source->proxied && !asks_upstream) || json_object_get(seen, line.version) ||
-            !package_allowed(line.source, &listed, answer))
+            !package_allowed(line.source, &listed))
             continue;
         json_object_set_new(seen, line.version, json_true());
         m->lines[kept++] = line;
@@ -165,7 +165,7 @@ static enum err index_compose(const struct document_request *q, const struct doc
         lines_read(&m, &sources[i]);
     if (m.count)
         qsort(m.lines, m.count, sizeof *m.lines, lines_compare);
-    lines_choose(&m, answer);
+    lines_choose(&m);
     merge_write(&m, ret);
     answer->content_type = "application/x-yaml";
     return buf_err(ret);

@@ -54,7 +54,7 @@ static enum err metadata_compose(const struct document_request *q, const struct 
             return fail(why, ERR_UPSTREAM, "what '%.60s' gives as '%.120s' can't be read", sources[i].repo,
                         q->path);
         if (sources[i].policy)
-            maven_leave_out(&part, &sources[i], &answer->valid_until_ms);
+            maven_leave_out(&part, &sources[i]);
         maven_metadata_finish(&part);
         maven_metadata_join(&all, &part);
     }

@@ -27,7 +27,6 @@ struct filter {
     const struct maven_metadata *m;
     const char *last; /* the last version in upstream's list */
     int64_t updated_ms;
-    int64_t until_ms; /* when the first block ends; 0: never */
 };
 
 static struct filter filter_of(const struct maven_metadata *m, const struct document_source *s)
@@ -61,28 +60,24 @@ static const struct document_date *date_of(const struct filter *f, const char *v
     return NULL;
 }
 
-static bool blocked(struct filter *f, const char *version, int64_t released_ms)
+static bool blocked(const struct filter *f, const char *version, int64_t released_ms)
 {
-    struct policy_verdict_of v = policy_judge(f->source->policy, version, released_ms, NULL);
-
-    if (!v.allowed && v.until_ms && (!f->until_ms || v.until_ms < f->until_ms))
-        f->until_ms = v.until_ms;
-    return !v.allowed;
+    return !policy_judge(f->source->policy, version, released_ms, NULL).allowed;
 }
 
 /* True if the version's age matters: it is not blocked at every age, but would be blocked if it
  * were as new as the metadata. */
 static bool depends(const struct filter *f, const char *version)
 {
-    struct filter quiet = *f;
+    const struct policy_view *policy = f->source->policy;
 
-    return !blocked(&quiet, version, 1) && blocked(&quiet, version, f->updated_ms);
+    return policy_suppose(policy, version, 1).allowed &&
+           !policy_suppose(policy, version, f->updated_ms).allowed;
 }
 
-static bool keeps(struct filter *f, const char *version)
+static bool keeps(const struct filter *f, const char *version)
 {
     const struct document_date *date = date_of(f, version);
-    struct filter quiet = *f;
 
     if (blocked(f, version, 1)) /* at every age */
         return false;
@@ -90,25 +85,23 @@ static bool keeps(struct filter *f, const char *version)
         return true;
     if (date && date->released_ms >= 0)
         return !blocked(f, version, date->released_ms);
-    if (!blocked(&quiet, version, 0)) /* allowed by a decision or a known age */
+    struct policy_verdict_of undated = policy_suppose(f->source->policy, version, 0);
+    if (undated.allowed) /* by a decision or a known age */
         return true;
-    if (!is_named(f, version))
-        return strcmp(policy_judge(f->source->policy, version, 0, NULL).reason, "UNKNOWN_AGE") == 0;
-    (void)blocked(f, version, f->updated_ms); /* only to update until_ms */
-    return false;
+    if (is_named(f, version))
+        return !blocked(f, version, f->updated_ms);
+    return strcmp(undated.reason, "UNKNOWN_AGE") == 0 || !blocked(f, version, 0);
 }
 
-void maven_leave_out(struct maven_metadata *m, const struct document_source *s, int64_t *until_ms)
+void maven_leave_out(struct maven_metadata *m, const struct document_source *s)
 {
     struct filter f = filter_of(m, s);
     unsigned kept = 0;
 
-    f.until_ms = *until_ms;
     for (unsigned i = 0; i < m->version_count; i++)
         if (keeps(&f, m->versions[i]))
             m->versions[kept++] = m->versions[i];
     m->version_count = kept;
-    *until_ms = f.until_ms;
 }
 
 /* --- versions whose dates are needed --- */

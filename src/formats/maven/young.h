@@ -7,8 +7,8 @@
 #include "pantera/registry/document.h"
 #include "src/formats/maven/metadata.h"
 
-/* Removes versions that `s->policy` blocks. Lowers *until_ms to the end of the first block. */
-void maven_leave_out(struct maven_metadata *m, const struct document_source *s, int64_t *until_ms);
+/* Removes versions that `s->policy` blocks. */
+void maven_leave_out(struct maven_metadata *m, const struct document_source *s);
 /* struct document_kind's `undated`. */
 unsigned maven_undated(const struct document_source *s, const struct document *d, struct arena *a,
                        struct document_date *ret, unsigned room);

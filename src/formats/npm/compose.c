@@ -42,7 +42,6 @@ struct composing {
     json_t *times, *tags;
     struct version_of *list;
     size_t count, capacity;
-    int64_t until_ms; /* when the first block ends; 0: no block ends */
     unsigned blocked, vulnerable;
     const char *vulnerable_version, *vulnerable_reason; /* of the last one that a rule refuses */
     const char *reason;                                 /* why a version is blocked */
@@ -227,8 +226,6 @@ static bool allowed(struct composing *c, const struct document_source *s, const 
     }
     if (wanted_of(c->q) && strcmp(wanted_of(c->q), version) == 0)
         c->wanted_reason = v.reason;
-    if (v.until_ms && (!c->until_ms || v.until_ms < c->until_ms))
-        c->until_ms = v.until_ms;
     return false;
 }
 
@@ -544,7 +541,6 @@ enum err npm_compose(const struct document_request *q, const struct document_sou
         e = fail(why, ERR_NOT_FOUND, "'%.100s' was unpublished upstream", q->package);
     else
         e = answer_write(&c, ret, answer, why);
-    answer->valid_until_ms = c.until_ms;
     answer->headers[0][0] = "Vary";
     answer->headers[0][1] = "Accept";
     if (c.vulnerable)

@@ -62,7 +62,6 @@ static void ids_source(struct worker *w, const struct repo *repo, const char *pa
 
 struct search_merge {
     const struct document_request *request;
-    struct document_answer *answer;
     struct nuget_query query;
     const char *rules; /* registry_name_rules */
     json_t *hosted;    /* id → number of the first source that has it */
@@ -88,7 +87,7 @@ static bool result_filter(struct search_merge *j, const struct document_source *
         const char *version = nuget_text(item, "version");
         const char *key =
             !budget_spent() && nuget_query_allows(&j->query, version) ? nuget_version_key(a, version) : NULL;
-        if (!key || !package_allowed(s, &(struct listed_version){ .package = id, .version = key }, j->answer))
+        if (!key || !package_allowed(s, &(struct listed_version){ .package = id, .version = key }))
             continue;
         json_object_set_new(item, "@id", json_sprintf("%s/%s.json", base, key));
         json_array_append(kept, item);
@@ -165,7 +164,6 @@ static enum err search_compose(const struct document_request *q, const struct do
     struct arena *a = q->arena;
     char *lines = arena_strdup(a, q->variant);
     struct search_merge j = { .request = q,
-                              .answer = answer,
                               .query = nuget_query_read(a, strsep(&lines, "\n")),
                               .hosted = json_in(a, json_object()),
                               .seen = json_in(a, json_object()),

@@ -40,15 +40,12 @@ static void digests_of(const json_t *hashes, struct digest_values *ret)
     }
 }
 
-static bool judged(const void *policy, const char *version, int64_t released_ms, const json_t *hashes,
-                   int64_t *ret_until_ms)
+static bool judged(const void *policy, const char *version, int64_t released_ms, const json_t *hashes)
 {
     struct digest_values digests;
 
     digests_of(hashes, &digests);
-    struct policy_verdict_of v = policy_judge(policy, version, released_ms, &digests);
-    *ret_until_ms = v.until_ms;
-    return v.allowed;
+    return policy_judge(policy, version, released_ms, &digests).allowed;
 }
 
 static enum err compose(const struct document_request *q, const struct document_source *sources,
@@ -72,7 +69,7 @@ static enum err compose(const struct document_request *q, const struct document_
     answer->headers[0][1] = "Accept";
     answer->headers[1][0] = "Content-Security-Policy";
     answer->headers[1][1] = HTTP_POLICY_LINKS;
-    return page_compose(&request, pages, count, ret, &answer->valid_until_ms, why);
+    return page_compose(&request, pages, count, ret, why);
 }
 
 /* A project's page names a file, or is an empty list. A firewall's page does neither. */

@@ -216,7 +216,6 @@ struct join {
     json_t *head, *seen, *versions, *seen_versions;
     json_t *files; /* for a legacy page, which is not written file by file */
     struct buf *out;
-    int64_t valid_until_ms;
     unsigned count;
     bool legacy;
     bool sizes;           /* all files have a size */
@@ -239,17 +238,13 @@ static const char *version_of(struct join *j, const struct page_source *s, const
 
 static bool allowed(struct join *j, const struct page_source *s, const json_t *file, const char *version)
 {
-    int64_t released = rfc3339_ms(json_string_value(json_object_get(file, "upload-time"))), until = 0;
+    int64_t released = rfc3339_ms(json_string_value(json_object_get(file, "upload-time")));
 
     if (!s->allowed)
         return true;
     if (strcmp(version, "unknown") == 0)
         version = pypi_odd_file_version(&j->scratch, j->q->project, json_get_text(file, "filename"));
-    if (s->allowed(s->policy, version, released, json_object_get(file, "hashes"), &until))
-        return true;
-    if (until && (!j->valid_until_ms || until < j->valid_until_ms))
-        j->valid_until_ms = until;
-    return false;
+    return s->allowed(s->policy, version, released, json_object_get(file, "hashes"));
 }
 
 static void copy(json_t *to, const json_t *from, const char *key)
@@ -382,7 +377,7 @@ static enum err join_write(struct join *j, const struct page_text *pages, const 
 }
 
 enum err page_compose(const struct page_request *q, const struct page_source *sources, unsigned count,
-                      struct buf *ret, int64_t *ret_valid_until_ms, struct why *why)
+                      struct buf *ret, struct why *why)
 {
     struct join j = { .q = q,
                       .head = json_object(),
@@ -412,7 +407,6 @@ enum err page_compose(const struct page_request *q, const struct page_source *so
         e = failed ? failed : ERR_NOT_FOUND;
     else
         e = join_write(&j, pages, sources, count, why);
-    *ret_valid_until_ms = j.valid_until_ms;
     for (unsigned i = 0; i < count; i++)
         if (pages[i].head)
             page_close(&pages[i]);

@@ -63,10 +63,8 @@ struct page_source {
     const char *content_type; /* NULL: JSON */
     const char *url;          /* where the page came from; NULL: unknown */
     bool ours;                /* our own document (project.h), which has the version of each file */
-    /* Asks the policy whether to show a file of `version`. `released_ms` 0: unknown. *ret_until_ms:
-     * when the block ends, 0: unknown. NULL: all files are allowed. */
-    bool (*allowed)(const void *policy, const char *version, int64_t released_ms, const json_t *hashes,
-                    int64_t *ret_until_ms);
+    /* Asks the policy whether to show a file of `version`. `released_ms` 0: unknown. NULL: all files are allowed. */
+    bool (*allowed)(const void *policy, const char *version, int64_t released_ms, const json_t *hashes);
     const void *policy;
 };
 struct page_request {
@@ -74,9 +72,9 @@ struct page_request {
     const char *project, *variant; /* variant: as for page_write_*, or "legacy", "legacy <version>" */
     struct arena *arena;
 };
-/* *ret_valid_until_ms: when the next block ends, which changes the page; 0: never. NOT_FOUND: no
+/* NOT_FOUND: no
  * sources. */
 enum err page_compose(const struct page_request *q, const struct page_source *sources, unsigned count,
-                      struct buf *ret, int64_t *ret_valid_until_ms, struct why *why);
+                      struct buf *ret, struct why *why);
 
 #endif

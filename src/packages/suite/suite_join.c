@@ -137,7 +137,7 @@ static bool is_taken(struct join *j, const struct document_source *s, const stru
     struct digest_values digests = digests_of_sha256(s->policy ? e->downloads->digest : "");
     const struct listed_version listed = { e->package, e->version, date ? date->released_ms : e->released_ms,
                                            &digests, .dates_download = !date };
-    if (package_allowed(s, &listed, j->answer)) {
+    if (package_allowed(s, &listed)) {
         json_object_set_new_nocheck(j->seen, e->key, json_true());
         return true;
     }
@@ -436,12 +436,11 @@ struct look {
 static void look_at(struct look *l, const struct suite_entry *e, struct arena *scratch)
 {
     const struct document_date *date = known_date(l->source, e, scratch);
-    struct document_answer unused = { 0 };
     json_t *place = json_object_get(l->places, e->package);
     const struct listed_version listed = { e->package, e->version,
                                            .released_ms = date ? date->released_ms : 0 };
 
-    if (!package_allowed(l->source, &listed, &unused))
+    if (!package_allowed(l->source, &listed))
         return;
     if (!place) {
         json_object_set_new_nocheck(l->places, e->package, place = json_integer(l->count));

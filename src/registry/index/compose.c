@@ -159,6 +159,22 @@ static const char *kept(struct composed *c, const char *s)
     return s ? arena_strdup(&c->arena, s) : NULL;
 }
 
+/* When the result changes although its sources stay the same. 0: never. */
+static int64_t result_expiry(const struct composing *m)
+{
+    int64_t expiry_ms = m->answer.refusal_ends_ms, batch_ms = m->answer.batch_ms;
+
+    if (expiry_ms > 0 && batch_ms > 0 && expiry_ms <= INT64_MAX - batch_ms)
+        expiry_ms += batch_ms - expiry_ms % batch_ms;
+    for (unsigned i = 0; i < m->count; i++) {
+        const struct source *s = m->sources[i];
+        expiry_ms = clock_earlier(expiry_ms, s->until_ms);
+        if (s->policy)
+            expiry_ms = clock_earlier(expiry_ms, policy_view_until(s->policy, clock_wall_ms()));
+    }
+    return clock_earlier(expiry_ms, m->answer.valid_until_ms);
+}
+
 static void take_answer(struct composed *c, struct composing *m)
 {
     signer_free(c->signer);
@@ -167,15 +183,8 @@ static void take_answer(struct composed *c, struct composing *m)
     if (m->omitted.length)
         c->partial = arena_printf(&c->arena, "%s%s%s", c->partial ? c->partial : "", c->partial ? ", " : "",
                                   m->omitted.text);
-    c->answer.valid_until_ms = m->answer.valid_until_ms;
+    c->answer.valid_until_ms = result_expiry(m);
     c->answer.file_count = m->err ? 0 : m->answer.file_count;
-    for (unsigned i = 0; i < m->count; i++) {
-        const struct policy_view *v = m->sources[i]->policy;
-        int64_t ends[] = { v ? policy_view_until(v, clock_wall_ms()) : 0, m->sources[i]->until_ms };
-        for (unsigned j = 0; j < 2; j++)
-            if (ends[j] && (!c->answer.valid_until_ms || ends[j] < c->answer.valid_until_ms))
-                c->answer.valid_until_ms = ends[j];
-    }
     c->answer.held = kept(c, m->answer.held);
     c->answer.content_type = kept(c, m->answer.content_type);
     for (unsigned i = 0; i < sizeof m->answer.headers / sizeof *m->answer.headers; i++)

@@ -247,11 +247,12 @@ static enum err compose_run(void *call, struct why *why)
     q->arena = c->inputs.arena;
     q->spool = &c->spool;
     inputs_budget_begin(&c->inputs);
-    struct strbuf held = strbuf_in(q->arena);
-    policy_witness(&held);
+    struct policy_witness witness = { .held = strbuf_in(q->arena) };
+    policy_witness_set(&witness);
     enum err e = q->kind->compose(q, c->inputs.sources, c->inputs.count, &c->out, &c->answer, why);
-    policy_witness(NULL);
-    c->answer.held = held.length ? held.text : NULL;
+    policy_witness_set(NULL);
+    c->answer.held = witness.held.length ? witness.held.text : NULL;
+    c->answer.refusal_ends_ms = witness.ends_ms;
     if (!e)
         spool_finish(&c->spool, &c->out);
     return budget_end(e, "the index", why);
@@ -291,6 +292,8 @@ static void compose_results(struct parcel *p, void *call, enum err e)
 
     notes_parcel(p, &c->inputs);
     PARCEL_NUMBER(p, c->answer.valid_until_ms);
+    PARCEL_NUMBER(p, c->answer.batch_ms);
+    PARCEL_NUMBER(p, c->answer.refusal_ends_ms);
     parcel_text_or_null(p, &c->answer.held);
     PARCEL_NUMBER(p, spool_err);
     parcel_bool(p, &overflows);
@@ -334,8 +337,11 @@ enum err reader_compose(const struct document_request *q, const struct document_
 
     *q->spool = c.spool;
     *ret = c.out;
-    *answer = e ? (struct document_answer){ .valid_until_ms = c.answer.valid_until_ms, .held = c.answer.held }
-                : c.answer;
+    *answer = c.answer;
+    if (e)
+        *answer = (struct document_answer){ .valid_until_ms = c.answer.valid_until_ms,
+                                            .refusal_ends_ms = c.answer.refusal_ends_ms,
+                                            .held = c.answer.held };
     return e;
 }
 

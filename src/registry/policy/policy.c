@@ -213,11 +213,25 @@ struct cooldown_verdict policy_verdict_of(const struct policy_view *v, const cha
 
 /* --- for indexes --- */
 
-static _Thread_local struct strbuf *witness;
+static _Thread_local struct policy_witness *witness;
 
-void policy_witness(struct strbuf *held)
+void policy_witness_set(struct policy_witness *w)
 {
-    witness = held;
+    witness = w;
+}
+
+static struct policy_verdict_of verdict_report(struct cooldown_verdict verdict)
+{
+    if (witness && !verdict.allowed)
+        witness->ends_ms = clock_earlier(witness->ends_ms, verdict.until_ms);
+    return (struct policy_verdict_of){ verdict.allowed, verdict.reason, verdict.until_ms };
+}
+
+struct policy_verdict_of policy_suppose(const struct policy_view *v, const char *version, int64_t released_ms)
+{
+    struct cooldown_verdict verdict = policy_verdict_of(v, version, released_ms, NULL, clock_wall_ms());
+
+    return (struct policy_verdict_of){ verdict.allowed, verdict.reason, verdict.until_ms };
 }
 
 struct policy_verdict_of policy_judge(const struct policy_view *v, const char *version, int64_t released_ms,
@@ -226,11 +240,12 @@ struct policy_verdict_of policy_judge(const struct policy_view *v, const char *v
     struct cooldown_verdict verdict = policy_verdict_of(v, version, released_ms, listed, clock_wall_ms());
     bool is_entry = released_ms > 0 || listed; /* otherwise the format only asks whether it needs the date */
 
-    if (witness && is_entry && !witness->length)
-        strbuf_puts(witness, "\n");
-    if (witness && is_entry && verdict.since_ms && witness->length < HELD_BYTES)
-        strbuf_printf(witness, "%lld %lld %.300s\n", (long long)v->repo_id, (long long)released_ms, version);
-    return (struct policy_verdict_of){ verdict.allowed, verdict.reason, verdict.until_ms };
+    if (witness && is_entry && !witness->held.length)
+        strbuf_puts(&witness->held, "\n");
+    if (witness && is_entry && verdict.since_ms && witness->held.length < HELD_BYTES)
+        strbuf_printf(&witness->held, "%lld %lld %.300s\n", (long long)v->repo_id, (long long)released_ms,
+                      version);
+    return verdict_report(verdict);
 }
 
 struct policy_verdict_of policy_known(const struct policy_view *v, const char *version,
@@ -243,7 +258,7 @@ struct policy_verdict_of policy_known(const struct policy_view *v, const char *v
     bool known = false;
 
     if (!verdict.allowed)
-        return (struct policy_verdict_of){ false, verdict.reason, verdict.until_ms };
+        return verdict_report(verdict);
     for (unsigned i = 0; i < n; i++)
         known = known || (!row[i].seen_ms && !row[i].allowed);
     if (known)

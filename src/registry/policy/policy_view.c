@@ -53,18 +53,12 @@ static void unseen_free(struct policy_unseen *u)
     free(u);
 }
 
-static void view_end_at(struct policy_view *v, int64_t ms)
-{
-    if (ms && (!v->ends_ms || ms < v->ends_ms))
-        v->ends_ms = ms;
-}
-
 static void add_row(const struct cooldown_row_of *row, void *arg)
 {
     struct policy_view *v = arg;
 
     if (row->allowed)
-        view_end_at(v, row->until_ms);
+        v->ends_ms = clock_earlier(v->ends_ms, row->until_ms);
     if (v->count == v->capacity) {
         v->capacity = v->capacity ? 2 * v->capacity : 8;
         v->rows = realloc(v->rows, v->capacity * sizeof *v->rows);
@@ -136,7 +130,7 @@ static void refusals_load(struct policy_view *v, struct meta_reader *r, const st
             .created_ms = COOLDOWN_FOREVER_MS, /* so that no release overrules it */
             .until_ms = COOLDOWN_FOREVER_MS,
         };
-    view_end_at(v, all.ends_ms);
+    v->ends_ms = clock_earlier(v->ends_ms, all.ends_ms);
     if (rule.only_unused && all.count) {
         v->use_hash = use_hash;
         v->stamp += use_stamp;

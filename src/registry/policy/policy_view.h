@@ -104,8 +104,12 @@ int64_t policy_stored_date(const struct policy_view *v, const char *version,
 const struct policy_block *policy_digest_block(const struct policy_view *v, const char *version,
                                                const struct digest_values *listed, int64_t now_ms);
 
-/* While `held` is set, policy_judge adds the lines of explanation.held to it. For the calling thread. */
-void policy_witness(struct strbuf *held);
+/* While a witness is set, policy_judge and policy_known report their refusals to it. For the calling thread. */
+struct policy_witness {
+    struct strbuf held; /* the lines of explanation.held */
+    int64_t ends_ms;    /* when the first refusal ends; 0: never */
+};
+void policy_witness_set(struct policy_witness *w);
 
 int policy_blocks_compare(const void *a, const void *b);
 /* The index of the first block whose key is not less than `key`. */

@@ -21,7 +21,6 @@
 
 static struct arena a;
 static struct buf out;
-static int64_t until;
 
 static int setup(void **state)
 {
@@ -72,9 +71,8 @@ static json_t *compose(const char *variant, const struct page_source *sources, u
     struct page_request q = { .base = "http://h/r", .project = "lib", .variant = variant, .arena = &a };
     struct why why = { "" };
 
-    until = 0;
     buf_clear(&out);
-    assert_int_equal(page_compose(&q, sources, count, &out, &until, &why), OK);
+    assert_int_equal(page_compose(&q, sources, count, &out, &why), OK);
     json_t *page = strcmp(variant, "json") != 0 ? NULL : json_loadb(out.data, out.length, 0, NULL);
     assert_true(page || strcmp(variant, "json") != 0);
     return page;
@@ -146,12 +144,10 @@ static const char young[] = "{\"files\":[" FILE_OF("lib-1.0.tar.gz", "2020-01-01
                                                                                 "2020-01-01T00:00:00Z") "]}";
 static const char ours[] = "{\"files\":[" FILE_OF("lib-1.0.tar.gz", "2025-01-01T00:00:00Z") "]}";
 
-/* Blocks what was released after 2021, until its date + 1 s, and what has no date, for good. */
-static bool judge(const void *policy, const char *version, int64_t released, const json_t *hashes,
-                  int64_t *ret_until)
+/* Blocks what was released after 2021, and what has no date. */
+static bool judge(const void *policy, const char *version, int64_t released, const json_t *hashes)
 {
     assert_string_equal(policy, "p");
-    *ret_until = released ? released + 1000 : 0;
     return released && released < 1609459200000;
 }
 
@@ -163,7 +159,6 @@ static void blocked_versions_are_left_out(void **state)
     assert_int_equal(json_array_size(json_object_get(page, "files")), 2);
     assert_int_equal(json_array_size(versions), 1);
     assert_string_equal(json_string_value(json_array_get(versions, 0)), "1.0");
-    assert_true(until == 1704067201500);
     assert_string_equal(json_string_value(json_object_get(file_in(page, "odd.bin"), "url")),
                         "../../lib/unknown/odd.bin");
     json_decref(page);
@@ -206,8 +201,8 @@ static void the_first_source_of_a_file_counts(void **state)
     struct page_request q = { .base = "", .project = "lib", .variant = "json", .arena = &a };
     struct why why;
     buf_clear(&out);
-    assert_int_equal(page_compose(&q, s, 3, &out, &until, &why), ERR_UPSTREAM);
-    assert_int_equal(page_compose(&q, s, 0, &out, &until, &why), ERR_NOT_FOUND);
+    assert_int_equal(page_compose(&q, s, 3, &out, &why), ERR_UPSTREAM);
+    assert_int_equal(page_compose(&q, s, 0, &out, &why), ERR_NOT_FOUND);
 }
 
 /* --- the document of ours --- */

@@ -84,8 +84,6 @@ static enum err lines_compose(const struct document_request *q, const struct doc
                 v = policy_judge(sources[i].policy, version, atoll(field(q->arena, at, 1)), NULL);
             if (v.allowed)
                 (void)buf_printf(ret, "%s@%s ", version, sources[i].repo);
-            else if (v.until_ms && (!answer->valid_until_ms || v.until_ms < answer->valid_until_ms))
-                answer->valid_until_ms = v.until_ms;
         }
     }
     return ret->length ? OK : ERR_NOT_FOUND;

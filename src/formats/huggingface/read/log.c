@@ -15,7 +15,6 @@ enum { PAGE_COMMITS = 1000 }; /* The hub's default is 50. */
 
 struct commit_log {
     const struct policy_view *policy;
-    struct document_answer *answer;
     const char *refused; /* This commit is left out whatever the policy says; or NULL. */
     json_t *commits;
     size_t count; /* with the refused ones */
@@ -25,13 +24,7 @@ static bool log_allows(struct commit_log *log, const char *id, int64_t time_ms)
 {
     if (log->refused && strcmp(id, log->refused) == 0)
         return false;
-    if (!log->policy)
-        return true;
-    struct policy_verdict_of verdict = policy_judge(log->policy, id, time_ms, NULL);
-    int64_t *valid_until_ms = &log->answer->valid_until_ms;
-    if (!verdict.allowed && verdict.until_ms && (!*valid_until_ms || verdict.until_ms < *valid_until_ms))
-        *valid_until_ms = verdict.until_ms;
-    return verdict.allowed;
+    return !log->policy || policy_judge(log->policy, id, time_ms, NULL).allowed;
 }
 
 /* `texts` has the title and the message. */
@@ -80,7 +73,7 @@ static enum err commits_compose(const struct document_request *q, const struct d
                                 unsigned count, struct buf *ret, struct document_answer *answer,
                                 struct why *why)
 {
-    struct commit_log log = { .answer = answer };
+    struct commit_log log = { 0 };
     enum err e = log_read(&log, q, sources, why);
 
     if (sources->proxied && log.count >= (size_t)DOCUMENT_PAGES * PAGE_COMMITS) {
@@ -125,7 +118,7 @@ static enum err allowed_compose(const struct document_request *q, const struct d
                                 unsigned count, struct buf *ret, struct document_answer *answer,
                                 struct why *why)
 {
-    struct commit_log log = { .answer = answer, .refused = hub_document_revision(q) };
+    struct commit_log log = { .refused = hub_document_revision(q) };
     enum err e = log_read(&log, q, sources, why);
     const json_t *newest = json_array_get(log.commits, 0);
     bool is_first =
@@ -143,9 +136,7 @@ DOCUMENT_NAMED(all_commits_kind);
 static unsigned all_commits_name(const struct document_source *s, const struct document *d, struct arena *a,
                                  struct document *ret, unsigned room)
 {
-    struct document_answer unused = { 0 };
     struct commit_log log = { .policy = s->policy,
-                              .answer = &unused,
                               .refused = path_file_name(d->path),
                               .commits = json_in(a, json_array()) };
     struct why why;

@@ -157,15 +157,12 @@ static int entries_compare(const void *a, const void *b)
 }
 
 /* The policy alone knows only the commits through which a blocked file was downloaded. */
-static void blocked_file_note(struct snapshot_builder *b, const struct policy_view *policy,
-                              struct document_answer *answer)
+static void blocked_file_note(struct snapshot_builder *b, const struct policy_view *policy)
 {
     for (unsigned i = 0; policy && i < b->count; i++) {
         struct digest_values digests = digests_of_sha256(b->entries[i].sha256);
-        struct policy_verdict_of verdict = policy_known(policy, b->commit, &digests);
-        if (!verdict.allowed) {
+        if (!policy_known(policy, b->commit, &digests).allowed) {
             json_object_set_new(b->facts, SNAPSHOT_BLOCKED, json_true());
-            answer->valid_until_ms = verdict.until_ms;
             return;
         }
     }
@@ -183,7 +180,7 @@ static enum err snapshot_compose(const struct document_request *q, const struct 
 
     if (e != OK)
         return e;
-    blocked_file_note(&b, sources->policy, answer);
+    blocked_file_note(&b, sources->policy);
     if (b.count)
         qsort(b.entries, b.count, sizeof *b.entries, entries_compare);
     (void)json_write(ret, b.facts, 0);
