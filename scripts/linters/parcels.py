@@ -33,6 +33,7 @@ CROSSINGS = {
                           "hidden in_folder accept content_type digest_kinds looks_up index_optional indexes "
                           "owns here here_most here_once"),
     "file_facts": Crossing(READERS, "facts_parcel locate_arguments locate_results"),
+    "response": Crossing(READERS, "validate_arguments", "text text_size"),
     "reach": Crossing(READERS, "reach_parcel"),
 }
 

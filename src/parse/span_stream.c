@@ -63,6 +63,11 @@ struct span span_stream_value(struct span_stream *s)
     return (struct span){ 0 };
 }
 
+bool span_stream_at_end(struct span_stream *s)
+{
+    return peek(s) < 0;
+}
+
 bool span_stream_at_object(struct span_stream *s)
 {
     return peek(s) == '{';

@@ -142,6 +142,8 @@ static void put_places(struct buf *b)
           "Evictions left out because upstream lacks the file." },
         { FIGURE_STALE_ANSWERS, "pantera_proxy_stale_answers_total",
           "Answers that upstream could not confirm." },
+        { FIGURE_INVALID, "pantera_proxy_invalid_responses_total",
+          "Responses that the format has rejected." },
         { FIGURE_REQUESTS, "pantera_repository_requests_total", "Requests by repository." },
         { FIGURE_RECEIVED, "pantera_repository_received_bytes_total", "Bytes of request bodies." },
         { FIGURE_SENT, "pantera_repository_sent_bytes_total", "Bytes of responses." },

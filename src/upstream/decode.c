@@ -57,7 +57,8 @@ bool coding_is_the_files(const char *url, const char *content_type)
         if (n > m && strncasecmp(url + n - m, ends[i], m) == 0)
             return true;
     }
-    return content_type && (strcasestr(content_type, "gzip") || strcasestr(content_type, "tgz"));
+    return content_type && (strcasestr(content_type, "gzip") || strcasestr(content_type, "tgz") ||
+                            strcasestr(content_type, "tar"));
 }
 
 bool upstream_decodes(const char *url)

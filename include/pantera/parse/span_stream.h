@@ -30,6 +30,7 @@ bool span_stream_end(struct span_stream *s);
 /* Frees a stream whose rest does not matter. */
 void span_stream_release(struct span_stream *s);
 
+bool span_stream_at_end(struct span_stream *s);    /* true also after an error */
 bool span_stream_at_object(struct span_stream *s); /* true: the next value is an object */
 /* Enters the next value if it is an object. False: it is something else, and has been skipped. */
 bool span_stream_enter(struct span_stream *s);

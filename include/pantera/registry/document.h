@@ -234,9 +234,6 @@ struct document_kind { /* static const; one for each kind of index */
     const char *body_header;
     /* For clients that ignore ETag: the answer has a Last-Modified that stands for its content. */
     bool dated;
-    /* NULL: a web page is a failure of upstream. Otherwise upstream may send HTML, if the page contains one
-     * of these texts. The list ends with NULL. If it is empty, any page can be the path's first answer. */
-    const char *const *html_marks;
     /* `compose` signs the document, with the key of the repository in the request's URL. */
     bool is_signed;
     /* The document lists many packages, and `compose` judges each of them: policy_judge and policy_known then

@@ -11,10 +11,12 @@
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
+#include "pantera/parse/span.h"
 #include "pantera/reply.h"
 #include "src/formats/common/account_routes.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/semver.h"
+#include "src/formats/common/validate.h"
 #include "src/formats/common/verbs.h"
 
 #define CRATE_BYTES MIB(256)
@@ -412,6 +414,17 @@ static const char *cargo_foreign_path(struct http_request *req, const struct rep
     return path;
 }
 
+static enum err cargo_validate(const struct response *r, struct why *why)
+{
+    const char *last = r->body.kind == &crate_index ? strrchr(r->text, '\n') : NULL;
+    struct span value;
+
+    /* The parser skips bad lines, so it does not notice that the last one is cut off. */
+    if (last && last[1] == '{' && !span_read(last, strlen(last), &value))
+        return response_reject(r, "its last line is cut off", why);
+    return validate_json_format(r, why);
+}
+
 const struct format_clients cargo_clients = {
     .name_always = "^[^/.]+$",
     .suffixes = { ".crate" },
@@ -443,6 +456,7 @@ const struct format cargo_format = {
     .rules.identify = identify_cargo,
     .rules.variant = variant_single,
     .rules.model = &cargo_model,
+    .rules.validate = cargo_validate,
     .rules.notation = &cargo_notation,
     .rules.version_valid = semver_valid,
     .rules.version_compare = semver_compare,

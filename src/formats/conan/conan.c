@@ -11,6 +11,7 @@
 #include "pantera/reply.h"
 #include "src/formats/common/account_routes.h"
 #include "src/formats/common/clients.h"
+#include "src/formats/common/validate.h"
 #include "src/formats/common/verbs.h"
 
 static void missing(struct http_request *req, const char *path)
@@ -177,6 +178,7 @@ const struct format conan_format = {
     .rules.identify = identify_conan,
     .rules.variant = variant_conan,
     .rules.model = &conan_model,
+    .rules.validate = validate_json_format,
     .rules.notation = &conan_notation,
     .rules.pattern_subject = PATTERNS_NAME_FOLDERS,
     .rules.pattern_key = recipe_pattern,

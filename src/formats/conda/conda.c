@@ -9,6 +9,7 @@
 #include "pantera/format.h"
 #include "pantera/reply.h"
 #include "src/formats/common/clients.h"
+#include "src/formats/common/validate.h"
 #include "src/formats/common/verbs.h"
 
 static void missing(struct http_request *req, const char *path)
@@ -130,6 +131,14 @@ static void conda_import(struct imported *m)
     package_import(m, &conda_publish);
 }
 
+static enum err conda_validate(const struct response *r, struct why *why)
+{
+    if (!r->body.kind ||
+        (r->body.size == 0 && !r->copy_has_bytes)) /* A subdir's index can be an empty file. */
+        return validate_file(r, why);
+    return response_first(r) == '{' || response_is_text(r) ? validate_json(r, why) : validate_archive(r, why);
+}
+
 const struct format conda_format = {
     .name = "conda",
     .since = V0_2,
@@ -138,6 +147,7 @@ const struct format conda_format = {
     .rules.variant = variant_conda,
     .rules.is_unknown_to_scanners = true,
     .rules.model = &conda_model,
+    .rules.validate = conda_validate,
     .rules.notation = &conda_notation,
     .rules.package_key = lower_case_key,
     .rules.package_key_since = V0_3,

@@ -14,6 +14,7 @@
 #include "pantera/http/agent.h"
 #include "pantera/reply.h"
 #include "src/formats/common/clients.h"
+#include "src/formats/common/validate.h"
 #include "src/formats/common/verbs.h"
 
 #define KEY_FILE "key.asc"
@@ -188,6 +189,13 @@ static void deb_import(struct imported *m)
 
 static const char *const aliases[] = { "debian", NULL };
 
+static enum err deb_validate(const struct response *r, struct why *why)
+{
+    if (r->body.size == 0 && deb_is_index(path_file_name(r->path)))
+        return validate_file(r, why);
+    return r->body.kind && r->body.kind->content ? validate_text(r, why) : validate_mixed_format(r, why);
+}
+
 const struct format deb_format = {
     .name = "deb",
     .since = V0_2,
@@ -195,6 +203,7 @@ const struct format deb_format = {
     .rules.identify = identify_deb,
     .rules.variant = variant_deb,
     .rules.model = &deb_model,
+    .rules.validate = deb_validate,
     .rules.notation = &deb_notation,
     .rules.package_key = lower_case_key,
     .rules.package_key_since = V0_3,

@@ -82,6 +82,7 @@ bool deb_release_by_hash(const char *release); /* its files are also there under
 /* The name of such a file by its digest, relative to the Release: "main/source/by-hash/SHA256/DIGEST". */
 const char *deb_by_hash(struct arena *a, const struct deb_file *file);
 
+bool deb_is_index(const char *file_name);      /* remote.c: a list such as Packages, which can be empty */
 extern const struct document_kind deb_content; /* remote.c: document_kind.content of a Release */
 
 /* join.c: suites of proxies and groups, written again. */

@@ -114,7 +114,7 @@ static void index_get(struct http_request *req, const struct repo *repo, const c
 
 /* --- files that no Release names --- */
 
-static bool is_index(const char *name)
+bool deb_is_index(const char *name)
 {
     static const char *const patterns[] = { "Packages",   "Packages.*",    "Sources",   "Sources.*",
                                             "Contents-*", "Translation-*", "Contents.*" };
@@ -136,7 +136,7 @@ static void unlisted_get(struct http_request *req, const struct repo *repo)
                                                      .limit = MIB(256),
                                                      .compose = document_pass };
     const struct wanted *w = req->context;
-    bool index = is_index(path_file_name(w->path));
+    bool index = deb_is_index(path_file_name(w->path));
 
     if (w->digest) { /* a file of an earlier Release */
         index_get(req, repo, w->path, NULL, w->digest);
@@ -347,7 +347,7 @@ static void folders_find(struct http_request *req, const struct repo *repo)
     for (const char *at = dists ? dists + strlen(DEB_DISTS) : last; at < last; at++)
         if (*at == '/')
             folder_add(req, at + 1);
-    if (!dists && (w->digest || is_index(name)))
+    if (!dists && (w->digest || deb_is_index(name)))
         folder_add(req, last);
 }
 

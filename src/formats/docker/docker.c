@@ -14,6 +14,7 @@
 #include "pantera/worker.h"
 #include "src/formats/common/account_routes.h"
 #include "src/formats/common/clients.h"
+#include "src/formats/common/validate.h"
 #include "src/formats/common/verbs.h"
 #include "src/formats/docker/push_probe.h"
 
@@ -348,6 +349,7 @@ const struct format docker_format = {
     .clients = &docker_clients,
     .rules.identify = identify_docker,
     .rules.model = &docker_model,
+    .rules.validate = validate_json_format,
     .rules.notation = &docker_notation,
     .rules.package_key = lower_case_key,
     .rules.package_key_since = V0_3,

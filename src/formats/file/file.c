@@ -2,6 +2,7 @@
 /* src/formats/file/file.c: generic files: PUT, GET, HEAD, DELETE of a path, signed URLs, and folder
  * listings.
  * The client chooses the path; it has no meaning for the server. */
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,6 +13,7 @@
 #include "pantera/reply.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/listing.h"
+#include "src/formats/common/validate.h"
 #include "src/formats/common/verbs.h"
 #include "src/formats/file/site.h"
 
@@ -140,6 +142,30 @@ static const struct repo_field file_fields[] = {
 
 static const char *const file_aliases[] = { "storage", NULL };
 
+/* A file that changes becomes a page only if it was one, and a missing file only if its name allows that. */
+static bool may_be_web_page(const struct response *r)
+{
+    const char *ending = strrchr(path_file_name(r->path), '.');
+
+    if (r->copy_type)
+        return strstr(r->copy_type, "html") != NULL;
+    return !r->was_absent || !ending || isdigit((unsigned char)ending[1]) || text_has_suffix(ending, "html");
+}
+
+static enum err file_validate(const struct response *r, struct why *why)
+{
+    bool is_pom = text_has_suffix(r->path, ".pom"); /* in front of Ivy and sbt repositories */
+
+    if (!is_pom && !is_archive_name(r->path))
+        return may_be_web_page(r) ? OK : validate_file(r, why);
+    enum err e = is_pom ? validate_xml(r, "project", why) : validate_file(r, why);
+    if (e != ERR_UPSTREAM || r->copy_type || (response_has_markup(r) && !(is_pom && r->text_size == 0)))
+        return e;
+    if (response_is_text(r) && (r->was_absent || r->has_next_remote))
+        return e;
+    return ERR_UNAVAILABLE; /* A plain file can have any content, such as one part of a split archive. */
+}
+
 const struct format_clients file_clients = {
     .purl = "generic",
     .purl_separator = "/",
@@ -157,6 +183,7 @@ const struct format file_format = {
     .clients = &file_clients,
     .rules.identify = identify_file,
     .rules.model = &file_model,
+    .rules.validate = file_validate,
     .rules.is_its_files = true,
     .rules.pattern_subject = PATTERNS_NAME_PATHS,
     .aliases = file_aliases,

@@ -15,6 +15,7 @@
 #include "pantera/packages/gzip.h"
 #include "src/formats/common/account_routes.h"
 #include "src/formats/common/clients.h"
+#include "src/formats/common/validate.h"
 #include "src/formats/common/verbs.h"
 
 enum { FORM_MOST = 1 << 16, NAMES = 8 };
@@ -411,6 +412,7 @@ const struct format gem_format = {
     .rules.identify = identify_gem,
     .rules.variant = variant_gem,
     .rules.model = &gem_model,
+    .rules.validate = validate_mixed_format,
     .rules.notation = &gem_notation,
     .rules.version_valid = gem_version_valid,
     .rules.version_compare = gem_version_compare,

@@ -3,13 +3,16 @@
  * permissions, settings, deletion. Errors are plain text, which the go command shows. */
 #include "src/formats/go/go.h"
 
+#include <ctype.h>
 #include <string.h>
 
+#include "pantera/base/text.h"
 #include "pantera/registry/reach.h"
 #include "pantera/reply.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/listing.h"
 #include "src/formats/common/semver.h"
+#include "src/formats/common/validate.h"
 #include "src/formats/common/verbs.h"
 
 static bool is_version_file(const struct go_path *p)
@@ -137,6 +140,21 @@ static void go_handle(struct http_request *req, const struct repo *repo, const c
 
 static const char *const go_aliases[] = { "go", NULL };
 
+static enum err go_validate(const struct response *r, struct why *why)
+{
+    char first = response_first(r);
+
+    if (text_has_suffix(r->path, ".zip"))
+        return validate_archive(r, why);
+    /* A list begins with a version, and a go.mod with a directive or a comment. Both can be empty. */
+    if (text_has_suffix(r->path, "/@v/list"))
+        return first && first != 'v' ? response_reject(r, "it is not a list of versions", why)
+                                     : validate_file(r, why);
+    if (text_has_suffix(r->path, ".mod") && first && first != '/' && !islower((unsigned char)first))
+        return response_reject(r, "it is not a go.mod", why);
+    return validate_json_format(r, why);
+}
+
 const struct format go_format = {
     .name = "go",
     .since = V0_1,
@@ -144,6 +162,7 @@ const struct format go_format = {
     .rules.identify = identify_go,
     .rules.variant = variant_go,
     .rules.model = &go_model,
+    .rules.validate = go_validate,
     .rules.notation = &go_notation,
     .rules.version_compare = semver_compare,
     .aliases = go_aliases,

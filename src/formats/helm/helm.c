@@ -15,6 +15,7 @@
 #include "src/formats/common/clients.h"
 #include "src/formats/common/listing.h"
 #include "src/formats/common/semver.h"
+#include "src/formats/common/validate.h"
 #include "src/formats/common/verbs.h"
 
 /* --- GET --- */
@@ -177,6 +178,20 @@ static void helm_error(struct http_request *req, struct reply_error *e)
 
 static const char *const helm_aliases[] = { "helm", NULL };
 
+static enum err helm_validate(const struct response *r, struct why *why)
+{
+    json_t *index;
+
+    if (!r->body.kind || r->body.kind == &helm_oci_kind)
+        return validate_json_format(r, why);
+    if (r->text_size < r->body.size) /* A `prepared` kind has fetched an evicted copy again. */
+        return validate_text(r, why);
+    if (helm_index_read(r->text, r->text_size, &index, why) != OK)
+        return response_reject(r, "it is not an index of charts", why);
+    json_decref(index);
+    return OK;
+}
+
 const struct format helm_format = {
     .name = "helm",
     .since = V0_1,
@@ -185,6 +200,7 @@ const struct format helm_format = {
     .rules.variant = variant_helm,
     .rules.has_distinct_builds = true,
     .rules.model = &helm_model,
+    .rules.validate = helm_validate,
     .rules.tail_merge = helm_tail_merge,
     .rules.notation = &helm_notation,
     .rules.version_valid = helm_version_good,

@@ -14,6 +14,7 @@
 #include "src/formats/common/account_routes.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/semver.h"
+#include "src/formats/common/validate.h"
 #include "src/formats/common/verbs.h"
 
 #define TERMS_TYPE "application/vnd.hex+erlang"
@@ -492,6 +493,7 @@ const struct format hexpm_format = {
     .rules.identify = identify_release,
     .rules.variant = variant_hexpm,
     .rules.model = &hexpm_model,
+    .rules.validate = validate_mixed_format,
     .rules.notation = &hexpm_notation,
     .rules.version_valid = semver_valid,
     .rules.package_key = lower_case_key,

@@ -7,6 +7,7 @@
 #include "pantera/registry/reach.h"
 #include "src/formats/common/account_routes.h"
 #include "src/formats/common/clients.h"
+#include "src/formats/common/validate.h"
 #include "src/formats/common/verbs.h"
 #include "src/formats/huggingface/read/read.h"
 #include "src/formats/huggingface/write/write.h"
@@ -159,6 +160,7 @@ const struct format huggingface_format = {
     .rules.variant = variant_huggingface,
     .rules.is_unknown_to_scanners = true,
     .rules.model = &huggingface_model,
+    .rules.validate = validate_json_format,
     .rules.notation = &huggingface_notation,
     .rules.package_key = lower_case_key,
     .rules.version_valid = hub_is_git_id,

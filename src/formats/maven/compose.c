@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "pantera/base/text.h"
+#include "src/formats/common/validate.h"
 #include "src/formats/maven/maven.h"
 #include "src/formats/maven/young.h"
 
@@ -135,13 +136,38 @@ static const char *checksum_listed_in(const struct document *d, struct arena *a)
     return p.home ? arena_printf(a, "%s/maven-metadata.xml", p.snapshot ? p.folder : p.home) : NULL;
 }
 
-static const char *const no_marks[] = { NULL };
-
 const struct document_kind maven_checksum_kind = {
     .name = "maven-checksum",
     .limit = KIB(16),
-    .html_marks = no_marks, /* some servers send a page instead of 404; the file is then not verified */
     .source = checksum_source,
     .compose = checksum_compose,
     .listed_in = checksum_listed_in,
 };
+
+/* --- responses of upstreams --- */
+
+static enum err checksum_validate(const struct response *r, struct why *why)
+{
+    struct maven_path p;
+    char hex[129];
+
+    maven_path_parse(r->arena, r->path, &p);
+    if (maven_checksum_read(r->text, p.checksum, hex))
+        return OK;
+    /* Some servers send a page instead of 404. The file is then not verified. */
+    return r->copy_type ? response_reject(r, "it is not a checksum", why) : ERR_NOT_FOUND;
+}
+
+enum err maven_validate(const struct response *r, struct why *why)
+{
+    if (r->body.kind == &maven_checksum_kind)
+        return checksum_validate(r, why);
+    if (r->body.kind)
+        return validate_xml(r, "metadata", why);
+    if (text_has_suffix(r->path, ".pom"))
+        return validate_xml(r, "project", why);
+    if (!text_has_suffix(r->path, ".module") || !response_is_text(r))
+        return validate_file(r, why);
+    /* Gradle writes JSON, but other tools write XML. */
+    return response_first(r) == '<' ? validate_xml(r, "module", why) : validate_json(r, why);
+}

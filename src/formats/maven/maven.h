@@ -51,6 +51,7 @@ void maven_elsewhere_checksum(struct http_request *req, const struct repo *repo,
 
 /* --- compose.c --- */
 extern const struct document_kind maven_metadata_kind, maven_checksum_kind;
+enum err maven_validate(const struct response *r, struct why *why);
 /* Finds the first run of hex digits with the length of that digest. False: there is none. */
 bool maven_checksum_read(const char *text, enum digest_kind kind, char ret_hex[129]);
 

@@ -17,6 +17,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/parse/span_stream.h"
+#include "src/formats/common/validate.h"
 #include "src/formats/npm/doc.h"
 #include "src/formats/npm/names.h"
 
@@ -577,4 +578,14 @@ enum err npm_locate(const struct document_source *index, const struct file_want 
     }
     json_decref(dist);
     return text_end(&text, e, why);
+}
+
+enum err npm_validate(const struct response *r, struct why *why)
+{
+    struct text text = { 0 };
+
+    if (!r->body.kind || r->body.kind->compose != npm_compose)
+        return validate_json_format(r, why);
+    bool good = text_read(&text, &r->body, false, NULL);
+    return text_end(&text, good ? OK : response_reject(r, "it is no package document", why), why);
 }

@@ -6,6 +6,7 @@
 #define NPM_COMPOSE_H
 
 #include "pantera/registry/document.h"
+#include "pantera/registry/response.h"
 
 #define NPM_FULL "full"   /* variants */
 #define NPM_SHORT "short" /* application/vnd.npm.install-v1+json */
@@ -17,5 +18,6 @@ enum err npm_compose(const struct document_request *q, const struct document_sou
 /* Reads from upstream's document a tarball's URL, digests and release time. */
 enum err npm_locate(const struct document_source *index, const struct file_want *want, struct arena *a,
                     struct file_facts *ret, struct why *why);
+enum err npm_validate(const struct response *r, struct why *why);
 
 #endif

@@ -4,6 +4,7 @@
 #include "src/formats/common/clients.h"
 #include "pantera/registry/reach.h"
 #include "src/formats/common/semver.h"
+#include "src/formats/npm/compose.h"
 #include "src/formats/npm/npm.h"
 
 #include <stdarg.h>
@@ -164,6 +165,7 @@ const struct format npm_format = {
     .rules.identify = identify_npm,
     .rules.variant = variant_single,
     .rules.model = &npm_model,
+    .rules.validate = npm_validate,
     .rules.tail_merge = npm_tail_merge,
     .rules.notation = &npm_notation,
     .rules.version_valid = semver_valid,

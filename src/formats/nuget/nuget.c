@@ -12,6 +12,7 @@
 #include "pantera/reply.h"
 #include "src/formats/common/account_routes.h"
 #include "src/formats/common/clients.h"
+#include "src/formats/common/validate.h"
 #include "src/formats/common/verbs.h"
 
 static void missing(struct http_request *req, const char *path)
@@ -264,6 +265,11 @@ static const struct account_route account_routes[] = {
     { 0 },
 };
 
+static enum err nuget_validate(const struct response *r, struct why *why)
+{
+    return text_has_suffix(r->path, ".nupkg") ? validate_archive(r, why) : validate_json_format(r, why);
+}
+
 const struct format nuget_format = {
     .name = "nuget",
     .since = V0_2,
@@ -271,6 +277,7 @@ const struct format nuget_format = {
     .rules.identify = identify_nuget,
     .rules.variant = variant_nuget,
     .rules.model = &nuget_model,
+    .rules.validate = nuget_validate,
     .account_routes = account_routes,
     .rules.notation = &nuget_notation,
     .rules.version_valid = any_version_valid,

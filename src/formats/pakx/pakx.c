@@ -13,6 +13,7 @@
 #include "src/formats/common/account_routes.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/semver.h"
+#include "src/formats/common/validate.h"
 #include "src/formats/common/verbs.h"
 
 #define API "api/v1/"
@@ -676,6 +677,7 @@ const struct format pakx_format = {
     .rules.identify = identify_release,
     .rules.variant = variant_single,
     .rules.model = &pakx_model,
+    .rules.validate = validate_json_format,
     .rules.notation = &pakx_notation,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .keys =

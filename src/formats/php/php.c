@@ -10,6 +10,7 @@
 #include "pantera/base/text.h"
 #include "src/formats/common/audit/audit.h"
 #include "src/formats/common/clients.h"
+#include "src/formats/common/validate.h"
 #include "src/formats/common/verbs.h"
 
 /* Composer shows the reason phrase, and the "warning" of a JSON body. */
@@ -292,6 +293,7 @@ const struct format php_format = {
     .rules.identify = identify_php,
     .rules.variant = variant_php,
     .rules.model = &php_model,
+    .rules.validate = validate_json_format,
     .rules.notation = &php_notation,
     .rules.version_valid = any_version_valid,
     .rules.package_key = lower_case_key,

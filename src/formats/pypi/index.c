@@ -7,6 +7,7 @@
 #include "pantera/base/text.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/stage.h"
+#include "src/formats/common/validate.h"
 #include "src/formats/pypi/names.h"
 #include "src/formats/pypi/page.h"
 #include "src/formats/pypi/project.h"
@@ -73,14 +74,32 @@ static enum err compose(const struct document_request *q, const struct document_
 }
 
 /* A project's page names a file, or is an empty list. A firewall's page does neither. */
-static const char *const page_marks[] = {
-    ".whl", ".tar.", ".tgz",      ".zip<",    ".zip#",         ".zip\n",          "links for",
-    ".egg", "pypi:", "Links for", "Index of", "<body></body>", "<body>\n</body>", NULL
-};
+static bool has_page_mark(const char *text)
+{
+    static const char *const marks[] = { ".whl",     ".tar.",         ".tgz",           ".zip<", ".zip#",
+                                         ".zip\n",   "links for",     ".egg",           "pypi:", "Links for",
+                                         "Index of", "<body></body>", "<body>\n</body>" };
 
-static const struct document_kind page_kind = {
-    .name = "pypi", .limit = PAGE_BYTES, .html_marks = page_marks, .compose = compose
-};
+    for (size_t i = 0; i < sizeof marks / sizeof *marks; i++)
+        if (strstr(text, marks[i]))
+            return true;
+    return strncmp(text, "<a ", 3) == 0;
+}
+
+static const struct document_kind page_kind = { .name = "pypi", .limit = PAGE_BYTES, .compose = compose };
+
+enum err pypi_validate(const struct response *r, struct why *why)
+{
+    struct page_text page;
+
+    if (!r->body.kind)
+        return validate_file(r, why);
+    if ((response_first(r) != '{' && !has_page_mark(r->text)) ||
+        page_open(&page, r->text, r->text_size, r->body.content_type, NULL, why) != OK)
+        return response_reject(r, "it is not the page of a project", why);
+    page_close(&page);
+    return OK;
+}
 
 static void document_of(struct arena *a, const char *project, const char *variant, struct document *ret)
 {

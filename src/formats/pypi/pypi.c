@@ -224,6 +224,7 @@ const struct format pypi_format = {
     .rules.variant = variant_pypi,
     .rules.has_distinct_builds = true,
     .rules.model = &pypi_model,
+    .rules.validate = pypi_validate,
     .rules.tail_merge = project_tail_merge,
     .account_routes = pypi_account_routes,
     .rules.notation = &pypi_notation,

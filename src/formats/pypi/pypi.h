@@ -25,6 +25,7 @@ const char *pypi_variant(const char *accept, const char *format);
 extern const struct publish pypi_upload;                                                /* upload.c */
 enum err pypi_importable(const struct repo *repo, const char *path, struct why *why);   /* upload.c */
 void pypi_import(struct imported *m);                                                   /* upload.c */
+enum err pypi_validate(const struct response *r, struct why *why);                      /* index.c */
 void pypi_page(struct http_request *req, const struct repo *repo, const char *project); /* index.c */
 void pypi_file(struct http_request *req, const struct repo *repo, const char *project, const char *version,
                const char *name); /* index.c */

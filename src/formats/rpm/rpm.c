@@ -10,6 +10,7 @@
 #include "pantera/format.h"
 #include "pantera/reply.h"
 #include "src/formats/common/clients.h"
+#include "src/formats/common/validate.h"
 #include "src/formats/common/verbs.h"
 
 enum { DEPTH_MOST = 8 };
@@ -124,6 +125,13 @@ static const char *rpm_pattern(struct arena *a, const char *pattern)
     return pattern;
 }
 
+static enum err rpm_validate(const struct response *r, struct why *why)
+{
+    bool is_root = r->body.kind && r->body.kind->content;
+
+    return is_root ? validate_xml(r, "repomd", why) : validate_mixed_format(r, why);
+}
+
 const struct format rpm_format = {
     .name = "rpm",
     .since = V0_2,
@@ -131,6 +139,7 @@ const struct format rpm_format = {
     .rules.identify = identify_rpm,
     .rules.variant = variant_rpm,
     .rules.model = &rpm_model,
+    .rules.validate = rpm_validate,
     .rules.notation = &rpm_notation,
     .component = "rpm",
     .rules.package_key = rpm_package_key,

@@ -13,6 +13,7 @@
 #include "pantera/sign.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/semver.h"
+#include "src/formats/common/validate.h"
 #include "src/formats/common/verbs.h"
 
 enum { URL_SECONDS = 3600 }; /* a client can load other providers before it comes to this one */
@@ -425,6 +426,13 @@ const char *variant_terraform(struct arena *a, const char *path)
     return memrchr(file, '_', (size_t)(architecture - file)); /* "_linux_amd64.zip" */
 }
 
+static enum err terraform_validate(const struct response *r, struct why *why)
+{
+    if (!r->body.kind)
+        return validate_file(r, why);
+    return r->body.kind->body_header ? validate_text(r, why) : validate_json(r, why);
+}
+
 const struct format terraform_format = {
     .name = "terraform",
     .since = V0_2,
@@ -432,6 +440,7 @@ const struct format terraform_format = {
     .rules.identify = identify_release,
     .rules.variant = variant_terraform,
     .rules.model = &terraform_model,
+    .rules.validate = terraform_validate,
     .rules.notation = &terraform_notation,
     .rules.version_valid = semver_valid,
     .rules.package_key = lower_case_key,

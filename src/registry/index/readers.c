@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The four jobs that read indexes in the sandbox (readers.h), and the data that each takes there and back. */
+/* The five jobs that read indexes in the sandbox (readers.h), and the data that each takes there and back. */
 #include "src/registry/index/readers.h"
 
 #include <string.h>
@@ -68,7 +68,7 @@ static void date_parcel(struct parcel *p, struct document_date *date)
 
 bool source_is_streamed(const struct document_source *s)
 {
-    return s->in_file && s->kind->streamed;
+    return s->in_file && (!s->kind || s->kind->streamed);
 }
 
 struct work_input sources_input(const struct document_source *sources, unsigned count)
@@ -510,4 +510,69 @@ enum err reader_locate(const struct source *s, const struct file_want *want, str
     if (!e)
         *facts = l.facts;
     return e;
+}
+
+/* --- validate --- */
+
+struct validating {
+    struct inputs inputs;
+    const struct meta_format *format;
+    struct response response;
+};
+
+static void validate_arguments(struct parcel *p, void *call)
+{
+    struct validating *v = call;
+    struct response *r = &v->response;
+
+    parcel_address(p, &v->format);
+    parcel_text(p, &r->path);
+    parcel_text_or_null(p, &r->package);
+    parcel_text_or_null(p, &r->copy_type);
+    parcel_bool(p, &r->copy_has_bytes);
+    parcel_bool(p, &r->was_absent);
+    parcel_bool(p, &r->has_next_remote);
+    source_parcel(p, &v->inputs, &r->body);
+    r->arena = parcel_arena(p);
+}
+
+static enum err validate_run(void *call, struct why *why)
+{
+    struct validating *v = call;
+    struct response *r = &v->response;
+    struct input in;
+
+    budget_begin(r->body.size);
+    document_input(&r->body, &in);
+    r->text = r->body.data;
+    r->text_size = r->body.size;
+    if (r->body.in_file) {
+        r->text_size = input_need(&in, MIB(4)) ? MIB(4) : (size_t)(in.end - in.at);
+        r->text = in.at;
+    }
+    return budget_end(input_end(&in, v->format->validate(r, why), why), "the response", why);
+}
+
+static void validate_results(struct parcel *p, void *call, enum err e)
+{
+}
+
+static const struct sandbox_job validate_job = {
+    .name = "validate",
+    .call_size = sizeof(struct validating),
+    .result_most = KIB(4),
+    .arguments = validate_arguments,
+    .run = validate_run,
+    .results = validate_results,
+};
+
+enum err reader_validate(const struct meta_format *format, const struct response *r, struct arena *a,
+                         struct why *why)
+{
+    /* A helper that fails says nothing about the response, so upstream does not get the blame. */
+    const struct sandbox_order order = {
+        .repo = r->body.repo, .file = r->path, .arena = a, .input_bytes = r->body.size, .blame = ERR_INTERNAL
+    };
+
+    return sandbox_run(&validate_job, &(struct validating){ .format = format, .response = *r }, &order, why);
 }

@@ -5,6 +5,7 @@
 #define REGISTRY_READERS_H
 
 #include "pantera/base/work.h"
+#include "pantera/registry/response.h"
 #include "src/registry/index/source.h"
 
 /* document_kind.compose. Afterwards the whole result is either in q->spool or in `ret`. `key` identifies the
@@ -20,6 +21,9 @@ enum err reader_undated(struct source *s, struct document_date *ret, unsigned ro
 /* file_want.locate, which adds to `facts`. */
 enum err reader_locate(const struct source *s, const struct file_want *want, struct arena *a,
                        struct file_facts *facts, struct why *why);
+/* meta_format.validate. UNAVAILABLE can also mean that there is no helper. */
+enum err reader_validate(const struct meta_format *format, const struct response *r, struct arena *a,
+                         struct why *why);
 
 /* False: the format gets the whole text in memory, also if the source has waited in a file. */
 bool source_is_streamed(const struct document_source *s);

@@ -27,11 +27,11 @@ static const struct state ask_states[] = {
     [ASK_IDLE] = { "idle", STATE_TO(ASK_HEAD) },
     [ASK_HEAD] = { "head", OR_END(STATE_TO(ASK_ACCEPTED) | STATE_TO(ASK_REFUSED) | STATE_TO(ASK_PEEKED) |
                                   STATE_TO(ASK_UNFIT)) },
-    [ASK_ACCEPTED] = { "accepted", OR_END(STATE_TO(ASK_BODY) | STATE_TO(ASK_WEB_PAGE)) },
+    [ASK_ACCEPTED] = { "accepted", OR_END(STATE_TO(ASK_BODY) | STATE_TO(ASK_INVALID)) },
     [ASK_BODY] = { "body", OR_END(STATE_TO(ASK_PAUSED)) },
     [ASK_PAUSED] = { "paused", OR_END(STATE_TO(ASK_BODY)) },
     [ASK_REFUSED] = { "refused", STATE_TO(ASK_IDLE) },
-    [ASK_WEB_PAGE] = { "web page", STATE_TO(ASK_IDLE) },
+    [ASK_INVALID] = { "invalid", STATE_TO(ASK_IDLE) },
     [ASK_PEEKED] = { "peeked", STATE_TO(ASK_IDLE) },
     [ASK_UNFIT] = { "unfit", STATE_TO(ASK_IDLE) },
     [ASK_CHANGED] = { "changed", STATE_TO(ASK_IDLE) },
@@ -67,18 +67,11 @@ static bool on_data(struct upstream_request *r, const void *data, size_t size)
 
     if (!f || !is_accepted(f->ask) || flight_bodiless(f))
         return true;
-    if (f->ask == ASK_ACCEPTED && !f->reconnect.active) {
-        f->is_doubtful = answer_is_doubtful(f, data, size);
-        f->awaits_mark = !f->is_doubtful && answer_begins_as_notice(f, data, size);
-    }
-    if (f->awaits_mark && !f->order.html_marks) {
-        ask_cancel(f, ASK_WEB_PAGE);
+    if (f->ask == ASK_ACCEPTED && f->received == 0 && !validation_accepts_start(f, data, size)) {
+        ask_cancel(f, ASK_INVALID);
         return true;
     }
-    if (f->awaits_mark && web_page_has_mark(f->order.html_marks, data, size))
-        f->awaits_mark = false;
-    if (!f->awaits_mark)
-        f->record.absence = ABSENCE_NONE;
+    f->record.absence = ABSENCE_NONE;
     if (f->ask == ASK_ACCEPTED)
         absence_streak_note(f->repo.id, false);
     flight_heard(f);
@@ -237,6 +230,7 @@ static void head_accept(struct flight *f, int64_t length, const char *text)
             ask_enter(f, ASK_ACCEPTED);
     } else {
         f->lifetime_ms = lifetime_of_response(f, repo);
+        validation_begin(f, kept(f, upstream_header(&f->request, "content-type")));
         intake_stage(f, repo, f->next_page ? -1 : length);
         intake_begin(f, text);
         reconnect_note_head(f);
@@ -297,9 +291,6 @@ static void on_head(struct upstream_request *r)
         e = resume_head(f, &length, &why);
     if (r->status == 204 && f->order.body_header && (text = upstream_header(r, f->order.body_header)))
         length = (int64_t)strlen(text);
-    f->is_doubtful = !length && answer_is_doubtful(f, "", 0);
-    if (!e && !length && !flight_bodiless(f) && !f->is_doubtful && empty_answer_is_notice(f))
-        e = fail(&why, ERR_UPSTREAM, "upstream sent an empty web page instead of '%.150s'", f->order.path);
     if (!e && intake_limit(f) >= 0 && length > intake_limit(f))
         e = fail(&why, ERR_UPSTREAM, "upstream's answer is larger than %lld bytes%s",
                  (long long)intake_limit(f), f->order.limit ? "" : " (meta.http_client.max_download)");
@@ -422,9 +413,8 @@ static void remote_assess(struct flight *f, enum ask_state was)
         remote_silence_note(f->repo.id, f->remote_url, false);
     if (r->outcome == UPSTREAM_TOO_MANY && r->retry_after_ms > 0)
         rate_limit_note(f->repo.id, clock_wall_ms() + r->retry_after_ms);
-    if (was == ASK_WEB_PAGE)
-        remote_failure_note(f, FAILURE_OTHER, "upstream sends web pages instead of files");
-    else
+    /* A body counts for the remote only when it has passed validation. */
+    if (was != ASK_INVALID && !(is_accepted(was) && f->stage && f->validation.result == ERR_AGAIN))
         remote_answer_note(f);
 }
 
@@ -499,8 +489,6 @@ static void head_handle(struct flight *f)
 /* The body of a good response has ended. */
 static void body_handle(struct flight *f)
 {
-    struct why why;
-
     if (has_other_length(f)) {
         flight_differs(f);
     } else if (f->reconnect.active && f->position < f->view.length) {
@@ -510,9 +498,6 @@ static void body_handle(struct flight *f)
         flight_next(f);
     } else if (end_is_unproven(f)) {
         end_confirm(f);
-    } else if (answer_is_cut(f)) {
-        flight_again(f, fail(&why, ERR_UPSTREAM, "upstream sent '%.150s' without its end", f->order.path),
-                     &why);
     } else {
         flight_enter(f, FLIGHT_RECEIVED);
         flight_pump(f);
@@ -523,7 +508,6 @@ static void on_done(struct upstream_request *r)
 {
     struct flight *f = r->arg;
     struct flight *owner = container_of(r, struct flight, request);
-    struct why why = r->why;
     enum ask_state was = owner->ask;
     bool good = r->outcome == UPSTREAM_OK && is_accepted(was);
 
@@ -532,9 +516,6 @@ static void on_done(struct upstream_request *r)
         flight_unref(owner);
         return;
     }
-    if (good && f->awaits_mark)
-        was = ASK_WEB_PAGE;
-    f->awaits_mark = false;
     if (lacks_api(f)) {
         r->outcome = UPSTREAM_NOT_FOUND;
         r->err = ERR_NOT_FOUND;
@@ -547,10 +528,7 @@ static void on_done(struct upstream_request *r)
     remote_assess(f, was);
     switch (was) {
     case ASK_REFUSED: flight_end_with(f, f->outcome); break;
-    case ASK_WEB_PAGE:
-        fail(&why, ERR_UPSTREAM, "upstream sent a web page instead of '%.150s'", f->order.path);
-        flight_again(f, ERR_UPSTREAM, &why);
-        break;
+    case ASK_INVALID: validation_reject(f); break;
     case ASK_CANCELED:
         flight_enter(f, FLIGHT_SEAL);
         intake_finish(f); /* It reports the stage's error. */

@@ -510,6 +510,7 @@ static void order_copy(struct flight *f, const struct flight_order *o)
     f->order.accept = arena_strdup_or_null(a, o->accept);
     f->order.content_type = arena_strdup_or_null(a, o->content_type);
     f->order.digest_folder = arena_strdup_or_null(a, o->digest_folder);
+    f->order.index_of = arena_strdup_or_null(a, o->index_of);
     f->order.package = arena_strdup_or_null(a, o->package);
     f->order.version = arena_strdup_or_null(a, o->version);
     if (o->urls) {

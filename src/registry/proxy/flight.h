@@ -47,7 +47,8 @@ struct flight_order {
     unsigned kinds;
     struct digest_values expected;
     const char *digest_header, *body_header; /* as in document_kind */
-    const char *const *html_marks;           /* as in document_kind */
+    const struct document_kind *kind;        /* of a document */
+    const char *index_of;                    /* document.package */
     const char *digest_folder;               /* as in struct document */
     const char *package, *version;           /* NULL: no policy */
     bool hidden, in_folder, named_by_index;  /* as in file_want */
@@ -157,6 +158,7 @@ enum figure {
     FIGURE_EVICTED_BYTES,
     FIGURE_KEPT,
     FIGURE_STALE_ANSWERS,
+    FIGURE_INVALID,
     FIGURE_REQUESTS,
     FIGURE_RECEIVED,
     FIGURE_SENT,

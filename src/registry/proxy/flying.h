@@ -4,7 +4,6 @@
 #define REGISTRY_FLYING_H
 
 #include "src/registry/proxy/absences.h"
-#include "src/registry/proxy/end_check.h"
 #include "src/registry/proxy/flight.h"
 #include "src/registry/proxy/unstored.h"
 #include "src/registry/write/staging.h"
@@ -31,7 +30,7 @@ enum ask_state {
     ASK_BODY,     /* takes bytes */
     ASK_PAUSED,   /* the stage or the scratch file has no room */
     ASK_REFUSED,  /* ends, because policy or a limit forbids it; flight.outcome has the reason */
-    ASK_WEB_PAGE, /* ends, because upstream sends a web page instead of the file */
+    ASK_INVALID,  /* ends, because the format has rejected its first bytes */
     ASK_PEEKED,   /* It ends, because the headers were all that was needed. */
     ASK_UNFIT,    /* It ends, because nothing proves that the part belongs to the bytes that are here. */
     ASK_CHANGED,  /* It ends, because upstream now has another file. */
@@ -73,6 +72,14 @@ struct reconnect {
     unsigned attempts, fruitless, rereads;
     int64_t received; /* So many bytes were here at the last break. */
     uint64_t due_ms;
+};
+
+/* This is the state of validate.c. */
+struct validation {
+    enum err result; /* as in response.h; AGAIN: there is none yet */
+    struct why why;
+    const char *content_type;    /* as upstream has declared it; or NULL */
+    enum absence_status absence; /* from before the response; it applies again if that is rejected */
 };
 
 /* This is the state of relay_receive.c. */
@@ -134,7 +141,6 @@ struct flight {
     struct outcome outcome;    /* the worst of the remotes so far */
     struct upstream_request request;
     enum ask_state ask;
-    bool awaits_mark;      /* the answer is a web page, so far without any of order.html_marks */
     bool bodily;           /* ask the current remote with a plain GET, because its answer proved nothing */
     bool comparing;        /* the request is a HEAD for the digest of a cached document */
     const char *asked_url; /* if it has redirected to final_url; else NULL */
@@ -147,9 +153,7 @@ struct flight {
     int64_t received, position; /* The position of an answer is lower while it repeats received bytes. */
     unsigned unproven_ends;     /* answers that only the end of their connection has ended */
     int64_t unproven_size;      /* of the last of them */
-    struct end_check end_check;
-    bool needs_unpacking; /* Only packed_end.c can tell whether the answer is whole. */
-    bool is_doubtful;     /* Clients get the answer, but it becomes only an unstored copy. */
+    struct validation validation;
     struct stage *stage;
     bool refills; /* The stage was begun late, so it gets its bytes from the scratch file. */
     struct scratch_job *refill_job;
@@ -243,9 +247,12 @@ void flight_land(struct flight *f); /* the stage and the scratch file are comple
 void flight_release_early(struct flight *f);
 void flight_unchanged(struct flight *f); /* upstream answered 304 */
 void flight_dated(struct flight *f);     /* upstream answered a question for a date */
-/* packed_end.c */
-/* Call it when all bytes have come. False: a check must run first, which then pumps or drops the bytes. */
-bool packed_end_is_settled(struct flight *f);
+/* validate.c */
+void validation_begin(struct flight *f, const char *content_type); /* for each response */
+bool validation_accepts_start(struct flight *f, const char *data, size_t size);
+void validation_reject(struct flight *f); /* after a start that was not accepted; tries the next remote */
+/* Call it when all bytes have come. False: the sandbox must read them first, and then pumps or drops them. */
+bool validation_is_over(struct flight *f);
 /* outage.c */
 void flight_remember_absence(struct flight *f, enum absence_status status);
 /* Is the refusal a web page or plain text, from a remote that does not otherwise refuse unknown names? */
@@ -303,15 +310,5 @@ static inline bool flight_bodiless(const struct flight *f)
 {
     return f->order.date || f->order.peek || f->comparing;
 }
-
-/* web_page.c */
-/* A notice is a firewall's page or an error with status 200. One of order.html_marks can still clear it. */
-bool answer_begins_as_notice(const struct flight *f, const char *data, size_t size);
-/* A doubtful answer resembles a notice, but may be a plain file that the proxy cannot get elsewhere. */
-bool answer_is_doubtful(struct flight *f, const char *data, size_t size);
-bool empty_answer_is_notice(const struct flight *f);
-void answer_watch_ending(struct flight *f, const char *data, size_t size); /* Call it with the first bytes. */
-bool answer_is_cut(const struct flight *f);
-bool web_page_has_mark(const char *const *marks, const char *data, size_t size);
 
 #endif

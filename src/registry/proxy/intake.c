@@ -106,9 +106,6 @@ enum err intake_add(struct flight *f, const char *data, size_t size, struct why 
 
     f->position += (int64_t)size;
     if (repeated < size) {
-        if (f->received == 0)
-            answer_watch_ending(f, data, size);
-        end_check_add(&f->end_check, data + repeated, size - repeated);
         f->received = f->position;
         if (!f->refills)
             f->room = stage_write(f->stage, data + repeated, size - repeated, on_room, f);
@@ -169,7 +166,7 @@ void flight_pump(struct flight *f)
         return;
     if (f->state == FLIGHT_RECEIVED)
         flight_enter(f, FLIGHT_SEAL);
-    if ((f->state == FLIGHT_SEAL || f->state == FLIGHT_STAGED) && !packed_end_is_settled(f))
+    if ((f->state == FLIGHT_SEAL || f->state == FLIGHT_STAGED) && !validation_is_over(f))
         return;
     if (f->state == FLIGHT_SEAL)
         flight_release_early(f);
@@ -189,8 +186,6 @@ void intake_drop(struct flight *f)
     f->refills = false;
     f->received = f->position = 0;
     f->reconnect = (struct reconnect){ 0 };
-    f->end_check = (struct end_check){ 0 };
-    f->needs_unpacking = f->is_doubtful = false;
     f->page = 0;
     f->next_page = NULL;
 }

@@ -230,7 +230,7 @@ static void land_unstored(struct flight *f)
 
 void flight_land(struct flight *f)
 {
-    if (flight_is_unstored(f) || (f->is_doubtful && f->scratch)) {
+    if (flight_is_unstored(f) || (f->validation.result == ERR_UNAVAILABLE && f->scratch)) {
         land_unstored(f);
         return;
     }

@@ -89,10 +89,7 @@ void reconnect_take_over(struct flight *f)
             f->remote = i;
     log_info("registry", "this node takes over the fetch of '%s' in '%s' after %lld bytes", f->order.path,
              f->repo.name, (long long)f->received);
-    if (flight_wanted_digests(f).kinds) { /* The flight did not know an index's digest while it waited. */
-        f->end_check = (struct end_check){ 0 };
-        f->needs_unpacking = false;
-    }
+    validation_begin(f, f->content_type);
     intake_stage(f, repo, f->view.length);
     f->refills = true;
     flight_enter(f, f->view.good ? FLIGHT_RECEIVED : FLIGHT_BROKEN);

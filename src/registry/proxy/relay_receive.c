@@ -108,9 +108,6 @@ static enum err relay_take(struct flight *f, struct cursor *message, struct why 
         return f->scratch ? relay_next_head(f, &head, why) : relay_first_head(f, &head, why);
     }
     if (type == RELAY_BYTES && r->has_head && size) {
-        if (f->received == 0) /* After a take-over, this node must tell whether the file has its end. */
-            answer_watch_ending(f, (const char *)message->at, size);
-        end_check_add(&f->end_check, (const char *)message->at, size);
         scratch_add(f, message->at, size);
         f->received += (int64_t)size;
         r->progress_ms = clock_mono_ms();

@@ -106,7 +106,7 @@ def test_a_lock_file_may_be_newer_than_the_index_but_cannot_flood_upstream(bench
 @pytest.mark.parametrize("kind, index, listing, path, data", [
     ("maven", "org/x/lib/maven-metadata.xml",
      b"<metadata><versioning><versions><version>2</version></versions></versioning></metadata>",
-     "org/x/lib/2/lib-2.jar", b"PK\3\4"),
+     "org/x/lib/2/lib-2.jar", b"PK\5\6" + bytes(18)),
     ("go", "x.example/!lib/@v/list", b"v1.0.0\n", "x.example/!lib/@v/v1.0.0.info", b'{"Version": "v1.0.0"}'),
 ], ids=["maven", "go"])
 def test_a_listed_version_is_not_hidden_by_an_older_404(bench, kind, index, listing, path, data):
@@ -156,6 +156,15 @@ def test_a_firewalls_page_is_neither_a_first_index_nor_a_changed_file(bench):
         assert bench.admin.get(f"/{files}/stable").body == b"v1"
         wait_until("the copy", lambda: not figure_of(bench.admin, "pantera_proxy_flights"))
     bench.admin.get(f"/{proxy(bench, 'pypi')}/simple/left/", 502)
+
+
+@pytest.mark.parametrize("name, status", [("v1.2", 200), ("tool", 200), ("tool.sig", 404)])
+def test_a_missing_file_becomes_a_page_only_if_its_name_allows_that(bench, name, status):
+    repo = proxy(bench, "file", cache=EXPIRED)
+    bench.admin.get(f"/{repo}/{name}", 404)
+    wait_stored(bench.node, repo, name)
+    answer_all(bench.up, "text/html", b"<html>Notes</html>")
+    bench.admin.get(f"/{repo}/{name}", status)
 
 
 def test_an_offline_proxy_forwards_nothing(bench):

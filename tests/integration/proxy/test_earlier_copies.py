@@ -117,11 +117,11 @@ class Suite(Pointer):
     def publish(self, version):
         data = version.encode()
         root = self.root.format(hashlib.sha256(data).hexdigest()).encode()
-        self.up.files.update({self.path: root, self.signature: b"signed " + root, self.index: data})
+        self.up.files.update({self.path: root, self.signature: b"signed: " + root, self.index: data})
 
     def refresh(self):
         root = self.get(self.path).body
-        assert self.get(self.signature).body == b"signed " + root
+        assert self.get(self.signature).body == b"signed: " + root
 
     def follow(self):
         self.refresh()

@@ -1,11 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Right answers that resemble a gateway's notice are no outage."""
 
+import gzip
 import hashlib
+import json
 
 import pytest
 
 from format_bench import bench_fixture, shared_node  # noqa: F401
+from pantera import figure_of
 
 pytestmark = pytest.mark.long
 
@@ -78,3 +81,43 @@ def test_a_module_can_be_xml(bench):
     path, text = "g/a/1/a-1.module", b'<?xml version="1.0"?><module name="a"/>'
     bench.up.files[path], bench.up.headers[path] = text, {"Content-Type": "text/xml"}
     assert current(bench, bench.proxy("maven"), path) == text
+
+
+@pytest.mark.parametrize("rows", [1, 1000])
+def test_json_that_upstream_has_unpacked_is_served(bench, rows):
+    proxy, path, text = bench.proxy("file"), "rows.json.gz", json.dumps({"rows": ["</a>"] * rows}).encode()
+    bench.up.files[path] = b'{"error": "blocked"}'
+    bench.admin.get(f"/{proxy}/{path}", 502)
+    bench.up.files[path] = text
+    assert current(bench, proxy, path) == text
+
+
+def test_a_tarball_without_an_ending_stays_compressed(bench):
+    bench.up.files["latest"] = data = gzip.compress(bytes(10240))
+    bench.up.headers["latest"] = {"Content-Type": "application/x-tar", "Content-Encoding": "gzip"}
+    assert current(bench, bench.proxy("file"), "latest") == data
+
+
+def test_one_entry_in_another_encoding_does_not_condemn_an_index(bench):
+    bench.up.files["packages.json"] = b'{"metadata-url": "/p2/%package%.json"}'
+    bench.up.files["p2/a/b.json"] = (b'{"packages": {"a/b": [{"name": "a/b", "version": "1.0.0", '
+                                     b'"description": "S\xf8ren", "dist": {"type": "zip", "url": "b"}}]}}')
+    assert b"1.0.0" in current(bench, bench.proxy("php"), "p2/a/b.json")
+
+
+def test_a_large_index_of_charts_is_validated_as_a_whole(bench):
+    entry = {"name": "lib", "version": "1.0.0", "urls": ["lib-1.0.0.tgz"]}
+    bench.up.files["index.yaml"] = json.dumps({"note": "x" * 5_000_000, "entries": {"lib": [entry]}}).encode()
+    assert b"1.0.0" in current(bench, bench.proxy("helm"), "index.yaml")
+
+
+def test_invalid_responses_count_for_the_health_of_the_remote(bench):
+    proxy = bench.proxy("npm")
+    failing = f'pantera_upstream_failing{{repository="{proxy}"'
+    bench.up.files["left"] = b'{"versions": {'
+    for _ in range(8):
+        assert b"no package document" in bench.admin.get(f"/{proxy}/left", 502).body
+    assert figure_of(bench.admin, failing) == 1
+    bench.up.files["left"] = b'{"versions": {"1.0.0": {"dist": {"tarball": "left-1.0.0.tgz"}}}}'
+    current(bench, proxy, "left")
+    assert figure_of(bench.admin, failing) == 0

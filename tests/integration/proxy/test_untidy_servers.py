@@ -71,7 +71,7 @@ def test_a_notice_of_any_type_is_not_kept_as_an_archive(bench, kind):
     ("maven", "g/a/1/a-1.jar", b"#!/bin/sh\nexec java -jar $0\n"),
     ("maven", "g/a/1/a-1.pom", b"\xef\xbb\xbf<!-- A library -->\n<project/>"),
     ("maven", "g/a/1/a-1.module", b'{"formatVersion": "1.1"}'),
-    ("go", "a.example/b/@v/v1.0.0.zip", b"PK\3\4 and so on"),
+    ("go", "a.example/b/@v/v1.0.0.zip", zipped({"a": "b"})),
     ("go", "a.example/b/@v/v1.0.0.mod", b"// Deprecated: old\nmodule a.example/b\n"),
     ("go", "a.example/b/@v/v1.0.0.info", b'{"Version":"v1.0.0","Time":"2020-01-01T00:00:00Z"}'),
 ], ids=["jar", "pom", "module", "zip", "mod", "info"])

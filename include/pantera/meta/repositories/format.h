@@ -17,6 +17,7 @@
 
 struct notation;
 struct package_model;
+struct response;
 
 enum file_kind {
     FILE_CODE,       /* everything that is neither of the following */
@@ -63,6 +64,8 @@ struct meta_format {
     file_identify_fn *identify;
     file_variant_fn *variant;          /* NULL: uploads replace files, unless the write policy is once */
     const struct package_model *model; /* packages/model.h */
+    /* Checks a response of a proxy's upstream (pantera/registry/response.h). */
+    enum err (*validate)(const struct response *r, struct why *why);
     /* Merges the tail of a document, which has an entry on each line, into the stored object
      * (registry/tail.h). NULL: the tail simply follows the object. */
     enum err (*tail_merge)(const struct buf *base, const struct buf *entries, struct buf *ret);

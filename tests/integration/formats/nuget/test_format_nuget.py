@@ -93,13 +93,13 @@ def test_upstream_splits_its_index_into_pages(make_node):
     up.files["v3/index.json"] = json.dumps(
         {"resources": [{"@id": f"{up.url}/deep/", "@type": "RegistrationsBaseUrl/3.6.0"}]}
     ).encode()
-    up.files["files/lib/1.0.70/lib.1.0.70.nupkg"] = b"seventy"
+    up.files["files/lib/1.0.70/lib.1.0.70.nupkg"] = b"PK\5\6 seventy"
     put_repo(admin, "mirror", "-proxy", remotes=[{"url": f"{up.url}/v3"}], cache={"metadata": {"ttl": "0s"}})
     for last in (100, 130):  # a page with the same URL gets more versions
         publish(range(64), range(64, last))
         versions = admin.repo("GET", "/mirror/content/lib/index.json").json()["versions"]
         assert versions == [f"1.0.{n}" for n in range(last)]
-    assert admin.repo("GET", "/mirror/content/lib/1.0.70/lib.1.0.70.nupkg").body == b"seventy"
+    assert admin.repo("GET", "/mirror/content/lib/1.0.70/lib.1.0.70.nupkg").body == b"PK\5\6 seventy"
     del up.files["pages/1"]
     publish(range(64), range(64, 131))
     up.faults["pages/1"] = up.status(404)

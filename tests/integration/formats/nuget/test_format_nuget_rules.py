@@ -254,9 +254,10 @@ def test_vulnerabilities_come_from_upstream(bench):
         bench.offer("weak", pages)
         bench.offer("update", update)
         assert advisories(bench, group) == {"lib": wanted}
-    bench.up.files["weak"] = b"<html>"
-    assert advisories(bench, group) == {"lib": [old, new]}  # a page is an outage
-    bench.up.files["weak"] = b"[broken]"
+    for invalid in (b"<html>", b"[broken]"):
+        bench.up.files["weak"] = invalid
+        assert advisories(bench, group) == {"lib": [old, new]}  # This is an outage.
+    bench.up.files["weak"] = b"{}"
     bench.admin.get(f"/{group}/vulnerabilities/index.json", 502)
 
 

@@ -1,0 +1,149 @@
+# SPDX-License-Identifier: Apache-2.0
+"""In every format, a bad response with status 200 is the remote's failure, and a failing sandbox is not."""
+import contextlib
+import http.client
+import random
+
+import pytest
+
+from drivers import FORMATS
+from pantera import figure_of
+from places import Place
+from relays import WEB_PAGE, Relay
+
+DEFAULT_CONDITION = "one node"
+INDEXED = [kind for kind in FORMATS if kind.has_index]
+BAD = {
+    "a web page": ("text/html", lambda body: WEB_PAGE),
+    "a JSON error": ("application/json", lambda body: b'{"time": 1, "status": 503, "error": "maintenance"}'),
+    "a sentence": ("text/plain", lambda body: b"Too many requests\n"),
+    "nothing": (None, lambda body: b""),
+    "half": (None, lambda body: body[:len(body) // 2]),
+    "garbage": (None, lambda body: random.Random(1).randbytes(3000)),
+}
+# The syntax of these indexes cannot show the damage: they are lists of lines, or can be empty.
+VALID_INDEXES = {("go", "nothing"), ("go", "half"), ("gem", "half")}
+VALID_FIRST_INDEXES = VALID_INDEXES | {("conda", "nothing")}
+# conan's driver downloads a manifest, which has no digest and no syntax. The client checks it.
+VALID_FILES = {("conan", fault) for fault in BAD if fault != "a web page"}
+
+
+class Scene:
+    """A hosted repository with version 1.0.0 of a package, and a relay that offers it to proxies."""
+
+    def __init__(self, place, kind, relay):
+        self.place, self.kind, self.relay = place, kind, relay
+        self.hosted = place.repository(kind)
+        self.name = kind.proxied(self.hosted, kind.packages[0])
+        self.remote = relay.remote(kind, self.hosted)
+        self.publish("1.0.0")
+
+    def publish(self, version):
+        assert self.kind.publish(self.place.admin, self.hosted, self.kind.packages[0], version).status < 300
+
+    def spoil(self, fault, only=None):
+        content_type, body_of = BAD[fault]
+
+        def change(answer):
+            if answer.status == 200 and only in (None, answer.body):
+                kept = content_type or answer.headers.get("Content-Type", "")
+                answer.headers, answer.body = {"Content-Type": kept}, body_of(answer.body)
+        self.relay.change = change
+
+    def repair(self):
+        self.relay.change = lambda answer: None
+
+
+@pytest.fixture(name="relay")
+def _relay(place):
+    """A reader that crashes lets any response in, so the tests must also show that none has crashed."""
+    before = counted(place.admin.clients, "pantera_sandbox_failures_total")
+    with contextlib.closing(Relay(place)) as relay:
+        yield relay
+    assert counted(place.admin.clients, "pantera_sandbox_failures_total") == before
+
+
+def counted(clients, metric):
+    return sum(figure_of(client, metric) for client in clients)
+
+
+def rejected(clients, proxy):
+    return counted(clients, f'pantera_proxy_invalid_responses_total{{repo="{proxy}"}}')
+
+
+def is_failing(clients, proxy):
+    return counted(clients, f'pantera_upstream_failing{{repository="{proxy}"') > 0
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize("kind", INDEXED, ids=str)
+def test_a_bad_index_is_not_a_first_copy(place, kind, relay):
+    scene, admin = Scene(place, kind, relay), place.admin
+    with contextlib.closing(Relay(place)) as healthy:
+        for fault in [fault for fault in BAD if (kind.name, fault) not in VALID_FIRST_INDEXES]:
+            scene.spoil(fault)
+            alone = place.proxy_of(kind, [scene.remote])
+            assert kind.index(admin, alone, scene.name).status == 502, fault
+            assert rejected(admin.clients, alone), fault
+            both = place.proxy_of(kind, [scene.remote, healthy.remote(kind, scene.hosted)])
+            assert kind.versions(admin, both, scene.name) == {"1.0.0"}, fault
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize("kind", INDEXED, ids=str)
+def test_a_bad_index_replaces_no_copy(place, kind, relay):
+    scene, admin = Scene(place, kind, relay), place.admin
+    for fault in [fault for fault in BAD if (kind.name, fault) not in VALID_INDEXES]:
+        scene.repair()
+        proxy = place.proxy_of(kind, [scene.remote])
+        assert kind.versions(admin, proxy, scene.name) == {"1.0.0"}
+        scene.spoil(fault)
+        assert kind.versions(admin, proxy, scene.name) == {"1.0.0"}, fault
+        assert rejected(admin.clients, proxy), fault
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize("kind", [kind for kind in FORMATS if kind.has_versions], ids=str)
+def test_a_bad_file_is_neither_served_nor_kept(place, kind, relay):
+    scene, admin = Scene(place, kind, relay), place.admin
+    data = kind.download(admin, scene.hosted, kind.packages[0], "1.0.0").body
+    for fault in [fault for fault in BAD if (kind.name, fault) not in VALID_FILES]:
+        proxy = place.proxy_of(kind, [scene.remote])
+        scene.spoil(fault, only=data)
+        assert not kind.has_index or kind.versions(admin, proxy, scene.name)
+        with contextlib.suppress(http.client.IncompleteRead):  # A slow download begins before the check.
+            assert kind.download(admin, proxy, scene.name, "1.0.0").status == 502, fault
+        scene.repair()
+        assert kind.download(admin, proxy, scene.name, "1.0.0").body == data, fault
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("fault", ["fork", "segfault", "allocate"])
+def test_a_failing_sandbox_is_not_a_bad_response(place, relay, make_node, tmp_path, fault):
+    """Without any helper, no index can be composed. A reader that fails lets the new copy in at once."""
+    node, scenes = make_node(), {f"{kind}-{fault}": Scene(place, kind, relay) for kind in INDEXED}
+    admin = node.admin()
+    for proxy, scene in scenes.items():
+        repo = {"type": f"{scene.kind.name}-proxy", "storage": "default", "remotes": [scene.remote],
+                "cache": {"metadata": {"ttl": "0s"}}}
+        admin.must("PUT", f"/repositories/{proxy}", {"repo": repo})
+
+    def restart(faults):
+        node.stop()
+        node.env["PANTERA_FAULTS"] = faults
+        return Place([node.start()], tmp_path).admin
+
+    admin = restart("")
+    for proxy, scene in scenes.items():
+        assert scene.kind.versions(admin, proxy, scene.name) == {"1.0.0"}
+        scene.publish("1.1.0")
+    admin = restart("sandbox.fork=EIO:1+" if fault == "fork" else "sandbox.validate=EIO:1+")
+    for proxy, scene in scenes.items():
+        assert scene.kind.index(admin, proxy, scene.name).status in (200, 503), proxy
+        assert not rejected(admin.clients, proxy) and not is_failing(admin.clients, proxy), proxy
+    if fault == "fork":
+        admin = restart("")
+    else:
+        assert counted(admin.clients, "pantera_sandbox_failures_total") >= len(scenes)
+    for proxy, scene in scenes.items():
+        assert scene.kind.versions(admin, proxy, scene.name) == {"1.0.0", "1.1.0"}, proxy
