@@ -248,10 +248,10 @@ static void one_of_both_when_it_is_at_once(void **state)
         end = await(is_over);
         if (whose == 'a') { /* no others may follow them */
             taken++;
-            assert_int_not_equal(end.err, OK);
+            assert_int_not_equal(end.outcome.err, OK);
             assert_int_equal(second(round), 0);
         } else {
-            assert_int_equal(end.err, OK);
+            assert_int_equal(end.outcome.err, OK);
             assert_int_equal(second(round), 1);
         }
         fx_on_loop(&fx, leave);
