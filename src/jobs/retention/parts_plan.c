@@ -36,7 +36,7 @@ static uint64_t rows_hash(const struct parts_plan *plan)
         const struct part_node *node = &plan->nodes[i];
         const int64_t facts[] = { node->part.rested,    node->part.rule != NULL,  node->is_marked,
                                   node->is_gone,        node->is_newer_than_mark, node->is_candidate,
-                                  node->is_just_marked, node->part.is_in_use };
+                                  node->is_just_marked, node->part.is_in_use,     node->part.is_kept_build };
         sha256_more(&state, node->part.path, strlen(node->part.path) + 1);
         sha256_more(&state, node->part.sha256, sizeof node->part.sha256);
         sha256_more(&state, facts, sizeof facts);
@@ -58,10 +58,13 @@ static bool is_release(enum part_set set)
     return set == PART_RELEASED || set == PART_JUST_RELEASED;
 }
 
-/* Only a release passes through a part that is gone. */
+/* Only a release passes through a part that is gone. It stops at a kept build, whose mark therefore stays
+ * until newer builds have displaced it. */
 static void set_add(struct arena *a, struct node_list *pending, struct part_node *node, enum part_set set)
 {
-    if (is_in(node, set) || (node->is_gone && !is_release(set)))
+    bool is_excluded = is_release(set) ? node->part.is_kept_build : node->is_gone;
+
+    if (is_excluded || is_in(node, set))
         return;
     node->sets |= set;
     node_list_add(a, pending, node);

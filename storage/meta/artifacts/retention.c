@@ -196,14 +196,6 @@ const struct retention *retention_of(struct meta_reader *r, struct arena *a, con
     return retention_with(r, a, repo, NULL);
 }
 
-/* If fewer tags are protected, the next run must look at all images again, as it does after new rules. */
-static const char *protection_text(struct arena *a, const json_t *config)
-{
-    if (!json_is_true(json_object_get(config, "protect_immutable_tags")))
-        return "";
-    return json_text(a, json_deep_copy(json_object_get(config, "write_policy_except")));
-}
-
 const struct retention *retention_with(struct meta_reader *r, struct arena *a, const char *repo,
                                        json_t *draft)
 {
@@ -222,10 +214,11 @@ const struct retention *retention_with(struct meta_reader *r, struct arena *a, c
     text = json_dumps(rules, JSON_COMPACT | JSON_SORT_KEYS);
     check(text != NULL);
     t->config = json_object_get(config, "repo");
-    t->text = arena_printf(a, "%d %s%s", RULES_MEANING, text, protection_text(a, t->config));
+    t->text = arena_printf(a, "%d %s", RULES_MEANING, text);
     free(text);
     t->repo_id = row.id;
     t->given = rules;
+    t->keeping = t;
     t->repo = row.name;
     t->type = row.type;
     stored_rules_read(a, rules, t);
@@ -251,6 +244,7 @@ const struct retention *retention_without_rules(struct meta_reader *r, struct ar
     t->repo = row.name;
     t->type = row.type;
     t->folder = type_versions(row.type);
+    t->keeping = retention_of(r, a, repo);
     return t;
 }
 

@@ -51,10 +51,24 @@ static void tag_add(struct arena *a, struct tag_names *names, const char *tag)
     names->list[names->count++] = tag;
 }
 
+static bool build_is_kept(const struct ranking *k, const char *path, const char *tag, int64_t newer)
+{
+    const struct retention *t = k->rules->keeping;
+    const struct retention_facts facts = {
+        .path = path, .package = k->package, .versions = &tag, .version_count = 1
+    };
+
+    for (const struct retention_rule *rule = t->rules; rule < t->rules + t->count; rule++)
+        if (newer < rule->keep_versions && retention_rule_matches(rule, &facts))
+            return true;
+    return false;
+}
+
 /* Call it for the newest build of a tag first. */
 static void build_add(struct ranking *k, const char *tag, const char *digest)
 {
-    const struct retention_part *manifest = part_find(k, digest), *present = part_find(k, tag);
+    struct retention_part *manifest = part_find(k, digest);
+    const struct retention_part *present = part_find(k, tag);
 
     if (!json_object_get(k->seen, tag))
         json_object_set_new(k->seen, tag, json_object());
@@ -67,6 +81,8 @@ static void build_add(struct ranking *k, const char *tag, const char *digest)
     struct build *build = &k->builds[manifest - k->parts];
     int64_t newer = (int64_t)json_object_size(seen); /* the present build makes up for this one */
     tag_add(k->arena, present ? &build->tags : &build->deleted_tags, tag);
+    if (present && build_is_kept(k, manifest->path, tag, newer))
+        manifest->is_kept_build = true;
     if (present && (!build->closest_tag || newer < build->newer)) {
         build->newer = newer;
         build->closest_tag = tag;
@@ -111,6 +127,8 @@ static void build_evaluate(const struct ranking *k, struct retention_part *part,
     part->build_of = build->closest_tag;
     part->rule = retention_rule_for(k->rules, &facts, now_ms);
     part->is_matched_by_tag = part->rule && retention_matches_by_tag(part->rule, &facts);
+    if (part->rule) /* One rule that matches in every point is enough. */
+        part->is_kept_build = false;
 }
 
 void retention_builds_evaluate(struct meta_reader *r, struct arena *a, const struct retention *t,
@@ -120,7 +138,7 @@ void retention_builds_evaluate(struct meta_reader *r, struct arena *a, const str
     const struct tag_history_query all = { t->repo_id, package, .before_id = INT64_MAX, .limit = UINT_MAX };
     struct tag_change *changes;
 
-    if (count == 0 || t->count == 0)
+    if (count == 0 || !t->keeping)
         return;
     struct ranking k = { .reader = r,
                          .arena = a,

@@ -89,6 +89,35 @@ def test_keep_versions_counts_the_builds_of_each_tag(admin):
     assert len(admin.must("GET", f"{REPO}/packages/app")["parts"]) == 6
 
 
+def test_a_kept_build_outlives_its_own_tag_until_newer_builds_displace_it(admin):
+    def build(number):
+        digest = push_platforms(admin, "images/app", f"sha-{number}")
+        for tag in ("main", "latest"):
+            admin.must("POST", f"{REPO}/copy",
+                       {"to": "images", "package": "app", "version": digest, "to_version": tag})
+        return digest
+
+    def stored():  # A pull would count as a use.
+        page = json.dumps(admin.must("GET", f"{REPO}/packages/app")["versions"])
+        return [digest in page for digest in builds]
+
+    builds = [build(number) for number in range(4)]
+    age(admin)
+    wait_for_time(admin)
+    rules = {"match": "sha-*", "older_than": "5d"}, {"match": "app:main", "keep_versions": 3}
+    assert [item["files"] for item in preview(admin, *rules)["items"]].count(1) == 3
+    run(admin, *rules)
+    assert (tags(admin, "images/app"), stored()) == (["latest", "main"], [False, True, True, True])
+
+    other = push(admin, "images/app", None)["digest"]
+    expect(admin, "DELETE", f"/v2/images/app/manifests/{other}", 202)
+    assert stored() == [False, True, True, True]
+    builds.append(build(4))
+    run(admin, *rules)
+    assert stored() == [False, False, True, True, True]
+    assert len(admin.must("GET", f"{REPO}/packages/app")["parts"]) == 9
+
+
 def test_only_the_head_of_a_push_renews_a_tag(admin):
     for tag in ("pushed", "pulled", "polled"):
         push(admin, "images/app", tag)

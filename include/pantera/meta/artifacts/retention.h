@@ -39,12 +39,13 @@ struct retention_rule {
 
 struct retention {
     int64_t repo_id;
-    const char *repo, *type, *text; /* text: differs if the rules do; NULL: there are no rules */
-    int64_t noted_ms;               /* downloads are known since then; 0: none was noted */
-    int64_t fully_noted_ms;         /* the same for the downloads that 0.4.0 did not note */
-    const char *folder;             /* only files below such a folder are versions ("/_tags/"); "": all */
-    const json_t *config;           /* of the repository; NULL if there are no rules */
-    const json_t *given;            /* the rules as they were written, also the suspended ones */
+    const char *repo, *type, *text;  /* text: differs if the rules do; NULL: there are no rules */
+    int64_t noted_ms;                /* downloads are known since then; 0: none was noted */
+    int64_t fully_noted_ms;          /* the same for the downloads that 0.4.0 did not note */
+    const char *folder;              /* only files below such a folder are versions ("/_tags/"); "": all */
+    const json_t *config;            /* of the repository; NULL if there are no rules */
+    const json_t *given;             /* the rules as they were written, also the suspended ones */
+    const struct retention *keeping; /* the rules that keep earlier builds of tags; or NULL */
     struct retention_rule rules[RETENTION_RULES];
     unsigned count;
     const char *warnings[RETENTION_RULES]; /* one for each stored rule that is suspended */
@@ -148,6 +149,7 @@ struct retention_part {
     const struct retention_rule *rule; /* NULL unless it has rested and a rule fits it */
     const char *build_of;              /* the tag whose earlier build this manifest is, or NULL */
     bool is_matched_by_tag;            /* `rule` names a former tag, so its own parts go with it */
+    bool is_kept_build; /* `keep_versions` keeps it for a former tag, even if it loses another tag */
 };
 /* The parts and versions of a package, by path. */
 unsigned retention_parts(struct meta_reader *r, struct arena *a, const struct retention *t,
