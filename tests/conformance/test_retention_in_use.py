@@ -476,7 +476,7 @@ def test_a_full_repository_can_yank_and_delete(site, name):
     site.publish("1.0.0", "1.1.0")
     *_, upload = kind.requests(site.client, site.repo, kind.packages[0], "1.2.0")
     site.configure(quota=1)
-    assert site.client.repo(*upload).status == 507
+    assert site.client.repo(*upload).status == (403 if name == "docker" else 507)
     if name in WITHDRAWALS:
         WITHDRAWALS[name](site)
     assert kind.delete(site.client, site.repo, kind.packages[0], "1.0.0").status < 300

@@ -21,7 +21,7 @@ from oci import make_proxy, make_repo, manifest, push_blob
 from osv_feeds import CRITICAL, osv_record, osv_zip
 from pantera import PASSWORD, USER, wait_until
 from sboms import CONFIG, attach, cyclonedx, layer_of, push_layer_image, syft_scan
-from upgrades import TODAY, replace, run_previous, wait_state
+from upgrades import TODAY, replace, run_release, wait_state
 from webhook_receiver import Receiver
 
 __all__ = ["bench_fixture", "shared_node"]
@@ -403,7 +403,7 @@ def test_the_sweep_keeps_the_contents_of_deleted_images_only_for_their_pulls(mak
 
 @pytest.mark.long
 def test_the_upgrade_reads_sboms_and_cached_images_again(make_cluster):
-    cluster = make_cluster(prepare=run_previous)
+    cluster = make_cluster(prepare=lambda node: run_release(node, "0.4.0"))
     admin = cluster.nodes[0].admin()
     make_repo(admin, "images")
     _, amd, _ = two_platforms(admin, "images/web")
