@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-// An administrator saves forms, and a colleague compares and changes the objects by the API: {edits, token, role}.
+// An administrator saves forms, and a colleague compares and changes the objects by the API: {edits, token,
+// role}.
 import assert from 'node:assert/strict';
-import { fill, follow, heading, home, inspect, order, page, press, run, see, signIn } from './browser.mjs';
+
+import {fill, follow, heading, home, inspect, order, page, press, run, see, signIn} from './browser.mjs';
 
 async function api(path, method = 'GET', body) {
-  const headers = { Authorization: `Bearer ${order.token}`, 'Content-Type': 'application/json' };
-  const response = await fetch(`${home}/api/v1${path}`, { method, headers, body: JSON.stringify(body) });
+  const headers = {Authorization: `Bearer ${order.token}`, 'Content-Type': 'application/json'};
+  const response = await fetch(`${home}/api/v1${path}`, {method, headers, body: JSON.stringify(body)});
   const text = await response.text();
   assert.ok(response.ok, `${path}: ${text}`);
   return text && JSON.parse(text);
@@ -18,18 +20,20 @@ const field = (name) => page.locator(`main [name="${name}"]`);
 async function open(path) {
   await page.goto(`${home}/console${path}`);
   await see('This comes from the file “team a.yml”');
-  await page.locator('main details').evaluateAll((all) => all.forEach((fold) => { fold.open = true; }));
+  await page.locator('main details').evaluateAll((all) => all.forEach((fold) => {
+    fold.open = true;
+  }));
   writes.length = 0;
 }
 
 async function save(expected = /^Saved$/, within = page) {
-  await within.getByRole('button', { name: /^Save/ }).click();
-  await page.locator('[aria-busy=true]').first().waitFor({ state: 'detached' });
+  await within.getByRole('button', {name: /^Save/}).click();
+  await page.locator('[aria-busy=true]').first().waitFor({state: 'detached'});
   assert.match(await page.locator('.messages p, .error:not(:empty)').first().textContent(), expected);
 }
 
 async function everyObject() {
-  for (const { page: address, api: path, key, text, stored = text } of order.edits) {
+  for (const {page: address, api: path, key, text, stored = text} of order.edits) {
     const [name, member] = key.split('.').reverse();
     const form = page.locator(`form:has([name="${name}"])`);
     const expected = await api(path);
@@ -48,31 +52,32 @@ async function everyObject() {
 
 async function colleague() {
   const path = '/repositories/gradle-group';
-  const change = (repo) => api(path, 'PATCH', { repo });
+  const change = (repo) => api(path, 'PATCH', {repo});
   await open(`${path}/settings`);
   assert.equal(await field('upload_to').inputValue(), 'libs');
   await field('deny_upstream').fill('com.acme:*\ncom.mine:*');
   // The colleague's change arrives between the console's last reading and its writing.
   await page.route(`**/api/v1${path}`, async (route) => {
-    if (route.request().method() === 'PATCH') await change({ deny_upstream: ['com.acme:*', 'com.theirs:*'] });
+    if (route.request().method() === 'PATCH') await change({deny_upstream: ['com.acme:*', 'com.theirs:*']});
     await route.continue();
-  }, { times: 2 });
+  }, {times: 2});
   await save();
   assert.equal(writes.length, 2);
-  assert.deepEqual(writes[1].postDataJSON(), { repo: { deny_upstream: ['com.acme:*', 'com.theirs:*', 'com.mine:*'] } });
+  assert.deepEqual(
+      writes[1].postDataJSON(), {repo: {deny_upstream: ['com.acme:*', 'com.theirs:*', 'com.mine:*']}});
 
   await field('description').fill('mine');
-  await change({ description: 'theirs', partial_indexes: true });
-  const { repo } = await api(path);
+  await change({description: 'theirs', partial_indexes: true});
+  const {repo} = await api(path);
   await save(/description: "theirs"/);
   await inspect('conflict');
-  assert.deepEqual(await api(path), { repo });
+  assert.deepEqual(await api(path), {repo});
   await save();
-  assert.deepEqual(await api(path), { repo: { ...repo, description: 'mine' } });
+  assert.deepEqual(await api(path), {repo: {...repo, description: 'mine'}});
 
   await open('/system/storages/bucket');
   await field('credentials.secretAccessKey').fill('another secret');
-  await api('/storages/bucket', 'PUT', { ...await api('/storages/bucket'), prefix: 'theirs' });
+  await api('/storages/bucket', 'PUT', {...await api('/storages/bucket'), prefix: 'theirs'});
   await save(/prefix: "theirs"/);
 
   await open('/system/storages/bucket');
@@ -99,23 +104,36 @@ async function fields() {
   await page.getByLabel(order.role).check();
   await field('email').fill('');
   await save();
-  const { roles, email } = await api('/users/ann');
+  const {roles, email} = await api('/users/ann');
   assert.deepEqual([roles, email], [['reader', order.role], undefined]);
 
   await open('/system/settings');
   await field('min_length').fill('20');
   await field('follow_redirects').uncheck();
   await save(/^Saved$/, page.locator('form:has([name=follow_redirects])'));
-  assert.deepEqual(writes[0].postDataJSON(), { follow_redirects: false });
+  assert.deepEqual(writes[0].postDataJSON(), {follow_redirects: false});
   assert.equal(await field('min_length').inputValue(), '20');
+}
+
+async function imageRules() {
+  const {repo} = await api('/repositories/docker');
+  await open('/repositories/docker/settings');
+  await page.getByLabel('Refuse pulls from this severity on').selectOption('high');
+  await page.getByLabel('Refuse pulls of unscanned images').check();
+  await page.getByLabel('Protect immutable tags from deletion').check();
+  await save();
+  const pulls = {...repo.pulls, refuse_from: 'high', refuse_unscanned: true};
+  assert.deepEqual(await api('/repositories/docker'), {repo: {...repo, pulls, protect_immutable_tags: true}});
 }
 
 async function role() {
   const expected = await api('/roles/legacy');
   await open('/roles/legacy');
-  assert.deepEqual(await page.locator('main input:checked').evaluateAll((all) => all.map((box) => box.ariaLabel).sort()), [
-    'Storages: read', 'docker / team/app: pull', 'docker / team/app: push', 'docker: list images', 'file: delete',
-    'file: read', 'file: write', 'libs: read', 'libs: write', 'npm/@acme/*: read']);
+  assert.deepEqual(
+      await page.locator('main input:checked').evaluateAll((all) => all.map((box) => box.ariaLabel).sort()), [
+        'Storages: read', 'docker / team/app: pull', 'docker / team/app: push', 'docker: list images',
+        'file: delete', 'file: read', 'file: write', 'libs: read', 'libs: write', 'npm/@acme/*: read'
+      ]);
   await page.getByLabel('libs: write').uncheck();
   await page.getByLabel('libs: write').check();
   await save(/^Nothing was changed/);
@@ -133,14 +151,15 @@ async function role() {
   await follow('Roles');
   await see('libs: read, write, delete');
   assert.doesNotMatch(await page.locator('main').textContent(), /may\./);
-  await see("there is no repository 'lisb'");
+  await see('there is no repository \'lisb\'');
   await press('Close the warning');
   assert.equal(await page.locator('.warnings').textContent(), '');
 }
 
 async function lists() {
-  for (const path of ['users', 'roles', 'service-accounts', 'trust-rules', 'providers', 'webhooks', 'policy/blocks',
-    'policy/exemptions', 'system/storages', 'quickstart', 'repositories']) {
+  for (const path
+           of ['users', 'roles', 'service-accounts', 'trust-rules', 'providers', 'webhooks', 'policy/blocks',
+               'policy/exemptions', 'system/storages', 'quickstart', 'repositories']) {
     await page.goto(`${home}/console/${path}`);
     await see('from a file');
   }
@@ -153,9 +172,11 @@ async function backup() {
   await press('Back up');
   await press('Start');
   await see('Please fill this in.');
-  await page.getByRole('dialog').getByRole('combobox').selectOption({ label: 'default (holds the live files)' });
+  await page.getByRole('dialog').getByRole('combobox').selectOption({
+    label: 'default (holds the live files)'
+  });
   await press('Start');
-  await page.getByRole('button', { name: /^Verify: / }).waitFor();
+  await page.getByRole('button', {name: /^Verify: /}).waitFor();
   await see('100%');
   await inspect('live-backup');
   await page.goto(`${home}/console/`);
@@ -166,5 +187,5 @@ await run(async () => {
   await page.goto(`${home}/console/`);
   await signIn();
   await heading('Home');
-  for (const part of [everyObject, colleague, fields, role, lists, backup]) await part();
+  for (const part of [everyObject, colleague, fields, imageRules, role, lists, backup]) await part();
 });
