@@ -21,6 +21,7 @@ static const struct known_agent {
     { .product = "Coursier/", .habits = AGENT_READS_HTML_LISTINGS },
     { .product = "dput", .habits = AGENT_UPLOADS_DESCRIPTION_FIRST },
 
+    { .product = "docker/", .habits = AGENT_PULLS_WITH_HEAD },
     { .product = "Helm/", .habits = AGENT_PROBES_DIGESTS },
     { .product = "oras", .habits = AGENT_PROBES_DIGESTS }, /* also its library, oras-go */
     { .product = "oras/", .habits = AGENT_READS_WITH_PUSH_TOKEN },

@@ -15,6 +15,7 @@
 #include "pantera/format/inventory.h"
 #include "pantera/jobs.h"
 #include "pantera/meta/artifacts/manifest.h"
+#include "pantera/meta/contents/holder.h"
 #include "pantera/meta/contents/queue.h"
 #include "pantera/registry.h"
 #include "pantera/registry/stage.h"
@@ -109,7 +110,7 @@ static const char *unscannable_reason(const struct file_inventory *v)
         return "it is a build cache";
     if (manifest_is(v, MANIFEST_ARTIFACT))
         return "it is not a container image";
-    return lacks_foreign_layer(v) ? "some of its layers are on another server" : NULL;
+    return lacks_foreign_layer(v) ? CONTENTS_FOREIGN : NULL;
 }
 
 static void inventory_batch(const struct file_inventory *v)

@@ -36,14 +36,16 @@ enum agent_habit {
     AGENT_REFUSES_PRIVATE_REALM = 1 << 9,
     /* It answers every Bearer challenge with the token that it already has. */
     AGENT_KEEPS_EXPIRED_TOKEN = 1 << 10,
+    /* Without a token for pushing, its HEAD of a manifest is a pull. If it has the image, no GET follows. */
+    AGENT_PULLS_WITH_HEAD = 1 << 11,
 
     /* --- models and datasets --- */
     /* It reads the cause of an error from the hub's response headers. */
-    AGENT_READS_HUB_ERRORS = 1 << 11,
+    AGENT_READS_HUB_ERRORS = 1 << 12,
     /* It uses LFS only if an environment variable tells it to. */
-    AGENT_AVOIDS_LFS = 1 << 12,
+    AGENT_AVOIDS_LFS = 1 << 13,
     /* It deletes its shards before the commit, because it assumes that LFS has taken them. */
-    AGENT_RELIES_ON_LFS = 1 << 13,
+    AGENT_RELIES_ON_LFS = 1 << 14,
 };
 
 /* True if one of the products in the request's User-Agent has this habit. */

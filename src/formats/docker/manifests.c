@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "pantera/http/agent.h"
 #include "pantera/registry/download_recorder.h"
 #include "pantera/registry/pull_gate.h"
 #include "pantera/registry/reuse.h"
@@ -77,6 +78,12 @@ void oci_note_pull(struct oci_call *c, const struct repo *repo, const char *vers
         download_recorder_note(c->req, repo, tag_path(a, c->short_image, version), c->short_image, version);
 }
 
+/* True for a token from /v2/token, whose scope says whether the client means to push. */
+static bool has_image_scope(const struct principal *p)
+{
+    return p && p->scope && !scope_names_repositories(p);
+}
+
 void oci_pull_check(struct oci_call *c, const struct repo *repo, const struct repo *member,
                     const struct oci_digest *digest, void (*allowed)(void *arg), void *arg)
 {
@@ -86,7 +93,8 @@ void oci_pull_check(struct oci_call *c, const struct repo *repo, const struct re
     }
     /* Clients give up a push if its check for an existing manifest fails. */
     const struct repo *target = format_target(c->req, repo, REPO_WRITE);
-    if (repository_kind(target) == REPO_LOCAL && oci_is_push_probe(c, target)) {
+    bool is_pull = agent_has(c->req, AGENT_PULLS_WITH_HEAD) && !has_image_scope(c->req->principal);
+    if (!is_pull && repository_kind(target) == REPO_LOCAL && oci_is_push_probe(c, target)) {
         allowed(arg);
         return;
     }
@@ -182,10 +190,9 @@ static void on_renewed(bool is_gone, void *call)
  * Only the scope of the token tells such a request from a pull. */
 static bool renewal_begins(struct oci_call *c, const struct repo *repo)
 {
-    const struct principal *p = c->req->principal;
     const struct repo *target = format_target(c->req, repo, REPO_WRITE);
 
-    return p->scope && !scope_names_repositories(p) && repository_kind(target) == REPO_LOCAL &&
+    return has_image_scope(c->req->principal) && repository_kind(target) == REPO_LOCAL &&
            oci_tag_valid(c->reference) && oci_is_push_probe(c, target) &&
            registry_renew(c->req, target, tag_path(&c->req->arena, c->image, c->reference), on_renewed, c);
 }

@@ -48,7 +48,7 @@ static enum err gaps_check(struct copy_gate *g, const struct contents_report *re
                            struct why *why)
 {
     const struct finding unknown = { .ids = &subject, .id_count = 1 };
-    const char *problem = report->problem;
+    const char *problem = report->problem, *remedy = "Scan it";
     const json_t *gap;
     size_t i;
 
@@ -56,9 +56,13 @@ static enum err gaps_check(struct copy_gate *g, const struct contents_report *re
         problem = "it has no SBOM";
         json_array_append_new(report->unchecked, json_string("the contents are unknown: it has no SBOM"));
     }
+    if (!problem && contents_are_foreign(report->unscannable)) {
+        problem = report->unscannable;
+        remedy = "Attach an SBOM";
+    }
     if (problem && g->refuses_unknown_contents && !finding_waived_until(g->reader, &unknown, g->rule.repo_id))
-        return fail(why, ERR_FORBIDDEN, "'%.30s' refuses unknown contents: %.90s. Scan it, or waive %.80s",
-                    g->copying->to.name, problem, subject);
+        return fail(why, ERR_FORBIDDEN, "'%.30s' refuses unknown contents: %.90s. %s, or waive %.80s",
+                    g->copying->to.name, problem, remedy, subject);
     json_array_foreach (report->unchecked, i, gap)
         if (!json_has_text(g->warnings, json_string_value(gap)))
             json_array_append_new(g->warnings, json_deep_copy(gap));
@@ -73,6 +77,43 @@ static enum err reading_check(const struct copy_gate *g, const char *path, bool 
     if (state == CONTENTS_READ || (state == CONTENTS_NOT_QUEUED && !must_be_read))
         return OK;
     return fail(why, ERR_UNAVAILABLE, "the contents of '%.150s' have not been read yet; try again", path);
+}
+
+static enum err holder_check(struct copy_gate *g, const struct contents_holder *image, bool is_image,
+                             const char *path, struct why *why)
+{
+    struct contents_report report = contents_report(g->cache, g->arena, image, is_image);
+    enum err e = findings_check(g, &report, why);
+
+    return e != OK ? e : gaps_check(g, &report, file_identify(g->arena, g->rule.type, path).version, why);
+}
+
+static bool holder_has_part(const struct contents_holder *h, const char *path)
+{
+    for (unsigned p = 0; p < h->part_count; p++)
+        if (strcmp(h->parts[p].path, path) == 0)
+            return true;
+    return false;
+}
+
+/* A copy also brings along referrers, and members of an index that claim to be attestations. Any of them can
+ * be a runnable image, which the target would then serve. */
+static enum err other_images_check(struct copy_gate *g, const struct contents_holder *named, struct why *why)
+{
+    enum err e = OK;
+
+    for (unsigned i = 0; e == OK && i < g->copying->plan.count; i++) {
+        const struct stored_file *file = &step_at(g->copying, i)->file;
+        struct contents_holder image;
+        if (!file->path || file->hidden ||
+            !contents_of_file(g->reader, g->arena, g->source_id, g->rule.type, file->path, &image))
+            continue;
+        /* The members of an index are in the plan themselves. */
+        bool is_other = image.part_count == 1 && !holder_has_part(named, image.path);
+        if (is_other && (!image.unscannable || contents_are_foreign(image.unscannable)))
+            e = holder_check(g, &image, true, image.path, why);
+    }
+    return e;
 }
 
 /* The first item of the plan is the image. Its tag may have moved by now, so its digest counts. */
@@ -97,9 +138,8 @@ static enum err image_check(struct copy_gate *g, struct why *why)
         path = contents_image_path(g->reader, g->arena, g->source_id, c->plan.order.package,
                                    arena_printf(g->arena, "sha256:%s", named->source.sha256));
     bool is_image = contents_of_file(g->reader, g->arena, g->source_id, g->rule.type, path, &image);
-    struct contents_report report = contents_report(g->cache, g->arena, &image, is_image);
-    enum err e = findings_check(g, &report, why);
-    return e != OK ? e : gaps_check(g, &report, file_identify(g->arena, g->rule.type, path).version, why);
+    enum err e = holder_check(g, &image, is_image, path, why);
+    return e != OK ? e : other_images_check(g, &image, why);
 }
 
 /* All files of the version count, or a copy of only its jar would leave the SBOM behind. */

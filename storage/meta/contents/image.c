@@ -286,12 +286,20 @@ static const char *index_problem(const struct image_walk *w)
     return problem ? arena_printf(h->arena, "%s (%s)", problem, names.text) : NULL;
 }
 
+bool contents_are_foreign(const char *unscannable)
+{
+    return unscannable && strcmp(unscannable, CONTENTS_FOREIGN) == 0;
+}
+
+/* A member that cannot run must not hide one that can. */
 static const char *holder_unscannable(const struct contents_holder *h)
 {
-    for (unsigned p = h->part_count > 1 ? 1 : 0; p < h->part_count; p++)
+    const char *reason = NULL;
+
+    for (unsigned p = h->part_count > 1 ? 1 : 0; p < h->part_count && !contents_are_foreign(reason); p++)
         if (h->parts[p].unscannable && !part_has_sbom(&h->parts[p]))
-            return h->parts[p].unscannable;
-    return NULL;
+            reason = h->parts[p].unscannable;
+    return reason;
 }
 
 /* Sets `problem` if the manifest has not been read, and `unscannable`. False: it is an attachment. */

@@ -158,6 +158,21 @@ static bool part_has_scan(const struct contents_part *part)
     return false;
 }
 
+static bool part_can_run(const struct contents_part *part)
+{
+    return !part->unscannable || contents_are_foreign(part->unscannable);
+}
+
+static const char *unscanned_refusal(struct arena *a, const struct contents_part *part)
+{
+    const char *advice = "Try again after the next run of `pantera scan`, or ask an administrator to scan or";
+
+    if (part->unscannable)
+        advice = "This one has layers on another server, so ask an administrator to";
+    return arena_printf(a, "UNSCANNED: only scanned images can be pulled here. %s waive %.80s", advice,
+                        part->digest);
+}
+
 /* A proxy fetches each platform when a client asks for it. So one scanned platform is enough for its index,
  * or the first pull of another one would stop all users. That platform is still refused by its digest. */
 static void scans_check(struct meta_reader *r, const struct pull_rule *rule, const struct contents_holder *h,
@@ -168,7 +183,7 @@ static void scans_check(struct meta_reader *r, const struct pull_rule *rule, con
 
     for (unsigned p = h->part_count > 1 ? 1 : 0; p < h->part_count; p++) {
         const struct contents_part *part = &h->parts[p];
-        if (part->unscannable || !part->digest || (!part->is_stored && !rule->member_is_proxy))
+        if (!part_can_run(part) || !part->digest || (!part->is_stored && !rule->member_is_proxy))
             continue;
         int64_t passes_ms = INT64_MAX;
         if (!part_has_scan(part))
@@ -184,11 +199,7 @@ static void scans_check(struct meta_reader *r, const struct pull_rule *rule, con
     if (!unscanned || (has_scanned && rule->member_is_proxy))
         return;
     verdict->is_provisional = unscanned->problem && strcmp(unscanned->problem, NOT_READ_YET) == 0;
-    verdict->refusal =
-        arena_printf(h->arena,
-                     "UNSCANNED: only scanned images can be pulled here. Try again after the next "
-                     "run of `pantera scan`, or ask an administrator to scan or waive %.80s",
-                     unscanned->digest);
+    verdict->refusal = unscanned_refusal(h->arena, unscanned);
 }
 
 struct pull_verdict pull_verdict_of(struct meta_reader *r, struct findings_cache *cache, struct arena *a,
@@ -200,7 +211,7 @@ struct pull_verdict pull_verdict_of(struct meta_reader *r, struct findings_cache
     if (!rules->count)
         return verdict;
     struct contents_holder h = image_holder_at(r, a, image->member_id, image->type, image->path);
-    if (!image_describe_served(r, &h) || (h.parts[0].unscannable && !part_has_scan(&h.parts[0])))
+    if (!image_describe_served(r, &h) || (!part_can_run(&h.parts[0]) && !part_has_scan(&h.parts[0])))
         return verdict;
     for (unsigned i = 0; i < rules->count && !verdict.refusal; i++) {
         const struct pull_rule *rule = &rules->items[i];

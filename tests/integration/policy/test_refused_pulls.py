@@ -8,6 +8,7 @@ import time
 
 import pytest
 
+import image_kinds
 import tools
 from command_line import Cli
 from format_bench import bench_fixture, shared_node
@@ -134,6 +135,55 @@ def test_only_a_scanner_passes_and_pushes_go_on(bench, reader):
     target = bench.repository("docker", advisories={"refuse_unknown": True})
     admin.must("POST", f"/repositories/{repo}/copy", {"to": target, "package": "web", "version": "1"})
     assert refusal(reader, f"{target}/web") is None
+
+
+def test_dockers_head_is_a_pull_even_if_its_user_may_push(bench):
+    admin, repo = bench.admin, bench.repository("docker", pulls=HIGH)
+    scan(admin, push(admin, repo), "high")
+    docker = {"User-Agent": "docker/20.10.24 go/go1.19.8 os/linux"}
+    assert pull(admin, f"{repo}/web", method="HEAD", **docker).status == 403
+    token = admin.repo("GET", f"/v2/token?scope=repository:{repo}/web:push,pull").json()["token"]
+    assert pull(bench.node.client(token=token), f"{repo}/web", method="HEAD", **docker).status == 200
+
+
+def test_a_foreign_layer_exempts_an_image_from_no_rule(bench, reader):
+    admin, repo = bench.admin, bench.repository("docker", pulls=HIGH | UNSCANNED)
+    name = f"{repo}/web"
+    image = image_kinds.push(admin, name, base=[image_kinds.FOREIGN])
+    module = image_kinds.push(admin, name, None, **image_kinds.UNSCANNABLE["wasm"])
+    image_kinds.push_index(admin, name, [module, image], "index")
+    advice = f"another server, so ask an administrator to waive {image['digest']}"
+    for tag in "1", "index":
+        assert advice in refusal(reader, name, tag)
+    assert due(admin, repo) == set()
+    target = bench.repository("docker", advisories={"refuse_unknown_contents": True})
+    copy = {"to": target, "package": "web", "version": "index"}
+    assert admin.api("POST", f"/repositories/{repo}/copy", copy).status == 403
+
+    waive(admin, image["digest"], repo)
+    assert [refusal(reader, name, tag) for tag in ("1", "index")] == [None, None]
+    import_records(admin, osv_record("GHSA-foreign", "foreign", severity=CRITICAL))
+    attach(admin, name, cyclonedx("pkg:npm/foreign@1.0.0"), subject=image)
+    assert "GHSA-foreign" in wait_until("the SBOM is read", lambda: refusal(reader, name))
+
+
+@pytest.mark.parametrize("disguise", ["referrer", "attestation"])
+def test_a_promotion_checks_every_image_that_it_brings_along(bench, disguise):
+    admin, repo = bench.admin, bench.repository("docker")
+    name, target = f"{repo}/web", bench.repository("docker", advisories=HIGH)
+    clean = image_kinds.push(admin, name)
+    if disguise == "referrer":
+        other = image_kinds.push(admin, name, None, subject=clean)
+    else:
+        other = image_kinds.push(admin, name, None)
+        about = {"annotations": {"vnd.docker.reference.digest": clean["digest"]}}
+        image_kinds.push_index(admin, name, [clean, other | about])
+    scan(admin, clean)
+    copy = {"to": target, "package": "web", "version": "1"}
+    for severity, status in ("high", 403), (None, 200):
+        scan(admin, other, severity)
+        answer = admin.api("POST", f"/repositories/{repo}/copy", copy)
+        assert answer.status == status, answer
 
 
 def test_only_fixed_and_advisories_with_several_cves(bench, reader):

@@ -27,6 +27,7 @@ RUNNABLE = {
     "annotated": {"annotations": {"vnd.docker.reference.type": "attestation-manifest"}},
     "with-urls": {"layer_fields": {"urls": ["https://layers.example/stored"]}},
     "generic-config": {"config": "application/octet-stream"},
+    "generic-as-sbom": {"config": "application/json", "artifactType": "application/spdx+json"},
 }
 
 
@@ -83,6 +84,10 @@ def check(admin):
     assert gaps()["images"].startswith(f"{len(RUNNABLE)} images")
     for name in RUNNABLE:
         assert promote(name).status == 403, name
+    refused = promote("windows")
+    assert refused.status == 403 and b"another server" in refused.body, refused
+    digest = refused.json()["message"].split()[-1]
+    admin.must("POST", "/waivers", {"advisory": digest, "repo": "prod", "reason": "test"})
     for name in others:
         answer = promote(name)
         assert answer.status == 200 and "no scanner can read" in answer.json()["warnings"][0], (name, answer)

@@ -33,6 +33,11 @@ struct contents_part {
     const char *unscannable; /* why no scanner can read it, or NULL; a missing SBOM is then no `problem` */
 };
 
+/* The only reason for `unscannable` that applies to a runnable image. Its contents are then unknown, so it
+ * is not exempt from the rules for pulls and promotions, as a chart is. */
+#define CONTENTS_FOREIGN "some of its layers are on another server"
+bool contents_are_foreign(const char *unscannable);
+
 struct contents_holder {
     struct arena *arena;
     int64_t repo_id; /* the repository of a deleted image can be deleted too */

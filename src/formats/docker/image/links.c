@@ -92,8 +92,9 @@ enum err image_links_read(struct file_inventory *v, const char *text, struct why
     const char *config = json_get_text(json_object_get(manifest, "config"), "mediaType");
     const json_t *layers = json_object_get(manifest, json_object_get(manifest, "blobs") ? "blobs" : "layers");
     const json_t *members = json_object_get(manifest, "manifests");
-    bool is_sbom = oci_type_is_sbom(json_get_text(manifest, "artifactType")) || oci_type_is_sbom(config);
     enum oci_kind kind = oci_kind_of(manifest, false);
+    bool claims_sbom = oci_type_is_sbom(json_get_text(manifest, "artifactType")) || oci_type_is_sbom(config);
+    bool is_sbom = claims_sbom && kind != OCI_KIND_UNUSUAL_IMAGE; /* Docker runs that, whatever it claims. */
 
     v->manifest_kind = oci_kind_name(kind);
     link_add(v, subject, v->path, false);

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Debian's Docker engine and containerd 1.x, with tokens that expire during a transfer, and a full quota."""
+"""Debian's Docker engine and containerd 1.x, with tokens that expire during a transfer, and refusals."""
 
 import concurrent.futures
 import contextlib
@@ -156,3 +156,16 @@ def test_docker_prints_why_a_push_is_refused(make_node, engine, tmp_path):
     assert refused.returncode != 0
     assert f"denied: repository 'images' has a quota of {LAYER_BYTES}" in refused.stderr
     assert "Retrying" not in refused.stdout
+
+
+def test_docker_is_refused_an_image_that_it_already_has(make_node, engine, tmp_path):
+    node = make_node()
+    make_repo(node.admin(), "images", pulls={"refuse_unscanned": True})
+    name = f"127.0.0.1:{node.port}/images/app:1"
+    load_image(engine, tmp_path, name)
+    for _ in range(2):
+        digest = engine.docker("push", name).stdout.split("digest: ")[1].split()[0]
+    waiver = node.admin().must("POST", "/waivers", {"advisory": digest, "repo": "images", "reason": "test"})
+    engine.docker("pull", name)
+    node.admin().must("DELETE", f"/waivers/{waiver['id']}")
+    assert "denied: UNSCANNED" in engine.docker("pull", name, check=False).stderr
