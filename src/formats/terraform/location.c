@@ -73,7 +73,7 @@ static void github_read(struct arena *a, const char *path, const char *query, st
         return;
     ret->url = arena_printf(a, "%s/archive/%s.tar.gz", bare ? bare : path, reference);
     ret->suffix = ".tar.gz";
-    ret->folder = arena_printf(a, "//*%s", *ret->folder ? ret->folder + 1 : "");
+    ret->folder = arena_printf(a, ANY_TOP_FOLDER "%s", *ret->folder ? ret->folder + 1 : "");
 }
 
 static bool is_relative(const char *location)

@@ -15,6 +15,7 @@
 #include "src/formats/common/semver.h"
 #include "src/formats/common/validate.h"
 #include "src/formats/common/verbs.h"
+#include "src/formats/terraform/top_folder.h"
 
 enum { URL_SECONDS = 3600 }; /* a client can load other providers before it comes to this one */
 
@@ -214,26 +215,87 @@ static void provider_answer(struct http_request *req, const struct repo *repo, c
                          "packages", packages_of(archives)));
 }
 
+static struct file_want archive_want(struct arena *a, const struct terraform_path *p, const char *path)
+{
+    const struct document index = terraform_document(a, &terraform_archives, p->package, p->version);
+
+    return (struct file_want){ .path = path,
+                               .package = p->package,
+                               .version = p->version,
+                               .index = arena_memdup(a, &index, sizeof index),
+                               .locate = terraform_locate };
+}
+
 /* OpenTofu reads the body, Terraform the header. */
+static void location_reply(struct http_request *req, const char *location)
+{
+    http_set_header(req, "X-Terraform-Get", location);
+    reply_json(req, 200, json_pack("{s:s}", "location", location));
+}
+
+struct module_archive { /* the request's memory */
+    const char *path, *folder;
+    const char *url;    /* of the archive at this server */
+    const char *origin; /* the address that upstream has given */
+};
+
+static void archive_reply(struct http_request *req, const struct module_archive *m, const char *folder)
+{
+    const char *query = m->url + strcspn(m->url, "?");
+
+    location_reply(req, arena_printf(&req->arena, "%.*s%s%s", (int)(query - m->url), m->url, folder, query));
+}
+
+/* GitHub has no public archive of a private repository, but the client may be able to clone it. */
+static void archive_failed(struct http_request *req, enum err e, const struct why *why)
+{
+    const struct module_archive *m = req->context;
+
+    if (e == ERR_NOT_FOUND && strncmp(m->origin, "git::", strlen("git::")) == 0)
+        location_reply(req, m->origin);
+    else
+        reply_fail(req, e, why);
+}
+
+static void on_top_folder(struct http_request *req, enum err e, const struct why *why, const char *name)
+{
+    const struct module_archive *m = req->context;
+
+    if (e)
+        reply_fail(req, e, why);
+    else
+        archive_reply(req, m, arena_printf(&req->arena, "//%s%s", name, m->folder + strlen(ANY_TOP_FOLDER)));
+}
+
+static bool on_archive_stored(struct http_request *req, const struct repo *member)
+{
+    top_folder_find(req, member, ((const struct module_archive *)req->context)->path, on_top_folder);
+    return true;
+}
+
 static void module_answer(struct http_request *req, const struct repo *repo, const struct asked *asked,
                           const json_t *archives, const char *key)
 {
     const json_t *archive = json_object_get(archives, "");
-    const char *path = json_get_text(archive, "path"), *location = json_get_text(archive, "location");
+    struct module_archive *m = req->context = arena_alloc(&req->arena, sizeof *m);
 
     (void)key;
-    if (*path) {
-        const char *url = open_url(req, repo, path), *query = url + strcspn(url, "?");
-        location = arena_printf(&req->arena, "%.*s%s%s", (int)(query - url), url,
-                                json_get_text(archive, "folder"), query);
-    }
-    if (!*location) {
+    m->path = json_get_text(archive, "path");
+    m->folder = json_get_text(archive, "folder");
+    m->origin = json_get_text(archive, "location");
+    m->url = *m->path ? open_url(req, repo, m->path) : NULL;
+    if (m->url && strncmp(m->folder, ANY_TOP_FOLDER, strlen(ANY_TOP_FOLDER)) == 0) {
+        struct file_want want = archive_want(&req->arena, &asked->path, m->path);
+        want.here = on_archive_stored;
+        registry_file(req, repo, &want, archive_failed);
+    } else if (m->url) {
+        archive_reply(req, m, m->folder);
+    } else if (*m->origin) {
+        location_reply(req, m->origin);
+    } else {
         reply_fail_text(req, ERR_UPSTREAM, "upstream does not say where %.150s %.60s is", asked->path.package,
                         asked->path.version);
-        return;
     }
-    http_set_header(req, "X-Terraform-Get", location);
-    reply_json(req, 200, json_pack("{s:s}", "location", location));
 }
 
 /* --- the registry protocols: "PACKAGE/versions", "PACKAGE/VERSION/download/…" --- */
@@ -275,13 +337,8 @@ static void registry_protocol(struct http_request *req, const struct repo *repo,
 
 static void file_get(struct http_request *req, const struct repo *repo, const struct terraform_path *p)
 {
-    struct arena *a = &req->arena;
-    struct document index = terraform_document(a, &terraform_archives, p->package, p->version);
-    struct file_want want = { .path = arena_printf(a, "%s/%s/%s", p->package, p->version, p->rest),
-                              .package = p->package,
-                              .version = p->version,
-                              .index = &index,
-                              .locate = terraform_locate };
+    const char *path = arena_printf(&req->arena, "%s/%s/%s", p->package, p->version, p->rest);
+    const struct file_want want = archive_want(&req->arena, p, path);
 
     registry_file(req, repo, &want, reply_fail);
 }

@@ -25,6 +25,7 @@ const char *terraform_module_version(struct arena *a, const char *version);
 bool terraform_protocols_valid(const json_t *protocols); /* a list like ["5.0", "6"] */
 
 /* --- location.c: where an upstream has a module. Pure --- */
+#define ANY_TOP_FOLDER "//*"
 struct module_location {
     const char *whole;  /* the address for a client that fetches the module itself; never relative */
     const char *url;    /* of an archive with the module; NULL: there is no archive */

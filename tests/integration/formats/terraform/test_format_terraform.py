@@ -133,7 +133,7 @@ def test_a_public_registry_as_upstream(admin):
     up, data = public("x")
     shasum, sources, git = (
         hashlib.sha256(data).hexdigest(),
-        module("# x"),
+        module("# x", "vpc-1.1.0/net/main.tf"),
         "git::https://example.com/vpc?ref=1",
     )
     versions = {"modules": [{"versions": [{"version": "1.0.0"}, {"version": "1.1.0"}]}]}
@@ -155,7 +155,7 @@ def test_a_public_registry_as_upstream(admin):
     )
     assert answer(admin, "/public/v1/modules/a/vpc/aws/1.0.0/download") == {"location": git}
     path = "/public/v1/modules/a/vpc/aws/1.1.0/download"
-    location, _, query = answer(admin, path)["location"].partition("//*/net")
+    location, _, query = answer(admin, path)["location"].partition("//vpc-1.1.0/net")
     assert nobody.repo("GET", urljoin(path, location) + query).body == sources
     up.close()
 
