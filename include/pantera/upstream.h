@@ -33,15 +33,17 @@ struct upstream_remote {
     bool bare_token;                 /* if the remote refuses that, the token is sent without Bearer */
     /* host of a token service that may also get username and password; NULL: only the remote's own host */
     const char *auth_host;
-    bool refuses_unknown; /* it answers 401 or 403 for unknown names, also to good credentials */
-    bool aws;             /* ECR or CodeArtifact: signs in with the node's AWS credentials */
-    bool is_offline;      /* upstream_submit fails with UNAVAILABLE */
-    int priority;         /* the highest is asked first; equal ones in configured order */
+    const char *public_key; /* armored OpenPGP keys that sign its indexes; or NULL */
+    bool refuses_unknown;   /* it answers 401 or 403 for unknown names, also to good credentials */
+    bool aws;               /* ECR or CodeArtifact: signs in with the node's AWS credentials */
+    bool is_offline;        /* upstream_submit fails with UNAVAILABLE */
+    int priority;           /* the highest is asked first; equal ones in configured order */
 };
 enum { UPSTREAM_REMOTES = 16 }; /* largest number in a repository */
 
 /* Checks "remotes" in a proxy's configuration: each is {url, username?, password?, token?, auth_host?,
- * refuses_unknown?, aws?, priority?}. BAD_REQUEST names unknown keys. `cache` {"enabled": true} is accepted,
+ * refuses_unknown?, aws?, public_key?, priority?}. BAD_REQUEST names unknown keys.
+ * `cache` {"enabled": true} is accepted,
  * because caching is always on. api/repositories/repositories.c calls this for every proxy, so formats need
  * not. */
 enum err upstream_check(const json_t *repo, struct why *why);
@@ -92,6 +94,7 @@ struct upstream_request {
     /* on_head and on_data get every final answer, not only 2xx; challenges and redirects are still
      * followed */
     bool any_status;
+    bool is_download;      /* of a file. An upstream with several rate limits has a separate one for those. */
     bool continues;        /* It follows a broken answer, which the breaker has counted already. */
     bool takes_no_content; /* 204 is OK too */
     /* Judges the request's URL and each redirect before it is asked; may be NULL. An error ends the request

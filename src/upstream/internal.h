@@ -60,7 +60,9 @@ struct standing *standing_get(const char *remote); /* until standing_put */
 void standing_put(struct standing *s);
 bool standing_ask(struct standing *s, bool *ret_probe, int64_t *ret_left_ms, bool *ret_told, struct why *why);
 void standing_good(struct standing *s);
-void standing_bad(struct standing *s, int64_t wait_ms, bool told, const char *why);
+enum pause { PAUSE_AFTER_FAILURE, PAUSE_TOLD, PAUSE_TOLD_FOR_API };
+void standing_bad(struct standing *s, int64_t wait_ms, enum pause pause, const char *why);
+bool standing_pauses_only_api(struct standing *s);
 void standing_gave_up(struct standing *s);
 void standing_sent(struct standing *s);                                   /* counts an HTTP request */
 void standing_count(struct standing *s, enum result result, uint64_t us); /* counts the result */

@@ -63,6 +63,8 @@ struct upstream_private {
     bool in_submit, posted, waiting, waits_for_probe, calling, asked, canceled, probe, judged, body, enough,
         token_fetched, damaged;
     bool refuses_unknown, concealed;
+    bool has_named_quotas; /* The 429 says which of several rate limits is used up. */
+    bool passes_pause;     /* It is a download, and only requests to the API are paused. */
     int credentials_status;
     bool led, near_known;          /* the remote named the server of this call; `near` is set */
     bool for_token, refused_token; /* to a token service: this call; the one that near_ask repeats */

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/base/strbuf.h"
 #include "private.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
@@ -107,13 +108,22 @@ bool request_canceled(struct upstream_private *p)
 
 /* --- what an answer means --- */
 
+static enum pause pause_of(const struct upstream_private *p)
+{
+    if (p->outcome != UPSTREAM_TOO_MANY)
+        return PAUSE_AFTER_FAILURE;
+    return p->has_named_quotas && !p->request->is_download ? PAUSE_TOLD_FOR_API : PAUSE_TOLD;
+}
+
 static void judge(struct upstream_private *p, bool good, const char *why)
 {
     p->judged = true;
+    if (p->passes_pause && pause_of(p) != PAUSE_TOLD)
+        return; /* A download says nothing about the rate limit of the API. */
     if (good)
         standing_good(p->standing);
     else if (!p->request->continues || p->probe || p->retry_after_ms)
-        standing_bad(p->standing, p->retry_after_ms, p->outcome == UPSTREAM_TOO_MANY, why);
+        standing_bad(p->standing, p->retry_after_ms, pause_of(p), why);
 }
 
 static bool is_redirect(int status)
@@ -209,6 +219,7 @@ static void answer_begins(struct upstream_private *p)
         p->retry_after_ms = retry_after_parse(client_header(&p->call, "retry-after"), clock_wall_ms());
     if (status == 429 && !p->retry_after_ms)
         p->retry_after_ms = rate_limit_parse(client_header(&p->call, "ratelimit"));
+    p->has_named_quotas = status == 429 && rate_limit_parse(client_header(&p->call, "ratelimit")) > 0;
     classify(p, status);
     if (p->outcome == UPSTREAM_OK && !r->any_status)
         encoding_read(p);
@@ -226,16 +237,17 @@ static void answer_begins(struct upstream_private *p)
 
 static void lifetime_note(struct upstream_private *p)
 {
-    struct caching_headers headers = { .cache_control = "",
-                                       .expires = client_header(&p->call, "expires"),
-                                       .date = client_header(&p->call, "date"),
-                                       .age = client_header(&p->call, "age") };
+    struct strbuf directives = strbuf_in(&p->arena);
     struct upstream_request *r = p->request;
     const char *value;
     size_t at = 0;
 
     while ((value = client_header_next(&p->call, "cache-control", &at)))
-        headers.cache_control = arena_printf(&p->arena, "%.1000s,%.1000s", headers.cache_control, value);
+        strbuf_printf(&directives, "%s,", value);
+    const struct caching_headers headers = { .cache_control = directives.text,
+                                             .expires = client_header(&p->call, "expires"),
+                                             .date = client_header(&p->call, "date"),
+                                             .age = client_header(&p->call, "age") };
     int64_t lifetime_ms = lifetime_parse(&headers, clock_wall_ms());
     if (lifetime_ms == LIFETIME_UNKNOWN)
         r->may_move |= request_is_redirected(p) && p->call.status != 301 && p->call.status != 308;
@@ -541,7 +553,8 @@ static void wait_for(struct upstream_private *p, bool probe)
 static void enter(struct upstream_private *p)
 {
     struct why why = { "" };
-    bool told, may = standing_ask(p->standing, &p->probe, &p->retry_after_ms, &told, &why);
+    p->passes_pause = p->request->is_download && standing_pauses_only_api(p->standing);
+    bool told, may = p->passes_pause || standing_ask(p->standing, &p->probe, &p->retry_after_ms, &told, &why);
     if (!may && !p->retry_after_ms) {
         wait_for(p, true);
         return;

@@ -21,6 +21,7 @@ struct standing {
     unsigned users;
     uint64_t used;
     struct breaker breaker;
+    enum pause pause; /* why the breaker has opened last */
     uint64_t results[RESULTS], sent;
     struct histogram took;
     char name[];
@@ -102,19 +103,28 @@ void standing_good(struct standing *s)
         log_event(LOG_INFO, "upstream", "a remote answers again", "remote", "s", s->name, NULL);
 }
 
-void standing_bad(struct standing *s, int64_t wait_ms, bool told, const char *why)
+void standing_bad(struct standing *s, int64_t wait_ms, enum pause pause, const char *why)
 {
     uint64_t now = clock_mono_ms();
     pthread_mutex_lock(&lock);
     bool was_open = s->breaker.state != BREAKER_CLOSED;
     failures++;
-    breaker_bad(&s->breaker, now, wait_ms, told, random_u64(), why);
+    s->pause = pause;
+    breaker_bad(&s->breaker, now, wait_ms, pause != PAUSE_AFTER_FAILURE, random_u64(), why);
     bool opened = !was_open && s->breaker.state == BREAKER_OPEN;
     long long left = opened ? (long long)(s->breaker.until_ms - now) : 0;
     pthread_mutex_unlock(&lock);
     if (opened)
         log_event(LOG_WARN, "upstream", "a remote is left alone for a while", "remote", "s", s->name,
                   "reason", "s", why, "ms", "l", left, NULL);
+}
+
+bool standing_pauses_only_api(struct standing *s)
+{
+    pthread_mutex_lock(&lock);
+    bool pauses = s->breaker.state != BREAKER_CLOSED && s->pause == PAUSE_TOLD_FOR_API;
+    pthread_mutex_unlock(&lock);
+    return pauses;
 }
 
 void standing_gave_up(struct standing *s)

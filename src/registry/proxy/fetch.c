@@ -657,6 +657,7 @@ void flight_next(struct flight *f)
         .method = flight_bodiless(f) && !f->bodily ? "HEAD" : NULL,
         .caller = f->order.caller,
         .takes_no_content = f->order.body_header != NULL,
+        .is_download = !f->order.document,
         .continues = f->reconnect.active,
         .may_ask = may_ask,
         .on_head = on_head,

@@ -72,7 +72,7 @@ struct preupload {
     struct work work;
     json_t *question, *refused, *answers;
     json_int_t inline_room;
-    const char *shards; /* a pattern, or NULL */
+    bool shards_need_lfs;
     bool needs_lfs;
     enum err err;
     struct why why;
@@ -87,7 +87,8 @@ static enum err file_answer(struct preupload *p, const json_t *file)
         return fail(&p->why, ERR_BAD_REQUEST, "a commit cannot have the path '%.150s'",
                     percent_encode(&p->task.arena, path, true));
     bool is_ignored = file_is_ignored(&p->task.arena, json_get_text(p->question, "gitIgnore"), path);
-    bool is_shard = p->shards && size > 0 && fnmatch(p->shards, path, 0) == 0;
+    bool is_shard = p->shards_need_lfs && size > 0 &&
+                    (text_has_suffix(path, ".parquet") || text_has_suffix(path, ".arrow"));
     bool is_inline = size >= 0 && size <= p->inline_room && !is_shard;
     const char *mode = is_inline ? "regular" : "lfs";
     if (is_inline && !is_ignored)
@@ -124,13 +125,10 @@ static void on_preupload_done(struct work *work)
 
 /* Libraries delete their shards before the commit, because they assume that LFS has taken them. Version 2 of
  * the client needs a variable for LFS, so there this holds only for `datasets`. */
-static const char *shard_pattern(const struct hub_call *call)
+static bool shards_need_lfs(const struct hub_call *call)
 {
-    if (!call->at.model.is_dataset)
-        return NULL;
-    if (agent_has(call->req, AGENT_AVOIDS_LFS) && !agent_has(call->req, AGENT_RELIES_ON_LFS))
-        return NULL;
-    return "*.parquet";
+    return call->at.model.is_dataset &&
+           (!agent_has(call->req, AGENT_AVOIDS_LFS) || agent_has(call->req, AGENT_RELIES_ON_LFS));
 }
 
 void hub_preupload(struct hub_call *call, const struct repo *repo)
@@ -140,7 +138,7 @@ void hub_preupload(struct hub_call *call, const struct repo *repo)
     p->question = json_in(&p->task.arena, json_deep_copy(call->json));
     p->refused = json_in(&p->task.arena, json_deep_copy(refused_patterns(call)));
     p->answers = json_in(&p->task.arena, json_array());
-    p->shards = shard_pattern(call);
+    p->shards_need_lfs = shards_need_lfs(call);
     p->inline_room = INLINE_BYTES;
     work_submit_to(WORK_UPLOADS, &p->work, &p->task.worker->loop, preupload_run, on_preupload_done);
 }

@@ -136,8 +136,9 @@ def test_an_upload_by_xet_says_what_to_do(place, hf, folder):
 
 @pytest.mark.long
 @pytest.mark.parametrize("version", ["2"])
-def test_a_small_shard_needs_no_variable(place, hf, tmp_path):
-    client, shard = hf(place.repository(KIND)), tmp_path / "train-00000-of-00001.parquet"
+@pytest.mark.parametrize("ending", ["parquet", "arrow"])
+def test_a_small_shard_needs_no_variable(place, hf, tmp_path, ending):
+    client, shard = hf(place.repository(KIND)), tmp_path / f"train-00000-of-00001.{ending}"
     shard.write_bytes(b"PAR1")
     client.run("upload", "acme/lib", shard, "--repo-type", "dataset")
     assert client.snapshot("acme/lib", "--repo-type", "dataset") == {shard.name: b"PAR1"}

@@ -201,3 +201,11 @@ def test_a_commit_with_the_most_files(place):
     body = b'{"organization": "acme", "name": "lib"}'
     assert place.admin.repo("DELETE", f"/{model.repo}/api/repos/delete", body).status == 204
     assert place.admin.must("GET", f"/repositories/{model.repo}/tree")["items"] == []
+
+
+def test_small_shards_of_a_data_set_go_through_lfs(place):
+    files = [{"path": f"data/train.{ending}", "size": 9} for ending in ("parquet", "arrow", "json")]
+    path = f"/{place.repository(KIND)}/api/datasets/acme/reviews/preupload/main"
+    agent = {"User-Agent": "datasets/4.0.0; hf_hub/2.8.0"}
+    answers = place.admin.repo("POST", path, json.dumps({"files": files}).encode(), agent).json()["files"]
+    assert [file["uploadMode"] for file in answers] == ["lfs", "lfs", "regular"]

@@ -275,3 +275,22 @@ def test_the_parent_of_the_first_commit_is_the_head_that_the_cooldown_allows(pla
     assert get(place, group, "config.json").headers["X-Repo-Commit"] == allowed
     body = commit_body({"ours.txt": b"ours"}, parentCommit=allowed)
     assert place.admin.repo("POST", f"/{group}/api/models/acme/lib/commit/main", body).status == 200
+
+
+def test_files_are_still_fetched_while_the_rate_limit_of_the_api_is_used_up(make_node, hub):
+    commit, admin = hub.commit(FILES), make_node().admin()
+    config = {"type": "huggingface-proxy", "storage": "default", "remotes": [{"url": hub.url}]}
+    admin.must("PUT", "/repositories/hub", {"repo": config | {"cache": {"metadata": {"ttl": "0s"}}}})
+    admin.get("/hub/acme/lib/resolve/main/config.json")
+
+    def limit(request):
+        if request.path.startswith("/api/"):
+            request.answer(429, b"", {"RateLimit": '"api";r=0;t=200'})
+        else:
+            hub.respond(request)
+
+    hub.every, asked_before = limit, len(hub.log)
+    admin.get("/hub/acme/other/resolve/main/config.json", 429)
+    for revision, path in (("main", "weights/model.bin"), (commit, "chunked.txt")):
+        assert admin.get(f"/hub/acme/lib/resolve/{revision}/{path}").body == FILES[path]
+    assert sum(path.startswith("api/") for _, path, _ in hub.log[asked_before:]) == 1
