@@ -22,6 +22,7 @@
 #include "api/internal.h"
 #include "api/repositories/remotes.h"
 #include "api/repositories/repositories.h"
+#include "pantera/sign/verify.h"
 
 static bool repository_find(struct http_request *req, const char *name,
                             bool (*may_read)(const struct principal *p, const char *repo,
@@ -135,6 +136,22 @@ void repositories_get(struct http_request *req)
     reply_json(req, 200, json_pack("{s:o}", "repo", brief));
 }
 
+static enum err public_keys_check(const struct format *format, const json_t *remotes, struct why *why)
+{
+    const json_t *remote;
+    struct why reason;
+    size_t i;
+
+    json_array_foreach (remotes, i, remote) {
+        const char *keys = json_string_at(remote, "public_key");
+        if (keys && !format->verifies_upstreams)
+            return fail_input(why, "public_key", "'remotes[].public_key' has no effect for %s", format->name);
+        if (keys && openpgp_keys_check(keys, &reason) != OK)
+            return fail_input(why, "public_key", "'remotes[].public_key': %s", reason.text);
+    }
+    return OK;
+}
+
 enum err repository_body_check(struct arena *a, const json_t *body, const char **ret_type, struct why *why)
 {
     json_t *repo = json_object_get(body, "repo");
@@ -154,6 +171,7 @@ enum err repository_body_check(struct arena *a, const json_t *body, const char *
     *ret_type = type;
     repository_understand(a, repo, format->fields);
     e = repository_check(repo, format->fields, why);
+    e = e ? e : public_keys_check(format, json_object_get(repo, "remotes"), why);
     return !e && format->check ? (format->check)(repo, why) : e;
 }
 

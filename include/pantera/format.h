@@ -58,6 +58,7 @@ struct format {
     const struct repo_field *fields;
     /* Checks what `fields` cannot express in a new configuration. NULL: nothing. */
     enum err (*check)(const json_t *repo_config, struct why *why);
+    bool verifies_upstreams; /* a remote can have a `public_key` */
     /* The routes about accounts and tokens, from the format's routes.def
      * (src/formats/common/account_routes.h). Their requests never reach `handle` or `handle_root`. NULL: the
      * format has none. */

@@ -5,7 +5,7 @@
  *           signatures (hex, apk).
  * Rotation: a new key does not end the old one. Until an administrator deletes the old key, every
  *           OpenPGP signature is made by both, so clients accept it whichever of them they know.
- * Not here: verifying the signatures of others.
+ * Not here: verifying the signatures of others (sign/verify.h).
  * Threads:  signer_get on the worker's loop. A `struct signer` never changes; the functions that
  *           sign take milliseconds, so call them on a pool thread. */
 #ifndef PANTERA_SIGN_H

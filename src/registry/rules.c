@@ -50,6 +50,11 @@ static bool word_applies(struct registry *r, const struct repo_entry *e, const j
     return !repository_predates_revalidation(r->worker->reader, e->pub.id);
 }
 
+bool registry_fails_incomplete_audits(const struct repo *repo)
+{
+    return strcmp(json_get_text(json_object_get(repo->config, "repo"), "incomplete_audits"), "fail") == 0;
+}
+
 bool registry_forwards_urls(const struct repo *proxy)
 {
     return repo_entry_of(proxy)->rules.forwards_urls;

@@ -90,6 +90,17 @@ static enum err switch_check(const char *key, const json_t *value, struct why *w
     return json_is_boolean(value) ? OK : fail_input(why, key, "'remotes[].%s' must be true or false", key);
 }
 
+/* The format checks the keys themselves. */
+static enum err armor_check(const char *key, const json_t *value, struct why *why)
+{
+    enum { KEYS_BYTES_MAX = 256 << 10 };
+
+    if (!json_is_string(value) || json_string_length(value) > KEYS_BYTES_MAX)
+        return fail_input(why, key, "'remotes[].%s' must be a string of at most %d bytes", key,
+                          KEYS_BYTES_MAX);
+    return OK;
+}
+
 static enum err priority_check(const char *key, const json_t *value, struct why *why)
 {
     if (!json_is_integer(value) || llabs(json_integer_value(value)) > PRIORITY_MOST)
@@ -103,11 +114,17 @@ static const struct remote_key {
     enum err (*value_check)(const char *key, const json_t *value, struct why *why);
     int since;
 } remote_keys[] = {
-    { "url", address_check, V0_1 },    { "username", text_check, V0_1 },
-    { "password", text_check, V0_1 },  { "token", text_check, V0_1 },
-    { "cache", cache_check, V0_1 },    { "priority", priority_check, V0_1 },
-    { "auth_host", host_check, V0_2 }, { "refuses_unknown", switch_check, V0_3 },
-    { "aws", switch_check, V0_4 },     { 0 },
+    { "url", address_check, V0_1 },
+    { "username", text_check, V0_1 },
+    { "password", text_check, V0_1 },
+    { "token", text_check, V0_1 },
+    { "cache", cache_check, V0_1 },
+    { "priority", priority_check, V0_1 },
+    { "auth_host", host_check, V0_2 },
+    { "refuses_unknown", switch_check, V0_3 },
+    { "aws", switch_check, V0_4 },
+    { "public_key", armor_check, V0_6 },
+    { 0 },
 };
 
 static enum err key_check(const char *key, const json_t *value, struct why *why)
@@ -207,6 +224,7 @@ static bool remote_read(struct arena *a, const json_t *from, struct upstream_rem
         .password = text_of(a, from, "password"),
         .token = text_of(a, from, "token"),
         .auth_host = text_of(a, from, "auth_host"),
+        .public_key = text_of(a, from, "public_key"),
         .refuses_unknown = json_is_true(json_object_get(from, "refuses_unknown")),
         .aws = json_flag_at(from, "aws"),
         .priority = (int)json_integer_value(json_object_get(from, "priority")),

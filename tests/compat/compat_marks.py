@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A request for each row that has the mark of a release after the first. They succeed in this order."""
+import base64
 from typing import NamedTuple
 
 from pantera import PASSWORD
@@ -52,10 +53,13 @@ REPOSITORY_VALUES = {
     "write_policy_except": ["latest"], "expiring_paths": ["APKINDEX.tar.gz"],
     "pulls.refuse_from": "high", "pulls.only_fixed": True, "pulls.refuse_unscanned": True,
     "protect_immutable_tags": True, "origin": "Acme", "label": "Acme",
-    "revalidation": "never", "site_urls": "ignore",
+    "revalidation": "never", "site_urls": "ignore", "incomplete_audits": "fail",
     "refuse_files": ["*.pkl"], "share_gated": True, "share_private": True,
 }
-REMOTE_VALUES = {"auth_host": "localhost", "refuses_unknown": True, "aws": True}
+# A version 4 packet with an Ed25519 key of zeros.
+KEY_PACKET = bytes.fromhex("c633040000000016092b06010401da470f01010740") + bytes(32)
+PUBLIC_KEY = f"-----BEGIN PGP PUBLIC KEY BLOCK-----\n\n{base64.b64encode(KEY_PACKET).decode()}\n"
+REMOTE_VALUES = {"auth_host": "localhost", "refuses_unknown": True, "aws": True, "public_key": PUBLIC_KEY}
 RULE_VALUES = {"match": "*", "older_than": "90d", "unused_for": "30d", "keep_versions": 5, "prerelease": True,
                "except": ["v*"]}
 LDAP = {
@@ -84,7 +88,7 @@ def generated(row, name, address):
         return Request("PUT", f"/roles/{name}", {"permissions": {key: [row.name[1]]}})
     if row.table == "remote key" and key in REMOTE_VALUES:
         remote = {"url": f"http://{address}", key: REMOTE_VALUES[key]}
-        return put_repository(name, "file-proxy", address, {"remotes": [remote]})
+        return put_repository(name, "deb-proxy", address, {"remotes": [remote]})
     if row.table == "retention key" and key in RULE_VALUES:
         rule = {"keep_versions": 9, key: RULE_VALUES[key]}
         return put_repository(name, "file", address, {"retention": [rule]})
@@ -95,7 +99,7 @@ def generated(row, name, address):
         keys = {part: keys}
     if key in ("write_policy_except", "protect_immutable_tags"):
         keys["write_policy"] = "once"
-    kind = row.owner or ("deb" if key == "signature" else "file")
+    kind = row.owner or {"signature": "deb", "incomplete_audits": "nuget"}.get(key, "file")
     kind += {"IN_PROXY": "-proxy", "IN_GROUP": "-group"}.get(row.name[1].split()[0], "")
     return put_repository(name, kind, address, keys)
 

@@ -120,6 +120,8 @@ struct suite_part {
     const char *url;  /* absolute, or relative to the root document */
     struct digest_values digest;
     bool packed;
+    const char *architecture; /* A mirror may lack all indexes of one. NULL: it must have this index. */
+    bool is_redundant;        /* Other indexes have its entries too, so it may be missing by itself. */
 };
 enum { SUITE_PARTS = 200 };
 #define SUITE_PART_MOST MIB(1024) /* as upstream sends it */
@@ -151,6 +153,7 @@ struct suite_joint {                /* static const */
     struct document_kind blocks;    /* { SUITE_BLOCKS(name) } */
     struct document_kind empty;     /* { SUITE_EMPTY(name), .source = ... }: see suite_empty_get */
     const struct suite_kind *suite; /* `path`, `frame` and `render` */
+    const char *signature_suffix;   /* of the file with a root document's detached signature */
     /* The suite whose root document is at `path`. */
     const char *(*name)(struct arena *a, const char *path);
     /* The folder at which the paths of that suite's entries begin: "", or a path with a slash at its end.

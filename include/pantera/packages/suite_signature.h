@@ -21,5 +21,8 @@ void suite_signature_get(struct http_request *req, const struct repo *repo,
                          const struct suite_signature *kind, const char *root_path, const char *path);
 /* Where a proxy stores that file for this root. Pure. */
 const char *suite_signature_path(struct arena *a, const struct document_source *root, const char *path);
+/* That file as a part of the root. Pure. */
+struct document suite_signature_document(struct arena *a, const struct document_source *root,
+                                         const char *root_path, const char *path);
 
 #endif

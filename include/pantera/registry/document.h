@@ -128,6 +128,17 @@ struct digest_values registry_accepted(const struct repo *proxy, const char *pat
 /* The key site_urls of a proxy: true if queries and requests for folders reach its upstream. */
 bool registry_forwards_urls(const struct repo *proxy);
 
+/* The key incomplete_audits: true if an audit fails instead of warning, because clients hide the warning. */
+bool registry_fails_incomplete_audits(const struct repo *repo);
+#define INCOMPLETE_AUDITS_FIELD /* for format.fields */                                                      \
+    {                                                                                                        \
+        "incomplete_audits", FIELD_WORD, IN_PROXY | IN_GROUP,                                                \
+            .since = V0_6, .standard = "warn", .words = "warn fail",                                         \
+            .help = "What an audit gets if some advisories are unavailable; many clients do not show the "   \
+                    "warning"                                                                                \
+    }
+#define AUDIT_INCOMPLETE "not all upstreams have answered"
+
 /* The resolved group (meta/repositories/group.h), valid as long as `repo`. */
 const struct group *registry_group(const struct repo *repo);
 
@@ -171,6 +182,8 @@ struct document_source {
     bool in_file; /* only for kinds that are `streamed`: document_input reads both */
     int fd;
     const char *content_type, *url;    /* of upstream's answer; `url`: after redirects */
+    const char *public_key;            /* of the remote that gave the bytes; or NULL */
+    bool is_absent;                    /* an optional part that the repository lacks */
     int64_t modified_ms;               /* Last-Modified of upstream's answer; 0: it had none */
     const struct policy_view *policy;  /* NULL: nothing can be blocked */
     const struct reach *reach;         /* of a FILTERED document: list only these packages; NULL: all */
@@ -292,6 +305,8 @@ struct document_kind { /* static const; one for each kind of index */
      *     those with a `file`, if the proxy has the document with the same `file` of the earlier copy.
      * All kinds that read one path must agree. Or NULL. */
     const struct document_kind *content;
+    /* Clients take what it lacks for "no advisories", so a member that is left out is reported. */
+    bool is_audit;
     /* For indexes that upstreams offer in different forms: writes the document to read if upstream lacks or
      * refuses `d`. Its kind can name a further one. False: there is no other form. Not for parts. On the
      * loop. */
@@ -401,7 +416,7 @@ enum { LOCATE_DEPTH = 4, LOCATE_INDEXES = 256 };
 enum file_change {
     FILE_IS_FIXED,   /* unless the format's identity or the proxy's expiring_paths say otherwise */
     FILE_MAY_CHANGE, /* If no digest is known, HTTP's caching rules apply, as the key `revalidation` says. */
-    FILE_IS_LISTING, /* It expires as an index does. */
+    FILE_EXPIRES,    /* It expires as an index does. */
 };
 #define REVALIDATION_FIELD /* for format.fields, if the format has files that may change */                  \
     {                                                                                                        \

@@ -12,6 +12,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "src/cli/go/sources.h"
 
 /* --- "https://user:password@host/path" --- */
 
@@ -67,6 +68,25 @@ static bool credentials_add(struct cli *cli, json_t *remotes)
     return true;
 }
 
+/* Mirrors of one archive share its key. */
+static bool public_key_add(struct cli *cli, json_t *remotes)
+{
+    const char *path = cli_option(cli, "remote-key");
+    size_t size = 0, i;
+    const char *text = path && remotes ? source_text_read(&cli->arena, path, &size) : NULL;
+    json_t *remote;
+
+    if (path && (!text || !strstr(text, "-----BEGIN PGP PUBLIC KEY"))) {
+        cli_say("--remote-key needs --remote, and a readable file with an armored public key. To convert a "
+                "binary keyring, run: gpg --no-default-keyring --keyring FILE --export --armor");
+        return false;
+    }
+    json_array_foreach (remotes, i, remote)
+        if (text)
+            json_object_set_new(remote, "public_key", json_text_foreign(text, size));
+    return true;
+}
+
 bool remotes_from_options(struct cli *cli, json_t **ret)
 {
     const json_t *urls = json_in(&cli->arena, cli_option_list(cli, "remote")), *url;
@@ -75,7 +95,7 @@ bool remotes_from_options(struct cli *cli, json_t **ret)
     *ret = urls ? json_in(&cli->arena, json_array()) : NULL;
     json_array_foreach (urls, i, url)
         json_array_append_new(*ret, remote_of(&cli->arena, json_string_value(url)));
-    return credentials_add(cli, *ret);
+    return public_key_add(cli, *ret) && credentials_add(cli, *ret);
 }
 
 /* --- a local client --- */

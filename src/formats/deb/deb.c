@@ -216,6 +216,7 @@ const struct format deb_format = {
     .handle = deb_handle,
     .fields = deb_fields,
     .check = deb_check,
+    .verifies_upstreams = true,
     .suite = &deb_suite,
     .import = deb_import,
     .import_digests = DIGEST_MD5,

@@ -78,6 +78,8 @@ const char *deb_release_list(const char *text, const char *name);
 const char *deb_release_files(const char *release);
 /* Reads the line " DIGEST SIZE NAME" at *at and moves *at to the next. False: the list has ended. */
 bool deb_release_next(struct arena *a, const char **at, struct deb_file *ret);
+/* False: apt ignores the indexes in binary-all, because those of the architectures have their packages. */
+bool deb_release_needs_all(struct arena *a, const char *release);
 bool deb_release_by_hash(const char *release); /* its files are also there under their digests */
 /* The name of such a file by its digest, relative to the Release: "main/source/by-hash/SHA256/DIGEST". */
 const char *deb_by_hash(struct arena *a, const struct deb_file *file);

@@ -78,11 +78,19 @@ static const char *wanted_index(struct arena *a, const char *file, const char *w
                                                                                                      : NULL;
 }
 
+/* Ubuntu's Release names architectures whose files are on another server. "all" is not one of those. */
+static const char *machine_architecture(const char *index)
+{
+    const char *folder = strstr(index, "/binary-");
+
+    return folder && strcmp(folder, "/binary-all") != 0 ? folder + strlen("/binary-") : NULL;
+}
+
 static enum err joint_parts(const struct document_source *root, const char *path, const char *wanted,
                             struct arena *a, struct suite_parts *ret, struct why *why)
 {
     const char *folder = joint_name(a, path), *at = deb_release_files(root->data);
-    bool by_hash = deb_release_by_hash(root->data);
+    bool by_hash = deb_release_by_hash(root->data), needs_all = deb_release_needs_all(a, root->data);
     unsigned ranks[SUITE_PARTS] = { 0 }, i;
     struct deb_file file;
 
@@ -105,9 +113,13 @@ static enum err joint_parts(const struct document_source *root, const char *path
             continue;
         const char *hashed = deb_by_hash(a, &file);
         ranks[i] = its_rank;
-        ret->list[i] = (struct suite_part){ index, arena_printf(a, "%s%s", folder, hashed),
-                                            percent_encode(a, by_hash ? hashed : file.name, true), digest,
-                                            plain != file.name };
+        ret->list[i] = (struct suite_part){ index,
+                                            arena_printf(a, "%s%s", folder, hashed),
+                                            percent_encode(a, by_hash ? hashed : file.name, true),
+                                            digest,
+                                            plain != file.name,
+                                            machine_architecture(index) };
+        ret->list[i].is_redundant = !needs_all && text_has_suffix(index, "/binary-all");
     }
     for (i = 0; i < ret->count; i++)
         if (!ranks[i])
@@ -185,6 +197,7 @@ const struct suite_joint deb_joint = {
     .blocks = { SUITE_BLOCKS("deb-blocks") },
     .empty = { SUITE_EMPTY("deb-empty"), .source = empty_source, .instead = deb_release_instead },
     .suite = &deb_suite,
+    .signature_suffix = ".gpg",
     .name = joint_name,
     .base = joint_base,
     .parts = joint_parts,

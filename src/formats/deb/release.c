@@ -200,6 +200,15 @@ const char *deb_release_files(const char *release)
     return found;
 }
 
+bool deb_release_needs_all(struct arena *a, const char *release)
+{
+    const char *names = field_find(release, "Architectures");
+
+    if (field_find(release, "No-Support-for-Architecture-all"))
+        return false;
+    return !names || strstr(arena_printf(a, " %.*s ", (int)strcspn(names, "\r\n"), names), " all ");
+}
+
 bool deb_release_by_hash(const char *release)
 {
     const char *value = field_find(release, "Acquire-By-Hash");

@@ -93,7 +93,7 @@ static void folder_get(struct http_request *req, const struct repo *repo, const 
                                     .url_path = url_of(a, folder, query),
                                     .package = *package ? package : NULL,
                                     .hidden = true,
-                                    .change = FILE_IS_LISTING };
+                                    .change = FILE_EXPIRES };
     req->context = arena_memdup(a, &asked, sizeof asked);
     http_set_header(req, "Vary", "Accept");
     registry_file(req, repo, &want, listing_failed);

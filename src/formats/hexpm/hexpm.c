@@ -126,6 +126,19 @@ static void key_get(struct http_request *req, const struct repo *repo, const cha
         suite_key_get(req, repo, SUITE_KEY_PEM);
 }
 
+/* `mix local.hex` and `mix local.rebar` download their tools from the mirror. The lists, their signatures and
+ * some unversioned names change, so all of these files expire. */
+static void install_get(struct http_request *req, const struct repo *repo, const char *const *values)
+{
+    const struct file_want want = { .path = arena_printf(&req->arena, ".installs/%s", values[0]),
+                                    .url_path = arena_printf(&req->arena, "installs/%s",
+                                                             percent_encode(&req->arena, values[0], true)),
+                                    .hidden = true,
+                                    .change = FILE_EXPIRES };
+
+    registry_file(req, repo, &want, reply_fail);
+}
+
 /* The registry does not name documentation, so it has the date of its release and no digest. */
 static enum err file_locate(const struct document_source *index, const struct file_want *want,
                             struct arena *a, struct file_facts *ret, struct why *why)
@@ -389,6 +402,7 @@ static void hexpm_handle(struct http_request *req, const struct repo *repo, cons
         { READ, REPO_READ, "tarballs/:file", tarball_get },
         { READ, REPO_READ, "docs/:file", docs_get },
         { READ, REPO_READ, "public_key", key_get },
+        { READ, REPO_READ, "installs/...", install_get },
         { HTTP_M_POST, REPO_WRITE, "api/publish", publish },
         { HTTP_M_POST, REPO_WRITE, API "/:name/releases", publish },
         { HTTP_M_POST, REPO_WRITE, API "/:name/releases/:version/docs", docs_put },

@@ -163,7 +163,7 @@ void nuget_service_get(struct http_request *req, const struct repo *repo)
             all_have_answered = false;
     if (call->proxy_count == 0)
         service_reply(req, call->base, false);
-    else if (!all_have_answered || registry_has_findings(req, repo))
+    else if (!all_have_answered || registry_has_findings(req, repo) || registry_fails_incomplete_audits(repo))
         service_reply(req, call->base, true);
     else
         registry_document_read(req, repo, &lacking_upstreams, on_lacking, call);

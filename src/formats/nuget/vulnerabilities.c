@@ -118,6 +118,7 @@ static enum err vulnerabilities_compose(const struct document_request *q,
 static const struct document_kind vulnerabilities_kind = { .name = "nuget-vulnerabilities",
                                                            .limit = MIB(1),
                                                            .audience = DOCUMENT_SHARED,
+                                                           .is_audit = true,
                                                            .compose = vulnerabilities_compose,
                                                            .parts = index_parts,
                                                            .content = &vulnerabilities_kind };
@@ -226,7 +227,7 @@ void nuget_vulnerabilities_get(struct http_request *req, const struct repo *repo
     req->context = arena_strdup(&req->arena, registry_base(req, repo));
     if (!is_index && strcmp(path, PAGE) != 0)
         reply_fail_text(req, ERR_NOT_FOUND, "'vulnerabilities/%.200s' not found", path);
-    else if (!registry_has_findings(req, repo))
+    else if (!registry_has_findings(req, repo) && !registry_fails_incomplete_audits(repo))
         registry_document(req, repo, &d, is_index ? index_fail : page_fail);
     else if (is_index) /* the page is made for each request */
         reply_json(req, 200, index_json(req->context, clock_wall_ms()));

@@ -89,7 +89,7 @@ static void on_metadata(struct http_request *req, enum err e, const struct why *
     const char *name = audit->found->names[audit->next++];
     struct span list = { 0 }, metadata;
 
-    if (e != OK && e != ERR_NOT_FOUND)
+    if (e != OK && (e != ERR_NOT_FOUND || why_cause(why) == CAUSE_MEMBER_SILENT))
         audit_merger_add_failure(audit->merger);
     if (e != OK && e != ERR_NOT_FOUND && e != ERR_FORBIDDEN)
         audit->gather_err = e;

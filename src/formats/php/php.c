@@ -67,8 +67,9 @@ static void metadata_get(struct http_request *req, const struct repo *repo, cons
 struct root_call {
     const char *base;
     bool has_findings;
-    bool needs_upstream; /* the repository has a proxy, and no source covers Composer */
-    const char *warning; /* before 2.10.2, Composer prints none from the answer to an audit */
+    bool must_be_complete; /* An audit can only fail if it comes to our API. */
+    bool needs_upstream;   /* the repository has a proxy, and no source covers Composer */
+    const char *warning;   /* before 2.10.2, Composer prints none from the answer to an audit */
 };
 
 static void on_offers(struct http_request *req, enum err e, const struct why *why, const char *data,
@@ -85,7 +86,8 @@ static void on_offers(struct http_request *req, enum err e, const struct why *wh
     if (e != ERR_NOT_FOUND)
         php_root_add_warnings(root, e ? NULL : json_in(&req->arena, json_read(data, size, 0, NULL)), base);
     bool is_unchecked = call->needs_upstream && !json_object_get(root, "security-advisories");
-    if (call->has_findings || is_unchecked) /* a cached root prints no warning, but the audit's answer does */
+    /* A cached root prints no warning, but the audit's answer does. */
+    if (call->has_findings || is_unchecked || call->must_be_complete)
         php_root_add_audit(root, base);
     if (is_unchecked)
         json_object_set_new(root, "warning", json_string(AUDIT_UNCHECKED));
@@ -103,6 +105,7 @@ static void root_get(struct http_request *req, const struct repo *repo, const ch
     call->has_findings = registry_has_findings(req, repo);
     call->needs_upstream = *registry_members(worker_of(req)->registry, &req->arena, repo, REPO_PROXY) &&
                            !registry_has_advisories(req, repo);
+    call->must_be_complete = registry_fails_incomplete_audits(repo);
     call->warning = call->has_findings ? registry_advisories_warning(req, repo) : NULL;
     registry_document_read(req, repo, &php_offers, on_offers, call);
 }
@@ -286,10 +289,13 @@ const struct format_clients php_clients = {
     .generated = ".* packages.json p/* p2/*",
 };
 
+static const struct repo_field php_fields[] = { INCOMPLETE_AUDITS_FIELD, { 0 } };
+
 const struct format php_format = {
     .name = "php",
     .since = V0_2,
     .clients = &php_clients,
+    .fields = php_fields,
     .rules.identify = identify_php,
     .rules.variant = variant_php,
     .rules.model = &php_model,

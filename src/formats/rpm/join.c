@@ -184,6 +184,7 @@ const struct suite_joint rpm_joint = {
     .blocks = { SUITE_BLOCKS("rpm-blocks") },
     .empty = { SUITE_EMPTY("rpm-empty"), .source = empty_source },
     .suite = &rpm_suite,
+    .signature_suffix = ".asc",
     .name = joint_name,
     .parts = joint_parts,
     .next = rpm_entry_next,

@@ -151,6 +151,7 @@ const struct format rpm_format = {
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .handle = rpm_handle,
     .fields = rpm_fields,
+    .verifies_upstreams = true,
     .suite = &rpm_suite,
     .import = rpm_import,
     .import_places = true,

@@ -39,8 +39,11 @@ static char *variant_line(struct arena *a, const char *variant, enum variant_lin
 unsigned suite_joint_parts(const struct document_source *s, const struct document *d, struct arena *a,
                            struct document *ret, unsigned room)
 {
-    return suite_member_documents(joint_of(d->kind), s, d->path, variant_line(a, d->variant, WANTED), true, a,
-                                  ret, room);
+    const struct suite_joint *j = joint_of(d->kind);
+    unsigned count =
+        suite_member_documents(j, s, d->path, variant_line(a, d->variant, WANTED), true, a, ret, room - 1);
+
+    return count + suite_member_signature(j, s, d->path, a, &ret[count]);
 }
 
 /* --- merging --- */
@@ -359,7 +362,8 @@ static enum err join_all(struct join *j, const struct document_source *sources, 
     enum err e;
 
     for (unsigned i = 0; i < j->count; i++)
-        if ((e = suite_member_read(j->kind, &sources[i], j->q->path, wanted, a, &j->members[i], why)))
+        if ((e = suite_member_read(j->kind, &sources[i], j->q->path, wanted, a, &j->members[i], why)) ||
+            (e = suite_member_verify(&sources[i], why)))
             return member_failed(&j->members[i], e, why);
     e = join_indexes(j, why);
     return e ? e : join_render(j, roots, roots_list(j, roots), why);

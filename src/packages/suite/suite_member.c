@@ -7,6 +7,8 @@
 #include "pantera/archive/stream.h"
 #include "pantera/base/budget.h"
 #include "pantera/base/text.h"
+#include "pantera/packages/suite_signature.h"
+#include "pantera/sign/verify.h"
 
 bool suite_digest_read(const char *hex, size_t length, struct digest_values *ret)
 {
@@ -73,9 +75,73 @@ unsigned suite_member_documents(const struct suite_joint *j, const struct docume
             ret[i].kind = &j->blocks;
             ret[i].variant = arena_printf(a, "%s %s", part->packed ? "packed" : "plain", part->index);
             ret[i].composed = true;
+            ret[i].optional = part->architecture || part->is_redundant;
         }
     }
     return parts->count;
+}
+
+static bool needs_detached_signature(const struct document_source *root)
+{
+    return root->public_key && !openpgp_is_clearsigned(root->data);
+}
+
+unsigned suite_member_signature(const struct suite_joint *j, const struct document_source *root,
+                                const char *path, struct arena *a, struct document *ret)
+{
+    const char *signature_path = arena_printf(a, "%s%s", path, j->signature_suffix);
+
+    if (!needs_detached_signature(root))
+        return 0;
+    *ret = suite_signature_document(a, root, path, signature_path);
+    ret->optional = true;
+    return 1;
+}
+
+enum err suite_member_verify(const struct document_source *root, struct why *why)
+{
+    const struct document_source *last = root->part_count ? &root->parts[root->part_count - 1] : NULL;
+    struct why reason = { "upstream has no signature for it" };
+    enum err e = root->public_key ? ERR_UPSTREAM : OK;
+
+    if (root->public_key && !needs_detached_signature(root))
+        e = openpgp_verify_clearsigned(root->public_key, root->data, root->size, &reason);
+    else if (root->public_key && last && !last->is_absent)
+        e = openpgp_verify_detached(root->public_key, root->data, root->size, last->data, last->size,
+                                    &reason);
+    return e ? fail(why, e, "the remote's public_key does not verify it: %s", reason.text) : OK;
+}
+
+static bool has_architecture(const struct suite_member *m, const char *architecture)
+{
+    for (unsigned i = 0; i < m->parts.count; i++)
+        if (!m->source->parts[i].is_absent && m->parts.list[i].architecture &&
+            (!architecture || strcmp(m->parts.list[i].architecture, architecture) == 0))
+            return true;
+    return false;
+}
+
+/* Leaves out the architectures that the mirror lacks. A mirror that lacks only some indexes of an
+ * architecture, or lacks every architecture, is broken or being updated. */
+static enum err absent_parts_remove(struct suite_member *m, struct arena *a, struct why *why)
+{
+    struct document_source *root = arena_memdup(a, m->source, sizeof *root);
+    struct document_source *parts = arena_alloc(a, (m->parts.count + 1) * sizeof *parts);
+    unsigned kept = 0;
+
+    for (unsigned i = 0; i < m->parts.count; i++)
+        if (root->parts[i].is_absent && !m->parts.list[i].is_redundant &&
+            (has_architecture(m, m->parts.list[i].architecture) || !has_architecture(m, NULL)))
+            return fail(why, ERR_UPSTREAM, "upstream lacks its index '%.150s'", m->parts.list[i].index);
+    for (unsigned i = 0; i < m->parts.count; i++)
+        if (!root->parts[i].is_absent) {
+            parts[kept] = root->parts[i];
+            m->parts.list[kept++] = m->parts.list[i];
+        }
+    root->parts = parts;
+    root->part_count = m->parts.count = kept;
+    m->source = root;
+    return OK;
 }
 
 enum err suite_member_read(const struct suite_joint *j, const struct document_source *root, const char *path,
@@ -86,6 +152,8 @@ enum err suite_member_read(const struct suite_joint *j, const struct document_so
 
     if (!e && ret->parts.count > root->part_count)
         e = fail(why, ERR_UPSTREAM, "not all indexes of '%.150s' were loaded", path);
+    if (!e)
+        e = absent_parts_remove(ret, a, why);
     if (e)
         ret->parts.count = 0;
     return e;

@@ -21,6 +21,12 @@ bool suite_has_entries(const struct suite_joint *j, const char *index);
 unsigned suite_member_documents(const struct suite_joint *j, const struct document_source *root,
                                 const char *path, const char *wanted, bool as_blocks, struct arena *a,
                                 struct document *ret, unsigned room);
+/* Writes the root's detached signature to `ret` and returns 1, if suite_member_verify needs it. It must be
+ * the last part. */
+unsigned suite_member_signature(const struct suite_joint *j, const struct document_source *root,
+                                const char *path, struct arena *a, struct document *ret);
+/* UPSTREAM: the remote has a public key, and has not signed this root document with it. */
+enum err suite_member_verify(const struct document_source *root, struct why *why);
 /* `root` has the parts that suite_member_documents named. After an error the member has no parts. */
 enum err suite_member_read(const struct suite_joint *j, const struct document_source *root, const char *path,
                            const char *wanted, struct arena *a, struct suite_member *ret, struct why *why);

@@ -53,6 +53,22 @@ enum err suite_signed_compose(const struct document_request *q, const struct doc
 static const struct document_kind signature_kind = { .name = "suite-signature",
                                                      .limit = MIB(1),
                                                      .compose = document_pass };
+DOCUMENT_NAMED(signature_kind);
+
+static struct document signature_document(struct arena *a, const char *root_hex, const char *root_path,
+                                          const char *path)
+{
+    return (struct document){ .kind = &signature_kind,
+                              .path = stored_path(a, root_hex, path),
+                              .signs = root_path,
+                              .url_path = percent_encode(a, path, true) };
+}
+
+struct document suite_signature_document(struct arena *a, const struct document_source *root,
+                                         const char *root_path, const char *path)
+{
+    return signature_document(a, root_digest(a, root), root_path, path);
+}
 
 /* Releases up to 0.4.0 stored a signature under its plain path. */
 static void on_signature_failed(struct http_request *req, enum err e, const struct why *why)
@@ -76,10 +92,7 @@ static void on_root(struct http_request *req, enum err e, const struct why *why,
     }
     const char *origin = arena_strndup(a, data, size), *name = strchr(origin, ' ');
     const struct repo *member = name ? registry_repo(worker_of(req)->registry, name + 1) : NULL;
-    const struct document d = { .kind = &signature_kind,
-                                .path = stored_path(a, origin, wanted->path),
-                                .signs = wanted->root_path,
-                                .url_path = percent_encode(a, wanted->path, true) };
+    const struct document d = signature_document(a, origin, wanted->root_path, wanted->path);
     if (!member) {
         reply_fail(req, ERR_NOT_FOUND, why);
     } else if (repository_kind(member) == REPO_LOCAL) {

@@ -307,6 +307,7 @@ static void gather_key(struct gather *g)
         const struct source *s = g->sources[i];
         key_add(&b, s->pub.repo);
         key_add(&b, s->pub.url);
+        key_add(&b, s->pub.public_key);
         buf_u64(&b, (uint64_t)s->repo.id);
         buf_u64(&b, (uint64_t)s->pub.modified_ms);
         (void)buf_add(&b, s->sha256, 32);
@@ -494,6 +495,18 @@ static void sources_record(const struct gather *g)
     }
 }
 
+/* A denial lets a build go on without that member. For an audit, it does not mean "no advisories". */
+static enum err audit_report_gap(const struct gather *g, enum err e, struct why *why)
+{
+    const struct repo *repo = registry_repo(g->worker->registry, g->repo_name);
+
+    if (repo && registry_fails_incomplete_audits(repo))
+        return fail(why, ERR_UPSTREAM, "the audit is incomplete, because '%.150s' gave no advisories",
+                    g->left_out.data);
+    http_set_header(g->req, "Pantera-Warning", AUDIT_INCOMPLETE);
+    return e;
+}
+
 static void gather_opened(struct gather *g)
 {
     struct why why = { "" };
@@ -511,6 +524,8 @@ static void gather_opened(struct gather *g)
         if (g->sources[i]->stale)
             stale_answer_mark(g->req, repo_ref_get(g->worker->registry, &g->sources[i]->repo));
     e = gather_sift(g, &g->left_out, &why);
+    if (g->document.kind->is_audit && g->left_out.length && (e == OK || e == ERR_NOT_FOUND))
+        e = audit_report_gap(g, e, &why);
     if (e) {
         gather_fail(g, e, &why);
         return;

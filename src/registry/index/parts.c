@@ -5,6 +5,7 @@
 
 #include <stdlib.h>
 
+#include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/work.h"
 #include "src/registry/index/readers.h"
@@ -27,13 +28,26 @@ struct parts {
 
 static void parts_next(struct parts *p);
 
+static int64_t absence_lifetime_ms(const struct source *s)
+{
+    enum { LIFETIME_MIN_MS = 1000 };
+    const struct repo *proxy = repo_ref_get(s->worker->registry, &s->repo);
+    int64_t ttl_ms = proxy ? path_rules_of(proxy).absence_ttl_ms : 0;
+
+    return ttl_ms > LIFETIME_MIN_MS ? ttl_ms : LIFETIME_MIN_MS;
+}
+
 static void parts_end(struct parts *p)
 {
     struct source *s = p->whole;
     struct document_source *list = arena_alloc(&s->arena, (p->count + 1) * sizeof *list);
 
-    for (unsigned i = 0; !p->err && i < p->count; i++)
+    for (unsigned i = 0; !p->err && i < p->count; i++) {
         list[i] = p->sources[i]->pub;
+        list[i].is_absent = p->sources[i]->outcome.err == ERR_NOT_FOUND;
+        if (list[i].is_absent && s->pub.proxied) /* A mirror may get the part without a new index. */
+            s->until_ms = clock_wall_ms() + absence_lifetime_ms(s);
+    }
     if (p->err) {
         s->outcome.err = p->err;
         s->outcome.why = p->why;

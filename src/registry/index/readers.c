@@ -104,6 +104,8 @@ static void source_parcel(struct parcel *p, struct inputs *in, struct document_s
     parcel_text_or_null(p, &s->repo);
     parcel_text_or_null(p, &s->content_type);
     parcel_text_or_null(p, &s->url);
+    parcel_text_or_null(p, &s->public_key);
+    parcel_bool(p, &s->is_absent);
     parcel_bool(p, &s->proxied);
     PARCEL_NUMBER(p, s->modified_ms);
     view_parcel(p, in, &s->policy);
@@ -173,7 +175,7 @@ static enum err inputs_read(const struct sandbox_job *job, struct inputs *in, co
 
 static void document_parcel(struct parcel *p, struct document *d)
 {
-    const char **const lines[] = { &d->package, &d->url_path, &d->accept, &d->file };
+    const char **const lines[] = { &d->package, &d->url_path, &d->accept, &d->file, &d->signs };
     bool *const switches[] = { &d->composed, &d->optional, &d->per_remote, &d->forever, &d->paged };
 
     for (size_t i = 0; i < sizeof lines / sizeof *lines; i++)

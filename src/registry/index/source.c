@@ -215,6 +215,20 @@ void source_drop_stored(struct source *s)
 
 /* --- artifacts --- */
 
+/* The copy may come from a remote whose URL has changed since. Then another remote's key must do. */
+static const char *public_key_of(const struct repo *proxy, const char *remote_url)
+{
+    const struct repo_rules *rules = &repo_entry_of(proxy)->rules;
+    const char *first = NULL;
+
+    for (unsigned i = 0; i < rules->remote_count; i++) {
+        if (remote_url && strcmp(rules->remotes[i].url, remote_url) == 0)
+            return rules->remotes[i].public_key;
+        first = first ? first : rules->remotes[i].public_key;
+    }
+    return first;
+}
+
 /* Takes digest, content type and URL from the artifact's row. FORBIDDEN: they are blocked. */
 static enum err open_artifact(struct source *s, const struct repo *repo, struct why *why)
 {
@@ -234,6 +248,7 @@ static enum err open_artifact(struct source *s, const struct repo *repo, struct 
         s->pub.url = entry->url ? arena_strdup(&s->arena, entry->url) : NULL;
         s->pub.modified_ms = entry->released_ms;
         s->remote = entry->remote ? arena_strdup(&s->arena, entry->remote) : NULL;
+        s->pub.public_key = arena_strdup_or_null(&s->arena, public_key_of(repo, entry->remote));
     }
     warm_release(entry);
     return e;

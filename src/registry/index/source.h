@@ -18,7 +18,7 @@ struct source {
     unsigned char sha256[32];
     bool read;
     bool stale;             /* upstream does not answer and may have a newer one */
-    int64_t until_ms;       /* when to ask upstream again for missing dates; 0: never */
+    int64_t until_ms;       /* when to ask upstream again for missing dates or parts; 0: never */
     struct outcome outcome; /* NOT_FOUND: the repository has no such document */
     const char *remote;     /* the URL of the remote that gave the bytes, or NULL */
     enum wait_place place;  /* where its fetch waits */

@@ -69,7 +69,7 @@ struct path_rules copy_rules(struct worker *w, struct arena *a, const struct rep
 
     if (want->expected.kinds) {
         rules.ttl_ms = TTL_FOREVER;
-    } else if (want->change != FILE_IS_LISTING && !path_expires(a, proxy, path)) {
+    } else if (want->change != FILE_EXPIRES && !path_expires(a, proxy, path)) {
         bool is_revalidated = want->change == FILE_MAY_CHANGE && repo_entry_of(proxy)->rules.revalidates &&
                               !registry_accepted(proxy, want->path).kinds;
         rules.ttl_ms = is_revalidated ? stored_lifetime_ms(w, a, proxy, want->path) : TTL_FOREVER;

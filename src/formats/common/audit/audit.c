@@ -74,6 +74,7 @@ struct merger {
     json_t *others; /* the answers of further upstreams, as strings of any bytes */
     size_t others_bytes;
     bool needs_upstream;
+    bool must_be_complete;
     bool is_stale;           /* this server's advisories */
     const char *warning;     /* about their age, or NULL */
     bool is_unchecked;       /* neither they nor upstream's cover the format */
@@ -96,6 +97,7 @@ void *audit_merger(struct http_request *req, const struct repo *repo, audit_merg
                                    .ours = json_in(&req->arena, ours),
                                    .others = json_in(&req->arena, json_array()),
                                    .needs_upstream = !registry_has_advisories(req, repo),
+                                   .must_be_complete = registry_fails_incomplete_audits(repo),
                                    .is_stale = registry_advisories_are_stale(req, repo),
                                    .warning = registry_advisories_warning(req, repo) };
 
@@ -234,10 +236,17 @@ static void merged_reply(struct answer_task *t)
         reply_fail_text(t->task.req, ERR_UPSTREAM, "upstream has not answered the audit, and %s", cause);
         return;
     }
+    if (t->merger.must_be_complete && (some_failed || t->merger.is_unchecked || t->merger.is_stale)) {
+        reply_fail_text(t->task.req, ERR_UPSTREAM, "the audit is incomplete: %s",
+                        some_failed          ? AUDIT_INCOMPLETE
+                        : t->merger.is_stale ? AUDIT_STALE
+                                             : AUDIT_UNCHECKED);
+        return;
+    }
     if (t->merger.is_unchecked)
         warning_add(t, AUDIT_UNCHECKED);
     if (some_failed && json_array_size(t->merger.others))
-        warning_add(t, "not all upstreams have answered");
+        warning_add(t, AUDIT_INCOMPLETE);
     else if (some_failed)
         warning_add(t, "upstream has not answered; these are only this server's advisories");
     if (t->merger.warning)
