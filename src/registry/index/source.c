@@ -489,28 +489,16 @@ static void on_wake(struct follower *f)
 static void ask_document(struct source *s, const struct repo *repo)
 {
     const struct document *d = s->document;
-    struct flight_order o = { .path = s->path,
-                              .caller = s->caller,
-                              .document = true,
-                              .background = s->background,
-                              .unreachable = s->store_failure != NULL,
-                              .url_path = d->url_path,
+    struct flight_order o = { .file = { .path = s->path, .url_path = d->url_path, .accept = d->accept },
+                              .document = d,
                               .urls = s->urls,
-                              .accept = d->accept,
-                              .limit = d->kind->limit,
-                              .digest_header = d->kind->digest_header,
-                              .body_header = d->kind->body_header,
-                              .kind = d->kind,
-                              .index_of = d->package,
-                              .optional = d->optional,
-                              .keeps_earlier = d->kind->content != NULL,
-                              .digest_folder = d->digest_folder,
-                              .paged = d->paged,
-                              .resumed = d->kind->resumed };
+                              .caller = s->caller,
+                              .background = s->background,
+                              .unreachable = s->store_failure != NULL };
 
     if (d->expected) {
-        o.expected = *d->expected;
-        o.kinds = d->expected->kinds;
+        o.file.expected = *d->expected;
+        o.file.digest_kinds = d->expected->kinds;
     }
     s->chase = calloc(1, sizeof *s->chase);
     check(s->chase != NULL);

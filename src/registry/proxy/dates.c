@@ -116,10 +116,10 @@ static void on_wake(struct follower *f)
 static void ask(struct dates *d, const struct repo *repo, unsigned at)
 {
     struct source *s = d->source;
-    struct flight_order o = { .date = true,
+    struct flight_order o = { .file = { .path = date_path(&s->arena, d->list[at].path),
+                                        .url_path = percent_encode(&s->arena, d->list[at].path, true) },
                               .caller = s->caller,
-                              .path = date_path(&s->arena, d->list[at].path),
-                              .url_path = percent_encode(&s->arena, d->list[at].path, true) };
+                              .date = true };
     struct asked *asked = calloc(1, sizeof *asked);
 
     check(asked != NULL);

@@ -127,7 +127,8 @@ static void announced_read(struct flight *f)
 {
     const struct upstream_request *r = &f->request;
     struct digest_values *d = &f->announced;
-    const char *own = f->order.digest_header ? upstream_header(r, f->order.digest_header) : NULL;
+    const char *own =
+        f->document.kind->digest_header ? upstream_header(r, f->document.kind->digest_header) : NULL;
 
     d->kinds = 0;
     hex_header(r, "x-checksum-md5", DIGEST_MD5, d->md5, 16, d);
@@ -173,7 +174,7 @@ static void page_note(struct flight *f)
 
     f->next_page = url_next(&f->arena, r->url, upstream_header(r, "link"));
     if (f->next_page && f->page + 1 == DOCUMENT_PAGES) {
-        log_warn("registry", "'%s' of '%s' is cut after %d pages", f->order.path, f->repo.name,
+        log_warn("registry", "'%s' of '%s' is cut after %d pages", f->order.file.path, f->repo.name,
                  DOCUMENT_PAGES);
         f->next_page = NULL;
     }
@@ -191,7 +192,7 @@ static void head_keep(struct flight *f, struct upstream_request *r)
         strstr(r->path, "://") ? r->path : arena_printf(&f->arena, "%s/%s", f->remote_url, r->path);
     f->asked_url = strcmp(asked, r->url) != 0 ? kept(f, asked) : NULL;
     f->content_type =
-        f->order.content_type ? f->order.content_type : kept(f, upstream_header(r, "content-type"));
+        f->order.file.content_type ? f->order.file.content_type : kept(f, upstream_header(r, "content-type"));
     f->released_ms = f->facts.released_ms;
     if (!f->released_ms && f->last_modified)
         (void)clock_parse_http_date(f->last_modified, &f->released_ms);
@@ -279,7 +280,7 @@ static void on_head(struct upstream_request *r)
         return;
     }
     announced_read(f);
-    if (f->order.paged) {
+    if (f->document.paged) {
         page_note(f);
         f->announced.kinds = f->next_page ? 0 : f->announced.kinds;
     }
@@ -289,11 +290,13 @@ static void on_head(struct upstream_request *r)
         e = flight_judge(f, f->released_ms, &why);
     if (!e && r->status == 206)
         e = resume_head(f, &length, &why);
-    if (r->status == 204 && f->order.body_header && (text = upstream_header(r, f->order.body_header)))
+    if (r->status == 204 && f->document.kind->body_header &&
+        (text = upstream_header(r, f->document.kind->body_header)))
         length = (int64_t)strlen(text);
     if (!e && intake_limit(f) >= 0 && length > intake_limit(f))
         e = fail(&why, ERR_UPSTREAM, "upstream's answer is larger than %lld bytes%s",
-                 (long long)intake_limit(f), f->order.limit ? "" : " (meta.http_client.max_download)");
+                 (long long)intake_limit(f),
+                 f->document.kind->limit ? "" : " (meta.http_client.max_download)");
     if (e)
         ask_refuse(f, e, &why);
     else
@@ -304,7 +307,7 @@ static void remote_give_up(struct flight *f, struct outcome outcome)
 {
     outcome_merge(&f->outcome, outcome);
     if (!intake_forget(f)) {
-        log_warn("registry", "upstream of '%s' broke off in '%s': %s", f->repo.name, f->order.path,
+        log_warn("registry", "upstream of '%s' broke off in '%s': %s", f->repo.name, f->order.file.path,
                  why_text(&outcome.why, outcome.err));
         flight_end(f, outcome.err == ERR_NOT_FOUND ? ERR_UPSTREAM : outcome.err, &outcome.why);
         return;
@@ -346,8 +349,8 @@ static bool may_compare(struct flight *f)
 {
     struct upstream_row row;
 
-    return f->record.has_copy && f->order.digest_header && !f->bodily && !f->page &&
-           !upstream_row_get(f->worker->reader, &f->arena, f->repo.id, f->order.path, &row) &&
+    return f->record.has_copy && f->document.kind->digest_header && !f->bodily && !f->page &&
+           !upstream_row_get(f->worker->reader, &f->arena, f->repo.id, f->order.file.path, &row) &&
            strcmp(row.remote, f->remote_url) == 0;
 }
 
@@ -357,7 +360,7 @@ static bool announces_cached(struct flight *f)
 
     announced_read(f);
     return f->announced.kinds & DIGEST_SHA256 &&
-           !artifact_get(f->worker->reader, &f->arena, f->repo.id, f->order.path, &row) &&
+           !artifact_get(f->worker->reader, &f->arena, f->repo.id, f->order.file.path, &row) &&
            memcmp(row.digests.sha256, f->announced.sha256, sizeof row.digests.sha256) == 0;
 }
 
@@ -423,7 +426,7 @@ static bool lacks_api(const struct flight *f)
 {
     int status = f->request.status;
 
-    return f->order.optional && !f->record.has_copy && (status == 400 || status == 405 || status == 406);
+    return f->document.optional && !f->record.has_copy && (status == 400 || status == 405 || status == 406);
 }
 
 static void ask_again_with_get(struct flight *f)
@@ -452,8 +455,8 @@ static bool redirect_has_moved(struct flight *f)
     struct upstream_row row;
 
     return f->order.refresh && !f->bodily &&
-           upstream_row_get(f->worker->reader, &f->arena, f->repo.id, f->order.path, &row) == OK && row.url &&
-           strcmp(url_path_of(&f->arena, row.url), url_path_of(&f->arena, f->request.url)) != 0;
+           upstream_row_get(f->worker->reader, &f->arena, f->repo.id, f->order.file.path, &row) == OK &&
+           row.url && strcmp(url_path_of(&f->arena, row.url), url_path_of(&f->arena, f->request.url)) != 0;
 }
 
 /* The response had no good status, or has broken off. */
@@ -555,7 +558,7 @@ static void conditions_add(struct flight *f, const char **headers, unsigned *n)
     struct upstream_row row;
 
     if (!f->record.has_copy ||
-        upstream_row_get(f->worker->reader, &f->arena, f->repo.id, f->order.path, &row) ||
+        upstream_row_get(f->worker->reader, &f->arena, f->repo.id, f->order.file.path, &row) ||
         strcmp(row.remote, f->remote_url) != 0)
         return;
     if (row.etag)
@@ -574,7 +577,7 @@ static void flight_none(struct flight *f)
     if (f->reconnect.active)
         outcome_merge(&f->outcome, outcome_of(ERR_UPSTREAM, &removed));
     if (outcome_kind(&f->outcome) <= OUTCOME_ABSENT) {
-        f->outcome = outcome_not_found(f->order.path);
+        f->outcome = outcome_not_found(f->order.file.path);
         flight_remember_absence(f, ABSENCE_BY_404);
     } else if (f->outcome.denied_with) {
         flight_remember_absence(f, (enum absence_status)f->outcome.denied_with);
@@ -599,16 +602,16 @@ static const char *url_at_remote(const struct flight *f)
         return f->next_page;
     if (f->facts.url)
         return f->facts.url;
-    return f->order.urls ? f->order.urls->list[f->remote] : f->order.url_path;
+    return f->order.urls ? f->order.urls->list[f->remote] : f->order.file.url_path;
 }
 
 /* Indexes that can be large shrink to a tenth. But digests and ranges are about the unencoded bytes. */
 static bool wants_gzip(const struct flight *f)
 {
-    const struct flight_order *o = &f->order;
+    const struct document_kind *kind = f->document.kind;
 
-    return o->document && o->limit >= MIB(64) && !o->expected.kinds && !o->digest_header && !o->resumed &&
-           upstream_decodes(url_at_remote(f));
+    return kind->limit >= MIB(64) && !f->order.file.expected.kinds && !kind->digest_header &&
+           !kind->resumed && upstream_decodes(url_at_remote(f));
 }
 
 static void change_asked(struct flight *f, void *arg)
@@ -643,8 +646,8 @@ void flight_next(struct flight *f)
     f->remote_url = arena_strdup(&f->arena, remote->url);
     flight_changed(f, change_asked, NULL);
     f->comparing = may_compare(f);
-    if (f->order.accept)
-        headers[n++] = arena_printf(&f->arena, "Accept: %s", f->order.accept);
+    if (f->order.file.accept)
+        headers[n++] = arena_printf(&f->arena, "Accept: %s", f->order.file.accept);
     headers[n++] = wants_gzip(f) ? "Accept-Encoding: gzip" : "Accept-Encoding: identity";
     if (f->reconnect.active)
         reconnect_headers(f, headers, &n);
@@ -656,7 +659,7 @@ void flight_next(struct flight *f)
         .headers = headers,
         .method = flight_bodiless(f) && !f->bodily ? "HEAD" : NULL,
         .caller = f->order.caller,
-        .takes_no_content = f->order.body_header != NULL,
+        .takes_no_content = f->document.kind->body_header != NULL,
         .is_download = !f->order.document,
         .continues = f->reconnect.active,
         .may_ask = may_ask,
@@ -684,7 +687,7 @@ void flight_fetch(struct flight *f)
     struct registry *r = f->worker->registry;
     const struct repo *repo = flight_repo(f);
     struct why why = { "" };
-    enum err e = digests_judge(r, f->repo.id, &f->order.expected, &why);
+    enum err e = digests_judge(r, f->repo.id, &f->order.file.expected, &why);
 
     if (e || (e = digests_judge(r, f->repo.id, &f->facts.digests, &why))) {
         flight_end(f, e, &why);
@@ -697,7 +700,7 @@ void flight_fetch(struct flight *f)
         flight_end(f, OK, NULL); /* The file will be fetched anyway. */
     else if (f->received)
         reconnect_take_over(f);
-    else if (f->record.has_copy && f->order.resumed)
+    else if (f->record.has_copy && f->document.kind->resumed)
         flight_resume(f);
     else
         flight_next(f);

@@ -254,7 +254,7 @@ void flight_leave(struct follower *f)
 /* With the lock held. The next request finds the artifact or begins a new flight. */
 static void change_over(struct flight *f, void *arg)
 {
-    struct flight **at = place_of(f->repo.id, f->order.path);
+    struct flight **at = place_of(f->repo.id, f->order.file.path);
 
     while (*at != f)
         at = &(*at)->next;
@@ -268,7 +268,7 @@ static void change_over(struct flight *f, void *arg)
 static void release_claim(struct flight *f)
 {
     if (flight_has_claim(f) && !f->worker->registry->closing)
-        registry_release(f->worker, f->repo.id, f->order.path, f->token);
+        registry_release(f->worker, f->repo.id, f->order.file.path, f->token);
     flight_claim_ended(f);
 }
 
@@ -303,8 +303,8 @@ void flight_end_with(struct flight *f, struct outcome outcome)
     }
     /* Clients ask for the rest as soon as their downloads are cut, so the note comes first. */
     unverified_note_write(f->worker, f->repo.id,
-                          unverified_file_name(&f->arena, f->order.path, &f->order.expected), f->view.fd,
-                          f->view.visible, end_announce, f);
+                          unverified_file_name(&f->arena, f->order.file.path, &f->order.file.expected),
+                          f->view.fd, f->view.visible, end_announce, f);
 }
 
 static _Atomic bool is_abandoning, is_ending_all;
@@ -343,8 +343,9 @@ static bool is_there(struct flight *f)
     struct arena a;
 
     arena_init(&a);
-    bool there = f->order.date ? !upstream_row_get(f->worker->reader, &a, f->repo.id, f->order.path, &date)
-                               : !artifact_get(f->worker->reader, &a, f->repo.id, f->order.path, &row);
+    bool there = f->order.date
+                     ? !upstream_row_get(f->worker->reader, &a, f->repo.id, f->order.file.path, &date)
+                     : !artifact_get(f->worker->reader, &a, f->repo.id, f->order.file.path, &row);
     arena_release(&a);
     return there;
 }
@@ -397,13 +398,13 @@ static void claim_ask(struct flight *f)
     claim_enter(f, f->claim_state == CLAIM_HELD ? CLAIM_RENEWING : CLAIM_ASKED);
     flight_ref(f);
     /* Take the stamps before the proposal, so that wait_look sees every later change. */
-    f->artifact_stamp = gen_get(GEN_ARTIFACT, gen_artifact_hash(f->repo.id, f->order.path));
-    f->claim_stamp = gen_get(GEN_CLAIM, gen_artifact_hash(f->repo.id, f->order.path));
+    f->artifact_stamp = gen_get(GEN_ARTIFACT, gen_artifact_hash(f->repo.id, f->order.file.path));
+    f->claim_stamp = gen_get(GEN_CLAIM, gen_artifact_hash(f->repo.id, f->order.file.path));
     f->claim = (struct proposal){
         .op = "fetch.claim",
         .home = &f->worker->loop,
         .on_done = on_claim,
-        .args = claim_args(f->worker, f->repo.id, f->order.path, f->token, CLAIM_TTL_MS),
+        .args = claim_args(f->worker, f->repo.id, f->order.file.path, f->token, CLAIM_TTL_MS),
     };
     cluster_propose(f->worker->cluster, &f->claim);
 }
@@ -420,7 +421,7 @@ static bool wait_is_hopeless(const struct flight *f, uint64_t now)
 
 static void wait_look(struct flight *f, uint64_t now)
 {
-    uint64_t hash = gen_artifact_hash(f->repo.id, f->order.path);
+    uint64_t hash = gen_artifact_hash(f->repo.id, f->order.file.path);
 
     if (f->relay.is_stored || (gen_get(GEN_ARTIFACT, hash) != f->artifact_stamp && is_there(f)))
         wait_stored(f);
@@ -502,31 +503,23 @@ static void on_tick(uv_timer_t *timer)
 
 static void order_copy(struct flight *f, const struct flight_order *o)
 {
+    static const struct document_kind no_kind;
     struct arena *a = &f->arena;
 
     f->order = *o;
-    f->order.path = arena_strdup(a, o->path);
-    f->order.url_path = o->url_path ? arena_strdup(a, o->url_path) : percent_encode(a, o->path, true);
-    f->order.accept = arena_strdup_or_null(a, o->accept);
-    f->order.content_type = arena_strdup_or_null(a, o->content_type);
-    f->order.digest_folder = arena_strdup_or_null(a, o->digest_folder);
-    f->order.index_of = arena_strdup_or_null(a, o->index_of);
-    f->order.package = arena_strdup_or_null(a, o->package);
-    f->order.version = arena_strdup_or_null(a, o->version);
+    f->order.file = file_want_copy(a, &o->file);
+    f->document = o->document ? document_copy(a, o->document) : (struct document){ .kind = &no_kind };
+    f->order.document = o->document ? &f->document : NULL;
+    if (!o->file.url_path)
+        f->order.file.url_path = percent_encode(a, o->file.path, true);
+    if (o->file.facts)
+        f->facts = *f->order.file.facts;
     if (o->urls) {
         struct remote_urls *urls = arena_memdup(a, o->urls, sizeof *urls);
         for (unsigned i = 0; i < urls->count; i++)
             urls->list[i] = arena_strdup_or_null(a, urls->list[i]);
         f->order.urls = urls;
     }
-    if (o->facts) {
-        f->facts = file_facts_copy(a, o->facts);
-        f->order.facts = &f->facts;
-    }
-    if (!o->index)
-        return;
-    f->index = document_copy(a, o->index);
-    f->order.index = &f->index;
 }
 
 static struct flight *flight_new(struct worker *w, const struct repo *repo, const struct flight_order *o)
@@ -579,11 +572,11 @@ static void on_begin(struct task *task)
     if (f->state != FLIGHT_OVER) {
         struct upstream_row origin;
         bool ignores_row =
-            f->order.unreachable || unstored_origin(&f->arena, f->repo.id, f->order.path, &origin);
+            f->order.unreachable || unstored_origin(&f->arena, f->repo.id, f->order.file.path, &origin);
         f->skips_store = f->order.unreachable;
         bool revalidates = (f->order.document || f->order.refresh) && !ignores_row && is_there(f);
         if (proxy && !ignores_row)
-            f->record = path_record_read(f->worker, proxy, f->order.path, revalidates);
+            f->record = path_record_read(f->worker, proxy, f->order.file.path, revalidates);
         if (ignores_row || !needs_claim(f))
             flight_locate(f);
         else
@@ -594,7 +587,7 @@ static void on_begin(struct task *task)
 
 void flight_join(struct worker *w, const struct repo *repo, const struct flight_order *o, struct follower *f)
 {
-    struct flight *flight, **place = place_of(repo->id, o->path);
+    struct flight *flight, **place = place_of(repo->id, o->file.path);
     bool fresh = false;
 
     f->home = &w->loop;
@@ -602,7 +595,7 @@ void flight_join(struct worker *w, const struct repo *repo, const struct flight_
     uv_mutex_lock(&lock);
     for (flight = *place; flight; flight = flight->next)
         if (flight->repo.id == repo->id && flight->order.peek == o->peek && flight->order.sizes == o->sizes &&
-            flight->order.unreachable == o->unreachable && strcmp(flight->order.path, o->path) == 0)
+            flight->order.unreachable == o->unreachable && strcmp(flight->order.file.path, o->file.path) == 0)
             break;
     if (!flight) {
         fresh = true;
@@ -657,7 +650,7 @@ static struct flight *running_find(int64_t repo_id, const char *path)
 {
     struct flight *f = *place_of(repo_id, path);
 
-    while (f && (f->repo.id != repo_id || f->order.peek || strcmp(f->order.path, path) != 0))
+    while (f && (f->repo.id != repo_id || f->order.peek || strcmp(f->order.file.path, path) != 0))
         f = f->next;
     return f;
 }

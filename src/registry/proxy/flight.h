@@ -28,38 +28,17 @@ struct remote_urls {
 
 /* What to fetch. flight_join copies it. */
 struct flight_order {
-    const char *path;
-    uint64_t caller; /* as in upstream_request */
-    bool document;   /* an index: asked for conditionally if it is cached */
-    bool refresh;    /* the same for a file that changes */
-    bool may_change; /* as file_want.change: store how long the copy is fresh */
-    bool date;       /* fetch only Last-Modified; `path` names the row that keeps it */
+    struct file_want file; /* For a document or a date, only its path, URL, type and digests are set. */
+    const struct document *document; /* if the path is an index, which is asked for conditionally; or NULL */
+    const struct remote_urls *urls;  /* instead of file.url_path; or NULL */
+    uint64_t caller;                 /* as in upstream_request */
+    bool refresh;                    /* ask conditionally for a file that changes */
+    bool date;                       /* fetch only Last-Modified; the path names the row that keeps it */
     bool peek;       /* only find out whether upstream has the file and the policy allows it; store nothing */
     bool sizes;      /* The peek answers a client's HEAD, so it counts like a download for the policy. */
     bool background; /* no client waits for it, so it is not a miss of the cache */
-    bool unreachable;   /* the path has a copy, but its store fails: fetch an unstored one (unstored.h) */
-    bool paged;         /* the document may have several pages */
-    bool optional;      /* as in struct document */
-    bool keeps_earlier; /* the document's kind has `content` */
-    bool resumed;       /* document_kind.resumed: fetch only what was added to the cached copy */
-    const char *url_path, *accept, *content_type;
-    const struct remote_urls *urls; /* instead of url_path; or NULL */
-    unsigned kinds;
-    struct digest_values expected;
-    const char *digest_header, *body_header; /* as in document_kind */
-    const struct document_kind *kind;        /* of a document */
-    const char *index_of;                    /* document.package */
-    const char *digest_folder;               /* as in struct document */
-    const char *package, *version;           /* NULL: no policy */
-    bool hidden, in_folder, named_by_index;  /* as in file_want */
-    size_t limit;                            /* 0: none */
-    /* Of a file: the index that knows its URL. The document's strings are copied too. */
-    const struct document *index;
-    enum err (*locate)(const struct document_source *index, const struct file_want *want, struct arena *a,
-                       struct file_facts *ret, struct why *why);
-    bool index_optional;
-    const struct file_facts *facts; /* instead of `index`: the caller has read it */
-    bool unnamed;                   /* no index names the file, so `package` and `version` are a guess */
+    bool unreachable; /* the path has a copy, but its store fails: fetch an unstored one (unstored.h) */
+    bool unnamed;     /* no index names the file, so its package and version are a guess */
 };
 
 struct flight_view {
@@ -89,6 +68,9 @@ static inline bool view_has_bytes(const struct flight_view *v)
 {
     return v->fd >= 0 || v->memory;
 }
+
+/* A copy whose strings, index and facts are the arena's (locate.c). */
+struct file_want file_want_copy(struct arena *a, const struct file_want *want);
 
 /* The first member of a malloc'ed struct, which flight_leave frees. */
 struct follower {

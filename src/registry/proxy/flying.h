@@ -118,8 +118,8 @@ struct flight {
     struct arena arena;
     struct repo_ref repo;
     struct flight_order order;
-    struct document index; /* order.index, copied */
-    uint64_t tried_ms;     /* the last fetch.claim */
+    struct document document; /* order.document, copied; for a file, it and its kind are empty */
+    uint64_t tried_ms;        /* the last fetch.claim */
     uint64_t pulse_ms, policy_stamp;
     int64_t blocked_until_ms; /* by the policy's last verdict */
     struct relay relay;

@@ -43,14 +43,16 @@ static void on_staged(struct stage *s, enum err e, const struct why *why, void *
 
 int64_t intake_limit(const struct flight *f)
 {
-    int64_t limit = f->order.limit ? (int64_t)f->order.limit : (int64_t)f->worker->config->max_download;
+    int64_t limit =
+        f->document.kind->limit ? (int64_t)f->document.kind->limit : (int64_t)f->worker->config->max_download;
 
     return limit ? limit : -1;
 }
 
 void intake_stage(struct flight *f, const struct repo *repo, int64_t length)
 {
-    unsigned kinds = f->order.kinds | f->order.expected.kinds | f->facts.digests.kinds | f->announced.kinds;
+    unsigned kinds = f->order.file.digest_kinds | f->order.file.expected.kinds | f->facts.digests.kinds |
+                     f->announced.kinds;
 
     if (length < 0 && kinds & DIGEST_GIT_BLOB) /* That digest begins with the size. */
         length = f->facts.size;
@@ -70,7 +72,7 @@ void intake_begin(struct flight *f, const char *text)
     else if (!f->order.document)
         log_warn("registry",
                  "there is no room for a scratch file of '%s' in '%s', so clients wait until it is stored",
-                 f->order.path, f->repo.name);
+                 f->order.file.path, f->repo.name);
     if (text) {
         f->room = stage_write(f->stage, text, strlen(text), on_room, f);
         if (f->scratch && *text)

@@ -49,17 +49,17 @@ static void on_landed(struct proposal *p)
 
     json_decref(p->result);
     if (f->state != FLIGHT_OVER && p->err) {
-        log_warn("registry", "'%s' of '%s' was fetched and can't be kept: %s", f->order.path, f->repo.name,
-                 why_text(&why, p->err));
+        log_warn("registry", "'%s' of '%s' was fetched and can't be kept: %s", f->order.file.path,
+                 f->repo.name, why_text(&why, p->err));
         flight_end(f, p->err, &why);
     } else if (f->state != FLIGHT_OVER) {
         if (f->stage)
             stage_named(f->stage);
         f->stage = NULL;
         flight_claim_ended(f);
-        unstored_drop(f->repo.id, f->order.path);
+        unstored_drop(f->repo.id, f->order.file.path);
         if (f->order.document || f->order.refresh)
-            path_note_checked(f->repo.id, f->order.path, false);
+            path_note_checked(f->repo.id, f->order.file.path, false);
         flight_end(f, OK, NULL);
     }
     flight_unref(f);
@@ -79,9 +79,9 @@ struct digest_values flight_wanted_digests(struct flight *f)
 {
     const struct repo *repo = f->order.document ? NULL : flight_repo(f);
     struct digest_values accepted =
-        repo ? registry_accepted(repo, f->order.path) : (struct digest_values){ 0 };
+        repo ? registry_accepted(repo, f->order.file.path) : (struct digest_values){ 0 };
     const struct digest_values *by_rank[] = { &f->announced, &f->facts.digests, &accepted,
-                                              &f->order.expected };
+                                              &f->order.file.expected };
     struct digest_values wanted = { 0 };
 
     for (size_t i = 0; i < sizeof by_rank / sizeof *by_rank; i++) {
@@ -96,8 +96,8 @@ static enum err land_compare(struct flight *f, const struct digest_values *got, 
 {
     const struct repo *repo = f->order.document ? NULL : flight_repo(f);
     struct digest_values accepted =
-        repo ? registry_accepted(repo, f->order.path) : (struct digest_values){ 0 };
-    enum err e = announced_compare(&f->order.expected, got, why);
+        repo ? registry_accepted(repo, f->order.file.path) : (struct digest_values){ 0 };
+    enum err e = announced_compare(&f->order.file.expected, got, why);
 
     if (!e && accepted.kinds)
         return announced_compare(&accepted, got, why);
@@ -114,7 +114,7 @@ static void land_wrong(struct flight *f, const struct why *why)
 {
     struct why text;
 
-    log_warn("registry", "upstream of '%s' gave wrong bytes for '%s': %s", f->repo.name, f->order.path,
+    log_warn("registry", "upstream of '%s' gave wrong bytes for '%s': %s", f->repo.name, f->order.file.path,
              why->text);
     fail(&text, ERR_UPSTREAM, "upstream's bytes are not what they should be: %s", why->text);
     flight_again(f, ERR_UPSTREAM, &text);
@@ -183,13 +183,13 @@ static void unstored_keep(struct flight *f, int fd)
                                 .content_type = f->content_type,
                                 .store = f->stage->store_name,
                                 .digests = *stage_digests(f->stage),
-                                .hidden = f->order.document || f->order.hidden };
+                                .hidden = f->order.document || f->order.file.hidden };
 
-    if (!row.hidden && f->order.package && !f->order.in_folder) {
-        row.name = f->order.package;
-        row.version = f->order.version ? f->order.version : "";
+    if (!row.hidden && f->order.file.package && !f->order.file.in_folder) {
+        row.name = f->order.file.package;
+        row.version = f->order.file.version ? f->order.file.version : "";
     }
-    unstored_put(f->worker->reader, f->repo.id, f->order.path, &row, &origin, fd);
+    unstored_put(f->worker->reader, f->repo.id, f->order.file.path, &row, &origin, fd);
     flight_end(f, OK, NULL);
 }
 
@@ -236,24 +236,24 @@ void flight_land(struct flight *f)
     }
     if (!land_accept(f))
         return;
-    json_t *args = stage_args(f->stage, f->order.path, f->content_type);
+    json_t *args = stage_args(f->stage, f->order.file.path, f->content_type);
     if (!args) {
         flight_end(f, ERR_UPSTREAM, &(struct why){ "upstream's headers are not valid text" });
         return;
     }
     json_object_set_new(args, "repo_id", json_integer(f->repo.id));
     json_object_set_new(args, "upstream", upstream_args(f));
-    if (f->order.may_change)
+    if (f->order.file.change == FILE_MAY_CHANGE)
         json_object_set_new(args, "lifetime_ms", json_integer(f->lifetime_ms));
-    if (f->order.keeps_earlier)
+    if (f->document.kind->content)
         json_object_set_new(args, "keeps_earlier", json_true());
-    if (f->order.digest_folder)
-        json_object_set_new(args, "digest_folder", json_string(f->order.digest_folder));
-    if (f->order.document || f->order.hidden)
+    if (f->document.digest_folder)
+        json_object_set_new(args, "digest_folder", json_string(f->document.digest_folder));
+    if (f->order.document || f->order.file.hidden)
         json_object_set_new(args, "hidden", json_true());
-    else if (f->order.package && !f->order.in_folder) {
-        json_object_set_new(args, "name", json_string(f->order.package));
-        json_object_set_new(args, "version", json_string(f->order.version ? f->order.version : ""));
+    else if (f->order.file.package && !f->order.file.in_folder) {
+        json_object_set_new(args, "name", json_string(f->order.file.package));
+        json_object_set_new(args, "version", json_string(f->order.file.version ? f->order.file.version : ""));
     }
     land_propose(f, "artifact.cache", args);
 }
@@ -273,8 +273,8 @@ void flight_release_early(struct flight *f)
 
 void flight_dated(struct flight *f)
 {
-    json_t *args = json_pack("{s:I, s:s, s:o?}", "repo_id", (json_int_t)f->repo.id, "path", f->order.path,
-                             "upstream", upstream_args(f));
+    json_t *args = json_pack("{s:I, s:s, s:o?}", "repo_id", (json_int_t)f->repo.id, "path",
+                             f->order.file.path, "upstream", upstream_args(f));
 
     if (args)
         land_propose(f, "upstream.seen", args);
@@ -287,10 +287,10 @@ void flight_unchanged(struct flight *f)
     struct upstream_row row;
     struct proposal *p;
     const struct repo *proxy = flight_repo(f);
-    bool is_back = proxy && absence_recall(f->worker, proxy, f->order.path).status != ABSENCE_NONE;
+    bool is_back = proxy && absence_recall(f->worker, proxy, f->order.file.path).status != ABSENCE_NONE;
 
-    path_note_checked(f->repo.id, f->order.path, false);
-    if (!upstream_row_get(f->worker->reader, &f->arena, f->repo.id, f->order.path, &row) &&
+    path_note_checked(f->repo.id, f->order.file.path, false);
+    if (!upstream_row_get(f->worker->reader, &f->arena, f->repo.id, f->order.file.path, &row) &&
         (is_back || clock_wall_ms() - row.checked_ms > REFRESH_MS)) {
         p = calloc(1, sizeof *p);
         check(p != NULL);
@@ -302,9 +302,9 @@ void flight_unchanged(struct flight *f)
             .op = "upstream.seen",
             .home = &f->worker->loop,
             .on_done = proposal_discard,
-            .args =
-                json_pack("{s:I, s:s, s:o, s:s*}", "repo_id", (json_int_t)f->repo.id, "path", f->order.path,
-                          "upstream", upstream_args(f), "digest_folder", f->order.digest_folder),
+            .args = json_pack("{s:I, s:s, s:o, s:s*}", "repo_id", (json_int_t)f->repo.id, "path",
+                              f->order.file.path, "upstream", upstream_args(f), "digest_folder",
+                              f->document.digest_folder),
         };
         cluster_propose(f->worker->cluster, p);
     }

@@ -22,7 +22,7 @@ int64_t lifetime_of_response(struct flight *f, const struct repo *proxy)
     const struct upstream_request *r = &f->request;
     int64_t ttl_ms = path_rules_of(proxy).ttl_ms, lifetime_ms = r->lifetime_ms;
 
-    if (f->order.expected.kinds || f->facts.digests.kinds)
+    if (f->order.file.expected.kinds || f->facts.digests.kinds)
         return TTL_FOREVER;
     if (r->may_move && (lifetime_ms == LIFETIME_UNKNOWN || lifetime_ms > ttl_ms))
         return ttl_ms;

@@ -23,9 +23,9 @@ static void change_judged(struct flight *f, void *arg)
 
 static uint64_t policy_stamp_now(struct flight *f, const struct repo *repo)
 {
-    if (!repo || !f->order.package || !f->order.version)
+    if (!repo || !f->order.file.package || !f->order.file.version)
         return 0;
-    struct policy_view *v = policy_view_get(f->worker->registry, repo, f->order.package);
+    struct policy_view *v = policy_view_get(f->worker->registry, repo, f->order.file.package);
     uint64_t stamp = policy_view_stamp(v);
     policy_view_release(v);
     return stamp;
@@ -38,14 +38,14 @@ enum err flight_judge(struct flight *f, int64_t released_ms, struct why *why)
     enum err e = OK;
 
     f->policy_stamp = policy_stamp_now(f, repo); /* before judging */
-    if (repo && f->order.package && f->order.version) {
-        const struct policy_download download = { f->order.path, f->order.package, f->order.version,
-                                                  released_ms, .record = record };
+    if (repo && f->order.file.package && f->order.file.version) {
+        const struct policy_download download = { f->order.file.path, f->order.file.package,
+                                                  f->order.file.version, released_ms, .record = record };
         e = policy_enforce(f->worker, repo, &download, why, &f->blocked_until_ms);
     }
     if (!e && repo && f->order.unnamed)
-        e = policy_enforce_unnamed(f->worker, repo, f->order.path, f->order.package, f->order.version,
-                                   released_ms, record, why, &f->blocked_until_ms);
+        e = policy_enforce_unnamed(f->worker, repo, f->order.file.path, f->order.file.package,
+                                   f->order.file.version, released_ms, record, why, &f->blocked_until_ms);
     if (!e && f->policy_stamp)
         flight_changed(f, change_judged, &f->policy_stamp);
     return e;
@@ -249,12 +249,30 @@ struct document document_copy(struct arena *a, const struct document *d)
     return copy;
 }
 
+struct file_want file_want_copy(struct arena *a, const struct file_want *want)
+{
+    struct file_want copy = *want;
+    const char **const texts[] = { &copy.path,     &copy.package, &copy.version,
+                                   &copy.url_path, &copy.accept,  &copy.content_type };
+
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
+        *texts[i] = arena_strdup_or_null(a, *texts[i]);
+    if (want->index) {
+        const struct document index = document_copy(a, want->index);
+        copy.index = arena_memdup(a, &index, sizeof index);
+    }
+    if (want->facts) {
+        const struct file_facts facts = file_facts_copy(a, want->facts);
+        copy.facts = arena_memdup(a, &facts, sizeof facts);
+    }
+    return copy;
+}
+
 void index_locate(struct worker *w, const struct repo *repo, const struct file_want *want, uint64_t caller,
                   located_cb *done, void *arg)
 {
     struct locating *l = calloc(1, sizeof *l);
     struct arena *a = &l->arena;
-    unsigned count = want->indexes ? LOCATE_INDEXES : 1;
     struct registry_stat copy;
 
     check(l != NULL);
@@ -264,21 +282,19 @@ void index_locate(struct worker *w, const struct repo *repo, const struct file_w
     l->repo = repo_ref_of(repo);
     l->done = done;
     l->arg = arg;
-    l->want = *want;
-    l->want.path = arena_strdup(a, want->path);
-    l->want.package = arena_strdup_or_null(a, want->package);
-    l->want.version = arena_strdup_or_null(a, want->version);
-    l->want.url_path = want->url_path ? arena_strdup(a, want->url_path) : percent_encode(a, want->path, true);
-    l->want.accept = l->want.content_type = NULL; /* they do not outlive the request */
+    l->want = file_want_copy(a, want);
+    if (!want->url_path)
+        l->want.url_path = percent_encode(a, want->path, true);
+    const struct document *first = l->want.index;
     l->want.index = &l->index;
     l->is_patient = !want->index_optional && registry_stat(w->registry, a, repo, want->path, &copy) != OK &&
                     absence_recall(w, repo, want->path).status == ABSENCE_NONE;
-    struct document *list = arena_alloc(a, count * sizeof *list);
-    if (want->indexes)
-        count = want->indexes(w->registry, a, repo, &l->want, list, count);
-    else
-        *list = document_copy(a, want->index);
-    locate_among(l, list, count);
+    if (!want->indexes) {
+        locate_among(l, first, 1);
+        return;
+    }
+    struct document *list = arena_alloc(a, LOCATE_INDEXES * sizeof *list);
+    locate_among(l, list, want->indexes(w->registry, a, repo, &l->want, list, LOCATE_INDEXES));
 }
 
 /* --- for flights --- */
@@ -292,7 +308,7 @@ static void evicted_date_take(const struct package_file_facts *evicted, void *fl
     if ((listed->digests.kinds & evicted->digests.kinds) &&
         !digests_differ(&listed->digests, &evicted->digests))
         listed->released_ms =
-            identity_date(f->order.named_by_index, listed->released_ms, evicted->released_ms);
+            identity_date(f->order.file.named_by_index, listed->released_ms, evicted->released_ms);
 }
 
 static void fetch_located(struct flight *f)
@@ -300,7 +316,7 @@ static void fetch_located(struct flight *f)
     struct why why = { "" };
 
     if (f->facts.digests.kinds)
-        evicted_file_facts(f->worker->reader, f->repo.id, f->order.path, evicted_date_take, f);
+        evicted_file_facts(f->worker->reader, f->repo.id, f->order.file.path, evicted_date_take, f);
     enum err e = f->facts.released_ms ? flight_judge(f, f->facts.released_ms, &why) : OK;
 
     if (f->record.absence == ABSENCE_UNLISTED) /* The index has the file now. */
@@ -328,23 +344,14 @@ static void on_facts(const struct located *found, void *arg)
 
 void flight_locate(struct flight *f)
 {
-    const struct flight_order *o = &f->order;
+    const struct file_want *want = &f->order.file;
     const struct repo *repo = flight_repo(f);
-    const struct file_want want = { .path = o->path,
-                                    .package = o->package,
-                                    .version = o->version,
-                                    .url_path = o->url_path,
-                                    .expected = o->expected,
-                                    .digest_kinds = o->kinds,
-                                    .index = o->index,
-                                    .locate = o->locate,
-                                    .index_optional = o->index_optional };
 
     flight_enter(f, FLIGHT_LOCATE);
-    if (o->facts || !o->index || !o->locate || !repo) {
+    if (want->facts || !want->index || !want->locate || !repo) {
         fetch_located(f);
         return;
     }
     flight_ref(f);
-    index_locate(f->worker, repo, &want, o->caller, on_facts, f);
+    index_locate(f->worker, repo, want, f->order.caller, on_facts, f);
 }

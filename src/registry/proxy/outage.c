@@ -37,9 +37,9 @@ void flight_remember_absence(struct flight *f, enum absence_status status)
     if ((f->order.peek && !f->order.sizes) || f->order.unreachable)
         return;
     if (status == ABSENCE_BY_404)
-        path_note_absent(proxy->id, f->order.path, absence_date_ms(f, proxy), f->notes_stamp);
+        path_note_absent(proxy->id, f->order.file.path, absence_date_ms(f, proxy), f->notes_stamp);
     if (f->purge_stamp == gen_get(GEN_PURGE, (uint64_t)proxy->id))
-        absence_remember(f->worker, proxy, f->order.path, status, absence_date_ms(f, proxy));
+        absence_remember(f->worker, proxy, f->order.file.path, status, absence_date_ms(f, proxy));
     absence_streak_note(proxy->id, true);
 }
 
@@ -84,13 +84,13 @@ void flight_note_delay(struct flight *f)
     bool is_good = f->request.outcome == UPSTREAM_OK || f->request.outcome == UPSTREAM_NOT_MODIFIED;
     bool is_late = is_good && delay_ms > SILENCE_MS && delay_ms <= DELAY_MAX_MS;
 
-    if (f->order.keeps_earlier)
-        path_note_delay(f->repo.id, f->order.path, is_late ? delay_ms : 0);
+    if (f->document.kind->content)
+        path_note_delay(f->repo.id, f->order.file.path, is_late ? delay_ms : 0);
 }
 
 void flight_asked(struct flight *f)
 {
-    uint64_t delay_ms = f->order.keeps_earlier ? path_delay_ms(f->repo.id, f->order.path) : 0;
+    uint64_t delay_ms = f->document.kind->content ? path_delay_ms(f->repo.id, f->order.file.path) : 0;
 
     f->asked_ms = clock_mono_ms();
     f->silent_at_ms = f->asked_ms + SILENCE_MS + delay_ms;

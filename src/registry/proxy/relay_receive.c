@@ -31,14 +31,14 @@ void relay_connect(struct flight *f, uint64_t now_ms)
 
     if (f->order.document || f->order.date || !f->view.slow || f->view.good || r->only_waits || r->has_end)
         return;
-    int node = fetch_claim_node(f->worker->reader, f->repo.id, f->order.path, 0);
+    int node = fetch_claim_node(f->worker->reader, f->repo.id, f->order.file.path, 0);
     if (!node || (node == r->node && (r->stream || now_ms - r->dialled_ms < REDIAL_MS)))
         return;
     buf_init(&request, PEER_MESSAGE_MAX);
     buf_u8(&request, RELAY_VERSION);
     buf_u64(&request, (uint64_t)f->repo.id);
     buf_u64(&request, (uint64_t)f->received);
-    relay_text_write(&request, f->order.path);
+    relay_text_write(&request, f->order.file.path);
     struct peer_stream *stream = peer_stream_dial(f->worker->cluster, node, &request);
     buf_free(&request);
     if (!stream)

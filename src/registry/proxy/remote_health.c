@@ -81,7 +81,7 @@ bool absence_streak_is_long(int64_t repo_id)
 static bool refusal_streak_add(const struct flight *f)
 {
     enum { PATH_BITS = 63, PATHS_MIN = 3 };
-    int64_t bit = INT64_C(1) << (hash_text(f->order.path) % PATH_BITS);
+    int64_t bit = INT64_C(1) << (hash_text(f->order.file.path) % PATH_BITS);
     int64_t paths = note_get(NOTE_REFUSED, f->repo.id, f->remote_url) | bit;
 
     note_set(NOTE_REFUSED, f->repo.id, f->remote_url, paths);

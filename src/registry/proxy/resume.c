@@ -39,7 +39,7 @@ void flight_resume(struct flight *f)
         return;
     }
     flight_ref(f);
-    registry_load_keep(f->worker, repo, f->order.path, f->order.limit, on_cached, f);
+    registry_load_keep(f->worker, repo, f->order.file.path, f->document.kind->limit, on_cached, f);
 }
 
 /* Reads the digest of the whole. Older servers have it as ETag. */

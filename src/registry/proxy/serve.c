@@ -448,48 +448,26 @@ void serve_members(struct serve *s)
 
 /* --- entrance --- */
 
-/* The format has read the index, so no member is asked for it. */
-static void facts_take(struct serve *s, const struct file_facts *facts)
-{
-    struct file_facts copy = file_facts_copy(&s->req->arena, facts);
-
-    s->want.facts = arena_memdup(&s->req->arena, &copy, sizeof copy);
-    for (unsigned i = 0; i < s->members.count; i++)
-        s->candidates[i] = (struct candidate){ .asked = true, .facts = s->want.facts };
-}
-
 static struct serve *serve_new(struct http_request *req, const struct repo *repo,
                                const struct file_want *want, registry_fail_cb *failed)
 {
     struct arena *a = &req->arena;
     struct serve *s = arena_alloc(a, sizeof *s);
 
-    *s = (struct serve){ .req = req, .worker = worker_of(req), .want = *want, .failed = failed };
+    *s = (struct serve){
+        .req = req, .worker = worker_of(req), .want = file_want_copy(a, want), .failed = failed
+    };
     s->repo = repo_ref_of(repo);
     s->begun_ms = clock_wall_ms();
-    s->want.path = arena_strdup(a, want->path);
-    if (want->package)
-        s->want.package = arena_strdup(a, want->package);
-    if (want->version)
-        s->want.version = arena_strdup(a, want->version);
-    if (want->url_path)
-        s->want.url_path = arena_strdup(a, want->url_path);
-    if (want->content_type)
-        s->want.content_type = arena_strdup(a, want->content_type);
-    if (want->accept)
-        s->want.accept = arena_strdup(a, want->accept);
-    if (want->index) {
-        struct document index = document_copy(a, want->index);
-        s->want.index = arena_memdup(a, &index, sizeof index);
-    }
     s->guessed_package = s->want.package;
     s->guessed_version = s->want.version;
     const char *package = want->named_by_index ? NULL : s->want.package;
     members_of(s->worker->registry, a, repo, package, want->owns, &s->members);
     members_explain(req, repo, &s->members, package);
     s->candidates = arena_alloc(a, (s->members.count + 1) * sizeof *s->candidates);
-    if (want->facts)
-        facts_take(s, want->facts);
+    /* If the format has read the index, no member is asked for it. */
+    for (unsigned i = 0; want->facts && i < s->members.count; i++)
+        s->candidates[i] = (struct candidate){ .asked = true, .facts = s->want.facts };
     s->round = want->expected.kinds ? ROUND_STORED : ROUND_IN_ORDER;
     /* A file that the format reads itself (`here`) decides about the answer, so it must be fetched. */
     s->peeks = req->explanation && !want->here;

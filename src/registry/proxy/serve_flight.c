@@ -373,32 +373,16 @@ void serve_join(struct serve *s, const struct repo *repo)
     const struct candidate *c = &s->candidates[s->at];
     bool unnamed = s->want.named_by_index && c->err;
     s->sizes = needs_only_size(s, repo);
-    struct flight_order o = {
-        .path = s->want.path,
-        .url_path = s->want.url_path,
-        .caller = auth_caller_id(s->req),
-        .accept = s->want.accept,
-        .content_type = s->want.content_type,
-        .kinds = s->want.digest_kinds,
-        .expected = s->want.expected,
-        .package = s->want.package,
-        .version = s->want.version,
-        .in_folder = s->want.in_folder,
-        .hidden = s->want.hidden,
-        .named_by_index = s->want.named_by_index,
-        .index = s->want.index,
-        .locate = s->want.locate,
-        .index_optional = s->want.index_optional,
-        .facts = unnamed ? &unknown : c->facts,
-        .unnamed = unnamed,
-        .refresh = s->refreshing,
-        .may_change = s->want.change == FILE_MAY_CHANGE,
-        .peek = s->peeks || s->sizes,
-        .sizes = s->sizes,
-        .background = c->sized, /* The miss has been counted. */
-        .unreachable = s->unreachable,
-    };
+    struct flight_order o = { .file = s->want,
+                              .caller = auth_caller_id(s->req),
+                              .refresh = s->refreshing,
+                              .peek = s->peeks || s->sizes,
+                              .sizes = s->sizes,
+                              .background = c->sized, /* The miss has been counted. */
+                              .unreachable = s->unreachable,
+                              .unnamed = unnamed };
 
+    o.file.facts = unnamed ? &unknown : c->facts;
     if (resume_is_in_doubt(s))
         (void)resume_begin_again(s);
     s->chase = calloc(1, sizeof *s->chase);

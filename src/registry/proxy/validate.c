@@ -21,15 +21,18 @@ static struct response response_of(struct flight *f, const struct repo *repo, st
 {
     struct warm_entry *copy;
     struct response r = {
-        .path = arena_strdup(a, f->order.path),
-        .package = arena_strdup_or_null(a, f->order.index_of),
-        .body = { .repo = arena_strdup(a, f->repo.name), .proxied = true, .data = "", .kind = f->order.kind },
+        .path = arena_strdup(a, f->order.file.path),
+        .package = arena_strdup_or_null(a, f->document.package),
+        .body = { .repo = arena_strdup(a, f->repo.name),
+                  .proxied = true,
+                  .data = "",
+                  .kind = f->order.document ? f->document.kind : NULL },
         .was_absent = f->validation.absence != ABSENCE_NONE,
         .has_next_remote = f->remote + 1 < repo_entry_of(repo)->rules.remote_count,
     };
 
     r.body.content_type = arena_strdup(a, f->validation.content_type ? f->validation.content_type : "");
-    if (f->record.has_copy && entry_get(f->worker->registry, f->repo.id, f->order.path, &copy) == OK) {
+    if (f->record.has_copy && entry_get(f->worker->registry, f->repo.id, f->order.file.path, &copy) == OK) {
         r.copy_type = arena_strdup(a, entry_content_type(copy));
         r.copy_has_bytes = copy->row.size > 0;
         warm_release(copy);
@@ -45,7 +48,7 @@ void validation_begin(struct flight *f, const char *content_type)
 
     /* A cache announces the digest of whatever it has stored, and a stored page must not replace an index. */
     if (f->order.document && f->request.status != 206)
-        has_digest = f->order.expected.kinds != 0;
+        has_digest = f->order.file.expected.kinds != 0;
     bool is_needed = !has_digest && format && format->validate;
     f->validation = (struct validation){ .result = is_needed ? ERR_AGAIN : OK,
                                          .content_type = content_type,
@@ -57,7 +60,7 @@ bool validation_accepts_start(struct flight *f, const char *data, size_t size)
     const struct repo *repo = flight_repo(f);
     bool is_enough = size >= KIB(1) || (int64_t)size == f->request.length;
 
-    if (f->validation.result != ERR_AGAIN || f->order.kind || !is_enough || !repo)
+    if (f->validation.result != ERR_AGAIN || f->order.document || !is_enough || !repo)
         return true;
     struct response r = response_of(f, repo, &f->arena);
     r.body.size = f->request.length > 0 ? (size_t)f->request.length : 0;
@@ -72,7 +75,7 @@ void validation_reject(struct flight *f)
     struct why why;
 
     fail(&why, ERR_UPSTREAM, "the upstream of '%.60s' sent an invalid '%.100s': %s", f->repo.name,
-         f->order.path, f->validation.why.text);
+         f->order.file.path, f->validation.why.text);
     log_warn("registry", "%s", why.text);
     figure_add(flight_repo(f), FIGURE_INVALID, 1);
     remote_failure_note(f, FAILURE_OTHER, why.text);
@@ -92,7 +95,7 @@ static void validation_end(struct flight *f, enum err e, const struct why *why)
     remote_answer_note(f);
     if (e == ERR_NOT_FOUND)
         flight_again(f, e, why);
-    else if (e == ERR_UNAVAILABLE && f->order.kind) /* There is no helper now, so the old copy stays. */
+    else if (e == ERR_UNAVAILABLE && f->order.document) /* There is no helper now, so the old copy stays. */
         flight_end(f, e, why);
     else
         flight_pump(f);

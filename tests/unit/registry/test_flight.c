@@ -95,7 +95,7 @@ static void on_wake(struct follower *f)
 static void join(struct fx_registry *f)
 {
     const struct repo *repo = registry_repo(f->worker.registry, "mirror");
-    struct flight_order o = { .path = "x" };
+    struct flight_order o = { .file.path = "x" };
 
     follower = calloc(1, sizeof *follower);
     follower->wake = on_wake;
