@@ -241,6 +241,20 @@ enum err validate_file(const struct response *r, struct why *why)
     return is_message || response_has_markup(r) ? response_reject(r, "it is not an archive", why) : OK;
 }
 
+enum err validate_replacement(const struct response *r, struct why *why)
+{
+    const char *type = r->body.content_type;
+    bool has_other_type = *type ? strcasecmp(type, r->copy_type) != 0 : r->text_size == 0;
+
+    if (has_other_type && r->copy_has_bytes && (r->text_size == 0 || is_web_page(r)))
+        return response_reject(r, "", why);
+    if (!has_other_type || response_first(r) != '{' || r->text_size > MESSAGE_BYTES_MAX)
+        return validate_file(r, why);
+    if (!r->arena)
+        return ERR_AGAIN;
+    return is_json_error(r) ? response_reject(r, "it is an error message", why) : validate_file(r, why);
+}
+
 /* --- whole formats --- */
 
 static enum err validate_releases(const struct response *r, struct why *why)
@@ -259,7 +273,7 @@ enum err validate_json_format(const struct response *r, struct why *why)
     const struct document_kind *kind = r->body.kind;
 
     if (!kind)
-        return validate_file(r, why);
+        return r->copy_type ? validate_replacement(r, why) : validate_file(r, why);
     return kind->parse && !kind->parts ? validate_releases(r, why) : validate_json(r, why);
 }
 

@@ -14,6 +14,9 @@ enum err validate_xml(const struct response *r, const char *root, struct why *wh
 enum err validate_archive(const struct response *r, struct why *why);
 /* A file with any content, except what its name rules out: a web page, or an error instead of an archive. */
 enum err validate_file(const struct response *r, struct why *why);
+/* A file that would replace the proxy's copy. With another content type than the copy, it must not be empty,
+ * a web page or an error message. */
+enum err validate_replacement(const struct response *r, struct why *why);
 /* Any response of a format. An index is read by its kind's `parse`, if that needs no parts. Other indexes are
  * JSON for the first function, and text or binary data for the second. */
 enum err validate_json_format(const struct response *r, struct why *why);

@@ -191,7 +191,9 @@ static const char *const aliases[] = { "debian", NULL };
 
 static enum err deb_validate(const struct response *r, struct why *why)
 {
-    if (r->body.size == 0 && deb_is_index(path_file_name(r->path)))
+    bool is_blank = r->body.size == 0 || (r->body.size == 1 && *r->text == '\n');
+
+    if (is_blank && deb_is_index(path_file_name(r->path)))
         return validate_file(r, why);
     return r->body.kind && r->body.kind->content ? validate_text(r, why) : validate_mixed_format(r, why);
 }

@@ -156,8 +156,11 @@ static enum err file_validate(const struct response *r, struct why *why)
 {
     bool is_pom = text_has_suffix(r->path, ".pom"); /* in front of Ivy and sbt repositories */
 
-    if (!is_pom && !is_archive_name(r->path))
-        return may_be_web_page(r) ? OK : validate_file(r, why);
+    if (!is_pom && !is_archive_name(r->path)) {
+        if (may_be_web_page(r))
+            return OK;
+        return r->copy_type ? validate_replacement(r, why) : validate_file(r, why);
+    }
     enum err e = is_pom ? validate_xml(r, "project", why) : validate_file(r, why);
     if (e != ERR_UPSTREAM || r->copy_type || (response_has_markup(r) && !(is_pom && r->text_size == 0)))
         return e;

@@ -50,14 +50,27 @@ static const char *url_of(struct arena *a, const char *path, const char *query)
 }
 
 /* Programs that page through the listing or ask for JSON expect ours. So does the root of a group, where
- * upstream's page would hide the hosted files. */
+ * upstream's page would hide the hosted files. Other queries, such as "?mode=json", are for upstream. */
 static bool wants_own_listing(struct http_request *req, const struct repo *repo, const char *folder)
 {
     const char *accept = http_header(req, "accept");
 
-    return req->reach || (accept && strstr(accept, "application/json")) ||
+    return req->reach || (accept && strstr(accept, "application/json") && !*req->query) ||
            query_get(&req->arena, req->query, "limit") || query_get(&req->arena, req->query, "after") ||
            (!*folder && repository_kind(repo) == REPO_GROUP);
+}
+
+/* Many servers ignore a trailing slash, so "tool/" could fetch the blocked file "tool". */
+static bool is_blocked_file(struct http_request *req, const struct repo *repo, const char *path)
+{
+    enum { LONG_AGO_MS = 1 }; /* so that only a block can refuse it */
+    struct registry *r = worker_of(req)->registry;
+    struct cooldown_verdict verdict = { .allowed = true };
+    const struct repo **proxy = registry_members(r, &req->arena, repo, REPO_PROXY);
+
+    for (; *proxy && verdict.allowed; proxy++)
+        cooldown_decide(r, &req->arena, *proxy, path, "", LONG_AGO_MS, &verdict);
+    return !verdict.allowed;
 }
 
 struct folder_request {
@@ -83,7 +96,8 @@ static void folder_get(struct http_request *req, const struct repo *repo, const 
     const struct folder_request asked = { repo_ref_of(repo), folder };
     const char *package = package_of(a, folder), *query = req->query;
 
-    if (wants_own_listing(req, repo, folder) || !urls_reach_upstream(req, repo, package)) {
+    if (wants_own_listing(req, repo, folder) || !urls_reach_upstream(req, repo, package) ||
+        is_blocked_file(req, repo, package)) {
         format_folder_get(req, repo, folder);
         return;
     }

@@ -164,8 +164,9 @@ enum err maven_validate(const struct response *r, struct why *why)
         return checksum_validate(r, why);
     if (r->body.kind)
         return validate_xml(r, "metadata", why);
-    if (text_has_suffix(r->path, ".pom"))
-        return validate_xml(r, "project", why);
+    if (text_has_suffix(r->path, ".pom")) /* Some that were converted from Maven 1 have another root. */
+        return validate_xml(
+            r, memmem(r->text, r->text_size, "<model>", strlen("<model>")) ? "model" : "project", why);
     if (!text_has_suffix(r->path, ".module") || !response_is_text(r))
         return validate_file(r, why);
     /* Gradle writes JSON, but other tools write XML. */

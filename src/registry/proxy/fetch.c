@@ -448,15 +448,23 @@ static const char *url_path_of(struct arena *a, const char *url)
     return arena_strndup(a, path, strcspn(path, "?"));
 }
 
-/* Validators belong to one file. If "latest" now leads to another, its 304 says nothing about the copy. Hosts
- * and queries are not compared, because mirrors and signatures change with each request. */
-static bool redirect_has_moved(struct flight *f)
+/* A 304 can be about another file: "latest" may lead elsewhere now, and If-Modified-Since also matches a
+ * rollback. Mirrors and signatures change hosts and queries with each request, so those count only
+ * if the 304 does not repeat the validator. */
+static bool confirms_other_file(struct flight *f)
 {
     struct upstream_row row;
 
-    return f->order.refresh && !f->bodily &&
-           upstream_row_get(f->worker->reader, &f->arena, f->repo.id, f->order.file.path, &row) == OK &&
-           row.url && strcmp(url_path_of(&f->arena, row.url), url_path_of(&f->arena, f->request.url)) != 0;
+    if (!f->order.refresh || f->bodily ||
+        upstream_row_get(f->worker->reader, &f->arena, f->repo.id, f->order.file.path, &row) != OK ||
+        !row.url)
+        return false;
+    const char *stored = row.etag ? row.etag : row.last_modified;
+    const char *current = upstream_header(&f->request, row.etag ? "etag" : "last-modified");
+    if (!stored || !current)
+        return strcmp(row.url, f->request.url) != 0;
+    return strcmp(stored + strspn(stored, "W/"), current + strspn(current, "W/")) != 0 ||
+           strcmp(url_path_of(&f->arena, row.url), url_path_of(&f->arena, f->request.url)) != 0;
 }
 
 /* The response had no good status, or has broken off. */
@@ -468,7 +476,7 @@ static void error_handle(struct flight *f)
         flight_differs(f);
     else if (head_proves_nothing(f))
         ask_again_with_get(f);
-    else if (r->outcome == UPSTREAM_NOT_MODIFIED && redirect_has_moved(f))
+    else if (r->outcome == UPSTREAM_NOT_MODIFIED && confirms_other_file(f))
         ask_again_with_get(f);
     else if (r->outcome == UPSTREAM_NOT_MODIFIED && f->record.has_copy)
         flight_unchanged(f);

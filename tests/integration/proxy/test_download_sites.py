@@ -92,6 +92,54 @@ def test_latest_follows_a_temporary_redirect_even_if_the_files_have_one_validato
         assert stored(bench, repo, "latest/tool") == (version.encode() if moves else b"v1")
 
 
+@pytest.mark.parametrize(("target", "repeats_date"), [("get", True), ("get?v={}", True), ("get?v={}", False)])
+def test_a_rollback_arrives_although_upstream_finds_nothing_newer(bench, target, repeats_date):
+    def release(text, modified):
+        def answer(handler):
+            is_asked_again = "If-Modified-Since" in handler.headers
+            headers = {"Last-Modified": modified} if repeats_date or not is_asked_again else {}
+            handler.answer(304 if is_asked_again else 200, text, headers)
+
+        return answer
+
+    repo = site(bench, ttl="0s")
+    for version, age in (("2", 100), ("1", 200)):
+        bench.up.faults[target.format(version)] = release(version.encode(), date(-age))
+        bench.up.faults["latest"] = redirect(302, "/" + target.format(version))
+        assert stored(bench, repo, "latest") == version.encode()
+    assert stored(bench, repo, "latest") == b"1" and "If-Modified-Since" in bench.up.log[-1][2]
+
+
+def test_a_new_signature_in_a_redirect_costs_no_download(bench):
+    repo = site(bench, ttl="0s")
+    for signature in "ab":
+        bench.up.files[f"tool?signature={signature}"] = b"same"
+        bench.up.faults["latest"] = redirect(302, f"/tool?signature={signature}")
+        stored(bench, repo, "latest")
+    assert bench.up.count("tool?signature=b") == 1 and "If-None-Match" in bench.up.log[-1][2]
+
+
+@pytest.mark.parametrize(
+    ("body", "content_type", "replaces"),
+    [
+        (b'{"error": "rate limited"}', "application/json", False),
+        (PAGE, "text/plain", False),
+        (b"", None, False),
+        (b"", "text/x-sh", True),
+        (b"echo 2", "text/plain", True),
+        (b'{"version": 2}', "application/json", True),
+    ],
+)
+def test_an_error_with_status_200_does_not_replace_the_copy(bench, body, content_type, replaces):
+    repo = site(bench)
+    bench.up.files["install"] = b"echo 1"
+    bench.up.headers["install"] = {"Cache-Control": "no-cache", "Content-Type": "text/x-sh"}
+    stored(bench, repo, "install")
+    bench.up.files["install"] = body
+    bench.up.headers["install"] = {"Content-Type": content_type} if content_type else {}
+    assert stored(bench, repo, "install") == (body if replaces else b"echo 1")
+
+
 def test_the_copy_outlasts_an_outage_and_its_removal(bench):
     repo = site(bench)
     bench.up.files["tool"], bench.up.headers["tool"] = b"v1", {"Cache-Control": "no-cache"}
@@ -150,6 +198,19 @@ def test_a_query_does_not_get_past_a_block(bench):
     for query in ("cached", "new"):
         get(bench, repo, f"bad/tool?{query}", 403)
     assert not bench.asked("?new")
+
+
+def test_a_trailing_slash_does_not_get_past_a_block(bench):
+    repo = site(bench)
+    bench.up.files["bad/tool/"] = b"\0"
+    bench.block(format="file", package="bad/tool")
+    get(bench, repo, "bad/tool/", 404)
+    assert not bench.asked("tool")
+
+
+def test_a_folders_query_reaches_upstream_even_if_the_client_accepts_json(bench):
+    bench.up.files["dl/?mode=json"] = b'["1.26"]'
+    assert get(bench, site(bench), "dl/?mode=json", headers={"Accept": "application/json"}).json() == ["1.26"]
 
 
 def test_a_signed_url_is_for_one_file_and_upstream_never_sees_it(bench):

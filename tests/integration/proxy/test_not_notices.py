@@ -77,6 +77,15 @@ def test_a_file_that_upstream_has_unpacked_is_served(bench):
     assert current(bench, proxy, path) == text
 
 
+@pytest.mark.parametrize("kind, path, text", [
+    ("deb", "flat/Packages", b"\n"),
+    ("maven", "g/a/1/a-1.pom", b"<model><artifactId>a</artifactId></model>"),
+], ids=["no packages", "converted POM"])
+def test_what_clients_tolerate_is_served(bench, kind, path, text):
+    bench.up.files[path] = text
+    assert current(bench, bench.proxy(kind), path) == text
+
+
 def test_a_module_can_be_xml(bench):
     path, text = "g/a/1/a-1.module", b'<?xml version="1.0"?><module name="a"/>'
     bench.up.files[path], bench.up.headers[path] = text, {"Content-Type": "text/xml"}
