@@ -8,6 +8,7 @@
 #include "pantera/base/text.h"
 #include "pantera/packages/package.h"
 #include "pantera/registry/reach.h"
+#include "pantera/registry/recall.h"
 
 const char *package_hosted(struct arena *a, const char *path, const char *package)
 {
@@ -27,12 +28,34 @@ struct refusal { /* of the last release that the policy left out */
     const char *version, *reason;
 };
 
+static bool has_any_date(const struct document_source *s)
+{
+    for (unsigned i = 0; i < s->date_count; i++)
+        if (s->dates[i].released_ms > 0)
+            return true;
+    return false;
+}
+
+static struct policy_verdict_of release_verdict(const struct document_source *s, const struct release *r)
+{
+    const struct release_file *file = r->file_count ? r->files : NULL;
+    const struct digest_values *digests = file ? &file->digests : NULL;
+    const struct document_date *date = r->released_ms ? NULL : document_date_find(s, r->version);
+    int64_t released_ms = date && date->released_ms > 0 ? date->released_ms : r->released_ms;
+
+    if (!released_ms && !date &&
+        has_any_date(s)) /* `undated` has stopped at a newer version that is allowed. */
+        return policy_known(s->policy, r->version, digests);
+    return policy_judge_file(s->policy, r->version, released_ms, digests,
+                             file && s->proxied ? file->path : NULL);
+}
+
 static bool is_allowed(const struct document_source *s, const struct release *r, struct refusal *last)
 {
     if (!s->policy)
         return true;
-    struct policy_verdict_of v =
-        policy_judge(s->policy, r->version, r->released_ms, r->file_count ? &r->files->digests : NULL);
+    struct policy_verdict_of v = release_verdict(s, r);
+    recall_note(s->recall, NULL, r->version, v);
     if (!v.allowed)
         *last = (struct refusal){ r->version, v.reason };
     return v.allowed;
@@ -44,9 +67,21 @@ static void merge(struct releases *all, const struct document_source *s, const s
 {
     for (unsigned i = 0; i < from->count && !budget_spent(); i++) {
         const struct release *r = &from->list[i];
-        if (!releases_find(all, release_key(r), r->variant) && is_allowed(s, r, last))
+        if (releases_find(all, release_key(r), r->variant))
+            recall_note_available(s->recall, NULL, r->version);
+        else if (is_allowed(s, r, last))
             releases_add(all, r);
     }
+}
+
+static void recalled_merge(struct releases *all, struct recall *recall)
+{
+    struct release r;
+
+    for (const struct served_entry *entry; (entry = recall_next(recall));)
+        if (upstream_release_read(all->arena, entry->text, &r) &&
+            !releases_find(all, release_key(&r), r.variant))
+            releases_add(all, &r);
 }
 
 enum err package_compose(const struct document_request *q, const struct document_source *sources,
@@ -62,6 +97,8 @@ enum err package_compose(const struct document_request *q, const struct document
             return e;
         merge(&all, &sources[i], &one, &last);
     }
+    for (unsigned i = 0; i < count; i++)
+        recalled_merge(&all, sources[i].recall);
     /* Resolvers try other candidates after a 404, but give up or ask for a password after a 403. */
     if (!all.count && last.reason)
         return fail(why, ERR_NOT_FOUND, "all releases of '%.80s' are blocked; %.40s: %.100s", q->package,
@@ -107,7 +144,8 @@ enum err package_locate(const struct document_source *index, const struct file_w
                                         .digests = file->digests,
                                         .released_ms = all.list[i].released_ms,
                                         .package = want->package,
-                                        .version = all.list[i].version };
+                                        .version = all.list[i].version,
+                                        .entry = f == 0 ? upstream_release_write(a, &all.list[i]) : NULL };
             return OK;
         }
     return e ? e : fail(why, ERR_NOT_FOUND, "'%.200s' is not in upstream's index", want->path);
@@ -131,5 +169,6 @@ bool package_allowed(const struct document_source *s, const struct listed_versio
     if (v.allowed && !(is_dated && entry->dates_download))
         v = policy_known(s->policy, name, entry->digests);
     arena_release(&a);
+    recall_note(s->recall, entry->package, entry->version, v);
     return v.allowed;
 }

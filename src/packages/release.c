@@ -124,9 +124,8 @@ static struct release_file file_read(struct arena *a, const json_t *object)
     return f;
 }
 
-static bool release_read(struct releases *all, const json_t *object)
+static struct release release_of(struct arena *a, const json_t *object)
 {
-    struct arena *a = all->arena;
     struct release r = { .version = text_of(a, object, "version"),
                          .key = text_of(a, object, "key"),
                          .variant = text_of(a, object, "variant"),
@@ -147,6 +146,13 @@ static bool release_read(struct releases *all, const json_t *object)
         if (f.path)
             release_add_file(&r, a, &f);
     }
+    return r;
+}
+
+static bool release_read(struct releases *all, const json_t *object)
+{
+    struct release r = release_of(all->arena, object);
+
     if (!r.version || !r.entry)
         return false;
     struct release *earlier = releases_find(all, release_key(&r), r.variant);
@@ -223,6 +229,25 @@ enum err releases_write(const struct releases *all, struct buf *ret)
         json_decref(object);
     }
     return buf_err(ret);
+}
+
+bool upstream_release_read(struct arena *a, const char *text, struct release *ret)
+{
+    const json_t *object = json_in(a, json_loads(text, 0, NULL));
+
+    *ret = release_of(a, object);
+    ret->hosted = false;
+    ret->shared = json_object_get(object, "shared");
+    return ret->version && ret->entry;
+}
+
+const char *upstream_release_write(struct arena *a, const struct release *r)
+{
+    json_t *object = release_json(r);
+
+    if (r->shared)
+        json_object_set(object, "shared", r->shared);
+    return json_text(a, object);
 }
 
 /* --- appending (pantera/registry/tail.h) --- */

@@ -84,6 +84,7 @@ static const struct watched {
     UNCACHED("user_mfa_code"), UNCACHED("trust_rule"), UNCACHED("object_mark"), UNCACHED("made_folder"),
     UNCACHED("comparison_failure"), UNCACHED("property_orphan"), UNCACHED("index_queue_cursor"),
     UNCACHED("storage_claim"), UNCACHED("absence"), UNCACHED("absence_summary"),
+    UNCACHED("served_entry"), /* It matters only once upstream's index has changed. */
     UNCACHED("evicted_file"), /* It changes only together with `artifact` or `upstream_purge`. */
     UNCACHED("document_tail"), /* It changes only together with the document's row of `artifact`. */
     UNCACHED("pin"),

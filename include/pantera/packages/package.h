@@ -57,7 +57,7 @@ struct release {
     const char *summary; /* what it is, for search results; or NULL */
     const char *entry;   /* the format's text for indexes, valid UTF-8 */
     /* For the format's `render`: values that many releases of an upstream share, so that `entry` needs no
-     * copy of them; or NULL. The arena owns them. They are never stored. */
+     * copy of them; or NULL. The arena owns them. No hosted release has them. */
     json_t *shared;
     json_t *record; /* instead of `entry`: the release in a format's own document, which is then `shared` */
     struct release_file *files;
@@ -94,6 +94,9 @@ void release_add_file(struct release *r, struct arena *a, const struct release_f
  * damaged. */
 enum err releases_read(struct releases *all, const char *data, size_t size, struct why *why);
 enum err releases_write(const struct releases *all, struct buf *ret);
+/* The same for one release of an upstream, as file_facts.entry. False: the text is damaged. */
+bool upstream_release_read(struct arena *a, const char *text, struct release *ret);
+const char *upstream_release_write(struct arena *a, const struct release *r);
 extern const struct tail_format releases_tail;
 const char *release_tail_key(struct arena *a, const struct release *r);
 #define RELEASES_LIMIT HOSTED_DOCUMENT_MAX

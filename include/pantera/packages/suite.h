@@ -171,10 +171,12 @@ struct suite_joint {                /* static const */
     enum err (*merge)(const char *index, const char *text, size_t size, struct buf *ret, struct why *why);
     /* Compares versions. Indexes without dates need it: the dates of the newest versions are found first. */
     int (*compare)(const char *a, const char *b);
+    /* Whether the entry of a stored file belongs in this index. `text` begins with a line that has its key. */
+    bool (*belongs)(const char *index, const char *text);
 };
 #define SUITE_JOINT(its_name)                                                                                \
     .name = (its_name), .limit = 16 << 20, .is_signed = true, .dated = true, .catalog = true,                \
-    .parts = suite_joint_parts, .compose = suite_joint_compose
+    .recalls = RECALLS_ENTRIES, .parts = suite_joint_parts, .compose = suite_joint_compose
 unsigned suite_joint_parts(const struct document_source *s, const struct document *d, struct arena *a,
                            struct document *ret, unsigned room);
 enum err suite_joint_compose(const struct document_request *q, const struct document_source *sources,
@@ -223,7 +225,8 @@ struct document suite_table(const struct suite_joint *j, const char *path, const
 enum err suite_locate(const struct document_source *index, const struct file_want *want, struct arena *a,
                       struct file_facts *ret, struct why *why); /* for file_want.locate */
 #define SUITE_TABLE(its_name)                                                                                \
-    .name = (its_name), .limit = 256 << 20, .parts = suite_table_parts, .compose = suite_table_compose
+    .name = (its_name), .limit = 256 << 20, .has_large_result = true, .parts = suite_table_parts,            \
+    .compose = suite_table_compose
 unsigned suite_table_parts(const struct document_source *s, const struct document *d, struct arena *a,
                            struct document *ret, unsigned room);
 enum err suite_table_compose(const struct document_request *q, const struct document_source *sources,

@@ -65,14 +65,19 @@ bool name_rules_allow(const char *rules, const char *package, bool hosted);
 struct policy_view;
 struct policy_verdict_of {
     bool allowed;
-    const char *reason; /* TOO_YOUNG, FROZEN, ...; valid as long as the view */
-    int64_t until_ms;   /* when a block ends by itself; 0: unknown */
+    const char *reason;  /* TOO_YOUNG, FROZEN, ...; valid as long as the view */
+    int64_t until_ms;    /* when a block ends by itself; 0: unknown */
+    bool is_in_cooldown; /* it is refused for its age, not by a block */
 };
 /* `released_ms` 0: upstream gives no date, so the setting "unknown" decides. `listed`: the digests of the
  * entry's file, perhaps without any kind; NULL: the question is about the whole version. If `compose` gets a
  * refusal, its result expires when the refusal ends. */
 struct policy_verdict_of policy_judge(const struct policy_view *v, const char *version, int64_t released_ms,
                                       const struct digest_values *listed);
+/* The same for the file at `path`. Only a copy of that very file lends it a date. */
+struct policy_verdict_of policy_judge_file(const struct policy_view *v, const char *version,
+                                           int64_t released_ms, const struct digest_values *listed,
+                                           const char *path);
 /* A trial question: the verdict if the version had that date. It has no effect on the result's lifetime. */
 struct policy_verdict_of policy_suppose(const struct policy_view *v, const char *version,
                                         int64_t released_ms);
@@ -171,7 +176,9 @@ struct document_date {
     const char *path;    /* a file of the version; its Last-Modified is the date */
     int64_t released_ms; /* 0: the remote gives no date; -1: it cannot be asked now */
 };
-enum { DOCUMENT_DATES = 64 }; /* for each source */
+enum { DOCUMENT_DATES = 64, CATALOG_DATES = 8192 }; /* for each source */
+
+struct recall;
 
 /* The index of one group member. Sources are in the order of the members. */
 struct document_source {
@@ -187,12 +194,15 @@ struct document_source {
     int64_t modified_ms;               /* Last-Modified of upstream's answer; 0: it had none */
     const struct policy_view *policy;  /* NULL: nothing can be blocked */
     const struct reach *reach;         /* of a FILTERED document: list only these packages; NULL: all */
-    const struct document_date *dates; /* the dates that `undated` asked for */
+    const struct document_date *dates; /* the dates that `undated` asked for, sorted by version */
     unsigned date_count;
+    struct recall *recall;               /* the proxy's stored files (recall.h); or NULL */
     const struct document_source *parts; /* the documents that `parts` named, in that order */
     unsigned part_count;
     const struct document_kind *kind; /* of these bytes, which document_kind.instead may have chosen */
 };
+const struct document_date *document_date_find(const struct document_source *s,
+                                               const char *version); /* or NULL */
 static inline void document_input(const struct document_source *s, struct input *ret)
 {
     input_init(ret, s->in_file ? NULL : s->data, s->fd, s->size);
@@ -229,6 +239,8 @@ struct document_answer {
 };
 
 struct document;
+struct file_facts;
+struct file_want;
 struct releases;
 struct document_kind { /* static const; one for each kind of index */
     const char *name;
@@ -252,7 +264,17 @@ struct document_kind { /* static const; one for each kind of index */
     /* The document lists many packages, and `compose` judges each of them: policy_judge and policy_known then
      * take "PACKAGE VERSION" as version. */
     bool catalog;
-    bool rewrites_dates; /* of a catalog: tools renew the dates of unchanged files, so stored dates count */
+    bool rewrites_dates;   /* of a catalog: tools renew the dates of unchanged files, so stored dates count */
+    bool has_large_result; /* if the document is `composed`, the result can stay in a file */
+    /* What `compose` gets as document_source.recall. */
+    enum {
+        RECALLS_NOTHING,
+        RECALLS_ENTRIES,  /* the entries that `locate` has found in this index */
+        RECALLS_ALWAYS,   /* the same for the document of one version, which knows no successor */
+        RECALLS_VERSIONS, /* the package's stored files, for an index that lists only numbers */
+    } recalls;
+    /* For a piece of a catalog that does not lie beside the whole: the path of the whole. Or NULL. */
+    const char *(*whole)(struct arena *a, const char *path);
     /* What a caller gets who may read only some packages (reach.h). */
     enum {
         DOCUMENT_OF_PACKAGE, /* the document, if its `package` is among them */
@@ -292,6 +314,10 @@ struct document_kind { /* static const; one for each kind of index */
      * dates. */
     unsigned (*undated)(const struct document_source *s, const struct document *d, struct arena *a,
                         struct document_date *ret, unsigned room);
+    /* For `undated`, if the remote does not have a file under its path: as file_want.locate, beginning with
+     * this document. Or NULL. */
+    enum err (*locate_undated)(const struct document_source *index, const struct file_want *want,
+                               struct arena *a, struct file_facts *ret, struct why *why);
     /* For indexes that are split: writes the documents that `s` refers to (pages) to `ret`, at most `room`,
      * those of an upstream with absolute URLs. Their `path` must change with their content, so that an old
      * page is never combined with a new index. Parts can have parts. On a pool thread. */
@@ -403,6 +429,8 @@ struct file_facts {
     /* The identity of the file, in the format's canonical spelling. Read only with
      * file_want.named_by_index. */
     const char *package, *version;
+    const char *entry; /* the file's entry, in a form that `compose` can list again (recall.h); or NULL */
+    const char *scope; /* set by the registry: which index has that entry */
     /* Further documents to read, if this one only points to them; or NULL. `locate` is called with each in
      * turn, until one call adds to the facts and does not return NOT_FOUND. file_want.index tells the calls
      * apart. A chain has at most LOCATE_DEPTH documents. Their url_path is absolute, or relative to the
@@ -462,6 +490,7 @@ struct file_want {
      *    let `locate` read a large index through document.composed, as a table that is quick to search.
      *  - A file that no index names is unknown: the cooldown's setting for unknown dates decides. `package`
      *    and `version` above (or NULL) are only a guess, which can refuse such a file but cannot let it pass.
+     *    A stored copy keeps its name and its date.
      *  - If an index cannot be read and no other names the file, the download fails, unless the file is
      *    cached. */
     bool named_by_index;

@@ -42,6 +42,11 @@ bool conda_record_unpack(struct cursor *c, struct conda_record *ret);
 /* judged.c: package_allowed for a record. */
 bool conda_record_allowed(const struct document_source *s, const struct conda_record *r);
 
+/* served.c: the entries of stored files, as "MAP RECORD". */
+const char *conda_entry_of_shard(struct arena *a, const char *map, struct cursor record); /* or NULL */
+bool conda_entry_belongs(const char *map, const char *entry);               /* for recall_restart */
+const char *conda_shard_list_path(struct arena *a, const char *shard_path); /* document_kind.whole */
+
 extern const char *const conda_record_maps[]; /* the keys of the records in both forms; ends with NULL */
 
 /* package.c: describes an uploaded package. The entry of a release is a line `"FILE":RECORD,`. */

@@ -14,6 +14,7 @@
 #include "pantera/base/budget.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
+#include "pantera/registry/recall.h"
 #include "pantera/reply.h"
 #include "src/formats/conda/conda.h"
 #include "src/formats/conda/msgpack.h"
@@ -67,8 +68,27 @@ bool conda_record_allowed(const struct document_source *s, const struct conda_re
     return package_allowed(s, &entry);
 }
 
+/* Returns how many records it has appended. */
+static uint32_t recalled_add(struct recall *recall, const char *map_name, struct buf *ret)
+{
+    static const char *const digests[] = { "sha256", "md5", NULL };
+    uint32_t count = 0;
+
+    for (const struct served_entry *entry; (entry = recall_next(recall));) {
+        json_t *record = json_loads(entry->text + strlen(map_name), 0, NULL);
+        if (!record)
+            continue;
+        msgpack_text(ret, path_file_name(entry->path));
+        msgpack_json(ret, record, digests);
+        json_decref(record);
+        count++;
+    }
+    return count;
+}
+
 /* Appends the map of records at the cursor, without those that the policy refuses. */
-static void records_evaluate(const struct document_source *s, struct cursor *c, struct buf *ret)
+static void records_evaluate(const struct document_source *s, const char *map_name, struct cursor *c,
+                             struct buf *ret)
 {
     struct msgpack_item map = msgpack_next(c);
     struct conda_record r;
@@ -76,6 +96,7 @@ static void records_evaluate(const struct document_source *s, struct cursor *c, 
     uint32_t count = 0;
 
     buf_init(&allowed, 2 * ret->limit); /* more than `ret` takes, so `ret` notices too much */
+    recall_restart(s->recall, conda_entry_belongs, map_name);
     for (uint32_t i = 0; map.type == MSGPACK_MAP && i < map.size && !c->bad && !budget_spent(); i++) {
         const unsigned char *from = c->at;
         msgpack_skip(c);
@@ -86,6 +107,7 @@ static void records_evaluate(const struct document_source *s, struct cursor *c, 
         (void)buf_add(&allowed, from, (size_t)(c->at - from));
         count++;
     }
+    count += recalled_add(s->recall, map_name, &allowed);
     msgpack_map(ret, count);
     (void)buf_add(ret, allowed.data, allowed.length);
     buf_free(&allowed);
@@ -106,7 +128,7 @@ static enum err shard_compose(const struct document_request *q, const struct doc
         struct cursor c = cursor_of(text.data, text.length);
         msgpack_text(&judged, *map);
         if (msgpack_enter(&c, *map))
-            records_evaluate(sources, &c, &judged);
+            records_evaluate(sources, *map, &c, &judged);
         else
             msgpack_map(&judged, 0);
         if (c.bad)
@@ -134,6 +156,8 @@ static const char *hosted_path(struct arena *a, const char *path, const char *pa
 static const struct document_kind shard_kind = { .name = "conda-judged-shard",
                                                  .limit = CONDA_SHARD_MOST,
                                                  .catalog = true,
+                                                 .recalls = RECALLS_ENTRIES,
+                                                 .whole = conda_shard_list_path,
                                                  .hosted = hosted_path,
                                                  .compose = shard_compose };
 

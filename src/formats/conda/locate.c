@@ -18,7 +18,9 @@
 #include "src/formats/conda/text.h"
 
 static const struct document_kind shards_table, packed_table, plain_table;
-static const struct document_kind shard_kind = { .name = "conda-shard", .limit = CONDA_LIST_MOST };
+static const struct document_kind shard_kind = { .name = "conda-shard",
+                                                 .limit = CONDA_LIST_MOST,
+                                                 .whole = conda_shard_list_path };
 DOCUMENT_NAMED(shard_kind);
 
 /* --- tables --- */
@@ -58,20 +60,37 @@ static enum err shards_tabulate(const struct document_source *s, struct arena *a
     return e;
 }
 
-static void record_lines(struct span_stream *records, struct buf *ret, struct spool *spool)
+/* Every download reads the table, so only the first records of a very large channel keep their text. */
+#define ENTRIES_MAX MIB(32)
+
+static void entry_write(const char *map, struct span record, struct buf *ret)
+{
+    size_t begin = ret->length;
+
+    (void)buf_printf(ret, "%s %.*s", map, (int)record.size, record.at);
+    for (size_t i = begin; i < ret->length; i++)
+        if (ret->data[i] == '\n' || ret->data[i] == '\r') /* JSON has them only between values. */
+            ret->data[i] = ' ';
+}
+
+static void record_lines(struct span_stream *records, const char *map, struct buf *ret, struct spool *spool)
 {
     struct conda_record r;
 
     for (struct span file; span_stream_key(records, &file);) {
         char hex[65] = "";
-        if (conda_record_read(span_stream_value(records), false, &r, NULL))
+        struct span record = span_stream_value(records);
+        if (conda_record_read(record, false, &r, NULL))
             continue;
         if (r.digests.kinds == DIGEST_SHA256)
             hex_encode(r.digests.sha256, sizeof r.digests.sha256, hex);
         else if (r.digests.kinds == DIGEST_MD5)
             hex_encode(r.digests.md5, sizeof r.digests.md5, hex);
-        (void)buf_printf(ret, "%.*s\t%s\t%lld\t%lld\t%s\t%s\n", (int)file.size, file.at, hex,
+        (void)buf_printf(ret, "%.*s\t%s\t%lld\t%lld\t%s\t%s\t", (int)file.size, file.at, hex,
                          (long long)r.size, (long long)r.released_ms, r.name, r.version);
+        if (spool_length(spool, ret) < ENTRIES_MAX)
+            entry_write(map, record, ret);
+        (void)buf_puts(ret, "\n");
         spool_drain(spool, ret);
     }
 }
@@ -86,7 +105,7 @@ static enum err repodata_tabulate(const struct document_request *q, const struct
     (void)buf_puts(ret, "\n");
     for (const char *const *map = conda_record_maps; *map; map++)
         if (repodata_find(&r, *map) && span_stream_enter(&r.json))
-            record_lines(&r.json, ret, q->spool);
+            record_lines(&r.json, *map, ret, q->spool);
     return repodata_close(&r, OK, why);
 }
 
@@ -167,8 +186,11 @@ static enum err shard_find(const struct document_source *shard, const struct fil
     enum err e = archive_unpack(shard->data, shard->size, &text, why);
     for (const char *const *map = conda_record_maps; !e && !found && *map; map++) {
         struct cursor c = cursor_of(text.data, text.length);
-        found = msgpack_enter(&c, *map) && msgpack_enter(&c, path_file_name(want->path)) &&
-                conda_record_unpack(&c, &r);
+        found = msgpack_enter(&c, *map) && msgpack_enter(&c, path_file_name(want->path));
+        struct cursor record = c;
+        found = found && conda_record_unpack(&c, &r);
+        if (found)
+            ret->entry = conda_entry_of_shard(a, *map, record);
     }
     buf_free(&text);
     if (found)
@@ -227,6 +249,7 @@ static void line_read(char *line, struct file_facts *ret)
     ret->released_ms = strtoll(columns[2], NULL, 10);
     ret->package = columns[3];
     ret->version = columns[4];
+    ret->entry = line && *line ? line : NULL;
 }
 
 enum err conda_locate(const struct document_source *index, const struct file_want *want, struct arena *a,

@@ -20,6 +20,7 @@ void msgpack_json(struct buf *b, const json_t *value, const char *const *hex);
 
 /* --- reading --- */
 
+enum { MSGPACK_FALSE = 0xc2, MSGPACK_TRUE = 0xc3 }; /* whole values */
 enum msgpack_type { MSGPACK_OTHER, MSGPACK_TEXT, MSGPACK_BYTES, MSGPACK_ARRAY, MSGPACK_MAP };
 struct msgpack_item {
     enum msgpack_type type;

@@ -5,6 +5,7 @@
 
 #include "pantera/base/budget.h"
 #include "pantera/base/text.h"
+#include "pantera/registry/recall.h"
 #include "pantera/reply.h"
 #include "src/formats/conda/conda.h"
 #include "src/formats/conda/text.h"
@@ -60,9 +61,16 @@ static void record_take(struct merge *m, struct span file, struct span record)
 
 static void upstream_take(struct merge *m, struct repodata_reader *r, const char *map)
 {
+    recall_restart(m->from->recall, conda_entry_belongs, map);
     if (repodata_find(r, map) && span_stream_enter(&r->json))
         for (struct span file; span_stream_key(&r->json, &file);)
             record_take(m, file, span_stream_value(&r->json));
+    for (const struct served_entry *entry; m->out && (entry = recall_next(m->from->recall));) {
+        const char *name = path_file_name(entry->path), *json = entry->text + strlen(map) + 1;
+        struct span record;
+        if (span_read(json, strlen(json), &record))
+            record_take(m, (struct span){ name, strlen(name) }, record);
+    }
 }
 
 static const char *map_of(struct span file)
@@ -179,7 +187,7 @@ static enum err repodata_compose(const struct document_request *q, const struct 
 
 #define REPODATA(its_name)                                                                                   \
     .name = (its_name), .limit = CONDA_REPODATA_MOST, .streamed = true, CONDA_INDEX, .catalog = true,        \
-    .audience = DOCUMENT_FILTERED, .compose = repodata_compose
+    .audience = DOCUMENT_FILTERED, .recalls = RECALLS_ENTRIES, .compose = repodata_compose
 
 static bool plain_instead(const struct document *d, struct arena *a, struct document *ret)
 {

@@ -190,6 +190,20 @@ bool deb_empty_get(struct http_request *req, const struct repo *repo, const char
     return true;
 }
 
+/* An entry's key ends with its architecture. */
+static bool joint_belongs(const char *index, const char *text)
+{
+    const char *end = strchrnul(text, '\n'), *blank = memrchr(text, ' ', (size_t)(end - text));
+    const char *folder = strstr(index, "/binary-");
+
+    if (!blank || !folder)
+        return false;
+    const char *wanted = folder + strlen("/binary-");
+    size_t length = (size_t)(end - blank) - 1;
+    return strncmp(blank, " all\n", strlen(" all\n")) == 0 ||
+           (strlen(wanted) == length && memcmp(blank + 1, wanted, length) == 0);
+}
+
 const struct suite_joint deb_joint = {
     .document = { SUITE_JOINT("deb-suite"), .undated = suite_joint_undated, .content = &deb_content,
                   .instead = deb_release_instead },
@@ -203,5 +217,6 @@ const struct suite_joint deb_joint = {
     .parts = joint_parts,
     .next = deb_stanza_next,
     .compare = deb_version_compare,
+    .belongs = joint_belongs,
 };
 DOCUMENT_NAMED(deb_joint.blocks);

@@ -6,8 +6,8 @@
  *   list ──→ is the highest version old enough? ──unknown──→ its .info ──→ list, with that date ──→ …
  *
  * A list has no dates. If policy needs them, the .info of the highest version is requested, then
- * that of the next one while the versions are too new, at most LOOKS times. Lower versions are
- * judged when they are downloaded. */
+ * that of the next one while the versions are too new, and likewise in the next minor versions, at most
+ * LOOKS times in total. Lower versions are judged when they are downloaded. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -15,6 +15,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/registry/recall.h"
 #include "pantera/registry/stage.h"
 #include "pantera/reply.h"
 #include "src/formats/go/go.h"
@@ -28,6 +29,7 @@ enum { LOOKS = 32 };
 struct line {
     const char *version;
     const struct policy_view *policy;
+    struct recall *recall;
 };
 
 static int by_version(const void *x, const void *y)
@@ -74,34 +76,68 @@ static unsigned lines_of(const struct document_request *q, const struct document
         }
         to[n].version = arena_strndup(q->arena, at, word);
         to[n].policy = s->policy;
+        to[n].recall = s->recall;
         n += word < 256 && go_version_parse(to[n].version, &v);
     }
     return n;
 }
 
+/* True if both begin alike, as v1.2.3 and v1.2.9 do. */
+static bool same_minor(const char *a, const char *b)
+{
+    size_t major = strcspn(a, ".") + 1;
+
+    return strncmp(a, b, major + strcspn(a + major, ".") + 1) == 0;
+}
+
 /* Removes blocked versions, from the highest down. *ret_unknown: the version whose date must be
- * read first. After the first allowed release, versions without a date count as old. */
+ * read first. Below an allowed release, versions without a date count as old, except in the next few
+ * minor versions, which may still get patches. */
 static void leave_out(struct line *lines, unsigned count, const char *dates, const char **ret_unknown)
 {
-    bool found = false;
+    enum { MAINTAINED_MINORS = 3 };
+    const char *found = NULL; /* the lowest allowed release so far */
+    unsigned settled = 0;     /* how many minor versions have one */
 
     for (unsigned i = count; i-- > 0;) {
         struct line *l = &lines[i];
+        bool is_settled = found && (settled >= MAINTAINED_MINORS || same_minor(found, l->version));
         int64_t released = date_of(dates, l->version);
         struct policy_verdict_of v = { .allowed = true };
         if (l->policy)
             v = policy_judge(l->policy, l->version, released, NULL);
         if (!v.allowed && !released && strcmp(v.reason, "UNKNOWN_AGE") == 0) {
-            if (!found && dates_count(dates) < LOOKS) {
+            if (!is_settled && dates_count(dates) < LOOKS) {
                 *ret_unknown = l->version;
                 return;
             }
             v.allowed = policy_judge(l->policy, l->version, 1, NULL).allowed; /* ignore the age */
         }
-        found = found || (v.allowed && !strchr(l->version, '-'));
+        recall_note(l->recall, NULL, l->version, v);
+        if (!is_settled && v.allowed && !strchr(l->version, '-')) {
+            found = l->version;
+            settled++;
+        }
         if (!v.allowed)
             l->version = NULL;
     }
+}
+
+static bool is_listed(const struct line *lines, unsigned count, const char *version)
+{
+    for (unsigned i = 0; i < count; i++)
+        if (lines[i].version && strcmp(lines[i].version, version) == 0)
+            return true;
+    return false;
+}
+
+/* A list has no pseudo-versions, and the go command needs no order. */
+static void recalled_add(struct recall *recall, const struct line *lines, unsigned count, struct buf *ret)
+{
+    for (const struct served_entry *entry; (entry = recall_next(recall));)
+        if (text_has_suffix(entry->path, ".zip") && !go_version_is_pseudo(entry->version) &&
+            !is_listed(lines, count, entry->version))
+            (void)buf_printf(ret, "%s\n", entry->version);
 }
 
 static enum err list_compose(const struct document_request *q, const struct document_source *sources,
@@ -132,6 +168,8 @@ static enum err list_compose(const struct document_request *q, const struct docu
     for (unsigned i = 0; i < n; i++)
         if (lines[i].version && (!last || strcmp(last, lines[i].version) != 0))
             (void)buf_printf(ret, "%s\n", last = lines[i].version);
+    for (unsigned i = 0; i < count; i++)
+        recalled_add(sources[i].recall, lines, n, ret);
     return buf_err(ret);
 }
 
@@ -144,6 +182,7 @@ static bool list_is_complete(const char *data, size_t size)
 static const struct document_kind list_kind = { .name = "go-list",
                                                 .limit = GO_LIST_LIMIT,
                                                 .source = go_rows,
+                                                .recalls = RECALLS_VERSIONS,
                                                 .compose = list_compose,
                                                 .is_for_client = list_is_complete };
 

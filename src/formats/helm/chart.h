@@ -47,7 +47,10 @@ enum err helm_index_write(json_t *index, struct buf *ret);
 struct helm_place {
     const char *url, *sha256; /* hex; "": unknown */
     int64_t released_ms;      /* 0: unknown */
+    const char *line;         /* from helm_line_write */
 };
+/* merge.c: appends the line for one entry of an index. */
+void helm_line_write(struct arena *a, const char *name, const json_t *theirs, struct buf *ret);
 /* Writes a sorted text, in which helm_places_find finds a chart without reading all of it. */
 enum err helm_places_write(const json_t *index, struct arena *a, struct buf *ret);
 /* Strings are in the arena. False: no such chart. */

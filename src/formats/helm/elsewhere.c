@@ -107,6 +107,7 @@ static enum err chart_locate(const struct document_source *index, const struct f
     if (!helm_file_read(a, want->path, &name, &version) ||
         !helm_places_find(index->data, index->size, a, name, version, &place))
         return fail(why, ERR_NOT_FOUND, "'%.200s' is not in upstream's index", want->path);
+    ret->entry = want->version ? place.line : NULL;
     if ((ret->next = helm_oci_index(a, index->url, place.url, name, version))) {
         ret->released_ms = place.released_ms;
         return OK;

@@ -10,9 +10,10 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/registry/recall.h"
 #include "src/formats/helm/helm.h"
 
-static void line_write(struct arena *a, const char *name, const json_t *theirs, struct buf *ret)
+void helm_line_write(struct arena *a, const char *name, const json_t *theirs, struct buf *ret)
 {
     const char *version = json_get_text(theirs, "version"), *digest = json_get_text(theirs, "digest");
 
@@ -46,7 +47,7 @@ static enum err lines_compose(const struct document_request *q, const struct doc
         if (!helm_name_good(name))
             continue;
         json_array_foreach (list, i, entry)
-            line_write(q->arena, name, entry, ret);
+            helm_line_write(q->arena, name, entry, ret);
         spool_drain(q->spool, ret);
     }
     json_decref(index);
@@ -63,7 +64,7 @@ struct chart_line {
 struct chart_merge {
     const struct document_request *request;
     struct chart_line *lines;
-    size_t count;
+    size_t count, positions;
     json_t *hosted; /* the set of the hosted members' names, which count in any order of the members */
 };
 
@@ -76,13 +77,14 @@ static const char *line_field(struct arena *a, const char **at)
     return field;
 }
 
-static void lines_read(struct chart_merge *m, const struct document_source *source)
+static void lines_read(struct chart_merge *m, const struct document_source *source, const char *text,
+                       size_t size)
 {
     struct arena *a = m->request->arena;
-    const char *end = source->data + source->size;
+    const char *end = text + size;
 
-    for (const char *at = source->data, *stop; (stop = memchr(at, '\n', (size_t)(end - at))); at = stop + 1) {
-        struct chart_line line = { .source = source, .position = m->count };
+    for (const char *at = text, *stop; (stop = memchr(at, '\n', (size_t)(end - at))); at = stop + 1) {
+        struct chart_line line = { .source = source, .position = m->positions++ };
         line.name = line_field(a, &at);
         line.version = line_field(a, &at);
         line.created_ms = strtoll(line_field(a, &at), NULL, 10);
@@ -107,7 +109,7 @@ static int lines_compare(const void *left, const void *right)
     return order ? order : (a->position > b->position) - (a->position < b->position);
 }
 
-/* Keeps the first allowed line of each version. */
+/* Sorts the lines, and keeps the first allowed line of each version. */
 static void lines_choose(struct chart_merge *m)
 {
     json_t *seen = json_in(m->request->arena, json_object());
@@ -115,6 +117,8 @@ static void lines_choose(struct chart_merge *m)
     bool asks_upstream = false;
     size_t kept = 0;
 
+    if (m->count)
+        qsort(m->lines, m->count, sizeof *m->lines, lines_compare);
     for (size_t i = 0; i < m->count && !budget_spent(); i++) {
         const struct chart_line line = m->lines[i];
         if (strcmp(line.name, name) != 0) {
@@ -125,8 +129,13 @@ static void lines_choose(struct chart_merge *m)
         struct digest_values digests = digests_of_sha256(line.digest);
         const struct listed_version listed = { name, line.version, line.created_ms, &digests,
                                                .dates_download = true };
-        if ((line.source->proxied && !asks_upstream) || json_object_get(seen, line.version) ||
-            !package_allowed(line.source, &listed))
+        if (line.source->proxied && !asks_upstream)
+            continue;
+        if (json_object_get(seen, line.version)) {
+            recall_note_available(line.source->recall, name, line.version);
+            continue;
+        }
+        if (!package_allowed(line.source, &listed))
             continue;
         json_object_set_new(seen, line.version, json_true());
         m->lines[kept++] = line;
@@ -162,10 +171,14 @@ static enum err index_compose(const struct document_request *q, const struct doc
     struct chart_merge m = { .request = q, .hosted = json_in(q->arena, json_object()) };
 
     for (unsigned i = 0; i < count; i++)
-        lines_read(&m, &sources[i]);
-    if (m.count)
-        qsort(m.lines, m.count, sizeof *m.lines, lines_compare);
+        lines_read(&m, &sources[i], sources[i].data, sources[i].size);
     lines_choose(&m);
+    size_t chosen = m.count;
+    for (unsigned i = 0; i < count; i++)
+        for (const struct served_entry *entry; (entry = recall_next(sources[i].recall));)
+            lines_read(&m, &sources[i], entry->text, strlen(entry->text));
+    if (m.count > chosen)
+        lines_choose(&m);
     merge_write(&m, ret);
     answer->content_type = "application/x-yaml";
     return buf_err(ret);
@@ -187,6 +200,7 @@ const struct document_kind helm_index_kind = {
     .rewrites_dates = true,
     .audience = DOCUMENT_FILTERED,
     .like_file = true,
+    .recalls = RECALLS_ENTRIES,
     .prepared = &lines_kind,
     .compose = index_compose,
 };

@@ -2,12 +2,13 @@
 /* src/formats/helm/places.c: lists the URLs of an index's charts as sorted lines. Each download of
  * a chart needs one line, and parsing a large index each time would be slow. Pure; any thread.
  *
- *     lib 1.0.0\t<url>\t<sha256 in hex, or nothing>\t<released, in ms>\n */
+ *     lib 1.0.0\t<url>\t<sha256 in hex, or nothing>\t<released, in ms>\t<helm_line_write> */
 #include <stdlib.h>
 #include <string.h>
 
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
+#include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "src/formats/helm/chart.h"
 
@@ -41,13 +42,19 @@ static const char *line_of(struct arena *a, const char *name, const json_t *entr
     const char *version = json_get_text(entry, "version"), *sha256 = json_get_text(entry, "digest");
     const char *url = json_string_value(json_array_get(json_object_get(entry, "urls"), 0));
     unsigned char digest[32];
+    struct buf whole;
 
     sha256 += strncmp(sha256, "sha256:", 7) == 0 ? 7 : 0;
     if (!url || !*url || strpbrk(url, "\t\r\n") || !helm_name_good(name) || !helm_version_good(version))
         return NULL;
-    return arena_printf(a, "%s %s\t%s\t%s\t%lld\n", name, version, url,
-                        strlen(sha256) == 64 && hex_decode(sha256, 64, digest) ? sha256 : "",
-                        (long long)rfc3339_ms(json_get_text(entry, "created")));
+    buf_init(&whole, KIB(256));
+    helm_line_write(a, name, entry, &whole);
+    const char *text = arena_printf(a, "%s %s\t%s\t%s\t%lld\t%s", name, version, url,
+                                    strlen(sha256) == 64 && hex_decode(sha256, 64, digest) ? sha256 : "",
+                                    (long long)rfc3339_ms(json_get_text(entry, "created")),
+                                    whole.length && !buf_err(&whole) ? whole.data : "\n");
+    buf_free(&whole);
+    return text;
 }
 
 enum err helm_places_write(const json_t *index, struct arena *a, struct buf *ret)
@@ -100,7 +107,9 @@ bool helm_places_find(const char *data, size_t size, struct arena *a, const char
             line = arena_strndup(a, data + at + n, length - n);
             url = strsep(&line, "\t");
             sha256 = strsep(&line, "\t");
-            *ret = (struct helm_place){ url, sha256 ? sha256 : "", line ? strtoll(line, NULL, 10) : 0 };
+            const char *released = strsep(&line, "\t");
+            *ret = (struct helm_place){ url, sha256 ? sha256 : "", released ? strtoll(released, NULL, 10) : 0,
+                                        line && *line ? arena_printf(a, "%s\n", line) : NULL };
             return true;
         }
     }

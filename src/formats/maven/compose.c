@@ -80,6 +80,7 @@ const struct document_kind maven_metadata_kind = {
     .generation = maven_rows_generation,
     .compose = metadata_compose,
     .undated = maven_undated,
+    .recalls = RECALLS_VERSIONS,
 };
 
 /* --- checksums --- */

@@ -17,6 +17,7 @@
 
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/registry/recall.h"
 #include "src/formats/maven/path.h"
 #include "src/formats/maven/version.h"
 
@@ -52,14 +53,6 @@ static bool is_named(const struct filter *f, const char *version)
     return same(version, f->m->latest) || same(version, f->m->release) || same(version, f->last);
 }
 
-static const struct document_date *date_of(const struct filter *f, const char *version)
-{
-    for (unsigned i = 0; i < f->source->date_count; i++)
-        if (strcmp(f->source->dates[i].version, version) == 0)
-            return &f->source->dates[i];
-    return NULL;
-}
-
 static bool blocked(const struct filter *f, const char *version, int64_t released_ms)
 {
     return !policy_judge(f->source->policy, version, released_ms, NULL).allowed;
@@ -77,7 +70,7 @@ static bool depends(const struct filter *f, const char *version)
 
 static bool keeps(const struct filter *f, const char *version)
 {
-    const struct document_date *date = date_of(f, version);
+    const struct document_date *date = document_date_find(f->source, version);
 
     if (blocked(f, version, 1)) /* at every age */
         return false;
@@ -98,10 +91,18 @@ void maven_leave_out(struct maven_metadata *m, const struct document_source *s)
     struct filter f = filter_of(m, s);
     unsigned kept = 0;
 
-    for (unsigned i = 0; i < m->version_count; i++)
-        if (keeps(&f, m->versions[i]))
-            m->versions[kept++] = m->versions[i];
+    for (unsigned i = 0; i < m->version_count; i++) {
+        const char *version = m->versions[i];
+        const struct policy_verdict_of verdict = { .allowed = keeps(&f, version),
+                                                   .is_in_cooldown =
+                                                       policy_suppose(s->policy, version, 1).allowed };
+        recall_note(s->recall, NULL, version, verdict);
+        if (verdict.allowed)
+            m->versions[kept++] = version;
+    }
     m->version_count = kept;
+    for (const struct served_entry *entry; (entry = recall_next(s->recall));)
+        maven_metadata_add_version(m, entry->version);
 }
 
 /* --- versions whose dates are needed --- */
@@ -177,7 +178,7 @@ unsigned maven_undated(const struct document_source *s, const struct document *d
     maven_metadata_finish(&m);
     for (unsigned i = m.version_count; i-- > 0 && n < room;) {
         const char *version = m.versions[i];
-        const struct document_date *date = date_of(&f, version);
+        const struct document_date *date = document_date_find(s, version);
         look_at(&l, version);
         if (date && date->released_ms < 0)
             return 0; /* upstream cannot be asked now */

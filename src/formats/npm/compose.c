@@ -17,6 +17,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/parse/span_stream.h"
+#include "pantera/registry/recall.h"
 #include "src/formats/common/validate.h"
 #include "src/formats/npm/doc.h"
 #include "src/formats/npm/names.h"
@@ -41,6 +42,7 @@ struct composing {
     struct buf own;   /* the other members of the first document, each after a comma */
     json_t *versions; /* name → index in `list` */
     json_t *times, *tags;
+    const struct text *texts_end; /* behind that of the last member */
     struct version_of *list;
     size_t count, capacity;
     unsigned blocked, vulnerable;
@@ -216,6 +218,7 @@ static bool allowed(struct composing *c, const struct document_source *s, const 
     }
     struct policy_verdict_of v =
         policy_judge(s->policy, version, released_ms(entry->text->times, version), &digests);
+    recall_note(s->recall, NULL, version, v);
     if (v.allowed)
         return true;
     c->blocked++;
@@ -252,12 +255,46 @@ static void versions_join(struct composing *c, const struct document_source *s, 
         if (budget_spent())
             return;
         const struct version_of entry = { version, text, (size_t)json_integer_value(offset), !s->proxied };
-        if (json_object_get(c->versions, version) || !allowed(c, s, &entry))
+        if (json_object_get(c->versions, version)) {
+            recall_note_available(s->recall, NULL, version);
+            continue;
+        }
+        if (!allowed(c, s, &entry))
             continue;
         version_add(c, entry);
         json_t *time = json_object_get(text->times, version);
         if (json_is_string(time))
             json_object_set(c->times, version, time);
+    }
+}
+
+static bool later_member_has(const struct composing *c, const struct text *text, const char *version)
+{
+    while (++text < c->texts_end)
+        if (json_object_get(text->places, version))
+            return true;
+    return false;
+}
+
+static void recalled_text_end(void *text)
+{
+    struct why unused;
+
+    (void)text_end(text, OK, &unused);
+}
+
+/* Each entry is a document with one version (entry_write). */
+static void recalled_join(struct composing *c, const struct document_source *s, const struct text *member)
+{
+    for (const struct served_entry *entry; (entry = recall_next(s->recall));) {
+        const struct document_source source = { .proxied = true,
+                                                .data = entry->text,
+                                                .size = strlen(entry->text) };
+        struct text *text = arena_alloc(c->q->arena, sizeof *text);
+        bool is_read = text_read(text, &source, false, NULL);
+        arena_on_release(c->q->arena, recalled_text_end, text);
+        if (is_read && !later_member_has(c, member, entry->version))
+            versions_join(c, &source, text);
     }
 }
 
@@ -312,6 +349,7 @@ static void join(struct composing *c, const struct document_source *s, struct te
     unsigned blocked = c->blocked;
 
     versions_join(c, s, text);
+    recalled_join(c, s, text);
     tags_join(c, text->tags, c->blocked > blocked);
     for (unsigned i = 0; i < sizeof names / sizeof *names; i++) {
         json_t *value = json_object_get(text->times, names[i]);
@@ -528,13 +566,15 @@ enum err npm_compose(const struct document_request *q, const struct document_sou
     for (unsigned i = 0; i < count; i++) {
         if (!joined)
             buf_clear(&c.own);
-        if (!text_read(&texts[i], &sources[i], count > 1, full && !joined ? &c.own : NULL)) {
+        if (!text_read(&texts[i], &sources[i], count > 1, full && !joined ? &c.own : NULL))
             unread = &sources[i];
-        } else if (!is_unpublished(&texts[i])) {
-            join(&c, &sources[i], &texts[i]);
+        else if (!is_unpublished(&texts[i]))
             joined++;
-        }
     }
+    c.texts_end = texts + count;
+    for (unsigned i = 0; !unread && i < count; i++)
+        if (!is_unpublished(&texts[i]))
+            join(&c, &sources[i], &texts[i]);
     if (unread)
         e = fail(why, ERR_UPSTREAM, "what '%.60s' gives about '%.100s' is no package document", unread->repo,
                  q->package);
@@ -553,6 +593,15 @@ enum err npm_compose(const struct document_request *q, const struct document_sou
 }
 
 /* --- a tarball's URL --- */
+
+static const char *entry_write(struct arena *a, const struct version_of *v)
+{
+    struct span manifest = manifest_read(v).all;
+    const char *times = json_text(a, json_pack("{s:O*}", v->name, json_object_get(v->text->times, v->name)));
+
+    return arena_printf(a, "{\"versions\":{\"%s\":%.*s},\"time\":%s}", v->name, (int)manifest.size,
+                        manifest.at, times);
+}
 
 enum err npm_locate(const struct document_source *index, const struct file_want *want, struct arena *a,
                     struct file_facts *ret, struct why *why)
@@ -575,6 +624,7 @@ enum err npm_locate(const struct document_source *index, const struct file_want 
         ret->url = arena_strdup(a, url);
         ret->released_ms = released_ms(text.times, want->version);
         (void)digests_read(a, dist, &ret->digests);
+        ret->entry = entry_write(a, &version);
     }
     json_decref(dist);
     return text_end(&text, e, why);

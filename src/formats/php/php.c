@@ -26,6 +26,7 @@ static const struct document_kind metadata = {
     .name = "php-metadata",
     .limit = MIB(64),
     .hosted = package_hosted,
+    .recalls = RECALLS_ENTRIES,
     .compose = php_metadata_compose,
     .dated = true,
     .parts = php_parts,

@@ -4,8 +4,10 @@
 #include <string.h>
 
 #include "pantera/base/clock.h"
+#include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/registry/document.h"
+#include "pantera/registry/recall.h"
 #include "pantera/registry/stage.h"
 #include "src/formats/common/validate.h"
 #include "src/formats/pypi/names.h"
@@ -41,12 +43,22 @@ static void digests_of(const json_t *hashes, struct digest_values *ret)
     }
 }
 
-static bool judged(const void *policy, const char *version, int64_t released_ms, const json_t *hashes)
+static bool judged(const void *source, const char *version, int64_t released_ms, const json_t *hashes)
 {
+    const struct document_source *s = source;
     struct digest_values digests;
 
     digests_of(hashes, &digests);
-    return policy_judge(policy, version, released_ms, &digests).allowed;
+    struct policy_verdict_of verdict = policy_judge(s->policy, version, released_ms, &digests);
+    recall_note(s->recall, NULL, version, verdict);
+    return verdict.allowed;
+}
+
+static const char *recalled(const void *source)
+{
+    const struct served_entry *entry = recall_next(((const struct document_source *)source)->recall);
+
+    return entry ? entry->text : NULL;
 }
 
 static enum err compose(const struct document_request *q, const struct document_source *sources,
@@ -64,7 +76,8 @@ static enum err compose(const struct document_request *q, const struct document_
                                          .url = sources[i].url,
                                          .ours = !sources[i].proxied,
                                          .allowed = sources[i].policy ? judged : NULL,
-                                         .policy = sources[i].policy };
+                                         .recalled = recalled,
+                                         .policy = &sources[i] };
     answer->content_type = page_content_type(q->variant);
     answer->headers[0][0] = "Vary";
     answer->headers[0][1] = "Accept";
@@ -86,7 +99,9 @@ static bool has_page_mark(const char *text)
     return strncmp(text, "<a ", 3) == 0;
 }
 
-static const struct document_kind page_kind = { .name = "pypi", .limit = PAGE_BYTES, .compose = compose };
+static const struct document_kind page_kind = {
+    .name = "pypi", .limit = PAGE_BYTES, .recalls = RECALLS_ENTRIES, .compose = compose
+};
 
 enum err pypi_validate(const struct response *r, struct why *why)
 {
@@ -150,6 +165,16 @@ static const char *metadata_url(struct arena *a, const char *url)
     return arena_printf(a, "%.*s.metadata%s", (int)n, url, url + n);
 }
 
+/* A page with only this file. Its metadata may not be stored, so clients must read that from the file. */
+static const char *entry_write(struct arena *a, json_t *file)
+{
+    json_t *copy = json_copy(file);
+
+    json_object_del(copy, "core-metadata");
+    json_object_del(copy, "dist-info-metadata");
+    return json_text(a, json_pack("{s:[o]}", "files", copy));
+}
+
 static enum err locate(const struct document_source *index, const struct file_want *want, struct arena *a,
                        struct file_facts *ret, struct why *why)
 {
@@ -174,6 +199,7 @@ static enum err locate(const struct document_source *index, const struct file_wa
         ret->url = metadata ? metadata_url(a, url) : arena_strdup(a, url);
         ret->released_ms = rfc3339_ms(json_string_value(json_object_get(file, "upload-time")));
         digests_of(hashes, &ret->digests);
+        ret->entry = metadata ? NULL : entry_write(a, file);
     }
     json_decref(file);
     page_close(&page);

@@ -338,7 +338,7 @@ static bool join_file(json_t *file, void *arg)
 
     arena_reset(&j->scratch);
     version = version_of(j, j->source, file);
-    if (json_object_get(j->seen, name) || !allowed(j, j->source, file, version))
+    if (!allowed(j, j->source, file, version) || json_object_get(j->seen, name))
         return true;
     json_object_set_new(j->seen, name, json_true());
     join_entry(j, entry_of(j, file, version));
@@ -347,6 +347,21 @@ static bool join_file(json_t *file, void *arg)
         json_array_append_new(j->versions, json_string(version));
     }
     return !buf_err(j->out);
+}
+
+static void join_recalled(struct join *j, const struct page_source *s)
+{
+    static const struct page_source unfiltered;
+    struct page_text page;
+    struct why unused;
+
+    j->source = &unfiltered;
+    for (const char *text; s->recalled && (text = s->recalled(s->policy));) {
+        if (page_open(&page, text, strlen(text), NULL, s->url, &unused) != OK)
+            continue;
+        page_each(&page, join_file, j);
+        page_close(&page);
+    }
 }
 
 static enum err join_write(struct join *j, const struct page_text *pages, const struct page_source *sources,
@@ -364,6 +379,8 @@ static enum err join_write(struct join *j, const struct page_text *pages, const 
         if (pages[i].head && (!status || strcmp(status, "quarantined") != 0)) /* PEP 792: offers no files */
             page_each(&pages[i], join_file, j);
     }
+    for (unsigned i = 0; i < count; i++)
+        join_recalled(j, &sources[i]);
     if (j->legacy) {
         json_object_set(j->head, "files", j->files);
         return page_write_legacy(j->head, j->q->base, space ? space + 1 : NULL, j->q->arena, j->out, why);

@@ -178,6 +178,13 @@ void rpm_empty_get(struct http_request *req, const struct repo *repo, const char
     suite_empty_get(req, repo, &rpm_joint, RPM_ROOT, "primary filelists other", path);
 }
 
+/* Only the entry in primary.xml is stored. Clients can install a package that the other indexes lack. */
+static bool joint_belongs(const char *index, const char *text)
+{
+    (void)text;
+    return strcmp(index, "primary") == 0;
+}
+
 const struct suite_joint rpm_joint = {
     .document = { SUITE_JOINT("rpm-repodata"), .content = &rpm_content },
     .table = { SUITE_TABLE("rpm-table"), .content = &rpm_content },
@@ -189,5 +196,6 @@ const struct suite_joint rpm_joint = {
     .parts = joint_parts,
     .next = rpm_entry_next,
     .merge = rpm_merge,
+    .belongs = joint_belongs,
 };
 DOCUMENT_NAMED(rpm_joint.blocks);

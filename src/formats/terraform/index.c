@@ -8,6 +8,7 @@
  *     …/VERSION/download/OS/ARCH  → digest and URL of one archive
  *
  * Such a URL can expire, so the last document is read again when the archive is fetched. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "pantera/base/budget.h"
@@ -100,6 +101,22 @@ static enum err list_read(const struct document_source *s, const char *package, 
     return OK;
 }
 
+/* The document about one archive. `versions_url`: of the list that names it. */
+static struct document download_document(struct arena *a, const char *package, const char *versions_url,
+                                         const struct release *r)
+{
+    const char *platform = r->variant ? text_replace(a, r->variant, "_", "/") : "";
+
+    return (struct document){
+        .kind = &download,
+        .path =
+            arena_printf(a, ".index/%s/%s/%s.json", package, r->version, r->variant ? r->variant : "module"),
+        .package = package,
+        .url_path = url_resolve(
+            a, versions_url, arena_printf(a, "%s/download%s%s", r->version, *platform ? "/" : "", platform)),
+    };
+}
+
 /* The documents about the archives of the version in d->variant. */
 static unsigned list_parts(const struct document_source *s, const struct document *d, struct arena *a,
                            struct document *ret, unsigned room)
@@ -112,18 +129,9 @@ static unsigned list_parts(const struct document_source *s, const struct documen
     if (!s->proxied || list_read(s, d->package, d->variant, &all, &why))
         return 0;
     for (; i < all.count && i < room && !budget_spent(); i++) {
-        const struct release *r = &all.list[i];
-        const char *platform = r->variant ? text_replace(a, r->variant, "_", "/") : "";
-        ret[i] = (struct document){
-            .kind = &download,
-            .path = arena_printf(a, ".index/%s/%s/%s.json", d->package, r->version,
-                                 r->variant ? r->variant : "module"),
-            .package = d->package,
-            .url_path = url_resolve(
-                a, s->url, arena_printf(a, "%s/download%s%s", r->version, *platform ? "/" : "", platform)),
-            .forever = true,
-            .optional = true, /* a platform without archive must not take the others along */
-        };
+        ret[i] = download_document(a, d->package, s->url, &all.list[i]);
+        ret[i].forever = true;
+        ret[i].optional = true; /* a platform without archive must not take the others along */
     }
     return i;
 }
@@ -211,6 +219,75 @@ enum err terraform_locate(const struct document_source *index, const struct file
         ret->next = d;
     }
     return e;
+}
+
+/* --- dates: a list of versions has none, so an archive's Last-Modified counts --- */
+
+enum { DATED_LINES = 16 };
+
+static int newest_first(const void *a, const void *b)
+{
+    const struct release *x = a, *y = b;
+    int order = semver_compare(y->version, x->version);
+
+    return order || !x->variant || !y->variant ? order : strcmp(x->variant, y->variant);
+}
+
+/* The length of "1.2." in "1.2.3". */
+static size_t line_length(const char *version)
+{
+    size_t major = strcspn(version, ".") + 1;
+
+    return major + strcspn(version + major, ".") + 1;
+}
+
+/* In each of the newest lines, asks from the highest version down until one is allowed. */
+static unsigned list_undated(const struct document_source *s, const struct document *d, struct arena *a,
+                             struct document_date *ret, unsigned room)
+{
+    const char *above = "";
+    unsigned count = 0, lines = 0;
+    bool line_is_settled = false;
+    struct releases all;
+    struct why why;
+
+    releases_init(&all, a);
+    if (list_read(s, d->package, d->variant, &all, &why) != OK || !all.count)
+        return 0;
+    qsort(all.list, all.count, sizeof *all.list, newest_first);
+    for (const struct release *r = all.list; r < all.list + all.count && count < room; above = r++->version) {
+        if (strncmp(above, r->version, line_length(r->version)) != 0)
+            line_is_settled = ++lines > DATED_LINES;
+        if (line_is_settled || r->released_ms || strcmp(above, r->version) == 0 ||
+            policy_suppose(s->policy, r->version, clock_wall_ms()).allowed)
+            continue;
+        const struct document_date *date = document_date_find(s, r->version);
+        if (!date)
+            ret[count++] =
+                (struct document_date){ r->version, terraform_file(a, d->package, r->version, r->variant) };
+        line_is_settled = !date || date->released_ms <= 0 ||
+                          policy_suppose(s->policy, r->version, date->released_ms).allowed;
+    }
+    return count;
+}
+
+static enum err undated_locate(const struct document_source *index, const struct file_want *want,
+                               struct arena *a, struct file_facts *ret, struct why *why)
+{
+    struct releases all;
+
+    if (want->index->kind == &download)
+        return archive_locate(index, want, a, ret, why) == OK ? OK : ERR_NOT_FOUND;
+    releases_init(&all, a);
+    enum err e = list_read(index, want->package, want->version, &all, why);
+    for (const struct release *r = all.list; e == OK && r && r < all.list + all.count; r++) {
+        if (strcmp(terraform_file(a, want->package, r->version, r->variant), want->path) != 0)
+            continue;
+        struct document d = download_document(a, want->package, index->url, r);
+        ret->next = arena_memdup(a, &d, sizeof d);
+        return OK;
+    }
+    return e == OK ? ERR_NOT_FOUND : e;
 }
 
 /* --- answers --- */
@@ -331,20 +408,23 @@ static enum err sums_render(const struct document_request *q, const struct relea
                      : buf_puts(ret, sums.text);
 }
 
-#define INDEX(name) PACKAGE_INDEX("terraform-" name, MIB(32))
-const struct document_kind terraform_versions = { INDEX("versions"), .parse = list_parse,
+#define INDEX(name, its_recalls)                                                                             \
+    PACKAGE_INDEX("terraform-" name, MIB(32)), .recalls = (its_recalls), .undated = list_undated,            \
+                                               .locate_undated = undated_locate
+const struct document_kind terraform_versions = { INDEX("versions", RECALLS_ENTRIES), .parse = list_parse,
                                                   .render = versions_render };
-const struct document_kind terraform_mirror_versions = { INDEX("mirror"), .parse = list_parse,
-                                                         .render = mirror_render };
-const struct document_kind terraform_archives = { INDEX("archives"), .parts = list_parts, .parse = list_parse,
-                                                  .render = archives_render };
-const struct document_kind terraform_signed_archives = { INDEX("signed"), .parts = list_parts,
+const struct document_kind terraform_mirror_versions = { INDEX("mirror", RECALLS_ENTRIES),
+                                                         .parse = list_parse, .render = mirror_render };
+const struct document_kind terraform_archives = { INDEX("archives", RECALLS_ALWAYS), .parts = list_parts,
+                                                  .parse = list_parse, .render = archives_render };
+const struct document_kind terraform_signed_archives = { INDEX("signed", RECALLS_ALWAYS), .parts = list_parts,
                                                          .is_signed = true, .parse = list_parse,
                                                          .render = archives_render };
-const struct document_kind terraform_sums = { INDEX("sums"), .parts = list_parts, .parse = list_parse,
-                                              .render = sums_render };
-const struct document_kind terraform_signature = { INDEX("signature"), .parts = list_parts, .is_signed = true,
-                                                   .parse = list_parse, .render = sums_render };
+const struct document_kind terraform_sums = { INDEX("sums", RECALLS_ALWAYS), .parts = list_parts,
+                                              .parse = list_parse, .render = sums_render };
+const struct document_kind terraform_signature = { INDEX("signature", RECALLS_ALWAYS), .parts = list_parts,
+                                                   .is_signed = true, .parse = list_parse,
+                                                   .render = sums_render };
 
 struct document terraform_document(struct arena *a, const struct document_kind *kind, const char *package,
                                    const char *variant)

@@ -16,6 +16,7 @@
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
 #include "pantera/packages/gzip.h"
+#include "pantera/registry/recall.h"
 #include "src/packages/suite/suite_blocks.h"
 #include "src/packages/suite/suite_build.h"
 
@@ -119,12 +120,7 @@ static void block_add(struct index_file *f, const struct suite_block *block)
 static const struct document_date *known_date(const struct document_source *s, const struct suite_entry *e,
                                               struct arena *a)
 {
-    const char *version = s->date_count ? arena_printf(a, "%s %s", e->package, e->version) : "";
-
-    for (unsigned i = 0; i < s->date_count; i++)
-        if (strcmp(s->dates[i].version, version) == 0)
-            return &s->dates[i];
-    return NULL;
+    return s->date_count ? document_date_find(s, arena_printf(a, "%s %s", e->package, e->version)) : NULL;
 }
 
 static bool is_taken(struct join *j, const struct document_source *s, const struct suite_entry *e,
@@ -133,19 +129,34 @@ static bool is_taken(struct join *j, const struct document_source *s, const stru
     const char *key = arena_printf(a, "%s %s", s->repo, e->key);
     const struct document_date *date = known_date(s, e, a);
 
-    if (json_object_get(j->seen, e->key) || json_object_get(j->blocked, key))
+    if (json_object_get(j->seen, e->key)) {
+        recall_note_available(s->recall, e->package, e->version);
         return false;
+    }
     if (s->proxied && !name_rules_allow(j->rules, e->package, json_object_get(j->hosted, e->package) != NULL))
         return false;
     struct digest_values digests = digests_of_sha256(s->policy ? e->downloads->digest : "");
     const struct listed_version listed = { e->package, e->version, date ? date->released_ms : e->released_ms,
                                            &digests, .dates_download = !date };
-    if (package_allowed(s, &listed)) {
+    if (package_allowed(s, &listed) && !json_object_get(j->blocked, key)) {
         json_object_set_new_nocheck(j->seen, e->key, json_true());
         return true;
     }
     json_object_set_new_nocheck(j->blocked, key, json_true());
     return false;
+}
+
+/* The text of a stored file's entry begins with a line that has its key (suite_table.c). */
+static void take_recalled(struct index_file *f, struct recall *recall)
+{
+    for (const struct served_entry *entry; (entry = recall_next(recall));) {
+        const char *text = strchrnul(entry->text, '\n');
+        const char *key = arena_strndup(f->join->q->arena, entry->text, (size_t)(text - entry->text));
+        if (!*text || json_object_get(f->join->seen, key))
+            continue;
+        json_object_set_new_nocheck(f->join->seen, key, json_true());
+        text_add(f, text + 1, strlen(text + 1));
+    }
 }
 
 /* Copies the whole block, unless an entry is left out. */
@@ -269,8 +280,12 @@ static enum err join_index(struct join *j, const char *name, struct why *why)
         j->kind->suite->frame(name, &before, &after);
     text_add(&f, before, strlen(before));
     json_object_clear(j->seen);
-    for (unsigned i = 0; i < j->count && !e; i++)
+    for (unsigned i = 0; i < j->count && !e; i++) {
+        recall_restart(j->members[i].source->recall, j->kind->belongs, name);
         e = take_member(&f, &j->members[i], name, &merged, why);
+    }
+    for (unsigned i = 0; i < j->count && !e; i++)
+        take_recalled(&f, j->members[i].source->recall);
     text_add(&f, merged.data, merged.length);
     text_add(&f, after, strlen(after));
     index_end(&f, name);
@@ -434,6 +449,8 @@ struct look {
     json_t *places; /* package → its place in `list` */
     struct newest *list;
     unsigned count;
+    json_t
+        *undated; /* "PACKAGE VERSION" → a file's path, of all versions; it ends just above CATALOG_DATES */
 };
 
 /* Keeps the newest version of each package that is not known to be blocked. `scratch` owns the entry. */
@@ -446,6 +463,9 @@ static void look_at(struct look *l, const struct suite_entry *e, struct arena *s
 
     if (!package_allowed(l->source, &listed))
         return;
+    if (!date && json_object_size(l->undated) <= CATALOG_DATES)
+        json_object_set_new_nocheck(l->undated, arena_printf(scratch, "%s %s", e->package, e->version),
+                                    json_string_nocheck(e->downloads->path));
     if (!place) {
         json_object_set_new_nocheck(l->places, e->package, place = json_integer(l->count));
         l->list = arena_grow(l->arena, l->list, l->count, sizeof *l->list);
@@ -461,26 +481,62 @@ static void look_at(struct look *l, const struct suite_entry *e, struct arena *s
     }
 }
 
-/* A package with several versions needs its date most: clients can choose an older version. */
-static unsigned choose(const struct look *l, struct document_date *ret, unsigned room)
+static bool age_matters(const struct look *l, const char *version)
 {
+    return !policy_suppose(l->source->policy, version, clock_wall_ms()).allowed;
+}
+
+enum urgency { IS_IN_USE, HAS_OLDER_VERSION, IS_OTHER };
+
+static enum urgency urgency_of(const struct look *l, const struct newest *n)
+{
+    if (recall_has_package(l->source->recall, n->package))
+        return IS_IN_USE;
+    return n->versions > 1 ? HAS_OLDER_VERSION : IS_OTHER;
+}
+
+/* A suite that is too large to be dated as a whole gets only the dates that decide between two versions. */
+static unsigned newest_choose(const struct look *l, struct document_date *ret, unsigned room)
+{
+    enum urgency last = l->count <= CATALOG_DATES ? IS_OTHER : HAS_OLDER_VERSION;
     unsigned n = 0;
 
-    for (unsigned pass = 0; pass < 2; pass++)
+    for (enum urgency urgency = IS_IN_USE; urgency <= last; urgency++)
         for (unsigned i = 0; i < l->count && n < room; i++) {
             const struct newest *e = &l->list[i];
-            if (!e->dated && (e->versions > 1) == (pass == 0))
-                ret[n++] = (struct document_date){
-                    .version = arena_printf(l->arena, "%s %s", e->package, e->version), .path = e->path
-                };
+            if (e->dated || urgency_of(l, e) != urgency)
+                continue;
+            const char *version = arena_printf(l->arena, "%s %s", e->package, e->version);
+            if (age_matters(l, version))
+                ret[n++] = (struct document_date){ .version = version, .path = e->path };
         }
+    return n;
+}
+
+/* An older line can get a new version too. */
+static unsigned older_choose(const struct look *l, struct document_date *ret, unsigned room)
+{
+    const char *version;
+    json_t *path;
+    unsigned n = 0;
+
+    if (json_object_size(l->undated) > room)
+        return 0;
+    json_object_foreach (l->undated, version, path)
+        if (age_matters(l, version))
+            ret[n++] = (struct document_date){ version, arena_printf(l->arena, "%s%s", l->base,
+                                                                     json_string_value(path)) };
     return n;
 }
 
 unsigned suite_joint_undated(const struct document_source *s, const struct document *d, struct arena *a,
                              struct document_date *ret, unsigned room)
 {
-    struct look l = { .kind = joint_of(d->kind), .source = s, .arena = a, .places = json_object() };
+    struct look l = { .kind = joint_of(d->kind),
+                      .source = s,
+                      .arena = a,
+                      .places = json_object(),
+                      .undated = json_in(a, json_object()) };
     struct suite_member *m = arena_alloc(a, sizeof *m);
     struct suite_download download;
     struct suite_blocks blocks;
@@ -500,5 +556,6 @@ unsigned suite_joint_undated(const struct document_source *s, const struct docum
     }
     arena_release(&scratch);
     json_decref(l.places);
-    return choose(&l, ret, room);
+    unsigned count = newest_choose(&l, ret, room);
+    return count ? count : older_choose(&l, ret, room);
 }

@@ -5,18 +5,30 @@
  * into a table, which the cache of composed documents keeps, and a download is a binary search.
  *
  *   table   the records, then the slots in the order of their keys, then the number of slots
- *   record  the texts of enum column, each ended by a NUL */
+ *   record  the texts of enum column, each ended by a NUL
+ *
+ * A large table stays in a file, because it has the text of each entry (pantera/registry/recall.h). */
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "pantera/base/text.h"
 #include "src/packages/suite/suite_member.h"
 
-enum column { PACKAGE, VERSION, DIGEST, URL, SIZE, RELEASED_MS, COLUMNS };
+enum column { PACKAGE, VERSION, DIGEST, URL, SIZE, RELEASED_MS, ENTRY, COLUMNS };
 
 struct slot {              /* bytes only, so that it needs no alignment */
     unsigned char key[12]; /* the beginning of the SHA-256 of the file's path */
-    unsigned char record[sizeof(uint32_t)];
+    unsigned char record[sizeof(uint32_t)], size[sizeof(uint32_t)];
+};
+
+#define RECORD_MAX MIB(1)
+#define ENTRY_MAX KIB(256)
+#define IN_MEMORY_MAX MIB(32) /* Without a file, further records get no text. */
+
+struct table_writer {
+    struct buf *records, slots;
+    struct spool *spool;
 };
 
 static const struct suite_joint *joint_of(const struct document_kind *kind)
@@ -24,7 +36,7 @@ static const struct suite_joint *joint_of(const struct document_kind *kind)
     return (const void *)((const char *)kind - offsetof(struct suite_joint, table));
 }
 
-static struct slot slot_of(const char *path, uint32_t record)
+static struct slot slot_of(const char *path, uint32_t record, uint32_t size)
 {
     unsigned char digest[32];
     struct slot slot;
@@ -32,6 +44,7 @@ static struct slot slot_of(const char *path, uint32_t record)
     sha256(path, strlen(path), digest);
     memcpy(slot.key, digest, sizeof slot.key);
     memcpy(slot.record, &record, sizeof record);
+    memcpy(slot.size, &size, sizeof size);
     return slot;
 }
 
@@ -56,22 +69,30 @@ unsigned suite_table_parts(const struct document_source *s, const struct documen
                       : 0;
 }
 
-static void entry_add(const struct suite_entry *e, struct buf *records, struct buf *slots)
+static void entry_add(const struct suite_entry *e, struct table_writer *w)
 {
+    bool has_text = e->download_count == 1 && e->size <= ENTRY_MAX && w->records->length < IN_MEMORY_MAX;
+
     for (unsigned i = 0; i < e->download_count; i++) {
         const struct suite_download *file = &e->downloads[i];
-        struct slot slot = slot_of(file->path, (uint32_t)records->length);
-        (void)buf_add(slots, &slot, sizeof slot);
-        (void)buf_printf(records, "%s%c%s%c%s%c%s%c%lld%c%lld%c", e->package, 0,
+        size_t begin = spool_length(w->spool, w->records);
+        (void)buf_printf(w->records, "%s%c%s%c%s%c%s%c%lld%c%lld%c", e->package, 0,
                          file->version ? file->version : e->version, 0, file->digest, 0,
                          file->url ? file->url : "", 0, (long long)file->size, 0, (long long)e->released_ms,
                          0);
+        if (has_text)
+            (void)buf_printf(w->records, "%s\n%.*s", e->key, (int)e->size, e->text);
+        buf_u8(w->records, 0);
+        struct slot slot =
+            slot_of(file->path, (uint32_t)begin, (uint32_t)(spool_length(w->spool, w->records) - begin));
+        (void)buf_add(&w->slots, &slot, sizeof slot);
     }
+    spool_drain(w->spool, w->records);
 }
 
 /* Adds the entries of one index: part `part` of the member, or without a member the document itself. */
 static enum err index_add(const struct document_request *q, const struct document_source *source,
-                          const struct suite_member *m, unsigned part, struct buf *records, struct buf *slots,
+                          const struct suite_member *m, unsigned part, struct table_writer *w,
                           struct why *why)
 {
     struct suite_reader r;
@@ -84,7 +105,7 @@ static enum err index_add(const struct document_request *q, const struct documen
                           suite_unpacked_name(q->arena, q->path) != q->path);
     for (struct suite_entry entry; suite_reader_next(&r, &entry);)
         if (!entry.damage)
-            entry_add(&entry, records, slots);
+            entry_add(&entry, w);
     return suite_reader_close(&r, why);
 }
 
@@ -94,45 +115,72 @@ enum err suite_table_compose(const struct document_request *q, const struct docu
     struct suite_member *m = q->variant ? arena_alloc(q->arena, sizeof *m) : NULL;
     enum err e =
         m ? suite_member_read(joint_of(q->kind), sources, q->path, q->variant, q->arena, m, why) : OK;
-    struct buf slots;
+    struct table_writer w = { .records = ret, .spool = q->spool };
 
     (void)count, (void)answer;
-    buf_init(&slots, ret->limit);
+    buf_init(&w.slots, ret->limit);
     for (unsigned i = 0; !e && i < (m ? m->parts.count : 1); i++)
-        e = index_add(q, sources, m, i, ret, &slots, why);
-    uint32_t slot_count = (uint32_t)(slots.length / sizeof(struct slot));
+        e = index_add(q, sources, m, i, &w, why);
+    uint32_t slot_count = (uint32_t)(w.slots.length / sizeof(struct slot));
     if (slot_count)
-        qsort(slots.data, slot_count, sizeof(struct slot), by_key);
-    (void)buf_add(ret, slots.data, slots.length);
+        qsort(w.slots.data, slot_count, sizeof(struct slot), by_key);
+    (void)buf_add(ret, w.slots.data, w.slots.length);
     (void)buf_add(ret, &slot_count, sizeof slot_count);
-    e = e ? e : buf_err(&slots);
-    buf_free(&slots);
+    e = e ? e : buf_err(&w.slots);
+    buf_free(&w.slots);
     return e;
 }
 
 /* --- searching it --- */
 
 /* The table comes from the sandbox and is read in the server, so every offset in it is checked. */
-static const char *record_find(const struct document_source *table, const char *path)
+static bool table_read(const struct document_source *table, size_t offset, void *ret, size_t size)
 {
-    struct slot wanted = slot_of(path, 0);
-    uint32_t count, record;
+    if (offset > table->size || size > table->size - offset)
+        return false;
+    if (table->in_file)
+        return pread(table->fd, ret, size, (off_t)offset) == (ssize_t)size;
+    memcpy(ret, table->data + offset, size);
+    return true;
+}
 
-    if (table->size < sizeof count)
+static bool slot_find(const struct document_source *table, const char *path, struct slot *ret)
+{
+    struct slot wanted = slot_of(path, 0, 0);
+    uint32_t count;
+
+    if (!table_read(table, table->size - sizeof count, &count, sizeof count))
+        return false;
+    size_t first = table->size - sizeof count - count * sizeof wanted;
+    for (size_t low = 0, high = count; low < high;) {
+        size_t middle = (low + high) / 2;
+        if (!table_read(table, first + middle * sizeof wanted, ret, sizeof *ret))
+            return false;
+        int order = by_key(ret, &wanted);
+        if (order == 0)
+            return true;
+        if (order < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return false;
+}
+
+static const char *record_find(const struct document_source *table, const char *path, struct arena *a)
+{
+    struct slot slot;
+    uint32_t offset, size;
+
+    if (!slot_find(table, path, &slot))
         return NULL;
-    size_t size = table->size - sizeof count;
-    memcpy(&count, table->data + size, sizeof count);
-    if (count > size / sizeof wanted)
+    memcpy(&offset, slot.record, sizeof offset);
+    memcpy(&size, slot.size, sizeof size);
+    if (size > RECORD_MAX)
         return NULL;
-    size -= count * sizeof wanted;
-    const struct slot *slot = bsearch(&wanted, table->data + size, count, sizeof wanted, by_key);
-    if (!slot)
-        return NULL;
-    memcpy(&record, slot->record, sizeof record);
-    size_t end = record;
-    for (unsigned i = 0; i < COLUMNS && end <= size; i++)
-        end += strnlen(table->data + end, size - end) + 1;
-    return end <= size ? table->data + record : NULL;
+    char *record =
+        arena_alloc(a, size + COLUMNS); /* The zeros end the columns that a damaged record lacks. */
+    return table_read(table, offset, record, size) ? record : NULL;
 }
 
 static void facts_read(const char *record, struct arena *a, struct file_facts *ret)
@@ -144,6 +192,7 @@ static void facts_read(const char *record, struct arena *a, struct file_facts *r
     ret->package = arena_strdup(a, columns[PACKAGE]);
     ret->version = arena_strdup(a, columns[VERSION]);
     ret->url = *columns[URL] ? arena_strdup(a, columns[URL]) : NULL;
+    ret->entry = *columns[ENTRY] ? columns[ENTRY] : NULL;
     ret->size = strtoll(columns[SIZE], NULL, 10);
     ret->released_ms = strtoll(columns[RELEASED_MS], NULL, 10);
     (void)suite_digest_read(columns[DIGEST], strlen(columns[DIGEST]), &ret->digests);
@@ -161,7 +210,7 @@ enum err suite_locate(const struct document_source *index, const struct file_wan
         common++;
     for (size_t at = common + 1; !record && at-- > 0;)
         if (at == 0 || path[at - 1] == '/')
-            record = record_find(index, path + at);
+            record = record_find(index, path + at, a);
     if (!record)
         return fail(why, ERR_NOT_FOUND, "the index does not name '%.200s'", path);
     facts_read(record, a, ret);

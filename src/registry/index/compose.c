@@ -185,6 +185,9 @@ static void take_answer(struct composed *c, struct composing *m)
                                   m->omitted.text);
     c->answer.valid_until_ms = result_expiry(m);
     c->answer.file_count = m->err ? 0 : m->answer.file_count;
+    for (unsigned i = 0; (m->err == OK || m->err == ERR_NOT_FOUND) && i < m->count; i++)
+        recall_end(m->worker, m->sources[i]->repo.id, m->request.kind, m->parts[i].recall, &c->arena,
+                   &c->recalled);
     c->answer.held = kept(c, m->answer.held);
     c->answer.content_type = kept(c, m->answer.content_type);
     for (unsigned i = 0; i < sizeof m->answer.headers / sizeof *m->answer.headers; i++)

@@ -10,6 +10,7 @@
 #include <stdatomic.h>
 
 #include "src/registry/index/result_file.h"
+#include "src/registry/index/served.h"
 #include "src/registry/index/source.h"
 
 struct composed_file {
@@ -38,6 +39,7 @@ struct composed {
     struct document_answer answer;    /* strings are the arena's */
     struct composed_file *files;      /* answer.files */
     const struct document_kind *kind; /* NULL: no format has composed it */
+    struct recalled_files recalled;   /* it is outdated when one of them is deleted */
     struct compose_wait *waiting;
     struct arena arena;
     ARENA_ROOM(room, 192);
@@ -69,6 +71,7 @@ void composed_fail(struct composed *c, enum err e, const struct why *why);
 const struct composed_file *composed_file(const struct composed *c, const char *name);
 /* A cached document of the repository that has the file, with a reference, or NULL. */
 struct composed *composed_with(const struct document_kind *kind, int64_t repo_id, const char *file);
+void composed_drop(struct composed *c); /* removes it from the cache, and releases it */
 void composed_release(struct composed *c);
 struct composed_figures {
     uint64_t made, compressed;

@@ -263,6 +263,15 @@ struct composed *composed_join(const unsigned char digest[32], struct compose_wa
     return ready;
 }
 
+void composed_drop(struct composed *c)
+{
+    pthread_mutex_lock(&lock);
+    if (cache_find(&all.ready, c->cached.key) == &c->cached)
+        cache_remove(&all.ready, &c->cached);
+    pthread_mutex_unlock(&lock);
+    composed_release(c);
+}
+
 void composed_forget(struct composed *c)
 {
     pthread_mutex_lock(&lock);

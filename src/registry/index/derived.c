@@ -58,7 +58,9 @@ static void on_stored(struct source *s, void *arg)
         return;
     }
     derived_key(x); /* again: the bytes may have changed */
-    x->making->place = s->document->kind->streamed ? PLACE_MEMORY_OR_OWN_FILE : PLACE_MEMORY;
+    x->making->place = s->document->kind->streamed || s->document->kind->has_large_result
+                           ? PLACE_MEMORY_OR_OWN_FILE
+                           : PLACE_MEMORY;
     composed_make(x->making, s->worker, x->key, s->document, s->pub.repo, "", false, &s, 1);
 }
 

@@ -422,6 +422,11 @@ static void on_read(struct source *s, void *arg)
         gather_make(g);
 }
 
+static void on_recall_loaded(struct source *s, void *arg)
+{
+    source_read(s, on_read, arg);
+}
+
 static void on_signer(struct signer *s, enum err e, const struct why *why, void *arg)
 {
     struct gather *g = arg;
@@ -444,7 +449,7 @@ static void gather_read(struct gather *g)
         signer_get(g->worker, g->repo_id, g->repo_name, on_signer, g);
     }
     for (unsigned i = 0; i < count; i++)
-        source_read(g->sources[i], on_read, g);
+        source_recall_load(g->sources[i], on_recall_loaded, g);
     on_read(NULL, g);
 }
 
@@ -533,6 +538,10 @@ static void gather_opened(struct gather *g)
     gather_key(g);
     g->wait.done = on_made;
     c = composed_join(g->key, &g->wait, &g->worker->loop, &g->making);
+    if (c && !recalled_files_exist(g->worker->registry, &c->recalled)) {
+        composed_drop(c);
+        c = composed_join(g->key, &g->wait, &g->worker->loop, &g->making);
+    }
     if (c)
         gather_end(g, c);
     else if (g->making)

@@ -9,6 +9,7 @@
 #include "pantera/registry/reach.h"
 #include "pantera/sandbox.h"
 #include "pantera/sign.h"
+#include "src/registry/index/served.h"
 
 /* The beginning of each job's call. */
 struct inputs {
@@ -113,6 +114,7 @@ static void source_parcel(struct parcel *p, struct inputs *in, struct document_s
     parcel_list(p, &s->dates, &s->date_count, sizeof *s->dates);
     for (unsigned i = 0; i < s->date_count; i++)
         date_parcel(p, writable(&s->dates[i]));
+    recall_parcel(p, &s->recall);
     parcel_list(p, &s->parts, &s->part_count, sizeof *s->parts);
     for (unsigned i = 0; i < s->part_count; i++)
         source_parcel(p, in, writable(&s->parts[i]));
@@ -251,6 +253,8 @@ static enum err compose_run(void *call, struct why *why)
     inputs_budget_begin(&c->inputs);
     struct policy_witness witness = { .held = strbuf_in(q->arena) };
     policy_witness_set(&witness);
+    for (unsigned i = 0; i < c->inputs.count; i++)
+        recall_begin(&c->inputs.sources[i], q->kind, q->arena);
     enum err e = q->kind->compose(q, c->inputs.sources, c->inputs.count, &c->out, &c->answer, why);
     policy_witness_set(NULL);
     c->answer.held = witness.held.length ? witness.held.text : NULL;
@@ -293,6 +297,8 @@ static void compose_results(struct parcel *p, void *call, enum err e)
     enum err spool_err = c->spool.err;
 
     notes_parcel(p, &c->inputs);
+    for (unsigned i = 0; i < c->inputs.count; i++)
+        recall_fates_parcel(p, c->inputs.sources[i].recall);
     PARCEL_NUMBER(p, c->answer.valid_until_ms);
     PARCEL_NUMBER(p, c->answer.batch_ms);
     PARCEL_NUMBER(p, c->answer.refusal_ends_ms);
@@ -386,6 +392,7 @@ static enum err undated_run(void *call, struct why *why)
     if (!l->dates)
         l->dates = arena_alloc(in->arena, l->room * sizeof *l->dates);
     inputs_budget_begin(in);
+    recall_begin(in->sources, l->document->kind, in->arena);
     l->count = l->document->kind->undated(in->sources, l->document, in->arena, l->dates, l->room);
     return budget_end(OK, "the index", why);
 }
@@ -446,6 +453,7 @@ static void facts_parcel(struct parcel *p, struct file_facts *facts)
     parcel_text_or_null(p, &facts->url);
     parcel_text_or_null(p, &facts->package);
     parcel_text_or_null(p, &facts->version);
+    parcel_text_or_null(p, &facts->entry);
     parcel_digests(p, &facts->digests);
     PARCEL_NUMBER(p, facts->size);
     PARCEL_NUMBER(p, facts->released_ms);

@@ -2,6 +2,7 @@
 /* Asks the index what a proxy's file is, and makes the cached copy agree with it.
  *
  *   LOCATE ──not cached, or the copy agrees──→ done
+ *      ├──other bytes, which are in cooldown──→ the copy counts as unlisted ──→ done
  *      ├──other bytes──→ the copy is deleted ──→ done
  *      └──other name, version or date──→ the row is corrected ──→ done
  *
@@ -14,6 +15,7 @@
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/upstream.h"
+#include "src/registry/index/served.h"
 #include "src/registry/policy/identity.h"
 #include "src/registry/proxy/flying.h"
 
@@ -128,22 +130,56 @@ static void agreement_store(struct learning *l, int64_t released_ms)
     cluster_propose(l->worker->cluster, p);
 }
 
+/* Upstream has replaced the file, but its new bytes are in cooldown. Indexes then go on listing the copy. */
+static bool copy_outlasts(struct learning *l, const struct warm_entry *entry)
+{
+    const struct repo *proxy = repo_ref_get(l->worker->registry, &l->repo);
+
+    if (!proxy || l->facts.released_ms <= 0 || !entry->row.name || !entry->row.version ||
+        !served_entry_exists(l->worker->reader, l->repo.id, l->path))
+        return false;
+    struct policy_view *v = policy_view_get(l->worker->registry, proxy, entry->row.name);
+    bool outlasts =
+        !policy_age_verdict(v, entry->row.version, l->facts.released_ms, clock_wall_ms()).allowed &&
+        policy_age_verdict(v, entry->row.version, entry->released_ms, clock_wall_ms()).allowed;
+    policy_view_release(v);
+    return outlasts;
+}
+
+/* The arguments of upstream.seen, if the copy's rows lack something that the index says. Otherwise NULL. */
+static json_t *correction_needed(struct learning *l, const struct warm_entry *entry, int64_t released_ms)
+{
+    const struct repo *proxy = repo_ref_get(l->worker->registry, &l->repo);
+    bool rename = l->named_by_index && !same_name(&entry->row, &l->facts);
+    bool lacks_entry = l->facts.entry && !served_entry_exists(l->worker->reader, l->repo.id, l->path);
+    json_t *args = correction_args(l, rename, released_ms);
+
+    if (lacks_entry && served_entry_attach(l->worker, proxy, entry->row.name, &l->facts, args))
+        return args;
+    if (rename || released_ms != entry->released_ms)
+        return args;
+    json_decref(args);
+    return NULL;
+}
+
 static void copy_compare(struct learning *l, struct warm_entry *entry, const struct index_trail *trail)
 {
-    bool rename = l->named_by_index && !same_name(&entry->row, &l->facts);
-
     int64_t released_ms = identity_date(l->named_by_index, l->facts.released_ms, entry->released_ms);
-    if (l->index_decides && !same_bytes(&entry->row, &l->facts)) {
+    bool differs = l->index_decides && !same_bytes(&entry->row, &l->facts);
+    json_t *correction = differs || entry->unstored ? NULL : correction_needed(l, entry, released_ms);
+
+    if (differs && copy_outlasts(l, entry)) {
+        learning_end(l, ERR_NOT_FOUND, NULL);
+    } else if (differs) {
         log_warn("registry", "'%s' of '%s' differs from upstream's index and is fetched again", l->path,
                  l->repo.name);
         copy_forget(l->worker, l->repo.id, l->path, arena_strdup(&l->arena, entry->row.key), on_forgotten, l);
     } else if (entry->unstored) {
         learning_end(l, OK, NULL); /* there is no row to correct */
-    } else if (rename || released_ms != entry->released_ms) {
-        l->correction = (struct proposal){ .op = "upstream.seen",
-                                           .args = correction_args(l, rename, released_ms),
-                                           .home = &l->worker->loop,
-                                           .on_done = on_corrected };
+    } else if (correction) {
+        l->correction = (struct proposal){
+            .op = "upstream.seen", .args = correction, .home = &l->worker->loop, .on_done = on_corrected
+        };
         cluster_propose(l->worker->cluster, &l->correction);
     } else {
         if (l->index_decides && !l->named_by_index && trail_holds(trail) && !trail_holds(&entry->trail))

@@ -199,16 +199,23 @@ static struct cooldown_verdict blocks_verdict(const struct policy_view *v, const
     return by_digest ? block_refusal(by_digest) : policy_block_verdict(v, version, now);
 }
 
-struct cooldown_verdict policy_verdict_of(const struct policy_view *v, const char *version,
-                                          int64_t released_ms, const struct digest_values *listed,
-                                          int64_t now)
+static struct cooldown_verdict file_verdict(const struct policy_view *v, const char *version,
+                                            int64_t released_ms, const struct digest_values *listed,
+                                            const char *path, int64_t now)
 {
     struct cooldown_verdict verdict = blocks_verdict(v, version, listed, now);
 
     if (!verdict.allowed)
         return verdict;
-    return policy_age_verdict(v, version,
-                              identity_date(false, released_ms, policy_stored_date(v, version, listed)), now);
+    int64_t stored_ms = policy_stored_date(v, version, listed, path);
+    return policy_age_verdict(v, version, identity_date(false, released_ms, stored_ms), now);
+}
+
+struct cooldown_verdict policy_verdict_of(const struct policy_view *v, const char *version,
+                                          int64_t released_ms, const struct digest_values *listed,
+                                          int64_t now)
+{
+    return file_verdict(v, version, released_ms, listed, NULL, now);
 }
 
 /* --- for indexes --- */
@@ -224,20 +231,29 @@ static struct policy_verdict_of verdict_report(struct cooldown_verdict verdict)
 {
     if (witness && !verdict.allowed)
         witness->ends_ms = clock_earlier(witness->ends_ms, verdict.until_ms);
-    return (struct policy_verdict_of){ verdict.allowed, verdict.reason, verdict.until_ms };
+    return (struct policy_verdict_of){ verdict.allowed, verdict.reason, verdict.until_ms,
+                                       verdict.since_ms != 0 };
 }
 
 struct policy_verdict_of policy_suppose(const struct policy_view *v, const char *version, int64_t released_ms)
 {
     struct cooldown_verdict verdict = policy_verdict_of(v, version, released_ms, NULL, clock_wall_ms());
 
-    return (struct policy_verdict_of){ verdict.allowed, verdict.reason, verdict.until_ms };
+    return (struct policy_verdict_of){ verdict.allowed, verdict.reason, verdict.until_ms,
+                                       verdict.since_ms != 0 };
 }
 
 struct policy_verdict_of policy_judge(const struct policy_view *v, const char *version, int64_t released_ms,
                                       const struct digest_values *listed)
 {
-    struct cooldown_verdict verdict = policy_verdict_of(v, version, released_ms, listed, clock_wall_ms());
+    return policy_judge_file(v, version, released_ms, listed, NULL);
+}
+
+struct policy_verdict_of policy_judge_file(const struct policy_view *v, const char *version,
+                                           int64_t released_ms, const struct digest_values *listed,
+                                           const char *path)
+{
+    struct cooldown_verdict verdict = file_verdict(v, version, released_ms, listed, path, clock_wall_ms());
     bool is_entry = released_ms > 0 || listed; /* otherwise the format only asks whether it needs the date */
 
     if (witness && is_entry && !witness->held.length)
@@ -420,10 +436,11 @@ enum err policy_enforce(struct worker *w, const struct repo *repo, const struct 
     return e;
 }
 
-/* Names of files lack the epoch, so a guessed version is also judged in each epoch that a block mentions. */
-static enum err epochs_enforce(struct worker *w, const struct repo *repo, const char *package,
+enum err policy_enforce_epochs(struct worker *w, const struct repo *repo, const char *package,
                                const char *version, struct why *why, int64_t *ret_until_ms)
 {
+    if (strchr(version, ':'))
+        return OK;
     struct policy_view *v = policy_view_get(w->registry, repo, package);
     struct arena a;
     enum err e = OK;
@@ -454,8 +471,8 @@ enum err policy_enforce_unnamed(struct worker *w, const struct repo *repo, const
     struct why reason;
     enum err e = OK;
 
-    if (package && version && !strchr(version, ':'))
-        e = epochs_enforce(w, repo, package, version, &reason, ret_until_ms);
+    if (package && version)
+        e = policy_enforce_epochs(w, repo, package, version, &reason, ret_until_ms);
     struct policy_download unnamed = {
         .package = path, .version = "unknown", .released_ms = modified_ms, .record = record
     };

@@ -50,7 +50,8 @@ static void file_add(const struct package_file_facts *file, void *arg)
     const char *version = *v->package ? arena_strdup(&v->arena, file->version)
                                       : arena_printf(&v->arena, "%s %s", file->name, file->version);
     v->dates = arena_grow(&v->arena, v->dates, v->date_count, sizeof *v->dates);
-    v->dates[v->date_count++] = (struct policy_date){ version, file->released_ms, file->digests };
+    v->dates[v->date_count++] = (struct policy_date){ version, arena_strdup(&v->arena, file->path),
+                                                      file->released_ms, file->digests };
 }
 
 static int dates_compare(const void *a, const void *b)
@@ -93,13 +94,14 @@ bool policy_knows_files(const struct policy_view *v, const char *version)
 }
 
 int64_t policy_stored_date(const struct policy_view *v, const char *version,
-                           const struct digest_values *listed)
+                           const struct digest_values *listed, const char *path)
 {
     int64_t latest = 0;
 
     for (const struct policy_date *d = dates_find(v, version);
          d && d < v->dates + v->date_count && strcmp(d->version, version) == 0; d++)
-        if (d->released_ms > latest && !(listed && digests_differ(listed, &d->digests)))
+        if (d->released_ms > latest && !(listed && digests_differ(listed, &d->digests)) &&
+            (!path || strcmp(path, d->path) == 0))
             latest = d->released_ms;
     return latest;
 }

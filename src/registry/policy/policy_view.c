@@ -557,6 +557,7 @@ static void decisions_parcel(struct parcel *p, struct policy_view *v)
     parcel_list(p, &v->dates, &v->date_count, sizeof *v->dates);
     for (unsigned i = 0; i < v->date_count; i++) {
         parcel_text(p, &v->dates[i].version);
+        parcel_text(p, &v->dates[i].path);
         PARCEL_NUMBER(p, v->dates[i].released_ms);
         parcel_digests(p, &v->dates[i].digests);
     }

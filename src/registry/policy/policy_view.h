@@ -25,7 +25,7 @@ struct policy_block { /* a block of the package (meta/policy/block.h), or an adv
     const char *spared; /* the range that passes nevertheless, or NULL */
 };
 struct policy_date { /* of a file that a proxy has stored */
-    const char *version;
+    const char *version, *path;
     int64_t released_ms;
     struct digest_values digests;
 };
@@ -97,10 +97,11 @@ struct policy_cache *policies_new(void);
 void policies_trim(struct policy_cache *c);
 void policies_free(struct policy_cache *c);
 
-/* policy_files.c. `listed`: the digests that an index gives for the file; NULL: any file of the version. */
+/* policy_files.c. `listed`: the digests that an index gives for the file; NULL: any file of the version.
+ * `path`: of the file; NULL: any. */
 void policy_files_load(struct policy_view *v, struct meta_reader *r, const char *key, bool dates);
 int64_t policy_stored_date(const struct policy_view *v, const char *version,
-                           const struct digest_values *listed);
+                           const struct digest_values *listed, const char *path);
 const struct policy_block *policy_digest_block(const struct policy_view *v, const char *version,
                                                const struct digest_values *listed, int64_t now_ms);
 
@@ -148,7 +149,10 @@ struct policy_download {
 /* The verdict and policy_refuse in one call. */
 enum err policy_enforce(struct worker *w, const struct repo *repo, const struct policy_download *d,
                         struct why *why, int64_t *ret_until_ms);
-/* The same for a file that no index names. It counts as version "unknown" of a package that has the file's
+/* Names of files lack the epoch, so a guessed version is also checked in each epoch that a block mentions. */
+enum err policy_enforce_epochs(struct worker *w, const struct repo *repo, const char *package,
+                               const char *version, struct why *why, int64_t *ret_until_ms);
+/* policy_enforce for a file that no index names. It counts as version "unknown" of a package that has the file's
  * path as its name. `package` and `version`: a guess, or NULL.
  * `modified_ms`: upstream's Last-Modified, or 0. */
 enum err policy_enforce_unnamed(struct worker *w, const struct repo *repo, const char *path,

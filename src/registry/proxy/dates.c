@@ -17,9 +17,11 @@
 #include "pantera/base/work.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "src/registry/index/readers.h"
+#include "src/registry/proxy/flying.h"
 #include "src/registry/proxy/dates.h"
 
-enum { AT_ONCE = 6 };         /* parallel requests for one source */
+enum { AT_ONCE = 6, CATALOG_AT_ONCE = 16 }; /* parallel requests for one source */
+#define PATIENCE_MS 20000     /* clients give up soon after that, so later requests ask for the rest */
 #define AGAIN_MS 15000        /* pause after a failed request */
 #define DATE_PREFIX ".dates/" /* no repository has such a path: it begins with a dot */
 
@@ -32,10 +34,13 @@ struct asked { /* a follower; malloc'ed */
 struct dates {
     struct work work;
     struct source *source;
-    struct document_date list[DOCUMENT_DATES];
+    struct document_date *list;
+    unsigned room;
+    uint64_t begun_ms;
     unsigned count, next; /* dates before `next` are known or asked for */
     unsigned wanted;      /* how many the format has just added */
-    unsigned flying;
+    unsigned flying, at_once, failures, failures_max;
+    bool is_asking;
     bool failed; /* upstream does not answer: stop asking */
     void (*done)(struct source *s);
 };
@@ -61,6 +66,18 @@ static bool date_row(struct source *s, struct document_date *date)
     return true;
 }
 
+static int dates_compare(const void *a, const void *b)
+{
+    return strcmp(((const struct document_date *)a)->version, ((const struct document_date *)b)->version);
+}
+
+const struct document_date *document_date_find(const struct document_source *s, const char *version)
+{
+    const struct document_date wanted = { .version = version };
+
+    return s->date_count ? bsearch(&wanted, s->dates, s->date_count, sizeof wanted, dates_compare) : NULL;
+}
+
 static void dates_end(struct dates *d)
 {
     struct source *s = d->source;
@@ -68,6 +85,7 @@ static void dates_end(struct dates *d)
 
     s->pub.dates = arena_memdup(&s->arena, d->list, (d->count + 1) * sizeof *d->list);
     s->pub.date_count = d->count;
+    free(d->list);
     free(d);
     done(s);
 }
@@ -79,7 +97,7 @@ static void ask(struct dates *d, const struct repo *repo, unsigned at);
 
 static void not_answered(struct dates *d, struct document_date *date)
 {
-    d->failed = true;
+    d->failed |= ++d->failures >= d->failures_max; /* One bad file must not stop a whole catalog. */
     date->released_ms = -1;
     d->source->until_ms = clock_wall_ms() + AGAIN_MS;
 }
@@ -113,21 +131,56 @@ static void on_wake(struct follower *f)
     dates_learn_next(d);
 }
 
+/* `facts`: where the file is; NULL: under its path. */
+static void head_send(struct asked *asked, const struct repo *repo, const struct file_facts *facts)
+{
+    struct source *s = asked->dates->source;
+    const char *path = asked->dates->list[asked->at].path;
+    struct flight_order o = { .file = { .path = date_path(&s->arena, path),
+                                        .url_path = percent_encode(&s->arena, path, true),
+                                        .facts = facts },
+                              .caller = s->caller,
+                              .date = true };
+
+    asked->follower.wake = on_wake;
+    flight_join(s->worker, repo, &o, &asked->follower);
+}
+
+static void on_located(const struct located *found, void *arg)
+{
+    struct asked *asked = arg;
+    struct dates *d = asked->dates;
+    const struct repo *repo = repo_ref_get(d->source->worker->registry, &d->source->repo);
+
+    if (repo && found->outcome.err == OK) {
+        head_send(asked, repo, found->facts);
+        return;
+    }
+    if (found->outcome.err != ERR_NOT_FOUND)
+        not_answered(d, &d->list[asked->at]);
+    free(asked);
+    d->flying--;
+    dates_learn_next(d);
+}
+
 static void ask(struct dates *d, const struct repo *repo, unsigned at)
 {
     struct source *s = d->source;
-    struct flight_order o = { .file = { .path = date_path(&s->arena, d->list[at].path),
-                                        .url_path = percent_encode(&s->arena, d->list[at].path, true) },
-                              .caller = s->caller,
-                              .date = true };
+    const struct file_want want = { .path = d->list[at].path,
+                                    .package = s->document->package,
+                                    .version = d->list[at].version,
+                                    .index = s->document,
+                                    .locate = s->document->kind->locate_undated };
     struct asked *asked = calloc(1, sizeof *asked);
 
     check(asked != NULL);
-    asked->follower.wake = on_wake;
     asked->dates = d;
     asked->at = at;
     d->flying++;
-    flight_join(s->worker, repo, &o, &asked->follower);
+    if (want.locate)
+        index_locate(s->worker, repo, &want, s->caller, on_located, asked);
+    else
+        head_send(asked, repo, NULL);
 }
 
 static void dates_learn_next(struct dates *d)
@@ -135,7 +188,11 @@ static void dates_learn_next(struct dates *d)
     struct source *s = d->source;
     const struct repo *repo = repo_ref_get(s->worker->registry, &s->repo);
 
-    while (d->next < d->count && d->flying < AT_ONCE) {
+    if (d->is_asking) /* An index has answered at once, and the loop below goes on. */
+        return;
+    d->is_asking = true;
+    d->failed |= clock_mono_ms() - d->begun_ms > PATIENCE_MS;
+    while (d->next < d->count && d->flying < d->at_once) {
         struct document_date *date = &d->list[d->next];
         if (date_row(s, date))
             ;
@@ -147,6 +204,7 @@ static void dates_learn_next(struct dates *d)
             ask(d, repo, d->next);
         d->next++;
     }
+    d->is_asking = false;
     if (!d->flying)
         dates_want(d);
 }
@@ -160,8 +218,7 @@ static void want_run(struct work *work)
 
     s->pub.dates = d->list;
     s->pub.date_count = d->count;
-    enum err e =
-        reader_undated(s, d->list + d->count, DOCUMENT_DATES - d->count, &d->wanted, &s->outcome.why);
+    enum err e = reader_undated(s, d->list + d->count, d->room - d->count, &d->wanted, &s->outcome.why);
     if (e)
         s->outcome.err = e;
     s->pub.dates = NULL;
@@ -183,7 +240,8 @@ static void on_wanted(struct work *work)
 
 static void dates_want(struct dates *d)
 {
-    if (d->count < DOCUMENT_DATES)
+    qsort(d->list, d->count, sizeof *d->list, dates_compare);
+    if (d->count < d->room)
         work_submit_index(sources_input(&d->source->pub, 1), &d->work, &d->source->worker->loop, want_run,
                           on_wanted);
     else
@@ -195,6 +253,12 @@ void dates_learn(struct source *s, void (*done)(struct source *s))
     struct dates *d = calloc(1, sizeof *d);
 
     check(d != NULL);
+    d->room = s->document->kind->catalog ? CATALOG_DATES : DOCUMENT_DATES;
+    d->list = calloc(d->room + 1, sizeof *d->list);
+    check(d->list != NULL);
+    d->at_once = s->document->kind->catalog ? CATALOG_AT_ONCE : AT_ONCE;
+    d->failures_max = s->document->kind->catalog ? CATALOG_AT_ONCE : 1;
+    d->begun_ms = clock_mono_ms();
     d->source = s;
     d->done = done;
     dates_want(d);

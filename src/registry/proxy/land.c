@@ -13,6 +13,7 @@
 #include "pantera/base/work.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "src/registry/index/result_file.h"
+#include "src/registry/index/served.h"
 #include "src/registry/proxy/flying.h"
 
 /* How often the last check of an unchanged document is stored. */
@@ -254,6 +255,7 @@ void flight_land(struct flight *f)
     else if (f->order.file.package && !f->order.file.in_folder) {
         json_object_set_new(args, "name", json_string(f->order.file.package));
         json_object_set_new(args, "version", json_string(f->order.file.version ? f->order.file.version : ""));
+        (void)served_entry_attach(f->worker, flight_repo(f), f->order.file.package, &f->facts, args);
     }
     land_propose(f, "artifact.cache", args);
 }

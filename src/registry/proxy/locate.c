@@ -12,6 +12,7 @@
 #include "pantera/base/work.h"
 #include "pantera/meta/artifacts/package.h"
 #include "src/registry/index/readers.h"
+#include "src/registry/index/served.h"
 #include "src/registry/index/source.h"
 #include "src/registry/policy/identity.h"
 #include "src/registry/proxy/flying.h"
@@ -108,6 +109,8 @@ static void locating_end(struct locating *l, struct outcome o)
         if (l->want.index_optional && !l->want.named_by_index)
             o = outcome_of(OK, NULL);
     }
+    if (l->facts.entry)
+        l->facts.scope = served_scope(&l->arena, &l->levels[0].list[l->levels[0].tried - 1]);
     if (repo && o.err == ERR_NOT_FOUND && l->index_lacks && !l->want.named_by_index && !l->index.forever)
         absence_remember(l->worker, repo, l->want.path, ABSENCE_UNLISTED, clock_wall_ms());
     l->done(&(struct located){ o, o.err && l->stale_lacks, &l->facts, &l->trail }, l->arg);
@@ -230,6 +233,8 @@ struct file_facts file_facts_copy(struct arena *a, const struct file_facts *fact
     copy.remote = arena_strdup_or_null(a, facts->remote);
     copy.package = arena_strdup_or_null(a, facts->package);
     copy.version = arena_strdup_or_null(a, facts->version);
+    copy.entry = arena_strdup_or_null(a, facts->entry);
+    copy.scope = arena_strdup_or_null(a, facts->scope);
     return copy;
 }
 

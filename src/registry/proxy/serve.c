@@ -99,7 +99,8 @@ static void on_index_answer(enum err e, const struct why *why, const struct file
         struct file_facts copy = file_facts_copy(a, facts);
         c->facts = arena_memdup(a, &copy, sizeof copy);
     } else if (e == ERR_NOT_FOUND) {
-        serve_note_unlisted(s);
+        if (!facts->released_ms) /* Otherwise the index has other bytes, whose cooldown will end. */
+            serve_note_unlisted(s);
     } else if (facts->digests.kinds && !s->promised && !s->want.named_by_index) {
         s->promised = arena_memdup(a, &facts->digests, sizeof facts->digests);
     }

@@ -130,6 +130,22 @@ static enum stored refusal_note(struct serve *s, const struct why *why, int64_t 
     return STORED_BLOCKED;
 }
 
+/* Upstream's index no longer names the copy, so it is evaluated by its stored name and date. That name can be
+ * a guess, if no index has ever named it. */
+static enum stored copy_keep_identity(struct serve *s, const struct repo *proxy,
+                                      const struct warm_entry *entry)
+{
+    struct arena *a = &s->req->arena;
+    struct why why;
+    int64_t until_ms = 0;
+
+    if (!serve_as(s, arena_strdup(a, entry->row.name), arena_strdup(a, entry->row.version)))
+        return STORED_NONE;
+    if (policy_enforce_epochs(s->worker, proxy, s->want.package, s->want.version, &why, &until_ms) != OK)
+        return refusal_note(s, &why, until_ms);
+    return STORED_GOOD;
+}
+
 /* For file_want.named_by_index: finds out what the copy is. */
 static enum stored copy_identify(struct serve *s, const struct repo *proxy, struct warm_entry *entry)
 {
@@ -150,6 +166,8 @@ static enum stored copy_identify(struct serve *s, const struct repo *proxy, stru
         return STORED_NONE;
     if (c->asked && !serve_identify(s))
         return STORED_NONE;
+    if (c->err && entry->row.name && entry->row.version && *entry->row.version && entry->released_ms > 0)
+        return copy_keep_identity(s, proxy, entry);
     if (c->err && policy_enforce_unnamed(s->worker, proxy, s->want.path, s->want.package, s->want.version,
                                          entry->released_ms, !s->req->explanation, &why, &until_ms) != OK)
         return refusal_note(s, &why, until_ms);

@@ -101,6 +101,7 @@ static bool copy_evict(struct txn *t, const json_t *copy)
     if (!unused || read_only_refuses(t, repo_id, NULL))
         return false;
     digests_keep(t, repo_id, path);
+    served_entry_delete(t, repo_id, path);
     if (op_artifact_delete(t, copy, NULL, NULL) != OK)
         return false;
     check(!sql_do(t, "DELETE FROM upstream WHERE repo_id = ? AND path = ? AND (? OR released_ms = 0)", "isi",

@@ -75,6 +75,10 @@ enum err session_begin_end(struct txn *t, const char *id, struct why *why);
 void session_finish_end(struct txn *t, const char *id);
 bool session_in_store(struct txn *t, const char *store);
 /* For txn_has: the schema has the columns that eviction.c needs. */
+/* served.c. `served`: {scope, entry}, or NULL. */
+void served_entry_put(struct txn *t, int64_t repo_id, const char *path, const json_t *served);
+void served_entry_delete(struct txn *t, int64_t repo_id, const char *path);
+
 #define EVICTION_SCHEMA "upstream_kept"
 /* After a restart of `node`: deletes the fetch claims of its earlier starts. */
 void claims_drop(struct txn *t, int64_t node, const char *incarnation);

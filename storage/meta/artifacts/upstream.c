@@ -160,6 +160,7 @@ static enum err row_put(struct txn *t, const json_t *args, struct why *why)
     if (json_object_get(args, "lifetime_ms")) /* Older schemas lack the column. */
         (void)sql_do(t, "UPDATE upstream SET lifetime_ms = nullif(?, -1) WHERE repo_id = ? AND path = ?",
                      "iis", arg_int(args, "lifetime_ms", -1), arg_int(args, "repo_id", 0), path);
+    served_entry_put(t, arg_int(args, "repo_id", 0), path, json_object_get(args, "served"));
     if (arg_text(args, "digest_folder"))
         copy_name_by_digest(t, arg_int(args, "repo_id", 0), path, arg_text(args, "digest_folder"));
     return OK;
@@ -194,6 +195,7 @@ enum err op_artifact_cache(struct txn *t, const json_t *args, json_t **ret_resul
     if ((e = op_artifact_put(t, args, ret_result, why)))
         return e;
     claim_end(t, args);
+    served_entry_delete(t, arg_int(args, "repo_id", 0), path); /* It describes the replaced bytes. */
     if (txn_has(t, "evicted_file"))
         check(!sql_do(t, "DELETE FROM evicted_file WHERE repo_id = ? AND path = ?", "is",
                       arg_int(args, "repo_id", 0), arg_text(args, "path")));
@@ -271,6 +273,11 @@ static bool rows_purge(struct txn *t, int64_t repo_id, const char *first, const 
     if (sql_repeat(t,
                    "DELETE FROM evicted_file WHERE repo_id = ?1 AND path = "
                    "(SELECT path FROM evicted_file WHERE repo_id = ?1 AND path >= ?2 AND path < ?3)",
+                   "iss", repo_id, first, end))
+        return true;
+    if (sql_repeat(t,
+                   "DELETE FROM served_entry WHERE repo_id = ?1 AND path = "
+                   "(SELECT path FROM served_entry WHERE repo_id = ?1 AND path >= ?2 AND path < ?3)",
                    "iss", repo_id, first, end))
         return true;
     return sql_repeat(t,

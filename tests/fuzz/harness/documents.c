@@ -77,6 +77,11 @@ static enum err prepared_read(struct reading r, struct document d, struct docume
     return e == OK ? derive(r, &d, ret) : e;
 }
 
+static int dates_compare(const void *a, const void *b)
+{
+    return strcmp(((const struct document_date *)a)->version, ((const struct document_date *)b)->version);
+}
+
 static void dates_read(struct reading r, const struct document *d, struct document_source *s)
 {
     struct document_date *dates = arena_alloc(r.arena, DOCUMENT_DATES * sizeof *dates);
@@ -87,6 +92,7 @@ static void dates_read(struct reading r, const struct document *d, struct docume
         wanted = d->kind->undated(s, d, r.arena, dates + s->date_count, DOCUMENT_DATES - s->date_count);
         for (unsigned i = 0; i < wanted; i++)
             dates[s->date_count++].released_ms = 1700000000000;
+        qsort(dates, s->date_count, sizeof *dates, dates_compare);
     }
 }
 

@@ -279,11 +279,14 @@ def test_a_young_commit_is_no_latest_version(bench):
 
 def test_a_chart_keeps_its_age_until_its_bytes_change(bench):
     proxy, path = bench.proxy("helm", cooldown=WEEK), "charts/lib-1.0.0.tgz"
-    for notes, days, allowed in (("a", 100, True), ("a", 0, True), ("b", 0, False)):
-        offer_chart(bench, chart("lib", "1.0.0", files={"notes": notes}), days)
-        assert ("lib" in fetch(bench, proxy, "index.yaml").json()["entries"]) == allowed
-        assert status(bench, proxy, path) == (200 if allowed else 403)
-        bench.admin.must("GET", f"/repositories/{proxy}/tree")
+    served = chart("lib", "1.0.0", files={"notes": "a"})
+    for data, days in ((served, 100), (served, 0), (chart("lib", "1.0.0", files={"notes": "b"}), 0)):
+        offer_chart(bench, data, days)
+        (entry,) = fetch(bench, proxy, "index.yaml").json()["entries"]["lib"]
+        assert (entry["digest"], fetch(bench, proxy, path).body) == (sha256(served), served)
+    bench.admin.must("DELETE", f"/repositories/{proxy}/artifacts", {"path": path})
+    assert "lib" not in fetch(bench, proxy, "index.yaml").json()["entries"]
+    assert status(bench, proxy, path) == 403
 
 
 def test_an_undated_index_lists_a_stored_file_that_is_old_enough(bench):

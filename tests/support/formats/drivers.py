@@ -120,6 +120,10 @@ class Format:
         """What stands for a version of the tests, if the format's versions cannot look like that."""
         return version
 
+    def full_version(self, version):
+        """The version as the server stores it, with the parts that `requests` adds."""
+        return self.spelled(version)
+
     def blocked(self, package, version):
         """A version as a block names it."""
         return {"format": self.name, "package": self.named(package), "versions": self.spelled(version)}
@@ -613,6 +617,9 @@ class Rpm(Format):
                 f'<open-checksum type="sha256">{sha256(primary)}</open-checksum><size>{len(packed)}</size>'
                 f'<open-size>{len(primary)}</open-size></data></repomd>')
         return {path: data, index: packed, "repodata/repomd.xml": root.encode()}
+
+    def full_version(self, version):
+        return f"{version}-1"
 
     def file(self, package, version):
         return f"{package}/{version}-1/{package}-{version}-1.noarch.rpm"

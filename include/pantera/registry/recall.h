@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Keeps a version listed while its successor is in cooldown, even if upstream has dropped it.
+ * What:      `locate` returns a file's entry (file_facts.entry), and a proxy with a cooldown stores it with the
+ *            file. `compose` notes the verdict on each of upstream's versions, and then adds the entries that
+ *            recall_next returns. It adds them after those of all members, because a download also prefers a
+ *            member whose upstream still lists the file.
+ * Rule:      a stored file is recalled if the policy allows it, and if the next version that upstream lists
+ *            is in cooldown. That can be the same version with other bytes. Blocked versions do not count.
+ * Threads:   for `compose`. All functions accept NULL, which a source without such files has. */
+#ifndef PANTERA_RECALL_H
+#define PANTERA_RECALL_H
+
+#include "pantera/meta/artifacts/served.h"
+#include "pantera/registry/document.h"
+
+/* Upstream lists this version. `package` NULL: the index is about one package. */
+void recall_note(struct recall *r, const char *package, const char *version,
+                 struct policy_verdict_of verdict);
+/* The same for a version that needs no verdict, because an earlier member offers it. */
+void recall_note_available(struct recall *r, const char *package, const char *version);
+/* The next entry to add, or NULL. Among those of one version, the newest file comes first. */
+const struct served_entry *recall_next(struct recall *r);
+/* For a document with several indexes: begins the next one, with the entries that belong in it. */
+void recall_restart(struct recall *r, bool (*belongs)(const char *index, const char *text),
+                    const char *index);
+/* True if the proxy has an entry of any version of the package. */
+bool recall_has_package(const struct recall *r, const char *package);
+
+#endif

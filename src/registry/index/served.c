@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Stores the index entries of a proxy's files, loads them for `compose`, and deletes those that have ended. */
+#include "src/registry/index/served.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+#include "pantera/base/work.h"
+
+#define ENTRY_MAX KIB(256)
+enum { FORGOTTEN_MAX = 32 }; /* after one `compose` */
+
+/* Upstreams offer a catalog in several forms, which lie side by side. */
+const char *served_scope(struct arena *a, const struct document *index)
+{
+    const char *path = index->kind->whole ? index->kind->whole(a, index->path) : index->path;
+
+    return arena_strndup(a, path, index->package ? strlen(path) : (size_t)(path_file_name(path) - path));
+}
+
+bool served_entry_attach(struct worker *w, const struct repo *proxy, const char *package,
+                         const struct file_facts *facts, json_t *args)
+{
+    if (!proxy || !package || !facts->entry || !facts->scope || strlen(facts->entry) > ENTRY_MAX)
+        return false;
+    if (!served_entries_ready(w->reader) || !policy_has_cooldown(w->registry, proxy, package))
+        return false;
+    json_t *served = json_pack("{s:s, s:s}", "scope", facts->scope, "entry", facts->entry);
+    return served && json_object_set_new(args, "served", served) == 0;
+}
+
+static struct recall *recall_load(struct meta_reader *r, struct arena *a, int64_t repo_id,
+                                  const struct document *index)
+{
+    struct recall recall = { 0 };
+
+    if (index->kind->recalls == RECALLS_VERSIONS && index->package)
+        recall.entries = served_files_of(r, a, repo_id, index->package);
+    else
+        recall.entries = served_entries_of(r, a, repo_id, served_scope(a, index));
+    if (!recall.entries.count)
+        return NULL;
+    recall.fates = arena_alloc(a, recall.entries.count * sizeof *recall.fates);
+    return arena_memdup(a, &recall, sizeof recall);
+}
+
+struct recall_loading {
+    struct work work;
+    struct source *source;
+    source_cb *done;
+    void *arg;
+};
+
+static void catalog_recall_load(struct work *work)
+{
+    struct source *s = container_of(work, struct recall_loading, work)->source;
+    struct meta_reader *reader = meta_reader_open(cluster_data_dir(s->worker->cluster), &s->outcome.why);
+
+    if (!reader) {
+        s->outcome.err = ERR_UNAVAILABLE;
+        return;
+    }
+    s->pub.recall = recall_load(reader, &s->arena, s->repo.id, s->document);
+    meta_reader_close(reader);
+}
+
+static void on_catalog_recall_loaded(struct work *work)
+{
+    struct recall_loading *l = container_of(work, struct recall_loading, work);
+
+    l->done(l->source, l->arg);
+}
+
+/* A catalog can have too many entries for a loop. */
+void source_recall_load(struct source *s, source_cb *done, void *arg)
+{
+    bool recalls = s->document->kind->recalls && s->policy && s->policy->rule.enabled;
+
+    if (recalls && s->document->kind->catalog) {
+        struct recall_loading *l = arena_alloc(&s->arena, sizeof *l);
+        *l = (struct recall_loading){ .source = s, .done = done, .arg = arg };
+        work_submit_to(WORK_INDEXES, &l->work, &s->worker->loop, catalog_recall_load,
+                       on_catalog_recall_loaded);
+        return;
+    }
+    if (recalls)
+        s->pub.recall = recall_load(s->worker->reader, &s->arena, s->repo.id, s->document);
+    done(s, arg);
+}
+
+static void entry_forget(struct worker *w, int64_t repo_id, const char *path)
+{
+    struct proposal *p = calloc(1, sizeof *p);
+
+    check(p != NULL);
+    *p = (struct proposal){ .op = "served.forget",
+                            .args = json_pack("{s:I, s:s}", "repo_id", (json_int_t)repo_id, "path", path),
+                            .home = &w->loop,
+                            .on_done = proposal_discard };
+    cluster_propose(w->cluster, p);
+}
+
+/* A registry often removes a version because it is harmful, so a later release must not bring it back. A
+ * catalog keeps its entries, because one result may show only some of its packages. */
+void recall_end(struct worker *w, int64_t repo_id, const struct document_kind *kind, const struct recall *r,
+                struct arena *a, struct recalled_files *ret)
+{
+    bool forgets = kind->recalls == RECALLS_ENTRIES && !kind->catalog && !w->registry->closing;
+    unsigned forgotten = 0;
+
+    for (unsigned i = 0; r && i < r->entries.count; i++) {
+        const char *path = r->entries.list[i].path;
+        if (r->fates[i] == SERVED_RECALLED) {
+            ret->list = arena_grow(a, ret->list, ret->count, sizeof *ret->list);
+            ret->list[ret->count++] = (struct recalled_file){ repo_id, arena_strdup(a, path) };
+        } else if (r->fates[i] == SERVED_DROPPED && forgets && forgotten++ < FORGOTTEN_MAX) {
+            entry_forget(w, repo_id, path);
+        }
+    }
+}
+
+bool recalled_files_exist(struct registry *r, const struct recalled_files *files)
+{
+    for (unsigned i = 0; i < files->count; i++) {
+        struct warm_entry *entry;
+        if (entry_get(r, files->list[i].repo_id, files->list[i].path, &entry) != OK)
+            return false;
+        warm_release(entry);
+    }
+    return true;
+}

@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The registry's side of pantera/registry/recall.h. */
+#ifndef REGISTRY_SERVED_H
+#define REGISTRY_SERVED_H
+
+#include "pantera/registry/recall.h"
+#include "src/registry/index/source.h"
+
+enum served_fate {
+    SERVED_IGNORED,  /* the policy refuses the file, or nobody has asked about it */
+    SERVED_LISTED,   /* upstream still lists its version */
+    SERVED_RECALLED, /* the document lists it, although upstream does not */
+    SERVED_DROPPED,  /* upstream has dropped it, and no successor is in cooldown */
+    SERVED_FATES
+};
+
+struct served_state;
+struct recall {
+    struct served_entries entries;
+    enum served_fate *fates; /* of each entry */
+    /* set by recall_begin */
+    const struct document_kind *kind;
+    struct arena *arena;
+    const char *type;
+    struct served_state *allowed, **selected;
+    unsigned allowed_count, selected_count, next;
+};
+
+/* --- recall.c: in the sandbox --- */
+
+void recall_begin(const struct document_source *s, const struct document_kind *kind, struct arena *a);
+void recall_parcel(struct parcel *p, struct recall **r);
+void recall_fates_parcel(struct parcel *p, struct recall *r);
+
+/* --- served.c: in the server --- */
+
+const char *served_scope(struct arena *a, const struct document *index);
+/* Adds `served` to the arguments of artifact.cache or upstream.seen, if the proxy needs the file's entry.
+ * Returns whether it did. */
+bool served_entry_attach(struct worker *w, const struct repo *proxy, const char *package,
+                         const struct file_facts *facts, json_t *args);
+/* Sets s->pub.recall. `done` runs once, maybe inside the call. */
+void source_recall_load(struct source *s, source_cb *done, void *arg);
+
+/* The files that a composed document lists only because they are stored. */
+struct recalled_files {
+    struct recalled_file {
+        int64_t repo_id;
+        const char *path;
+    } * list;
+    unsigned count;
+};
+/* After `compose`: adds the recalled files to `ret`, and deletes the entries that must not come back. */
+void recall_end(struct worker *w, int64_t repo_id, const struct document_kind *kind, const struct recall *r,
+                struct arena *a, struct recalled_files *ret);
+bool recalled_files_exist(struct registry *r, const struct recalled_files *files);
+
+#endif

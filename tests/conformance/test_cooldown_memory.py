@@ -1,0 +1,145 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Under a cooldown, while upstream adds, replaces and removes versions, whatever the index lists can be
+downloaded, and a version that was served stays while its successor is in cooldown."""
+import contextlib
+
+import pytest
+
+from drivers import FORMATS
+from pantera import import_file
+from relays import Relay, days_ago
+
+LONG_AGO_MS = 1577934245000
+OLD = ("1.0.0", "1.0.5", "1.9.0")
+
+# Tags, revisions and commits have no successors, and generic files have no cooldown.
+every_format = pytest.mark.parametrize(
+    "kind", [kind for kind in FORMATS if kind.dated_by and kind.orders_versions], ids=str
+)
+
+
+class DatingRelay(Relay):
+    """The files of old versions have an old Last-Modified."""
+
+    def ask(self, request):
+        answer = super().ask(request)
+        if request.command == "HEAD" and request.path.endswith(".pom"):
+            answer.status = 200  # A POM dates its version, but the driver publishes none.
+        answer.headers["Last-Modified"] = days_ago(30 * any(version in request.path for version in OLD))
+        return answer
+
+
+class Story:
+    """An upstream, a proxy of it with a cooldown, and a group of that proxy."""
+
+    def __init__(self, place, kind, relay):
+        self.kind, self.admin = kind, place.admin
+        self.hosted, self.package = place.repository(kind), kind.packages[0]
+        self.name = kind.proxied(self.hosted, self.package)
+        self.proxy = place.proxy_of(kind, [relay.remote(kind, self.hosted)], cooldown={"duration": "P7D"})
+        self.group = place.repository(kind, "-group", members=[self.proxy])
+        self.contents = {}
+
+    def publish(self, version):
+        kind = self.kind
+        if version in OLD and kind.keeps_age:
+            data = kind.archive(self.admin, self.package, version)
+            path = f"{self.hosted}/{kind.file(self.package, version)}"
+            import_file(self.admin, kind.name, path, data, LONG_AGO_MS)
+        else:
+            assert kind.publish(self.admin, self.hosted, self.package, version).status < 300
+        if version in OLD and not kind.keeps_age and kind.dated_by == "index":
+            self.unblock(version)  # An upload cannot choose the date in this format's index.
+        self.contents[version] = kind.download(self.admin, self.hosted, self.package, version).body
+
+    def remove(self, version):
+        assert self.kind.delete(self.admin, self.hosted, self.package, version).status < 300
+        assert self.kind.download(self.admin, self.hosted, self.package, version).status == 404
+
+    def delete_copy(self, version):
+        if self.kind.delete(self.admin, self.proxy, self.name, version).status == 404:
+            folder = self.kind.file(self.name, version).rsplit("/", 1)[0]  # The file's name is upstream's.
+            self.admin.must("DELETE", f"/repositories/{self.proxy}/packages", {"path": folder})
+
+    def unblock(self, version):
+        named = self.kind.blocked(self.name, version)
+        body = {"artifact": named["package"], "version": self.kind.full_version(version)}
+        self.admin.must("POST", f"/repositories/{self.proxy}/cooldown/unblock", body)
+
+    def listed(self, repo):
+        return self.kind.versions(self.admin, repo, self.name)
+
+    def download(self, repo, version):
+        return self.kind.download(self.admin, repo, self.name, version)
+
+    def assert_offers(self, *versions):
+        for repo in (self.proxy, self.group):
+            assert self.listed(repo) == set(versions), repo
+            for version in versions:
+                got = self.download(repo, version)
+                assert (got.status, got.body) == (200, self.contents[version]), (repo, version, got)
+        self.admin.must("GET", f"/repositories/{self.proxy}/tree")  # waits until the files are stored
+
+    def replace_served(self):
+        """1.0.0 is served, and then replaced by 1.1.0, which is in cooldown."""
+        self.publish("1.0.0")
+        self.assert_offers("1.0.0")
+        self.publish("1.1.0")
+        self.remove("1.0.0")
+        self.assert_offers("1.0.0")
+
+
+@pytest.fixture(name="story")
+def story_fixture(place, kind):
+    with contextlib.closing(DatingRelay(place)) as relay:
+        yield Story(place, kind, relay)
+
+
+@pytest.mark.costly
+@every_format
+def test_a_served_version_stays_until_its_successor_is_allowed(story):
+    story.replace_served()
+    assert story.download(story.group, "1.1.0").status == 403
+
+    story.publish("1.2.0")
+    story.remove("1.1.0")
+    story.assert_offers("1.0.0")
+
+    story.publish("1.9.0")  # another line, which does not replace 1.0.0
+    story.assert_offers("1.0.0", "1.9.0")
+
+    story.unblock("1.2.0")
+    story.assert_offers("1.2.0", "1.9.0")
+    assert story.download(story.group, "1.0.0").body == story.contents["1.0.0"]  # for lock files
+
+
+@pytest.mark.long
+@every_format
+def test_a_blocked_or_deleted_copy_is_not_listed(story):
+    story.replace_served()
+    block = {"reason": "steals tokens", "exempt": [story.hosted], **story.kind.blocked(story.name, "1.0.0")}
+    number = story.admin.must("POST", "/blocks", block)["id"]
+    try:
+        story.assert_offers()
+        assert story.download(story.group, "1.0.0").status == 403
+    finally:
+        story.admin.must("DELETE", f"/blocks/{number}")
+    story.assert_offers("1.0.0")
+
+    story.delete_copy("1.0.0")
+    story.assert_offers()
+
+
+@pytest.mark.long
+@every_format
+def test_a_removed_version_needs_a_successor_in_cooldown(story):
+    story.publish("1.0.0")
+    story.publish("1.9.0")
+    story.assert_offers("1.0.0", "1.9.0")
+    story.remove("1.9.0")
+    story.assert_offers("1.0.0")
+
+    story.publish("1.0.5")
+    story.publish("1.1.0")
+    story.remove("1.0.0")
+    story.assert_offers("1.0.5")

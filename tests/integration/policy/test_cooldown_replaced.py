@@ -1,0 +1,212 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A cooldown in front of upstreams that replace versions, or whose indexes have no dates. The rule for all
+formats is in tests/conformance/test_cooldown_memory.py."""
+
+import gzip
+import hashlib
+import time
+
+import pytest
+
+from condas import package as conda_package, records as conda_records
+from deb_kit import Apt, control, packages, proxy_of, put_suite, small_deb
+from format_bench import bench_fixture, shared_node
+from helm_kit import chart
+from npm_kit import old_and_new
+from pantera import PASSWORD, wait_until
+from php_kit import NAME, Composer, package as php_package
+from rpm_kit import Dnf, rpm
+from upstream import Upstream
+
+__all__ = ["bench_fixture", "shared_node"]
+
+WEEK = {"duration": "P7D"}
+NO_TTL = {"metadata": {"ttl": "0s"}}
+
+
+def ago(days):
+    return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() - days * 86400))
+
+
+def sha256(data):
+    return hashlib.sha256(data).hexdigest()
+
+
+def wait_until_stored(admin, proxy):
+    admin.must("GET", f"/repositories/{proxy}/tree")
+
+
+def test_apt_keeps_a_replaced_version_across_a_restart(make_node, tmp_path):
+    node, up = make_node(), Upstream()
+    admin = node.client()
+
+    def installed(folder):
+        apt = Apt(tmp_path / folder, node, "all", "x", key="all")
+        apt.update()
+        return list(apt.download("demo").values())
+
+    try:
+        put_suite(up, {"1.0": 30})
+        proxy_of(admin, "mirror", up.url, cooldown=WEEK, cache=NO_TTL)
+        admin.must("PUT", "/repositories/all", {"repo": {"type": "deb-group", "members": ["mirror"]}})
+        assert installed("before") == [small_deb("demo", "1.0")]
+        wait_until_stored(admin, "mirror")
+        up.files.clear()
+        put_suite(up, {"1.1": 1})
+        node.stop()
+        node.start()
+        assert installed("after") == [small_deb("demo", "1.0")]
+    finally:
+        up.close()
+
+
+def offer_suite(up, stanzas):
+    """`stanzas`: the age in days of each (package, version, architecture)."""
+    release = "Suite: x\nComponents: main\nArchitectures: amd64 arm64\nSHA256:\n"
+    up.files.clear()
+    for index in ("amd64", "arm64"):
+        text = ""
+        for (name, version, architecture), days in stanzas.items():
+            path, data = f"pool/{name}_{version}_{architecture}.deb", small_deb(name, version, architecture)
+            up.add(path, data, days)
+            if architecture in (index, "all"):
+                text += control(name, version).replace("Architecture: all", f"Architecture: {architecture}")
+                text += f"Filename: {path}\nSize: {len(data)}\nSHA256: {sha256(data)}\n\n"
+        packed = gzip.compress(text.encode(), mtime=0)
+        up.add(f"dists/x/main/binary-{index}/Packages.gz", packed)
+        release += f" {sha256(packed)} {len(packed)} main/binary-{index}/Packages.gz\n"
+    up.add("dists/x/InRelease", release.encode())
+
+
+def test_a_stored_package_returns_only_to_its_architecture(bench):
+    def listed(architecture):
+        return packages(bench.admin, "x", f"main/binary-{architecture}", proxy)
+
+    both = [("lib", "amd64"), ("lib", "arm64"), ("doc", "all")]
+    offer_suite(bench.up, {(name, "1", architecture): 30 for name, architecture in both})
+    proxy = bench.proxy("deb", cooldown=WEEK)
+    assert listed("amd64") == listed("arm64") == [("doc", "1"), ("lib", "1")]
+    for file in ("lib_1_amd64.deb", "doc_1_all.deb"):
+        assert bench.admin.repo("GET", f"/{proxy}/pool/{file}").status == 200
+    wait_until_stored(bench.admin, proxy)
+    offer_suite(bench.up, {(name, "2", architecture): 1 for name, architecture in both})
+    assert (listed("amd64"), listed("arm64")) == ([("doc", "1"), ("lib", "1")], [("doc", "1")])
+
+
+@pytest.mark.long
+def test_a_suite_of_many_packages_lists_no_young_one(bench):
+    old = {(f"p{n:03}", "1", "all"): 30 for n in range(200)}
+    offer_suite(bench.up, {**old, ("young", "1", "all"): 1})
+    proxy = bench.proxy("deb", cooldown=WEEK)
+    wanted = [(name, version) for name, version, _ in old]
+    wait_until("the suite is dated", lambda: packages(bench.admin, "x", repo=proxy) == wanted, 60)
+
+
+def test_composer_keeps_the_served_commit_of_a_branch(bench, tmp_path):
+    def offer(commit, days):
+        bench.up.files.clear()
+        bench.up.files[f"{commit}.zip"] = php_package(NAME, filler=commit)
+        dist = {"type": "zip", "url": f"{bench.up.url}/{commit}.zip", "reference": commit}
+        entry = {"name": NAME, "version": "dev-main", "time": ago(days), "dist": dist}
+        bench.offer("packages.json", {"metadata-url": "/p2/%package%.json"})
+        bench.offer(f"p2/{NAME}~dev.json", {"packages": {NAME: [entry]}})
+
+    def locked(folder):
+        composer = Composer(tmp_path / folder, bench.node.port, proxy, "admin", PASSWORD)
+        assert composer.install(**{NAME: "dev-main"}) == {NAME: "dev-main"}
+        return (tmp_path / folder / "composer.lock").read_text()
+
+    proxy = bench.proxy("php", cooldown=WEEK)
+    offer("aaaaaaaa", 30)
+    assert "aaaaaaaa" in locked("before")
+    wait_until_stored(bench.admin, proxy)
+    offer("bbbbbbbb", 1)
+    assert "aaaaaaaa" in locked("after")
+
+
+def test_a_rebuilt_chart_replaces_the_served_one_after_its_cooldown(bench):
+    def offer(data, days):
+        entry = {"version": "1.0.0", "created": ago(days), "urls": ["lib.tgz"], "digest": sha256(data)}
+        bench.offer("index.yaml", {"entries": {"lib": [entry]}})
+        bench.up.files["lib.tgz"] = data
+
+    def assert_serves(data):
+        (entry,) = bench.admin.get(f"/{proxy}/index.yaml").json()["entries"]["lib"]
+        assert entry["digest"] == sha256(data)
+        assert bench.admin.get(f"/{proxy}/{entry['urls'][0]}").body == data
+        wait_until_stored(bench.admin, proxy)
+
+    first, second = chart("lib", "1.0.0"), chart("lib", "1.0.0", "description: rebuilt\n")
+    proxy = bench.proxy("helm", cooldown=WEEK)
+    offer(first, 30)
+    assert_serves(first)
+    offer(second, 1)
+    assert_serves(first)
+    body = {"artifact": "lib", "version": "1.0.0"}
+    bench.admin.must("POST", f"/repositories/{proxy}/cooldown/unblock", body)
+    assert_serves(second)
+
+
+def test_a_later_release_does_not_bring_an_unpublished_version_back(bench):
+    def listed(versions):
+        old_and_new(bench.up, "lib", {version: ago(days) for version, days in versions.items()})
+        return set(bench.admin.get(f"/{proxy}/lib").json()["versions"])
+
+    proxy = bench.proxy("npm", cooldown=WEEK)
+    assert listed({"1.0.0": 40, "1.1.0": 30}) == {"1.0.0", "1.1.0"}
+    assert bench.admin.get(f"/{proxy}/lib/-/lib-1.1.0.tgz").status == 200
+    wait_until_stored(bench.admin, proxy)
+    assert listed({"1.0.0": 40}) == {"1.0.0"}
+    assert listed({"1.0.0": 40, "1.2.0": 1}) == {"1.0.0"}
+
+
+def test_conda_without_shards_keeps_a_replaced_build(bench):
+    def offer(version, days):
+        name, data = f"lib-{version}-0.tar.bz2", conda_package("lib", version)
+        record = {"name": "lib", "version": version, "build": "0", "build_number": 0, "depends": []}
+        record |= {"sha256": sha256(data), "size": len(data), "timestamp": int(time.time() - days * 86400) * 1000}
+        bench.up.files = {f"noarch/{name}": data}
+        bench.offer("noarch/repodata.json", {"packages": {name: record}, "packages.conda": {}})
+        return {name: record}
+
+    proxy, served = bench.proxy("conda", cooldown=WEEK), offer("1.0", 30)
+    for _ in range(2):
+        assert conda_records(bench.admin, proxy) == served
+        assert bench.admin.get(f"/{proxy}/noarch/lib-1.0-0.tar.bz2").status == 200
+        wait_until_stored(bench.admin, proxy)
+        offer("1.1", 1)
+
+
+def test_terraform_dates_providers_that_are_not_stored(bench):
+    ages = {"1.0.0": 400, "1.0.1": 300, "1.1.0": 200, "1.1.1": 1, "2.0.0": 2}
+    folder, platforms = "v1/providers/acme/null", [{"os": "linux", "arch": "amd64"}]
+    bench.offer(".well-known/terraform.json", {"providers.v1": "/v1/providers/"})
+    bench.offer(f"{folder}/versions", {"versions": [{"version": v, "platforms": platforms} for v in ages]})
+    for version, days in ages.items():
+        bench.up.add(f"{version}.zip", b"PK" + version.encode(), days)
+        archive = {"download_url": f"{bench.up.url}/{version}.zip", "shasum": sha256(b"PK" + version.encode())}
+        bench.offer(f"{folder}/{version}/download/linux/amd64", archive)
+    proxy = bench.proxy("terraform", cooldown=WEEK)
+    listed = bench.admin.get(f"/{proxy}/{folder}/versions").json()["versions"]
+    assert [entry["version"] for entry in listed] == ["1.0.0", "1.0.1", "1.1.0"]
+    assert {method for method, path, _ in bench.up.log if path.endswith(".zip")} == {"HEAD"}
+    for version, status in (("1.0.0", 200), ("1.1.1", 404)):
+        assert bench.admin.repo("GET", f"/{proxy}/{folder}/{version}/download/linux/amd64").status == status
+
+
+def test_dnf_installs_a_replaced_version(bench, tmp_path):
+    def installed(folder):
+        dnf = Dnf(tmp_path / folder, bench.node, proxy, f"{proxy}/key.asc")
+        return dnf.run("install", "demo")
+
+    hosted = bench.repository("rpm")
+    remote = {"url": f"http://127.0.0.1:{bench.node.port}/{hosted}", "username": "admin", "password": PASSWORD}
+    proxy = bench.repository("rpm-proxy", remotes=[remote], cache=NO_TTL, cooldown=WEEK)
+    first = bench.admin.put(f"/{hosted}/x.rpm", rpm(tmp_path, "demo", "1.0").read_bytes()).headers["Location"]
+    body = {"artifact": "demo", "version": "1.0-1"}
+    bench.admin.must("POST", f"/repositories/{proxy}/cooldown/unblock", body)
+    assert "demo-1.0-1" in installed("before")
+    wait_until_stored(bench.admin, proxy)
+    bench.admin.put(f"/{hosted}/x.rpm", rpm(tmp_path, "demo", "1.1").read_bytes())
+    bench.admin.must("DELETE", f"/repositories/{hosted}/artifacts", {"path": first.split(f"/{hosted}/")[1]})
+    assert "demo-1.0-1" in installed("after")
