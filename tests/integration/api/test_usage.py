@@ -18,7 +18,8 @@ def overview(client):
 
 def proxy_of(admin, name, url, token):
     admin.must("PUT", f"/repositories/{name}", {"repo": {
-        "type": "file-proxy", "storage": "default", "remotes": [{"url": url, "token": token}]}})
+        "type": "file-proxy", "storage": "default", "remotes": [{"url": url, "token": token}],
+        "revalidation": "never"}})
 
 
 def test_use_of_each_repository(make_node):
