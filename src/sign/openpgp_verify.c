@@ -218,19 +218,22 @@ enum err openpgp_verify_detached(const char *keys, const char *data, size_t size
     struct signature signature;
     struct packet packet;
     struct arena a;
-    unsigned readable = 0;
+    unsigned readable = 0, blocks = 0;
     bool is_valid = false;
 
     arena_init(&a);
     const struct keyring *keyring = keyring_read(&a, keys);
     const char *armored = strstr(arena_strndup(&a, signatures, signatures_size), SIGNATURE_BEGIN);
-    const unsigned char *bytes = armored ? dearmour(&a, armored, &signatures_size) : (const void *)signatures;
-    struct reader r = { bytes, bytes ? bytes + signatures_size : NULL, false };
-    while (!is_valid && readable < SIGNATURES_MAX && take_packet(&r, &packet))
-        if (packet.tag == TAG_SIGNATURE && signature_read(packet.body, data, size, &signature)) {
-            readable++;
-            is_valid = some_key_verifies(keyring, &signature);
-        }
+    do { /* Each signer may have appended an armored block. */
+        const unsigned char *bytes =
+            armored ? dearmour(&a, armored, &signatures_size) : (const void *)signatures;
+        struct reader r = { bytes, bytes ? bytes + signatures_size : NULL, false };
+        while (!is_valid && readable < SIGNATURES_MAX && take_packet(&r, &packet))
+            if (packet.tag == TAG_SIGNATURE && signature_read(packet.body, data, size, &signature)) {
+                readable++;
+                is_valid = some_key_verifies(keyring, &signature);
+            }
+    } while (armored && ++blocks < SIGNATURES_MAX && (armored = strstr(armored + 1, SIGNATURE_BEGIN)));
     arena_release(&a);
     if (is_valid)
         return OK;

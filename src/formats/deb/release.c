@@ -147,12 +147,13 @@ static void add_file(struct buf *b, const unsigned char sha256[32], int64_t size
 
 /* --- fields and files of other members --- */
 
-/* Reads a word and moves *at behind it. "": the line has no further one. */
+/* Reads a word and moves *at behind it. "": the line has no further one. A cleartext signature does not
+ * cover blanks and tabs at the end of a line, so those must not change what a Release means. */
 static const char *word(struct arena *a, const char **at)
 {
     const char *begin = *at + strspn(*at, " ");
 
-    *at = begin + strcspn(begin, " \r\n");
+    *at = begin + strcspn(begin, " \t\r\n");
     return arena_strndup(a, begin, (size_t)(*at - begin));
 }
 
@@ -206,7 +207,7 @@ bool deb_release_needs_all(struct arena *a, const char *release)
 
     if (field_find(release, "No-Support-for-Architecture-all"))
         return false;
-    return !names || strstr(arena_printf(a, " %.*s ", (int)strcspn(names, "\r\n"), names), " all ");
+    return !names || strstr(arena_printf(a, " %.*s ", (int)strcspn(names, "\t\r\n"), names), " all ");
 }
 
 bool deb_release_by_hash(const char *release)

@@ -109,6 +109,21 @@ def test_nothing_else_gets_our_signature(bench, gpg):
     assert in_release(bench, group).status == 200
 
 
+def test_blanks_that_the_signature_does_not_cover_hide_no_index(bench, gpg):
+    good = gpg.sign(release_of(bench), "--clearsign", "rsa")
+    for blanks in (b"\t", b" \t", b"\r\t"):
+        bench.up.files["dists/x/InRelease"] = good.replace(b"Packages.gz\n", b"Packages.gz" + blanks + b"\n")
+        assert b"binary-amd64/Packages" in in_release(bench, group_of(bench, "deb", gpg.key("rsa"))).body
+
+
+def test_each_signer_may_append_a_signature(bench, gpg):
+    release = release_of(bench)
+    signatures = b"".join(gpg.sign(release, "--detach-sign --armor", name) for name in ("stranger", "rsa"))
+    bench.up.files.update({"dists/x/Release": release, "dists/x/Release.gpg": signatures})
+    for key, status in (("stranger", 200), ("rsa", 200), ("ed25519", 502)):
+        assert in_release(bench, group_of(bench, "deb", gpg.key(key))).status == status
+
+
 def test_a_new_key_also_applies_to_the_cached_index(bench, gpg):
     bench.up.files["dists/x/InRelease"] = gpg.sign(release_of(bench), "--clearsign", "rsa")
     proxy = bench.repository("deb-proxy", remotes=[{"url": bench.up.url}], signature="own")
