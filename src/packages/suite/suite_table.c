@@ -29,6 +29,7 @@ struct slot {              /* bytes only, so that it needs no alignment */
 struct table_writer {
     struct buf *records, slots;
     struct spool *spool;
+    bool keeps_entries;
 };
 
 static const struct suite_joint *joint_of(const struct document_kind *kind)
@@ -65,13 +66,26 @@ struct document suite_table(const struct suite_joint *j, const char *path, const
 unsigned suite_table_parts(const struct document_source *s, const struct document *d, struct arena *a,
                            struct document *ret, unsigned room)
 {
-    return d->variant ? suite_member_documents(joint_of(d->kind), s, d->path, d->variant, false, a, ret, room)
-                      : 0;
+    const struct suite_joint *j = joint_of(d->kind);
+
+    if (!d->variant)
+        return 0;
+    unsigned count = suite_member_documents(j, s, d->path, d->variant, false, a, ret, room - 1);
+    return count + suite_member_signature(j, s, d->path, a, &ret[count]);
+}
+
+/* A stored entry can return to an index that we sign, so the remote's key must vouch for it. */
+static bool entries_are_trusted(const struct document_source *s, bool is_root)
+{
+    struct why unused;
+
+    return !s->public_key || (is_root && suite_member_verify(s, &unused) == OK);
 }
 
 static void entry_add(const struct suite_entry *e, struct table_writer *w)
 {
-    bool has_text = e->download_count == 1 && e->size <= ENTRY_MAX && w->records->length < IN_MEMORY_MAX;
+    bool has_text = w->keeps_entries && e->download_count == 1 && e->size <= ENTRY_MAX &&
+                    w->records->length < IN_MEMORY_MAX;
 
     for (unsigned i = 0; i < e->download_count; i++) {
         const struct suite_download *file = &e->downloads[i];
@@ -115,7 +129,9 @@ enum err suite_table_compose(const struct document_request *q, const struct docu
     struct suite_member *m = q->variant ? arena_alloc(q->arena, sizeof *m) : NULL;
     enum err e =
         m ? suite_member_read(joint_of(q->kind), sources, q->path, q->variant, q->arena, m, why) : OK;
-    struct table_writer w = { .records = ret, .spool = q->spool };
+    struct table_writer w = { .records = ret,
+                              .spool = q->spool,
+                              .keeps_entries = entries_are_trusted(sources, m != NULL) };
 
     (void)count, (void)answer;
     buf_init(&w.slots, ret->limit);

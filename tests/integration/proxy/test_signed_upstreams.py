@@ -10,7 +10,7 @@ import tempfile
 import pytest
 
 from command_line import USAGE, Cli
-from deb_kit import Apt, control, put_suite, small_deb
+from deb_kit import Apt, control, packages, put_suite, small_deb
 from format_bench import bench_fixture, shared_node  # noqa: F401
 from pantera import wait_until
 from rpms import small_rpm
@@ -122,6 +122,29 @@ def test_each_signer_may_append_a_signature(bench, gpg):
     bench.up.files.update({"dists/x/Release": release, "dists/x/Release.gpg": signatures})
     for key, status in (("stranger", 200), ("rsa", 200), ("ed25519", 502)):
         assert in_release(bench, group_of(bench, "deb", gpg.key(key))).status == status
+
+
+@pytest.mark.parametrize("is_detached", [False, True])
+@pytest.mark.parametrize(("signer", "listed"), [("rsa", [("demo", "1.0")]), ("stranger", [])])
+def test_a_cooldown_recalls_only_what_upstream_has_signed(bench, gpg, is_detached, signer, listed):
+    def publish(ages, name):
+        put_suite(bench.up, ages)
+        release = bench.up.files.pop("dists/x/InRelease")
+        if is_detached:
+            signature = gpg.sign(release, "--detach-sign", name)
+            bench.up.files.update({"dists/x/Release": release, "dists/x/Release.gpg": signature})
+        else:
+            bench.up.files["dists/x/InRelease"] = gpg.sign(release, "--clearsign", name)
+
+    remotes = [{"url": bench.up.url, "public_key": gpg.key("rsa")}]
+    cache = {"metadata": {"ttl": "0s"}}
+    proxy = bench.repository("deb-proxy", remotes=remotes, cache=cache, cooldown={"duration": "P7D"})
+    publish({"1.0": 30}, signer)
+    in_release(bench, proxy)
+    bench.admin.get(f"/{proxy}/pool/demo_1.0_all.deb")
+    bench.admin.must("GET", f"/repositories/{proxy}/tree")  # waits until the file is stored
+    publish({"1.1": 1}, "rsa")
+    assert packages(bench.admin, "x", repo=proxy) == listed
 
 
 def test_a_new_key_also_applies_to_the_cached_index(bench, gpg):
