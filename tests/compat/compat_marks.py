@@ -33,7 +33,7 @@ WITHOUT_REQUEST = {
         "repo_key.add", "repo_key.delete", "project.member", "repo.put project", "repo.delete if_empty",
         "token.add secret", "device.answer", "device.take", "queue", "restore", "user.erase"],
     "the node leaves it out in an older cluster": ["folder.make", "folder.forget", "open_tail", "append",
-                                                   "object.park"],
+                                                   "object.park", "served.forget"],
     "it needs a file that was deleted twice": ["artifact.commit deleted_id"],
     "it needs a provider that an earlier request has made": [
         "provider.config enabled", "provider.config priority"],

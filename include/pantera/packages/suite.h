@@ -171,7 +171,7 @@ struct suite_joint {                /* static const */
     enum err (*merge)(const char *index, const char *text, size_t size, struct buf *ret, struct why *why);
     /* Compares versions. Indexes without dates need it: the dates of the newest versions are found first. */
     int (*compare)(const char *a, const char *b);
-    /* Whether the entry of a stored file belongs in this index. `text` begins with a line that has its key. */
+    /* Whether a stored file's entry belongs in this index. `text` begins with a line that has its key. */
     bool (*belongs)(const char *index, const char *text);
 };
 #define SUITE_JOINT(its_name)                                                                                \

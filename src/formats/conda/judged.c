@@ -13,6 +13,7 @@
 #include "pantera/archive.h"
 #include "pantera/base/budget.h"
 #include "pantera/base/clock.h"
+#include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/registry/recall.h"
 #include "pantera/reply.h"
@@ -75,7 +76,8 @@ static uint32_t recalled_add(struct recall *recall, const char *map_name, struct
     uint32_t count = 0;
 
     for (const struct served_entry *entry; (entry = recall_next(recall));) {
-        json_t *record = json_loads(entry->text + strlen(map_name), 0, NULL);
+        const char *text = entry->text + strlen(map_name);
+        json_t *record = json_read(text, strlen(text), 0, NULL);
         if (!record)
             continue;
         msgpack_text(ret, path_file_name(entry->path));

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The entry of a stored file (pantera/registry/recall.h): the name of its map, a blank, and its record in JSON.
- * It serves repodata.json and shards alike, whichever of them named the file. */
+/* The entry of a stored file (pantera/registry/recall.h): the name of its map, a blank, and its record in
+ * JSON. It serves repodata.json and shards alike, whichever of them named the file. */
 #include <string.h>
 
 #include "pantera/base/json.h"

@@ -63,7 +63,8 @@ struct page_source {
     const char *content_type; /* NULL: JSON */
     const char *url;          /* where the page came from; NULL: unknown */
     bool ours;                /* our own document (project.h), which has the version of each file */
-    /* Asks the policy whether to show a file of `version`. `released_ms` 0: unknown. NULL: all files are allowed. */
+    /* Asks the policy whether to show a file of `version`. `released_ms` 0: unknown.
+     * NULL: all files are allowed. */
     bool (*allowed)(const void *policy, const char *version, int64_t released_ms, const json_t *hashes);
     /* The next page in JSON to add after all sources, or NULL. The function can be NULL too. */
     const char *(*recalled)(const void *policy);

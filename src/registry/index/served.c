@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Stores the index entries of a proxy's files, loads them for `compose`, and deletes those that have ended. */
+/* Stores the index entries of a proxy's files, loads them for `compose`, and deletes outdated ones. */
 #include "src/registry/index/served.h"
 
 #include <stdlib.h>

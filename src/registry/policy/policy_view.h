@@ -105,7 +105,7 @@ int64_t policy_stored_date(const struct policy_view *v, const char *version,
 const struct policy_block *policy_digest_block(const struct policy_view *v, const char *version,
                                                const struct digest_values *listed, int64_t now_ms);
 
-/* While a witness is set, policy_judge and policy_known report their refusals to it. For the calling thread. */
+/* While a witness is set, policy_judge and policy_known report their refusals to it. Per thread. */
 struct policy_witness {
     struct strbuf held; /* the lines of explanation.held */
     int64_t ends_ms;    /* when the first refusal ends; 0: never */
@@ -149,10 +149,11 @@ struct policy_download {
 /* The verdict and policy_refuse in one call. */
 enum err policy_enforce(struct worker *w, const struct repo *repo, const struct policy_download *d,
                         struct why *why, int64_t *ret_until_ms);
-/* Names of files lack the epoch, so a guessed version is also checked in each epoch that a block mentions. */
+/* Names of files lack the epoch, so a guessed version is checked in each epoch that a block has. */
 enum err policy_enforce_epochs(struct worker *w, const struct repo *repo, const char *package,
                                const char *version, struct why *why, int64_t *ret_until_ms);
-/* policy_enforce for a file that no index names. It counts as version "unknown" of a package that has the file's
+/* policy_enforce for a file that no index names. It counts as version "unknown" of a package that
+ * has the file's
  * path as its name. `package` and `version`: a guess, or NULL.
  * `modified_ms`: upstream's Last-Modified, or 0. */
 enum err policy_enforce_unnamed(struct worker *w, const struct repo *repo, const char *path,

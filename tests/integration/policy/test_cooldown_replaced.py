@@ -8,13 +8,13 @@ import time
 
 import pytest
 
-from condas import package as conda_package, records as conda_records
+import condas
 from deb_kit import Apt, control, packages, proxy_of, put_suite, small_deb
 from format_bench import bench_fixture, shared_node
 from helm_kit import chart
 from npm_kit import old_and_new
 from pantera import PASSWORD, wait_until
-from php_kit import NAME, Composer, package as php_package
+from php_kit import NAME, Composer, package
 from rpm_kit import Dnf, rpm
 from upstream import Upstream
 
@@ -105,7 +105,7 @@ def test_a_suite_of_many_packages_lists_no_young_one(bench):
 def test_composer_keeps_the_served_commit_of_a_branch(bench, tmp_path):
     def offer(commit, days):
         bench.up.files.clear()
-        bench.up.files[f"{commit}.zip"] = php_package(NAME, filler=commit)
+        bench.up.files[f"{commit}.zip"] = package(NAME, filler=commit)
         dist = {"type": "zip", "url": f"{bench.up.url}/{commit}.zip", "reference": commit}
         entry = {"name": NAME, "version": "dev-main", "time": ago(days), "dist": dist}
         bench.offer("packages.json", {"metadata-url": "/p2/%package%.json"})
@@ -162,16 +162,17 @@ def test_a_later_release_does_not_bring_an_unpublished_version_back(bench):
 
 def test_conda_without_shards_keeps_a_replaced_build(bench):
     def offer(version, days):
-        name, data = f"lib-{version}-0.tar.bz2", conda_package("lib", version)
+        name, data = f"lib-{version}-0.tar.bz2", condas.package("lib", version)
         record = {"name": "lib", "version": version, "build": "0", "build_number": 0, "depends": []}
-        record |= {"sha256": sha256(data), "size": len(data), "timestamp": int(time.time() - days * 86400) * 1000}
+        record |= {"sha256": sha256(data), "size": len(data)}
+        record["timestamp"] = int(time.time() - days * 86400) * 1000
         bench.up.files = {f"noarch/{name}": data}
         bench.offer("noarch/repodata.json", {"packages": {name: record}, "packages.conda": {}})
         return {name: record}
 
     proxy, served = bench.proxy("conda", cooldown=WEEK), offer("1.0", 30)
     for _ in range(2):
-        assert conda_records(bench.admin, proxy) == served
+        assert condas.records(bench.admin, proxy) == served
         assert bench.admin.get(f"/{proxy}/noarch/lib-1.0-0.tar.bz2").status == 200
         wait_until_stored(bench.admin, proxy)
         offer("1.1", 1)
@@ -183,8 +184,9 @@ def test_terraform_dates_providers_that_are_not_stored(bench):
     bench.offer(".well-known/terraform.json", {"providers.v1": "/v1/providers/"})
     bench.offer(f"{folder}/versions", {"versions": [{"version": v, "platforms": platforms} for v in ages]})
     for version, days in ages.items():
-        bench.up.add(f"{version}.zip", b"PK" + version.encode(), days)
-        archive = {"download_url": f"{bench.up.url}/{version}.zip", "shasum": sha256(b"PK" + version.encode())}
+        data = b"PK" + version.encode()
+        bench.up.add(f"{version}.zip", data, days)
+        archive = {"download_url": f"{bench.up.url}/{version}.zip", "shasum": sha256(data)}
         bench.offer(f"{folder}/{version}/download/linux/amd64", archive)
     proxy = bench.proxy("terraform", cooldown=WEEK)
     listed = bench.admin.get(f"/{proxy}/{folder}/versions").json()["versions"]
@@ -194,13 +196,15 @@ def test_terraform_dates_providers_that_are_not_stored(bench):
         assert bench.admin.repo("GET", f"/{proxy}/{folder}/{version}/download/linux/amd64").status == status
 
 
+@pytest.mark.long
 def test_dnf_installs_a_replaced_version(bench, tmp_path):
     def installed(folder):
         dnf = Dnf(tmp_path / folder, bench.node, proxy, f"{proxy}/key.asc")
         return dnf.run("install", "demo")
 
     hosted = bench.repository("rpm")
-    remote = {"url": f"http://127.0.0.1:{bench.node.port}/{hosted}", "username": "admin", "password": PASSWORD}
+    url = f"http://127.0.0.1:{bench.node.port}/{hosted}"
+    remote = {"url": url, "username": "admin", "password": PASSWORD}
     proxy = bench.repository("rpm-proxy", remotes=[remote], cache=NO_TTL, cooldown=WEEK)
     first = bench.admin.put(f"/{hosted}/x.rpm", rpm(tmp_path, "demo", "1.0").read_bytes()).headers["Location"]
     body = {"artifact": "demo", "version": "1.0-1"}
