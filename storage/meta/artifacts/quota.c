@@ -3,6 +3,7 @@
  * table repository_stats has its size. */
 #include <string.h>
 
+#include "pantera/base/json.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 
@@ -19,13 +20,15 @@ int64_t quota_used(struct txn *t, int64_t repo_id)
     return bytes;
 }
 
-static bool item_adds_content(const json_t *item)
+/* A part that the commit claims, such as a layer, is hidden too, but a client has sent it. */
+static bool item_adds_content(const json_t *item, const json_t *claims)
 {
     const char *what = arg_text(item, "do");
 
     if (strcmp(what, "put") != 0)
         return strcmp(what, "link") == 0 || strcmp(what, "restore") == 0;
     return !json_is_true(json_object_get(item, "hidden")) ||
+           json_object_get(claims, json_get_text(item, "path")) ||
            (!arg_text(item, "if_sha256") && arg_int(item, "size", 0) > MARKER_BYTES);
 }
 
@@ -37,7 +40,7 @@ static bool adds_content(const json_t *args)
     size_t i;
 
     json_array_foreach (items, i, item)
-        if (item_adds_content(item))
+        if (item_adds_content(item, json_object_get(args, "claims")))
             return true;
     return !items;
 }

@@ -128,6 +128,15 @@ def test_every_way_to_exceed_the_quota_is_denied_with_the_reason(admin):
         assert b"has a quota of 1000 bytes" in refused.body
 
 
+def test_small_blobs_cannot_exceed_the_quota(admin):
+    repo = repository(admin, quota=100)
+    blobs = [bytes([number]) * 40 for number in range(3)]
+    answers = [call(admin, "POST", f"/v2/{repo}/app/blobs/uploads/?digest={sha(b)}", b) for b in blobs]
+    assert [answer.status for answer in answers] == [201, 201, 403]
+    assert b"has a quota of 100 bytes, and 80 are used" in answers[-1].body
+    push_blob(admin, f"{repo}/other", blobs[0])  # A shared layer takes no more space.
+
+
 def signatures(*signers):
     """cosign's signatures of one image share their payload, and differ in an annotation."""
     layers = [described(b"payload", SIGNATURE) | {"annotations": {"signature": name}} for name in signers]
