@@ -114,7 +114,9 @@ static void page_evaluate(struct search_job *j, struct meta_reader *r)
         json_t *members = summary_json(&report);
         if (p->wants_findings && report.count)
             json_object_set_new(members, "findings", findings_json(r, &a, &report, repo_id));
-        const struct pulled_image image = { repo_id, p->type, json_string_value(json_array_get(paths, 0)) };
+        const struct pulled_image image = { .member_id = repo_id,
+                                            .type = p->type,
+                                            .path = json_string_value(json_array_get(paths, 0)) };
         const char *refusal = image.path ? pull_verdict_of(r, cache, &a, &rules, &image).refusal : NULL;
         if (refusal)
             json_object_set_new(members, "pull_refusal", json_text_foreign(refusal, strlen(refusal)));

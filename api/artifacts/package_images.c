@@ -35,7 +35,10 @@ void package_images_describe(struct http_request *req, const struct repo *member
             manifest_facts_get(worker_of(req)->reader, &req->arena, member->id, package, version);
         if (!facts.kind)
             continue;
-        if (!json_object_get(item, "kind"))
+        /* Only the row knows that a manifest's layers make it an image. */
+        const char *kind = json_string_at(item, "kind");
+        if (!kind || (facts.is_kind_stored && strcmp(kind, MANIFEST_PLATFORM) != 0 &&
+                      strcmp(facts.kind, MANIFEST_IMAGE) == 0))
             json_object_set_new(item, "kind", json_string(facts.kind));
         json_object_set_new(item, "downloads", json_integer(facts.downloads));
     }

@@ -2,7 +2,9 @@
 /* Reads the contents of stored files. It follows every upload, so it is no row in the list of jobs, but a
  * chain of callbacks on the leader. One round:
  *
- *     queue the new files -> read some queued ones, one at a time -> store the results */
+ *     queue the new files -> read some queued ones, one at a time -> store the results
+ *
+ * Reading a manifest includes its doubtful layers, which can show that it is an image after all. */
 #include <string.h>
 #include <unistd.h>
 
@@ -17,6 +19,7 @@
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/contents/holder.h"
 #include "pantera/meta/contents/queue.h"
+#include "pantera/meta/repositories/format.h"
 #include "pantera/registry.h"
 #include "pantera/registry/stage.h"
 
@@ -47,6 +50,13 @@ static struct round {
 
     struct work work;
     struct file_inventory inventory;
+    struct layer_check {
+        size_t done;
+        int64_t bytes; /* of the layers so far, which S3 sends whole */
+        int fd;
+        size_t size;
+        bool is_archive, is_any_uncached;
+    } layers;
     enum err err;
     struct why why;
 } current;
@@ -127,11 +137,14 @@ static void inventory_batch(const struct file_inventory *v)
             json_array_append(items, json_array_get(v->items, at++));
         batch_add(json_pack("{s:o}", "items", items), rows);
     }
-    batch_add(json_pack("{s:s, s:O, s:O, s:b, s:s, s:I, s:s, s:s*, s:s*}", "kind", kinds[v->kind], "links",
-                        v->links, "platforms", v->platforms, "attachment",
+    /* A proxy fetches layers after their manifest, so that is read a second time. */
+    bool retry = current.layers.is_any_uncached && !current.files[current.done].was_read;
+    batch_add(json_pack("{s:s, s:O, s:O, s:b, s:s, s:I, s:s, s:s*, s:s*, s:b}", "kind", kinds[v->kind],
+                        "links", v->links, "platforms", v->platforms, "attachment",
                         manifest_is(v, MANIFEST_ATTACHMENT), "families",
                         contents_families(v->arena, v->items), "dropped", (json_int_t)v->dropped, "tool",
-                        v->tool, "problem", unscannable_reason(v), "manifest_kind", v->manifest_kind),
+                        v->tool, "problem", unscannable_reason(v), "manifest_kind", v->manifest_kind, "retry",
+                        retry),
               1 + json_array_size(v->links));
 }
 
@@ -162,6 +175,67 @@ static void file_end(enum err e, const struct why *why)
         file_open_next();
 }
 
+static void file_end_as_image(void)
+{
+    current.inventory.kind = INVENTORY_IMAGE;
+    current.inventory.manifest_kind = MANIFEST_IMAGE;
+    file_end(OK, NULL);
+}
+
+static void layer_open_next(void);
+
+/* Pool thread. */
+static void layer_read(struct work *work)
+{
+    struct layer_check *layer = &current.layers;
+
+    current.err = inventory_layer_read(layer->fd, layer->size, &layer->is_archive, &current.why);
+    close(layer->fd);
+}
+
+static void on_layer_read(struct work *work)
+{
+    if (current.err != OK)
+        file_end(current.err, &current.why);
+    else if (current.layers.is_archive)
+        file_end_as_image();
+    else
+        layer_open_next();
+}
+
+/* A pull through a proxy fetches and checks the layers itself, so there a missing one is no danger. */
+static void on_layer_open(enum err e, const struct why *why, int fd, int64_t size, void *arg)
+{
+    if (e == ERR_NOT_FOUND && type_is_proxy(current.files[current.done].type)) {
+        current.layers.is_any_uncached = true;
+        layer_open_next();
+    } else if (e == ERR_NOT_FOUND || e == ERR_TOO_BIG) {
+        file_end_as_image();
+    } else if (e != OK) {
+        file_end(e, why);
+    } else {
+        current.layers.fd = fd;
+        current.layers.size = (size_t)size;
+        current.layers.bytes += size;
+        work_submit_to(WORK_UPKEEP, &current.work, &current.worker->loop, layer_read, on_layer_read);
+    }
+}
+
+static void layer_open_next(void)
+{
+    const json_t *next = json_array_get(current.inventory.doubtful_layers, current.layers.done++);
+    const struct repo *repo = registry_repo(current.worker->registry, current.inventory.repo);
+    const char *path = json_string_value(next);
+
+    if (!next || !repo)
+        file_end(OK, NULL);
+    else if (!path || !*path)
+        file_end_as_image();
+    else
+        registry_fd(current.worker, repo, path, (int64_t)FILE_MAX - current.layers.bytes, on_layer_open,
+                    NULL);
+}
+
 /* Pool thread. */
 static void file_read(struct work *work)
 {
@@ -171,7 +245,11 @@ static void file_read(struct work *work)
 
 static void on_file_read(struct work *work)
 {
-    file_end(current.err, &current.why);
+    current.layers = (struct layer_check){ 0 };
+    if (current.err == OK)
+        layer_open_next();
+    else
+        file_end(current.err, &current.why);
 }
 
 static void on_file_open(enum err e, const struct why *why, int fd, int64_t size, void *arg)
@@ -192,12 +270,15 @@ static void file_open_next(void)
         const struct repo *repo = registry_repo(current.worker->registry, file->repo);
         if (!repo || repo->id != file->repo_id)
             continue;
+        const char *source = contents_source(current.worker->reader, current.arena, file);
+        struct registry_stat stat;
+        bool is_stored = registry_stat(current.worker->registry, current.arena, repo, source, &stat) == OK;
         current.inventory = (struct file_inventory){ .arena = current.arena,
                                                      .format = arena_strdup(current.arena, repo->format),
                                                      .repo = file->repo,
-                                                     .path = file->path };
-        registry_fd(current.worker, repo, contents_source(current.worker->reader, current.arena, file),
-                    (int64_t)FILE_MAX, on_file_open, NULL);
+                                                     .path = file->path,
+                                                     .content_type = is_stored ? stat.content_type : NULL };
+        registry_fd(current.worker, repo, source, (int64_t)FILE_MAX, on_file_open, NULL);
         return;
     }
     results_store(current.run);

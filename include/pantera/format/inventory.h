@@ -34,6 +34,7 @@ enum inventory_kind {
 struct file_inventory {
     struct arena *arena;
     const char *format, *repo, *path;
+    const char *content_type; /* or NULL */
     int fd;
     size_t size;
     bool is_scan; /* the file is a scanner's report in CycloneDX; format, repo and path are ignored */
@@ -44,11 +45,15 @@ struct file_inventory {
     json_t *items, *links;
     json_t *platforms;      /* the names of an index's members, such as "linux/arm64", by their paths */
     json_t *foreign_layers; /* the paths of an image's layers that the repository does not need to have */
-    unsigned dropped;       /* packages of an SBOM without a readable package URL */
-    const char *tool;       /* that wrote the SBOM, as in "syft 1.38.0"; or "" */
-    const char *frozen;     /* of a scan: one of SCAN_FROZEN_*, or "" */
+    /* The paths of layers that make the manifest an image if one of them is an archive, or is missing. */
+    json_t *doubtful_layers;
+    unsigned dropped;   /* packages of an SBOM without a readable package URL */
+    const char *tool;   /* that wrote the SBOM, as in "syft 1.38.0"; or "" */
+    const char *frozen; /* of a scan: one of SCAN_FROZEN_*, or "" */
 };
 /* Runs in the sandbox. UNAVAILABLE: another try can succeed. */
 MUST_USE enum err file_inventory_read(struct file_inventory *v, struct why *why);
+/* Reads the first bytes of a doubtful layer, and blocks. */
+MUST_USE enum err inventory_layer_read(int fd, size_t size, bool *ret_is_archive, struct why *why);
 
 #endif

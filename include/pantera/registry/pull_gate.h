@@ -14,6 +14,7 @@ struct pull_request {
     const struct repo *repo;   /* that the client has asked */
     const struct repo *member; /* that has the manifest; outside of groups, the same */
     const char *path;          /* of the manifest */
+    bool is_disguised;         /* see struct pulled_image */
     /* One of these two runs, perhaps at once, unless the client goes away. */
     void (*allowed)(void *arg);
     void (*refused)(struct http_request *req, enum err e, const struct why *why);

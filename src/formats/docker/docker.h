@@ -93,7 +93,7 @@ struct oci_manifest {
     const char *media_type;
     const char *artifact_type; /* shown in a referrers list; or NULL */
     enum oci_kind kind;
-    json_t *doubtful_layers; /* of an attachment, otherwise NULL; the arena releases it */
+    json_t *doubtful_layers; /* NULL for an image; the arena releases it */
     bool has_subject;
     struct oci_digest subject;
     struct oci_reference *references; /* must exist before a push; no duplicates */
@@ -129,10 +129,13 @@ enum oci_kind oci_kind_of(const json_t *manifest, bool is_listed_by_index);
 const char *oci_kind_name(enum oci_kind kind);
 /* True for a layer that clients may fetch from another server, such as the base of a Windows image. */
 bool oci_layer_is_foreign(const json_t *layer);
-/* Returns a new list with the digests of an attachment's layers that a runtime could unpack. The attachment
- * holds no program if oci_layer_is_text is true for each. */
+/* For a manifest whose kind says that it is no image: returns a new list with the digests of the layers that
+ * a runtime would unpack anyway. The manifest counts as an image if one of them is an archive or cannot be
+ * read. "" stands for a layer whose first bytes prove nothing. */
 json_t *oci_doubtful_layers(const json_t *manifest, const char *media_type);
-bool oci_layer_is_text(const char *data, size_t size);
+enum { OCI_LAYER_HEAD_BYTES = 512 };
+/* True for a tar file and for compressed data. It looks at the first OCI_LAYER_HEAD_BYTES only. */
+bool oci_layer_is_archive(const char *data, size_t size);
 /* Reads the digest in a tag like "sha256-HEX.sig", which cosign gives to signatures, attestations and SBOMs,
  * or "sha256-HEX", which is the specification's tag for a list of referrers. */
 bool oci_tag_subject(struct arena *a, const char *tag, struct oci_digest *ret);
@@ -168,6 +171,7 @@ struct oci_call { /* in the request's arena, like all that its members point to 
     enum err short_err; /* what the request for short_image gave */
     struct why short_why;
     struct oci_digest digest;      /* of the manifest that is about to be sent */
+    bool is_disguised_image;       /* remote_manifest.c: that manifest is an image only by its layers */
     bool has_other_image;          /* remote.c: `image` is one that shares the wanted layer */
     bool tag_moved;                /* remote_manifest.c: the request has begun again because of that */
     struct {                       /* the manifest that a proxy or a group last tried to send */

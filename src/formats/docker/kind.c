@@ -2,12 +2,11 @@
 /* Gives each manifest its kind. Anybody can give an image a subject, an artifactType, an annotation or a
  * signature's tag, and runtimes ignore them all. So the configuration and the layers decide, and in doubt a
  * manifest counts as an image. Pure. */
-#include <ctype.h>
+#include <limits.h>
 #include <string.h>
 
 #include "pantera/base/json.h"
 #include "pantera/base/manifest_kind.h"
-#include "pantera/base/text.h"
 #include "src/formats/docker/docker.h"
 
 #define TYPE_BUILDKIT_CACHE "application/vnd.buildkit.cacheconfig."
@@ -230,27 +229,87 @@ bool oci_layer_is_foreign(const json_t *layer)
 
 /* --- the bytes of layers, because podman unpacks a layer whatever its type says --- */
 
+/* Runtimes refuse an artifact, but only OCI's manifest can declare one. */
+static bool runtimes_refuse(const json_t *manifest, const char *media_type)
+{
+    const json_t *config = json_object_get(manifest, "config");
+
+    if (strcmp(media_type, TYPE_OCI_MANIFEST) != 0)
+        return false;
+    return config_is_empty(config) ? !config_is_of_image(config) : !config_may_be_of_image(config);
+}
+
+/* With these annotations, a runtime may read single files from anywhere in the layer. */
+static bool layer_has_table_of_contents(const json_t *layer)
+{
+    const char *key;
+    json_t *value;
+
+    json_object_foreach (json_object_get(layer, "annotations"), key, value)
+        if (strstr(key, "zstd-chunked") || strstr(key, "stargz"))
+            return true;
+    return false;
+}
+
 json_t *oci_doubtful_layers(const json_t *manifest, const char *media_type)
 {
-    const json_t *config = json_object_get(manifest, "config"), *layers = json_object_get(manifest, "layers");
+    const json_t *layers = json_object_get(manifest, "layers");
     json_t *digests = json_array();
 
-    /* Runtimes refuse an artifact, but only OCI's manifest can declare one. */
-    if (strcmp(media_type, TYPE_OCI_MANIFEST) == 0 && config_is_empty(config) && !config_is_of_image(config))
+    if (runtimes_refuse(manifest, media_type))
         return digests;
-    for (size_t i = 0; i < json_array_size(layers); i++)
-        json_array_append_new(digests, json_string(json_get_text(json_array_get(layers, i), "digest")));
+    for (size_t i = 0; i < json_array_size(layers); i++) {
+        const json_t *layer = json_array_get(layers, i);
+        bool can_be_checked = !has_unknown_key(layer) && !layer_has_table_of_contents(layer);
+        json_array_append_new(digests, json_string(can_be_checked ? json_get_text(layer, "digest") : ""));
+    }
     return digests;
 }
 
-bool oci_layer_is_text(const char *data, size_t size)
+static bool is_compressed(const char *data, size_t size)
 {
-    static const char bzip2[] = "BZh"; /* The other compressions begin with bytes that are not text. */
+    static const struct {
+        size_t offset;
+        const char *bytes;
+    } magics[] = {
+        { 0, "\x1f\x8b" },         /* gzip */
+        { 0, "BZh" },              /* bzip2 */
+        { 0, "\xfd\x37zXZ" },      /* xz */
+        { 0, "\x28\xb5\x2f\xfd" }, /* zstd */
+        { 1, "\x2a\x4d\x18" },     /* zstd, with a skippable frame first */
+    };
 
-    if (size >= strlen(bzip2) && memcmp(data, bzip2, strlen(bzip2)) == 0)
-        return false;
-    for (size_t i = 0; i < size; i++)
-        if ((unsigned char)data[i] < ' ' && !isspace((unsigned char)data[i]))
-            return false;
-    return utf8_valid(data, size);
+    for (size_t i = 0; i < sizeof magics / sizeof *magics; i++) {
+        size_t length = strlen(magics[i].bytes);
+        if (size >= magics[i].offset + length &&
+            memcmp(data + magics[i].offset, magics[i].bytes, length) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* The oldest tar format has no magic number, and its first file name can imitate that of any other format. So
+ * only the checksum identifies a header. Readers accept the sum of signed or of unsigned bytes. */
+static bool is_tar_header(const char block[static OCI_LAYER_HEAD_BYTES])
+{
+    enum { CHECKSUM_START = 148, CHECKSUM_END = 156, OCTAL = 8 };
+    long declared = 0, unsigned_sum = 0, signed_sum = 0;
+    size_t at = CHECKSUM_START;
+
+    while (at < CHECKSUM_END && (block[at] == ' ' || block[at] == '\0'))
+        at++;
+    for (; at < CHECKSUM_END && block[at] >= '0' && block[at] <= '7'; at++)
+        declared = declared * OCTAL + (block[at] - '0');
+    for (size_t i = 0; i < OCI_LAYER_HEAD_BYTES; i++) {
+        int byte = i >= CHECKSUM_START && i < CHECKSUM_END ? ' ' : (unsigned char)block[i];
+        unsigned_sum += byte;
+        signed_sum += byte > SCHAR_MAX ? byte - (UCHAR_MAX + 1) : byte;
+    }
+    bool has_number = at == CHECKSUM_END || block[at] == ' ' || block[at] == '\0';
+    return has_number && (declared == unsigned_sum || declared == signed_sum);
+}
+
+bool oci_layer_is_archive(const char *data, size_t size)
+{
+    return is_compressed(data, size) || (size >= OCI_LAYER_HEAD_BYTES && is_tar_header(data));
 }

@@ -219,7 +219,7 @@ static void read_artifact(struct parse *p, const json_t *root)
         type = json_string_value(json_object_get(json_object_get(root, "config"), "mediaType"));
     p->m->artifact_type = type && *type ? arena_strdup(p->arena, type) : NULL;
     p->m->kind = oci_kind_of(root, false);
-    if (p->m->kind == OCI_KIND_ATTACHMENT)
+    if (p->m->kind != OCI_KIND_IMAGE && p->m->kind != OCI_KIND_UNUSUAL_IMAGE)
         p->m->doubtful_layers = json_in(p->arena, oci_doubtful_layers(root, p->m->media_type));
     if (json_is_object(annotations)) {
         p->m->annotations = json_incref(annotations);

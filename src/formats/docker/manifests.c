@@ -99,7 +99,8 @@ void oci_pull_check(struct oci_call *c, const struct repo *repo, const struct re
         return;
     }
     const char *path = manifest_path(&c->req->arena, c->image, digest);
-    registry_pull_check(c->req, &(struct pull_request){ repo, member, path, allowed, failed, arg });
+    registry_pull_check(
+        c->req, &(struct pull_request){ repo, member, path, c->is_disguised_image, allowed, failed, arg });
 }
 
 static void manifest_send(void *call)

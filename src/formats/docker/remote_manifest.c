@@ -8,7 +8,8 @@
  *   DATES   reads that object: an image's configuration, or one image of an index; then FACTS again
  *   JUDGE   by tag and digest (registry_judge); an allowed manifest allows its parts (registry_parts)
  *           and its attachments
- *   LAYERS  reads the layers of such an attachment, which must be text; then FACTS again
+ *   LAYERS  reads the doubtful layers of such an attachment, or of a manifest that a rule for pulls would
+ *           exempt; then FACTS again
  *   ANSWER  the manifest with the judged digest, unless a rule for pulls refuses it */
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,19 +26,20 @@
 
 #define ACCEPT                                                                                               \
     TYPE_OCI_INDEX ", " TYPE_OCI_MANIFEST ", " TYPE_DOCKER_LIST ", " TYPE_DOCKER_MANIFEST ", */*;q=0.1"
-#define STATEMENT_LIMIT MIB(32)
-enum { LOOKS = 12, PARTS_MOST = 500, STATEMENTS_MOST = 64 };
+#define LAYER_LIMIT MIB(32)
+enum { LOOKS = 12, PARTS_MOST = 500, LAYERS_MOST = 64 };
 
 struct ask { /* the request's memory */
     struct oci_call *call;
     const char *dates; /* dates found so far, "sha256:…=1700000000000;…"; 0: unknown */
     unsigned looks;
-    const char *wanted;  /* the digest that is being read */
-    json_t *layers;      /* {digest: whether the layer is text} for those that were read */
-    const char *subject; /* the image of the attachment that is being judged, or NULL */
-    const char *digest;  /* the judged manifest, for ANSWER */
-    bool asks_all;       /* the members with a copy have refused the digest, but another one may allow it */
-    enum err err;        /* of the first member that refused */
+    const char *wanted;      /* the digest that is being read */
+    json_t *layers;          /* {digest: whether the layer is harmless} for those that were read */
+    json_t *doubtful_layers; /* of the judged manifest, or NULL */
+    const char *subject;     /* the image of the attachment that is being judged, or NULL */
+    const char *digest;      /* the judged manifest, for ANSWER */
+    bool asks_all; /* the members with a copy have refused the digest, but another one may allow it */
+    enum err err;  /* of the first member that refused */
     struct why why;
     int64_t until_ms;
 };
@@ -143,8 +145,9 @@ static const char *subject_of(const struct document_request *q, const struct oci
     return m->kind == OCI_KIND_ATTACHMENT && has_subject ? oci_digest_text(q->arena, &subject) : NULL;
 }
 
-/* {repo, judged, digest, created, ask?, image?, parts, subject?, layers?}. `ask`: the digest of the object
- * that has the date; `image`: that object is an image, not a configuration. */
+/* {repo, judged, digest, created, ask?, image?, parts, subject?, layers?, oci?}. `ask`: the digest of the
+ * object that has the date; `image`: that object is an image, not a configuration; `oci`: the manifest has
+ * OCI's media type. */
 static json_t *facts_of(const struct document_request *q, const struct document_source *s,
                         const struct oci_manifest *m)
 {
@@ -155,8 +158,10 @@ static json_t *facts_of(const struct document_request *q, const struct document_
         json_pack("{s:s, s:b, s:s, s:o, s:s*}", "repo", s->repo, "judged", s->policy != NULL, "digest",
                   digest_of(q, s), "parts", parts_of(q->arena, m), "subject", subject_of(q, m));
 
-    if (m->doubtful_layers)
+    if (m->doubtful_layers) {
         json_object_set(facts, "layers", m->doubtful_layers);
+        json_object_set_new(facts, "oci", json_boolean(strcmp(m->media_type, TYPE_OCI_MANIFEST) == 0));
+    }
     if (!created && m->dated_by_kind != OCI_DATED_BY_NOTHING)
         created = date_of(variant_rest(q->variant), dated_by);
     if (created < 0) {
@@ -215,18 +220,18 @@ static const struct document_kind config_kind = {
     .compose = compose_config,
 };
 
-/* Gives "text" or "binary". */
+/* Gives "archive" or "other". */
 static enum err compose_layer(const struct document_request *q, const struct document_source *sources,
                               unsigned count, struct buf *ret, struct document_answer *answer,
                               struct why *why)
 {
     answer->content_type = "text/plain";
-    return buf_printf(ret, "%s", oci_layer_is_text(sources->data, sources->size) ? "text" : "binary");
+    return buf_printf(ret, "%s", oci_layer_is_archive(sources->data, sources->size) ? "archive" : "other");
 }
 
 static const struct document_kind layer_kind = {
     .name = "oci-layer",
-    .limit = STATEMENT_LIMIT,
+    .limit = LAYER_LIMIT,
     .compose = compose_layer,
 };
 
@@ -261,9 +266,60 @@ static struct document document_of(struct ask *q, const struct document_kind *ki
     return d;
 }
 
-/* --- JUDGE, ANSWER --- */
+/* --- LAYERS --- */
 
 static void ask_facts(struct ask *q);
+
+static void on_layer(struct http_request *req, enum err e, const struct why *why, const char *data,
+                     size_t size, void *arg)
+{
+    struct ask *q = arg;
+    bool is_harmless = e == OK && size == strlen("other") && memcmp(data, "other", size) == 0;
+
+    json_object_set_new(q->layers, q->wanted, json_boolean(is_harmless));
+    ask_facts(q);
+}
+
+enum layers_verdict {
+    LAYERS_HARMLESS,
+    LAYERS_OF_IMAGE, /* one is an archive, or cannot be read */
+    LAYERS_PENDING,  /* the request continues with another read */
+};
+
+static enum layers_verdict layers_check(struct ask *q, const struct repo *member, const json_t *layers)
+{
+    struct arena *a = &q->call->req->arena;
+
+    if (!q->layers)
+        q->layers = json_in(a, json_object());
+    for (size_t i = 0; i < json_array_size(layers); i++) {
+        const char *digest = json_string_value(json_array_get(layers, i));
+        const json_t *is_harmless = json_object_get(q->layers, digest);
+        if (json_is_true(is_harmless))
+            continue;
+        if (is_harmless || json_object_size(q->layers) == LAYERS_MOST ||
+            !oci_digest_parse(digest, &(struct oci_digest){ 0 }))
+            return LAYERS_OF_IMAGE;
+        q->wanted = arena_strdup(a, digest);
+        struct document layer = document_of(q, &layer_kind, q->wanted, "");
+        registry_document_read(q->call->req, member, &layer, on_layer, q);
+        return LAYERS_PENDING;
+    }
+    return LAYERS_HARMLESS;
+}
+
+/* The leader checks the layers of a hosted manifest, without this file's limits. But a tag can have been
+ * pushed with another media type than its manifest, and OCI's is the only one that exempts any layer. */
+static json_t *layers_to_check(struct ask *q, const struct repo *member, const json_t *facts)
+{
+    json_t *layers = json_object_get(facts, "layers");
+
+    if (!layers || (repository_kind(member) == REPO_LOCAL && json_flag_at(facts, "oci")))
+        return NULL;
+    return json_in(&q->call->req->arena, json_incref(layers));
+}
+
+/* --- JUDGE, ANSWER --- */
 
 static void on_answer_failed(struct http_request *req, enum err e, const struct why *why)
 {
@@ -346,10 +402,16 @@ static void answer(struct ask *q)
 
     if (!repo)
         return;
-    if (member && oci_digest_parse(q->digest, &c->digest))
-        oci_pull_check(c, repo, member, &c->digest, manifest_send, q);
-    else
+    if (!member || !oci_digest_parse(q->digest, &c->digest)) {
         oci_fail(c->req, 503, "UNAVAILABLE", "the group has changed meanwhile; try again");
+        return;
+    }
+    enum layers_verdict verdict =
+        registry_gates_pulls(repo) ? layers_check(q, member, q->doubtful_layers) : LAYERS_HARMLESS;
+    if (verdict == LAYERS_PENDING)
+        return;
+    c->is_disguised_image = verdict == LAYERS_OF_IMAGE;
+    oci_pull_check(c, repo, member, &c->digest, manifest_send, q);
 }
 
 static void on_parts(struct http_request *req, enum err e, const struct why *why, void *arg)
@@ -426,41 +488,6 @@ static void learn(struct ask *q, const struct repo *member, const char *digest, 
     registry_document_read(q->call->req, member, &d, image ? on_image : on_date, q);
 }
 
-/* If a layer cannot be read, its manifest is judged as an image. */
-static void on_layer(struct http_request *req, enum err e, const struct why *why, const char *data,
-                     size_t size, void *arg)
-{
-    struct ask *q = arg;
-    bool is_text = e == OK && size == strlen("text") && memcmp(data, "text", size) == 0;
-
-    json_object_set_new(q->layers, q->wanted, json_boolean(is_text));
-    ask_facts(q);
-}
-
-/* Answers if all layers are text. True: the request is answered or continues with another read. */
-static bool answer_if_text(struct ask *q, const struct repo *member, const json_t *layers)
-{
-    struct arena *a = &q->call->req->arena;
-
-    if (!q->layers)
-        q->layers = json_in(a, json_object());
-    for (size_t i = 0; i < json_array_size(layers); i++) {
-        const char *digest = json_string_value(json_array_get(layers, i));
-        const json_t *is_text = json_object_get(q->layers, digest);
-        if (json_is_true(is_text))
-            continue;
-        if (is_text || json_object_size(q->layers) == STATEMENTS_MOST ||
-            !oci_digest_parse(digest, &(struct oci_digest){ 0 }))
-            return false;
-        q->wanted = arena_strdup(a, digest);
-        struct document layer = document_of(q, &layer_kind, q->wanted, "");
-        registry_document_read(q->call->req, member, &layer, on_layer, q);
-        return true;
-    }
-    answer(q);
-    return true;
-}
-
 /* An attachment of an allowed image is old enough, but blocks hold. It allows no parts, which may be images.
  * True: the request is answered or continues with another read. */
 static bool follows_subject(struct ask *q, const struct repo *member, struct policy_named attachment,
@@ -484,7 +511,10 @@ static bool follows_subject(struct ask *q, const struct repo *member, struct pol
     attachment.released_ms = 1;
     if (e != OK || registry_judge(worker_of(req), member, &attachment, &why, &until_ms) != OK)
         return false;
-    return answer_if_text(q, member, json_object_get(facts, "layers"));
+    enum layers_verdict verdict = layers_check(q, member, json_object_get(facts, "layers"));
+    if (verdict == LAYERS_HARMLESS)
+        answer(q);
+    return verdict != LAYERS_OF_IMAGE;
 }
 
 /* Judges one member's manifest. True: the request is answered or continues with another read. */
@@ -510,6 +540,7 @@ static bool judge(struct ask *q, const json_t *facts)
     if (n.released_ms < 0 && q->looks >= LOOKS)
         n.released_ms = 0;
     q->digest = n.version;
+    q->doubtful_layers = layers_to_check(q, member, facts);
     q->call->pull.member = repo_ref_of(member);
     if (q->call->short_image) { /* blocks of that name hold too; the age counts under the full name */
         struct policy_named old = { q->call->short_image, n.alias, n.version, .released_ms = 1 };

@@ -241,10 +241,10 @@ void registry_pull_check(struct http_request *req, const struct pull_request *pu
     c->gate = w->registry->pull_gate;
     c->pull = *pull;
     c->image = (struct pulled_image){ pull->member->id, arena_strdup(a, pull->member->type),
-                                      arena_strdup(a, pull->path) };
+                                      arena_strdup(a, pull->path), pull->is_disguised };
     c->data_dir = cluster_data_dir(w->cluster);
-    c->key = cache_key_of_text(pull->repo->id,
-                               arena_printf(a, "%lld %s", (long long)pull->member->id, pull->path));
+    c->key = cache_key_of_text(pull->repo->id, arena_printf(a, "%lld %d %s", (long long)pull->member->id,
+                                                            pull->is_disguised, pull->path));
     c->deadline_ms = clock_mono_ms() + READING_WAIT_MS;
     if (check_end_from_cache(c))
         return;

@@ -711,9 +711,10 @@ static enum err items_run(struct txn *t, const json_t *args, json_t **ret_result
         e = item_run(t, args, item, why);
         if (e == OK && json_is_true(json_object_get(item, "attachment")))
             attachment_mark(t, arg_int(args, "repo_id", 0), arg_text(item, "path"), true);
-        if (e == OK)
-            manifest_kind_set(t, arg_int(args, "repo_id", 0), arg_text(item, "path"),
-                              arg_text(item, "manifest_kind"));
+        /* A push knows only the declared kind, and must not undo what the leader has found in the layers. */
+        const char *kind = e == OK ? arg_text(item, "manifest_kind") : NULL;
+        if (kind && !manifest_kind_get(t, arg_int(args, "repo_id", 0), arg_text(item, "path")))
+            manifest_kind_set(t, arg_int(args, "repo_id", 0), arg_text(item, "path"), kind);
     }
     return e;
 }

@@ -72,7 +72,8 @@ struct manifest_facts manifest_facts_get(struct meta_reader *r, struct arena *a,
 
     sql_bind(q, "is", repo_id, path);
     if (sql_row(q))
-        facts = (struct manifest_facts){ sql_null(q, 0) ? MANIFEST_IMAGE : sql_str(q, 0, a), sql_int(q, 1) };
+        facts = (struct manifest_facts){ sql_null(q, 0) ? MANIFEST_IMAGE : sql_str(q, 0, a), sql_int(q, 1),
+                                         !sql_null(q, 0) };
     sql_end(q);
 
     const struct contents_holder holder = { .arena = a, .repo_id = repo_id, .path = path, .is_image = true };

@@ -321,14 +321,16 @@ static bool manifest_may_be_image(struct meta_reader *r, const struct contents_h
     return may_be_image;
 }
 
-/* `is_served`: the manifest counts as stored, although a proxy may not have kept it. */
-static bool image_describe_as(struct meta_reader *r, struct contents_holder *h, bool is_served)
+/* `is_served`: the manifest counts as stored, although a proxy may not have kept it. `is_disguised`: it
+ * counts as an image, whatever its row says. */
+static bool image_describe_as(struct meta_reader *r, struct contents_holder *h, bool is_served,
+                              bool is_disguised)
 {
     struct manifest_name m = manifest_name_of(h->arena, h->repo_id, h->path);
     struct contents_part whole = { .path = m.path, .digest = m.digest };
     struct image_walk walk = { .reader = r, .holder = h };
 
-    if (!m.digest || !manifest_may_be_image(r, h, &whole))
+    if (!m.digest || (!is_disguised && !manifest_may_be_image(r, h, &whole)))
         return false;
     whole.is_stored = is_served || manifest_file(r, h->arena, &m) != NULL;
     if (!whole.is_stored && !manifest_was_pulled(sql_read(r, SELECT_PULL), h->arena, h->family, &m))
@@ -354,10 +356,10 @@ static bool image_describe_as(struct meta_reader *r, struct contents_holder *h, 
 
 bool image_describe(struct meta_reader *r, struct contents_holder *h)
 {
-    return image_describe_as(r, h, false);
+    return image_describe_as(r, h, false, false);
 }
 
-bool image_describe_served(struct meta_reader *r, struct contents_holder *h)
+bool image_describe_served(struct meta_reader *r, struct contents_holder *h, bool is_disguised)
 {
-    return image_describe_as(r, h, true);
+    return image_describe_as(r, h, true, is_disguised);
 }

@@ -56,8 +56,8 @@ const char *manifest_file(struct meta_reader *r, struct arena *a, const struct m
 /* Completes a holder that has its arena, repository, family and path. False: it is no image, or it is gone
  * and nobody has pulled it. */
 bool image_describe(struct meta_reader *r, struct contents_holder *h);
-/* The same for a manifest that is about to be sent, and so is not gone. */
-bool image_describe_served(struct meta_reader *r, struct contents_holder *h);
+/* The same for a manifest that is about to be sent, and so is not gone. `is_disguised`: see pulled_image. */
+bool image_describe_served(struct meta_reader *r, struct contents_holder *h, bool is_disguised);
 bool image_is_listed_by_index(struct meta_reader *r, const struct contents_holder *h);
 void part_document_add(struct meta_reader *r, struct arena *a, struct contents_part *part, int64_t id);
 

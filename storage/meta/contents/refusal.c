@@ -211,7 +211,8 @@ struct pull_verdict pull_verdict_of(struct meta_reader *r, struct findings_cache
     if (!rules->count)
         return verdict;
     struct contents_holder h = image_holder_at(r, a, image->member_id, image->type, image->path);
-    if (!image_describe_served(r, &h) || (!part_can_run(&h.parts[0]) && !part_has_scan(&h.parts[0])))
+    if (!image_describe_served(r, &h, image->is_disguised) ||
+        (!part_can_run(&h.parts[0]) && !part_has_scan(&h.parts[0])))
         return verdict;
     for (unsigned i = 0; i < rules->count && !verdict.refusal; i++) {
         const struct pull_rule *rule = &rules->items[i];

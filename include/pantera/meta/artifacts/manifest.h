@@ -24,8 +24,9 @@ const char *image_path_to_name(struct arena *a, const char *path);
 const char *image_name_to_path(struct arena *a, const char *name);
 
 struct manifest_facts {
-    const char *kind;  /* NULL: the repository has no such tag or manifest */
-    int64_t downloads; /* of the manifest, by any tag or by its digest */
+    const char *kind;    /* NULL: the repository has no such tag or manifest */
+    int64_t downloads;   /* of the manifest, by any tag or by its digest */
+    bool is_kind_stored; /* otherwise `kind` is a guess */
 };
 struct manifest_facts manifest_facts_get(struct meta_reader *r, struct arena *a, int64_t repo_id,
                                          const char *package, const char *version);

@@ -46,6 +46,7 @@ struct pull_verdict {
 struct pulled_image {
     int64_t member_id;       /* the hosted repository or proxy that serves it */
     const char *type, *path; /* of that repository; of a tag or a manifest */
+    bool is_disguised; /* its layers make it an image, although the leader may have stored another kind */
 };
 struct pull_verdict pull_verdict_of(struct meta_reader *r, struct findings_cache *cache, struct arena *a,
                                     const struct pull_rules *rules, const struct pulled_image *image);

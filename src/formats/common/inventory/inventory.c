@@ -132,6 +132,7 @@ static void inventory_arguments(struct parcel *p, void *call)
         v->arena = parcel_arena(p);
     parcel_text(p, &v->format);
     parcel_text(p, &v->path);
+    parcel_line(p, &v->content_type);
     PARCEL_NUMBER(p, v->size);
     parcel_bool(p, &v->is_scan);
     parcel_file(p, &v->fd);
@@ -146,6 +147,7 @@ static enum err inventory_run(void *call, struct why *why)
     v->links = json_in(v->arena, json_array());
     v->platforms = json_in(v->arena, json_object());
     v->foreign_layers = json_in(v->arena, json_array());
+    v->doubtful_layers = json_in(v->arena, json_array());
     v->tool = v->frozen = "";
     budget_begin(v->size);
     enum err e = is_document ? document_read(v, why) : dependencies_read(v, why);
@@ -187,6 +189,7 @@ static void inventory_results(struct parcel *p, void *call, enum err e)
     parcel_json(p, &v->links);
     parcel_json(p, &v->platforms);
     parcel_json(p, &v->foreign_layers);
+    parcel_json(p, &v->doubtful_layers);
     parcel_require(p, json_is_object(v->platforms) && json_object_size(v->platforms) <= LINKS_MAX);
     parcel_require(p, strlen(v->tool) <= INVENTORY_TOOL_MAX && utf8_valid(v->tool, strlen(v->tool)));
     parcel_require(p, strlen(v->frozen) <= INVENTORY_TOOL_MAX && utf8_valid(v->frozen, strlen(v->frozen)));

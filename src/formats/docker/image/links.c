@@ -3,6 +3,7 @@
  *
  *     index -> platform -> attachment (a referrer, cosign's tag, or buildx's member of the index) -> layer */
 #include <string.h>
+#include <unistd.h>
 
 #include "pantera/base/json.h"
 #include "src/formats/common/clients.h"
@@ -79,6 +80,36 @@ static void foreign_layers_list(struct file_inventory *v, const char *image, con
             json_array_append_new(v->foreign_layers, json_string(blob_path(v->arena, image, &digest)));
 }
 
+static void doubtful_layers_list(struct file_inventory *v, const char *image, const char *text)
+{
+    struct oci_manifest m;
+    struct oci_digest digest;
+    struct why why;
+    const json_t *layer;
+    size_t i;
+
+    if (oci_manifest_read(v->arena, text, v->size, v->content_type, &m, &why) != OK) {
+        json_array_append_new(v->doubtful_layers, json_string(""));
+        return;
+    }
+    json_array_foreach (m.doubtful_layers, i, layer) {
+        bool is_digest = oci_digest_parse(json_string_value(layer), &digest);
+        json_array_append_new(v->doubtful_layers,
+                              json_string(is_digest ? blob_path(v->arena, image, &digest) : ""));
+    }
+}
+
+enum err inventory_layer_read(int fd, size_t size, bool *ret_is_archive, struct why *why)
+{
+    char head[OCI_LAYER_HEAD_BYTES];
+    size_t wanted = size < sizeof head ? size : sizeof head;
+
+    if (pread(fd, head, wanted, 0) != (ssize_t)wanted)
+        return fail(why, ERR_IO, "a stored layer is incomplete");
+    *ret_is_archive = oci_layer_is_archive(head, wanted);
+    return OK;
+}
+
 enum err image_links_read(struct file_inventory *v, const char *text, struct why *why)
 {
     const json_t *manifest = json_in(v->arena, json_read_foreign(text, v->size, 0, NULL));
@@ -103,11 +134,12 @@ enum err image_links_read(struct file_inventory *v, const char *text, struct why
         members_link(v, file.package, members, subject || file.belongs_to);
     size_t documents = documents_link(v, file.package, layers, is_sbom);
 
-    bool is_document = kind != OCI_KIND_IMAGE && documents && documents == json_array_size(layers);
+    bool is_document = kind == OCI_KIND_ARTIFACT && documents && documents == json_array_size(layers);
     /* A tag is read only for its link. Its manifest is a file of its own. */
-    bool accompanies = kind == OCI_KIND_ATTACHMENT || file.belongs_to ||
-                       (is_document && (subject || kind != OCI_KIND_ARTIFACT));
+    bool accompanies = kind == OCI_KIND_ATTACHMENT || file.belongs_to || (is_document && subject);
     v->kind = accompanies ? INVENTORY_OTHER : INVENTORY_IMAGE;
     foreign_layers_list(v, file.package, layers);
+    if (!file.belongs_to)
+        doubtful_layers_list(v, file.package, text);
     return OK;
 }
