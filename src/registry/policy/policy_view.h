@@ -153,8 +153,7 @@ enum err policy_enforce(struct worker *w, const struct repo *repo, const struct 
 enum err policy_enforce_epochs(struct worker *w, const struct repo *repo, const char *package,
                                const char *version, struct why *why, int64_t *ret_until_ms);
 /* policy_enforce for a file that no index names. It counts as version "unknown" of a package that
- * has the file's
- * path as its name. `package` and `version`: a guess, or NULL.
+ * has the file's path as its name. `package` and `version`: a guess, or NULL.
  * `modified_ms`: upstream's Last-Modified, or 0. */
 enum err policy_enforce_unnamed(struct worker *w, const struct repo *repo, const char *path,
                                 const char *package, const char *version, int64_t modified_ms, bool record,
