@@ -1,14 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """What came with 0.5.0: scans of images, plans for many changes, and the ownership of storages."""
 from osv_feeds import import_records, osv_record
-from sboms import cyclonedx, npm_layer, push_layer_image
 from pantera import wait_until
+from sboms import cyclonedx, npm_layer, push_layer_image
 
 PURL, ADVISORY = "pkg:npm/inside@1.0.0", "GHSA-kkkk-mmmm-pppp"
 
 
 def matches(site):
-    return site.admin.api("GET", "/advisory-matches").body.decode()
+    return site.unrecorded().api("GET", "/advisory-matches").body.decode()
 
 
 def fill(site):
@@ -16,9 +16,10 @@ def fill(site):
     image, _ = push_layer_image(site.admin, "scanned/app", npm_layer({"inside": "1.0.0"}), "1.0")
     import_records(site.admin, osv_record(ADVISORY, "inside"))
     site.admin.must("GET", "/scans/due?repository=scanned")
-    # A match says that the image has arrived only if the scan comes in a later round than the advisory.
-    wait_until("the match", lambda: ADVISORY in matches(site))
     site.admin.must("PUT", f"/scans/{image['digest']}", cyclonedx(PURL))
+    # A match says that the image has arrived only if a scan comes in a later round than the advisory.
+    wait_until("the match", lambda: ADVISORY in matches(site))
+    site.admin.must("PUT", f"/scans/{image['digest']}", cyclonedx(PURL, "pkg:npm/other@1.0.0"))
     wait_until("the arrival", lambda: '"arrived"' in matches(site))
 
 
