@@ -188,12 +188,12 @@ size_t harness_head_size(const uint8_t *data, size_t size)
     return end ? (size_t)(end - data) + 2 : 0;
 }
 
-struct outcome harness_run(const uint8_t *data, size_t size)
+struct harness_outcome harness_run(const uint8_t *data, size_t size)
 {
     size_t head = harness_head_size(data, size);
 
     if (!head)
-        return (struct outcome){ 0 };
+        return (struct harness_outcome){ 0 };
     if (!administrator.grants)
         harness_init();
     node = (struct node){ 0 };

@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct outcome {
+struct harness_outcome {
     const char *format;                  /* of the first request; NULL: the input has no request */
     unsigned inspected, composed, shown; /* uploads, documents and pages that the format accepted */
     char refusal[400];                   /* the first request that got no 2xx, and why; or "" */
@@ -15,7 +15,7 @@ struct outcome {
 
 /* Aborts if a request gets status 500 or not exactly one answer, or if the input needs too much memory or
  * processor time. */
-struct outcome harness_run(const uint8_t *data, size_t size);
+struct harness_outcome harness_run(const uint8_t *data, size_t size);
 
 /* The size of the requests at the beginning of an input, with the empty line after them; 0 without it. */
 size_t harness_head_size(const uint8_t *data, size_t size);

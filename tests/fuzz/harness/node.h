@@ -20,7 +20,7 @@ extern struct node {
     struct arena arena;    /* lives as long as the input */
     struct packed *files;  /* of the input: the body of uploads, and upstream's documents */
     struct packed *stored; /* what uploads have written, the newest first */
-    struct outcome outcome;
+    struct harness_outcome outcome;
     /* of the current request */
     struct repo repo;
     unsigned answers;

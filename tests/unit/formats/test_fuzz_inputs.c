@@ -23,7 +23,7 @@ static const char *const formats[] = {
 };
 enum { FORMATS = sizeof formats / sizeof *formats };
 
-static struct outcome input_run(const char *path)
+static struct harness_outcome input_run(const char *path)
 {
     static uint8_t data[INPUT_MAX];
     FILE *file = fopen(path, "rb");
@@ -33,7 +33,7 @@ static struct outcome input_run(const char *path)
     assert_true(feof(file));
     assert_int_equal(fclose(file), 0);
     print_message("%s\n", path + strlen(FUZZ_CORPUS "/")); /* names the input if the harness aborts */
-    struct outcome outcome = harness_run(data, size);
+    struct harness_outcome outcome = harness_run(data, size);
     assert_non_null(outcome.format);
     return outcome;
 }
@@ -45,7 +45,8 @@ static bool is_finding(const char *path)
 
 /* Every request of every seed succeeds, and every format has a seed for which `reached` is true. `without`
  * has the formats that have nothing to fuzz, between blanks. */
-static void seeds_check(const char *pattern, bool (*reached)(const struct outcome *o), const char *without)
+static void seeds_check(const char *pattern, bool (*reached)(const struct harness_outcome *o),
+                        const char *without)
 {
     bool covered[FORMATS] = { false };
     unsigned problems = 0;
@@ -55,7 +56,7 @@ static void seeds_check(const char *pattern, bool (*reached)(const struct outcom
     for (size_t i = 0; i < seeds.gl_pathc; i++) {
         if (is_finding(seeds.gl_pathv[i]))
             continue;
-        struct outcome outcome = input_run(seeds.gl_pathv[i]);
+        struct harness_outcome outcome = input_run(seeds.gl_pathv[i]);
         if (*outcome.refusal) {
             print_error("%s is refused: %s\n", seeds.gl_pathv[i], outcome.refusal);
             problems++;
@@ -75,17 +76,17 @@ static void seeds_check(const char *pattern, bool (*reached)(const struct outcom
     assert_int_equal(problems, 0);
 }
 
-static bool was_inspected(const struct outcome *o)
+static bool was_inspected(const struct harness_outcome *o)
 {
     return o->inspected > 0;
 }
 
-static bool was_composed(const struct outcome *o)
+static bool was_composed(const struct harness_outcome *o)
 {
     return o->composed > 0;
 }
 
-static bool was_shown(const struct outcome *o)
+static bool was_shown(const struct harness_outcome *o)
 {
     return o->shown > 0;
 }
