@@ -102,7 +102,7 @@ static bool is_sentence(const struct response *r)
 {
     const char *word = r->text + content_offset(r), *after = word;
 
-    if (contains(r, text_has_suffix(r->path, ".list") ? "://" : "-----BEGIN ") || contains(r, " comment: "))
+    if (contains(r, text_has_suffix(r->path, ".list") ? ":/" : "-----BEGIN ") || contains(r, " comment: "))
         return false;
     while (isalpha((unsigned char)*after))
         after++;

@@ -43,8 +43,9 @@ def test_a_few_new_lines_extend_the_catalog_of_gems(bench):
 
 @pytest.mark.parametrize("kind, path, text", [
     ("deb", "vendor.list", b"deb https://vendor.example/%d stable main\n"),
+    ("deb", "local.list", b"deb file:/srv/%d ./\n"),
     ("rpm", "RPM-GPG-KEY-vendor", b"pub   ed25519 202%d-01-01 [SC]\n" + KEY),
-], ids=["list", "key"])
+], ids=["list", "list of a folder", "key"])
 def test_a_vendors_file_can_change(bench, kind, path, text):
     proxy = bench.proxy(kind)
     for number in (1, 2):
