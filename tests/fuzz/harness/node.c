@@ -287,6 +287,23 @@ STAND_IN(struct policy_verdict_of, policy_judge, const struct policy_view *v, co
     return stand_in_policy_known(v, version, listed);
 }
 
+STAND_IN(struct policy_verdict_of, policy_judge_file, const struct policy_view *v, const char *version,
+         int64_t released_ms, const struct digest_values *listed, const char *path)
+{
+    return stand_in_policy_known(v, version, listed);
+}
+
+STAND_IN(struct policy_verdict_of, policy_suppose, const struct policy_view *v, const char *version,
+         int64_t released_ms)
+{
+    return stand_in_policy_known(v, version, NULL);
+}
+
+STAND_IN(bool, policy_knows_files, const struct policy_view *v, const char *version)
+{
+    return false;
+}
+
 /* Asks for the date of an image, and then allows the image. */
 STAND_IN(enum err, registry_judge, struct worker *w, const struct repo *member, const struct policy_named *n,
          struct why *why, int64_t *ret_until_ms)
