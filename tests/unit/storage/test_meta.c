@@ -404,11 +404,12 @@ static void a_copy_is_one_moment_and_catches_up(void **state)
     enum { ROUNDS = 1500 };
     struct pair *p = *state;
     struct copier c = { .from = &p->leader };
-    static struct {
+    struct {
         void *data;
         size_t size;
-    } log[ROUNDS + 64];
+    } *log = calloc(p->index + ROUNDS + 1, sizeof *log); /* The migrations have the first indexes. */
     pthread_t thread;
+    assert_non_null(log);
     meta_close(p->follower.meta); /* the copy takes its place */
     meta_checkpointer_start(p->leader.dir);
     snprintf(c.path, sizeof c.path, "%s/" META_FILE, p->follower.dir);
@@ -439,8 +440,8 @@ static void a_copy_is_one_moment_and_catches_up(void **state)
         if (log[i].data)
             meta_apply_changeset(p->follower.meta, i, log[i].data, log[i].size);
         free(log[i].data);
-        log[i].data = NULL;
     }
+    free(log);
     assert_same(p);
 }
 

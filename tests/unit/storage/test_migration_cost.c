@@ -72,9 +72,10 @@ static int on_access(void *arg, int action, const char *table, const char *colum
                      const char *trigger)
 {
     struct cost *cost = arg;
+    bool is_row_access = action == SQLITE_READ || action == SQLITE_UPDATE || action == SQLITE_DELETE;
 
-    if ((action == SQLITE_READ || action == SQLITE_UPDATE || action == SQLITE_DELETE) &&
-        json_object_get(cost->old_tables, table))
+    /* The table `counter` has one row for each kind of id, however large the registry is. */
+    if (is_row_access && json_object_get(cost->old_tables, table) && strcmp(table, "counter") != 0)
         cost->touches_rows = true;
     return SQLITE_OK;
 }
