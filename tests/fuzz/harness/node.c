@@ -14,6 +14,7 @@
 #include "pantera/meta/advisories/advisory.h"
 #include "pantera/meta/advisories/reported.h"
 #include "pantera/meta/advisories/age.h"
+#include "pantera/registry/pull_gate.h"
 
 struct node node;
 
@@ -300,6 +301,11 @@ STAND_IN(struct policy_verdict_of, policy_suppose, const struct policy_view *v, 
 }
 
 STAND_IN(bool, policy_knows_files, const struct policy_view *v, const char *version)
+{
+    return false;
+}
+
+STAND_IN(bool, registry_gates_pulls, const struct repo *repo)
 {
     return false;
 }
