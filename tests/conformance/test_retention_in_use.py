@@ -371,6 +371,9 @@ def test_layers_stay_while_a_manifest_cannot_be_read(site):
     (path,) = site.garble("app/_manifests/*")
     assert path in site.run("failed")["message"]
     assert oci_stores(site, f"blobs/{sha(b'of a damaged manifest')}") == [True]
+    site.delete("app/_tags/latest")
+    site.delete(path)
+    site.run()
 
 
 def test_a_digest_with_escapes_keeps_its_layer(site):
