@@ -285,6 +285,8 @@ static bool stored_send(struct serve *s, const struct repo *member, int64_t size
     const struct get_otherwise otherwise = { on_lost, on_unreachable, s };
     const struct registry_as as = { s->want.content_type, NULL };
     bool proxy = repository_kind(member) == REPO_PROXY, sent;
+    /* A flight may only have confirmed the copy, so its bytes can still be lost or out of reach. */
+    bool is_last_try = s->lost_once || (fetched && s->unreachable);
 
     if (resume_is_in_doubt(s)) {
         resume_compare(s, member);
@@ -296,7 +298,7 @@ static bool stored_send(struct serve *s, const struct repo *member, int64_t size
         sent = s->want.here(s->req, member);
     else
         sent = get_or_otherwise(s->req, member, s->want.path, !proxy && as.content_type ? &as : NULL,
-                                fetched || s->lost_once ? NULL : &otherwise, s->failed);
+                                is_last_try ? NULL : &otherwise, s->failed);
     if (!sent)
         saving_cancel(saving);
     else if (saving)
