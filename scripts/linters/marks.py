@@ -22,7 +22,8 @@ SUFFIXES = (".c", ".h", ".def", ".sql")
 RELEASES = "include/pantera/base/releases.def"
 ARGUMENTS = "storage/meta/arguments.def"
 STORED_SETTINGS = "api/change_needs.c"
-GROUP_WALK = "storage/meta/repositories/group.c"  # it reads keys of repositories, which have their own marks
+# These read keys of repositories, which have their own marks.
+KEY_READERS = {"storage/meta/repositories/group.c", "storage/meta/artifacts/protected_tag.c"}
 # These describe the object of `_object`. Rows for "*" would cover them in every operation.
 OBJECT_IDENTITY = {"kind", "name", "id", "replaced", "resumed", "url"}
 
@@ -114,7 +115,7 @@ class CallGraph:
         self.reads: dict[tuple[str, str], set[str]] = {}
         self.public: dict[str, str] = {}
         for path, text in sources.items():
-            if not path.startswith("storage/meta/") or path == GROUP_WALK:
+            if not path.startswith("storage/meta/") or path in KEY_READERS:
                 continue
             for function in FUNCTION.finditer(without_comments(text)):
                 body, name = function[0], function[1]

@@ -588,15 +588,15 @@ int64_t retention_next_run(struct meta_reader *r, struct arena *a, const char *r
 void retention_note_change(struct txn *t, int64_t repo_id, const json_t *old, const json_t *config)
 {
     const json_t *rules = json_object_get(json_object_get(config, "repo"), "retention");
+    const json_t *old_rules = json_object_get(json_object_get(old, "repo"), "retention");
 
-    if (!json_array_size(rules) || !txn_has(t, "retention") ||
-        json_equal(rules, json_object_get(json_object_get(old, "repo"), "retention")))
+    if (!json_array_size(rules) || !txn_has(t, "retention") || json_equal(rules, old_rules))
         return;
     check(sql_do(t,
                  "INSERT INTO retention (repo_id, rules, done_ms) VALUES (?1, '', ?2) "
                  "ON CONFLICT (repo_id) DO UPDATE SET rules = '', done_ms = ?2",
                  "ii", repo_id, txn_date(t)) == OK);
-    retention_patterns_note(t, repo_id, json_get_nested(old, "repo.retention"), rules);
+    retention_patterns_note(t, repo_id, old_rules, rules);
     /* Older schemas lack the column. */
     (void)sql_do(t, "UPDATE retention SET changed_settled_ms = ? WHERE repo_id = ?", "ii", txn_settled(t),
                  repo_id);
