@@ -9,13 +9,13 @@ import os
 import subprocess
 
 import pytest
-from test_format_docker_clients import TLS, Machine
 
 import tools
 from format_bench import bench_fixture, shared_node
 from images import pushed
 from oci import EMPTY, OCI_MANIFEST, make_proxy, push_blob, sha
 from pantera import PASSWORD, USER, wait_until
+from podman import TLS, Machine
 from sboms import CONFIG, cyclonedx, layer_of, push_layer_image
 
 __all__ = ["bench_fixture", "shared_node"]
