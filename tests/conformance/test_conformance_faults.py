@@ -365,13 +365,13 @@ def test_an_archive_may_have_names_outside_ascii(scene, kind):
 
 @formats()
 def test_a_proxy_does_not_pass_on_the_folders_of_upstream(scene):
-    """Web servers answer the address of a folder with a page."""
+    """Web servers answer the address of a folder with a page. Only download sites are meant to show it."""
     def change(answer):
         answer.status = 200
         answer.become_web_page()
 
     scene.relay.change = change
-    for repo in scene.proxy_and_group():
+    for repo in scene.proxy_and_group(**({"site_urls": "ignore"} if scene.kind.name == "file" else {})):
         for folder in ("", "some/", "some/deeper/"):
             assert scene.admin.repo("GET", f"/{repo}/{folder}").body != WEB_PAGE, (repo, folder)
 

@@ -44,6 +44,9 @@ def days_until(text):
     return round((datetime.datetime.fromisoformat(text).timestamp() - time.time()) / 86400)
 
 
+NEEDED_BY = {"protect_immutable_tags": {"write_policy": "once"}}
+
+
 def fields_of_all_types(admin):
     """Each key once, with the smallest configuration that can have it."""
     seen = set()
@@ -69,7 +72,7 @@ def test_every_field_of_a_repository_understands_or_refuses(admin):
             assert refused.status == 400 and key in refused.body.decode() and advice in refused.body.decode()
         if field["type"] in UNDERSTOOD:
             typed, stored = UNDERSTOOD[field["type"]]
-            admin.must("PUT", path, {"repo": base | nested(key, typed)})
+            admin.must("PUT", path, {"repo": base | NEEDED_BY.get(key, {}) | nested(key, typed)})
             value = admin.must("GET", path)["repo"]
             for part in key.split("."):
                 value = value[part]

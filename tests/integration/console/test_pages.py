@@ -94,7 +94,7 @@ def test_the_parts_of_an_image_are_deleted_only_with_force(admin):
     admin.must("DELETE", "/repositories/images/packages", {"path": "kept"})
 
 
-def test_a_platform_is_deleted_only_after_its_index_or_with_force(admin):
+def test_a_platform_is_deleted_only_with_its_index_or_with_force(admin):
     index, _ = push_signed_image(admin, "images/both", ["1"])
     listed = admin.repo("GET", "/v2/images/both/manifests/1", headers={"Accept": INDEX}).json()["manifests"]
     first, second = ("both/_manifests/" + one["digest"].replace(":", "/") for one in listed[:2])
@@ -107,7 +107,7 @@ def test_a_platform_is_deleted_only_after_its_index_or_with_force(admin):
         assert refused.status == 409 and index in refused.json()["message"], refused
     admin.must("DELETE", "/repositories/images/artifacts", {"path": first, "force": True})
     admin.must("DELETE", f"/repositories/images/packages/both?version={index}")
-    admin.must("DELETE", "/repositories/images/artifacts", {"path": second})
+    assert admin.api("DELETE", "/repositories/images/artifacts", {"path": second}).status == 404  # gone too
 
 
 def test_the_lists_of_referrers_are_not_deleted(admin):

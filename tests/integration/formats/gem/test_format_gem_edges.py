@@ -89,10 +89,15 @@ def test_a_classic_upstream_gets_a_compact_index(place, classic):
 
 def test_a_bad_specification_harms_only_its_version(place, classic):
     place.up.files.update(classic)
-    place.up.files["quick/Marshal.4.8/base-1.0.gemspec.rz"] = b"<html>"
+    place.up.files["quick/Marshal.4.8/base-1.0.gemspec.rz"] = b"\x78\x9c\0damaged"
     del place.up.files["quick/Marshal.4.8/base-1.4.gemspec.rz"], place.up.files["prerelease_specs.4.8.gz"]
     assert text(place, place.group, "info/base") == "---\n1.5 |\n"
     place.get(place.group, "gems/base-1.4.gem")
+
+
+def test_a_firewalls_page_does_not_hide_a_version(place, classic):
+    place.up.files.update(classic | {"quick/Marshal.4.8/base-1.0.gemspec.rz": b"<html>"})
+    assert b"it is a web page" in place.get(place.proxy, "info/base", 502).body
 
 
 def test_a_gem_that_a_compact_index_lacks_costs_no_old_list(place):
