@@ -35,7 +35,10 @@ function sentence(item) {
   const pattern = (!item.before && translated(`${key}.new`)) || translated(key) ||
       t('audit.other', {action: item.action});
   /** @type {Record<string, string>} */
-  const names = {'{actor}': item.actor || t('audit.nobody'), '{resource}': item.resource_name ?? item.resource};
+  const names = {
+    '{actor}': item.actor || t('audit.nobody'),
+    '{resource}': item.resource_name ?? item.resource
+  };
   return pattern.split(/(\{actor\}|\{resource\})/)
       .map((/** @type {string} */ part) => (part in names ? h('strong', null, names[part]) : part));
 }

@@ -29,7 +29,7 @@ struct forward {
     int64_t proxy_id; /* of the repository whose remote is asked */
     struct upstream_remote remote;
     const char *path, *method;
-    const char *notice; /* the header "<format>-notice": a text for the person at the client */
+    const char *notice; /* the header FORMAT-notice: a text for the person at the client */
     char *body;         /* may still be sent after the request has ended */
     struct upstream_request request;
     char piece[PIECE];
