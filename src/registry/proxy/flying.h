@@ -76,7 +76,7 @@ struct reconnect {
 
 /* This is the state of validate.c. */
 struct validation {
-    enum err result; /* as in response.h; AGAIN: there is none yet */
+    enum err result; /* as in response.h; AGAIN until the format has decided */
     struct why why;
     const char *content_type;    /* as upstream has declared it; or NULL */
     enum absence_status absence; /* from before the response; it applies again if that is rejected */
@@ -299,10 +299,12 @@ static inline bool flight_has_claim(const struct flight *f)
     return f->claim_state == CLAIM_HELD || f->claim_state == CLAIM_RENEWING;
 }
 
-/* The store has failed, and the flight goes on with the scratch file alone. */
+/* The store is down, or could not sync the complete file. The flight goes on with the scratch file alone. */
 static inline bool flight_is_unstored(const struct flight *f)
 {
-    return f->scratch && stage_err(f->stage) == ERR_STORE_DOWN;
+    enum err e = f->scratch ? stage_err(f->stage) : OK;
+
+    return e == ERR_STORE_DOWN || (e == ERR_IO && stage_digests(f->stage)->kinds);
 }
 
 /* Asks upstream with HEAD, because nobody needs the bytes. */

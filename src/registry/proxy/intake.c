@@ -26,9 +26,10 @@ static void on_room(struct stage *s, void *arg)
 static void on_staged(struct stage *s, enum err e, const struct why *why, void *arg)
 {
     struct flight *f = arg;
+    bool has_bytes_to_release = flight_is_unstored(f) && !f->view.good;
 
     (void)s;
-    if (e && e != ERR_STORE_DOWN) {
+    if (e && e != ERR_STORE_DOWN && !has_bytes_to_release) {
         flight_end(f, e == ERR_TOO_BIG ? ERR_UPSTREAM : e, why); /* It is not the client's fault. */
         return;
     }

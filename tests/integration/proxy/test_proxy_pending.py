@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A proxy sends a file before its copy is durable. The row waits for the copy; readers wait for the row."""
 import contextlib
+import gzip
 import os
 import sqlite3
 
@@ -53,6 +54,16 @@ def test_a_copy_that_is_not_durable_gets_no_row(make_node, up, point):
     for name in ("small", "large"):
         assert admin.get(f"/mirror/{name}").body == up.files[name]
     wait_until("both syncs have failed", lambda: figure_of(admin, "pantera_store_errors_total") == 2)
+    node.stop()
+    assert not rows_of(node)
+
+
+def test_a_download_outlasts_a_sync_that_fails_before_its_validation_ends(make_node, up):
+    node = make_node(env={"PANTERA_FAULTS": "blob.fsync=EIO:1+"})
+    admin = node.admin()
+    put_proxy(admin, "mirror", up.url)
+    up.files["slow.gz"] = gzip.compress(os.urandom(600_000) + bytes(30_000_000))
+    assert admin.get("/mirror/slow.gz").body == up.files["slow.gz"]
     node.stop()
     assert not rows_of(node)
 
