@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The reader's own account: password, tokens for clients, second factor, sessions. And signing in.
+import {callbackUrl, currentPath, replaceAddress} from './address.js';
 import {call, get, signIn} from './api.js';
 import {action, buttons, facts, page, row, rows, screen, tag, tell, time} from './components.js';
 import {h} from './dom.js';
@@ -12,21 +13,19 @@ import {card, grid} from './ui/parts.js';
 
 // --- signing in ---
 
-const callbackUrl = () => `${location.origin}/console/callback`;
-
 // The provider sends the browser back to /console/callback. What must survive that is in this tab's storage.
 async function leaveFor(provider) {
   const {url, state} =
       await get(`/auth/providers/${provider}/redirect?callback_url=${encodeURIComponent(callbackUrl())}`);
   sessionStorage.setItem(
-      'sign-in', JSON.stringify({provider, state, address: location.pathname + location.search}));
+      'sign-in', JSON.stringify({provider, state, address: currentPath() + location.search}));
   location.assign(url);
 }
 
 export async function callback(query) {
   const begun = JSON.parse(sessionStorage.getItem('sign-in') ?? '{}');
   sessionStorage.removeItem('sign-in');
-  history.replaceState(null, '', begun.address ?? '/console/');
+  replaceAddress(begun.address ?? '/console/');
   if (!begun.state || begun.state !== query.get('state')) throw new Error(t('wrong state'));
   if (!query.get('code')) throw new Error(query.get('error_description') ?? query.get('error'));
   const answer =

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Calls the management API. The session is in cookies that scripts cannot read (src/auth/cookie.c).
+import {publicAddress} from './address.js';
 
 export class Failure extends Error {
   // `field`: the path of the faulty value in the request, such as "repo.remotes[0].url".
@@ -11,7 +12,10 @@ export class Failure extends Error {
   }
 }
 
-const request = (method, path, body, headers) => fetch(`/api/v1${path}`, {
+/** @param {string} path */
+export const apiUrl = (path) => publicAddress(`/api/v1${path}`);
+
+const request = (method, path, body, headers) => fetch(apiUrl(path), {
   method,
   headers: {Prefer: 'handling=strict', ...headers, ...(body && {'Content-Type': 'application/json'})},
   body: body && JSON.stringify(body),
@@ -83,7 +87,7 @@ export const upload = (repository, path, file, progress) => new Promise((resolve
   const xhr = new XMLHttpRequest();
   xhr.open(
       'PUT',
-      `/api/v1/repositories/${encodeURIComponent(repository)}/artifact?path=${encodeURIComponent(path)}`,
+      apiUrl(`/repositories/${encodeURIComponent(repository)}/artifact?path=${encodeURIComponent(path)}`),
   );
   xhr.responseType = 'json';
   xhr.upload.onprogress = (event) => progress(event.loaded / event.total);

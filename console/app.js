@@ -2,6 +2,7 @@
 // Chooses the screen: each screen has an address. A visitor who is not signed in sees what the role
 // "anonymous" may read, and otherwise the sign-in form. The address stays, so that the form leads on to the
 // screen that the user wanted.
+import {currentPath, leadsToScreen, publicAddress, replaceAddress} from './address.js';
 import {call, get} from './api.js';
 import {tell} from './components.js';
 import {h} from './dom.js';
@@ -27,7 +28,7 @@ const reader = {
     await show();
   },
   go: (address) => {
-    history.pushState(null, '', address);
+    history.pushState(null, '', publicAddress(address));
     scrollTo(0, 0);
     return show();
   },
@@ -64,24 +65,23 @@ async function whoIsThere() {
 }
 
 async function screenHere() {
-  if (location.pathname === '/console/callback')
+  if (currentPath() === '/console/callback')
     await (await account()).callback(new URLSearchParams(location.search));
-  if (location.pathname === SIGN_IN) {
+  if (currentPath() === SIGN_IN) {
     reader.me = null;
     reader.me = await get('/auth/me');
-    history.replaceState(null, '', before);
+    replaceAddress(before);
   }
-  before = location.pathname + location.search;
+  before = currentPath() + location.search;
   try {
     reader.me ??= await whoIsThere();
   } catch (e) {
     // Without a majority the node cannot say who is there, but it shows an administrator whom it reaches.
-    if (e.status === 503 && location.pathname === '/console/system') return screenOfAddress(reader);
+    if (e.status === 503 && currentPath() === '/console/system') return screenOfAddress(reader);
     throw e;
   }
   // The figures of the home screen are for users.
-  if (reader.me.anonymous && /^\/console\/?$/.test(location.pathname))
-    history.replaceState(null, '', '/console/repositories');
+  if (reader.me.anonymous && /^\/console\/?$/.test(currentPath())) replaceAddress('/console/repositories');
   if (reader.me.must_change_password) return (await account()).mustChange(reader.me, signedIn);
   return await screenOfAddress(reader) ?? failure(t('not found'), t('no screen'));
 }
@@ -121,9 +121,7 @@ document.addEventListener('click', (event) => {
   if (!link || event.defaultPrevented || event.button || event.ctrlKey || event.metaKey || event.shiftKey ||
       event.altKey)
     return;
-  if (link.origin !== location.origin || !link.pathname.startsWith('/console/') ||
-      link.getAttribute('href').startsWith('#'))
-    return;
+  if (!leadsToScreen(link) || link.getAttribute('href').startsWith('#')) return;
   event.preventDefault();
   reader.go(link.href);
 });

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // What screens are made of: links, lists, tables, dialogs, buttons that do something.
+import {currentPath} from './address.js';
 import {encodePath} from './api.js';
 import {h} from './dom.js';
 import {listen} from './events.js';
@@ -72,7 +73,7 @@ export const tabs = (label, ...links) => h(
     {class: 'tabs', 'aria-label': label},
     links.filter(Boolean).map(
         ([text, href, current]) =>
-            h('a', {href, 'aria-current': (current ?? href === location.pathname) && 'page'}, text),
+            h('a', {href, 'aria-current': (current ?? href === currentPath()) && 'page'}, text),
         ),
 );
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Makes elements. Texts become text nodes and never HTML, so a package's name or readme can't add elements.
+import {publicAddress} from './address.js';
 
 // h('a', { href: '/x', onclick: f, class: 'big' }, 'text', child, [more]); null and false are left out.
 /**
@@ -16,6 +17,8 @@ function fill(element, properties, children) {
     if (value === null || value === undefined || value === false) continue;
     if (typeof value === 'function')
       element.addEventListener(key.slice(2), value);
+    else if (key === 'href')
+      element.setAttribute(key, publicAddress(String(value)));
     else
       element.setAttribute(key, value === true ? '' : value);
   }

@@ -2,7 +2,7 @@
 // Tells the present screen what happens in the cluster (GET /events). Browsers allow only six connections to
 // a server, so a hidden tab closes its stream and later continues after its last event. EventSource cannot
 // begin at a given event, so this reads the stream itself.
-import {get} from './api.js';
+import {apiUrl, get} from './api.js';
 
 let screen = new AbortController();
 
@@ -30,7 +30,7 @@ async function follow(last, hear, signal) {
     try {
       if (document.hidden) continue;
       const headers = {Accept: 'text/event-stream', 'Last-Event-ID': last};
-      const response = await fetch('/api/v1/events', {headers, signal: connection.signal});
+      const response = await fetch(apiUrl('/events'), {headers, signal: connection.signal});
       if (response.status === 401) await get('/auth/me');  // renews the session
       for await (const line of lines(response)) {
         if (!line.startsWith('data: ')) continue;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Knows the addresses and menu links of all features. The build joins each screens/*/feature.json into one
 // list, so a new feature changes no shared file. A screen's module is loaded when somebody opens the screen.
+import {currentPath} from './address.js';
 
 /** @type {Feature[]} */
 const features = await (await fetch(new URL('all/feature.json', import.meta.url))).json();
@@ -19,7 +20,7 @@ const links = features.flatMap((feature) => feature.links ?? []).sort((a, b) => 
  */
 export async function screenOfAddress(reader) {
   for (const {pattern, target} of routes) {
-    const match = location.pathname.match(pattern);
+    const match = currentPath().match(pattern);
     if (!match) continue;
     const query = new URLSearchParams(location.search);
     const [module, name] = target.split('#');
@@ -38,7 +39,7 @@ export function menuLinks(menu, reader, subject = '') {
       .filter((link) => !(link.users && reader.me.anonymous))
       .map((link) => {
         const href = `/console${link.href.replace(':', () => encodeURIComponent(subject))}`;
-        const related = link.also && new RegExp(`^/console(${link.also})(/|$)`).test(location.pathname);
-        return {...link, href, current: location.pathname === href || Boolean(related)};
+        const related = link.also && new RegExp(`^/console(${link.also})(/|$)`).test(currentPath());
+        return {...link, href, current: currentPath() === href || Boolean(related)};
       });
 }

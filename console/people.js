@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The providers with which people sign in (docs/guide/sso.md).
+import {callbackUrl} from './address.js';
 import {call, get} from './api.js';
 import {
   action,
@@ -28,7 +29,7 @@ const providerFields = (type, names, isNew) =>
              [{name: 'issuer', type: 'url', required: true}]),
      {name: 'client-id', type: 'text', required: true},
      {name: 'client-secret', type: 'password'},
-     {name: 'redirect-uri', type: 'url', required: isNew, default: `${location.origin}/console/callback`},
+     {name: 'redirect-uri', type: 'url', required: isNew, default: callbackUrl()},
      {name: 'default-role', type: 'word', values: names},
      {name: 'group-roles', type: 'object'},
      {name: 'allowed-groups', type: 'list'},

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The frame around every screen: the side navigation, and the header with the search field and the account.
+import {currentPath} from './address.js';
 import {signOut} from './api.js';
 import {action, messages} from './components.js';
 import {h} from './dom.js';
@@ -52,7 +53,7 @@ function searchField(reader) {
   let waiting = 0;
   function search() {
     clearTimeout(waiting);
-    if (location.pathname !== SEARCH)
+    if (currentPath() !== SEARCH)
       return reader.go(`${SEARCH}?${new URLSearchParams({q: input.value.trim()})}`);
     const url = new URL(location.href);
     url.searchParams.set('q', input.value.trim());
@@ -61,7 +62,7 @@ function searchField(reader) {
   }
   input.addEventListener('input', () => {
     clearTimeout(waiting);
-    waiting = setTimeout(() => location.pathname === SEARCH && search(), 150);
+    waiting = setTimeout(() => currentPath() === SEARCH && search(), 150);
   });
   addEventListener('keydown', (event) => {
     const target = /** @type {Element} */ (event.target);
@@ -143,7 +144,7 @@ export function makeShell(reader) {
   /** @param {View} view */
   function present(view) {
     const known = Boolean(reader.me) && !reader.me.must_change_password;
-    const searching = location.pathname === SEARCH;
+    const searching = currentPath() === SEARCH;
     const typing = searching && document.activeElement === search.input;
     body.className = known ? 'inside' : 'outside';
     setMenu(false);

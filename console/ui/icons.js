@@ -65,4 +65,5 @@ const PATHS = {
 export const icon = (name) =>
     svg('svg', {class: 'icon', viewBox: '0 0 24 24', 'aria-hidden': 'true'}, svg('path', {d: PATHS[name]}));
 
-export const mark = () => h('img', {class: 'mark', src: '/console/assets/icon.svg', alt: ''});
+export const mark = () =>
+    h('img', {class: 'mark', src: new URL('../icon.svg', import.meta.url).pathname, alt: ''});

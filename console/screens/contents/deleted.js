@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The deleted files that a repository still keeps, and their way back.
+import {currentPath} from '../../address.js';
 import {call, get} from '../../api.js';
 import {action, endless, filesUrl, path, row, tell, time} from '../../components.js';
 import {h} from '../../dom.js';
@@ -48,6 +49,6 @@ export async function deleted([name], query, reader) {
   }, line, t('deleted.none'));
   await list.first;
   return repositoryScreen(
-      name, repo, reader, path(t('folder'), [name, filesUrl(name)], [t('deleted.files'), location.pathname]),
+      name, repo, reader, path(t('folder'), [name, filesUrl(name)], [t('deleted.files'), currentPath()]),
       mayRestore && h('p', null, action(t('deleted.restore folder'), askForFolder)), list.element);
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // What people can do with one version. The server says which actions the reader has.
+import {replaceAddress} from '../../address.js';
 import {allPages, call, encodePath} from '../../api.js';
 import {action, buttons, dialog, packageUrl, repositoryUrl, tell} from '../../components.js';
 import {h} from '../../dom.js';
@@ -17,7 +18,7 @@ import {shortName} from './image.js';
  * @type {(subject: Subject, path: string, body?: Json) => Promise<void>}
  */
 function change({repository, about, version, reader}, path, body) {
-  history.replaceState(null, '', packageUrl(repository, about.title, version.version));
+  replaceAddress(packageUrl(repository, about.title, version.version));
   return reader.send('POST', path, body);
 }
 

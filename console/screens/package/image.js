@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The parts of the page of a container image: its tags by digest, platforms, layers, labels and referrers.
+import {currentPath} from '../../address.js';
 import {packageUrl, row, tabs, tag, time} from '../../components.js';
 import {h} from '../../dom.js';
 import {number, size, t} from '../../texts.js';
@@ -130,8 +131,8 @@ function platformCards(image, query) {
   const chosen =
       platforms.find((p) => p.digest === query.get('platform')) ?? platforms.find(isStored) ?? platforms[0];
   if (!chosen) return null;
-  const address = (/** @type {Json} */ platform) => `${location.pathname}?${
-      new URLSearchParams({...Object.fromEntries(query), platform: platform.digest})}`;
+  const address = (/** @type {Json} */ platform) =>
+      `${currentPath()}?${new URLSearchParams({...Object.fromEntries(query), platform: platform.digest})}`;
   return [
     card(
         {
