@@ -4,6 +4,9 @@
 #     docker compose up                            one node on port 8080
 #     docker compose up node-1 node-2 node-3       three nodes on 8080, 18080 and 28080, with an S3 server
 #     docker compose --profile cluster down -v     stops both, and deletes their data
+#
+# Port 8080 serves packages, the API and the console, and you can map any other port to it. Volumes from before
+# 0.6.0 keep the API and the console on 8086, unless you add PANTERA_SINGLE_PORT: "true" to their environment.
 
 x-pantera: &pantera
   image: localhost/pantera
@@ -21,6 +24,7 @@ x-node: &node
     s3: {condition: service_started}
 
 x-cluster: &cluster
+  PANTERA_NODE_SINGLE_PORT_IF_NEW: "true"
   PANTERA_CLUSTER_LISTEN: 0.0.0.0:7070
   PANTERA_CLUSTER_PEERS: 1=node-1:7070,2=node-2:7070,3=node-3:7070
   PANTERA_CLUSTER_CA: /certs/ca.pem
@@ -37,6 +41,7 @@ services:
     <<: *pantera
     ports: ["127.0.0.1:8080:8080", "127.0.0.1:8086:8086"]
     volumes: ["pantera:/var/lib/pantera"]
+    environment: {PANTERA_NODE_SINGLE_PORT_IF_NEW: "true"}
 
   node-1:
     <<: *node

@@ -8,7 +8,7 @@
 struct console_file {
     const char *name;              /* "app.js" */
     const char *digest;            /* of its content, for the ETag */
-    const unsigned char *bytes[2]; /* as it is; as gzip file */
+    const unsigned char *bytes[2]; /* as it is; as gzip file, or NULL */
     size_t sizes[2];
 };
 extern const struct console_file console_files[];

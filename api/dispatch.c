@@ -164,6 +164,7 @@ void api_on_refused(struct http_request *req, enum err e, const char *text)
 {
     struct why why = { "" };
     const struct http_router *other;
+    shared_port_divert(req);
     metrics_began(req);
     auth_hide_keys(req);
     enum err limited = dialect_enter(req, &other, &why);

@@ -52,8 +52,17 @@ void gate_stop(struct worker *w);
 
 /* --- console.c: true if the request was for the web console, and has its answer. console_redirect sends
  *     browsers that open the repository port there --- */
+#define CONSOLE_PATH "/console"
+#define CONSOLE_RESERVED_PATH "/.console" /* no repository can have this name */
 bool console_serve(struct http_request *req);
 bool console_redirect(struct http_request *req);
+bool is_from_browser(const struct http_request *req);
+
+/* --- shared_port.c --- */
+/* True if the request came to a shared port, and is for the management API or the console. It then has the
+ * listener options of the management API. */
+bool shared_port_divert(struct http_request *req);
+bool console_name_is_taken(struct http_request *req); /* by a repository or a global prefix */
 
 /* --- repository_port.c: handles req->target as that port does, for the signed-in caller (explain.c) --- */
 void api_repository_rehearse(struct http_request *req);

@@ -10,6 +10,8 @@
 
 #include "api/internal.h"
 #include "api/settings.h"
+#include "pantera/base/text.h"
+#include "pantera/worker/address.h"
 
 /* --- the sources, merged: {"schemas": {}, "queries": {}, "handlers": {}} --- */
 
@@ -384,7 +386,6 @@ const json_t *openapi_input(const char *handler)
 
 /* The first request builds the text; then all workers share it until the process ends. */
 static char *document_text;
-static size_t document_size;
 
 static void document_make(void)
 {
@@ -393,7 +394,6 @@ static void document_make(void)
     check(document != NULL);
     document_text = json_dumps(document, JSON_COMPACT);
     check(document_text != NULL);
-    document_size = strlen(document_text);
     json_decref(document);
 }
 
@@ -401,5 +401,9 @@ void openapi_get(struct http_request *req)
 {
     static uv_once_t once = UV_ONCE_INIT;
     uv_once(&once, document_make);
-    http_reply(req, 200, "application/json", document_text, document_size);
+    const char *path = public_address(req, PUBLIC_THIS_PORT).path, *text = document_text;
+    if (*path)
+        text = text_replace(&req->arena, text, "\"servers\":[{\"url\":\"/\"",
+                            arena_printf(&req->arena, "\"servers\":[{\"url\":\"%s\"", path));
+    http_reply(req, 200, "application/json", text, strlen(text));
 }

@@ -50,6 +50,7 @@ struct program;
 
 struct listeners { /* one worker's */
     struct worker worker;
+    struct http_listener_options shared; /* for the management requests on the repository port */
     struct http_listener_options options[LISTENERS], dialects[API_DIALECTS_MOST], roots[CONFIG_ROOT_PORTS];
     struct program *program;
     struct why why;
@@ -112,7 +113,8 @@ static enum err listen_dialects(struct listeners *l)
                                                          .on_request = api_on_request,
                                                          .on_refused = api_on_refused,
                                                          .on_finished = api_on_finished,
-                                                         .context = &l->worker };
+                                                         .context = &l->worker,
+                                                         .is_for_management = true };
         if (api_dialect_listener(l->program->config, i, &l->dialects[i]))
             e = listen_port(l, &l->dialects[i], NULL);
     }
@@ -132,6 +134,14 @@ static enum err listen_roots(struct listeners *l)
     return e;
 }
 
+static void repository_port_share(struct listeners *l)
+{
+    l->shared = l->options[1];
+    l->shared.port = l->options[0].port;
+    l->options[0].management = &l->shared;
+    l->options[0].on_request = api_on_shared_request;
+}
+
 static enum err listen_all(struct listeners *l)
 {
     struct program *p = l->program;
@@ -148,6 +158,8 @@ static enum err listen_all(struct listeners *l)
                                                         .port = p->ports[i],
                                                         .tls = i < 2 ? p->tls : NULL,
                                                         .proxy_protocol = proxied[i],
+                                                        .base_path = i < 2 ? config->base_path : NULL,
+                                                        .is_for_management = i == 1,
                                                         .error_form = forms[i],
                                                         .on_request = handlers[i],
                                                         .on_refused = api_on_refused,
@@ -157,8 +169,15 @@ static enum err listen_all(struct listeners *l)
         enum err e = listen_port(l, &l->options[i], &p->ports[i]);
         if (e)
             return e;
+        l->options[i].port = p->ports[i];
+    }
+    if (l->worker.loop.index == 0) { /* The configuration may have said 0, but addresses need the numbers. */
+        p->config->port = p->ports[0];
+        p->config->api_port = p->ports[1];
     }
     enum err e = listen_roots(l);
+    if (config->single_port) /* after listen_roots has copied the options */
+        repository_port_share(l);
     return e ? e : listen_dialects(l);
 }
 
@@ -249,9 +268,11 @@ static void announce(struct program *p)
     const char *given = p->config->host;
     bool all = strcmp(given, "0.0.0.0") == 0 || strcmp(given, "::") == 0;
     snprintf(host, sizeof host, strchr(given, ':') && !all ? "[%s]" : "%s", all ? "localhost" : given);
-    log_say("console       %s://%s:%d/console/\n", scheme(p), host, p->ports[1]);
-    log_say("repositories  %s://%s:%d/\n", scheme(p), host, p->ports[0]);
-    log_say("management    %s://%s:%d/api/v1\n", scheme(p), host, p->ports[1]);
+    const char *path = p->config->base_path ? p->config->base_path : "";
+    int api_port = p->config->single_port ? p->ports[0] : p->ports[1];
+    log_say("console       %s://%s:%d%s/console/\n", scheme(p), host, api_port, path);
+    log_say("repositories  %s://%s:%d%s/\n", scheme(p), host, p->ports[0], path);
+    log_say("management    %s://%s:%d%s/api/v1\n", scheme(p), host, api_port, path);
     log_say("metrics       http://%s:%d/metrics\n", host, p->ports[2]);
     if (isatty(STDOUT_FILENO) && !log_enabled(LOG_DEBUG))
         log_say("log           only warnings here; a file or a pipe gets all lines, as JSON\n");
@@ -625,6 +646,8 @@ static int run_server(const char *config_file, bool recover, bool replace_keys)
     e = cluster_check_library(&why);
     if (!e && !recovers_running)
         e = process_claim(p.config->home, &why);
+    if (!e && !p.config->single_port_is_set)
+        e = process_single_port(p.config->home, p.config->single_port_if_new, &p.config->single_port, &why);
     if (e) {
         fprintf(stderr, "panterad: %s\n", why.text);
         return 1;

@@ -22,6 +22,7 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/log.h"
+#include "pantera/meta.h"
 
 enum { FOR_OTHERS = 077 };
 
@@ -198,4 +199,30 @@ bool process_runs_in(const char *home)
     bool is_held = flock(lock, LOCK_SH | LOCK_NB) != 0;
     close(lock);
     return is_held;
+}
+
+#define SINGLE_PORT_FILE "single-port"
+
+static bool folder_contains(const char *home, const char *name)
+{
+    char path[4096];
+
+    snprintf(path, sizeof path, "%s/%s", home, name);
+    return access(path, F_OK) == 0;
+}
+
+enum err process_single_port(const char *home, bool if_new, bool *ret, struct why *why)
+{
+    char path[4096];
+
+    *ret = folder_contains(home, SINGLE_PORT_FILE);
+    if (*ret || !if_new || folder_contains(home, "node.json") || folder_contains(home, META_FILE))
+        return OK;
+    snprintf(path, sizeof path, "%s/" SINGLE_PORT_FILE, home);
+    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return fail(why, ERR_IO, "cannot create '%.150s': %s", path, strerror(errno));
+    close(fd);
+    *ret = true;
+    return OK;
 }

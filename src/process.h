@@ -25,5 +25,8 @@ void process_notify(const char *lines);
  * the folder, and it contains other files. */
 enum err process_claim(const char *home, struct why *why);
 bool process_runs_in(const char *home); /* another process has claimed the folder */
+/* The default of meta.single_port for a claimed folder. With `if_new`, a folder that has no data yet gets a
+ * file that turns it on for good. So a launcher can ask for one port without changing older installations. */
+enum err process_single_port(const char *home, bool if_new, bool *ret, struct why *why);
 
 #endif

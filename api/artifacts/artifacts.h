@@ -36,7 +36,11 @@ void artifacts_remove(struct http_request *req, const struct repo *repo, const c
 void artifacts_missing(struct http_request *req, const char *path); /* 404 */
 /* {"sha256": hex, ...}; a new reference. */
 json_t *artifacts_checksums(const struct digest_values *d);
-/* The shell commands that install an artifact from `repo`, an array; a new reference. `path` NULL: the
+/* install_source.c: the repository from which the caller's client should install a package of `repo`: a group
+ * that serves the same package, or else `repo`. `path` or `package` may be NULL. */
+const struct repo *install_source(struct http_request *req, const struct repo *repo, const char *path,
+                                  const char *package);
+/* The shell commands that install an artifact of `repo`, an array; a new reference. `path` NULL: the
  * release `name` `version`, of which no file is here yet. */
 json_t *artifacts_install(struct http_request *req, const struct repo *repo, const char *path,
                           const char *name, const char *version);

@@ -5,7 +5,6 @@
 
 #include "api/artifacts/artifacts.h"
 #include "api/internal.h"
-#include "api/repositories/repositories.h"
 #include "pantera/auth/patterns.h"
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
@@ -14,16 +13,16 @@
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/registry/document.h"
+#include "pantera/worker/address.h"
 
 /* Where clients find the repository. */
 static struct pull_place place_of(struct http_request *req, const struct repo *repo)
 {
-    const char *url = api_repository_url(req), *host = strstr(url, "://");
+    struct public_address address = public_address(req, PUBLIC_REPOSITORIES);
     const json_t *known_as = json_object_get(json_object_get(repo->config, "repo"), "repository");
 
-    host = host ? host + 3 : url;
-    return (struct pull_place){ .url = url,
-                                .host = arena_strndup(&req->arena, host, strcspn(host, "/")),
+    return (struct pull_place){ .url = address.url,
+                                .host = address.host,
                                 .upstream = repository_kind(repo) != REPO_LOCAL,
                                 .known_as = json_string_value(known_as) };
 }
@@ -45,14 +44,20 @@ static bool is_hosted_file(struct http_request *req, const struct repo *repo, co
     return false;
 }
 
-static json_t *commands_list(struct http_request *req, const struct repo *repo, const char *path,
-                             struct pull_place *place)
+/* `package` has only the name, version and image, as far as they are known. */
+static json_t *commands_list(struct http_request *req, const struct repo *asked, const char *path,
+                             const struct pull_place *package)
 {
+    const struct repo *repo = install_source(req, asked, path, package->name);
+    struct pull_place place = place_of(req, repo);
     const char *lines[PULL_LINES];
     json_t *list = json_array();
 
-    place->own = !place->upstream || is_hosted_file(req, repo, path);
-    unsigned n = format_pull(&req->arena, repo->format, place, repo->name, path, lines);
+    place.name = package->name;
+    place.version = package->version;
+    place.image = package->image;
+    place.own = repository_kind(asked) == REPO_LOCAL || is_hosted_file(req, asked, path);
+    unsigned n = format_pull(&req->arena, repo->format, &place, repo->name, path, lines);
     for (unsigned i = 0; i < n; i++)
         json_array_append_new(list, json_string(lines[i]));
     return list;
@@ -61,21 +66,14 @@ static json_t *commands_list(struct http_request *req, const struct repo *repo, 
 json_t *artifacts_install(struct http_request *req, const struct repo *repo, const char *path,
                           const char *name, const char *version)
 {
-    struct pull_place place = place_of(req, repo);
-
-    place.name = name;
-    place.version = version;
-    return commands_list(req, repo, path, &place);
+    return commands_list(req, repo, path, &(struct pull_place){ .name = name, .version = version });
 }
 
 json_t *artifacts_image_install(struct http_request *req, const struct repo *repo, const char *name,
                                 const char *version, const json_t *image)
 {
-    struct pull_place place = place_of(req, repo);
-
-    place.version = version;
-    place.image = image;
-    return commands_list(req, repo, image_reference_path(&req->arena, name, version), &place);
+    return commands_list(req, repo, image_reference_path(&req->arena, name, version),
+                         &(struct pull_place){ .name = name, .version = version, .image = image });
 }
 
 /* --- set-up --- */
@@ -207,10 +205,16 @@ void artifacts_setup(struct http_request *req)
         reply_fail_text(req, ERR_INTERNAL, "the table of set-up texts cannot be read");
         return;
     }
+    if (public_address(req, PUBLIC_REPOSITORIES).source == ADDRESS_GUESSED)
+        reply_warn(req,
+                   "This request came through a mapped port or an unknown proxy, so clients may not reach "
+                   "%.200s. An administrator can set meta.base_url to the public address, or use one port "
+                   "with meta.single_port.",
+                   place.url);
     reply_json(req, 200,
-               json_pack("{s:s, s:s, s:s, s:s++, s:o, s:o, s:o}", "type", repo->type, "format", repo->format,
-                         "kind", kinds[repository_kind(repo)], "url", place.url, "/",
+               json_pack("{s:s, s:s, s:s, s:s++, s:o, s:o, s:o, s:O*}", "type", repo->type, "format",
+                         repo->format, "kind", kinds[repository_kind(repo)], "url", place.url, "/",
                          percent_encode(&req->arena, repo->name, false), "files",
                          files_of(&req->arena, repo, clients), "clients", clients, "scopes",
-                         token_scopes(repo, about.no_uploads ? NULL : target)));
+                         token_scopes(repo, about.no_uploads ? NULL : target), "warnings", req->warnings));
 }

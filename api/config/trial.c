@@ -90,7 +90,9 @@ json_t *trial_run(struct http_request *outer, struct meta_draft *draft, bool is_
     struct worker worker = { .config = real->config,
                              .cluster = real->cluster,
                              .reader = meta_draft_reader(draft) };
-    struct http_listener_options listener = { .error_form = outer->listener->error_form, .context = &worker };
+    struct http_listener_options listener = { .error_form = outer->listener->error_form,
+                                              .context = &worker,
+                                              .is_for_management = true };
     struct http_request *req = http_own_request(outer->server, &listener, outer->id);
     struct why why = { "" };
     json_t *answer = NULL;

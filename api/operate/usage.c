@@ -11,6 +11,7 @@
 #include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/repositories/dashboard.h"
 #include "pantera/meta/repositories/usage.h"
+#include "pantera/worker/address.h"
 
 enum { HOUR_MS = 3600000 };
 /* Counting packages runs on the loop, so a page ends once it has counted this many. */
@@ -104,7 +105,7 @@ static unsigned suspended_rules(struct http_request *req, const char *repo)
 static json_t *item_json(struct http_request *req, const struct repository_figures *f, int64_t packages)
 {
     json_t *config = json_loads(f->config, 0, NULL), *repo = json_object_get(config, "repo");
-    const char *url = arena_printf(&req->arena, "%s/%s", api_repository_url(req),
+    const char *url = arena_printf(&req->arena, "%s/%s", public_address(req, PUBLIC_REPOSITORIES).url,
                                    percent_encode(&req->arena, f->name, false));
 
     members_show(req->principal, repo);

@@ -11,6 +11,7 @@
 #include "pantera/base/typed.h"
 #include "pantera/format/clients.h"
 #include "pantera/meta/repositories/preset.h"
+#include "pantera/worker/address.h"
 
 struct quickstart { /* in the request's arena */
     const struct format *format;
@@ -75,7 +76,8 @@ static enum err preset_read(struct http_request *req, struct quickstart *q, cons
 /* After an earlier set-up, the client's configuration names the group itself. */
 static enum err loops_check(struct http_request *req, const struct quickstart *q, struct why *why)
 {
-    const char *own = arena_printf(&req->arena, "%s/%s/", api_repository_url(req), q->group);
+    const char *own =
+        arena_printf(&req->arena, "%s/%s/", public_address(req, PUBLIC_REPOSITORIES).url, q->group);
     const json_t *remote;
     size_t i;
 

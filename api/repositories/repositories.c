@@ -23,6 +23,7 @@
 #include "api/repositories/remotes.h"
 #include "api/repositories/repositories.h"
 #include "pantera/sign/verify.h"
+#include "pantera/worker/address.h"
 
 static bool repository_find(struct http_request *req, const char *name,
                             bool (*may_read)(const struct principal *p, const char *repo,
@@ -395,25 +396,6 @@ void repositories_move(struct http_request *req)
 
 /* --- members --- */
 
-const char *api_url_at(struct http_request *req, int port)
-{
-    const char *host = req->host, *colon = strrchr(host, ':');
-    /* If a ']' follows, the colon is part of an IPv6 address. */
-    size_t n = colon && !strchr(colon, ']') ? (size_t)(colon - host) : strlen(host);
-
-    return arena_printf(&req->arena, "%s://%.*s:%d", req->tls ? "https" : "http", (int)n, host, port);
-}
-
-const char *api_repository_url(struct http_request *req)
-{
-    const struct config *c = worker_of(req)->config;
-    size_t n = c->base_url ? strlen(c->base_url) : 0;
-
-    if (!n)
-        return api_url_at(req, c->port);
-    return arena_strndup(&req->arena, c->base_url, c->base_url[n - 1] == '/' ? n - 1 : n);
-}
-
 void repositories_members(struct http_request *req)
 {
     struct repository_row row;
@@ -433,7 +415,7 @@ void repositories_members(struct http_request *req)
     json_array_foreach (members, i, member)
         if (group && json_is_string(member))
             json_array_append_new(
-                list, json_sprintf("%s/%s", api_repository_url(req),
+                list, json_sprintf("%s/%s", public_address(req, PUBLIC_REPOSITORIES).url,
                                    percent_encode(&req->arena, json_string_value(member), false)));
     reply_json(req, 200, json_pack("{s:s, s:o}", "type", group ? row.type : "not-a-group", "members", list));
     json_decref(config);

@@ -18,12 +18,6 @@ enum err api_format_of(struct arena *a, const json_t *body, const struct format 
 /* Removes the members that the caller may not read from a group's configuration. */
 void members_show(const struct principal *p, json_t *repo);
 
-/* The URL by which this request came, with another port. No slash at the end. */
-const char *api_url_at(struct http_request *req, int port);
-/* The URL of the repository port: meta.base_url, otherwise this request's host with that port. No
- * slash at the end. */
-const char *api_repository_url(struct http_request *req);
-
 /* Checks {"repo": ...} by the rules of its format, and gives its values their usual spelling. */
 enum err repository_body_check(struct arena *a, const json_t *body, const char **ret_type, struct why *why);
 

@@ -24,6 +24,7 @@
 #include "pantera/registry/pull_gate.h"
 #include "pantera/registry/reach.h"
 #include "pantera/reply/explain.h"
+#include "pantera/worker/address.h"
 
 struct asked { /* the request as it came, and the explained one */
     const char *target, *query, *url;
@@ -223,13 +224,16 @@ static void explained(struct http_request *req, int status, const void *body, si
 }
 
 /* The path and query of a URL; also of one without scheme and host. */
-static const char *path_of(struct arena *a, const char *url)
+static const char *path_of(struct http_request *req, const char *url)
 {
-    const char *scheme = strstr(url, "://");
+    const char *scheme = strstr(url, "://"), *sub_path = public_address(req, PUBLIC_REPOSITORIES).path;
 
-    if (scheme && scheme < url + strcspn(url, "/?#"))
+    if (scheme && scheme < url + strcspn(url, "/?#")) {
         url = scheme + 3 + strcspn(scheme + 3, "/?#");
-    return arena_printf(a, "%s%.*s", *url == '/' ? "" : "/", (int)strcspn(url, "#"), url);
+        if (strncmp(url, sub_path, strlen(sub_path)) == 0 && url[strlen(sub_path)] == '/')
+            url += strlen(sub_path);
+    }
+    return arena_printf(&req->arena, "%s%.*s", *url == '/' ? "" : "/", (int)strcspn(url, "#"), url);
 }
 
 /* A package's name does not tell its suite. Chooses the first one that clients have fetched through a proxy,
@@ -358,7 +362,7 @@ void explain_get(struct http_request *req)
     asked = arena_alloc(&req->arena, sizeof *asked);
     *asked = (struct asked){ .target = req->target,
                              .query = req->query,
-                             .url = path_of(&req->arena, url),
+                             .url = path_of(req, url),
                              .headers = req->headers,
                              .header_count = req->header_count,
                              .repository = by_name ? repository : NULL,

@@ -68,6 +68,8 @@ resources: {"requests": {"cpu": "250m", "memory": "256Mi"}}
 service:
   type: "ClusterIP"
   annotations: {}
+# Port 8080 also serves the management API and the console, and an Ingress or HTTPRoute sends everything there. On an existing release, first set `settings.single_port`, so that all pods are ready for this.
+singlePort: false
 ingress:
   # Host name of an Ingress; without it there is none. `/api/v1` leads to the management API, `/console` to the web console.
   host: ""

@@ -90,6 +90,7 @@ void first_password_check(struct worker *w);
 /* Callbacks of the listeners; main.c installs them. */
 void api_on_request(struct http_request *req);            /* 8086 */
 void api_on_repository_request(struct http_request *req); /* 8080: specials, then formats */
+void api_on_shared_request(struct http_request *req);     /* 8080 with meta.single_port: both of these */
 void api_on_metrics_request(struct http_request *req);    /* 8087 */
 /* Sets address, `about` and the form of errors for the port that dialect `i` has (api/dialects/). False: it
  * has none. api_on_request handles its requests. */

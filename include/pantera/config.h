@@ -39,6 +39,10 @@ struct config {
     enum log_level log_level;
     bool access_log;
     bool core_dumps;
+    bool single_port;             /* `port` also serves the management API and the console */
+    bool single_port_is_set;      /* otherwise the data folder decides: process_single_port */
+    bool single_port_if_new;      /* PANTERA_NODE_SINGLE_PORT_IF_NEW */
+    const char *base_path;        /* "/sub/path", or NULL */
     const char *base_url;         /* the URL that clients use; NULL: taken from the Host header */
     const char *console_url;      /* of the web console, for browsers; NULL: see config.def */
     const char *metrics_endpoint; /* "/metrics/vertx" besides /metrics */

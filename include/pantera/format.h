@@ -119,7 +119,7 @@ struct format {
     const char *component;
     /* The first segment of URLs that belong to this format ("v2"), or NULL. It must be a
      * reserved name (repo_name_reserved). `handle_root` handles requests below that segment, with
-     * `base` up to and including "/<root>" and `path` after it. */
+     * `base`, the client's path up to and including "/<root>", and `path` after it. */
     const char *root;
     void (*handle_root)(struct http_request *req, const char *base, const char *path);
 };

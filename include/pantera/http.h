@@ -70,6 +70,8 @@ struct http_request {
     const char *target;        /* the path as sent, without query, scheme and host */
     const char *untidy_target; /* the same with its empty and "." segments, which `target` lacks */
     const char *query;         /* after '?', or "" */
+    /* What the client had before `target`: the listener's base_path, or X-Forwarded-Prefix. Or NULL. */
+    const char *prefix;
     /* Behind a trusted proxy (http_trust_proxies), host, tls and peer describe the client, not
      * the proxy. */
     const char *host; /* from the Host header or the absolute-form; "" if none */
@@ -78,6 +80,7 @@ struct http_request {
     int64_t content_length; /* -1: chunked, 0: none */
     bool has_body;
     bool tls;
+    bool is_forwarded;         /* a trusted proxy has described the client in its headers */
     char id[HTTP_ID_MOST + 1]; /* request id: a valid X-Request-Id, else a random one */
     const char *peer;          /* IP address as text */
     const struct http_listener_options *listener;
@@ -116,6 +119,7 @@ struct http_listener_options {
     /* If set, each connection must come from a trusted proxy and begin with a PROXY protocol
      * header. The value is the name of the setting that demands it, for messages. */
     const char *proxy_protocol;
+    const char *base_path;       /* "/sub/path": removed from the targets that begin with it; or NULL */
     unsigned max_connections;    /* of this listener; 0: only the server's limit applies */
     http_error_form *error_form; /* for requests without one; not used by the server itself */
     /* Called when the headers are complete. Must lead to exactly one reply, now or later. */
@@ -126,7 +130,11 @@ struct http_listener_options {
     /* The exchange is over. For the access log and metrics. May be NULL. */
     void (*on_finished)(struct http_request *req);
     void *context;
-    const void *about; /* for the layers above, like `context` */
+    /* For the layers above, like `context`. */
+    const void *about;
+    bool is_for_management; /* its requests are for the management API or the console */
+    /* On a port that serves both: the options that replace these for such requests. Otherwise NULL. */
+    const struct http_listener_options *management;
 };
 
 struct http_limits {

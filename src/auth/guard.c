@@ -438,7 +438,8 @@ void auth_guard(struct auth *a, struct http_request *req, enum permission need, 
             return;
         e = credentials_of(req, false, &given, &why); /* as if the client had not sent the key */
     }
-    if (!e && !takes && !given.user && !given.token && (given.token = auth_cookie(req, TOKEN_ACCESS)))
+    if (!e && req->listener->is_for_management && !given.user && !given.token &&
+        (given.token = auth_cookie(req, TOKEN_ACCESS)))
         given.remembered = true;
     if (!e && given.remembered)
         e = origin_check(req, a->o.base_url, &why);

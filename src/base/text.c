@@ -401,6 +401,14 @@ bool repo_name_reserved(const char *name)
     return false;
 }
 
+bool sub_path_valid(const char *path)
+{
+    size_t length = strspn(path, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./");
+
+    return *path == '/' && !path[length] && path[length - 1] != '/' && !strstr(path, "//") &&
+           !strstr(path, "/.");
+}
+
 uint64_t hash_bytes(const void *data, size_t size)
 {
     const unsigned char *s = data;

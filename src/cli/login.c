@@ -8,6 +8,7 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "src/cli/cli.h"
 
 /* --- finding the API --- */
@@ -26,19 +27,40 @@ static int api_try(struct cli *cli, const char *base)
     return CLI_OK;
 }
 
-/* The repository port sends browsers to the console, which is beside the API. The password will go there, so
- * a server with TLS cannot lead to one without. */
-static int console_try(struct cli *cli, const char *origin)
+/* The URL to which the server at `base` sends browsers, or NULL. The password will go there, so a server with
+ * TLS cannot lead to one without. */
+static const char *console_find(struct cli *cli, const char *base)
 {
     struct cli_request r = { .method = "GET",
-                             .url = arena_printf(&cli->arena, "%s/", origin),
+                             .url = arena_printf(&cli->arena, "%s/", base),
                              .headers = { "Accept: text/html" } };
     struct client_url console;
     json_decref(cli_send(cli, &r));
     if (!r.location || client_url(&cli->arena, r.url, r.location, &console, NULL) ||
-        (strncasecmp(origin, "https:", 6) == 0 && !console.secure))
-        return CLI_NOT_FOUND;
-    return api_try(cli, console.origin);
+        (strncasecmp(base, "https:", 6) == 0 && !console.secure))
+        return NULL;
+    return console.text;
+}
+
+/* People paste the URLs of repositories, and the server may be below a sub-path. So this tries `url` and then
+ * each shorter path. */
+static int parents_try(struct cli *cli, const char *url, int (*attempt)(struct cli *cli, const char *base))
+{
+    size_t length = strcspn(url, "?#");
+    length -= url[length - 1] == '/';
+    const char *host = strstr(url, "://") + 3;
+    int code = attempt(cli, arena_strndup(&cli->arena, url, length));
+    while (code == CLI_NOT_FOUND && url + --length > host)
+        if (url[length] == '/')
+            code = attempt(cli, arena_strndup(&cli->arena, url, length));
+    return code;
+}
+
+/* The repository port sends browsers to the console, which is beside the API. */
+static int console_try(struct cli *cli, const char *base)
+{
+    const char *console = console_find(cli, base);
+    return console ? parents_try(cli, cli_base_url(cli, console), api_try) : CLI_NOT_FOUND;
 }
 
 /* An address without a scheme means TLS, except on this machine. */
@@ -52,7 +74,7 @@ static const char *with_scheme(struct cli *cli, const char *address)
 
 const char *cli_base_url(struct cli *cli, const char *address)
 {
-    static const char *const tails[] = { "/console", "/api/v1" };
+    static const char *const tails[] = { "/console", "/.console", "/api/v1" };
     char *url = arena_strdup(&cli->arena, with_scheme(cli, address));
     for (char *at = strstr(url, "://") + 3; (at = strchr(at, '/')); at++)
         for (size_t i = 0; i < sizeof tails / sizeof *tails; i++)
@@ -66,13 +88,9 @@ const char *cli_base_url(struct cli *cli, const char *address)
 int cli_find_api(struct cli *cli)
 {
     const char *url = cli_base_url(cli, cli->url);
-    const char *host = strstr(url, "://") + 3;
-    const char *origin = arena_strndup(&cli->arena, url, (size_t)(host - url) + strcspn(host, "/?#"));
-    int code = api_try(cli, url);
-    if (code == CLI_NOT_FOUND && strcmp(url, origin) != 0)
-        code = api_try(cli, origin);
+    int code = parents_try(cli, url, api_try);
     if (code == CLI_NOT_FOUND)
-        code = console_try(cli, origin);
+        code = parents_try(cli, url, console_try);
     if (code == CLI_NOT_FOUND)
         cli_say("%s does not lead to a management API; give the address of the web console", url);
     return code;
@@ -113,6 +131,13 @@ static json_t *session_await(struct cli *cli, const json_t *begun, int *ret_exit
     return NULL;
 }
 
+/* The console moves if a repository on the same port is called "console". */
+static const char *console_folder(struct cli *cli)
+{
+    const char *console = console_find(cli, cli->url);
+    return console && text_has_suffix(console, "/.console/") ? ".console" : "console";
+}
+
 int cli_by_browser(struct cli *cli, json_t **ret_session)
 {
     struct arena *a = &cli->arena;
@@ -125,7 +150,7 @@ int cli_by_browser(struct cli *cli, json_t **ret_session)
     if (!user_code)
         return code ? code : CLI_FAILED;
     user_code = cli_escape(cli, user_code);
-    char *link = arena_printf(a, "%s/console/device/%s", cli->url, user_code);
+    char *link = arena_printf(a, "%s/%s/device/%s", cli->url, console_folder(cli), user_code);
     fprintf(stderr, "Open %s and allow the device with the code %s\n", link, user_code);
     browser_open(cli, link);
     json_t *session = json_in(a, session_await(cli, begun, &code));

@@ -13,6 +13,7 @@
 #include "pantera/base/endpoint.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/loop.h"
+#include "pantera/base/text.h"
 #include "src/config/keys.h"
 
 extern char **environ;
@@ -83,6 +84,26 @@ static enum err check_ports(const struct build *b, struct why *why)
             return fail(why, ERR_BAD_REQUEST, "%s: port %ld is taken by another of our ports",
                         blame(b, "meta.docker.ports"), port);
     }
+    return OK;
+}
+
+/* Also appends the path to a meta.base_url that has none, because addresses must lead through the proxy. */
+static enum err check_base_path(struct build *b, struct why *why)
+{
+    struct config *c = &b->config;
+    size_t length = strlen(c->base_path);
+
+    c->base_path = arena_strndup(&b->arena, c->base_path, length - (c->base_path[length - 1] == '/'));
+    if (!sub_path_valid(c->base_path))
+        return fail(why, ERR_BAD_REQUEST,
+                    "%s: expected a path like /pantera, with only letters, digits, '-', '_' and '.'",
+                    blame(b, "meta.base_path"));
+    const char *first = arena_strndup(&b->arena, c->base_path + 1, strcspn(c->base_path + 1, "/"));
+    if (repo_name_reserved(first) || strcmp(first, "console") == 0)
+        return fail(why, ERR_BAD_REQUEST, "%s: Pantera has its own addresses below /%s; choose another path",
+                    blame(b, "meta.base_path"), first);
+    if (c->base_url && !strchr(strstr(c->base_url, "://") + strlen("://"), '/'))
+        c->base_url = arena_printf(&b->arena, "%s%s", c->base_url, c->base_path);
     return OK;
 }
 
@@ -200,13 +221,16 @@ static enum err check_mail(const struct build *b, struct why *why)
 }
 
 /* Checks settings that depend on each other. */
-static enum err check_together(const struct build *b, struct why *why)
+static enum err check_together(struct build *b, struct why *why)
 {
     static const char *const ssl[] = { "meta.ssl.cert", "meta.ssl.key", NULL };
     static const char *const public_key[] = { "meta.jwt.public-key-path", NULL };
     static const char *const private_key[] = { "meta.jwt.private-key-path", NULL };
     static const char *const proxies[] = { "meta.http_server.trusted_proxies", NULL };
     enum err e = check_ports(b, why);
+    b->config.single_port_is_set = where_of(b, "meta.single_port") != NULL;
+    if (!e && b->config.base_path)
+        e = check_base_path(b, why);
     if (!e && b->config.ssl)
         e = require(b, "meta.ssl.enabled", ssl, why);
     if (!e && b->config.jwt_private_key_path)

@@ -11,6 +11,7 @@
 
 #include "conn.h"
 #include "pantera/base/address.h"
+#include "pantera/base/text.h"
 
 enum { HOPS = 16, ADDRESS_TEXT = 64 };
 
@@ -167,6 +168,22 @@ static const char *address_text(struct arena *arena, const struct address *a)
     return arena_strdup(arena, text);
 }
 
+enum { PREFIX_MAX = 255 };
+
+/* The sub-path that the proxy has removed. */
+static void prefix_apply(struct http_request *req, unsigned depth)
+{
+    struct list prefixes;
+    list_read(req, "x-forwarded-prefix", &prefixes);
+    struct item item = item_of(&prefixes, depth);
+    if (!item.size || item.size > PREFIX_MAX)
+        return;
+    const char *prefix = arena_strndup(&req->arena, item.at, item.size - (item.at[item.size - 1] == '/'));
+    /* Some proxies send the header although they leave the path as it is. */
+    if (!req->prefix && sub_path_valid(prefix))
+        req->prefix = prefix;
+}
+
 void forwarded_apply(struct http_request *req)
 {
     struct address peer, client, other;
@@ -199,4 +216,6 @@ void forwarded_apply(struct http_request *req)
         req->tls = false;
     if (host.size && authority_legal(host.at, host.size))
         req->host = arena_strndup(&req->arena, host.at, host.size);
+    req->is_forwarded = known || also || proto.size || host.size;
+    prefix_apply(req, depth);
 }

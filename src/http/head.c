@@ -74,6 +74,20 @@ static void tidy_path(char *target)
     *out = '\0';
 }
 
+/* Targets without the base path are served too: probes and image clients cannot use one. */
+static void base_path_remove(struct http_request *req)
+{
+    const char *base_path = req->listener->base_path;
+    size_t length = base_path ? strlen(base_path) : 0;
+
+    if (!length || strncmp(req->target, base_path, length) != 0 || !strchr("/", req->target[length]))
+        return;
+    req->prefix = base_path;
+    req->target = req->target[length] ? req->target + length : "/";
+    if (strncmp(req->untidy_target, base_path, length) == 0 && req->untidy_target[length] == '/')
+        req->untidy_target += length;
+}
+
 static enum err accept_target(struct exchange *ex, unsigned method, const char **ret_text)
 {
     struct http_request *req = &ex->req;
@@ -99,6 +113,7 @@ static enum err accept_target(struct exchange *ex, unsigned method, const char *
         tidy_path(target);
     req->target = target;
     req->query = query ? query : "";
+    base_path_remove(req);
     return OK;
 }
 

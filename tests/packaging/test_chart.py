@@ -269,6 +269,17 @@ def test_digest_and_name(render, template):
         assert text.startswith("error: ") and wrong.split("=")[0].split(".")[-1] in text
 
 
+def test_single_port_is_opt_in(render):
+    routes = [*S3, "ingress.host=a.example", "httpRoute.host=b.example", "httpRoute.parentRefs[0].name=gate"]
+    assert "single_port" not in settings(render(*routes))
+    objects = render(*routes, "singlePort=true")
+    assert settings(objects)["single_port"] is True
+    (path,) = objects["Ingress/r-pantera"]["spec"]["rules"][0]["http"]["paths"]
+    (rule,) = objects["HTTPRoute/r-pantera"]["spec"]["rules"]
+    assert path["backend"]["service"]["port"]["name"] == "repositories"
+    assert rule["backendRefs"][0]["port"] == 8080
+
+
 def test_routes(render):
     """No gateway cuts a long transfer, and proxies learn that the pods speak TLS."""
     routes = [*S3, "ingress.host=a.example", "httpRoute.host=b.example", "httpRoute.parentRefs[0].name=gate",

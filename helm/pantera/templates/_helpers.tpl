@@ -97,6 +97,9 @@ path: /var/lib/pantera/artifacts
 {{- define "pantera.settings" -}}
 {{- $cluster := dict "listen" "[::]:7070" "cert" "/etc/pantera/nodes/tls.crt" "key" "/etc/pantera/nodes/tls.key" "ca" "/etc/pantera/nodes/ca.crt" }}
 {{- $meta := dict "home" "/var/lib/pantera/data" "storage" (include "pantera.storage" . | fromYaml) "cluster" $cluster }}
+{{- if .Values.singlePort }}
+{{- $_ := set $meta "single_port" true }}
+{{- end }}
 {{- with .Values.trustedProxies }}
 {{- $_ := set $meta "http_server" (dict "trusted_proxies" .) }}
 {{- end }}

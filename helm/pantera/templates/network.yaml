@@ -39,8 +39,10 @@ spec:
     - host: {{ .host | quote }}
       http:
         paths:
+          {{- if not $.Values.singlePort }}
           {{- range list "/api/v1" "/console" }}
           - {path: {{ . }}, pathType: Prefix, backend: {service: {name: {{ $name }}, port: {name: api}}}}
+          {{- end }}
           {{- end }}
           - {path: /, pathType: Prefix, backend: {service: {name: {{ $name }}, port: {name: repositories}}}}
 {{- end }}
@@ -57,11 +59,13 @@ spec:
   parentRefs: {{ required "httpRoute.parentRefs: name the gateway" (default nil .parentRefs) | toJson }}
   hostnames: [{{ .host | quote }}]
   rules:
+    {{- if not $.Values.singlePort }}
     - matches: [{path: {type: PathPrefix, value: /api/v1}}, {path: {type: PathPrefix, value: /console}}]
       backendRefs: [{name: {{ $name }}, port: 8086}]
       {{- with .timeouts }}
       timeouts: {{ toJson . }}
       {{- end }}
+    {{- end }}
     - matches: [{path: {type: PathPrefix, value: /}}]
       backendRefs: [{name: {{ $name }}, port: 8080}]
       {{- with .timeouts }}

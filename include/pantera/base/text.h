@@ -68,6 +68,9 @@ bool name_valid(const char *name);
 /* Names that repositories cannot have, because the server uses them in URLs: "api", "v2", ...
  * and everything that begins with a dot. */
 bool repo_name_reserved(const char *name);
+/* "/a/b": segments of letters, digits, '-', '_' and '.' that do not begin with a dot. Such a path needs no
+ * escaping in URLs, HTML, headers or shells. */
+bool sub_path_valid(const char *path);
 /* FNV-1a, for hash tables. Not safe against chosen input. */
 uint64_t hash_bytes(const void *data, size_t size);
 uint64_t hash_text(const char *s);

@@ -11,6 +11,7 @@
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 #include "pantera/registry/reach.h"
+#include "pantera/worker/address.h"
 #include "src/formats/common/verbs.h"
 
 static unsigned methods_of(const struct account_route *route)
@@ -136,5 +137,6 @@ void format_serve_root(struct http_request *req, const struct format *format, co
                        const char *path)
 {
     if (!route_serve(req, format, NULL, arena_printf(&req->arena, "/%s/%s", format->root, path)))
-        format->handle_root(req, base, path);
+        format->handle_root(
+            req, arena_printf(&req->arena, "%s%s", public_address(req, PUBLIC_THIS_PORT).path, base), path);
 }

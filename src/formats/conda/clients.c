@@ -24,7 +24,7 @@ const struct format_clients conda_clients = {
                   { "*.tar.bz2", NULL, "about.json", contents_from_json, .key = "depends" } },
     .purl = "conda",
     .purl_separator = "/",
-    .pull = "conda install -c {repo_url} {name}={version}",
+    .pull = "conda install -c {repo_url} --strict-channel-priority {name}={version}",
     .upstream_command = "(conda info || micromamba info) | grep -i 'channel.*://'",
     .upstream = { .indexes = { { "noarch/repodata.json", { "\"packages", "\"info\"" } } },
                   .surplus = { "/noarch", "/linux-64", "/linux-aarch64", "/osx-arm64" },

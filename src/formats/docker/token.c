@@ -11,6 +11,7 @@
 #include "pantera/base/text.h"
 #include "pantera/http/agent.h"
 #include "pantera/worker.h"
+#include "pantera/worker/address.h"
 #include "src/formats/common/verbs.h"
 #include "src/formats/docker/docker.h"
 
@@ -20,14 +21,9 @@
 /* This server's URL for clients, without a slash at the end. NULL: unknown. */
 static const char *place(struct http_request *req)
 {
-    const char *base = worker_of(req)->config->base_url;
-    size_t n = base ? strlen(base) : 0;
+    struct public_address address = public_address(req, PUBLIC_REPOSITORIES);
 
-    if (n)
-        return arena_strndup(&req->arena, base, base[n - 1] == '/' ? n - 1 : n);
-    if (!*req->host || strpbrk(req->host, "\"\\ ,/"))
-        return NULL;
-    return arena_printf(&req->arena, "%s://%s", req->tls ? "https" : "http", req->host);
+    return *address.host && !strpbrk(address.host, "\"\\ ,/") ? address.url : NULL;
 }
 
 /* Distribution token spec: the scope that a token needs for an action. */
@@ -79,13 +75,13 @@ static bool refuses_realm(const struct http_request *req, const char *host)
  * them, as behind a proxy that ends TLS. */
 static bool needs_token(struct http_request *req)
 {
-    const char *base = worker_of(req)->config->base_url;
+    struct public_address address = public_address(req, PUBLIC_REPOSITORIES);
     const char *host = arena_strndup(&req->arena, req->host, strcspn(req->host, ":"));
 
     if (!agent_has(req, AGENT_PROBES_TAGS) || refuses_realm(req, host))
         return false;
-    if (base && *base)
-        return strstr(base, arena_printf(&req->arena, "://%s", req->host)) != NULL;
+    if (address.source == ADDRESS_CONFIGURED)
+        return strncmp(address.host, req->host, strlen(req->host)) == 0;
     if (proxy_confirms_place(req))
         return true;
     /* nginx adds only Connection by default, which the library does not send. */

@@ -66,7 +66,10 @@ const struct format_clients gem_clients = {
     .purl = "gem",
     .osv = "RubyGems",
     .purl_separator = "/",
-    .pull = "gem install {name} --version {version}",
+    /* gem has no order of sources, so a hosted gem is taken only from ours. Its URL has the user's token. */
+    .pull = "gem install {name} --version {version} --clear-sources --source "
+            "\"$(ruby -e 'puts(Gem.sources.to_a.grep(%r,/{repo_path}/$,))')\"{if_own}\n"
+            "gem install {name} --version {version}{if_foreign}",
     .upstream_command = "gem sources",
     .upstream = { .indexes = { { "versions", { "created_at:" } }, { .path = "specs.4.8.gz" } },
                   .surplus = { "/versions", "/specs.4.8.gz" } },

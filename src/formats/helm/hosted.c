@@ -10,6 +10,7 @@
 #include "pantera/packages/copy.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/write_policy.h"
+#include "pantera/worker/address.h"
 #include "src/formats/helm/helm.h"
 
 #define PROV_BYTES MIB(1)
@@ -168,7 +169,9 @@ static void answer(struct http_request *req, const struct upload *u)
 {
     const struct contents *c = u->format;
 
-    http_set_header(req, "Location", arena_printf(&req->arena, "%s/%s", req->base, c->chart));
+    http_set_header(req, "Location",
+                    arena_printf(&req->arena, "%s%s/%s", public_address(req, PUBLIC_THIS_PORT).path,
+                                 req->base, c->chart));
     reply_done(req, 201, json_pack("{s:b}", "saved", 1));
 }
 

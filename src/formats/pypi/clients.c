@@ -111,8 +111,7 @@ const struct format_clients pypi_clients = {
     .purl = "pypi",
     .osv = "PyPI",
     .purl_separator = "/",
-    .pull = "pip install {name}=={version} --index-url {repo_url}/simple/{if_upstream}\n"
-            "pip install {name}=={version} --extra-index-url {repo_url}/simple/{if_hosted}",
+    .pull = "pip install {name}=={version} --index-url {repo_url}/simple/",
     .upstream_command = "COLUMNS=999 pip download --help | grep -e '--index-url <'",
     .upstream = { .indexes = { { "pip/", { ".whl", ".tar.gz" } },
                                { "", { "pypi:repository-version", "\"projects\"", "/\">" } } },

@@ -19,6 +19,7 @@
 #include "pantera/packages/package_restore.h"
 #include "pantera/registry/if_match.h"
 #include "pantera/registry/reach.h"
+#include "pantera/worker/address.h"
 #include "src/packages/publish/publication.h"
 
 /* --- what `inspect` calls --- */
@@ -247,7 +248,8 @@ static void created(struct http_request *req, const struct upload *u)
 
     if (u->release.file_count)
         http_set_header(req, "Location",
-                        arena_printf(a, "%s/%s", req->base ? req->base : "",
+                        arena_printf(a, "%s%s/%s", public_address(req, PUBLIC_THIS_PORT).path,
+                                     req->base ? req->base : "",
                                      percent_encode(a, u->release.files[0].path, true)));
     http_reply(req, 201, NULL, NULL, 0);
 }

@@ -25,6 +25,7 @@
 #include "pantera/reply.h"
 #include "pantera/reply/explain.h"
 #include "pantera/sign.h"
+#include "pantera/worker/address.h"
 #include "src/registry/index/compose.h"
 #include "src/registry/members.h"
 
@@ -628,11 +629,8 @@ static void gather_open(struct gather *g, const struct repo *repo)
 
 const char *registry_base(struct http_request *req, const struct repo *repo)
 {
-    const struct config *c = worker_of(req)->config;
     struct arena *a = &req->arena;
-    size_t n = c->base_url ? strlen(c->base_url) : 0;
-    const char *origin = n ? arena_strndup(a, c->base_url, c->base_url[n - 1] == '/' ? n - 1 : n)
-                           : arena_printf(a, "%s://%s", req->tls ? "https" : "http", req->host);
+    const char *origin = public_address(req, PUBLIC_REPOSITORIES).url;
 
     return req->base ? arena_printf(a, "%s%s", origin, req->base)
                      : arena_printf(a, "%s/%s", origin, percent_encode(a, repo->name, false));

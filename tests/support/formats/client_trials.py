@@ -18,12 +18,13 @@ TRUST += ("NPM_CONFIG_CAFILE", "PIP_CERT")
 class Site:
     """One node without TLS and one with it."""
 
-    def __init__(self, folder):
+    def __init__(self, folder, common=None):
         subprocess.run([os.path.join(ROOT, "scripts/certs"), folder / "certs", "1"], check=True)
         self.ca, self.front = str(folder / "certs/ca.pem"), Front(folder / "certs", [])
         configs = {"http": {}, "https": {"base_url": f"https://127.0.0.1:{self.front.port}"}}
         self.nodes = {
-            name: Node(str(folder / name), config=config).start() for name, config in configs.items()
+            name: Node(str(folder / name), config=config | (common or {})).start()
+            for name, config in configs.items()
         }
         self.admins = {name: node.admin() for name, node in self.nodes.items()}
         self.front.ports.append(self.nodes["https"].port)
@@ -108,7 +109,9 @@ class Trial:
         return self.admin(role).must("GET", f"{page}?version={quote(version)}")["versions"][0]["install"]
 
     def run_page_command(self, role, package):
-        w, _ = self.configured(role, "install")
+        self.run_page_command_on(self.configured(role, "install")[0], role, package)
+
+    def run_page_command_on(self, w, role, package):
         commands, proof = self.page_commands(role, package), self.habits.proof
         self.habits.project(w)
         if self.habits.format == "terraform":  # the page offers the archive, with curl or wget

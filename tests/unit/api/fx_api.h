@@ -67,8 +67,10 @@ static inline void fx_api_setup(struct loop *loop, void *arg)
         .on_refused = api_on_refused,
         .on_finished = api_on_finished,
         .context = w,
+        .is_for_management = true,
     };
     fx->repositories = fx->api;
+    fx->repositories.is_for_management = false;
     fx->repositories.error_form = api_repository_error;
     fx->repositories.on_request = api_on_repository_request;
     fx->err = http_listen(w->http, &fx->api, &fx->api_port, &fx->why);

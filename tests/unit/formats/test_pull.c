@@ -40,7 +40,7 @@ static void every_format(void **state)
         { "docker", "app/_manifests/sha256/ab", "docker pull art.example:8443/r/app@sha256:ab", "" },
         { "docker", "app", "docker pull art.example:8443/r/app:latest", "" },
         { "pypi", "requests/2.31.0/requests-2.31.0.tar.gz",
-          "pip install requests==2.31.0 --extra-index-url " AT "simple/", "" },
+          "pip install requests==2.31.0 --index-url " AT "simple/", "" },
         { "helm", "nginx-15.1.0.tgz", "helm repo update r", "helm install nginx r/nginx --version 15.1.0" },
         { "go", "github.com/a/b/@v/v1.2.3.zip", "go get github.com/a/b@v1.2.3", "" },
         { "nuget", "newtonsoft.json/13.0.3/newtonsoft.json.13.0.3.nupkg",
@@ -51,7 +51,7 @@ static void every_format(void **state)
         { "deb", "pool/main/h/hello_2.10-3_amd64.deb", "apt-get update", "apt-get install hello=2.10-3", "" },
         { "rpm", "Packages/hello-2.10-1.x86_64.rpm", "dnf install --enablerepo=r hello-2.10-1", "" },
         { "conda", "noarch/flask-3.0.0-pyhd8ed1ab_0.conda",
-          "conda install -c https://art.example:8443/r flask=3.0.0", "" },
+          "conda install -c https://art.example:8443/r --strict-channel-priority flask=3.0.0", "" },
         { "conan", "zlib/1.3/_/_/export/conanfile.py", "conan install --requires=zlib/1.3 -r r" },
         { "hexpm", "jason/1.4.1/jason-1.4.1.tar", "mix hex.package fetch jason 1.4.1 --repo=r" },
         { "unheard-of", "x", CURL AT "x", "wget " AT "x" },
@@ -73,7 +73,7 @@ static void every_format(void **state)
 static void nothing_gets_out_of_its_word(void **state)
 {
     static const char *const rows[][3] = {
-        { "pypi", "a;rm -rf ~/1.0/f", "pip install 'a;rm -rf ~==1.0' --extra-index-url " AT "simple/" },
+        { "pypi", "a;rm -rf ~/1.0/f", "pip install 'a;rm -rf ~==1.0' --index-url " AT "simple/" },
         { "docker", "$(reboot)/manifests/`x`", "docker pull 'art.example:8443/r/$(reboot):`x`'" },
         { "nuget", "it's/1/f", "dotnet add package 'it'\\''s' --version 1 --source " AT "index.json" },
         { "gem", "gems/--evil-1.0.gem", CURL AT "gems/--evil-1.0.gem" },
