@@ -5,8 +5,6 @@ import contextlib
 import dataclasses
 import http.client
 import os
-import pathlib
-import re
 import signal
 import ssl
 import subprocess
@@ -15,7 +13,8 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from disks import fill
-from pantera import ROOT, Client, Cluster, Patient, free_port, wait_until
+from pantera import Client, Cluster, Patient, wait_until
+from proxy_recipes import node_settings, proxy_start
 from sick_parts import NodeBucket, give_own_key
 
 SLOW_DEVICE_SECONDS = 0.5
@@ -143,25 +142,6 @@ class Uploads:
         self.thread.join()
 
 
-def haproxy_start(cluster, stack):
-    """Runs the configuration of the manual, with other addresses and files, and returns its port."""
-    page = pathlib.Path(ROOT, "docs/operate/reverse-proxy.md").read_text()
-    config = re.search(r"```haproxy\n(.*?)```", page, re.S)[1]
-    folder, port = pathlib.Path(cluster.dir), free_port()
-    for node in cluster.nodes:
-        config = config.replace(f"node-{node.id}.example:8080", f"127.0.0.1:{node.port}")
-        config = config.replace(f"node-{node.id}.example:8086", f"127.0.0.1:{node.api_port}")
-    config = config.replace("bind :443", f"bind 127.0.0.1:{port}").replace("/etc/haproxy", str(folder))
-    (folder / "registry.pem").write_text(
-        "".join((folder / f"certs/node-1.{kind}").read_text() for kind in ("pem", "key")))
-    (folder / "haproxy.cfg").write_text("global\n    maxconn 1000\n" + config)
-    with open(folder / "haproxy.log", "wb") as log:
-        haproxy = subprocess.Popen(["haproxy", "-db", "-f", folder / "haproxy.cfg"], stdout=log, stderr=log)
-    stack.callback(haproxy.wait)
-    stack.callback(haproxy.kill)
-    return port
-
-
 class SickCluster(contextlib.ExitStack):
     """`with SickCluster(...) as site` starts everything. `site.patient` is the node that can fall sick."""
 
@@ -182,7 +162,7 @@ class SickCluster(contextlib.ExitStack):
         self.device = self.devices[0]
         self.bucket = self.enter_context(contextlib.closing(NodeBucket()))
         self.cluster = Cluster(f"{self.folder}/cluster", self.bucket.storage(),
-                               {"http_server": {"trusted_proxies": ["127.0.0.1/32"]}})
+                               node_settings())
         self.callback(self.cluster.stop)
         self.patient, *self.healthy = self.cluster.nodes
         for node, device in zip(self.cluster.nodes, self.devices, strict=False):
@@ -194,7 +174,7 @@ class SickCluster(contextlib.ExitStack):
         self.admin = Patient(self.healthy[0]).login()
         leader = self.patient if self.role == "leader" else self.healthy[0]
         wait_until("the leader", lambda: self.leads(leader))
-        self.client = BalancedClient(haproxy_start(self.cluster, self), self.admin.authorization)
+        self.client = BalancedClient(proxy_start("haproxy", self.cluster, self), self.admin.authorization)
         wait_until("HAProxy", lambda: self.client.send("PUT", "/files/first", b"first")[0] in (200, 201))
 
     def leader_id(self):

@@ -4,7 +4,6 @@ import assert from 'node:assert/strict';
 import { expectStatus, follow, heading, home, inspect, order, page, press, run, see, signIn } from './browser.mjs';
 
 const { base, screens } = order;
-page.setDefaultTimeout(20000);
 const outside = [];
 page.on('request', (request) => {
   if (!request.url().startsWith(`${home}${base}/`) && !request.url().endsWith('/favicon.ico')) outside.push(request.url());
