@@ -62,6 +62,8 @@ bool is_from_browser(const struct http_request *req);
 /* True if the request came to a shared port, and is for the management API or the console. It then has the
  * listener options of the management API. */
 bool shared_port_divert(struct http_request *req);
+/* For a request that has waited until this node was current. True: it was for the console, which has replied. */
+bool shared_port_serve_console(struct http_request *req);
 bool console_name_is_taken(struct http_request *req); /* by a repository or a global prefix */
 
 /* --- repository_port.c: handles req->target as that port does, for the signed-in caller (explain.c) --- */

@@ -20,7 +20,7 @@ bool console_name_is_taken(struct http_request *req)
 }
 
 /* A node that is behind may not know the repository "console" yet. Its clients must not get our page in
- * place of a file, but browsers need the console most while the cluster is in trouble. */
+ * place of a file, so they wait at the gate. Browsers need the console most when the cluster is in trouble. */
 static bool is_for_console(struct http_request *req)
 {
     if (!(req->method & (HTTP_M_GET | HTTP_M_HEAD)))
@@ -37,6 +37,14 @@ bool shared_port_divert(struct http_request *req)
         return false;
     req->listener = req->listener->management;
     return true;
+}
+
+bool shared_port_serve_console(struct http_request *req)
+{
+    if (!req->listener->management || !is_for_console(req))
+        return false;
+    req->listener = req->listener->management;
+    return console_serve(req);
 }
 
 /* The console's Content-Security-Policy allows the scripts and styles of its own origin, which now includes

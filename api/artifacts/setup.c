@@ -15,12 +15,18 @@
 #include "pantera/registry/document.h"
 #include "pantera/worker/address.h"
 
-/* Where clients find the repository. */
+/* Where clients find the repository. Adds a warning to the response if that is uncertain. */
 static struct pull_place place_of(struct http_request *req, const struct repo *repo)
 {
     struct public_address address = public_address(req, PUBLIC_REPOSITORIES);
     const json_t *known_as = json_object_get(json_object_get(repo->config, "repo"), "repository");
 
+    if (address.source == ADDRESS_GUESSED)
+        reply_warn(req,
+                   "This request came through a mapped port or an unknown proxy, so clients may not reach "
+                   "%.200s. An administrator can set meta.base_url to the public address, or use one port "
+                   "with meta.single_port.",
+                   address.url);
     return (struct pull_place){ .url = address.url,
                                 .host = address.host,
                                 .upstream = repository_kind(repo) != REPO_LOCAL,
@@ -205,12 +211,6 @@ void artifacts_setup(struct http_request *req)
         reply_fail_text(req, ERR_INTERNAL, "the table of set-up texts cannot be read");
         return;
     }
-    if (public_address(req, PUBLIC_REPOSITORIES).source == ADDRESS_GUESSED)
-        reply_warn(req,
-                   "This request came through a mapped port or an unknown proxy, so clients may not reach "
-                   "%.200s. An administrator can set meta.base_url to the public address, or use one port "
-                   "with meta.single_port.",
-                   place.url);
     reply_json(req, 200,
                json_pack("{s:s, s:s, s:s, s:s++, s:o, s:o, s:o, s:O*}", "type", repo->type, "format",
                          repo->format, "kind", kinds[repository_kind(repo)], "url", place.url, "/",

@@ -357,7 +357,7 @@ static void entered(struct http_request *req)
     struct component_path *component = arena_alloc(&req->arena, sizeof *component);
     char *path;
     settings_apply(worker_of(req));
-    if (stand_in_enter(req))
+    if (shared_port_serve_console(req) || stand_in_enter(req))
         return;
     /* Which repositories accept encoded slashes is only looked up after signing in. */
     enum err e = path_decode(&req->arena, req->target, strlen(req->target), &path, &why);

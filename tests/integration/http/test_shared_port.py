@@ -10,7 +10,9 @@ import pytest
 from command_line import Cli
 from drivers import FORMATS
 from pantera import PASSWORD, USER, Client, Node
+from relay import FaultProxy
 from route_tables import all_routes
+from workstation import Workstation
 
 BROWSER = {"Accept": "text/html,*/*"}
 FORWARDED = {"X-Forwarded-Host": "registry.example", "X-Forwarded-Proto": "https"}
@@ -248,6 +250,17 @@ def test_addresses_with_two_ports(make_node):
     assert redirect.headers["Location"] == "https://registry.example/console/"
 
 
+def test_setup_warns_once_about_a_mapped_port(make_node, tmp_path):
+    node = make_node()
+    relay = FaultProxy(node.api_port)
+    try:
+        cli = Cli(tmp_path, f"http://127.0.0.1:{relay.port}").login()
+        cli("setup", "curl", "files")
+        assert cli.err.count("meta.base_url") == 1
+    finally:
+        relay.close()
+
+
 def test_addresses_with_one_mapped_port(make_node):
     node = make_node({"single_port": True})
     untrusted = FORWARDED | {"X-Forwarded-Prefix": "/a", "Host": "box:9000"}
@@ -317,3 +330,19 @@ def test_install_commands_avoid_a_group_that_may_serve_another_package(shared):
     ):
         admin.must("PUT", "/repositories/ours-group", {"repo": {"type": "npm-group", **change}})
         assert install_commands(admin, kind, "ours")[0].endswith("/ours/")
+
+
+@pytest.mark.long
+def test_gem_asks_no_other_source_for_a_hosted_gem(shared, tmp_path):
+    """Without a group, the set-up keeps the public source, where a stranger has the same version."""
+    admin, kind = BelowSubPath(shared).login(), next(kind for kind in FORMATS if kind.name == "gem")
+    for name in ("public-gems", "private-gems"):
+        admin.must("PUT", f"/repositories/{name}", {"repo": {"type": "gem", "storage": "default"}})
+        assert kind.publish(admin, name, kind.packages[0], "1.0.0", name).status < 300
+    base = f"http://{USER}:{quote(PASSWORD)}@127.0.0.1:{shared.port}/tools/pantera"
+    w = Workstation(tmp_path, {"GEM_HOME": f"{tmp_path}/gems"})
+    for order in (("public-gems", "private-gems"), ("private-gems", "public-gems")):
+        w.write("~/.gemrc", ":sources:\n" + "".join(f"- {base}/{name}/\n" for name in order))
+        w.run("rm -rf ~/gems; " + install_commands(admin, kind, "private-gems")[0])
+        (installed,) = tmp_path.glob("gems/cache/*.gem")
+        assert installed.read_bytes() == kind.download(admin, "private-gems", kind.packages[0], "1.0.0").body
