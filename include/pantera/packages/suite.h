@@ -169,8 +169,6 @@ struct suite_joint {                /* static const */
     /* For an index without entries: adds a member's text to `ret`, which has that of earlier members.
      * Optional. UPSTREAM: the text cannot be read, and `ret` is unchanged. */
     enum err (*merge)(const char *index, const char *text, size_t size, struct buf *ret, struct why *why);
-    /* Compares versions. Indexes without dates need it: the dates of the newest versions are found first. */
-    int (*compare)(const char *a, const char *b);
     /* Whether a stored file's entry belongs in this index. `text` begins with a line that has its key. */
     bool (*belongs)(const char *index, const char *text);
 };

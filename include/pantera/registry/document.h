@@ -176,7 +176,7 @@ struct document_date {
     const char *path;    /* a file of the version; its Last-Modified is the date */
     int64_t released_ms; /* 0: the remote gives no date; -1: it cannot be asked now */
 };
-enum { DOCUMENT_DATES = 64, CATALOG_DATES = 8192 }; /* for each source */
+enum { DOCUMENT_DATES = 64, CATALOG_DATES = 131072 }; /* for each source */
 
 struct recall;
 

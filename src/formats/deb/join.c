@@ -216,7 +216,6 @@ const struct suite_joint deb_joint = {
     .base = joint_base,
     .parts = joint_parts,
     .next = deb_stanza_next,
-    .compare = deb_version_compare,
     .belongs = joint_belongs,
 };
 DOCUMENT_NAMED(deb_joint.blocks);

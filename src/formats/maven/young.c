@@ -4,7 +4,7 @@
  * Metadata has no date for each version, so the date of a version's POM at upstream is used. No
  * version is newer than the metadata's lastUpdated: if that is old enough, no POM's date is
  * requested. Otherwise upstream is asked about the newest versions, and about the newest version of
- * each of the newest lines (1.4, 1.5, 2.0), because maintained lines get new versions too. While
+ * each maintained line (pantera/packages/lines.h), because those get new versions too. While
  * all of these are blocked, the next lower versions follow.
  *
  * Other versions are assumed to be old. Their downloads are judged by the file's own date, and a
@@ -17,11 +17,12 @@
 
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/packages/lines.h"
 #include "pantera/registry/recall.h"
 #include "src/formats/maven/path.h"
 #include "src/formats/maven/version.h"
 
-enum { NEWEST = 16, LINES = 16, OF_LINE = 4 }; /* per round */
+enum { NEWEST = 16, OF_LINE = 4 }; /* per round */
 
 struct filter {
     const struct document_source *source;
@@ -107,21 +108,6 @@ void maven_leave_out(struct maven_metadata *m, const struct document_source *s)
 
 /* --- versions whose dates are needed --- */
 
-/* "3.2" of "3.2.5", "31.1" of "31.1-jre" */
-static size_t line_of(const char *version)
-{
-    size_t n = strcspn(version, ".-_");
-
-    return version[n] ? n + 1 + strcspn(version + n + 1, ".-_") : n;
-}
-
-static bool same_line(const char *a, const char *b)
-{
-    size_t n = line_of(a);
-
-    return n == line_of(b) && strncmp(a, b, n) == 0;
-}
-
 /* Checks a version from upstream before it becomes part of a path. */
 static bool is_segment(const char *version)
 {
@@ -135,22 +121,19 @@ static bool want(struct arena *a, const char *folder, const char *version, struc
     return strlen(ret->path) <= LIMIT_PATH;
 }
 
-struct look {                        /* state of a walk from the highest version down */
-    bool first;                      /* no dates are known yet */
-    bool run, line;                  /* no allowed version was seen yet: at all, in this line */
-    unsigned newest, lines, of_line; /* numbers of requested versions; lines: of lines begun */
-    const char *above;
+struct look {                 /* state of a walk from the highest version down */
+    bool first;               /* no dates are known yet */
+    bool run, line;           /* no allowed version was seen yet: at all, in this line */
+    unsigned newest, of_line; /* numbers of requested versions */
+    struct line_walk lines;
 };
 
 static void look_at(struct look *l, const char *version)
 {
-    bool begins = !l->above || !same_line(l->above, version);
-
-    l->above = version;
-    if (!begins)
+    if (!line_walk_next(&l->lines, version))
         return;
     l->of_line = 0;
-    l->line = l->lines++ < LINES;
+    l->line = l->lines.is_maintained;
 }
 
 static bool look_wants(struct look *l)

@@ -16,6 +16,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
+#include "pantera/packages/lines.h"
 #include "pantera/sign.h"
 #include "src/formats/common/semver.h"
 #include "src/formats/terraform/terraform.h"
@@ -223,8 +224,6 @@ enum err terraform_locate(const struct document_source *index, const struct file
 
 /* --- dates: a list of versions has none, so an archive's Last-Modified counts --- */
 
-enum { DATED_LINES = 16 };
-
 static int newest_first(const void *a, const void *b)
 {
     const struct release *x = a, *y = b;
@@ -233,20 +232,13 @@ static int newest_first(const void *a, const void *b)
     return order || !x->variant || !y->variant ? order : strcmp(x->variant, y->variant);
 }
 
-/* The length of "1.2." in "1.2.3". */
-static size_t line_length(const char *version)
-{
-    size_t major = strcspn(version, ".") + 1;
-
-    return major + strcspn(version + major, ".") + 1;
-}
-
-/* In each of the newest lines, asks from the highest version down until one is allowed. */
+/* In each maintained line, asks from the highest version down until one is allowed. */
 static unsigned list_undated(const struct document_source *s, const struct document *d, struct arena *a,
                              struct document_date *ret, unsigned room)
 {
     const char *above = "";
-    unsigned count = 0, lines = 0;
+    struct line_walk lines = { 0 };
+    unsigned count = 0;
     bool line_is_settled = false;
     struct releases all;
     struct why why;
@@ -256,8 +248,8 @@ static unsigned list_undated(const struct document_source *s, const struct docum
         return 0;
     qsort(all.list, all.count, sizeof *all.list, newest_first);
     for (const struct release *r = all.list; r < all.list + all.count && count < room; above = r++->version) {
-        if (strncmp(above, r->version, line_length(r->version)) != 0)
-            line_is_settled = ++lines > DATED_LINES;
+        if (line_walk_next(&lines, r->version))
+            line_is_settled = !lines.is_maintained;
         if (line_is_settled || r->released_ms || strcmp(above, r->version) == 0 ||
             policy_suppose(s->policy, r->version, clock_wall_ms()).allowed)
             continue;

@@ -19,10 +19,11 @@
 #include "pantera/registry/recall.h"
 #include "src/packages/suite/suite_blocks.h"
 #include "src/packages/suite/suite_build.h"
+#include "src/packages/suite/suite_dates.h"
 
 #define PACK_FROM MIB(1)
 
-static const struct suite_joint *joint_of(const struct document_kind *kind)
+const struct suite_joint *suite_joint_of(const struct document_kind *kind)
 {
     return container_of((struct document_kind *)(uintptr_t)kind, struct suite_joint, document);
 }
@@ -37,12 +38,16 @@ static char *variant_line(struct arena *a, const char *variant, enum variant_lin
     return arena_strndup(a, variant, strcspn(variant, "\n"));
 }
 
+const char *suite_joint_wanted(struct arena *a, const struct document *d)
+{
+    return variant_line(a, d->variant, WANTED);
+}
+
 unsigned suite_joint_parts(const struct document_source *s, const struct document *d, struct arena *a,
                            struct document *ret, unsigned room)
 {
-    const struct suite_joint *j = joint_of(d->kind);
-    unsigned count =
-        suite_member_documents(j, s, d->path, variant_line(a, d->variant, WANTED), true, a, ret, room - 1);
+    const struct suite_joint *j = suite_joint_of(d->kind);
+    unsigned count = suite_member_documents(j, s, d->path, suite_joint_wanted(a, d), true, a, ret, room - 1);
 
     return count + suite_member_signature(j, s, d->path, a, &ret[count]);
 }
@@ -116,18 +121,21 @@ static void block_add(struct index_file *f, const struct suite_block *block)
     packed_add(f, block->packed, block->packed_size);
 }
 
-/* The date that `undated` has asked for; NULL: none. */
-static const struct document_date *known_date(const struct document_source *s, const struct suite_entry *e,
-                                              struct arena *a)
+/* An update of a stored package waits until its date is known, and the stored version stays listed. */
+static bool awaits_date(const struct document_source *s, const struct suite_entry *e,
+                        const struct document_date *date)
 {
-    return s->date_count ? document_date_find(s, arena_printf(a, "%s %s", e->package, e->version)) : NULL;
+    if (!date || date->released_ms >= 0 || !recall_has_package(s->recall, e->package))
+        return false;
+    recall_note(s->recall, e->package, e->version, (struct policy_verdict_of){ .is_in_cooldown = true });
+    return true;
 }
 
 static bool is_taken(struct join *j, const struct document_source *s, const struct suite_entry *e,
                      struct arena *a)
 {
     const char *key = arena_printf(a, "%s %s", s->repo, e->key);
-    const struct document_date *date = known_date(s, e, a);
+    const struct document_date *date = suite_entry_date(s, e, a);
 
     if (json_object_get(j->seen, e->key)) {
         recall_note_available(s->recall, e->package, e->version);
@@ -138,7 +146,7 @@ static bool is_taken(struct join *j, const struct document_source *s, const stru
     struct digest_values digests = digests_of_sha256(s->policy ? e->downloads->digest : "");
     const struct listed_version listed = { e->package, e->version, date ? date->released_ms : e->released_ms,
                                            &digests, .dates_download = !date };
-    if (package_allowed(s, &listed) && !json_object_get(j->blocked, key)) {
+    if (!awaits_date(s, e, date) && package_allowed(s, &listed) && !json_object_get(j->blocked, key)) {
         json_object_set_new_nocheck(j->seen, e->key, json_true());
         return true;
     }
@@ -405,7 +413,7 @@ static struct join *join_new(const struct suite_joint *kind, const struct docume
 enum err suite_joint_compose(const struct document_request *q, const struct document_source *sources,
                              unsigned count, struct buf *ret, struct document_answer *answer, struct why *why)
 {
-    struct join *j = join_new(joint_of(q->kind), q, ret, answer);
+    struct join *j = join_new(suite_joint_of(q->kind), q, ret, answer);
     char *hosted = variant_line(q->arena, q->variant, HOSTED_NAMES);
 
     for (const char *name; (name = strsep(&hosted, "\t"));)
@@ -431,131 +439,4 @@ enum err suite_empty_compose(const struct document_request *q, const struct docu
         if (*name && !is_known(j, name))
             e = join_index(j, name, why);
     return e ? e : join_render(j, sources, 1, why);
-}
-
-/* --- dates --- */
-
-struct newest {
-    const char *package, *version, *path;
-    unsigned versions; /* of the package */
-    bool dated;
-};
-
-struct look {
-    const struct suite_joint *kind;
-    const struct document_source *source;
-    const char *base; /* suite_joint.base */
-    struct arena *arena;
-    json_t *places; /* package → its place in `list` */
-    struct newest *list;
-    unsigned count;
-    json_t
-        *undated; /* "PACKAGE VERSION" → a file's path, of all versions; it ends just above CATALOG_DATES */
-};
-
-/* Keeps the newest version of each package that is not known to be blocked. `scratch` owns the entry. */
-static void look_at(struct look *l, const struct suite_entry *e, struct arena *scratch)
-{
-    const struct document_date *date = known_date(l->source, e, scratch);
-    json_t *place = json_object_get(l->places, e->package);
-    const struct listed_version listed = { e->package, e->version,
-                                           .released_ms = date ? date->released_ms : 0 };
-
-    if (!package_allowed(l->source, &listed))
-        return;
-    if (!date && json_object_size(l->undated) <= CATALOG_DATES)
-        json_object_set_new_nocheck(l->undated, arena_printf(scratch, "%s %s", e->package, e->version),
-                                    json_string_nocheck(e->downloads->path));
-    if (!place) {
-        json_object_set_new_nocheck(l->places, e->package, place = json_integer(l->count));
-        l->list = arena_grow(l->arena, l->list, l->count, sizeof *l->list);
-        l->list[l->count++] = (struct newest){ .package = arena_strdup(l->arena, e->package) };
-    }
-    struct newest *n = &l->list[json_integer_value(place)];
-    int order = n->versions ? l->kind->compare(e->version, n->version) : 1;
-    n->versions += order != 0;
-    if (order > 0) {
-        n->version = arena_strdup(l->arena, e->version);
-        n->path = arena_printf(l->arena, "%s%s", l->base, e->downloads->path);
-        n->dated = date != NULL;
-    }
-}
-
-static bool age_matters(const struct look *l, const char *version)
-{
-    return !policy_suppose(l->source->policy, version, clock_wall_ms()).allowed;
-}
-
-enum urgency { IS_IN_USE, HAS_OLDER_VERSION, IS_OTHER };
-
-static enum urgency urgency_of(const struct look *l, const struct newest *n)
-{
-    if (recall_has_package(l->source->recall, n->package))
-        return IS_IN_USE;
-    return n->versions > 1 ? HAS_OLDER_VERSION : IS_OTHER;
-}
-
-/* A suite that is too large to be dated as a whole gets only the dates that decide between two versions. */
-static unsigned newest_choose(const struct look *l, struct document_date *ret, unsigned room)
-{
-    enum urgency last = l->count <= CATALOG_DATES ? IS_OTHER : HAS_OLDER_VERSION;
-    unsigned n = 0;
-
-    for (enum urgency urgency = IS_IN_USE; urgency <= last; urgency++)
-        for (unsigned i = 0; i < l->count && n < room; i++) {
-            const struct newest *e = &l->list[i];
-            if (e->dated || urgency_of(l, e) != urgency)
-                continue;
-            const char *version = arena_printf(l->arena, "%s %s", e->package, e->version);
-            if (age_matters(l, version))
-                ret[n++] = (struct document_date){ .version = version, .path = e->path };
-        }
-    return n;
-}
-
-/* An older line can get a new version too. */
-static unsigned older_choose(const struct look *l, struct document_date *ret, unsigned room)
-{
-    const char *version;
-    json_t *path;
-    unsigned n = 0;
-
-    if (json_object_size(l->undated) > room)
-        return 0;
-    json_object_foreach (l->undated, version, path)
-        if (age_matters(l, version))
-            ret[n++] = (struct document_date){ version, arena_printf(l->arena, "%s%s", l->base,
-                                                                     json_string_value(path)) };
-    return n;
-}
-
-unsigned suite_joint_undated(const struct document_source *s, const struct document *d, struct arena *a,
-                             struct document_date *ret, unsigned room)
-{
-    struct look l = { .kind = joint_of(d->kind),
-                      .source = s,
-                      .arena = a,
-                      .places = json_object(),
-                      .undated = json_in(a, json_object()) };
-    struct suite_member *m = arena_alloc(a, sizeof *m);
-    struct suite_download download;
-    struct suite_blocks blocks;
-    struct arena scratch;
-    struct why why;
-
-    arena_init(&scratch);
-    l.base = l.kind->base(a, d->path);
-    /* suite_joint_compose reports a member that cannot be read. */
-    (void)suite_member_read(l.kind, s, d->path, variant_line(a, d->variant, WANTED), a, m, &why);
-    for (unsigned i = 0; i < m->parts.count; i++) {
-        suite_blocks_open(&blocks, l.kind, m, i);
-        for (struct suite_block block; suite_blocks_next(&blocks, &block);)
-            for (struct suite_entry e; suite_block_entry(&block, &e, &download); arena_reset(&scratch))
-                look_at(&l, &e, &scratch);
-        (void)suite_blocks_close(&blocks, &why);
-    }
-    arena_release(&scratch);
-    json_decref(l.places);
-    unsigned count = newest_choose(&l, ret, room);
-    return count ? count : older_choose(&l, ret, room);
 }

@@ -2,10 +2,10 @@
 /* Release dates that an index does not have: a file's Last-Modified says when its
  * version was released.
  *
- *   WANT  the format lists versions whose dates it needs (pool) ──none──→ done
- *     │ ↑
+ *   WANT  the format lists versions whose dates it needs, and the rows of stored files and of earlier
+ *     │ ↑ questions supply those that are known (pool) ──none──→ done
  *     ↓ │ all are known, or upstream did not answer
- *   LEARN find each date in a row, of the cached file or of an earlier question; else ask with HEAD
+ *   LEARN ask upstream for the others with HEAD
  *
  * A learned date is stored as an upstream row without an artifact, so that every node finds it. */
 #include <stdlib.h>
@@ -53,17 +53,17 @@ static const char *date_path(struct arena *a, const char *path)
 }
 
 /* Finds a date in the replica. False: there is none. */
-static bool date_row(struct source *s, struct document_date *date)
+static bool date_row(struct meta_reader *r, int64_t repo_id, struct document_date *date)
 {
-    struct meta_reader *r = s->worker->reader;
-    struct arena *a = &s->arena;
     struct upstream_row row;
+    struct arena a;
 
-    if ((upstream_row_get(r, a, s->repo.id, date->path, &row) || row.released_ms <= 0) &&
-        upstream_row_get(r, a, s->repo.id, date_path(a, date->path), &row))
-        return false;
-    date->released_ms = row.released_ms;
-    return true;
+    arena_init(&a);
+    bool found = (upstream_row_get(r, &a, repo_id, date->path, &row) == OK && row.released_ms > 0) ||
+                 upstream_row_get(r, &a, repo_id, date_path(&a, date->path), &row) == OK;
+    date->released_ms = found ? row.released_ms : -1;
+    arena_release(&a);
+    return found;
 }
 
 static int dates_compare(const void *a, const void *b)
@@ -126,7 +126,7 @@ static void on_wake(struct follower *f)
     }
     if (v.outcome.err == ERR_NOT_FOUND)
         date->released_ms = 0;
-    else if (v.outcome.err || !date_row(d->source, date))
+    else if (v.outcome.err || !date_row(d->source->worker->reader, d->source->repo.id, date))
         not_answered(d, date);
     dates_learn_next(d);
 }
@@ -194,12 +194,12 @@ static void dates_learn_next(struct dates *d)
     d->failed |= clock_mono_ms() - d->begun_ms > PATIENCE_MS;
     while (d->next < d->count && d->flying < d->at_once) {
         struct document_date *date = &d->list[d->next];
-        if (date_row(s, date))
+        if (date->released_ms >= 0)
             ;
-        else if (repo && !path_may_exist(s->worker, repo, date_path(&s->arena, date->path)))
-            date->released_ms = 0;
         else if (d->failed || !repo)
             not_answered(d, date);
+        else if (!path_may_exist(s->worker, repo, date_path(&s->arena, date->path)))
+            date->released_ms = 0;
         else
             ask(d, repo, d->next);
         d->next++;
@@ -211,16 +211,38 @@ static void dates_learn_next(struct dates *d)
 
 /* --- WANT --- */
 
+/* A catalog has too many versions to look them up on a loop. */
+static enum err stored_dates_read(struct dates *d, struct why *why)
+{
+    const struct source *s = d->source;
+    struct meta_reader *reader = meta_reader_open(cluster_data_dir(s->worker->cluster), why);
+
+    if (!reader)
+        return ERR_UNAVAILABLE;
+    for (unsigned i = 0; i < d->wanted; i++)
+        (void)date_row(reader, s->repo.id, &d->list[d->count + i]);
+    meta_reader_close(reader);
+    return OK;
+}
+
 static void want_run(struct work *work)
 {
     struct dates *d = container_of(work, struct dates, work);
     struct source *s = d->source;
 
+    qsort(d->list, d->count, sizeof *d->list, dates_compare);
     s->pub.dates = d->list;
     s->pub.date_count = d->count;
-    enum err e = reader_undated(s, d->list + d->count, d->room - d->count, &d->wanted, &s->outcome.why);
-    if (e)
+    d->wanted = 0;
+    enum err e = d->count == d->room
+                     ? OK
+                     : reader_undated(s, d->list + d->count, d->room - d->count, &d->wanted, &s->outcome.why);
+    if (!e && d->wanted)
+        e = stored_dates_read(d, &s->outcome.why);
+    if (e) {
         s->outcome.err = e;
+        d->wanted = 0;
+    }
     s->pub.dates = NULL;
     s->pub.date_count = 0;
 }
@@ -240,12 +262,8 @@ static void on_wanted(struct work *work)
 
 static void dates_want(struct dates *d)
 {
-    qsort(d->list, d->count, sizeof *d->list, dates_compare);
-    if (d->count < d->room)
-        work_submit_index(sources_input(&d->source->pub, 1), &d->work, &d->source->worker->loop, want_run,
-                          on_wanted);
-    else
-        dates_end(d);
+    work_submit_index(sources_input(&d->source->pub, 1), &d->work, &d->source->worker->loop, want_run,
+                      on_wanted);
 }
 
 void dates_learn(struct source *s, void (*done)(struct source *s))

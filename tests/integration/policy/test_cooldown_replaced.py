@@ -60,7 +60,7 @@ def test_apt_keeps_a_replaced_version_across_a_restart(make_node, tmp_path):
         up.close()
 
 
-def offer_suite(up, stanzas):
+def offer_suite(up, stanzas, index_days=0):
     """`stanzas`: the age in days of each (package, version, architecture)."""
     release = "Suite: x\nComponents: main\nArchitectures: amd64 arm64\nSHA256:\n"
     up.files.clear()
@@ -75,7 +75,7 @@ def offer_suite(up, stanzas):
         packed = gzip.compress(text.encode(), mtime=0)
         up.add(f"dists/x/main/binary-{index}/Packages.gz", packed)
         release += f" {sha256(packed)} {len(packed)} main/binary-{index}/Packages.gz\n"
-    up.add("dists/x/InRelease", release.encode())
+    up.add("dists/x/InRelease", release.encode(), index_days)
 
 
 def test_a_stored_package_returns_only_to_its_architecture(bench):
@@ -94,12 +94,39 @@ def test_a_stored_package_returns_only_to_its_architecture(bench):
 
 
 @pytest.mark.long
-def test_a_suite_of_many_packages_lists_no_young_one(bench):
-    old = {(f"p{n:03}", "1", "all"): 30 for n in range(200)}
-    offer_suite(bench.up, {**old, ("young", "1", "all"): 1})
+@pytest.mark.parametrize("count, index_days", [(200, 30), (9000, 0), (9000, 30)])
+def test_a_suite_of_many_packages_lists_no_young_one(bench, count, index_days):
+    is_stable_release = count > 8192 and index_days > 7
+    old = {(f"p{n:04}", "1", "all"): 30 for n in range(count)}
+    offer_suite(bench.up, old if is_stable_release else {**old, ("young", "1", "all"): 1}, index_days)
     proxy = bench.proxy("deb", cooldown=WEEK)
     wanted = [(name, version) for name, version, _ in old]
-    wait_until("the suite is dated", lambda: packages(bench.admin, "x", repo=proxy) == wanted, 60)
+    wait_until("the suite is dated", lambda: packages(bench.admin, "x", repo=proxy) == wanted, 300)
+    asked = {path for method, path, _ in bench.up.log if method == "HEAD"}
+    assert len(asked) == (0 if is_stable_release else count + 1)
+
+
+def test_an_update_without_a_date_does_not_replace_a_stored_package(bench):
+    offer_suite(bench.up, {("lib", "1", "all"): 30})
+    proxy = bench.proxy("deb", cooldown=WEEK)
+    assert packages(bench.admin, "x", repo=proxy) == [("lib", "1")]
+    assert bench.admin.repo("GET", f"/{proxy}/pool/lib_1_all.deb").status == 200
+    wait_until_stored(bench.admin, proxy)
+    offer_suite(bench.up, {("lib", "2", "all"): 1})
+    bench.up.faults["pool/lib_2_all.deb"] = bench.up.status(500)
+    assert packages(bench.admin, "x", repo=proxy) == [("lib", "1")]
+
+
+def test_maven_dates_a_backport_to_an_old_major_version(bench):
+    ages = {"1.0.0": 900, "1.0.1": 1, **{f"2.{minor}.0": 100 for minor in range(30)}}
+    for version, days in ages.items():
+        bench.up.add(f"org/lib/{version}/lib-{version}.pom", b"<project/>", days)
+    listed = "".join(f"<version>{version}</version>" for version in ages)
+    text = f"<metadata><versioning><versions>{listed}</versions></versioning></metadata>"
+    bench.up.add("org/lib/maven-metadata.xml", text.encode())
+    proxy = bench.proxy("maven", cooldown=WEEK)
+    served = bench.admin.get(f"/{proxy}/org/lib/maven-metadata.xml").body.decode()
+    assert [version for version in ages if f">{version}<" not in served] == ["1.0.1"]
 
 
 def test_composer_keeps_the_served_commit_of_a_branch(bench, tmp_path):
@@ -179,7 +206,8 @@ def test_conda_without_shards_keeps_a_replaced_build(bench):
 
 
 def test_terraform_dates_providers_that_are_not_stored(bench):
-    ages = {"1.0.0": 400, "1.0.1": 300, "1.1.0": 200, "1.1.1": 1, "2.0.0": 2}
+    ages = {"1.0.0": 400, "1.0.1": 300, "1.1.0": 200, "1.1.1": 1}
+    ages |= {f"2.{minor}.0": 100 for minor in range(16)} | {"3.0.0": 2}
     folder, platforms = "v1/providers/acme/null", [{"os": "linux", "arch": "amd64"}]
     bench.offer(".well-known/terraform.json", {"providers.v1": "/v1/providers/"})
     bench.offer(f"{folder}/versions", {"versions": [{"version": v, "platforms": platforms} for v in ages]})
@@ -190,7 +218,7 @@ def test_terraform_dates_providers_that_are_not_stored(bench):
         bench.offer(f"{folder}/{version}/download/linux/amd64", archive)
     proxy = bench.proxy("terraform", cooldown=WEEK)
     listed = bench.admin.get(f"/{proxy}/{folder}/versions").json()["versions"]
-    assert [entry["version"] for entry in listed] == ["1.0.0", "1.0.1", "1.1.0"]
+    assert [entry["version"] for entry in listed] == [v for v, days in ages.items() if days > 7]
     assert {method for method, path, _ in bench.up.log if path.endswith(".zip")} == {"HEAD"}
     for version, status in (("1.0.0", 200), ("1.1.1", 404)):
         assert bench.admin.repo("GET", f"/{proxy}/{folder}/{version}/download/linux/amd64").status == status

@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Chooses the files whose Last-Modified dates the versions of a suite (document_kind.undated).
+ *
+ * Every version is dated, and packages that the proxy has stored come first. The registry remembers each
+ * date, so after the first time it only asks upstream about new entries. */
+#include "src/packages/suite/suite_dates.h"
+
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/registry/recall.h"
+#include "src/packages/suite/suite_blocks.h"
+
+/* Dating more versions than this takes longer than a client waits. */
+enum { LARGE_SUITE = 8192 };
+
+static const char *question_of(struct arena *a, const struct suite_entry *e)
+{
+    return arena_printf(a, "%s %s", e->package, e->version);
+}
+
+const struct document_date *suite_entry_date(const struct document_source *s, const struct suite_entry *e,
+                                             struct arena *a)
+{
+    return s->date_count ? document_date_find(s, question_of(a, e)) : NULL;
+}
+
+/* Both map "PACKAGE VERSION" to the path of one of its files. */
+struct candidates {
+    json_t *in_use, *others;
+};
+
+static void candidate_add(const struct candidates *c, const struct document_source *s,
+                          const struct suite_entry *e, struct arena *scratch)
+{
+    json_t *set = recall_has_package(s->recall, e->package) ? c->in_use : c->others;
+    const struct listed_version listed = { .package = e->package, .version = e->version };
+
+    if (json_object_size(set) < CATALOG_DATES && package_allowed(s, &listed))
+        json_object_set_new_nocheck(set, question_of(scratch, e), json_string_nocheck(e->downloads->path));
+}
+
+/* Errors are ignored here, because suite_joint_compose reports a member that cannot be read. */
+static struct candidates candidates_of(const struct document_source *s, const struct document *d,
+                                       struct arena *a)
+{
+    const struct suite_joint *kind = suite_joint_of(d->kind);
+    const struct candidates c = { json_in(a, json_object()), json_in(a, json_object()) };
+    struct suite_member *m = arena_alloc(a, sizeof *m);
+    struct suite_download download;
+    struct suite_blocks blocks;
+    struct arena scratch;
+    struct why why;
+
+    arena_init(&scratch);
+    (void)suite_member_read(kind, s, d->path, suite_joint_wanted(a, d), a, m, &why);
+    for (unsigned i = 0; i < m->parts.count; i++) {
+        suite_blocks_open(&blocks, kind, m, i);
+        for (struct suite_block block; suite_blocks_next(&blocks, &block);)
+            for (struct suite_entry e; suite_block_entry(&block, &e, &download); arena_reset(&scratch))
+                candidate_add(&c, s, &e, &scratch);
+        (void)suite_blocks_close(&blocks, &why);
+    }
+    arena_release(&scratch);
+    return c;
+}
+
+/* Lists the versions that would be in cooldown if they had been released at `latest_ms`. */
+static unsigned versions_choose(const struct document_source *s, json_t *set, int64_t latest_ms,
+                                const char *base, struct arena *a, struct document_date *ret, unsigned room)
+{
+    const char *version;
+    json_t *path;
+    unsigned count = 0;
+
+    json_object_foreach (set, version, path)
+        if (count < room && !policy_suppose(s->policy, version, latest_ms).allowed)
+            ret[count++] =
+                (struct document_date){ .version = version,
+                                        .path = arena_printf(a, "%s%s", base, json_string_value(path)) };
+    return count;
+}
+
+unsigned suite_joint_undated(const struct document_source *s, const struct document *d, struct arena *a,
+                             struct document_date *ret, unsigned room)
+{
+    if (s->date_count) /* The first call has listed them all. */
+        return 0;
+    const struct candidates c = candidates_of(s, d, a);
+    const char *base = suite_joint_of(d->kind)->base(a, d->path);
+    int64_t now_ms = clock_wall_ms();
+    /* No file is newer than the index that lists it. This saves dating a distribution's stable release. */
+    bool trusts_index = json_object_size(c.others) > LARGE_SUITE && s->modified_ms > 0;
+    unsigned count = versions_choose(s, c.in_use, now_ms, base, a, ret, room);
+
+    return count + versions_choose(s, c.others, trusts_index ? s->modified_ms : now_ms, base, a, ret + count,
+                                   room - count);
+}
