@@ -134,7 +134,10 @@ bool config_object_enter(struct http_request *req)
 
 void dry_run_reply(struct http_request *req, const char *change)
 {
-    reply_done(req, 200, json_pack("{s:b, s:s}", "dry_run", true, "change", change));
+    json_t *body = json_pack("{s:b, s:s}", "dry_run", true, "change", change);
+
+    json_object_update(body, req->call->preview);
+    reply_done(req, 200, body);
 }
 
 /* `source` is "" if the caller may not see it. */

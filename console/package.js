@@ -44,8 +44,10 @@ const digests = (checksums) =>
             ([kind, value]) =>
                 h('div', {class: 'digest'}, h('dt', null, kind), h('dd', null, copyField(value, kind))));
 
-const fileRow = (repository, file) =>
-    row(h('details', null, h('summary', null, file.name, ' ', h('small', null, size(file.size))),
+const fileRow = (repository, file, title) =>
+    row(h('details', null,
+          h('summary', null, title, ' ', h('small', null, size(file.size)),
+            file.blocked && [' ', tag(t('blocked'), 'bad', reasonText(file.blocked.reason))]),
           h('p', {class: 'quiet'}, file.path), h('dl', null, digests(file.checksums))),
         h('a', {
           class: 'button quiet',
@@ -55,9 +57,11 @@ const fileRow = (repository, file) =>
         },
           icon('download')));
 
-const filesCard = (repository, {files}) => card(
+// Files without a version can have the same name, so they show their paths.
+const filesCard = (repository, {files, version}) => card(
     t('files'),
-    files ? h('ul', {class: 'rows files'}, files.map((file) => fileRow(repository, file))) :
+    files ? h('ul', {class: 'rows files'},
+              files.map((file) => fileRow(repository, file, version ? file.name : file.path))) :
             h('p', {class: 'quiet'}, t('package.not cached')));
 
 const isStored = (version) => 'size' in version;

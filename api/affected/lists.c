@@ -103,21 +103,16 @@ static void on_stored(const struct package_stored *stored, void *arg)
     struct arena *a = f->arena;
     const struct meta_format *rules = package_rules(a, s->wanted.kind, s->wanted.key);
     const struct search_repo *repo = job_readable_repo(f->job, stored->repo_id, stored->path, stored->name);
-    struct written file =
-        package_of_file(a, stored->type, stored->path, (struct written){ stored->name, stored->version });
+    const char *version = package_stored_version(a, stored, s->wanted.key);
 
-    if (rules != package_rules(a, s->wanted.kind, stored->name))
-        file = package_stem(a, s->wanted.kind, stored->name);
-    if (!repo || !file.name || !file.versions ||
-        strcmp(package_key(a, stored->type, file.name), s->wanted.key) != 0)
+    if (!repo || !version)
         return;
     s->is_seen = true;
-    if (!range_affects(rules, s->wanted.versions, file.versions)) {
-        json_object_set_new(f->gaps.other_versions, file.versions, json_null());
+    if (!range_affects(rules, s->wanted.versions, version)) {
+        json_object_set_new(f->gaps.other_versions, version, json_null());
         return;
     }
-    const char *title =
-        *file.versions ? package_title(a, stored->type, stored->name, stored->path) : stored->path;
+    const char *title = *version ? package_title(a, stored->type, stored->name, stored->path) : stored->path;
     if (!s->is_named && !type_is_proxy(stored->type)) {
         item_add(f, LIST_HOSTED, repo, title, stored->version);
         json_object_set_new(f->gaps.hosted_repos, repo->name, json_null());

@@ -32,8 +32,9 @@
 #include "pantera/packages/package.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/reach.h"
+#include "pantera/registry/verdict.h"
 
-enum { FILES_MOST = 1000, LONG_AGO_MS = 1 };
+enum { FILES_MOST = 1000 };
 #define OPENED_MOST MIB(16) /* larger files are not unpacked for a page */
 
 static void set_date(json_t *object, const char *name, int64_t ms)
@@ -53,6 +54,15 @@ static void set_text(json_t *object, const char *name, const char *text)
 static void add_number(json_t *object, const char *name, int64_t n)
 {
     json_object_set_new(object, name, json_integer(json_integer_value(json_object_get(object, name)) + n));
+}
+
+static void set_refusal(json_t *object, const struct cooldown_verdict *verdict)
+{
+    if (verdict->allowed)
+        return;
+    json_t *blocked = json_pack("{s:s}", "reason", verdict->reason);
+    set_date(blocked, "until", verdict->until_ms);
+    json_object_set_new(object, "blocked", blocked);
 }
 
 struct view {
@@ -113,7 +123,8 @@ static void upstream_dates_add(struct http_request *req, const struct repo *memb
 }
 
 /* The oldest file tells who published a version, and when: files are sorted by date, newest first. */
-static void files_add(struct http_request *req, const struct repo *asked, const struct view *v)
+static void files_add(struct http_request *req, const struct repo *asked, const struct repo *member,
+                      const struct view *v)
 {
     bool versioned = has_versions(v) || json_array_size(v->images); /* a proxy's layers have no version */
 
@@ -139,6 +150,9 @@ static void files_add(struct http_request *req, const struct repo *asked, const 
         file = json_pack("{s:s, s:s, s:I, s:o}", "path", f->path, "name", path_file_name(f->path), "size",
                          (json_int_t)f->size, "checksums", artifacts_checksums(&f->digests));
         set_date(file, "published", f->created_ms);
+        struct cooldown_verdict verdict =
+            registry_file_verdict(worker_of(req)->registry, &req->arena, member, v->package, f);
+        set_refusal(file, &verdict);
         json_array_append_new(list, file);
     }
 }
@@ -238,18 +252,13 @@ static void blocks_add(struct http_request *req, const struct repo *member, cons
     json_t *item;
 
     json_object_foreach (v->versions, version, item) {
-        int64_t released_ms = json_integer_value(json_object_get(v->released, version));
-        struct cooldown_verdict verdict;
-        if (*version)
-            cooldown_decide(w->registry, &req->arena, member, v->package, version, released_ms, &verdict);
-        else /* a block names such a file by its path, and no age applies */
-            cooldown_decide(w->registry, &req->arena, member, v->file_count ? v->files[0].path : v->package,
-                            "", LONG_AGO_MS, &verdict);
-        if (verdict.allowed)
-            continue;
-        json_t *blocked = json_pack("{s:s}", "reason", verdict.reason);
-        set_date(blocked, "until", verdict.until_ms);
-        json_object_set_new(item, "blocked", blocked);
+        const struct asked_version asked = { v->package, version,
+                                             json_integer_value(json_object_get(v->released, version)),
+                                             v->files, v->file_count };
+        struct version_verdict decided = registry_version_verdict(w->registry, &req->arena, member, &asked);
+        set_refusal(item, &decided.verdict);
+        if (decided.verdict.allowed && decided.blocked_files)
+            json_object_set_new(item, "blockedFiles", json_integer(decided.blocked_files));
     }
 }
 
@@ -377,7 +386,7 @@ static const char *latest_of(const struct meta_format *rules, const json_t *sort
         const char *version = json_get_text(item, "version");
         const struct latest_claim claim = {
             .version = version,
-            .is_blocked = json_object_get(item, "blocked") != NULL,
+            .is_blocked = json_object_get(item, "blocked") || json_object_get(item, "blockedFiles"),
             .is_yanked = strcmp(json_get_text(item, "state"), release_state_name(RELEASE_YANKED)) == 0 ||
                          is_last_resort(item),
             .is_tagged = has_latest_tag(item) || (rules->versions && strcmp(version, "latest") == 0),
@@ -488,7 +497,7 @@ static json_t *page_make(struct http_request *req, const struct repo *asked, con
 
     v->versions = json_in(a, json_object());
     v->released = json_in(a, json_object());
-    files_add(req, asked, v);
+    files_add(req, asked, member, v);
     images_add(req, asked, v);
     if (v->images)
         package_images_describe(req, member, v->package, v->version ? NULL : v->images, v->versions);

@@ -10,6 +10,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
+#include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/policy/block.h"
@@ -25,7 +26,15 @@ struct matching {
     const struct block *block;
     json_t *versions; /* as keys */
     json_t *released;
+    const char *namesake;   /* the path of a file whose name is the block's text; or NULL */
+    const char *missed;     /* a stored version that only its epoch keeps out of the range; or NULL */
+    bool has_plain_version; /* a stored version has no epoch, so a range without one makes sense */
 };
+
+static bool is_released(const struct matching *m, const char *repo, const char *version)
+{
+    return json_has_text(m->released, arena_printf(&m->req->arena, "%s@%s", repo, version));
+}
 
 static void on_stored(const struct package_stored *s, void *arg)
 {
@@ -33,12 +42,21 @@ static void on_stored(const struct package_stored *s, void *arg)
     struct arena *a = &m->req->arena;
     const struct block *b = m->block;
     const struct meta_format *rules = package_rules(a, b->kind, b->key);
-    bool of_stem = rules != package_rules(a, b->kind, s->name);
-    const char *version = of_stem ? package_stem(a, b->kind, s->name).versions : s->version;
+    const char *version = package_stored_version(a, s, b->key);
 
-    if ((*version || !rules->notation) && block_applies(b, s->repo_id, s->type) &&
-        may_repo(principal_of(m->req), s->repo, REPO_READ) && range_blocks(rules, b->versions, version))
+    if (!block_applies(b, s->repo_id, s->type) || !may_repo(principal_of(m->req), s->repo, REPO_READ))
+        return;
+    if (!version && !rules->notation)
+        m->namesake = arena_strdup(a, s->path);
+    if (!version)
+        return;
+    m->has_plain_version |= !strchr(version, ':');
+    if (!range_blocks(rules, b->versions, version)) {
+        if (range_affects(rules, b->versions, version))
+            m->missed = arena_strdup(a, version);
+    } else if (!is_released(m, s->repo, s->version)) {
         json_object_set_new_nocheck(m->versions, version, json_null());
+    }
 }
 
 static void on_released(const struct released *r, void *arg)
@@ -52,6 +70,29 @@ static void on_released(const struct released *r, void *arg)
         may_repo(principal_of(m->req), r->repo, REPO_READ) &&
         range_blocks(package_rules(a, b->kind, b->key), b->versions, r->version))
         json_array_append_new(m->released, json_sprintf("%s@%s", r->repo, r->version));
+}
+
+static struct matching matching_of(struct http_request *req, const struct block *b)
+{
+    struct arena *a = &req->arena;
+    struct matching m = {
+        .req = req, .block = b, .versions = json_in(a, json_object()), .released = json_in(a, json_array())
+    };
+
+    released_each(worker_of(req)->reader, b->key, on_released, &m);
+    package_find(worker_of(req)->reader, a, b->kind, b->key, on_stored, &m);
+    return m;
+}
+
+/* In the order of dpkg and rpm, 1:9.2-1 is above 9.8-1, so "<9.8-1" would not stop it. */
+static enum err epoch_check(const struct matching *m, struct why *why)
+{
+    if (!m->missed || m->has_plain_version)
+        return OK;
+    return fail_input(why, "versions",
+                      "'%.60s' has no epoch, so it misses the stored version %.60s; write %.*s: before each "
+                      "version in the range",
+                      m->block->versions, m->missed, (int)strcspn(m->missed, ":"), m->missed);
 }
 
 struct known {
@@ -84,16 +125,14 @@ static enum err name_check(struct http_request *req, const char *format, const c
  * work if that is so. */
 static json_t *with_effect(struct http_request *req, const struct block *b, json_t *item)
 {
-    struct matching m = { req, b, json_object(), json_in(&req->arena, json_array()) };
+    struct matching m = matching_of(req, b);
     struct why why;
 
-    package_find(worker_of(req)->reader, &req->arena, b->kind, b->key, on_stored, &m);
     json_object_set_new(item, "matches", json_integer((json_int_t)json_object_size(m.versions)));
-    json_decref(m.versions);
-    released_each(worker_of(req)->reader, b->key, on_released, &m);
     if (json_array_size(m.released))
         json_object_set(item, "released", m.released);
-    if (block_check(&req->arena, b, &why) || name_check(req, b->kind, b->package, true, &why))
+    if (block_check(&req->arena, b, &why) || name_check(req, b->kind, b->package, true, &why) ||
+        epoch_check(&m, &why))
         json_object_set_new(
             item, "problem",
             json_string(utf8_valid(why.text, strlen(why.text)) ? why.text : "not understood"));
@@ -250,11 +289,59 @@ static bool package_make_plain(struct http_request *req, json_t *args)
     return true;
 }
 
+/* In the form of block.exempt. */
+static const char *exempt_ids(struct http_request *req, const json_t *names)
+{
+    struct strbuf ids = strbuf_in(&req->arena);
+    const json_t *name;
+    size_t i;
+
+    strbuf_puts(&ids, ",");
+    json_array_foreach (names, i, name) {
+        const struct repo *repo = registry_repo(worker_of(req)->registry, json_string_value(name));
+        if (repo)
+            strbuf_printf(&ids, "%lld,", (long long)repo->id);
+    }
+    return ids.text;
+}
+
+/* Compares a new block of a package with what is stored, and notes the result for a dry run. False: the block
+ * would miss its package, and the error response has been sent. */
+static bool effect_check(struct http_request *req, const json_t *args)
+{
+    struct block_subject s;
+    struct why why;
+
+    if (!json_object_get(args, "package") || block_subject_read(&req->arena, args, &s, NULL) != OK)
+        return true; /* block.add reports the mistake */
+    const struct block b = { .created_ms = clock_wall_ms(),
+                             .kind = s.kind,
+                             .key = s.key,
+                             .package = s.package,
+                             .versions = s.versions,
+                             .exempt = exempt_ids(req, json_object_get(args, "exempt")) };
+    struct matching m = matching_of(req, &b);
+    if (epoch_check(&m, &why) != OK) {
+        reply_refuse(req, ERR_BAD_REQUEST, &why);
+        return false;
+    }
+    if (m.namesake && !json_object_size(m.versions))
+        reply_warn(req,
+                   "no stored file has the path '%s', so this block matches nothing yet; a block names a "
+                   "file by its whole path, such as '%s'",
+                   s.package, m.namesake);
+    req->call->preview = json_in(&req->arena, json_pack("{s:s, s:s, s:s, s:I}", "format", s.kind, "package",
+                                                        s.package, "versions", s.versions, "matches",
+                                                        (json_int_t)json_object_size(m.versions)));
+    return true;
+}
+
 void blocks_post(struct http_request *req)
 {
     json_t *args = api_with_body(req, json_pack("{s:s}", "by", principal_of(req)->name));
 
-    if (expiry_convert(req, args) && package_resolve(req, args) && package_make_plain(req, args)) {
+    if (expiry_convert(req, args) && package_resolve(req, args) && package_make_plain(req, args) &&
+        effect_check(req, args)) {
         advise_block(req, args);
         api_propose(req, "block.add", args, created);
     } else {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Explains which versions of a package the policy holds back. Verdicts come from
- * cooldown_decide, as those of downloads and package pages do. */
+ * registry_version_verdict, as those of package pages do. */
 #include "api/repository_port/explain_policy.h"
 
 #include <stdlib.h>
@@ -9,16 +9,18 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "pantera/meta/policy/advisory_rule.h"
 #include "pantera/meta/policy/block.h"
 #include "pantera/meta/policy/cooldown.h"
 #include "pantera/registry/document.h"
+#include "pantera/registry/verdict.h"
 #include "pantera/reply/explain.h"
 #include "pantera/meta/policy/range.h"
 
-enum { STEPS_MAX = 50, LONG_AGO_MS = 1 };
+enum { STEPS_MAX = 50, FILES_MAX = 1000, LONG_AGO_MS = 1 };
 
 struct inquiry {
     struct http_request *req;
@@ -30,6 +32,8 @@ struct inquiry {
         int64_t released_ms; /* The date is 0 if it is unknown, or if the cooldown's row has it. */
     } held[STEPS_MAX];       /* by the index, or by a row of the cooldown */
     unsigned held_count;
+    struct package_file_row *files; /* of `version` */
+    unsigned file_count;
 };
 
 struct written explain_package(struct http_request *req, const struct repo *repo, const char *text)
@@ -92,11 +96,11 @@ static void index_held_add(struct inquiry *q, const char *key)
 /* Adds a step if the version is held back. `released_ms` 0: a row of the cooldown has the date. */
 static bool refusal_add(const struct inquiry *q, const char *version, int64_t released_ms)
 {
-    struct cooldown_verdict verdict;
+    const struct asked_version asked = { q->name, version, released_ms, q->files, q->file_count };
+    struct cooldown_verdict verdict =
+        registry_version_verdict(worker_of(q->req)->registry, &q->req->arena, q->member, &asked).verdict;
     char until[32];
 
-    cooldown_decide(worker_of(q->req)->registry, &q->req->arena, q->member, q->name, version, released_ms,
-                    &verdict);
     if (!verdict.allowed && !q->outcome->reason) {
         q->outcome->reason = arena_strdup(&q->req->arena, verdict.reason);
         q->outcome->until_ms = verdict.until_ms;
@@ -106,6 +110,18 @@ static bool refusal_add(const struct inquiry *q, const char *version, int64_t re
                 version, verdict.until_ms ? " until " : "",
                 verdict.until_ms ? clock_rfc3339(verdict.until_ms, until) : "", verdict.reason);
     return !verdict.allowed;
+}
+
+/* Adds a step for each blocked file of a version that is otherwise allowed. */
+static void file_refusals_add(const struct inquiry *q)
+{
+    for (const struct package_file_row *f = q->files; f < q->files + q->file_count; f++) {
+        struct cooldown_verdict verdict =
+            registry_file_verdict(worker_of(q->req)->registry, &q->req->arena, q->member, q->name, f);
+        if (!verdict.allowed && q->outcome->blocked_files++ < STEPS_MAX)
+            explain(q->req, "policy", q->member->name, EXPLAIN_REFUSED, "the file %s is blocked: %s",
+                    path_file_name(f->path), verdict.reason);
+    }
 }
 
 /* Whether the cooldown would hold the version back if upstream had released it just now. */
@@ -125,11 +141,13 @@ static void version_explain(struct inquiry *q)
     struct meta_reader *r = worker_of(q->req)->reader;
     struct arena *a = &q->req->arena;
     struct upstream_row origin = { 0 };
-    struct package_file_row file;
 
-    bool stored = package_files(r, a, q->member->id, q->member->type, &q->name, &q->version, 1, &file);
+    q->files = arena_alloc(a, FILES_MAX * sizeof *q->files);
+    q->file_count =
+        package_files(r, a, q->member->id, q->member->type, &q->name, &q->version, FILES_MAX, q->files);
+    bool stored = q->file_count > 0;
     const char *version = q->held_count && !stored ? q->held[0].version : q->version;
-    if (stored && upstream_row_get(r, a, q->member->id, file.path, &origin))
+    if (stored && upstream_row_get(r, a, q->member->id, q->files->path, &origin))
         origin.released_ms = 0;
     if (!stored && q->held_count)
         origin.released_ms = q->held[0].released_ms;
@@ -142,6 +160,7 @@ static void version_explain(struct inquiry *q)
         q->outcome->is_stored |= stored;
         q->outcome->may_be_fetched |= !stored;
         explain(q->req, "policy", q->member->name, EXPLAIN_PASSED, "%s %s is not blocked", q->name, version);
+        file_refusals_add(q);
     } else if (q->req->explanation->held_is_whole) {
         q->outcome->may_be_fetched = true;
         explain(q->req, "policy", q->member->name, EXPLAIN_PASSED,

@@ -13,7 +13,8 @@ struct written explain_package(struct http_request *req, const struct repo *repo
 struct policy_outcome {
     struct written asked;
     unsigned refusals;
-    const char *reason; /* these two: of the version's first refusal */
+    unsigned blocked_files; /* of a version whose other files are allowed */
+    const char *reason;     /* these two: of the version's first refusal */
     int64_t until_ms;
     bool is_stored;       /* a member has it and allows it */
     bool may_be_fetched;  /* a proxy would allow it */

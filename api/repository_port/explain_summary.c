@@ -35,6 +35,9 @@ static const char *version_summary(struct http_request *req, const struct policy
     const char *subject = arena_printf(a, "%s %s", o->asked.name, o->asked.versions);
     char date[32];
 
+    if (o->is_stored && o->blocked_files)
+        return arena_printf(a, "%s is here, but %u of its files %s blocked; ask %s.", subject,
+                            o->blocked_files, o->blocked_files == 1 ? "is" : "are", contact_of(req));
     if (o->is_stored)
         return arena_printf(a, "%s is here, and policy allows it.", subject);
     if (o->refusals)

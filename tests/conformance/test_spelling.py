@@ -191,3 +191,36 @@ def test_a_block_counts_an_rpm_in_a_folder(site):
     assert kind.download(site.admin, f"{repo}/el9", "folded", "1.0").status == 403
     # The count uses the index of names, which follows an upload with a short delay.
     wait_until("the match", lambda: site.admin.must("GET", f"/blocks/{block['id']}")["matches"] == 1)
+
+
+def block_bodies(scene, page, version):
+    """The ways to block a version that its page offers or shows."""
+    named = {"format": scene.kind.name, "package": page["title"]}
+    yield {**named, "versions": version.get("digest", version["version"])}
+    for file in version.get("files", ()):
+        if not file["name"].startswith("."):  # the server's own record of a commit
+            yield {"digest": "sha256:" + file["checksums"]["sha256"]}
+
+
+@pytest.mark.parametrize("kind", [k for k in FORMATS if k.has_versions], ids=str)
+@pytest.mark.parametrize("where", ["hosted", pytest.param("proxy", marks=pytest.mark.long)])
+@pytest.mark.parametrize("place", ["one node"], indirect=True)
+def test_pages_and_explanations_agree_with_downloads(site, kind, where):
+    s = kind.examples.spelling
+    scene = Scene(site, kind, (s.version, s.other[0]))
+    repo = getattr(scene, where) if scene.has_pages(getattr(scene, where)) else scene.hosted
+    url = f"/repositories/{repo}/packages/{quote(scene.named(repo, s.written))}"
+    page = site.admin.must("GET", url)
+    bodies = list(block_bodies(scene, page, page["versions"][0]))
+    if repo == scene.proxy:
+        bodies.append({"upstream": "http://127.0.0.1"})
+    for body in bodies:
+        block = site.admin.must("POST", "/blocks", {**body, "reason": "INC-4711"})
+        is_refused = scene.download(repo, s.version) == 403
+        (version,) = site.admin.must("GET", url)["versions"]
+        assert is_refused or "digest" in body, body
+        assert is_refused == ("blocked" in version), body
+        assert "blocked" in version or "blockedFiles" in version, body
+        assert "INC-4711" in scene.explained(repo, s.written), body
+        site.admin.must("DELETE", f"/blocks/{block['id']}")
+    assert not {"blocked", "blockedFiles"} & set(site.admin.must("GET", url)["versions"][0])

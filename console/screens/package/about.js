@@ -7,8 +7,9 @@ import {icon} from '../../ui/icons.js';
 import {card} from '../../ui/parts.js';
 
 /** @type {(version: Json) => Content} */
-export function stateTag({blocked, incomplete, state, reason}) {
+export function stateTag({blocked, blockedFiles, incomplete, state, reason}) {
   if (blocked) return tag(t('blocked'), 'bad');
+  if (blockedFiles) return tag(t('package.partly blocked'), 'bad');
   if (incomplete) return tag(t('package.incomplete'), 'warn', t('package.incomplete reason'));
   return state && tag(t(state), 'warn', reason);
 }

@@ -37,32 +37,73 @@ function yank(subject) {
 }
 
 /**
+ * Files without a version share a page if they have the same name, but each has a path of its own.
+ * @type {(paths: string[], more?: Json) => Json}
+ */
+const pathField = (paths, more) => ({
+  name: 'path',
+  type: 'word',
+  label: t('package.file'),
+  required: true,
+  values: paths,
+  textOf: String,
+  ...more
+});
+
+/** @type {(files: Json[]) => string[]} */
+const pathsOf = (files) => files.map((file) => file.path);
+
+/** @param {Subject} subject */
+function blockVersion(subject) {
+  const {about, version, name} = subject;
+  const which = {
+    format: formatOf(about.type),
+    package: about.title,
+    versions: version.digest ?? version.version
+  };
+  const hint = t(version.digest ? 'package.about block image' : 'package.about block');
+  return formDialog(
+      t('package.ask block', {name}), [{name: 'reason', type: 'text', required: true, hint}],
+      (/** @type {Json} */ {reason}) => change(subject, '/blocks', {...which, reason}), t('package.block'));
+}
+
+/**
  * A block names a file without a version by its path.
  * @param {Subject} subject
  */
-function block(subject) {
+function blockFiles(subject) {
   const {about, version, name} = subject;
-  const which = version.version ? {package: about.title, versions: version.digest ?? version.version} :
-                                  {package: version.files[0].path};
-  const hint = t(version.digest ? 'package.about block image' : 'package.about block');
-  return action(
-      [icon('block'), t('package.block')],
-      () => formDialog(
-          t('package.ask block', {name}), [{name: 'reason', type: 'text', required: true, hint}],
-          (/** @type {Json} */ {reason}) =>
-              change(subject, '/blocks', {format: formatOf(about.type), ...which, reason}),
-          t('package.block')));
+  const paths = pathsOf(version.files.filter((/** @type {Json} */ file) => !file.blocked));
+  const all = '/';  // no file has this path
+  const textOf = (/** @type {string} */ path) =>
+      path === all ? t('package.all files', {count: paths.length}) : path;
+  const fields = [
+    pathField(paths.length > 1 ? [all, ...paths] : paths, {textOf}),
+    {name: 'reason', type: 'text', required: true, hint: t('package.about block file')},
+  ];
+  /** @param {Json} value */
+  async function run({path, reason}) {
+    const [first, ...others] =
+        (path === all ? paths : [path]).map((one) => ({format: formatOf(about.type), package: one, reason}));
+    for (const body of others) await call('POST', '/blocks', body);
+    return change(subject, '/blocks', first);
+  }
+  return formDialog(t('package.ask block', {name}), fields, run, t('package.block'));
 }
+
+/** @type {(subject: Subject) => Content} */
+const block = (subject) => action(
+    [icon('block'), t('package.block')],
+    () => (subject.version.version ? blockVersion : blockFiles)(subject));
 
 /**
  * Offers the other hosted repositories of this format that the reader may write to.
  * @param {Subject} subject
  */
 function copy({about, version, reader, name}) {
-  const which =
-      version.version ? {package: about.title, version: version.version} : {path: version.files[0].path};
   /** @param {Json} value */
-  async function run({to, move}) {
+  async function run({to, move, path}) {
+    const which = version.version ? {package: about.title, version: version.version} : {path};
     await call('POST', `/repositories/${encodeURIComponent(about.repository)}/copy`, {to, move, ...which});
     await reader.go(packageUrl(to, about.title, version.version));
     tell(t(move ? 'package.moved' : 'package.copied', {name, to}));
@@ -74,6 +115,7 @@ function copy({about, version, reader, name}) {
     const targets = items.filter(fits).map((/** @type {Json} */ item) => item.name);
     if (targets.length === 0) return tell(t('package.no target'));
     const fields = [
+      !version.version && pathField(pathsOf(version.files)),
       {name: 'to', type: 'word', label: t('package.copy to'), required: true, values: targets},
       reader.mayRepo(about.repository, 'delete') &&
           {name: 'move', type: 'switch', label: t('package.move'), default: false},
@@ -100,7 +142,7 @@ function remove({repository, about, version, reader, name}) {
   const choices = digest ?
       [digest !== version.version && [t('image.delete tag'), version.version], [t('image.delete'), digest]] :
       [[t('delete'), version.version]];
-  const lost = digest ? version.imageTags : version.files.map((/** @type {Json} */ file) => file.path);
+  const lost = digest ? version.imageTags : pathsOf(version.files);
   return action([icon('trash'), t('delete')], () => {
     const box = dialog(
         t('package.ask delete', {name}),

@@ -14,6 +14,7 @@ struct api_call {
     const char *field;         /* the member that an error is about, or NULL */
     bool is_dry_run;
     json_t *assumed;   /* {kind: {name: type}}: the objects that a dry run treats as existing */
+    json_t *preview;   /* more fields for the response to a dry run, or NULL */
     json_t *object;    /* the argument `_object` for the first operation (meta/config_object.h), or NULL */
     const char *owner; /* the source of the object, unless the request comes from it; "": hidden; or NULL */
     struct meta_draft *draft; /* in a step of a plan: takes the operation instead of the cluster; or NULL */

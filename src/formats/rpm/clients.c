@@ -8,11 +8,17 @@
 #include "src/formats/common/clients.h"
 #include "src/formats/rpm/header.h"
 
+/* As in the output of `rpm -q` and in file names, in the order in which they are removed. */
+static const char *const spare_endings[] = { ".rpm",     ".noarch",  ".src",     ".x86_64",
+                                             ".i686",    ".i386",    ".aarch64", ".armv7hl",
+                                             ".ppc64le", ".riscv64", ".s390x",   NULL };
+
 const struct notation rpm_notation = {
     .name_example = "curl@7.76.1-26.el9",
     .range_example = "1.2.3-1.el9, 1.2.* or >= 1.2, < 1.4.7",
     .characters = ".-_+~^:",
     .epoch_mark = ':',
+    .spare_endings = spare_endings,
     .lowest = "~",
     .enclosures = "()",
 };

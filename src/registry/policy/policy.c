@@ -317,18 +317,6 @@ uint64_t policy_fingerprint(const struct policy_view *v, const char *package)
     return hash;
 }
 
-void cooldown_decide(struct registry *r, struct arena *a, const struct repo *repo, const char *package,
-                     const char *version, int64_t released_ms, struct cooldown_verdict *ret)
-{
-    struct policy_view *v = policy_view_with_files(r, repo, package, true);
-
-    *ret = policy_verdict_of(v, version, released_ms, NULL, clock_wall_ms());
-    if (ret->reason)
-        ret->reason = arena_strdup(a, ret->reason);
-    policy_view_flush(r->worker, v);
-    policy_view_release(v);
-}
-
 void policy_record(struct worker *w, const struct repo *repo, const char *package, const char *version,
                    const struct cooldown_verdict *verdict)
 {

@@ -117,11 +117,9 @@ static void match_stored(const struct package_stored *stored, void *arg)
     struct match_search *s = arg;
     const struct finding *f = s->finding;
     const struct meta_format *rules = package_rules(s->arena, f->family, f->key);
-    const char *version = stored->version ? stored->version : "";
+    const char *version = package_stored_version(s->arena, stored, f->key);
 
-    if (rules != package_rules(s->arena, f->family, stored->name))
-        version = package_stem(s->arena, f->family, stored->name).versions;
-    if ((!*version && rules->notation) || !range_blocks(rules, f->versions, version))
+    if (!version || !range_blocks(rules, f->versions, version))
         return;
     if (cause_applies(s, stored->repo_id, type_is_proxy(stored->type)))
         place_note(s->places, stored->repo_id, stored->name, version, "stored");

@@ -244,10 +244,12 @@ static struct package_stored stored_read(struct sql *q)
                                     sql_str(q, 3, NULL), sql_str(q, 4, NULL), sql_str(q, 5, NULL) };
 }
 
-/* The index ignores case, so the key decides whether a name between `from` and `to` is the package. */
+/* The index ignores case, so the key decides whether a name between `from` and `to` is the package. Among generic
+ * files with the same name, the one at the top level is chosen, because that name is its path. */
 static void names_find(const struct finding *f, const char *from, const char *to)
 {
-    struct sql *q = sql_read(f->reader, "SELECT r.id, r.name, r.type, a.name, a.version, min(a.path) "
+    struct sql *q = sql_read(f->reader, "SELECT r.id, r.name, r.type, a.name, a.version, "
+                                        "iif(max(a.path = a.name), a.name, min(a.path)) "
                                         "FROM artifact a INDEXED BY artifact_by_folded_name "
                                         "CROSS JOIN repository r ON r.id = a.repo_id WHERE a.doc IS NOT NULL "
                                         "AND a.name COLLATE NOCASE BETWEEN ? AND ? "
@@ -335,6 +337,17 @@ void package_find(struct meta_reader *r, struct arena *a, const char *type, cons
             names_find(&f, spelling, spelling);
         *dot++ = '.';
     }
+}
+
+const char *package_stored_version(struct arena *a, const struct package_stored *stored, const char *key)
+{
+    const char *type = stored->type;
+    struct written file =
+        package_rules(a, type, key) != package_rules(a, type, stored->name)
+            ? package_stem(a, type, stored->name)
+            : package_of_file(a, type, stored->path, (struct written){ stored->name, stored->version });
+
+    return file.name && strcmp(package_key(a, type, file.name), key) == 0 ? file.versions : NULL;
 }
 
 struct respelling {

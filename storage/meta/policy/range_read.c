@@ -123,9 +123,18 @@ const char *version_read(struct arena *a, const struct meta_format *rules, const
     return n->leading_v ? arena_printf(a, "v%s", text) : text;
 }
 
+static const char *without_spare_endings(const struct reader *r, const char *text)
+{
+    for (const char *const *ending = r->notation->spare_endings; ending && *ending; ending++)
+        if (text_has_suffix(text, *ending))
+            text = text_without_suffix(r->arena, text, *ending);
+    return text;
+}
+
 static bool operand_read(struct reader *r, const char *text, struct operand *ret)
 {
     *ret = (struct operand){ 0 };
+    text = without_spare_endings(r, text);
     const char *rest = numbers_read(r->arena, without_v(r->notation, text), ret);
 
     ret->only_numbers = ret->count && !*rest;

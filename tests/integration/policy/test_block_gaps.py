@@ -103,3 +103,54 @@ def test_a_block_with_a_revision_and_no_epoch_warns(bench):
     ):
         block = bench.admin.must("POST", "/blocks", {"package": package, "reason": "runs code"})
         assert ("epoch" in str(block)) == is_gap, package
+
+
+def test_a_block_that_would_miss_the_stored_epoch_is_rejected(bench):
+    admin, repo = bench.admin, bench.repository("deb")
+
+    def block(versions):
+        return admin.api("POST", "/blocks", {"package": f"deb:vim@{versions}", "reason": "runs code"})
+
+    early = block("<9.1-1").json()
+    admin.put(f"/{repo}/?suite=stable", small_deb("vim", "2:9.0-2", "x"))
+    assert "write 2: before" in admin.must("GET", f"/blocks/{early['id']}")["problem"]
+    rejected = block(">=8.5 <9.0-3")
+    assert rejected.status == 400 and "write 2: before" in rejected.json()["message"]
+    assert block(">=2:8.5 <2:9.0-3").json()["matches"] == 1
+    admin.put(f"/{repo}/?suite=stable", small_deb("vim", "9.0-1", "x"))
+    assert block(">=8.5 <9.0-3").json()["matches"] == 1
+
+
+def test_an_rpm_block_drops_what_rpm_prints_after_a_version(bench):
+    for typed, versions in (
+        ("7.76.1-26.el9.x86_64", "7.76.1-26.el9"),
+        ("<1:3.0.7-25.el9.noarch.rpm", "<1:3.0.7-25.el9"),
+    ):
+        block = bench.admin.must("POST", "/blocks", {"package": f"rpm:curl@{typed}", "reason": "runs code"})
+        assert block["versions"] == versions
+
+
+def test_a_block_of_a_file_counts_and_marks_only_what_it_refuses(bench):
+    admin, repo = bench.admin, bench.repository("file")
+    paths = ["a/tool.zip", "b/tool.zip", "tool.zip"]
+
+    def block(path):
+        return admin.must("POST", "/blocks", {"format": "file", "package": path, "reason": "malware"})
+
+    def check(blocked):
+        (version,) = admin.must("GET", f"/repositories/{repo}/packages/tool.zip?version=")["versions"]
+        assert {file["path"] for file in version["files"] if "blocked" in file} == blocked
+        assert {path for path in paths if admin.repo("GET", f"/{repo}/{path}").status == 403} == blocked
+        return "blocked" in version, version.get("blockedFiles")
+
+    for path in paths[:2]:
+        admin.put(f"/{repo}/{path}", path.encode())
+    by_name = block("tool.zip")
+    assert by_name["matches"] == 0 and "a/tool.zip" in by_name["warnings"][0]
+    assert check(set()) == (False, None)
+    assert block(paths[1])["matches"] == 1
+    assert check({paths[1]}) == (False, 1)
+    admin.must("DELETE", f"/blocks/{by_name['id']}")
+    admin.put(f"/{repo}/tool.zip", b"top")
+    assert [block(path)["matches"] for path in (paths[0], paths[2])] == [1, 1]
+    assert check(set(paths)) == (True, None)

@@ -70,6 +70,10 @@ struct package_stored {
  * with that path. It stops after 10,000 versions. Strings are valid until `each` returns. */
 void package_find(struct meta_reader *r, struct arena *a, const char *type, const char *name,
                   void (*each)(const struct package_stored *stored, void *arg), void *arg);
+/* The version by which blocks and advisories of the package `key` name what package_find has found: "" for a
+ * file outside of packages. NULL: they do not name it. For example, a generic file is found by its file name
+ * too, but only its path names it. */
+const char *package_stored_version(struct arena *a, const struct package_stored *stored, const char *key);
 /* The spelling in which a repository stores a name, and a version if *version is not NULL. What the
  * repository does not have stays as it is. */
 void package_respell(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *type,

@@ -49,6 +49,8 @@ struct notation {
     bool short_is_prefix;   /* "1.2" stands for "1.2.*" after every sign */
     char epoch_mark;        /* a single version without an epoch stands for this version in every epoch */
     char detail_mark;       /* a version without the part from this character on stands for all such parts */
+    /* Endings that tools print after a version although they are no part of it; NULL-terminated, or NULL. */
+    const char *const *spare_endings;
 
     struct sign signs[4];   /* beside, or instead of, = == != < <= > >= */
     const char *lowest;     /* the suffix of the lowest pre-release of a version */
