@@ -42,25 +42,32 @@ int cli_block_list(struct cli *cli, int argc, char **argv)
                                            "MATCHES:matches", "RELEASED:released", NULL });
 }
 
-/* Says how the server understood the block. Takes `block`. */
-static void understood(struct cli *cli, json_t *block)
+/* Says how the server understood the block. */
+static void understood(struct cli *cli, const json_t *block)
 {
-    const json_t *matches = json_object_get(block, "matches");
+    const json_t *matches = json_object_get(block, "matches"), *id = json_object_get(block, "id");
     const char *versions = json_get_text(block, "versions");
+    bool is_all = strcmp(versions, "*") == 0;
 
     if (cli->json) {
         cli_print_json(block);
     } else if (matches) {
         char *what = arena_printf(&cli->arena, "%s package %s, %s%s", json_get_text(block, "format"),
-                                  json_get_text(block, "package"),
-                                  strcmp(versions, "*") == 0 ? "all versions" : "versions ",
-                                  strcmp(versions, "*") == 0 ? "" : versions);
+                                  json_get_text(block, "package"), is_all ? "all versions" : "versions ",
+                                  is_all ? "" : versions);
         cli_tame(what);
-        printf("Block %lld: %s. It matches %lld stored version%s.\n",
-               (long long)json_integer_value(json_object_get(block, "id")), what,
+        if (id)
+            printf("Block %lld: ", (long long)json_integer_value(id));
+        printf("%s%s. It matches %lld stored version%s.\n", id ? "" : "Would block ", what,
                (long long)json_integer_value(matches), json_integer_value(matches) == 1 ? "" : "s");
+    } else if (!id) {
+        puts("The block is valid.");
     }
-    json_decref(block);
+}
+
+static const char *blocks_path(const struct cli *cli)
+{
+    return cli_option(cli, "dry-run") ? "/blocks?dry_run=true" : "/blocks";
 }
 
 /* All values of --versions as one range, or NULL. */
@@ -92,7 +99,9 @@ static int entry_block(struct package_list *list, const struct list_entry *entry
     }
     json_t *body = block_body(cli, entry->versions);
     json_object_set_new(body, "package", json_string(entry->package));
-    struct cli_request r = { .method = "POST", .path = "/blocks", .text = json_text(&cli->arena, body) };
+    struct cli_request r = { .method = "POST",
+                             .path = blocks_path(cli),
+                             .text = json_text(&cli->arena, body) };
     json_t *answer = json_in(&cli->arena, cli_send(cli, &r));
     if (r.status == 400)
         package_list_problem(list, entry->line, json_get_text(answer, "message"));
@@ -103,7 +112,8 @@ static int entry_block(struct package_list *list, const struct list_entry *entry
     return CLI_OK;
 }
 
-/* In an incident, one unreadable line must not keep the other packages from being blocked. */
+/* In an incident, one unreadable line must not keep the other packages from being blocked. An ambiguous list
+ * blocks nothing, because its readable lines may be wrong too. */
 static int list_block(struct cli *cli)
 {
     json_t *blocks = json_in(&cli->arena, json_array()), *block;
@@ -117,15 +127,21 @@ static int list_block(struct cli *cli)
     int code = package_list_read(cli, &list);
     if (code != CLI_OK)
         return code;
+    if (list.is_ambiguous) {
+        cli_say("nothing was blocked, because the list is ambiguous");
+        return CLI_FAILED;
+    }
+    bool is_dry_run = cli_option(cli, "dry-run") != NULL;
     for (i = 0; code == CLI_OK && i < list.count; i++)
         code = entry_block(&list, &list.entries[i], blocks);
     if (cli->json) {
         cli_print_json(blocks);
     } else {
         json_array_foreach (blocks, i, block)
-            if (json_integer_value(json_object_get(block, "matches")))
-                understood(cli, json_incref(block));
-        printf("Lines blocked: %zu. Lines not read: %u.\n", json_array_size(blocks), list.problems);
+            if (is_dry_run || json_integer_value(json_object_get(block, "matches")))
+                understood(cli, block);
+        printf("Lines %s: %zu. Lines not read: %u.\n", is_dry_run ? "that would be blocked" : "blocked",
+               json_array_size(blocks), list.problems);
     }
     return code == CLI_OK && list.problems ? CLI_FAILED : code;
 }
@@ -135,10 +151,13 @@ int cli_block_add(struct cli *cli, int argc, char **argv)
 {
     if (!package_list_options_fit(cli, argc))
         return CLI_USAGE;
+    /* Release 0.3.0 would ignore `dry_run`. This route answers only if all nodes know dry runs. */
+    int code = cli_option(cli, "dry-run") ? cli_do(cli, "GET", "/config/objects", NULL) : CLI_OK;
+    if (code != CLI_OK)
+        return code;
     if (!argc)
         return list_block(cli);
     const char *what = argv[0] + strspn(argv[0], " "), *colon = strchr(what, ':');
-    int code;
 
     if (!colon) {
         cli_say("'%s' must be FORMAT:PACKAGE, FORMAT:PACKAGE@VERSIONS, a package URL, sha256:DIGEST or the "
@@ -157,7 +176,7 @@ int cli_block_add(struct cli *cli, int argc, char **argv)
         json_object_set_new(body, "format", json_stringn(what, (size_t)(colon - what)));
         json_object_set_new(body, "package", json_string(colon + 1));
     }
-    json_t *block = cli_must(cli, "POST", "/blocks", body, &code);
+    json_t *block = json_in(&cli->arena, cli_must(cli, "POST", blocks_path(cli), body, &code));
     if (block)
         understood(cli, block);
     return code;

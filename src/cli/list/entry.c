@@ -90,18 +90,6 @@ static bool may_be_range(struct arena *a, const char *word)
     return strverscmp(first + (*first == 'v'), last + (*last == 'v')) < 0;
 }
 
-/* Removes the full stop of a sentence, and the architecture that `rpm -q` prints. */
-static const char *version_trim(struct arena *a, const char *word)
-{
-    static const char *const suffixes[] = { ".",        ".noarch",  ".x86_64", ".i686",
-                                            ".aarch64", ".ppc64le", ".s390x" };
-
-    for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes; i++)
-        if (text_has_suffix(word, suffixes[i]))
-            word = arena_strndup(a, word, strlen(word) - strlen(suffixes[i]));
-    return word;
-}
-
 static bool has_single_version_beside_end(const char *conditions)
 {
     if (!strpbrk(conditions, "<>"))
@@ -139,8 +127,8 @@ static enum err versions_join(struct arena *a, const char *name, char *text, con
     for (const char *word; (word = strsep(&text, SEPARATORS "()[]=@"));) {
         if (word_is_among(word, fillers) || strcmp(word, name + (*name == '@')) == 0)
             continue;
-        if (begins_like_version(word))
-            word = version_trim(a, word);
+        if (begins_like_version(word) && text_has_suffix(word, ".")) /* the full stop of a sentence */
+            word = text_without_suffix(a, word, ".");
         if (fnmatch("[0-3][0-9].[01][0-9].20[0-9][0-9]", word, 0) == 0 ||
             fnmatch("20[0-9][0-9]-[01][0-9]-[0-3][0-9]*", word, 0) == 0)
             return fail(why, ERR_BAD_REQUEST,

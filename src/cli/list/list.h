@@ -17,7 +17,8 @@ struct package_list {
     const char *path, *format; /* --from and --format */
     struct list_entry *entries;
     unsigned count, problems;
-    bool has_versions; /* in any entry */
+    bool has_versions; /* in any line */
+    bool is_ambiguous; /* a problem casts doubt on the lines that were read */
     bool lacks_format; /* in any line */
 };
 
@@ -33,5 +34,12 @@ void package_list_problem(struct package_list *list, unsigned line, const char *
  * missing. BAD_REQUEST: another mistake. */
 enum err list_entry_read(struct arena *a, const char *format, const char *text, struct list_entry *ret,
                          struct why *why);
+
+/* ambiguity.c */
+bool text_has_version(const char *text);
+/* True for a title or a short heading such as "Patched" or "Safe versions". */
+bool text_speaks_of_fixes(struct arena *a, const char *text);
+/* For a line outside of tables: why it makes the list ambiguous, or NULL. A remark is a comment or a heading. */
+const char *list_line_ambiguity(struct arena *a, const char *line, bool is_remark);
 
 #endif

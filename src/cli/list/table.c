@@ -24,6 +24,9 @@ static const char *const titles[COLUMNS] = {
     [COLUMN_TYPE] = " type registry ", /* these can mean something else, so --format wins */
 };
 
+static const char *const adjectives[] = { "affected", "compromised", "malicious", "vulnerable",
+                                          "impacted", "infected",    "bad" };
+
 struct row {
     const char *cells[CELLS_MAX];
     int count;
@@ -34,6 +37,8 @@ struct header {
     char separator; /* 0: there is no table */
     int positions[COLUMNS], count;
     bool has_more_versions; /* in a column that is not read */
+    bool has_fixes;         /* a column has the versions that are not affected */
+    bool says_affected;     /* in the title of the versions */
 };
 
 /* --- cells --- */
@@ -84,8 +89,6 @@ static struct row row_read(struct arena *a, const char *line, char separator)
 
 static enum column column_of(struct arena *a, const char *title)
 {
-    static const char *const adjectives[] = { "affected", "compromised", "malicious", "vulnerable",
-                                              "impacted", "infected",    "bad" };
     struct strbuf letters = strbuf_in(a);
     enum column column = 0;
 
@@ -97,6 +100,8 @@ static enum column column_of(struct arena *a, const char *title)
     const char *word = arena_printf(a, " %s ", letters.text);
     for (size_t i = 0; i < sizeof adjectives / sizeof *adjectives; i++)
         word = text_replace(a, word, adjectives[i], "");
+    if (letters.length && strcmp(word, "  ") == 0) /* only an adjective */
+        return COLUMN_VERSIONS;
     while (column < COLUMNS && !strstr(titles[column], word))
         column++;
     return column;
@@ -109,6 +114,8 @@ static void header_column_set(struct header *header, enum column column, int pos
 
     if (is_taken && column == COLUMN_VERSIONS)
         header->has_more_versions = true;
+    for (size_t i = 0; column == COLUMN_VERSIONS && i < sizeof adjectives / sizeof *adjectives; i++)
+        header->says_affected |= strcasestr(title, adjectives[i]) != NULL;
     if (!is_taken || (column == COLUMN_NAME && strcasestr(title, "package")))
         header->positions[column] = position;
 }
@@ -127,6 +134,7 @@ static bool header_read(struct arena *a, const char *line, bool is_first, struct
             if (c < COLUMNS)
                 header_column_set(&header, c, i, row.cells[i]);
             known += c < COLUMNS;
+            header.has_fixes |= text_speaks_of_fixes(a, text_replace(a, row.cells[i], "_", " "));
         }
         bool is_alone = is_first && row.count == 1 && strcspn(line, "\t|;,") >= row.length;
         if (header.positions[COLUMN_NAME] != NO_COLUMN && (known > 1 || is_alone)) {
@@ -162,6 +170,12 @@ void package_list_problem(struct package_list *list, unsigned line, const char *
     list->problems++;
 }
 
+static void ambiguity_note(struct package_list *list, unsigned line, const char *message)
+{
+    package_list_problem(list, line, message);
+    list->is_ambiguous = true;
+}
+
 static void entry_add(struct package_list *list, unsigned line, const char *format, const char *text)
 {
     struct list_entry entry = { .line = line };
@@ -170,6 +184,7 @@ static void entry_add(struct package_list *list, unsigned line, const char *form
 
     if (e != OK) {
         list->lacks_format = e == ERR_NOT_FOUND;
+        list->has_versions |= text_has_version(text);
         package_list_problem(list, line, why.text);
         return;
     }
@@ -185,6 +200,43 @@ static const char *cell_of(const struct header *header, const struct row *row, e
     return position != NO_COLUMN && position < row->count ? row->cells[position] : "";
 }
 
+/* True if a cell that is not read passes the test. */
+static bool other_cell_is(struct arena *a, const struct header *header, const struct row *row,
+                          bool (*test)(struct arena *a, const char *cell))
+{
+    for (int i = 0; i < row->count && i < header->count; i++) {
+        bool is_read = false;
+        for (enum column c = 0; c < COLUMNS; c++)
+            is_read |= header->positions[c] == i;
+        if (!is_read && test(a, row->cells[i]))
+            return true;
+    }
+    return false;
+}
+
+static bool is_version_cell(struct arena *a, const char *cell)
+{
+    return text_has_version(cell);
+}
+
+static bool is_fixed_status(struct arena *a, const char *cell)
+{
+    return !text_has_version(cell) && strlen(cell) <= strlen("not affected") && text_speaks_of_fixes(a, cell);
+}
+
+/* Why the row must not be read as a package with its affected versions, or NULL. */
+static const char *row_ambiguity(struct arena *a, const struct header *header, const struct row *row)
+{
+    bool names_versions = header->positions[COLUMN_VERSIONS] != NO_COLUMN ||
+                          text_has_version(cell_of(header, row, COLUMN_NAME));
+
+    if (!names_versions && other_cell_is(a, header, row, is_version_cell))
+        return "no title says which versions are affected; put them, or a range, below the title Version";
+    if (!header->says_affected && !header->has_fixes && other_cell_is(a, header, row, is_fixed_status))
+        return "this row may name a fixed version; remove it, or remove the column that says so";
+    return NULL;
+}
+
 static void row_add(struct package_list *list, unsigned line, const struct header *header,
                     const struct row *row)
 {
@@ -198,7 +250,13 @@ static void row_add(struct package_list *list, unsigned line, const struct heade
         package_list_problem(list, line, "the name of the package is missing");
         return;
     }
-    if (row->count > header->count && header->positions[COLUMN_VERSIONS] != header->count - 1) {
+    const char *ambiguity = row_ambiguity(&list->cli->arena, header, row);
+    if (ambiguity) {
+        ambiguity_note(list, line, ambiguity);
+        return;
+    }
+    bool may_overflow = header->positions[COLUMN_VERSIONS] == header->count - 1 && !header->has_fixes;
+    if (row->count > header->count && !may_overflow) {
         package_list_problem(list, line, "there are more cells than titles; put several versions in quotes");
         return;
     }
@@ -249,19 +307,25 @@ static void lines_read(struct package_list *list, const char *text)
     while (*text && !list->lacks_format) {
         size_t length = strcspn(text, "\n");
         const char *line = arena_strndup(a, text, length);
+        bool is_silent = line_says_nothing(line) && !line_is_numbered_row(&header, line);
+        bool is_row = !is_silent && header.separator && strchr(line, header.separator);
+        const char *ambiguity =
+            is_row ? NULL : list_line_ambiguity(a, line, is_silent || number < first_header);
         if (header_read(a, line, !list->count && !list->problems, &header)) {
             if (header.has_more_versions)
-                package_list_problem(list, number,
-                                     "several columns have versions, and only the first is read; rename the "
-                                     "others or join them");
-        } else if (line_says_nothing(line) && !line_is_numbered_row(&header, line)) {
+                ambiguity_note(list, number, "several columns have versions; rename the others or join them");
+        } else if (ambiguity) {
+            ambiguity_note(list, number, ambiguity);
+        } else if (is_silent) {
             /* It names no package. */
         } else if (number < first_header && !strchr(line, '@')) {
             heading_skip(list, number, line);
-        } else if (header.separator && strchr(line, header.separator)) {
+        } else if (is_row) {
             struct row row = row_read(a, text, header.separator);
             length = row.length;
             row_add(list, number, &header, &row);
+        } else if (header.has_fixes) {
+            package_list_problem(list, number, "this line lacks the columns of the table");
         } else {
             entry_add(list, number, list->format, line);
         }
@@ -308,6 +372,8 @@ int package_list_read(struct cli *cli, struct package_list *ret)
     lines_read(ret, text_tidy(&cli->arena, text));
     if (ret->lacks_format)
         return CLI_USAGE;
+    if (!ret->count && ret->is_ambiguous)
+        return CLI_FAILED;
     if (!ret->count)
         cli_say("%s names no package; give one in each line, or CSV with the titles Package and Version",
                 ret->path);

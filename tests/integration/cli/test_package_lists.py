@@ -100,3 +100,41 @@ def test_only_hits_are_printed_and_unread_lines_are_named(bench, run):
         assert (code, [f"line {n}:" in err for n in range(2, 7)]) == (1, [False, True, True, True, True]), err
     blocks = bench.admin.must("GET", "/blocks")["items"]
     assert [(block["package"], block["versions"]) for block in blocks] == [("hit", "1.0.0")]
+
+
+AMBIGUOUS = [
+    "Package,Introduced,Fixed\nlib,1.20.3,1.20.4",
+    "Ecosystem,Package,Introduced,Fixed\nnpm,lib,1.20.3,1.20.4",
+    "Package,Patched\nlib,1.20.4",
+    "Package,Version,Affected\nlib,1.20.4,1.20.3",
+    "Package,Version,Status\nlib,1.20.3,malicious\nlib,1.20.4,fixed",
+    "Package Affected Patched\nlib 1.20.3 1.20.4",
+    "Paket;Betroffen;Behoben\nlib;1.20.3;1.20.4",
+    "lib 1.20.3\n\n## Patched versions\nlib 1.20.4",
+    "**Affected:**\nlib@1.20.3\n**Not affected:**\nlib@1.20.4",
+    "lib\n  - 1.20.3\n  - 1.20.4",
+    "lib:\n  >=1.20.0 <1.20.4",
+    "lib\n  versions: 1.20.3",
+]
+
+
+def test_an_ambiguous_list_blocks_nothing(bench, run):
+    before = bench.admin.must("GET", "/blocks")["total"]
+    for text in AMBIGUOUS:
+        code, _, err = run(text, "block", "add", "--format", "npm", "--reason", "worm")
+        assert code == 1 and "line " in err, text
+        assert bench.admin.must("GET", "/blocks")["total"] == before, text
+
+
+def test_a_dry_run_shows_only_the_affected_versions(bench, run):
+    before = bench.admin.must("GET", "/blocks")["total"]
+    for text in (
+        "Package,Affected,Patched\nlib,1.20.3,1.20.4",
+        "| Patched | Package | Vulnerable |\n|--|--|--|\n| 1.20.4 | lib | 1.20.3 |",
+        "package,fixed_version,version\nlib,1.20.4,1.20.3",
+        "Package,Affected versions,Status\nlib,1.20.3,fixed",
+    ):
+        code, out, err = run(text, "block", "add", "--format", "npm", "--reason", "worm", "--dry-run")
+        assert code == 0, (text, err)
+        assert out.startswith("Would block npm package lib, versions 1.20.3. It matches 0 stored versions.")
+    assert bench.admin.must("GET", "/blocks")["total"] == before
