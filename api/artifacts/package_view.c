@@ -127,6 +127,7 @@ static void files_add(struct http_request *req, const struct repo *asked, const 
                       const struct view *v)
 {
     bool versioned = has_versions(v) || json_array_size(v->images); /* a proxy's layers have no version */
+    bool has_allowed_file = false;
 
     for (unsigned i = 0; i < v->file_count; i++) {
         const struct package_file_row *f = &v->files[i];
@@ -143,16 +144,18 @@ static void files_add(struct http_request *req, const struct repo *asked, const 
             json_object_set(item, "origin",
                             trust_origin_of(worker_of(req)->reader, &req->arena, f->owner, v->member.name,
                                             f->path, f->digests.sha256));
-        if (!list) {
+        if (!list)
             json_object_set_new(item, "files", list = json_array());
-            json_object_set_new(item, "install", artifacts_install(req, asked, f->path, NULL, NULL));
-        }
         file = json_pack("{s:s, s:s, s:I, s:o}", "path", f->path, "name", path_file_name(f->path), "size",
                          (json_int_t)f->size, "checksums", artifacts_checksums(&f->digests));
         set_date(file, "published", f->created_ms);
         struct cooldown_verdict verdict =
             registry_file_verdict(worker_of(req)->registry, &req->arena, member, v->package, f);
         set_refusal(file, &verdict);
+        bool is_first_allowed = verdict.allowed && !has_allowed_file;
+        if (is_first_allowed || !json_array_size(list))
+            json_object_set_new(item, "install", artifacts_install(req, asked, f->path, NULL, NULL));
+        has_allowed_file |= verdict.allowed;
         json_array_append_new(list, file);
     }
 }

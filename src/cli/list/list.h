@@ -39,7 +39,8 @@ enum err list_entry_read(struct arena *a, const char *format, const char *text, 
 bool text_has_version(const char *text);
 /* True for a title or a short heading such as "Patched" or "Safe versions". */
 bool text_speaks_of_fixes(struct arena *a, const char *text);
-/* For a line outside of tables: why it makes the list ambiguous, or NULL. A remark is a comment or a heading. */
+/* For a line outside of tables: why it makes the list ambiguous, or NULL. A remark is a comment or a
+ * heading. */
 const char *list_line_ambiguity(struct arena *a, const char *line, bool is_remark);
 
 #endif

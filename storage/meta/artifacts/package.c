@@ -244,8 +244,8 @@ static struct package_stored stored_read(struct sql *q)
                                     sql_str(q, 3, NULL), sql_str(q, 4, NULL), sql_str(q, 5, NULL) };
 }
 
-/* The index ignores case, so the key decides whether a name between `from` and `to` is the package. Among generic
- * files with the same name, the one at the top level is chosen, because that name is its path. */
+/* The index ignores case, so the key decides whether a name between `from` and `to` is the package. Among
+ * generic files with the same name, the one at the top level is chosen, because that name is its path. */
 static void names_find(const struct finding *f, const char *from, const char *to)
 {
     struct sql *q = sql_read(f->reader, "SELECT r.id, r.name, r.type, a.name, a.version, "

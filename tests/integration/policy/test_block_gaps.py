@@ -150,6 +150,8 @@ def test_a_block_of_a_file_counts_and_marks_only_what_it_refuses(bench):
     assert check(set()) == (False, None)
     assert block(paths[1])["matches"] == 1
     assert check({paths[1]}) == (False, 1)
+    page = admin.must("GET", f"/repositories/{repo}/packages/tool.zip?version=")
+    assert paths[0] in page["versions"][0]["install"][0]
     admin.must("DELETE", f"/blocks/{by_name['id']}")
     admin.put(f"/{repo}/tool.zip", b"top")
     assert [block(path)["matches"] for path in (paths[0], paths[2])] == [1, 1]
