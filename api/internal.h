@@ -62,7 +62,7 @@ bool is_from_browser(const struct http_request *req);
 /* True if the request came to a shared port, and is for the management API or the console. It then has the
  * listener options of the management API. */
 bool shared_port_divert(struct http_request *req);
-/* For a request that has waited until this node was current. True: it was for the console, which has replied. */
+/* For a request that has passed the gate. True: it was for the console, which has replied. */
 bool shared_port_serve_console(struct http_request *req);
 bool console_name_is_taken(struct http_request *req); /* by a repository or a global prefix */
 

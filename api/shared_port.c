@@ -20,7 +20,7 @@ bool console_name_is_taken(struct http_request *req)
 }
 
 /* A node that is behind may not know the repository "console" yet. Its clients must not get our page in
- * place of a file, so they wait at the gate. Browsers need the console most when the cluster is in trouble. */
+ * place of a file, so they wait at the gate. Browsers need the console most while the cluster is down. */
 static bool is_for_console(struct http_request *req)
 {
     if (!(req->method & (HTTP_M_GET | HTTP_M_HEAD)))
