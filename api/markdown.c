@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "api/internal.h"
+#include "pantera/base/json.h"
 #include "pantera/base/work.h"
 #include "pantera/registry/task.h"
 
@@ -19,6 +20,7 @@ struct parsing {
     enum err err;
     struct why why;
     json_t *tree;
+    enum readme_syntax syntax;
     size_t size;
     char text[];
 };
@@ -26,7 +28,7 @@ struct parsing {
 static void parsing_run(struct work *work)
 {
     struct parsing *p = container_of(work, struct parsing, work);
-    p->err = markdown_read(p->text, p->size, &p->tree, &p->why);
+    p->err = markdown_read(p->syntax, p->text, p->size, &p->tree, &p->why);
 }
 
 static void parsing_done(struct work *work)
@@ -51,6 +53,7 @@ void markdown_post(struct http_request *req)
         return;
     }
     struct parsing *p = task_new(sizeof *p + json_string_length(text), req, NULL);
+    p->syntax = strcmp(json_get_text(req->call->body, "type"), "rst") == 0 ? README_RST : README_MARKDOWN;
     p->size = json_string_length(text);
     memcpy(p->text, json_string_value(text), p->size);
     work_submit_index((struct work_input){ .parsed = p->size }, &p->work, &worker_of(req)->loop, parsing_run,

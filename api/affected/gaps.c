@@ -165,10 +165,10 @@ static void archive_gaps(struct affected *f)
     bool lacks_deleted = f->sees_downloads && f->sees_all_repos && json_is_object(f->period) &&
                          contents_may_lack_downloaded(f->reader, FILES_COUNTED_MAX);
     if (json_object_size(counts))
-        gap_add(f, "archives", "what is bundled inside the versions without an SBOM in %s%s",
-                names_text(f, counts), lacks_deleted ? ", and inside deleted versions" : "");
+        gap_add(f, "archives", "code that is bundled in the packages without an SBOM in %s%s",
+                names_text(f, counts), lacks_deleted ? ", and in deleted versions" : "");
     else if (lacks_deleted)
-        gap_add(f, "archives", "what was bundled inside deleted versions that somebody has downloaded");
+        gap_add(f, "archives", "code that was bundled in deleted versions that somebody has downloaded");
 }
 
 static void content_gaps(struct affected *f)

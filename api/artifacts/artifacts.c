@@ -22,7 +22,7 @@
 #include "pantera/registry/reach.h"
 #include "pantera/registry/write_policy.h"
 
-enum { TREE_LIMIT = 1000 };
+enum { TREE_LIMIT = 1000, COUNTED_MAX = 10000 };
 
 /* --- repository and path: every endpoint checks them first --- */
 
@@ -200,6 +200,35 @@ static json_t *tree_item(struct http_request *req, const struct repo *repo, cons
     return item;
 }
 
+struct file_count {
+    const struct reach *reach;
+    int read, files;
+};
+
+static bool on_counted_file(const struct artifact_label *file, void *arg)
+{
+    struct file_count *count = arg;
+
+    if (++count->read > COUNTED_MAX)
+        return false;
+    count->files += !file->hidden && reach_has_file(count->reach, file);
+    return true;
+}
+
+/* ?count=true tells how many files the deletion of a folder would remove. */
+static void file_count_add(struct http_request *req, const struct repo *repo, const char *folder,
+                           json_t *body)
+{
+    const char *wanted = query_get(&req->arena, req->query, "count");
+    struct file_count count = { .reach = req->reach };
+
+    if (!wanted || strcmp(wanted, "true") != 0 || repository_kind(repo) == REPO_GROUP)
+        return;
+    artifact_labels(worker_of(req)->reader, repo->id, folder, false, on_counted_file, &count);
+    json_object_set_new(body, "file_count", json_integer(count.files));
+    json_object_set_new(body, "file_count_exact", json_boolean(count.read <= COUNTED_MAX));
+}
+
 void artifacts_tree(struct http_request *req)
 {
     const struct repo *repo = artifacts_part(req, REPO_READ);
@@ -229,7 +258,9 @@ void artifacts_tree(struct http_request *req)
         marker = arena_printf(a, "%s%s", last->name, last->directory ? "/" : "");
         marker = base64url_encode(a, marker, strlen(marker));
     }
-    reply_json(req, 200, json_pack("{s:o, s:s?, s:b}", "items", items, "marker", marker, "hasMore", more));
+    json_t *body = json_pack("{s:o, s:s?, s:b}", "items", items, "marker", marker, "hasMore", more);
+    file_count_add(req, repo, folder, body);
+    reply_json(req, 200, body);
 }
 
 /* --- one artifact --- */

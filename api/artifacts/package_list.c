@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* GET /repositories/NAME/packages, on the thread pool. A group merges a page of each member. */
+/* GET /repositories/NAME/packages, on the thread pool. A group merges a page of each member. Only the
+ * names have an index, so any other order walks through all packages first. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "api/artifacts/artifacts.h"
 #include "api/artifacts/package_contents.h"
+#include "api/artifacts/package_order.h"
 #include "api/internal.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
@@ -12,12 +14,14 @@
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/policy/advisory_rule.h"
 #include "pantera/meta/policy/notation.h"
+#include "pantera/meta/search/summary.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/offer.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/search_job.h"
 
 enum { LIST_MAX = 1000, READ_MAX = 20000 }; /* packages of a page, and of a member that are read for it */
+enum { SORTED_MAX = 200000 };
 
 struct member_row {
     int64_t member_id;
@@ -32,9 +36,12 @@ struct package_listing {
     const struct reach *reach;
     const char *type, *prefix, *after;
     int64_t *members;
-    int64_t latest_member; /* has the latest version of the package that is being merged */
+    /* These three belong to the package that is being merged. */
+    int64_t latest_member, size;
+    const char *description;
     struct member_row *rows;
-    unsigned member_count, count, limit;
+    struct package_order order;
+    unsigned member_count, count, limit, offset;
     json_t *items;
     bool more;
 };
@@ -135,13 +142,91 @@ static int rows_compare(const void *a, const void *b)
     return strcmp(((const struct member_row *)a)->row.name, ((const struct member_row *)b)->row.name);
 }
 
+static void page_by_name_read(struct package_listing *l)
+{
+    for (unsigned i = 0; i < l->member_count; i++)
+        member_read(l, l->members[i]);
+    if (l->count)
+        qsort(l->rows, l->count, sizeof *l->rows, rows_compare);
+}
+
+/* --- the other orders --- */
+
+struct ranking {
+    struct ranked {
+        struct package_totals totals;
+        const char *name; /* its first spelling */
+    } * list;
+    size_t count;
+    json_t *positions; /* in `list`, by the key of the package */
+};
+
+static void ranking_add(struct package_listing *l, struct ranking *all, const struct member_row *m)
+{
+    const char *key = l->member_count > 1 ? package_key(l->arena, l->type, m->row.name) : m->row.name;
+    const json_t *known = json_object_get(all->positions, key);
+    size_t position = known ? (size_t)json_integer_value(known) : all->count;
+
+    if (!known) {
+        all->list = arena_grow(l->arena, all->list, all->count, sizeof *all->list);
+        all->list[all->count++] = (struct ranked){ .totals.key = key, .name = m->row.name };
+        json_object_set_new_nocheck(all->positions, key, json_integer((json_int_t)position));
+    }
+    struct ranked *package = &all->list[position];
+    if (strcmp(m->row.name, package->name) < 0)
+        package->name = m->row.name;
+    package_totals_add(&package->totals, &l->order, l->reader, m->member_id, &m->row);
+}
+
+static int ranked_compare(const void *a, const void *b, void *order)
+{
+    return package_order_compare(order, &((const struct ranked *)a)->totals,
+                                 &((const struct ranked *)b)->totals);
+}
+
+static enum err page_in_order_read(struct package_listing *l, struct why *why)
+{
+    struct ranking all = { .positions = json_in(l->arena, json_object()) };
+    unsigned read = 0;
+
+    for (unsigned i = 0; i < l->member_count; i++) {
+        struct member_row m = { .member_id = l->members[i] };
+        while (package_next(l->reader, l->arena, m.member_id, l->prefix, &m.row)) {
+            if (++read > SORTED_MAX)
+                return fail_input(why, "sort",
+                                  "More than %d packages cannot be sorted. Filter them by a prefix.",
+                                  SORTED_MAX);
+            if (row_is_shown(l, &m))
+                ranking_add(l, &all, &m);
+        }
+    }
+    if (all.count)
+        qsort_r(all.list, all.count, sizeof *all.list, ranked_compare, &l->order);
+    for (size_t at = l->offset; at < all.count && at <= (size_t)l->offset + l->limit; at++) {
+        for (unsigned i = 0; i < l->member_count; i++) {
+            struct member_row m = { .member_id = l->members[i] };
+            if (package_list(l->reader, l->arena, m.member_id, all.list[at].name, NULL, 1, &m.row) &&
+                strcmp(m.row.name, all.list[at].name) == 0 && row_is_shown(l, &m))
+                row_add(l, &m);
+        }
+    }
+    return OK;
+}
+
+/* --- the page --- */
+
 static void row_merge(struct package_listing *l, struct package_row *all, struct member_row m)
 {
+    const char *description = summary_get(l->reader, l->arena, m.member_id, m.row.name).description;
+
     m.row.latest = offers_latest(l->offers, l->reader, m.member_id, &m.row);
     if (package_row_is_later(type_rules(l->type), &m.row, all)) {
         all->latest = m.row.latest;
         l->latest_member = m.member_id;
     }
+    if (description && (!l->description || l->latest_member == m.member_id))
+        l->description = description;
+    l->size += package_size(l->reader, m.member_id, m.row.name);
     if (m.row.updated_ms > all->updated_ms)
         all->updated_ms = m.row.updated_ms;
 }
@@ -178,23 +263,27 @@ static void listing_run(struct search_job *j, struct meta_reader *r)
 
     l->reader = r;
     l->findings = findings_cache_new(r, l->arena);
-    for (unsigned i = 0; i < l->member_count; i++)
-        member_read(l, l->members[i]);
-    if (l->count)
-        qsort(l->rows, l->count, sizeof *l->rows, rows_compare);
+    if (l->order.by == PACKAGES_BY_NAME && !l->order.descending && !l->offset)
+        page_by_name_read(l);
+    else
+        j->err = page_in_order_read(l, &j->why);
     while (at < l->count && json_array_size(l->items) < l->limit) {
         struct twins twins = twins_find(l, &l->rows[at]);
         struct package_row all = l->rows[at].row;
         all.latest = "";
         l->latest_member = l->rows[at].member_id;
+        l->size = 0;
+        l->description = NULL;
         while (at < l->count && strcmp(l->rows[at].row.name, all.name) == 0)
             row_merge(l, &all, l->rows[at++]);
         for (unsigned i = 0; i < twins.count; i++)
             row_merge(l, &all, twins.list[i]);
-        json_array_append_new(l->items, json_pack("{s:s, s:s, s:s*, s:s}", "name", all.name, "title",
-                                                  package_title(l->arena, l->type, all.name, all.path),
-                                                  "latest", *all.latest ? all.latest : NULL, "updated",
-                                                  clock_rfc3339(all.updated_ms, time)));
+        json_array_append_new(l->items,
+                              json_pack("{s:s, s:s, s:s*, s:s, s:I, s:s*}", "name", all.name, "title",
+                                        package_title(l->arena, l->type, all.name, all.path), "latest",
+                                        *all.latest ? all.latest : NULL, "updated",
+                                        clock_rfc3339(all.updated_ms, time), "size", (json_int_t)l->size,
+                                        "description", l->description));
         findings_add(l, &all, json_array_get(l->items, json_array_size(l->items) - 1));
     }
     l->more = at < l->count;
@@ -230,6 +319,8 @@ void packages_list(struct http_request *req)
         .after = after && *after ? after : NULL,
         .members = arena_alloc(a, (group->member_count + 1) * sizeof *l->members),
         .limit = limit < 1 || limit > LIST_MAX ? LIST_MAX / 10 : (unsigned)limit,
+        .offset = query_number(a, req->query, "offset", 0, SORTED_MAX),
+        .order = package_order_read(req, PACKAGES_BY_NAME),
         .items = json_in(a, json_array()),
     };
     for (; l->member_count < group->member_count; l->member_count++)

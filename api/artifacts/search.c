@@ -12,6 +12,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/policy/notation.h"
+#include "pantera/meta/search/summary.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/offer.h"
 #include "pantera/registry/reach.h"
@@ -134,16 +135,18 @@ const struct search_repo *search_repo_of(const struct search_job *j, struct meta
     return NULL;
 }
 
-static json_t *hit_json(const struct search_repo *repo, const struct search_hit *h)
+static json_t *hit_json(struct search_job *j, const struct search_repo *repo, const struct search_hit *h)
 {
+    const char *description =
+        summary_get(worker_of(j->req)->reader, &j->arena, h->repo_id, h->package).description;
     json_t *metadata_only = h->metadata_only ? json_true() : NULL;
     char created[32];
 
-    return json_pack("{s:s, s:s, s:s, s:s?, s:s?, s:I, s:s, s:s?, s:o*}", "repo_type", repo->type,
+    return json_pack("{s:s, s:s, s:s, s:s?, s:s?, s:I, s:s, s:s?, s:o*, s:s*}", "repo_type", repo->type,
                      "repo_name", repo->name, "artifact_path", h->path, "artifact_name", h->name, "version",
                      h->version, "size", (json_int_t)h->size, "created_at",
-                     clock_rfc3339(h->created_ms, created), "owner", h->owner, "metadata_only",
-                     metadata_only);
+                     clock_rfc3339(h->created_ms, created), "owner", h->owner, "metadata_only", metadata_only,
+                     "description", description);
 }
 
 static void count_add(json_t *counts, const char *key, json_int_t more)
@@ -177,7 +180,7 @@ static void search_done(struct search_job *j)
         /* NULL: the repository was deleted in the meantime. */
         const struct search_repo *repo = search_repo_of(j, worker_of(j->req)->reader, &j->result.hits[i]);
         if (repo)
-            json_array_append_new(items, hit_json(repo, &j->result.hits[i]));
+            json_array_append_new(items, hit_json(j, repo, &j->result.hits[i]));
     }
     body = api_page_json(j->arg, items, j->result.total);
     json_object_set_new(body, "total_exact", json_boolean(j->result.exact));
@@ -296,7 +299,7 @@ void search_get(struct http_request *req)
         return;
     }
     j->query.facets = page.page == 0 && !j->query.after.doc && !(facets && strcmp(facets, "false") == 0);
-    j->query.labels = true;
+    j->query.labels = j->query.summaries = true;
     j->query.offset = page.page * page.size;
     j->query.limit = page.size;
     search_job_start(j, req, NULL, search_done);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "api/artifacts/artifacts.h"
+#include "api/artifacts/package_order.h"
 #include "api/internal.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
@@ -12,6 +13,7 @@
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/policy/notation.h"
+#include "pantera/meta/search/summary.h"
 #include "pantera/registry/offer.h"
 #include "pantera/registry/search_job.h"
 
@@ -24,6 +26,7 @@ struct place { /* a repository that has the package */
 };
 
 struct found {
+    struct package_totals totals; /* only if the results are sorted by them */
     struct place *places;
     unsigned place_count;
     size_t position;     /* in the order of the search */
@@ -34,6 +37,7 @@ struct found {
 
 struct grouping {
     struct page page;
+    struct package_order order;
     struct found *list;
     size_t count;
     struct offers **offers; /* for each of the job's repositories, once it is needed */
@@ -54,6 +58,7 @@ static struct found found_new(struct search_job *j, const struct search_repo *re
     const char *wanted = package_key(a, repo->type, asked.name);
 
     return (struct found){
+        .totals.key = key,
         .position = g->count,
         .closeness = strncmp(key, wanted, strlen(wanted)) != 0 ? 0
                      : key[strlen(wanted)]                     ? 1
@@ -101,6 +106,32 @@ static int closest_first(const void *left, const void *right)
                                         : 1;
 }
 
+static int in_order(const void *left, const void *right, void *order)
+{
+    const struct found *a = left, *b = right;
+    int result = package_order_compare(order, &a->totals, &b->totals);
+
+    return result ? result : closest_first(left, right);
+}
+
+static void found_sort(struct search_job *j, struct meta_reader *r)
+{
+    struct grouping *g = j->arg;
+
+    if (g->order.by == PACKAGES_UNSORTED) {
+        qsort(g->list, g->count, sizeof *g->list, closest_first);
+        return;
+    }
+    for (struct found *f = g->list; f < g->list + g->count; f++) {
+        for (const struct place *p = f->places; p < f->places + f->place_count; p++) {
+            struct package_row row = { 0 };
+            if (package_next(r, &j->arena, p->repo->id, p->hit->name, &row))
+                package_totals_add(&f->totals, &g->order, r, p->repo->id, &row);
+        }
+    }
+    qsort_r(g->list, g->count, sizeof *g->list, in_order, &g->order);
+}
+
 /* The latest version is that of the whole package, also if only older versions match. */
 static json_t *found_describe(struct search_job *j, struct meta_reader *r, const struct found *f)
 {
@@ -109,6 +140,7 @@ static json_t *found_describe(struct search_job *j, struct meta_reader *r, const
     const struct place *best = NULL;
     struct package_row latest = { 0 }, row;
     json_t *repositories = json_array();
+    int64_t size = 0, updated_ms = 0;
     char time[32];
 
     for (const struct place *p = f->places; p < f->places + f->place_count; p++) {
@@ -120,6 +152,9 @@ static json_t *found_describe(struct search_job *j, struct meta_reader *r, const
         if (!*of_repo)
             *of_repo = offers_new(a, p->repo->name);
         row.latest = offers_latest(*of_repo, r, p->repo->id, &row);
+        size += package_size(r, p->repo->id, row.name);
+        if (row.updated_ms > updated_ms)
+            updated_ms = row.updated_ms;
         if (!p->repeats)
             json_array_append_new(repositories, json_string(p->repo->name));
         if (!best || package_row_is_later(rules, &row, &latest)) {
@@ -135,11 +170,12 @@ static json_t *found_describe(struct search_job *j, struct meta_reader *r, const
         kind = manifest_facts_get(r, a, best->repo->id, latest.name,
                                   is_named ? best->hit->version : latest.latest)
                    .kind;
-    return json_pack("{s:s*, s:s, s:s, s:s, s:o, s:s*, s:s*, s:s}", "kind", kind, "name",
+    return json_pack("{s:s*, s:s, s:s, s:s, s:o, s:s*, s:s*, s:s, s:I, s:s*}", "kind", kind, "name",
                      package_title(a, best->repo->type, latest.name, latest.path), "format", f->format,
                      "repository", best->repo->name, "repositories", repositories, "latest",
                      *latest.latest ? latest.latest : NULL, "version", is_named ? best->hit->version : NULL,
-                     "updated", clock_rfc3339(latest.updated_ms, time));
+                     "updated", clock_rfc3339(updated_ms, time), "size", (json_int_t)size, "description",
+                     summary_get(r, a, best->repo->id, latest.name).description);
 }
 
 static void packages_find(struct search_job *j, struct meta_reader *r)
@@ -152,7 +188,7 @@ static void packages_find(struct search_job *j, struct meta_reader *r)
     g->list = arena_alloc(&j->arena, (j->result.count + 1) * sizeof *g->list);
     for (unsigned i = 0; i < j->result.count; i++)
         hit_add(j, r, positions, &j->result.hits[i]);
-    qsort(g->list, g->count, sizeof *g->list, closest_first);
+    found_sort(j, r);
     size_t first = (size_t)(g->page.page * g->page.size);
     for (size_t i = first; i < g->count && i < first + (size_t)g->page.size; i++)
         json_array_append_new(g->items, found_describe(j, r, &g->list[i]));
@@ -188,11 +224,13 @@ void search_packages_get(struct http_request *req)
     }
     struct grouping *g = j->arg = arena_alloc(&j->arena, sizeof *g);
     g->page = page;
+    g->order = package_order_read(req, PACKAGES_UNSORTED);
     g->offers = arena_alloc(&j->arena, (j->repo_count + 1) * sizeof(struct offers *));
     g->page.q = arena_strdup(&j->arena, page.q);
     g->items = json_in(&j->arena, json_array());
     g->repo_counts = json_in(&j->arena, json_object());
     g->type_counts = json_in(&j->arena, json_object());
     j->query.limit = FILES_GROUPED;
+    j->query.summaries = true;
     search_job_start(j, req, packages_find, packages_found);
 }

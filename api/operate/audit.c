@@ -14,6 +14,7 @@
 #include "pantera/base/text.h"
 #include "pantera/base/work.h"
 #include "pantera/http/tether.h"
+#include "pantera/meta/accounts/token.h"
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/repositories/format.h"
 #include "pantera/meta/audit/audit.h"
@@ -52,10 +53,18 @@ static json_t *value_json(const char *text)
     return value ? value : json_null();
 }
 
-/* The resource as people write it: REPOSITORY/NAME:TAG in place of the path of a tag. */
-static const char *resource_name(struct http_request *req, const char *resource)
+/* The resource as people write it: REPOSITORY/NAME:TAG in place of the path of a tag, and the label of a
+ * token that is used for the first time. */
+static const char *resource_name(struct http_request *req, const struct audit_row *row)
 {
     struct arena *a = &req->arena;
+    const char *resource = row->resource;
+    struct token token;
+
+    if (strcmp(row->action, "token.connect") == 0 &&
+        token_get(worker_of(req)->reader, a, row->actor, resource, &token, &(struct why){ "" }) == OK &&
+        token.label && *token.label)
+        return token.label;
     const struct repo *repo =
         registry_repo(worker_of(req)->registry, arena_strndup(a, resource, strcspn(resource, "/")));
 
@@ -71,8 +80,7 @@ static json_t *row_json(struct http_request *req, const struct audit_row *row)
                      (json_int_t)row->time_ms, "actor", row->actor, "address", row->address, "request_id",
                      row->request_id, "action", row->action, "resource_type", row->type, "resource",
                      row->resource, "before", value_json(row->before), "after", value_json(row->after),
-                     "hash", hash, "token_id", row->token_id, "resource_name",
-                     resource_name(req, row->resource));
+                     "hash", hash, "token_id", row->token_id, "resource_name", resource_name(req, row));
 }
 
 static const char *text_arg(struct http_request *req, const char *name)

@@ -24,6 +24,7 @@
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
 #include "pantera/format.h"
+#include "pantera/format/clients.h"
 #include "pantera/meta/artifacts/import.h"
 #include "pantera/registry.h"
 #include "pantera/registry/reach.h"
@@ -599,6 +600,10 @@ void artifacts_put(struct http_request *req)
     i->type = repo->type;
     i->repo_id = repo->id;
     enum err e = target_check(repo, i, &why);
+    const struct foreign_form *form = e ? NULL : format_clients(repo->format)->form;
+    const char *warning = form ? form->path_warning(&req->arena, i->path) : NULL;
+    if (warning)
+        reply_warn(req, "%s", warning);
     if (e)
         reply_fail(req, e, &why);
     else if (slot_take(req))

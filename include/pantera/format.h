@@ -195,6 +195,9 @@ json_t *format_contents(const char *format, const char *repo, const char *path, 
 /* The same for only the array of dependencies, with those that a page leaves out, such as a parent POM. NULL:
  * the file cannot be read. */
 json_t *format_needs_read(const char *format, const char *repo, const char *path, int fd);
+/* The "summary" and "keywords" of format_contents, from a package's index. Both arguments can be NULL. The
+ * arena owns the result. */
+json_t *format_index_facts(struct arena *a, const char *summary, const json_t *document);
 
 /* --- how security tools name packages (ecosystem.c). A subject is {format, package, versions}, as the
  *     operation block.add takes it. --- */

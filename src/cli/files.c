@@ -133,7 +133,8 @@ int cli_package_list(struct cli *cli, int argc, char **argv)
     else
         versions_print(cli, rows,
                        (const char *const[]){ "NAME:name", "LATEST:latest", "UPDATED:updated",
-                                              "SEVERITY:severity", "FIXED:fixed", "FINDINGS:found", NULL });
+                                              "SEVERITY:severity", "FIXED:fixed", "FINDINGS:found",
+                                              "SIZE:size", "DESCRIPTION:description", NULL });
     return CLI_OK;
 }
 

@@ -90,8 +90,9 @@ int cli_search(struct cli *cli, int argc, char **argv)
         cli_print_json(found);
     } else {
         json_t *items = json_object_get(found, "items");
-        cli_table(items, (const char *const[]){ "REPOSITORY:repo_name", "TYPE:repo_type",
-                                                "PATH:artifact_path", "VERSION:version", "SIZE:size", NULL });
+        cli_table(items,
+                  (const char *const[]){ "REPOSITORY:repo_name", "TYPE:repo_type", "PATH:artifact_path",
+                                         "VERSION:version", "SIZE:size", "DESCRIPTION:description", NULL });
         cli_page_say(found);
     }
     json_decref(found);

@@ -3,6 +3,7 @@
  * files, so that no index ever names a missing file. */
 #include <string.h>
 
+#include "pantera/base/json.h"
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/artifacts/import_label.h"
 #include "pantera/packages/model.h"
@@ -23,9 +24,11 @@ static enum err state_apply(const struct releases_edit *edit, struct releases *a
                             struct why *why)
 {
     const struct package_state *s = &((const struct state_edit *)edit)->wanted;
+    json_t *yanks = json_in(&u->arena, json_object());
     bool found = false;
     enum err e = OK;
 
+    container_of(u, struct publication, upload)->yanks = yanks;
     for (unsigned i = 0; e == OK && i < all->count; i++) {
         struct release *r = &all->list[i];
         if (strcmp(release_key(r), s->version) != 0 ||
@@ -33,6 +36,8 @@ static enum err state_apply(const struct releases_edit *edit, struct releases *a
             continue;
         r->state = s->state;
         r->reason = s->reason;
+        for (unsigned f = 0; f < r->file_count; f++)
+            json_object_set_new(yanks, r->files[f].path, json_boolean(s->state == RELEASE_YANKED));
         e = edit->model->amend ? edit->model->amend(r, all->arena, why) : OK;
         found = true;
     }

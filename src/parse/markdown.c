@@ -201,8 +201,11 @@ static void tag_add(struct tree *t, const char *tag, size_t size)
         json_object_set_new(element_open(t, "a"), "url", value);
         t->levels[t->depth].html_link = true;
     }
-    if (tag_is(tag, size, "img") && (value = attribute(t, tag, size, " alt=")))
-        json_array_append_new(t->levels[t->depth].children, value);
+    if (tag_is(tag, size, "img") && (value = attribute(t, tag, size, " alt="))) {
+        json_t *url = attribute(t, tag, size, " src="), *image = element_add(t, "img");
+        json_object_set_new(image, "children", json_pack("[o]", value));
+        json_object_set_new(image, "url", url ? url : json_string(""));
+    }
     for (size_t i = 0; i < sizeof line_ends / sizeof *line_ends; i++)
         if (tag_is(tag, size, line_ends[i]))
             element_add(t, "br");

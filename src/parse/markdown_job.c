@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Runs markdown_parse in the sandbox, which ends it when its processor time is used up. */
+/* Runs the parser of a readme in the sandbox, which ends it when its processor time is used up. */
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/parse/markdown.h"
 #include "pantera/sandbox.h"
 
 struct reading {
+    enum readme_syntax syntax;
     const char *text;
     size_t size;
     struct arena *arena;
@@ -17,6 +18,7 @@ static void reading_arguments(struct parcel *p, void *call)
     struct reading *r = call;
 
     r->arena = parcel_arena(p);
+    PARCEL_BELOW(p, r->syntax, README_SYNTAXES);
     parcel_bytes(p, &r->text, &r->size);
 }
 
@@ -24,7 +26,8 @@ static enum err reading_run(void *call, struct why *why)
 {
     struct reading *r = call;
 
-    r->tree = json_in(r->arena, markdown_parse(r->text, r->size));
+    r->tree = json_in(r->arena, r->syntax == README_RST ? rst_parse(r->text, r->size)
+                                                        : markdown_parse(r->text, r->size));
     return r->tree ? OK : ERR_TOO_BIG;
 }
 
@@ -45,10 +48,11 @@ static const struct sandbox_job readme_job = {
     .results = reading_results,
 };
 
-enum err markdown_read(const char *text, size_t size, json_t **ret_tree, struct why *why)
+enum err markdown_read(enum readme_syntax syntax, const char *text, size_t size, json_t **ret_tree,
+                       struct why *why)
 {
     struct arena a;
-    struct reading r = { .text = text, .size = size, .arena = &a };
+    struct reading r = { .syntax = syntax, .text = text, .size = size, .arena = &a };
     const struct sandbox_order order = { .repo = "",
                                          .file = "the readme",
                                          .arena = &a,

@@ -89,6 +89,7 @@ static const struct watched {
     UNCACHED("document_tail"), /* It changes only together with the document's row of `artifact`. */
     UNCACHED("pin"),
     UNCACHED("tag_change"),
+    UNCACHED("package_summary"),
     UNCACHED("webhook"), UNCACHED("webhook_delivery"), UNCACHED("rewrite"), UNCACHED("periodic_work"),
     UNCACHED("repository_blob"), UNCACHED("part_claim"), UNCACHED("collected_part"),
     UNCACHED("store_usage"), UNCACHED("parked_piece"),

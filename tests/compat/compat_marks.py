@@ -23,7 +23,7 @@ WITHOUT_REQUEST = {
     "only a job or a sweep proposes it": [
         "job.run", "job.step", "job.end", "garbage.adopt", "retention.done", "deleted.lose", "repo.storage",
         "advisory.report", "advisory.match", "advisories",
-        "contents.queue", "contents.put", "contents.sweep", "contents.queue anew",
+        "contents.queue", "contents.put", "contents.sweep", "contents.queue anew", "summary.put",
         "blob.move", "rewrite.step", "unchanged"],
     "it needs a service account: test_config_plans.py has the request": [
         "trust.put config.read_configuration"],

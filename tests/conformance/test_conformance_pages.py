@@ -184,8 +184,23 @@ def test_a_yanked_version_is_not_the_latest(site, kind):
     site.admin.must("POST", f"/{kind}/{repo}/{package}/2.0.0/yank", {"reason": "it crashes"})
     shown = page(site.admin, repo, package).json()
     assert shown["latest"] == "1.0.0" and shown["versions"][0]["reason"] == "it crashes"
+    lists = f"/repositories/{repo}/packages", f"/search/packages?q={kind.word(package)}&repo={repo}"
+    assert [site.admin.must("GET", path)["items"][0]["latest"] for path in lists] == ["1.0.0"] * 2
     site.admin.must("POST", f"/{kind}/{repo}/{package}/2.0.0/unyank")
     assert page(site.admin, repo, package).json()["latest"] == "2.0.0"
+    assert [site.admin.must("GET", path)["items"][0]["latest"] for path in lists] == ["2.0.0"] * 2
+
+
+def test_lists_and_search_have_the_description_in_every_format(site):
+    repos = {name: site.repository(KINDS[name]) for name in SAMPLES if "summary" in SAMPLES[name].about}
+    for name, repo in repos.items():
+        publish(KINDS[name], site.admin, repo, SAMPLES[name])
+    for name, repo in repos.items():
+        path = "/search/packages?" + urlencode({"q": ABOUT["summary"], "repo": repo})
+        [found] = wait_until(f"{name} is read", lambda path=path: site.admin.must("GET", path)["items"])
+        [listed] = site.admin.must("GET", f"/repositories/{repo}/packages")["items"]
+        assert found["description"] == listed["description"] == ABOUT["summary"]
+        assert found["size"] == listed["size"] > 0
 
 
 def test_a_package_in_two_repositories_is_one_result(site):

@@ -581,6 +581,10 @@ EXAMPLES = {
     "properties_show": FILE,
     "properties_patch": Example({"set": {"team": ["sales"]}}, FILE.query),
     "artifacts_put": Example(b"new", "path=new"),
+    "components_post": Example(
+        b'--b\r\nContent-Disposition: form-data; name="raw.asset1"; filename="f"\r\n\r\nx\r\n--b--\r\n',
+        headers={"Content-Type": "multipart/form-data; boundary=b"},
+    ),
     "artifacts_pull": FILE,
     "artifacts_download": FILE,
     "artifacts_download_token": FILE,

@@ -5,6 +5,7 @@
 #include "api/artifacts/artifacts.h"
 #include "api/dialects/nexus/form.h"
 #include "api/dialects/nexus/nexus.h"
+#include "api/internal.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/registry/put_stage.h"
@@ -200,9 +201,8 @@ static void on_form(struct form *f)
         named_store(f);
 }
 
-void nexus_components_post(struct http_request *req)
+static void form_upload(struct http_request *req, const char *name)
 {
-    const char *name = nexus_repository_name(req);
     const struct repo *repo = name ? upload_repo(req, name) : NULL;
 
     if (repo && !upload_is_possible(repo))
@@ -210,4 +210,15 @@ void nexus_components_post(struct http_request *req)
                         repo->format);
     else if (repo)
         form_receive(req, repo, on_form);
+}
+
+void nexus_components_post(struct http_request *req)
+{
+    form_upload(req, nexus_repository_name(req));
+}
+
+/* Pantera's own API takes the same form, also while the dialect is switched off. */
+void components_post(struct http_request *req)
+{
+    form_upload(req, req->params[0]);
 }

@@ -44,6 +44,8 @@ struct foreign_form {
     /* BAD_REQUEST names the coordinate that is missing. */
     enum err (*place)(struct arena *a, const json_t *fields, const char *classifier, const char *extension,
                       const char **ret_path, struct why *why);
+    /* A warning if the format's clients never request this path; otherwise NULL. */
+    const char *(*path_warning)(struct arena *a, const char *path);
 };
 
 struct package_contents;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Turns a readme (CommonMark with GitHub's tables, task lists, strikethrough and
- * autolinks) into a tree that a page can show without parsing HTML.
+ * autolinks, or reStructuredText) into a tree that a page can show without parsing HTML.
  * What:     a JSON array of nodes. A node is a text, or {tag, children?, url?, name?, align?, start?}.
  *           api/schemas/markdown.json lists the tags. Of HTML, only texts, links, anchors and line ends stay.
  * Not here: which addresses are safe to link to (console/readme.js).
@@ -24,9 +24,13 @@ enum {
     MARKDOWN_CPU_MS = 250,
 };
 
+enum readme_syntax { README_MARKDOWN, README_RST, README_SYNTAXES };
+
 /* Parses valid UTF-8 in the sandbox. Gives *ret_tree. */
-MUST_USE enum err markdown_read(const char *text, size_t size, json_t **ret_tree, struct why *why);
-/* Parses in this process, without a limit of time. NULL: the tree exceeds a limit. */
+MUST_USE enum err markdown_read(enum readme_syntax syntax, const char *text, size_t size, json_t **ret_tree,
+                                struct why *why);
+/* These two parse in this process, without a limit of time. NULL: the tree exceeds a limit. */
 json_t *markdown_parse(const char *text, size_t size);
+json_t *rst_parse(const char *text, size_t size);
 
 #endif

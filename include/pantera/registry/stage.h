@@ -104,6 +104,8 @@ void commit_indexed(struct commit *c, const char *package, int64_t serial);
 void commit_part(struct commit *c, enum release_part part, bool continues);
 /* Completes the incomplete release with this prefix, if there is one. */
 void commit_finish(struct commit *c, const char *prefix);
+/* Records for lists which files are yanked. `yanks` is {path: true or false}, or NULL. */
+void commit_yanks(struct commit *c, json_t *yanks);
 /* Does everything or nothing, frees the commit and calls `done` once: OK, PRECONDITION (`why`
  * names the path), CONFLICT, NOT_FOUND, NO_SPACE, OUTCOME_UNKNOWN, ... At most COMMIT_ITEMS
  * names. */

@@ -82,7 +82,8 @@ struct package_contents {
     json_t *dependencies; /* by name */
     json_t *declared;     /* [[name, versions]]: a name can have a range for each platform; or NULL */
     bool wants_parents;   /* also the descriptors that the package builds on, which are no part of it */
-    json_t *facts;        /* summary, license and links */
+    bool readme_is_rst;   /* reStructuredText; otherwise it counts as Markdown */
+    json_t *facts;        /* summary, keywords, license and links */
     json_t *element;      /* the texts in an XML element, by name */
 };
 /* contents_facts.c: keeps a field of a manifest if its name stands for the summary, the licence or a link.

@@ -154,6 +154,8 @@ static enum archive_step on_member(const struct archive_member *m, void *arg)
     else
         buf_clear(&wanted->text);
     wanted->rank = rank;
+    if (!is_manifest)
+        c->readme_is_rst = strcasecmp(basename(m->path), "README.rst") == 0;
     c->reading = wanted;
     return ARCHIVE_READ;
 }
@@ -202,7 +204,7 @@ static json_t *dependencies_list(struct package_contents *c, const char *format)
 
 static void facts_move(struct package_contents *c, json_t *result)
 {
-    static const char *const texts[] = { "summary", "license" };
+    static const char *const texts[] = { "summary", "keywords", "license" };
 
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
         json_object_set(result, texts[i], json_object_get(c->facts, texts[i]));
@@ -238,6 +240,8 @@ static json_t *contents_read(const char *format, const char *path, int fd, json_
     struct strbuf readme = charset_decode_any(&c.arena, c.readme.text.data, c.readme.text.length);
     if (readme.length)
         json_object_set_new(result, "readme", json_text_foreign(readme.text, readme.length));
+    if (readme.length && c.readme_is_rst)
+        json_object_set_new(result, "readme_type", json_string("rst"));
     buf_free(&c.manifest.text);
     buf_free(&c.readme.text);
     arena_release(&c.arena);
@@ -287,7 +291,8 @@ static enum err opening_run(void *call, struct why *why)
 
 static void opening_results(struct parcel *p, void *call, enum err e)
 {
-    static const char *const members[] = { "readme", "dependencies", "summary", "license", "links" };
+    static const char *const members[] = { "readme",   "readme_type", "dependencies", "summary",
+                                           "keywords", "license",     "links" };
     struct opening *o = call;
     size_t known = 0;
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds the summary, the licence and the links among the fields of a manifest. Ecosystems use few names for
+/* Finds the summary, keywords, licence and links among the fields of a manifest. Ecosystems use few names for
  * them, so one table serves all formats. Pure. */
 #include <ctype.h>
 #include <string.h>
@@ -7,15 +7,18 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
+#include "pantera/format.h"
 #include "src/formats/common/clients.h"
 
 enum { SUMMARY_MAX = 400, LICENSE_MAX = 120, LINK_BYTES_MAX = 1000, FIELD_MAX = 24, LICENSES_MAX = 8 };
+enum { KEYWORDS_MAX = 30, KEYWORD_MAX = 50 };
 
 /* Names are in lower case and have only letters. Each stands between blanks. */
 static const struct {
     const char *fact, *fields;
 } meanings[] = {
     { "summary", " summary description " },
+    { "keywords", " keywords tags " },
     { "license", " license licenses licence licenseexpression " },
     { "homepage", " homepage homepageuri home url projecturl website " },
     { "source", " repository source sources sourcecode sourcecodeuri code devurl github gitlab " },
@@ -75,6 +78,23 @@ static const char *link_of(struct arena *a, const char *text)
     return page ? page : link;
 }
 
+/* Splits a text at its commas, or at its spaces if it has no comma. */
+static void keywords_add(struct package_contents *c, const char *text)
+{
+    const char *separators = strchr(text, ',') ? "," : " ";
+    json_t *keywords = json_in(&c->arena, json_array());
+
+    while (*text && json_array_size(keywords) < KEYWORDS_MAX) {
+        size_t length = strcspn(text, separators);
+        const char *keyword = one_line(&c->arena, arena_strndup(&c->arena, text, length), KEYWORD_MAX);
+        if (*keyword && strcmp(keyword, "UNKNOWN") != 0)
+            json_array_append_new(keywords, json_text_foreign(keyword, strlen(keyword)));
+        text += length + (text[length] != 0);
+    }
+    if (json_array_size(keywords))
+        json_object_set(c->facts, "keywords", keywords);
+}
+
 void contents_fact(struct package_contents *c, const char *field, const char *text)
 {
     const char *fact = text ? fact_of(field) : NULL;
@@ -82,6 +102,10 @@ void contents_fact(struct package_contents *c, const char *field, const char *te
     if (!fact || json_object_get(c->facts, fact))
         return;
     text += strspn(text, " \t\r\n");
+    if (strcmp(fact, "keywords") == 0) {
+        keywords_add(c, text);
+        return;
+    }
     if (strcmp(fact, "summary") == 0)
         text = one_line(&c->arena, text, SUMMARY_MAX);
     else if (strcmp(fact, "license") == 0)
@@ -109,7 +133,9 @@ void contents_fact_json(struct package_contents *c, const char *field, const jso
         contents_fact(c, field, text_in(value, is_license));
         return;
     }
-    for (size_t i = 0; fact && i < (is_license ? LICENSES_MAX : 1); i++) {
+    bool is_keywords = fact && strcmp(fact, "keywords") == 0;
+    size_t wanted = is_license ? LICENSES_MAX : 1;
+    for (size_t i = 0; fact && i < (is_keywords ? KEYWORDS_MAX : wanted); i++) {
         const char *text = text_in(json_array_get(value, i), is_license);
         if (text)
             strbuf_printf(&all, "%s%s", all.length ? ", " : "", text);
@@ -136,4 +162,15 @@ void contents_facts(struct package_contents *c, const json_t *manifest)
         json_object_foreach (groups[i] ? json_object_get(manifest, groups[i]) : (json_t *)manifest, field,
                              value)
             contents_fact_json(c, field, value);
+}
+
+json_t *format_index_facts(struct arena *a, const char *summary, const json_t *document)
+{
+    struct package_contents c = { .facts = json_in(a, json_object()) };
+
+    arena_init(&c.arena);
+    contents_fact(&c, "summary", summary);
+    contents_fact_json(&c, "keywords", json_object_get(document, "keywords"));
+    arena_release(&c.arena);
+    return c.facts;
 }

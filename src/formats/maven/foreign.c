@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Supports uploads through the Nexus-compatible API, which give Maven coordinates instead of a path (struct
+/* Supports uploads as forms, which give Maven coordinates instead of a path (struct
  * foreign_form in pantera/format/clients.h). */
 #include "src/formats/common/clients.h"
 
@@ -78,4 +78,18 @@ static enum err place(struct arena *a, const json_t *fields, const char *classif
     return OK;
 }
 
-const struct foreign_form maven_foreign_form = { "pom", "generate-pom", pom_read, pom_make, place };
+static const char *path_warning(struct arena *a, const char *path)
+{
+    struct maven_path parsed;
+
+    maven_path_parse(a, path, &parsed);
+    if (parsed.kind != MAVEN_OTHER || strcmp(parsed.file, "archetype-catalog.xml") == 0)
+        return NULL;
+    return arena_printf(a,
+                        "Maven cannot resolve '%.200s', because it only requests paths such as "
+                        "com/acme/driver/1.0/driver-1.0.jar. Upload the file with its coordinates instead.",
+                        path);
+}
+
+const struct foreign_form maven_foreign_form = { "pom",    "generate-pom", pom_read,
+                                                 pom_make, place,          path_warning };

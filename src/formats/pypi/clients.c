@@ -45,16 +45,27 @@ static const char *description_unfold(struct arena *a, const char *first, char *
     return all.text;
 }
 
+/* A description without a type is reStructuredText by the specification, but many old ones are Markdown. */
+static bool description_is_rst(const char *type, const char *description)
+{
+    if (strcasestr(type, "text/"))
+        return strcasestr(type, "text/x-rst") != NULL;
+    return *description != '#' && !strstr(description, "\n## ") && !strstr(description, "\n```") &&
+           !strstr(description, "](http");
+}
+
 /* Python's core metadata: a field for each dependency, and the description after the first empty line. Before
  * version 2.1 the description is a field. */
 static void from_metadata(struct package_contents *c, char *text, const char *key)
 {
-    const char *description = "";
+    const char *description = "", *type = "";
 
     text = charset_decode_any(&c->arena, text, strlen(text)).text;
     for (const char *line, *value; (line = contents_line(&text)) && *line;)
         if ((value = behind(line, "Description:")))
             description = description_unfold(&c->arena, value, &text);
+        else if ((value = behind(line, "Description-Content-Type:")))
+            type = value;
         else if ((value = behind(line, key)))
             contents_depend_line(c, value);
         else if ((value = behind(line, "Project-URL:")) && strchr(value, ','))
@@ -69,6 +80,7 @@ static void from_metadata(struct package_contents *c, char *text, const char *ke
     if (*description && strcmp(description, "UNKNOWN") != 0) {
         buf_clear(&c->readme.text);
         (void)buf_puts(&c->readme.text, description);
+        c->readme_is_rst = description_is_rst(type, description);
     }
 }
 

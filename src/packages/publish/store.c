@@ -482,6 +482,7 @@ static void files_add(void *arg, struct commit *c)
     for (unsigned i = 0; i < p->expected_count; i++)
         expected_add(c, &p->expected[i]);
     claims_add(p, c);
+    commit_yanks(c, p->yanks);
     if (p->queued && !p->upload.already)
         commit_queue(c, p->queued);
 }

@@ -255,6 +255,11 @@ void commit_finish(struct commit *c, const char *prefix)
     json_array_append_new(json_object_get(c->args, "finishes"), json_string(prefix));
 }
 
+void commit_yanks(struct commit *c, json_t *yanks)
+{
+    json_object_set(c->args, "yanks", yanks);
+}
+
 void commit_or_again(struct commit *c)
 {
     json_object_set_new(json_array_get(c->items, json_array_size(c->items) - 1), "again", json_true());

@@ -10,6 +10,7 @@
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/artifacts/tag_history.h"
 #include "pantera/meta/search/search.h"
+#include "pantera/meta/search/summary.h"
 #include "pantera/meta/artifacts/attachment.h"
 #include "pantera/meta/contents/queue.h"
 #include "pantera/meta/time.h"
@@ -300,6 +301,7 @@ static enum err path_set(struct txn *t, struct put *p, const struct current *c, 
         origin_write(t, p->repo_id, p->path, p->origin);
     if (file.replaces || !c->exists) {
         contents_changed(t, p->repo_id, p->path);
+        summary_file_changed(t, p->repo_id, p->path);
         import_label_file_written(t, p->repo_id, p->path);
         if (!p->hidden && !p->restored)
             arrival_note(t, p->path, !c->exists);
@@ -381,6 +383,7 @@ void artifact_row_delete(struct txn *t, int64_t repo_id, const char *path)
     document_tail_drop(t, repo_id, path);
     incomplete_release_prune(t, repo_id, path);
     contents_changed(t, repo_id, path);
+    summary_file_changed(t, repo_id, path);
 }
 
 /* `is_collected`: nobody has asked to delete this very file, so an unfinished push may get it back. */
@@ -769,6 +772,8 @@ enum err op_artifact_commit(struct txn *t, const json_t *args, json_t **ret_resu
         e = items_run(t, args, ret_result, why);
     if (!e)
         part_claims_apply(t, arg_int(args, "repo_id", 0), json_object_get(args, "claims"));
+    if (!e)
+        files_set_yanked(t, arg_int(args, "repo_id", 0), json_object_get(args, "yanks"));
     if (!e && import)
         e = commit_imported(t, import, items, why);
     if (!e && session)

@@ -8,6 +8,7 @@
 #include "pantera/meta/artifacts/completion.h"
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/policy/notation.h"
+#include "pantera/meta/search/summary.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/sql.h"
 
@@ -72,7 +73,8 @@ static const char *latest_find(struct sql *q, struct arena *a, const struct pack
             continue; /* an earlier build of the version can be complete */
         previous = version;
         versions++;
-        if (is_later && (!accepts || accepts(version, path, arg)))
+        if (is_later && !file_is_yanked(source->reader, source->repo_id, path) &&
+            (!accepts || accepts(version, path, arg)))
             latest = previous;
     } while ((is_ordered || !*latest) && versions <= LATEST_VERSIONS && sql_row(q) &&
              strcmp(sql_str(q, 0, NULL), name) == 0);
@@ -135,6 +137,29 @@ unsigned package_list(struct meta_reader *r, struct arena *a, int64_t repo_id, c
     }
     sql_snapshot_end(r);
     return n;
+}
+
+int64_t package_size(struct meta_reader *r, int64_t repo_id, const char *name)
+{
+    struct sql *q =
+        sql_read(r, "SELECT sum(size)" NAMED "WHERE repo_id = ? AND name = ? AND doc IS NOT NULL");
+
+    sql_bind(q, "is", repo_id, name);
+    int64_t size = sql_row(q) ? sql_int(q, 0) : 0;
+    sql_end(q);
+    return size;
+}
+
+bool package_next(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *prefix,
+                  struct package_row *row)
+{
+    struct sql *q = newest_files(r, repo_id, row->name ? arena_printf(a, "%s\x01", row->name) : prefix);
+    bool found = sql_row(q) && strncmp(sql_str(q, 0, NULL), prefix, strlen(prefix)) == 0;
+
+    if (found)
+        *row = (struct package_row){ sql_str(q, 0, a), "", sql_int(q, 2), sql_str(q, 3, a) };
+    sql_end(q);
+    return found;
 }
 
 unsigned package_files(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *type,

@@ -11,6 +11,7 @@
 #include "pantera/meta/repositories/alias.h"
 #include "pantera/meta/repositories/format.h"
 #include "pantera/meta/repositories/group.h"
+#include "pantera/meta/search/summary.h"
 #include "pantera/meta/secret.h"
 #include "pantera/meta/contents/queue.h"
 #include "storage/meta/artifacts/arrival.h"
@@ -462,7 +463,7 @@ static void repository_sweep(struct txn *t, int64_t repo_id, int64_t *swept)
     if (index_queue_forget(t, repo_id) || files_forget(t, repo_id, swept) || cooldown_forget(t, repo_id) ||
         upstream_forget(t, repo_id) || retired_forget(t, repo_id) || deleted_forget(t, repo_id) ||
         import_labels_forget(t, repo_id) || incomplete_releases_forget(t, repo_id) ||
-        pins_forget(t, repo_id) || tag_history_forget(t, repo_id))
+        pins_forget(t, repo_id) || tag_history_forget(t, repo_id) || summaries_forget(t, repo_id))
         return;
     stats_drop(t, repo_id);
     alias_hide_all(t, repo_id);

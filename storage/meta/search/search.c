@@ -30,6 +30,7 @@ struct compile {
     struct arena *arena;
     const struct search_query *query;
     const char *first; /* first term that can rank: without a field, or a name */
+    bool with_about;   /* a word without a field also matches the description and the keywords */
     struct why *why;
     enum err err;
 };
@@ -136,6 +137,14 @@ static struct value in_repos(struct compile *c, const struct search_node *n)
     return v;
 }
 
+/* A word of one or two characters must stand alone in a description. */
+static const char *about_term(struct arena *a, const struct search_node *n)
+{
+    const char *text = characters(n->text) < 3 ? arena_printf(a, " %s ", n->text) : n->text;
+
+    return arena_printf(a, "(about : %s)", quote(a, text));
+}
+
 static struct value compile_term(struct compile *c, const struct search_node *n)
 {
     const char *columns = n->field == SEARCH_NAME      ? "name"
@@ -183,6 +192,8 @@ static struct value negated(struct value v)
 /* de Morgan: a OR b is NOT (NOT a AND NOT b); for two positive sides that gives "a OR b" again. */
 static struct value compile_node(struct compile *c, const struct search_node *n)
 {
+    if (n->kind == SEARCH_TERM && n->field == SEARCH_ANY && c->with_about)
+        return join(c, MATCHES, compile_term(c, n), "OR", (struct value){ MATCHES, about_term(c->arena, n) });
     if (n->kind == SEARCH_TERM)
         return compile_term(c, n);
     if (n->kind == SEARCH_NOT)
@@ -207,6 +218,34 @@ static const char *compile_names(struct arena *arena, const struct search_node *
     return n->kind == SEARCH_OR ? NULL : a ? a : b;
 }
 
+/* Matches the descriptions that have one of the query's words. NULL: the query has no such word. */
+static const char *compile_any_about(struct arena *arena, const struct search_node *n)
+{
+    if (n->kind == SEARCH_TERM)
+        return n->field == SEARCH_ANY ? about_term(arena, n) : NULL;
+    if (n->kind == SEARCH_NOT)
+        return NULL;
+    const char *a = compile_any_about(arena, n->a), *b = compile_any_about(arena, n->b);
+    if (a && b)
+        return arena_printf(arena, "(%s OR %s)", a, b);
+    return a ? a : b;
+}
+
+/* The expression for the index of summaries. It leaves out the packages that only their names make match,
+ * because the index of files has those. */
+static const char *compile_summaries(struct compile *c)
+{
+    const char *any = compile_any_about(c->arena, c->query->root);
+
+    if (!any)
+        return NULL;
+    c->with_about = true;
+    struct value v = both(c, (struct value){ MATCHES, any }, compile_node(c, c->query->root));
+    if (!c->query->everything)
+        v = both(c, v, in_repos(c, NULL));
+    return v.kind == MATCHES ? v.text : NULL;
+}
+
 enum err search_match(struct arena *a, const struct search_query *q, struct search_match *ret,
                       struct why *why)
 {
@@ -219,6 +258,7 @@ enum err search_match(struct arena *a, const struct search_query *q, struct sear
     if (!c.err && exact.kind == MATCHES) {
         ret->exact = exact.text;
         ret->wide = wide.kind == MATCHES ? wide.text : exact.text;
+        ret->summaries = q->summaries ? compile_summaries(&c) : NULL;
     }
     return c.err;
 }

@@ -12,7 +12,8 @@ struct search_match {
     const char *exact; /* the FTS5 expression; NULL: nothing can match */
     const char *wide;  /* the same, but it may also match in other repositories than the caller's */
     const char *names; /* The name of every match fits this FTS5 expression. With NULL, any name can match. */
-    const char *first; /* the first term that can rank results, or "" */
+    const char *summaries; /* the expression for the index of summaries; NULL: none can match */
+    const char *first;     /* the first term that can rank results, or "" */
 };
 /* Error: BAD_REQUEST. */
 enum err search_match(struct arena *a, const struct search_query *q, struct search_match *ret,
@@ -88,7 +89,10 @@ bool search_scan_step(struct search_scan *scan);
 /* Reads the labels of imports that match, as search_scan_documents reads files. */
 void search_scan_labels(struct search_scan *ret, const struct search_source *s, bool descending,
                         int64_t after);
-/* Reads one label. True: it is a match that the scans of files do not have. */
+/* The same for the files that describe a package whose summary matches. */
+void search_scan_summaries(struct search_scan *ret, const struct search_source *s, bool descending,
+                           int64_t after);
+/* Reads one label or summary. True: it is a match that the scans of files do not have. */
 bool search_scan_label_step(struct search_scan *scan);
 void search_scan_end(struct search_scan *scan);
 

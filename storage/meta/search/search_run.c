@@ -268,20 +268,23 @@ static enum err find_sorted(struct run *r, struct why *why)
     return OK;
 }
 
-/* --- the labels of imports --- */
+/* --- the labels of imports and the summaries of packages --- */
 
-/* Labels have no index of names, so this function reads a limited number of them: the newest, or in the order
- * of creation the next ones. */
-static void find_labels(struct run *r)
+typedef void labels_open_fn(struct search_scan *ret, const struct search_source *s, bool descending,
+                            int64_t after);
+
+/* Labels and summaries have no index of names, so this function reads a limited number of them: the newest,
+ * or in the order of creation the next ones. */
+static void find_labels(struct run *r, labels_open_fn *open, int64_t read_max)
 {
     const struct search_query *q = r->query;
     struct search_scan labels;
 
     if (q->sort == SEARCH_BY_CREATED)
-        search_scan_labels(&labels, &r->source, q->descending, q->after.doc);
+        open(&labels, &r->source, q->descending, q->after.doc);
     else
-        search_scan_labels(&labels, &r->source, true, 0);
-    while (labels.rows && labels.read <= SEARCH_COUNTED) {
+        open(&labels, &r->source, true, 0);
+    while (labels.rows && labels.read <= read_max) {
         if (!search_scan_label_step(&labels) || !count_match(r, &labels.row))
             continue;
         unsigned rank = UNRANKED;
@@ -292,6 +295,16 @@ static void find_labels(struct run *r)
     if (labels.rows || r->result->total > SEARCH_COUNTED)
         r->result->exact = false;
     search_scan_end(&labels);
+}
+
+/* A word can be in most descriptions. In a large index, relevance reads only as many as it ranks or needs. */
+static int64_t summaries_read_max(const struct run *r)
+{
+    int64_t wanted = (int64_t)r->best.wanted;
+
+    if (!r->source.recent || r->query->sort != SEARCH_BY_RELEVANCE)
+        return SEARCH_COUNTED;
+    return wanted > SEARCH_RANKED ? wanted : SEARCH_RANKED;
 }
 
 /* --- the page --- */
@@ -386,7 +399,8 @@ enum err search_run(struct meta_reader *reader, struct arena *a, const struct se
     if (!e) {
         count_more(&r);
         if (q->labels)
-            find_labels(&r);
+            find_labels(&r, search_scan_labels, SEARCH_COUNTED);
+        find_labels(&r, search_scan_summaries, summaries_read_max(&r));
         page_read(&r);
     }
     search_scan_end(&r.scan);

@@ -45,6 +45,11 @@ static const struct {
     "FROM local_label_search f CROSS JOIN import_label l ON l.doc = f.rowid "                                \
     "LEFT JOIN artifact a ON a.repo_id = l.repo_id AND a.path = l.path "                                     \
     "WHERE local_label_search MATCH ? AND f.rowid "
+/* The columns are those of LABELS. */
+#define SUMMARIES                                                                                            \
+    "SELECT a.doc, a.repo_id, a.name, a.version, a.path, false, a.doc, a.name, a.version "                   \
+    "FROM local_summary_search f CROSS JOIN artifact a ON a.doc = f.rowid "                                  \
+    "WHERE local_summary_search MATCH ? AND f.rowid "
 #define BEHIND_ALL_NAMES "\xff" /* no byte of UTF-8 */
 
 static int by_id(const void *left, const void *right)
@@ -288,6 +293,19 @@ void search_scan_labels(struct search_scan *ret, const struct search_source *s, 
     ret->rows =
         sql_read(s->reader, descending ? LABELS "< ? ORDER BY f.rowid DESC" : LABELS "> ? ORDER BY f.rowid");
     sql_bind(ret->rows, "si", s->match.exact, after);
+}
+
+void search_scan_summaries(struct search_scan *ret, const struct search_source *s, bool descending,
+                           int64_t after)
+{
+    *ret = (struct search_scan){ .source = s, .descending = descending };
+    if (!s->match.summaries || !reader_has(s->reader, "package_summary"))
+        return;
+    if (descending && !after)
+        after = INT64_MAX;
+    ret->rows = sql_read(s->reader, descending ? SUMMARIES "< ? ORDER BY f.rowid DESC"
+                                               : SUMMARIES "> ? ORDER BY f.rowid");
+    sql_bind(ret->rows, "si", s->match.summaries, after);
 }
 
 bool search_scan_label_step(struct search_scan *scan)

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Readmes: the tree that POST /markdown makes, its limits, and the page that a real browser makes of it."""
+import io
 import json
+import zipfile
 
 import pytest
 
@@ -114,10 +116,61 @@ def outline(nodes):
     ("<div>\n    a &amp; <b>b</b><br>c\n</div>", "p(\na & bbr()c\n)"),
     ("a<script>b</script>c<style>d\n\ne", "p(ac)p(e)"),
     ("*<a href='u' id=i>a*</a> b</a>", "p(em(anchor name=i()a url=u(a)) b)"),
+    ("a <img alt='b' src=u>", "p(a img url=u(b))"),
     ("- <a href=u>a\n  - b", "ul(li(a url=u(a)ul(li(b))))"),
 ])
 def test_tree(admin, text, wanted):
     assert outline(admin.must("POST", "/markdown", {"text": text})["nodes"]) == wanted
+
+
+@pytest.mark.parametrize("text, wanted", [
+    ("", ""),
+    ("===\n A\n===\n\nB\n---\nc\n\nD\n---\n\n----\n", "h1(A)h2(B)p(c)h2(D)hr()"),
+    ("*a* **b** ``<c>`` :py:func:`d` 2 * 3 \\*e __init__ a_b",
+     "p(em(a) strong(b) code(<c>) code(d) 2 * 3 *e __init__ a_b)"),
+    ("`a\nb <u>`_, `C d`_, e_, f__ g_ https://x.example/y.\n\n.. _c D: v\n.. _e: `c d`_\n__ w",
+     "p(a url=u(a\nb), a url=v(C d), a url=v(e), a url=w(f) g_ "
+     "a url=https://x.example/y(https://x.example/y).)"),
+    ("`A b`_\n\nA b\n===", "p(a url=#a-b(A b))h1(A b)"),
+    ("|a| |b| |c|\n\n.. |a| image:: u\n   :target: v\n.. |b| replace:: *x* |b|",
+     "p(a url=v(img url=u(a)) em(x) |b| |c|)"),
+    (".. image:: u\n   :alt: a\n\n.. image:: v", "p(img url=u(a)\nimg url=v()\n)"),
+    ("a::\n\n  b\n    *c*\n\n.. code-block:: py\n   :linenos:\n\n   d\n\n>>> e\nf",
+     "p(a:)pre(b\n  *c*\n)pre(d\n)pre(>>> e\nf\n)"),
+    ("* a\n  b\n\n  1. c\n  #. d\n* e\n\nf\n\n  g",
+     "ul(li(p(a\nb)ol(li(p(c))li(p(d))))li(p(e)))p(f)blockquote(p(g))"),
+    (":a: b\n\nc\n  d\n\n| e\n| f", "dl(dt(a)dd(p(b)))dl(dt(c)dd(p(d)))p(ebr()f)"),
+    (".. warning:: a\n   b\n\n.. a comment\n\n.. raw:: html\n\n   <b>\n\n.. include:: /etc/hosts",
+     "blockquote(p([!WARNING])p(a\nb))"),
+    ("== ==\nä  b\n== ==\n1  2\n== ==", "table(thead(tr(th(p(ä))th(p(b))))tbody(tr(td(p(1))td(p(2)))))"),
+    ("+--+--+\n|ä |b |\n+--+--+", "table(thead()tbody(tr(td(p(ä))td(p(b)))))"),
+    ("+--+--+\n|a    |\n+--+--+", "pre(+--+--+\n|a    |\n+--+--+\n)"),
+])
+def test_restructured_text(admin, text, wanted):
+    assert outline(admin.must("POST", "/markdown", {"text": text, "type": "rst"})["nodes"]) == wanted
+
+
+def test_restructured_text_has_the_same_limits(admin):
+    references = ".. _a: " + "x" * 30000 + "\n\n" + "a_ " * 100
+    for text in "a\n\n" * 20001, "- " * 50 + "a", references:
+        assert admin.api("POST", "/markdown", {"text": text, "type": "rst"}).status == 413
+
+
+@pytest.mark.parametrize("field, text, wanted", [
+    ("", "Lib\n===", "rst"), ("", "# Lib", None), ("Description-Content-Type: text/x-rst\n", "# Lib", "rst"),
+    ("Description-Content-Type: text/markdown\n", "Lib\n===", None)])
+def test_a_python_package_tells_the_type_of_its_readme(admin, field, text, wanted):
+    repo = f"python-{len(field)}-{len(text)}"
+    admin.must("PUT", f"/repositories/{repo}", {"repo": {"type": "pypi", "storage": "default"}})
+    metadata = f"Metadata-Version: 2.1\nName: lib\nVersion: 1.0\n{field}\n{text}"
+    wheel = io.BytesIO()
+    with zipfile.ZipFile(wheel, "w") as archive:
+        archive.writestr("lib-1.0.dist-info/METADATA", metadata)
+        archive.writestr("lib-1.0.dist-info/WHEEL", "Wheel-Version: 1.0\nTag: py3-none-any\n")
+    path = f"/api/v1/repositories/{repo}/artifact?path=lib-1.0-py3-none-any.whl"
+    assert admin.request(admin.node.api_port, "PUT", path, wheel.getvalue()).status == 201
+    version = admin.must("GET", f"/repositories/{repo}/packages/lib?version=1.0")["versions"][0]
+    assert (version["readme"], version.get("readme_type")) == (text, wanted)
 
 
 @pytest.mark.parametrize("text", [

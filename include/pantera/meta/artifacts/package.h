@@ -12,7 +12,7 @@
 #include "pantera/meta.h"
 
 struct package_row {
-    const char *name, *latest; /* the highest complete release of its newest files; "": none */
+    const char *name, *latest; /* the highest of its newest releases that is complete and not yanked, or "" */
     int64_t updated_ms;        /* when its newest file was stored */
     const char *path;          /* of that file */
 };
@@ -22,6 +22,12 @@ struct package_row {
  * or else the one stored last. */
 unsigned package_list(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *prefix,
                       const char *after, unsigned limit, struct package_row *ret);
+/* A faster walk through the same list, which leaves `latest` empty. It replaces *row by the next package,
+ * or by the first if row->name is NULL. False: there is none. */
+bool package_next(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *prefix,
+                  struct package_row *row);
+/* The bytes of all stored versions. It reads all rows of the package, so use a pool thread. */
+int64_t package_size(struct meta_reader *r, int64_t repo_id, const char *name);
 /* package_row.latest among the versions that `accepts` accepts. `path`: a file of the version. */
 typedef bool package_version_filter(const char *version, const char *path, void *arg);
 const char *package_latest(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *name,

@@ -54,6 +54,7 @@ struct search_query {
     bool everything; /* `repos` has all repositories, and ret_whole was true */
     bool facets;     /* compute ret->repo_counts */
     bool labels;     /* also search the labels of imports (meta/artifacts/import_label.h) */
+    bool summaries;  /* a word also finds the file that describes a package (meta/search/summary.h) */
     enum search_sort sort;
     bool descending;
     struct search_place after; /* only matches behind it are found and counted */
