@@ -26,11 +26,14 @@ static const char *level_name(enum log_level level)
     return names[level];
 }
 
-static json_t *networks_json(const struct config *c)
+static json_t *allowed_upstreams_json(void)
 {
     json_t *list = json_array();
-    for (const char *const *n = (const char *const *)c->allow_upstreams; n && *n; n++)
-        json_array_append_new(list, json_string(*n));
+    struct arena a;
+    arena_init(&a);
+    for (const char **entry = client_allowed(&a); *entry; entry++)
+        json_array_append_new(list, json_string(*entry));
+    arena_release(&a);
     return list;
 }
 

@@ -70,10 +70,8 @@ static void failure_note(struct post *p, enum err e, const struct why *why)
 {
     p->forbidden = e == ERR_FORBIDDEN;
     if (p->forbidden)
-        (void)snprintf(
-            p->message, sizeof p->message,
-            "the address %s is not public; list it in meta.http_client.allow_upstreams on each node",
-            p->request.refused);
+        (void)snprintf(p->message, sizeof p->message, "the receiver is blocked: %s",
+                       client_refusal(&p->request, &(struct why){ "" }));
     else
         (void)snprintf(p->message, sizeof p->message, "the receiver can't be reached: %.300s",
                        why_text(why, e));

@@ -27,20 +27,20 @@ enum client_near {
 };
 struct client_guard {
     enum client_near near;
-    const struct network *networks; /* allowed too */
-    unsigned count;
-    bool both; /* a non-public address needs `near` and a network */
+    bool uses_list; /* what client_allow lists is allowed too */
+    bool both;      /* a non-public address needs `near` and the list */
 };
-/* --- once, at the start, for the whole process --- */
-/* The networks that every client_guard_of allows: meta.http_client.allow_upstreams. */
-enum err client_allow(const char *const *networks, struct why *why);
+/* Replaces the destinations that every client_guard_of allows (pantera/base/destination.h); any thread. The
+ * next request uses the new list, also on an open connection. After an error, the old list stays. */
+enum err client_allow(const char *const *destinations, struct why *why);
+const char **client_allowed(struct arena *a); /* a copy of that list, which ends with NULL */
 const struct client_guard *client_guard_of(enum client_near near);
 /* For URLs that an upstream's answer contains (redirects, links). Allows public addresses, and
  * addresses of allow_upstreams that are no nearer than the upstream itself. So a public upstream
  * cannot lead us to an internal server that the operator allowed as another upstream. */
 const struct client_guard *client_guard_led(enum client_near upstream);
 /* Certificate authorities that are trusted besides the system's: meta.http_client.ca_file;
- * borrowed. */
+ * borrowed. Call it once, at the start. */
 void client_trust(const char *ca_file);
 
 struct client_request {
@@ -93,6 +93,8 @@ void client_set_timeouts(struct client *c, unsigned connect_ms, unsigned stall_m
 MUST_USE enum err client_submit(struct client *c, struct client_request *r, struct why *why);
 void client_resume(struct client_request *r); /* continues both directions */
 void client_cancel(struct client_request *r); /* calls on_done later, with ERR_CANCELED */
+/* For a request that the guard has refused: tells the operator what to allow, and how. Returns ret->text. */
+const char *client_refusal(const struct client_request *r, struct why *ret);
 /* A response header's value by lower-case name, or NULL; valid until on_done returns. */
 const char *client_header(const struct client_request *r, const char *name);
 /* Repeated headers: gives the next value of that name at each call, then NULL. Set *at to 0
@@ -124,6 +126,7 @@ struct client_url {
     const char *host;   /* lower case, without brackets; IP addresses normalised */
     const char *origin; /* "https://host:port", always with the port */
     bool secure;        /* https */
+    unsigned port;
 };
 /* Resolves `reference`, a link in a document at `base` (NULL: the link must be absolute).
  * BAD_REQUEST: not a URL, not http or https, with user info, or too long. All strings are the

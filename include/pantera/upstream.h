@@ -159,8 +159,7 @@ struct upstream_limits {
     bool follow_redirects;
 };
 void upstream_limits_set(const struct upstream_limits *limits);
-/* Sets the non-public networks that requests may reach: meta.http_client.allow_upstreams. Call
- * it once, at the start. */
+/* Replaces the non-public hosts and networks that requests may reach; any thread. */
 enum err upstream_allow(const char *const *networks, struct why *why);
 /* Sets the only registries that get tokens for the node's AWS credentials: meta.http_client.aws_upstreams,
  * borrowed, or NULL. Call it once, at the start. */

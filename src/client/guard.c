@@ -4,6 +4,7 @@
  * connection. An HTTP proxy resolves names itself, so with a proxy the guard can only check an
  * address in the URL. */
 #include <arpa/inet.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -11,29 +12,12 @@
 
 #include "private.h"
 
-/* --- settings of the process; they do not change after the first worker has started --- */
-
-static struct network allowed[NETWORKS_MOST];
-static struct client_guard guards[] = { { NEAR_NONE, allowed, 0, false },
-                                        { NEAR_PRIVATE, allowed, 0, false },
-                                        { NEAR_LOOPBACK, allowed, 0, false } };
-static struct client_guard led[] = { { NEAR_NONE, allowed, 0, true },
-                                     { NEAR_PRIVATE, allowed, 0, true },
-                                     { NEAR_LOOPBACK, allowed, 0, true } };
-
-enum err client_allow(const char *const *list, struct why *why)
-{
-    unsigned n = 0;
-    for (; list && *list; list++) {
-        if (n == NETWORKS_MOST)
-            return fail(why, ERR_BAD_REQUEST, "at most %d networks", NETWORKS_MOST);
-        if (!network_parse(*list, &allowed[n++]))
-            return fail(why, ERR_BAD_REQUEST, "'%.60s' is not a network like 10.0.0.0/8 or fd00::/8", *list);
-    }
-    for (size_t i = 0; i < sizeof guards / sizeof *guards; i++)
-        guards[i].count = led[i].count = n;
-    return OK;
-}
+static const struct client_guard guards[] = { { NEAR_NONE, true, false },
+                                              { NEAR_PRIVATE, true, false },
+                                              { NEAR_LOOPBACK, true, false } };
+static const struct client_guard led[] = { { NEAR_NONE, true, true },
+                                           { NEAR_PRIVATE, true, true },
+                                           { NEAR_LOOPBACK, true, true } };
 
 const struct client_guard *client_guard_of(enum client_near near)
 {
@@ -62,8 +46,11 @@ static bool address_good(const struct client_private *p, const struct address *a
 {
     const struct client_guard *g = p->request->guard;
     enum client_near near = near_of(a);
-    bool near_enough = near && near <= g->near, listed = address_allowed(a, g->networks, g->count);
-    return g->both ? listed && (near_enough || !address_special(a)) : near_enough || listed;
+    if (!address_special(a))
+        return true;
+    bool near_enough = near && near <= g->near;
+    bool listed = g->uses_list && allow_list_has(p->guarded_host, p->guarded_port, a);
+    return g->both ? listed && near_enough : near_enough || listed;
 }
 
 static bool judge(struct client_private *p, const struct address *a)
@@ -181,6 +168,11 @@ enum err guard_prepare(struct client_private *p, struct why *why)
     check(!p->request->follow_redirects); /* a redirect might need another proxy */
     arena_init(&a);
     enum err e = client_url(&a, NULL, p->request->url, &url, why);
+    if (!e) {
+        snprintf(p->guarded_host, sizeof p->guarded_host, "%s",
+                 strlen(url.host) < sizeof p->guarded_host ? url.host : "");
+        p->guarded_port = url.port;
+    }
     const char *proxy = e ? NULL : guard_proxy(&url, guard_environment);
     if (!e && proxy && !host_good(p, url.host))
         e = fail(why, ERR_FORBIDDEN, "the server's address is in a network that is not allowed");

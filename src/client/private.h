@@ -57,6 +57,8 @@ struct client_private {
     bool queued, added, head_done, paused_read, paused_write, resume, canceled, stalled, head_late,
         head_too_big;
     struct client_name name;
+    char guarded_host[CLIENT_HOST_BYTES]; /* of the URL, for the allow-list; "" if it is too long */
+    unsigned guarded_port;
     bool body_begun;
     bool guarded, refused, reached; /* refused, reached: the guard refused, allowed an address */
 };
@@ -76,6 +78,9 @@ void resolve_end(struct client_private *p);
 
 /* authorities.c: `only_file` NULL: the system's authorities and those of client_trust. */
 void authorities_set(CURL *easy, const char *only_file);
+
+/* allow_list.c */
+bool allow_list_has(const char *host, unsigned port, const struct address *address);
 
 /* guard.c: installs the guard and the proxy for the request's URL. FORBIDDEN, BAD_REQUEST. */
 enum err guard_prepare(struct client_private *p, struct why *why);

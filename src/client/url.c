@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Parses URLs with curl's own parser, so that the guard checks the same host to which curl
  * connects. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "private.h"
@@ -32,6 +33,7 @@ static enum err take(CURLU *u, struct arena *a, struct client_url *ret, struct w
     curl_url_set(u, CURLUPART_FRAGMENT, NULL, 0);
     ret->secure = scheme[4] == 's';
     ret->origin = arena_printf(a, "%s://%s:%s", scheme, low, port);
+    ret->port = (unsigned)strtoul(port, NULL, 10);
     ret->host = low;
     size_t n = strlen(low);
     if (*low == '[' && low[n - 1] == ']')

@@ -8,24 +8,25 @@
 #include "pantera/config.h"
 
 enum kind {
-    KIND_TEXT,       /* const char * */
-    KIND_SECRET,     /* const char *, never repeated in a message */
-    KIND_URL,        /* const char *, http:// or https://, no slash at the end */
-    KIND_PATH,       /* const char *, begins with a slash */
-    KIND_ADDRESS,    /* const char *, host:port */
-    KIND_PORT,       /* int */
-    KIND_INT,        /* int */
-    KIND_UINT,       /* unsigned */
-    KIND_BOOL,       /* bool */
-    KIND_DURATION,   /* uint64_t, milliseconds */
-    KIND_BYTES,      /* uint64_t */
-    KIND_LEVEL,      /* enum log_level */
-    KIND_NAMES,      /* const char **, NULL-terminated */
-    KIND_NETWORKS,   /* like NAMES; each name is a network (address.h) */
-    KIND_PORT_ROOTS, /* like NAMES; each is PORT=REPOSITORY */
-    KIND_URLS,       /* like NAMES; the code that uses the URLs checks them */
-    KIND_HOST_ROOTS, /* like NAMES; each is HOST=REPOSITORY */
-    KIND_PEERS       /* struct config_peer *, and peer_count */
+    KIND_TEXT,         /* const char * */
+    KIND_SECRET,       /* const char *, never repeated in a message */
+    KIND_URL,          /* const char *, http:// or https://, no slash at the end */
+    KIND_PATH,         /* const char *, begins with a slash */
+    KIND_ADDRESS,      /* const char *, host:port */
+    KIND_PORT,         /* int */
+    KIND_INT,          /* int */
+    KIND_UINT,         /* unsigned */
+    KIND_BOOL,         /* bool */
+    KIND_DURATION,     /* uint64_t, milliseconds */
+    KIND_BYTES,        /* uint64_t */
+    KIND_LEVEL,        /* enum log_level */
+    KIND_NAMES,        /* const char **, NULL-terminated */
+    KIND_NETWORKS,     /* like NAMES; each name is a network (address.h) */
+    KIND_DESTINATIONS, /* like NAMES; each is a host or a network (destination.h) */
+    KIND_PORT_ROOTS,   /* like NAMES; each is PORT=REPOSITORY */
+    KIND_URLS,         /* like NAMES; the code that uses the URLs checks them */
+    KIND_HOST_ROOTS,   /* like NAMES; each is HOST=REPOSITORY */
+    KIND_PEERS         /* struct config_peer *, and peer_count */
 };
 
 enum place { PLACE_FIELD, PLACE_STORAGE, PLACE_ENV };

@@ -10,7 +10,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "pantera/base/address.h"
+#include "pantera/base/destination.h"
 #include "pantera/base/buf.h"
 #include "pantera/base/endpoint.h"
 #include "pantera/base/text.h"
@@ -70,6 +70,7 @@ void value_expected(const struct key *k, char *ret, size_t size)
         [KIND_LEVEL] = "debug, info, warn or error",
         [KIND_NAMES] = "a list of names",
         [KIND_NETWORKS] = "a list of networks like 10.0.0.0/8 or fd00::/8",
+        [KIND_DESTINATIONS] = "a list of hosts or networks like mirror.corp, localhost:4873 or 10.0.0.0/8",
         [KIND_PORT_ROOTS] = "a list like 5000=images, with each port once",
         [KIND_HOST_ROOTS] = "a list like images.example.com=images, with each host once",
         [KIND_URLS] = "a list of URLs like https://host",
@@ -278,6 +279,8 @@ enum err value_set_names(struct build *b, const struct key *k, const char **name
         return fail(why, ERR_BAD_REQUEST, "%s: expected at most %lld of them", where, k->max);
     for (unsigned i = 0; i < count; i++) {
         if (k->kind == KIND_NETWORKS && !network_parse(names[i], &network))
+            return refuse(k, names[i], where, why);
+        if (k->kind == KIND_DESTINATIONS && !destination_parse(names[i], &(struct destination){ .port = 0 }))
             return refuse(k, names[i], where, why);
         if ((k->kind == KIND_PORT_ROOTS || k->kind == KIND_HOST_ROOTS) && !root_fits(k, names, i))
             return refuse(k, names[i], where, why);

@@ -168,7 +168,8 @@ static enum err read_key(struct reader *r, const struct key *k)
 {
     const char *text;
     bool list = k->kind == KIND_NAMES || k->kind == KIND_NETWORKS || k->kind == KIND_PORT_ROOTS ||
-                k->kind == KIND_HOST_ROOTS || k->kind == KIND_URLS || k->kind == KIND_PEERS;
+                k->kind == KIND_HOST_ROOTS || k->kind == KIND_URLS || k->kind == KIND_DESTINATIONS ||
+                k->kind == KIND_PEERS;
     if (r->build->is_offline && !key_is_needed_offline(k))
         return skip_value(r);
     if (list && r->event.type == YAML_SEQUENCE_START_EVENT)

@@ -89,10 +89,6 @@ bool tokens_get(struct arena *a, const char *key, const char **ret_value);
 void tokens_put(const char *key, const char *value, int64_t life_ms);
 void tokens_drop(const char *key);
 
-/* Says why a remote at the address %s is refused. */
-#define BLOCKED_TEXT                                                                                         \
-    "its address %s is not public: an operator can add it to meta.http_client.allow_upstreams on each node"
-
 /* --- decode.c: Content-Encoding --- */
 enum coding { CODING_NONE, CODING_GZIP, CODING_DEFLATE, CODING_UNKNOWN };
 enum coding coding_parse(const char *value); /* of one header, or of several joined by commas */

@@ -29,7 +29,7 @@ static void warn(struct upstream_probes *all, const struct client_request *call,
     struct buf text;
     buf_init(&text, 4096);
     if (e == ERR_FORBIDDEN)
-        (void)buf_printf(&text, "%.1000s: " BLOCKED_TEXT, call->url, call->refused);
+        (void)buf_printf(&text, "%.1000s: %s", call->url, client_refusal(call, &(struct why){ "" }));
     else
         (void)buf_printf(&text, "%.1000s can't be reached: %s", call->url, why_text(why, e));
     json_array_append_new(all->warnings, json_string(text.data ? text.data : ""));

@@ -347,9 +347,9 @@ static void blocked(struct upstream_private *p)
               "url", "s", url_mask(&p->arena, call->url), "address", "s", call->refused, "remote", "s",
               url_mask(&p->arena, p->remote_url), NULL);
     request_end(p, UPSTREAM_BLOCKED, ERR_UPSTREAM_REFUSED,
-                p->led ? "it leads to an address in a network that meta.http_client.allow_upstreams does not "
-                         "list, or that is nearer than the upstream itself (the log names it)"
-                       : arena_printf(&p->arena, BLOCKED_TEXT, call->refused));
+                p->led ? "it leads to another private host, which the server's log names. Add that host to "
+                         "meta.http_client.allow_upstreams, unless it is nearer than the upstream itself"
+                       : client_refusal(call, &(struct why){ "" }));
 }
 
 void request_failed(struct upstream_private *p)

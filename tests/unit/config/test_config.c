@@ -161,8 +161,8 @@ static void bad_value_is_refused_with_what_was_expected(void **state)
     assert_refused("meta:\n  cluster: {listen: 7070}\n",
                    "pantera.yml:2: meta.cluster.listen: expected host:port or [IPv6]:port, got '7070'");
     assert_refused("meta:\n  http_client: {allow_upstreams: [10.0.0.1/8]}\n",
-                   "pantera.yml:2: meta.http_client.allow_upstreams: expected a list of networks like "
-                   "10.0.0.0/8 or fd00::/8, got '10.0.0.1/8'");
+                   "pantera.yml:2: meta.http_client.allow_upstreams: expected a list of hosts or networks "
+                   "like mirror.corp, localhost:4873 or 10.0.0.0/8, got '10.0.0.1/8'");
     assert_refused("meta:\n  http_client: {proxy_timeout: 5s}\n",
                    "pantera.yml:2: meta.http_client.proxy_timeout: it is a setting: PUT "
                    "/api/v1/settings/http_client");
