@@ -37,11 +37,13 @@
 #include "pantera/sandbox.h"
 #include "pantera/upstream.h"
 #include "pantera/worker/periodic.h"
+#include "src/allow_upstreams.h"
 #include "src/cli/cli.h"
 #include "src/manual.h"
 #include "src/process.h"
 #include "src/reset_admin.h"
 #include "src/scaler.h"
+#include "src/usage.h"
 
 enum { MOST_WORKERS = 64, LISTENERS = 3, SIGNALS = 3, METRICS_CONNECTIONS = 64 };
 enum { READY_POLL_MS = 10, REFRESH_MS = 10000, SETTLE_MS = 5000 };
@@ -59,6 +61,7 @@ struct listeners { /* one worker's */
 
 struct program {
     struct config *config;
+    const char *config_file; /* -f, or NULL */
     struct cluster *cluster;
     struct scaler *scaler; /* or NULL */
     struct tls_context *tls;
@@ -275,7 +278,7 @@ static void announce(struct program *p)
     log_say("management    %s://%s:%d%s/api/v1\n", scheme(p), host, api_port, path);
     log_say("metrics       http://%s:%d/metrics\n", host, p->ports[2]);
     if (isatty(STDOUT_FILENO) && !log_enabled(LOG_DEBUG))
-        log_say("log           only warnings here; a file or a pipe gets all lines, as JSON\n");
+        log_say("log           Showing warnings only. Redirect the output for full JSON logs.\n");
     if (p->config->upgrade_hold)
         log_say("upgrades      wait for `pantera cluster upgrade finalize`\n");
     log_say("panterad is ready\n");
@@ -435,8 +438,10 @@ static void on_stop_signal(uv_signal_t *handle, int number)
 static void on_reload_signal(uv_signal_t *handle, int number)
 {
     struct why why = { "" };
+    const struct program *p = handle->data;
     tls_refresh(true);
     enum err e = log_reopen(&why);
+    allow_upstreams_reload(p->config_file);
     if (e)
         log_error("main", "SIGHUP: %s", why_text(&why, e));
     else
@@ -557,22 +562,6 @@ static enum err start_cluster(struct program *p, struct why *why)
     return p->recover ? cluster_recover(&o, p->replace_keys, why) : cluster_start(&o, &p->cluster, why);
 }
 
-static int usage(FILE *to)
-{
-    fputs("usage: panterad [-f pantera.yml] [--recover [--replace-keys] | --print-cluster-key |\n"
-          "                                  --reset-admin [NAME]]\n"
-          "  Runs one node in the foreground. Without -f: ./pantera.yml, else defaults and PANTERA_*.\n"
-          "  --recover: the other members of the cluster are lost for good; this node, which may run,\n"
-          "  goes on alone (docs/operate/recovery.md). --replace-keys: with a new key for tokens.\n"
-          "  --print-cluster-key: prints the file cluster.key, which a restore needs; the node may run.\n"
-          "  --reset-admin: prints a new password for an administrator, and removes that user's second\n"
-          "  factor, sessions and tokens; the node may run.\n"
-          "  --new-cluster-key: prints a random key, as a line for meta.secrets.key_file.\n"
-          "  --manual PAGE: prints pantera.1, panterad.8 or pantera.yml.5 for man(1). --version, --help\n",
-          to);
-    return to == stderr ? 2 : 0;
-}
-
 static bool resources_apply(const struct config *config)
 {
     struct resources resources = resources_detect("");
@@ -603,7 +592,7 @@ static bool config_apply(const struct config *config)
         fprintf(stderr, "panterad: meta.http_server.trusted_proxies: %s\n", why.text);
         return false;
     }
-    if (upstream_allow((const char *const *)config->allow_upstreams, &why)) {
+    if (allow_upstreams_apply(config, &why)) {
         fprintf(stderr, "panterad: meta.http_client.allow_upstreams: %s\n", why.text);
         return false;
     }
@@ -626,12 +615,13 @@ static void formats_connect(void)
     suite_set_kinds(format_suite);
 }
 
-static int run_server(const char *config_file, bool recover, bool replace_keys)
+static int run_server(const char *config_file, bool recover, bool replace_keys, bool allows_registries)
 {
     static struct program p;
     struct why why = { "" };
     the_program = &p;
     p.started_us = clock_mono_us();
+    p.config_file = config_file;
     p.recover = recover;
     p.replace_keys = replace_keys;
     process_prepare();
@@ -640,6 +630,8 @@ static int run_server(const char *config_file, bool recover, bool replace_keys)
         fprintf(stderr, "panterad: %s\n", why_text(&why, e));
         return 2;
     }
+    if (allows_registries && !recover)
+        allow_upstreams_detect(p.config);
     if (!config_apply(p.config))
         return 2;
     bool recovers_running = recover && process_runs_in(p.config->home);
@@ -745,6 +737,7 @@ int main(int argc, char **argv)
 {
     const char *config_file = NULL, *admin = NULL;
     bool recover = false, replace_keys = false, prints_key = false, resets_admin = false;
+    bool allows_registries = false;
     if (strcmp(basename(argv[0]), "pantera") == 0)
         return cli_main(argc, argv, panterad_commit);
     if (strcmp(argv[0], SANDBOX_PROGRAM) == 0) {
@@ -755,13 +748,15 @@ int main(int argc, char **argv)
         if (strcmp(argv[i], "--version") == 0)
             return printf("panterad %s (%s)\n", PANTERA_VERSION, panterad_commit), 0;
         if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0)
-            return usage(stdout);
+            return usage_print(stdout);
         if (strcmp(argv[i], "--new-cluster-key") == 0)
             return print_new_cluster_key();
         if (strcmp(argv[i], "--manual") == 0 && i + 1 < argc)
-            return manual_print(argv[i + 1]) ? 0 : usage(stderr);
+            return manual_print(argv[i + 1]) ? 0 : usage_print(stderr);
         if ((strcmp(argv[i], "-f") == 0 || strcmp(argv[i], "--config-file") == 0) && i + 1 < argc)
             config_file = argv[++i];
+        else if (strcmp(argv[i], "--allow-client-registries") == 0)
+            allows_registries = true;
         else if (strcmp(argv[i], "--recover") == 0)
             recover = true;
         else if (strcmp(argv[i], "--replace-keys") == 0)
@@ -773,12 +768,13 @@ int main(int argc, char **argv)
         else if (resets_admin && !admin && argv[i][0] != '-')
             admin = argv[i];
         else
-            return usage(stderr);
+            return usage_refuse(argv[i]);
     }
     if ((replace_keys && !recover) || prints_key + recover + resets_admin > 1)
-        return usage(stderr);
+        return usage_print(stderr);
     if (resets_admin)
         return reset_admin(config_file, admin);
     directory_prepare();
-    return prints_key ? print_cluster_key(config_file) : run_server(config_file, recover, replace_keys);
+    return prints_key ? print_cluster_key(config_file)
+                      : run_server(config_file, recover, replace_keys, allows_registries);
 }

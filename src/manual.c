@@ -62,6 +62,11 @@ static void command_print(const struct cli_command *c)
     fputs("\\fR\n", stdout);
     plain(c->summary);
     fputs(".\n", stdout);
+    struct arena a;
+    arena_init(&a);
+    if (*command_aliases(&a, c))
+        printf("Also available as: %s.\n", command_aliases(&a, c));
+    arena_release(&a);
     printf(".br\nExample: pantera %s %s%s", c->noun, c->verb ? c->verb : "", c->verb ? " " : "");
     plain(c->example);
     fputs("\n.RS\n", stdout);
@@ -110,6 +115,8 @@ static void panterad_print(void)
           "several nodes form a cluster.\n.SH OPTIONS\n",
           stdout);
     item("-f FILE, --config-file FILE", "the configuration; default: ./pantera.yml, if it exists");
+    item("--allow-client-registries",
+         "allow the private registries that this machine's package clients use as upstreams");
     item("--recover",
          "the other members of the cluster are lost for good: prepare the next start of this node, "
          "which continues alone, and exit; a running node starts over");
@@ -123,7 +130,7 @@ static void panterad_print(void)
     item("--help", "print the usage");
     fputs(".SH SIGNALS\n", stdout);
     item("SIGTERM, SIGINT", "finish running requests, then stop; a second signal ends the process at once");
-    item("SIGHUP", "reopen the log and reload the certificates");
+    item("SIGHUP", "reopen the log, and reload the certificates and the allowed upstreams");
     fputs(".SH EXIT STATUS\n", stdout);
     item("0", "stopped by a signal");
     item("1", "the start failed");

@@ -116,6 +116,9 @@ enum err config_load(const char *file, struct config **ret, struct why *why);
 enum err config_load_offline(const char *file, struct config **ret, struct why *why);
 /* Parses a text instead of a file, for tests and the fuzzer. */
 enum err config_parse(const char *name, const char *text, size_t size, struct config **ret, struct why *why);
+/* Finds the variable that an unknown option stands for: PANTERA_PORT for --port. */
+enum { CONFIG_VARIABLE_BYTES = 128 };
+bool config_variable_for_option(const char *option, char ret[CONFIG_VARIABLE_BYTES]);
 void config_free(struct config *c);
 
 #endif

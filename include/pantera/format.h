@@ -180,6 +180,8 @@ struct setup_repo {
     bool has_proxy;
     const char *no_uploads; /* the note that replaces the steps to publish, or NULL */
 };
+/* The format of a client, by any of the client's names in setup.toml; NULL: there is no such client. */
+const char *format_of_client(struct arena *a, const char *name);
 enum err format_setup(struct arena *a, const struct pull_place *place, const struct setup_repo *r,
                       json_t **ret, struct why *why);
 

@@ -109,7 +109,9 @@ int cli_backup_take_over(struct cli *cli, int argc, char **argv)
         cli_pause(cli, ASK_EVERY_MS);
     }
     if (code == CLI_OK && !cli->json)
-        puts("this cluster has taken over. If it was a copy, make a new backup: restores pass over a copy's");
+        puts("This cluster is now the primary. If it was a copy, make a new backup, because restores skip "
+             "those "
+             "made by a copy.");
     return code;
 }
 

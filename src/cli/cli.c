@@ -17,7 +17,6 @@ static const struct cli_command commands[] = {
 #define CLI(noun, verb, words, least, most, options, signed_in, run, summary, example)                       \
     { noun, verb, words, least, most, options, signed_in, run, summary, example },
 #include "src/cli/commands.def"
-#undef CLI
 };
 
 void cli_say(const char *fmt, ...)
@@ -125,6 +124,7 @@ static int dispatch(struct cli *cli, int argc, char **argv)
     int code = run(cli, command, arguments.count, arguments.words, completing);
     if (code != CLI_OK || completing)
         return code;
+    command_confirm(cli, command, &arguments);
     if (cli->json && !cli_json_was_printed())
         cli_print_json(json_is_object(cli->result) ? cli->result : json_in(&cli->arena, json_object()));
     if (cli_option(cli, "dry-run"))

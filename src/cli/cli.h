@@ -40,6 +40,7 @@ struct cli {
     /* Bodies have keys that the user wrote, in a command whose earlier releases ignored unknown ones. The
      * server then warns of such a key, and does not refuse it. */
     bool lenient;
+    bool only_creates;  /* the user typed `create` for a command that can also replace an object */
     const char *commit; /* of the source */
     json_t *result;     /* what --json prints if the command itself prints no JSON; the arena's, or NULL */
     json_t *warned;     /* the warnings that were printed, as keys */
@@ -129,7 +130,7 @@ int cli_sign_in(struct cli *cli); /* by password, PANTERA_TOKEN or the stored se
 /* The same, but without any credentials it asks a person for the password, as `pantera login` does. */
 int cli_sign_in_or_ask(struct cli *cli);
 int cli_session_keep(struct cli *cli, const json_t *answer); /* replaces the stored session */
-void cli_folders_make(struct cli *cli, const char *path);    /* those above `path`, with mode 0700 */
+void cli_folders_make(struct arena *a, const char *path);    /* those above `path`, with mode 0700 */
 /* Reads a password: with --pass-stdin a line of standard input, otherwise the environment variable
  * `variable`, otherwise from the terminal without echo (twice if `again`). NULL: there is none; the
  * error was printed. */
@@ -154,6 +155,11 @@ bool cli_json_was_printed(void);
  * terminal. */
 void cli_tame(char *text);
 void cli_print_line(const char *text); /* tamed; NULL: nothing */
+/* One tamed line for people. With --json, it goes to standard error. */
+void cli_tell(const struct cli *cli, const char *fmt, ...) PRINTF_LIKE(2, 3);
+void cli_say_tamed(const char *fmt, ...) PRINTF_LIKE(1, 2); /* cli_say for other people's texts */
+/* Confirms a change, but only at a terminal. Most commands have a row in usage/confirmations.c instead. */
+void cli_done(const struct cli *cli, const char *fmt, ...) PRINTF_LIKE(2, 3);
 /* Prints a table. Columns are "TITLE:member", ended by NULL. Joins arrays with commas; uses cli_tame. */
 void cli_table(const json_t *rows, const char *const columns[]);
 /* Replaces `key` in the rows that have `better_key`, which older servers lack. Returns `rows`. */
@@ -178,6 +184,5 @@ int cli_job_started(struct cli *cli, const char *path, json_t *body);
 #define CLI(noun, verb, words, least, most, options, signed_in, run, summary, example)                       \
     int run(struct cli *cli, int argc, char **argv);
 #include "src/cli/commands.def"
-#undef CLI
 
 #endif

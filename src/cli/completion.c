@@ -68,6 +68,8 @@ static const char *words_after(const struct table *t, unsigned i)
     for (; i < t->count && strcmp(t->rows[i].noun, c->noun) == 0; i++)
         if (t->rows[i].verb)
             strbuf_printf(&words, "%s ", t->rows[i].verb);
+    for (unsigned k = 0; noun_alias(c->noun, k); k++)
+        strbuf_printf(&words, "%s ", noun_alias(c->noun, k));
     return words.text;
 }
 
@@ -124,6 +126,9 @@ static void options_print(const struct table *t, const char *open, const char *c
         const struct cli_command *c = &t->rows[i];
         fprintf(t->out, "    '%s '%s) options=%s%s%s ;;\n", c->noun, c->verb ? c->verb : "*", open,
                 options_of(t, c), close);
+        for (unsigned k = 0; is_first_of_noun(t, i) && noun_alias(c->noun, k); k++)
+            fprintf(t->out, "    '%s '%s) options=%s%s%s ;;\n", c->noun, noun_alias(c->noun, k), open,
+                    options_of(t, command_find(c->noun, noun_alias(c->noun, k))), close);
     }
     fprintf(t->out, "    *) options=%s%s%s ;;\n    esac\n", open, options_of(t, NULL), close);
 }
@@ -184,6 +189,9 @@ static void zsh_verbs(const struct table *t, unsigned first)
     for (unsigned i = first; i < t->count && strcmp(t->rows[i].noun, c->noun) == 0; i++)
         if (t->rows[i].verb)
             fprintf(t->out, "\"%s:%s\" ", t->rows[i].verb, t->rows[i].summary);
+    for (unsigned k = 0; noun_alias(c->noun, k); k++)
+        fprintf(t->out, "\"%s:%s\" ", noun_alias(c->noun, k),
+                command_find(c->noun, noun_alias(c->noun, k))->summary);
     fputs(") ;;\n", t->out);
 }
 
@@ -241,6 +249,18 @@ static void fish_options(const struct table *t, const char *list, const char *no
     }
 }
 
+static void fish_aliases(const struct table *t, const char *noun)
+{
+    const char *verb;
+    for (unsigned k = 0; (verb = noun_alias(noun, k)); k++) {
+        const struct cli_command *c = command_find(noun, verb);
+        fprintf(t->out, "complete -c pantera -n '__pantera_after %s' -a %s -d \"%s\"\n", noun, verb,
+                c->summary);
+        fish_options(t, c->options, c->noun,
+                     arena_printf(&t->cli->arena, " -n '__pantera_in %s %s'", noun, verb));
+    }
+}
+
 static void fish_print(const struct table *t)
 {
     fprintf(t->out, fish_walk, t->values);
@@ -251,6 +271,8 @@ static void fish_print(const struct table *t)
         if (is_first_of_noun(t, i))
             fprintf(t->out, "complete -c pantera -n __pantera_after -a %s -d \"%s\"\n", c->noun,
                     about_noun(t, i));
+        if (is_first_of_noun(t, i))
+            fish_aliases(t, c->noun);
         if (c->verb)
             fprintf(t->out, "complete -c pantera -n '__pantera_after %s' -a %s -d \"%s\"\n", c->noun, verb,
                     c->summary);

@@ -161,6 +161,26 @@ static void images_print(struct cli *cli, const json_t *versions)
                                           "BLOCKED:blocked", NULL });
 }
 
+/* The server reads the description from a version's file, so it has one only if a version is asked for. */
+static void description_print(struct cli *cli, const char *path, const json_t *package)
+{
+    const json_t *first = json_array_get(json_object_get(package, "versions"), 0);
+    const char *latest = json_string_at(package, "latest");
+    int status;
+
+    if (!latest)
+        latest = json_get_text(first, "version");
+    if (!strchr(path, '?') && *latest) {
+        path = arena_printf(&cli->arena, "%s?version=%s", path, cli_escape(cli, latest));
+        package = json_in(&cli->arena, cli_call(cli, "GET", path, NULL, &status));
+        first = json_array_get(json_object_get(package, "versions"), 0);
+    }
+    if (*json_get_text(first, "summary")) {
+        putchar('\n');
+        cli_tell(cli, "Description: %s", json_get_text(first, "summary"));
+    }
+}
+
 int cli_package_show(struct cli *cli, int argc, char **argv)
 {
     int code;
@@ -183,6 +203,7 @@ int cli_package_show(struct cli *cli, int argc, char **argv)
                        (const char *const[]){ "VERSION:version", "PUBLISHED:published", "BY:by",
                                               "DOWNLOADS:downloads", "STATE:state", "SEVERITY:severity",
                                               "FIXED:fixed", "FINDINGS:found", "BLOCKED:blocked", NULL });
+    description_print(cli, path, package);
     if (argc > 2)
         findings_print(cli, json_array_get(rows, 0));
     return CLI_OK;
@@ -211,8 +232,11 @@ int cli_package_delete(struct cli *cli, int argc, char **argv)
     if (release_is_pattern(argv[1]) || cli_option(cli, "dry-run"))
         return release_delete(cli, argv);
     const char *package = path_of(cli, argv[0], "/packages/", argv[1]);
-    return cli_do(cli, "DELETE",
-                  arena_printf(&cli->arena, "%s?version=%s", package, cli_escape(cli, argv[2])), NULL);
+    int code = cli_do(cli, "DELETE",
+                      arena_printf(&cli->arena, "%s?version=%s", package, cli_escape(cli, argv[2])), NULL);
+    if (code == CLI_OK)
+        cli_done(cli, "Deleted '%s' '%s' from '%s'.", argv[1], argv[2], argv[0]);
+    return code;
 }
 
 /* The route begins with the format, which the package's description tells. */
@@ -341,9 +365,12 @@ int cli_file_properties(struct cli *cli, int argc, char **argv)
             json_object_set_new(set, key, json_array());
         json_array_append_new(json_object_get(set, key), json_string(equals + 1));
     }
-    return cli_do(cli, "PATCH", path,
-                  json_pack("{s:O, s:o*, s:b}", "set", set, "remove", cli_option_list(cli, "remove"),
-                            "recursive", cli_option(cli, "recursive") != NULL));
+    int code = cli_do(cli, "PATCH", path,
+                      json_pack("{s:O, s:o*, s:b}", "set", set, "remove", cli_option_list(cli, "remove"),
+                                "recursive", cli_option(cli, "recursive") != NULL));
+    if (code == CLI_OK)
+        cli_done(cli, "Updated the properties of '%s'.", argv[1]);
+    return code;
 }
 
 static int file_error(const char *name)
@@ -393,6 +420,8 @@ int cli_file_download(struct cli *cli, int argc, char **argv)
         code = file_error(name);
     if (code && !direct)
         unlink(part);
+    if (!code && !direct)
+        cli_done(cli, "Saved '%s'.", name);
     cli->result = json_in(&cli->arena, json_pack("{s:s}", "file", name));
     return code;
 }

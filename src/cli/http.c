@@ -88,13 +88,15 @@ static const char *authorization_of(struct cli *cli)
 
 static const char *const *request_headers(struct cli *cli, const struct cli_request *r)
 {
-    const char **headers = arena_alloc(&cli->arena, (CLI_HEADERS + 4) * sizeof *headers), **next = headers;
+    const char **headers = arena_alloc(&cli->arena, (CLI_HEADERS + 5) * sizeof *headers), **next = headers;
     *next++ = r->from ? "Content-Type: application/octet-stream" : "Content-Type: application/json";
     for (size_t i = 0; i < CLI_HEADERS; i++)
         if (r->headers[i])
             *next++ = r->headers[i];
     if (!r->url && !cli->lenient)
         *next++ = "Prefer: handling=strict";
+    if (cli->only_creates && strcmp(r->method, "PUT") == 0)
+        *next++ = "If-None-Match: *";
     if (!r->url)
         *next = authorization_of(cli);
     return headers;
@@ -225,6 +227,8 @@ int cli_report(struct cli *cli, const struct cli_request *r, const json_t *answe
     if (status && !(cli->restoring && (status == 401 || status == 503)))
         cli_say("%s (%d)%s", message ? message : "refused", status,
                 status == 401 && cli->token ? "; try `pantera login`" : "");
+    if (status == 412 && cli->only_creates)
+        cli_say("It exists already. To change it, use `put` instead of `create`.");
     if (!r->url && !message && status >= 400 && status <= 405)
         address_advise(cli);
     return cli_exit_code(status);
@@ -303,11 +307,14 @@ void cli_page_say(const json_t *page)
 {
     json_int_t number = json_integer_value(json_object_get(page, "page"));
     json_int_t total = json_integer_value(json_object_get(page, "total"));
+    size_t shown = json_array_size(json_object_get(page, "items"));
     if (json_is_true(json_object_get(page, "hasMore")))
-        cli_say("%lld in all; this is page %lld, counted from 0, and --page %lld has more", total, number,
+        cli_say("Showing %zu of %lld entries. Use `--page %lld` for the next page.", shown, total,
                 number + 1);
+    else if (number && shown)
+        cli_say("Showing the last %zu of %lld entries.", shown, total);
     else if (number)
-        cli_say("%lld in all; this is page %lld, counted from 0", total, number);
+        cli_say("This page is empty; there are %lld entries. The first page is `--page 0`.", total);
 }
 
 json_t *cli_pages(struct cli *cli, const char *path, int *ret_exit)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Output of the command line: tables for people, JSON for programs. */
 #include <float.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -151,4 +152,30 @@ int cli_get(struct cli *cli, const char *path, const char *member, const char *c
         cli_print_json(shown);
     json_decref(answer);
     return code;
+}
+
+void cli_tell(const struct cli *cli, const char *fmt, ...)
+{
+    char *line = NULL;
+    va_list arguments;
+
+    va_start(arguments, fmt);
+    check(vasprintf(&line, fmt, arguments) >= 0);
+    va_end(arguments);
+    cli_tame(line);
+    fprintf(cli->json ? stderr : stdout, "%s\n", line);
+    free(line);
+}
+
+void cli_say_tamed(const char *fmt, ...)
+{
+    char *line = NULL;
+    va_list arguments;
+
+    va_start(arguments, fmt);
+    check(vasprintf(&line, fmt, arguments) >= 0);
+    va_end(arguments);
+    cli_tame(line);
+    cli_say("%s", line);
+    free(line);
 }

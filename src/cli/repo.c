@@ -12,12 +12,38 @@ static const char *path_of(struct cli *cli, const char *name)
     return arena_printf(&cli->arena, "/repositories/%s", cli_escape(cli, name));
 }
 
+/* The list of repositories lacks their addresses. Servers that have none here give an empty column. */
+static void urls_add(struct cli *cli, json_t *rows)
+{
+    json_t *urls = json_in(&cli->arena, json_object()), *row;
+    const char *after = "";
+    int status;
+    size_t i;
+
+    for (bool more = json_array_size(rows) > 0; more;) {
+        const char *path =
+            arena_printf(&cli->arena, "/dashboard/repositories?after=%s", cli_escape(cli, after));
+        const json_t *page = json_in(&cli->arena, cli_call(cli, "GET", path, NULL, &status));
+        json_array_foreach (json_object_get(page, "items"), i, row) {
+            after = json_get_text(row, "name");
+            json_object_set(urls, after, json_object_get(row, "url"));
+        }
+        more = json_is_true(json_object_get(page, "hasMore"));
+    }
+    json_array_foreach (rows, i, row)
+        json_object_set(row, "url", json_object_get(urls, json_get_text(row, "name")));
+}
+
 int cli_repo_list(struct cli *cli, int argc, char **argv)
 {
     int code;
     static const char *const names[] = { "q", "type", "page", "size", NULL };
     json_t *rows = cli_pages(cli, cli_query(cli, "/repositories", names), &code);
-    return rows ? cli_show(cli, rows, (const char *const[]){ "NAME:name", "TYPE:type", NULL }) : code;
+    if (!rows)
+        return code;
+    if (!cli->json)
+        urls_add(cli, rows);
+    return cli_show(cli, rows, (const char *const[]){ "NAME:name", "TYPE:type", "URL:url", NULL });
 }
 
 int cli_repo_get(struct cli *cli, int argc, char **argv)

@@ -84,9 +84,9 @@ static const char *store_path(struct cli *cli)
     return home ? arena_printf(&cli->arena, "%s/.config/pantera/credentials.json", home) : NULL;
 }
 
-void cli_folders_make(struct cli *cli, const char *path)
+void cli_folders_make(struct arena *a, const char *path)
 {
-    char *copy = arena_strdup(&cli->arena, path);
+    char *copy = arena_strdup(a, path);
     for (char *slash = strchr(copy + 1, '/'); slash; slash = strchr(slash + 1, '/')) {
         *slash = '\0';
         (void)mkdir(copy, 0700); /* it may exist; after other errors the next open fails */
@@ -97,7 +97,7 @@ void cli_folders_make(struct cli *cli, const char *path)
 /* Locks a separate file, because writing replaces the store itself. -1: the store cannot be used. */
 static int store_lock(struct cli *cli, const char *path)
 {
-    cli_folders_make(cli, path);
+    cli_folders_make(&cli->arena, path);
     int fd = open(arena_printf(&cli->arena, "%s.lock", path), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (fd >= 0 && flock(fd, LOCK_EX)) {
         close(fd);
@@ -291,6 +291,16 @@ int cli_login(struct cli *cli, int argc, char **argv)
     return code;
 }
 
+/* A server with a new data folder does not know the stored session, although it has not expired. */
+static int session_try(struct cli *cli)
+{
+    int status, code = cli_sign_in(cli);
+    if (code != CLI_OK)
+        return code;
+    json_decref(cli_call(cli, "GET", "/auth/me", NULL, &status));
+    return !status || status == 401 ? cli_exit_code(status) : CLI_OK;
+}
+
 int cli_sign_in_or_ask(struct cli *cli)
 {
     const char *token = getenv("PANTERA_TOKEN"), *given_url = cli->url;
@@ -299,8 +309,16 @@ int cli_sign_in_or_ask(struct cli *cli)
     bool has_session = json_object_get(json_object_get(store, "servers"), cli->url) != NULL;
     json_decref(store);
     cli->url = given_url;
-    if (has_session || cli->pass || (token && *token) || !(cli->pass_stdin || isatty(STDIN_FILENO)))
+    if (cli->pass || (token && *token) || !(cli->pass_stdin || isatty(STDIN_FILENO)))
         return cli_sign_in(cli);
+    int code = has_session ? session_try(cli) : CLI_SIGN_IN;
+    if (code != CLI_SIGN_IN)
+        return code;
+    if (has_session)
+        cli_say("Your saved session is no longer valid, so you need to sign in again.");
+    cli->url = given_url;
+    cli->token = NULL;
+    cli->token_stored = false;
     return cli_login(cli, 0, NULL);
 }
 

@@ -4,6 +4,7 @@
  * Not here: how a value or a file is read (value.c, yaml.c). */
 #include "pantera/config.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -397,4 +398,18 @@ enum err config_load(const char *file, struct config **ret, struct why *why)
 enum err config_load_offline(const char *file, struct config **ret, struct why *why)
 {
     return load(file, true, ret, why);
+}
+
+bool config_variable_for_option(const char *option, char ret[CONFIG_VARIABLE_BYTES])
+{
+    const char *name = option + strspn(option, "-");
+    char wanted[PATH_MAX_BYTES];
+    snprintf(wanted, sizeof wanted, "PANTERA_%.*s", (int)strcspn(name, "="), name);
+    for (char *c = wanted; *c; c++)
+        *c = *c == '-' || *c == '.' ? '_' : (char)toupper((unsigned char)*c);
+    if (key_find_variable(wanted))
+        snprintf(ret, CONFIG_VARIABLE_BYTES, "%s", wanted);
+    else
+        key_suggest_variable(wanted, ret);
+    return *option == '-' && *ret;
 }

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs `pantera` as a user does, and notes which commands have run."""
+import contextlib
 import json
 import os
+import pty
 import re
 import subprocess
 
@@ -64,3 +66,19 @@ class Cli:
     def login(self, user=USER, password=PASSWORD):
         self("login", "--user", user, "--pass-stdin", stdin=password + "\n")
         return self
+
+    def at_terminal(self, *words, stdin=""):
+        """Returns the exit code, and what a terminal shows. Standard input is not the terminal."""
+        screen, terminal = pty.openpty()
+        with subprocess.Popen([self.program, *words], env=self.environment({}), cwd=self.folder,
+                              stdout=terminal, stderr=terminal, stdin=subprocess.PIPE,
+                              start_new_session=True) as process:
+            os.close(terminal)
+            shown = b""
+            with contextlib.suppress(BrokenPipeError), process.stdin:
+                process.stdin.write(stdin.encode())
+            with contextlib.suppress(OSError):  # EIO: the command has closed the terminal
+                while piece := os.read(screen, 65536):
+                    shown += piece
+        os.close(screen)
+        return process.returncode, shown.decode()

@@ -99,6 +99,8 @@ struct format_clients { /* static const; every member is optional, except `upstr
     /* --- upstreams --- */
     /* A shell command. The first URL in its output is the registry that the client uses on this machine. */
     const char *upstream_command;
+    /* Replaces it at the start of a node, if it is slow or needs the network. May be NULL. */
+    const char *quick_upstream_command;
     /* A protocol without a fixed index names a package of the public registry, and `may_lack_indexes`. */
     struct upstream_layout upstream;
 

@@ -6,6 +6,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "src/cli/create/remotes.h"
+#include "src/cli/usage/usage.h"
 
 /* --- the keys that the user gives --- */
 
@@ -178,5 +179,10 @@ int cli_repo_create(struct cli *cli, int argc, char **argv)
     bool is_offline = json_flag_at(replaces || json_object_get(repo, "offline") ? repo : stored, "offline");
     bool tested = !is_offline && json_is_array(json_object_get(repo, "remotes")) &&
                   !cli_option(cli, "no-test") && remotes_test(cli, repo, stored ? argv[0] : NULL);
-    return save(cli, request, repo, tested);
+    int code = save(cli, request, repo, tested);
+    if (code == CLI_OK)
+        cli_done(cli, "%s the repository '%s'.", stored ? "Updated" : "Created", argv[0]);
+    else
+        format_suggest(cli, argv[1]);
+    return code;
 }

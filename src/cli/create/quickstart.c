@@ -7,7 +7,10 @@
 #include "pantera/base/text.h"
 #include "pantera/format.h"
 #include "pantera/format/clients.h"
+#include "src/cli/create/registries.h"
 #include "src/cli/create/remotes.h"
+#include "src/cli/import/import.h"
+#include "src/cli/usage/usage.h"
 
 /* --- the upstream --- */
 
@@ -34,18 +37,25 @@ static void presets_suggest(struct cli *cli, const char *format)
 /* Adds the upstream that the local client uses. False: there is none; the error was printed. */
 static bool upstream_find(struct cli *cli, const struct format *known, json_t *body)
 {
-    json_t *remotes =
-        known->clients->upstream_command ? remotes_from_command(cli, known->clients->upstream_command) : NULL;
+    const json_t *own_urls = json_in(&cli->arena, json_pack("[s, s]", cli->url, import_repo_url(cli)));
+    const char *command = known->clients->upstream_command;
+    enum registries_origin origin;
+    const char *url =
+        json_string_value(json_array_get(registries_of_client(&cli->arena, known, own_urls, &origin), 0));
 
-    if (remotes) {
-        cli_say("the upstream is %s, as in this machine's configuration",
-                json_get_text(json_array_get(remotes, 0), "url"));
-        json_object_set(body, "remotes", remotes);
+    if (url) {
+        if (origin == REGISTRIES_CONFIGURED)
+            cli_say("Using %s as the upstream (from your client's configuration).", url);
+        else
+            cli_say("Using %s as the upstream (your client used it before it was set up for Pantera).", url);
+        json_object_set_new(body, "remotes", json_pack("[{s:s}]", "url", url));
         return true;
     }
-    if (known->clients->upstream_command)
-        cli_say("this command prints no address here: %s", known->clients->upstream_command);
-    cli_say("name the upstream with --remote URL");
+    if (origin == REGISTRIES_EARLIER)
+        cli_say("Your client already uses Pantera, which cannot be its own upstream.");
+    else if (command)
+        cli_say("Could not find your client's registry, because `%s` prints no address.", command);
+    cli_say("Name the upstream with --remote URL.");
     presets_suggest(cli, known->name);
     return false;
 }
@@ -75,7 +85,7 @@ static void repositories_print(const json_t *answer)
 {
     static const char *const kinds[][2] = { { "hosted", "keeps your own packages" },
                                             { "proxy", "caches the upstream" },
-                                            { "group", "combines both, and takes uploads" } };
+                                            { "group", "combines both and accepts uploads" } };
     const json_t *created;
     size_t k;
 
@@ -118,9 +128,9 @@ int cli_repo_quickstart(struct cli *cli, int argc, char **argv)
         json_in(&cli->arena, cli_must(cli, "POST", "/quickstart", json_incref(body), &code));
     if (!answer) {
         if (code == CLI_FAILED)
-            cli_say("nothing was created; `pantera help repo quickstart` shows how to give another name, "
-                    "upstream or "
-                    "credentials");
+            cli_say("Nothing was created. To choose another name, upstream or credentials, see "
+                    "`pantera help repo quickstart`.");
+        format_suggest(cli, argv[0]);
         return code;
     }
     if (cli->json) {

@@ -1,16 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads upstreams from the command line, or asks a local package client which registry it uses. */
+/* Reads upstreams from the command line. */
 #include "src/cli/create/remotes.h"
 
-#include <fcntl.h>
-#include <spawn.h>
 #include <string.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
-#include "pantera/base/buf.h"
 #include "pantera/base/json.h"
-#include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "src/cli/go/sources.h"
 
@@ -96,62 +90,4 @@ bool remotes_from_options(struct cli *cli, json_t **ret)
     json_array_foreach (urls, i, url)
         json_array_append_new(*ret, remote_of(&cli->arena, json_string_value(url)));
     return public_key_add(cli, *ret) && credentials_add(cli, *ret);
-}
-
-/* --- a local client --- */
-
-/* Starts the command with its output on `fd`, and without input or error messages. */
-static bool shell_start(struct arena *a, const char *command, int fd, pid_t *ret_child)
-{
-    char *const arguments[] = { arena_strdup(a, "sh"), arena_strdup(a, "-c"), arena_strdup(a, command),
-                                NULL };
-    posix_spawn_file_actions_t files;
-
-    posix_spawn_file_actions_init(&files);
-    posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-    posix_spawn_file_actions_adddup2(&files, fd, STDOUT_FILENO);
-    posix_spawn_file_actions_addopen(&files, STDERR_FILENO, "/dev/null", O_WRONLY, 0);
-    bool started = posix_spawn(ret_child, "/bin/sh", &files, NULL, arguments, environ) == 0;
-    posix_spawn_file_actions_destroy(&files);
-    return started;
-}
-
-/* The beginning of the command's output. "" if it fails, because error messages contain links to manuals. */
-static const char *shell_output(struct arena *a, const char *command)
-{
-    char piece[4096];
-    int ends[2], status = -1;
-    struct buf output;
-    pid_t child;
-
-    if (pipe2(ends, O_CLOEXEC))
-        return "";
-    bool started = shell_start(a, command, ends[1], &child);
-    close(ends[1]);
-    buf_init(&output, MIB(1));
-    for (ssize_t size; (size = read(ends[0], piece, sizeof piece)) > 0;)
-        (void)buf_add(&output, piece, (size_t)size);
-    close(ends[0]);
-    if (started)
-        (void)waitpid(child, &status, 0);
-    const char *text = !status && output.length ? arena_strndup(a, output.data, output.length) : "";
-    buf_free(&output);
-    return text;
-}
-
-json_t *remotes_from_command(struct cli *cli, const char *command)
-{
-    struct arena *a = &cli->arena;
-    const char *at = shell_output(a, command);
-
-    while ((at = strstr(at, "http")) && strncmp(at, "http://", 7) != 0 && strncmp(at, "https://", 8) != 0)
-        at++;
-    if (!at)
-        return NULL;
-    char *url = arena_strndup(a, at, strcspn(at, " \t\r\n\"'<>),|\x1b"));
-    if (text_has_suffix(url, "]") && !strchr(url, '['))
-        url[strlen(url) - 1] = '\0'; /* the end of a list, not of an IPv6 address */
-    /* Everybody who reads the proxy would use these personal credentials, so they need an explicit option. */
-    const json_t *remote = json_in(a, remote_of(a, url));
-    return json_in(a, json_pack("[{s:O}]", "url", json_object_get(remote, "url")));
 }

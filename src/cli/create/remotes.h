@@ -8,8 +8,5 @@
 /* Reads --remote, --remote-user and --remote-token. *ret is NULL without --remote. False: the error was
  * printed. */
 bool remotes_from_options(struct cli *cli, json_t **ret);
-/* Runs the shell command, and takes the first URL that it prints, without its credentials. NULL: the command
- * fails or prints no URL. */
-json_t *remotes_from_command(struct cli *cli, const char *command);
 
 #endif

@@ -82,7 +82,7 @@ static const char *file_write(struct export_run *x, const struct exported *e, co
 
     if (strstr(arena_printf(&x->arena, "/%s/", e->path), "/../"))
         return "the path leads out of the folder";
-    cli_folders_make(x->m.cli, path);
+    cli_folders_make(&x->m.cli->arena, path);
     FILE *file = fopen(partial, "w+e");
     if (!file)
         return strerror(errno);
@@ -266,7 +266,7 @@ int cli_export(struct cli *cli, int argc, char **argv)
         return CLI_USAGE;
     }
     x.url = arena_printf(a, "%s/%s/", import_repo_url(cli), cli_escape(cli, x.repo));
-    cli_folders_make(cli, arena_printf(a, "%s/", x.folder));
+    cli_folders_make(&cli->arena, arena_printf(a, "%s/", x.folder));
     arena_init(&x.arena);
     struct inventory here;
     if (!inventory_read(cli, a, x.repo, &here))

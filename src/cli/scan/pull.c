@@ -163,7 +163,7 @@ static enum err manifest_write(const struct pull *p, const struct pulled_manifes
         json_text(a, json_pack("{s:i, s:[{s:s?, s:s, s:I}]}", "schemaVersion", 2, "manifests", "mediaType",
                                m->answer.type, "digest", m->digest, "size", (json_int_t)m->answer.size));
 
-    cli_folders_make(p->cli, path);
+    cli_folders_make(&p->cli->arena, path);
     enum err e = text_write(path, m->answer.body, why);
     if (e == OK)
         e = text_write(arena_printf(a, "%s/index.json", layout), index, why);

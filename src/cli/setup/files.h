@@ -6,20 +6,49 @@
 #include "src/cli/cli.h"
 
 /* A path with the home folder for "~", and with XDG_CONFIG_HOME for "~/.config". */
-const char *setup_path_expand(struct cli *cli, const char *path);
+const char *setup_path_expand(struct arena *a, const char *path);
 /* Where the client looks for the file of a step: `elsewhere`, otherwise `path`. NULL: it failed. */
-const char *setup_file_find(struct cli *cli, const json_t *step);
+const char *setup_file_find(struct arena *a, const json_t *step);
+bool setup_file_can_change(struct arena *a, const char *path);
 /* The file's text, "" if it is missing. NULL: it is not a text file that we can read and replace. */
-const char *setup_file_read(struct cli *cli, const char *path);
-/* Keeps `text` beside the file, under a name that is not in use. */
-bool setup_file_keep(struct cli *cli, const char *path, const char *text);
+const char *setup_file_read(struct arena *a, const char *path);
+/* Keeps `text` beside the file, under a name that is not in use. Returns that name, or NULL. */
+const char *setup_file_keep(struct arena *a, const char *path, const char *text);
 /* Replaces the file in one step; if it is a link, the linked file. `secret`: only its owner may read it. */
-bool setup_file_write(struct cli *cli, const char *path, const char *text, bool secret);
+bool setup_file_write(struct arena *a, const char *path, const char *text, bool secret);
+/* Our own JSON files below "~/.config". One that is missing or damaged reads as an empty object. */
+json_t *setup_notes_read(struct arena *a, const char *path);
+bool setup_notes_write(struct arena *a, const char *path, json_t *notes);
+json_t *setup_keys(json_t *object); /* as a new array */
 
-/* --- locks.c --- */
+/* --- setup.c --- */
 
-/* Prints the note for each of its lock files that names another host. Other steps have no lock files. */
-void setup_locks_warn(const json_t *note, const char *own_host);
+const char *setup_host_of(struct arena *a, const json_t *answer); /* of GET .../setup, with the port */
+
+/* --- locks.c: a note is a step with `locks`; other steps are ignored --- */
+
+json_t *setup_locks_find(struct arena *a, const json_t *notes); /* {path: [note]}, in the current folder */
+const char *setup_lock_read(struct arena *a, const char *path); /* NULL: it cannot be checked */
+/* The words for the other registry that the text leads to, or NULL if it leads only to `own_host`. */
+const char *setup_lock_destination(struct arena *a, const char *text, const json_t *note,
+                                   const char *own_host);
+void setup_lock_warn(struct arena *a, const char *path, const char *destination, const json_t *note);
+void setup_locks_warn(struct arena *a, const json_t *notes, const char *own_host); /* all of the above */
+
+/* --- journal.c --- */
+
+struct setup_change {
+    const char *path; /* NULL: it is not known what `command` has changed */
+    const char *command;
+    const char *syntax, *before, *after;
+    bool existed;
+    unsigned mode; /* before the change */
+};
+
+/* `run` has what all changes of one set-up share: names, repository, host and tokens. */
+bool setup_journal_add(struct arena *a, const json_t *run, const struct setup_change *change);
+bool setup_journal_has_host(struct arena *a, const char *host);
+int setup_undo(struct cli *cli, int argc, char **argv); /* [CLIENT [REPOSITORY]]; the exit code */
 
 /* --- scope.c --- */
 
@@ -30,6 +59,7 @@ void setup_scope_widen(struct cli *cli, const char *host, const json_t *paths, c
                        json_t *scope);
 bool setup_scope_remember(struct cli *cli, const char *host, const json_t *paths, const char *repository,
                           const json_t *scope);
+void setup_scope_forget(struct arena *a, const char *host, const char *path, const char *repository);
 bool setup_scope_is_known(struct cli *cli, const char *host, const char *path);
 
 #endif

@@ -6,29 +6,47 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/stat.h>
 
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
+#include "pantera/base/typed.h"
 #include "src/cli/setup/files.h"
+#include "src/cli/setup/merge.h"
 
 #define SCHEME_END "://"
 
-/* Returns the text without comment lines, and without the escapes that Yarn and JSON use in addresses. */
-static const char *lock_read(struct arena *a, const char *path)
-{
-    FILE *file = fopen(path, "re");
-    struct strbuf kept = strbuf_in(a);
-    char *line = NULL;
-    size_t capacity = 0;
+enum { LOCK_BYTES = 256 << 20 };
 
-    if (!file)
-        return "";
-    while (getline(&line, &capacity, file) >= 0)
+const char *setup_lock_read(struct arena *a, const char *path)
+{
+    struct stat about;
+    bool is_usable = stat(path, &about) == 0 && S_ISREG(about.st_mode) && about.st_size <= LOCK_BYTES;
+    FILE *file = is_usable ? fopen(path, "re") : NULL;
+    const char *problem = "it cannot be read";
+
+    if (file) {
+        char *text = arena_alloc(a, (size_t)about.st_size + 1);
+        size_t size = fread(text, 1, (size_t)about.st_size, file);
+        (void)fclose(file);
+        if (size == (size_t)about.st_size && strlen(text) == size)
+            return text;
+        if (strlen(text) != size)
+            problem = "it seems to be in UTF-16. Save it as UTF-8";
+    }
+    cli_say_tamed("warning: %s was not checked, because %s.", path, problem);
+    return NULL;
+}
+
+/* Returns the text without comment lines, and without the escapes that Yarn and JSON use in addresses. */
+static const char *lock_simplify(struct arena *a, const char *whole)
+{
+    struct strbuf kept = strbuf_in(a);
+
+    for (const char *line = whole + typed_mark(whole, strlen(whole)); *line; line = merge_next_line(line))
         if (!strchr("#;", line[strspn(line, " \t")]))
-            strbuf_add(&kept, line, strlen(line));
-    free(line);
-    (void)fclose(file);
+            strbuf_add(&kept, line, (size_t)(merge_next_line(line) - line));
     const char *text = text_replace(a, kept.text, "\\/", "/");
     text = text_replace(a, text, "%3A%2F%2F", SCHEME_END);
     return text_replace(a, text, "%2F-%2F", "/-/");
@@ -71,42 +89,63 @@ static const char *destination_find(struct arena *a, const char *text, const reg
     return NULL;
 }
 
-static void lock_warn(const char *path, const regex_t *mark, const char *advice, const char *own_host)
+const char *setup_lock_destination(struct arena *a, const char *text, const json_t *note,
+                                   const char *own_host)
 {
-    struct arena a;
-
-    arena_init(&a);
-    const char *destination = destination_find(&a, lock_read(&a, path), mark, own_host);
-    if (destination) {
-        /* Users paste the command into a shell, and the project has chosen the file's name. */
-        const char *argument = arena_printf(&a, " './%s'", text_replace(&a, path, "'", "'\\''"));
-        char *warning = arena_printf(&a, "warning: %s leads to %.100s. %s", path, destination,
-                                     text_replace(&a, advice, " FILE", argument));
-        cli_tame(warning);
-        cli_say("%s", warning);
-    }
-    arena_release(&a);
-}
-
-void setup_locks_warn(const json_t *note, const char *own_host)
-{
-    const json_t *patterns = json_object_get(note, "locks");
     regex_t mark;
 
-    if (!patterns)
-        return;
     if (regcomp(&mark, json_get_text(note, "mark"), REG_EXTENDED | REG_NEWLINE) != 0) {
         cli_say("warning: some lock files were not checked, because the server's pattern is invalid");
-        return;
+        return NULL;
     }
-    for (size_t i = 0; i < json_array_size(patterns); i++) {
-        const char *pattern = json_string_value(json_array_get(patterns, i));
-        glob_t found;
-        if (!pattern || glob(pattern, 0, NULL, &found) != 0)
-            continue;
-        for (size_t k = 0; k < found.gl_pathc; k++)
-            lock_warn(found.gl_pathv[k], &mark, json_get_text(note, "text"), own_host);
-        globfree(&found);
-    }
+    const char *destination = destination_find(a, lock_simplify(a, text), &mark, own_host);
     regfree(&mark);
+    return destination;
+}
+
+void setup_lock_warn(struct arena *a, const char *path, const char *destination, const json_t *note)
+{
+    /* Older servers have FILE in their commands. The project has chosen the file's name, so it is quoted. */
+    const char *argument = arena_printf(a, " './%s'", text_replace(a, path, "'", "'\\''"));
+
+    cli_say_tamed("warning: %s leads to %.100s. %s", path, destination,
+                  text_replace(a, json_get_text(note, "text"), " FILE", argument));
+}
+
+json_t *setup_locks_find(struct arena *a, const json_t *notes)
+{
+    json_t *files = json_in(a, json_object()), *note, *pattern;
+    size_t i, k;
+
+    json_array_foreach (notes, i, note)
+        json_array_foreach (json_object_get(note, "locks"), k, pattern) {
+            glob_t found;
+            if (!json_is_string(pattern) || glob(json_string_value(pattern), 0, NULL, &found) != 0)
+                continue;
+            for (size_t n = 0; n < found.gl_pathc; n++) {
+                if (!json_object_get(files, found.gl_pathv[n]))
+                    json_object_set_new_nocheck(files, found.gl_pathv[n], json_array());
+                json_array_append(json_object_get(files, found.gl_pathv[n]), note);
+            }
+            globfree(&found);
+        }
+    return files;
+}
+
+void setup_locks_warn(struct arena *a, const json_t *notes, const char *own_host)
+{
+    const json_t *note;
+    json_t *own_notes;
+    const char *path;
+    size_t i;
+
+    json_t *files = setup_locks_find(a, notes);
+    json_object_foreach (files, path, own_notes) {
+        const char *text = setup_lock_read(a, path);
+        json_array_foreach (own_notes, i, note) {
+            const char *destination = text ? setup_lock_destination(a, text, note, own_host) : NULL;
+            if (destination)
+                setup_lock_warn(a, path, destination, note);
+        }
+    }
 }

@@ -10,13 +10,6 @@
 
 #define NOTES "~/.config/pantera/setup.json"
 
-static json_t *notes_read(struct cli *cli)
-{
-    json_t *notes = json_in(&cli->arena, json_load_file(setup_path_expand(cli, NOTES), 0, NULL));
-
-    return json_is_object(notes) ? notes : json_in(&cli->arena, json_object());
-}
-
 static void scope_add(json_t *scope, json_t *more)
 {
     const char *repository;
@@ -31,7 +24,7 @@ static void scope_add(json_t *scope, json_t *more)
 void setup_scope_widen(struct cli *cli, const char *host, const json_t *paths, const char *repository,
                        json_t *scope)
 {
-    const json_t *files = json_object_get(notes_read(cli), host);
+    const json_t *files = json_object_get(setup_notes_read(&cli->arena, NOTES), host);
     json_t *unused, *earlier;
     const char *path, *other;
 
@@ -43,7 +36,7 @@ void setup_scope_widen(struct cli *cli, const char *host, const json_t *paths, c
 
 bool setup_scope_is_known(struct cli *cli, const char *host, const char *path)
 {
-    return json_object_get(json_object_get(notes_read(cli), host), path) != NULL;
+    return json_object_get(json_object_get(setup_notes_read(&cli->arena, NOTES), host), path) != NULL;
 }
 
 static json_t *object_in(json_t *parent, const char *key)
@@ -56,13 +49,20 @@ static json_t *object_in(json_t *parent, const char *key)
 bool setup_scope_remember(struct cli *cli, const char *host, const json_t *paths, const char *repository,
                           const json_t *scope)
 {
-    json_t *notes = notes_read(cli), *unused;
+    json_t *notes = setup_notes_read(&cli->arena, NOTES), *unused;
     const char *path;
 
     if (!json_object_size(paths))
         return true;
     json_object_foreach ((json_t *)paths, path, unused)
         json_object_set_new(object_in(object_in(notes, host), path), repository, json_deep_copy(scope));
-    return setup_file_write(cli, setup_path_expand(cli, NOTES), json_text(&cli->arena, json_incref(notes)),
-                            true);
+    return setup_notes_write(&cli->arena, NOTES, notes);
+}
+
+void setup_scope_forget(struct arena *a, const char *host, const char *path, const char *repository)
+{
+    json_t *notes = setup_notes_read(a, NOTES);
+
+    if (json_object_del(json_object_get(json_object_get(notes, host), path), repository) == 0)
+        (void)setup_notes_write(a, NOTES, notes);
 }

@@ -28,6 +28,7 @@ struct setup {
     json_t *host_files; /* the paths of the files that have one token for the host, as keys */
     json_t *kept;       /* the paths of the files that need no further copy, as keys */
     const char *token;
+    json_t *run; /* for the journal */
 };
 
 static bool has_type(const json_t *step, const char *type)
@@ -125,7 +126,7 @@ static bool step_check(const struct setup *s, const json_t *step)
         return false;
     if (!json_object_get(step, "path"))
         return true;
-    if (!(path = setup_file_find(s->cli, step)) || !(old = setup_file_read(s->cli, path)))
+    if (!(path = setup_file_find(&s->cli->arena, step)) || !(old = setup_file_read(&s->cli->arena, path)))
         return false;
     if (json_is_true(json_object_get(step, "per_host")))
         json_object_set_new(s->host_files, path, json_true());
@@ -137,7 +138,10 @@ static bool keep_once(const struct setup *s, const char *path, const char *old)
     bool needed = *old && !json_object_get(s->kept, path);
 
     json_object_set_new(s->kept, path, json_true());
-    return !needed || setup_file_keep(s->cli, path, old);
+    const char *copy = needed ? setup_file_keep(&s->cli->arena, path, old) : NULL;
+    if (copy)
+        printf("kept the old file as %s\n", copy);
+    return !needed || copy;
 }
 
 static bool file_apply(const struct setup *s, const json_t *step, const char *path, const char *old)
@@ -153,7 +157,7 @@ static bool file_apply(const struct setup *s, const json_t *step, const char *pa
             "%s already had an entry for %s. Run this command for each other repository that you use there.",
             path, s->host);
     if (!keep_once(s, path, old) ||
-        !setup_file_write(s->cli, path, text, strcmp(entries, with_token(s, entries)) != 0))
+        !setup_file_write(&s->cli->arena, path, text, strcmp(entries, with_token(s, entries)) != 0))
         return false;
     printf("wrote %s\n", path);
     return true;
@@ -167,7 +171,8 @@ static bool command_run(const struct setup *s, const char *command)
     pid_t child;
 
     for (unsigned n = 0; rest && n < WORDS_MAX; n++)
-        words[n] = arena_strdup(&s->cli->arena, with_token(s, setup_path_expand(s->cli, strsep(&rest, " "))));
+        words[n] = arena_strdup(&s->cli->arena,
+                                with_token(s, setup_path_expand(&s->cli->arena, strsep(&rest, " "))));
     cli_print_line(arena_printf(&s->cli->arena, "$ %s", command));
     (void)fflush(stdout);
     problem = rest ? E2BIG : posix_spawnp(&child, words[0], NULL, NULL, words, environ);
@@ -198,11 +203,11 @@ static bool command_apply(const struct setup *s, const json_t *step, const char 
 
     if (!keep_once(s, path, old))
         return false;
-    if (renews && !setup_file_write(s->cli, path, without_lines(&s->cli->arena, old, stale), true))
+    if (renews && !setup_file_write(&s->cli->arena, path, without_lines(&s->cli->arena, old, stale), true))
         return false;
     if (!command_run(s, json_get_text(step, "text"))) {
         if (renews)
-            (void)setup_file_write(s->cli, path, old, true);
+            (void)setup_file_write(&s->cli->arena, path, old, true);
         return false;
     }
     if (strstr(json_get_text(step, "text"), "{token}"))
@@ -212,13 +217,24 @@ static bool command_apply(const struct setup *s, const json_t *step, const char 
 
 static bool step_apply(const struct setup *s, const json_t *step)
 {
-    const char *path, *old;
+    struct arena *a = &s->cli->arena;
+    struct setup_change change = { .command = json_get_text(step, "text"),
+                                   .syntax = json_get_text(step, "syntax") };
+    struct stat about;
 
     if (!json_object_get(step, "path"))
-        return command_run(s, json_get_text(step, "text"));
-    if (!(path = setup_file_find(s->cli, step)) || !(old = setup_file_read(s->cli, path)))
+        return command_run(s, change.command) && setup_journal_add(a, s->run, &change);
+    change.path = setup_file_find(a, step);
+    change.before = change.path ? setup_file_read(a, change.path) : NULL;
+    if (!change.before)
         return false;
-    return has_type(step, "file") ? file_apply(s, step, path, old) : command_apply(s, step, path, old);
+    change.existed = stat(change.path, &about) == 0;
+    change.mode = change.existed ? about.st_mode & ACCESSPERMS : 0;
+    if (!(has_type(step, "file") ? file_apply : command_apply)(s, step, change.path, change.before))
+        return false;
+    change.after = setup_file_read(a, change.path);
+    return change.after &&
+           (strcmp(change.after, change.before) == 0 || setup_journal_add(a, s->run, &change));
 }
 
 /* Files, and the commands of configure. The other commands are the user's to run. */
@@ -251,18 +267,21 @@ static bool steps_do(const struct setup *s, bool (*each)(const struct setup *s, 
 
 /* --- the token --- */
 
-static void token_describe(const json_t *token, const json_t *scope)
+static void token_describe(const json_t *token, const json_t *scope, bool publish)
 {
     const char *repository, *until = json_get_text(token, "expires_at"), *separator = "";
     const json_t *actions;
 
-    printf("The token may ");
+    printf("Created a token that can %s (", publish ? "install and publish" : "install");
     json_object_foreach ((json_t *)scope, repository, actions) {
         printf("%s%s '%s'", separator, json_array_size(actions) > 1 ? "read and write" : "read", repository);
         separator = ", ";
     }
-    printf("%s%s. To end it: pantera token revoke %s\n", *until ? " until " : "", until,
-           json_get_text(token, "id"));
+    if (*until)
+        printf("). It expires on %.*s.\n", (int)strcspn(until, "T"), until);
+    else
+        puts("). It never expires.");
+    printf("To revoke it: pantera token revoke %s\n", json_get_text(token, "id"));
 }
 
 static int setup_apply(struct setup *s, const json_t *needed, bool publish)
@@ -289,9 +308,11 @@ static int setup_apply(struct setup *s, const json_t *needed, bool publish)
     if (!token)
         return code;
     s->token = json_get_text(token, "token");
+    json_object_set_new(s->run, "tokens", json_pack("[s]", json_get_text(token, "id")));
     if (!steps_do(s, step_apply) || !setup_scope_remember(cli, s->host, s->host_files, s->repository, needed))
         code = CLI_FAILED;
-    token_describe(token, scope);
+    token_describe(token, scope, publish);
+    printf("To restore your files: pantera setup --undo %s\n", json_get_text(s->client, "name"));
     cli->result =
         json_in(&cli->arena, json_pack("{s:s, s:s, s:O?, s:O}", "client", json_get_text(s->client, "name"),
                                        "token_id", json_get_text(token, "id"), "expires_at",
@@ -303,9 +324,7 @@ static int setup_apply(struct setup *s, const json_t *needed, bool publish)
     if (publish)
         stage_print(s, stdout, "publish", s->steps);
     (void)fflush(stdout);
-    const json_t *configure = json_object_get(s->client, "configure");
-    for (size_t i = 0; i < json_array_size(configure); i++)
-        setup_locks_warn(json_array_get(configure, i), s->host);
+    setup_locks_warn(&cli->arena, json_object_get(s->client, "configure"), s->host);
     return CLI_OK;
 }
 
@@ -354,7 +373,24 @@ static const json_t *client_find(struct cli *cli, const json_t *answer, const ch
     return NULL;
 }
 
-int cli_setup(struct cli *cli, int argc, char **argv)
+const char *setup_host_of(struct arena *a, const json_t *answer)
+{
+    const char *url = json_get_text(answer, "url"), *host = strstr(url, "://") ? strstr(url, "://") + 3 : url;
+
+    return arena_strndup(a, host, strcspn(host, "/"));
+}
+
+/* `pantera setup --undo` accepts each name of the client, and its format. */
+static json_t *run_describe(const struct setup *s, const json_t *answer)
+{
+    json_t *names = json_pack("[s, s]", json_get_text(s->client, "name"), json_get_text(answer, "format"));
+
+    json_array_extend(names, json_object_get(s->client, "aliases"));
+    return json_in(&s->cli->arena, json_pack("{s:o, s:s, s:s}", "names", names, "repository", s->repository,
+                                             "host", s->host));
+}
+
+static int client_set_up(struct cli *cli, char **argv)
 {
     struct arena *a = &cli->arena;
     bool publish = cli_option(cli, "publish") != NULL;
@@ -362,13 +398,12 @@ int cli_setup(struct cli *cli, int argc, char **argv)
     const json_t *answer =
         json_in(a, cli_must(cli, "GET", cli_path(cli, "repositories", argv[1], "/setup"), NULL, &code));
     const json_t *scope = json_object_get(json_object_get(answer, "scopes"), publish ? "publish" : "install");
-    const char *url = json_get_text(answer, "url"), *host = strstr(url, "://") ? strstr(url, "://") + 3 : url;
 
     if (!answer)
         return code;
     struct setup s = { .cli = cli,
                        .repository = argv[1],
-                       .host = arena_strndup(a, host, strcspn(host, "/")),
+                       .host = setup_host_of(a, answer),
                        .client = client_find(cli, answer, argv[0], argv[1]),
                        .steps = json_in(a, json_array()),
                        .host_files = json_in(a, json_object()),
@@ -383,8 +418,27 @@ int cli_setup(struct cli *cli, int argc, char **argv)
             texts_print(&s, stdout);
         return CLI_OK;
     }
+    s.run = run_describe(&s, answer);
     if (scope)
         return cli->json ? setup_apply_on_stderr(&s, scope, publish) : setup_apply(&s, scope, publish);
     cli_say("%s", json_get_text(json_array_get(json_object_get(s.client, "publish"), 0), "text"));
     return CLI_FAILED;
+}
+
+/* Undoing needs no server, because the server of a trial may be gone. */
+int cli_setup(struct cli *cli, int argc, char **argv)
+{
+    if (cli_option(cli, "undo")) {
+        if (!cli_option(cli, "print") && !cli_option(cli, "publish") && !cli_option(cli, "days"))
+            return setup_undo(cli, argc, argv);
+        cli_say("--undo cannot be combined with --print, --publish or --days");
+        return CLI_USAGE;
+    }
+    if (argc < 2) {
+        cli_say("too few arguments; expected: CLIENT REPOSITORY");
+        cli_say("see `pantera help setup`");
+        return CLI_USAGE;
+    }
+    int code = cli->token ? CLI_OK : cli_sign_in(cli); /* the quick start has signed in */
+    return code == CLI_OK ? client_set_up(cli, argv) : code;
 }

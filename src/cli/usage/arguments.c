@@ -114,9 +114,25 @@ static const char *command_word_suggest(const char *noun, const char *typed)
         else if (commands[i].verb && strcmp(commands[i].noun, noun) == 0)
             suggestion_offer(&suggestion, commands[i].verb);
     }
+    for (unsigned i = 0; noun && noun_alias(noun, i); i++)
+        suggestion_offer(&suggestion, noun_alias(noun, i));
     if (!noun)
         suggestion_offer(&suggestion, "help");
     return suggestion.best;
+}
+
+/* For a verb that was typed first: the command with the noun that follows it, or else with the first noun
+ * that has this verb. NULL: `verb` is not a verb. */
+static const char *command_suggest_for_verb(struct cli *cli, const char *verb, const char *following)
+{
+    const char *noun = following ? command_word_suggest(NULL, following) : NULL;
+    unsigned count;
+    const struct cli_command *commands = cli_commands(&count);
+
+    for (unsigned i = 0; i < count && !(noun && command_find(noun, verb)); i++)
+        noun = commands[i].noun;
+    return noun && command_find(noun, verb) ? arena_printf(&cli->arena, "%s %s", noun, verb_in_full(verb))
+                                            : NULL;
 }
 
 static void command_refuse(struct cli *cli, const char *noun, const char *verb)
@@ -124,11 +140,15 @@ static void command_refuse(struct cli *cli, const char *noun, const char *verb)
     const char *verbs = noun_verbs(cli, noun), *meant;
 
     if (!*verbs) {
-        meant = command_word_suggest(NULL, noun);
+        meant = command_suggest_for_verb(cli, noun, verb);
+        if (!meant)
+            meant = command_word_suggest(NULL, noun);
         if (meant)
             cli_say("unknown command '%s'; did you mean '%s'?", noun, meant);
         else
             cli_say("unknown command '%s'; `pantera help` lists the commands", noun);
+    } else if (verb && verb_advice(noun, verb)) {
+        cli_say("there is no '%s %s'. %s", noun, verb, verb_advice(noun, verb));
     } else if (verb) {
         meant = command_word_suggest(noun, verb);
         if (meant)
@@ -160,16 +180,13 @@ static void option_refuse(struct cli *cli, const struct cli_command *command, co
 const struct cli_command *arguments_take_command(struct cli *cli, struct arguments *arguments)
 {
     const char *noun = arguments->words[0], *verb = arguments->count > 1 ? arguments->words[1] : NULL;
-    unsigned count;
-    const struct cli_command *commands = cli_commands(&count);
+    bool has_verb = verb && *noun_verbs(cli, noun);
+    const struct cli_command *command = command_find(noun, has_verb ? verb : NULL);
 
-    for (const struct cli_command *command = commands; command < commands + count; command++) {
-        if (strcmp(command->noun, noun) != 0 ||
-            (command->verb && (!verb || strcmp(command->verb, verb) != 0)))
-            continue;
-        if (!command->verb && verb && *noun_verbs(cli, noun))
-            break;
-        int used = command->verb ? 2 : 1;
+    if (command) {
+        int used = has_verb ? 2 : 1;
+        cli->only_creates =
+            has_verb && strcmp(verb, "create") == 0 && command->verb && strcmp(command->verb, "put") == 0;
         arguments->words += used;
         arguments->count -= used;
         return command;

@@ -33,6 +33,8 @@ const char *noun_verbs(struct cli *cli, const char *noun)
     for (unsigned i = 0; i < count; i++)
         if (commands[i].verb && strcmp(commands[i].noun, noun) == 0)
             strbuf_printf(&verbs, "%s%s", verbs.length ? ", " : "", commands[i].verb);
+    for (unsigned i = 0; noun_alias(noun, i); i++)
+        strbuf_printf(&verbs, "%s%s", verbs.length ? ", " : "", noun_alias(noun, i));
     return verbs.text;
 }
 
@@ -81,6 +83,8 @@ void help_overview(struct cli *cli, FILE *out)
 static void command_explain(struct cli *cli, const struct cli_command *command)
 {
     printf("usage: %s\n\n%s.\n", command_line(cli, command, command->words), command->summary);
+    if (*command_aliases(&cli->arena, command))
+        printf("Also available as: %s.\n", command_aliases(&cli->arena, command));
     options_print(cli, "options", command->options, command->noun);
     printf("\nexample:\n  %s\n\n`pantera help %s` tells more, and `pantera help` has the options of all "
            "commands.\n",
@@ -100,6 +104,10 @@ static void noun_explain(struct cli *cli, const char *noun)
         if (!command->verb)
             without_verb = command;
     }
+    for (unsigned i = 0; noun_alias(noun, i); i++)
+        printf("  %-56s The same as `pantera %s`\n",
+               arena_printf(&cli->arena, "pantera %s %s", noun, noun_alias(noun, i)),
+               command_name(cli, command_find(noun, noun_alias(noun, i))));
     section_print(cli, noun);
     if (without_verb)
         options_print(cli, "options", without_verb->options, noun);
@@ -129,7 +137,7 @@ static void commands_print_json(struct cli *cli, const char *noun, const struct 
     const struct cli_command *commands = cli_commands(&count);
 
     for (const struct cli_command *command = commands; command < commands + count; command++)
-        if ((!noun || strcmp(command->noun, noun) == 0) && (!only || command == only))
+        if (only ? command == only : !noun || strcmp(command->noun, noun) == 0)
             json_array_append_new(rows,
                                   json_pack("{s:s, s:s, s:s, s:o, s:s}", "name", command_name(cli, command),
                                             "arguments", command->words, "summary", command->summary,
@@ -154,7 +162,7 @@ int help_show(struct cli *cli, struct arguments *topic)
     } else if (command && command->verb) {
         command_explain(cli, command);
     } else if (noun) {
-        noun_explain(cli, noun);
+        noun_explain(cli, command ? command->noun : noun);
     } else {
         help_overview(cli, stdout);
         options_print(cli, "options of all commands", OPTIONS_COMMON, "");

@@ -45,6 +45,22 @@ bool arguments_split(struct cli *cli, int argc, char **argv, struct arguments *r
 const struct cli_command *arguments_take_command(struct cli *cli, struct arguments *arguments);
 bool arguments_check(struct cli *cli, const struct cli_command *command, const struct arguments *arguments);
 
+/* --- verbs.c: `verb` may be an alias --- */
+
+const char *verb_in_full(const char *verb);                                 /* "list" for "ls" */
+const struct cli_command *command_find(const char *noun, const char *verb); /* verb NULL: the noun alone */
+const char *verb_advice(const char *noun, const char *verb); /* why there is no such command, or NULL */
+const char *noun_alias(const char *noun, unsigned position); /* a verb; NULL after the last one */
+const char *command_aliases(struct arena *a, const struct cli_command *command); /* "role create", or "" */
+
+/* --- confirmations.c --- */
+
+void command_confirm(struct cli *cli, const struct cli_command *command, const struct arguments *arguments);
+
+/* --- formats.c --- */
+
+void format_suggest(struct cli *cli, const char *type); /* prints nothing for a known format */
+
 /* --- help.c --- */
 
 const char *command_name(struct cli *cli, const struct cli_command *command); /* "repo list" */

@@ -72,15 +72,28 @@ static void member_fill(const struct setup *s, json_t *step, const char *key, co
             json_string(values_fill(s->arena, s->values, json_string_value(from), json_string_length(from))));
 }
 
+static void rewrite_fill(const struct setup *s, json_t *step, json_t *rules)
+{
+    json_t *rule;
+    size_t i;
+
+    json_array_foreach (rules, i, rule)
+        member_fill(s, rule, "with", json_object_get(rule, "with"));
+    if (rules)
+        json_object_set(step, "rewrite", rules);
+}
+
 /* A step as the API shows it: a new reference, or NULL if the step does not apply. */
 static json_t *step_fill(const struct setup *s, const json_t *written)
 {
-    static const char *const copied[] = { "syntax", "elsewhere", "lists", "per_host", "locks", "mark" };
+    static const char *const copied[] = { "syntax", "elsewhere", "lists", "per_host",
+                                          "locks",  "mark",      "relock" };
     json_t *row = json_in(s->arena, json_deep_copy(written)), *step;
     const char *type, *when;
     char *text;
 
-    json_object_update_missing(row, json_object_get(s->shared, json_get_text(row, "use")));
+    json_object_update_missing(
+        row, json_in(s->arena, json_deep_copy(json_object_get(s->shared, json_get_text(row, "use")))));
     when = arena_printf(s->arena, "if_%s", json_get_text(row, "when"));
     type = json_object_get(row, "file")      ? "file"
            : json_object_get(row, "snippet") ? "snippet"
@@ -95,6 +108,7 @@ static json_t *step_fill(const struct setup *s, const json_t *written)
     step = json_pack("{s:s, s:s}", "type", type, "text", text);
     member_fill(s, step, "path", json_object_get(row, has_path ? type : "changes"));
     member_fill(s, step, "replaces", json_object_get(row, "replaces"));
+    rewrite_fill(s, step, json_object_get(row, "rewrite"));
     for (size_t i = 0; i < sizeof copied / sizeof *copied; i++)
         if (json_object_get(row, copied[i]))
             json_object_set(step, copied[i], json_object_get(row, copied[i]));
@@ -114,15 +128,28 @@ static json_t *steps_fill(const struct setup *s, const json_t *rows)
 
 /* --- clients --- */
 
-static bool serves(const json_t *client, const char *format)
+static bool lists(const json_t *client, const char *key, const char *wanted)
 {
     const json_t *name;
     size_t i;
 
-    json_array_foreach (json_object_get(client, "formats"), i, name)
-        if (strcmp(json_string_value(name), format) == 0)
+    json_array_foreach (json_object_get(client, key), i, name)
+        if (strcmp(json_string_value(name), wanted) == 0)
             return true;
     return false;
+}
+
+const char *format_of_client(struct arena *a, const char *wanted)
+{
+    json_t *table, *client;
+    const char *name;
+
+    if (toml_to_json(setup_table, strlen(setup_table), &table, &(struct why){ "" }) != OK)
+        return NULL;
+    json_object_foreach (json_object_get(json_in(a, table), "client"), name, client)
+        if (strcmp(name, wanted) == 0 || lists(client, "aliases", wanted))
+            return json_string_value(json_array_get(json_object_get(client, "formats"), 0));
+    return NULL;
 }
 
 enum err format_setup(struct arena *a, const struct pull_place *place, const struct setup_repo *r,
@@ -137,7 +164,7 @@ enum err format_setup(struct arena *a, const struct pull_place *place, const str
     struct setup s = { a, json_object_get(json_in(a, table), "shared"), values_of_repo(a, place, r) };
     clients = json_array();
     json_object_foreach (json_object_get(table, "client"), name, client) {
-        if (!serves(client, r->repo->format))
+        if (!lists(client, "formats", r->repo->format))
             continue;
         json_t *aliases = json_object_get(client, "aliases");
         json_t *publish = r->no_uploads ? json_pack("[{s:s, s:s}]", "type", "note", "text", r->no_uploads)

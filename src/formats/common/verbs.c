@@ -28,8 +28,14 @@ enum err format_permit(struct http_request *req, const struct repo *repo, enum r
     if (target == repo || caller->anonymous || may_see(caller, target->name))
         return refusal_repo(caller, target->name, true, action, why);
     /* refusal_repo would name the hidden member and call it missing. */
+    if (caller->scope && (action & REPO_WRITE))
+        return fail(
+            why, ERR_FORBIDDEN,
+            "this token does not allow 'write' in the group. To publish, run `pantera setup %s %.100s "
+            "--publish`",
+            repo->format, repo->name);
     return fail(why, ERR_FORBIDDEN,
-                "no permission to change the group '%.100s': %s '%s' on the member that takes its uploads",
+                "no permission to change the group '%.100s': %s '%s' on the member that receives its uploads",
                 repo->name, caller->scope ? "this token does not allow" : "your roles don't grant",
                 action & REPO_WRITE ? "write" : "delete");
 }

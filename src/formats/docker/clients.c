@@ -71,6 +71,7 @@ const struct format_clients docker_clients = {
     .purl_separator = "/",
     .pull = "docker pull " REFERENCE,
     .image_pull = image_pull,
+    .quick_upstream_command = "tr -d '\\n' </etc/docker/daemon.json | grep -o '.registry-mirrors[^]]*'",
     .upstream_command = "docker info --format '{{.RegistryConfig.Mirrors}} {{.IndexServerAddress}}'",
     .upstream = { .indexes = { { .path = "v2/" } },
                   .surplus = { "/v2", "/v1" },

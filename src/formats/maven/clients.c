@@ -123,6 +123,10 @@ static const char *folders(struct arena *a, const char *name)
 #define MAVEN_VALUE(expression) "mvn -q help:evaluate -DforceStdout -Dexpression='" expression "'"
 #define MAVEN_COMMAND                                                                                        \
     MAVEN_VALUE("settings.mirrors[0].url") " && echo && " MAVEN_VALUE("project.repositories[0].url")
+/* The addresses in the user's settings, without those in comments. */
+#define MAVEN_SETTINGS_COMMAND                                                                               \
+    "tr -d '\\r\\n' <\"$HOME/.m2/settings.xml\" | sed 's/<!--/\\n&/g; s/-->/&\\n/g' | grep -v '^<!--' | "    \
+    "grep -o '<url>[^<]*'"
 #define MAVEN_CLIENTS                                                                                        \
     .has_folder_readers = true, .name_always = "^[^/]+[.:][^/]+$",                                           \
     .name_seldom = ":[0-9]+\\.[0-9]|" NAME_WITH_VERSION, .suffixes = { ".jar", ".war", ".aar", ".pom" },     \
@@ -131,7 +135,7 @@ static const char *folders(struct arena *a, const char *name)
     .purl_separator = ":",                                                                                   \
     .pull = "mvn dependency:get -Dartifact={group}:{name}:{version} "                                        \
             "-DremoteRepositories={id}::default::{repo_url}",                                                \
-    .upstream_command = MAVEN_COMMAND,                                                                       \
+    .upstream_command = MAVEN_COMMAND, .quick_upstream_command = MAVEN_SETTINGS_COMMAND,                     \
     .upstream = { .indexes = { { "junit/junit/maven-metadata.xml", { "<metadata" } },                        \
                                { "archetype-catalog.xml", { "<archetype-catalog" } } },                      \
                   .usual_end = "/maven2",                                                                    \

@@ -36,6 +36,16 @@ void npm_refuse(struct http_request *req, enum err e, const struct why *why)
 static void on_signed_in(struct http_request *req, enum err e, const struct why *why,
                          const struct token_order *token)
 {
+    if (e == ERR_UNAUTHORIZED && why && why->cause != CAUSE_SECOND_FACTOR) {
+        /* The same hint for every name, so that it does not tell which users exist. */
+        struct why hinted;
+        fail_because(&hinted, e, why->cause,
+                     "%.100s. npm cannot create accounts here: ask an administrator for one. With single "
+                     "sign-on, run `pantera setup`",
+                     why_text(why, e));
+        npm_refuse(req, e, &hinted);
+        return;
+    }
     if (e) {
         npm_refuse(req, e, why);
         return;

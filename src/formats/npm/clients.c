@@ -38,6 +38,7 @@ const struct format_clients npm_clients = {
     .purl_separator = "/",
     .pull = "npm install {package}@{version} --registry={repo_url}/",
     .upstream_command = "npm config get registry",
+    .quick_upstream_command = "npm config get registry && npm config list | sed -n '/^@.*:registry/p'",
     .upstream = { .indexes = { { "ms", { "\"dist-tags\"", "\"versions\"" } }, { .path = "-/ping" } },
                   .surplus = { "/-" },
                   .may_lack_indexes = true },

@@ -125,6 +125,8 @@ const struct format_clients pypi_clients = {
     .purl_separator = "/",
     .pull = "pip install {name}=={version} --index-url {repo_url}/simple/",
     .upstream_command = "COLUMNS=999 pip download --help | grep -e '--index-url <'",
+    .quick_upstream_command = "COLUMNS=999 pip download --help | grep -e '--index-url <' && "
+                              "pip config list | sed -n 's/\\\\n/ /g; /extra-index-url/p'",
     .upstream = { .indexes = { { "pip/", { ".whl", ".tar.gz" } },
                                { "", { "pypi:repository-version", "\"projects\"", "/\">" } } },
                   .usual_end = "/simple",

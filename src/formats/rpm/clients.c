@@ -111,6 +111,7 @@ const struct format_clients rpm_clients = {
     .purl = "rpm",
     .purl_respell = rpm_purl_respell,
     .pull = "dnf install --enablerepo={id} {name}-{version}",
+    .quick_upstream_command = "grep -h '^baseurl' /etc/yum.repos.d/*.repo",
     .upstream_command = "dnf repoinfo | grep -i 'base.\\?url'",
     .upstream = { .indexes = { { "repodata/repomd.xml", { "<repomd" } } },
                   .surplus = { "/repodata" },

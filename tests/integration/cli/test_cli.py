@@ -22,7 +22,9 @@ from command_line import Cli, FAILED, NOT_FOUND, OK, SIGN_IN, TABLE, UNAVAILABLE
 
 OTHER = "Another-Pass-2!"
 # Commands that other files drive.
-ELSEWHERE = {"migrate": "test_migrate.py", "export": "test_migrate.py",
+SHOWN = ("file", "session", "provider", "storage", "exemption", "waiver")
+ELSEWHERE = {**{f"{noun} show": "test_cli_verbs.py" for noun in SHOWN}, "convert": "test_setup_projects.py",
+             "migrate": "test_migrate.py", "export": "test_migrate.py",
              "package history": "test_docker_kinds.py",
              "version": "test_cli_usage.py", "config": "test_config_in_git.py",
              "scan": "test_scan_command.py", "go": "test_format_go_pack.py",
@@ -607,7 +609,7 @@ def test_times_and_pages_of_the_audit_log(cli):
     for wrong in ("soon", "6M", "2026-02-30"):
         cli("audit", "--from", wrong, code=USAGE)
     cli("audit", "--page", "1", "--size", "1")
-    assert "page 1, counted from 0" in cli.err
+    assert "Showing " in cli.err
 
 
 @pytest.mark.parametrize("variable, code", [("PANTERA_USER_PASS", SIGN_IN), ("PANTERA_TOKEN", NOT_FOUND)])

@@ -20,6 +20,10 @@ MAY_BE_EMPTY = {"[PREFIX]", "[FOLDER]", "[PATH]", "[NEW-PATH]", "[LABEL]", "QUER
 OPTIONS_MAY_BE_EMPTY = {"q", "search", "type", "sort", "sort_dir", "state", "actor", "action", "resource",
                         "resource_type", "from", "to", "description", "reason", "email", "mfa-code",
                         "source-user"}
+# The examples of `show` look for their objects in these lists.
+LISTS = ("/auth/sessions", "/rate-limits", "/backups", "/exemptions", "/waivers")
+LISTED = [{"id": 3, "account": "ci", "name": "20260131T020000Z"},
+          {"id": "7c9e6679-7425-40de-944b-e07fc1f90ae7"}]
 SOME_OR_ALL_ROWS = pytest.mark.parametrize("step", [8, pytest.param(1, marks=pytest.mark.long)])
 
 
@@ -34,7 +38,10 @@ class Stub(http.server.BaseHTTPRequestHandler):
         value = {"id": 1, "name": "x", "state": "done", "ok": True, "delivered": True, "url": self.server.url,
                  "token": "t", "refresh_token": "r", "secret": "s", "backup_codes": ["1"], "type": "pypi",
                  "roles": ["readers"], "items": [], "providers": [], "versions": [], "steps": [], "tags": [],
-                 "clients": [{"name": "npm"}], "scopes": {"publish": {}}, "warnings": self.server.warnings}
+                 "clients": [{"name": "npm"}], "scopes": {"publish": {}}, "warnings": self.server.warnings,
+                 "fields": [], "presets": [], "tokens": [], "matches": 0}
+        if self.command == "GET" and self.path.split("?")[0].endswith(LISTS):
+            value["items"] = value["sessions"] = LISTED
         if self.path.endswith("/repositories/libs"):
             value["repo"] = {"type": "file"}
         body = json.dumps(value if self.path.startswith(("/api/v1/", "/v2/")) else []).encode()
@@ -98,7 +105,8 @@ def test_help_describes_each_command_and_option(cli):
     assert cli("version") == cli("--version")
 
 
-def test_each_example_runs_and_prints_json(cli, stub, tmp_path):
+def examples(cli, stub, tmp_path):
+    """Prepares each command's example, and gives its words and its standard input."""
     for name in ("report.pdf", "secret.json", "ldap.json", "cluster.key"):
         (tmp_path / name).write_text("{}")
     (tmp_path / "MAL-1.json").write_text(json.dumps(ADVISORY))
@@ -116,7 +124,51 @@ def test_each_example_runs_and_prints_json(cli, stub, tmp_path):
         words.extend(["--force"] * ("force" in options) + ["--repo-url", cli.url] * ("repo-url" in options))
         words.extend(["--no-git"] * ("no-git" in options))
         stdin = "0" * 64 if row["name"] == "token id" else "secret\n" * 2
-        assert isinstance(cli.json(*words, "--pass-stdin", stdin=stdin), (dict, list)), words
+        yield [*words, "--pass-stdin"], stdin
+
+
+def test_each_example_runs_and_prints_json(cli, stub, tmp_path):
+    for words, stdin in examples(cli, stub, tmp_path):
+        assert isinstance(cli.json(*words, stdin=stdin), (dict, list)), words
+
+
+def test_no_command_is_silent_at_a_terminal(cli, stub, tmp_path):
+    need_a_real_server = (["repo", "quickstart"], ["cluster", "status"])
+    results = {" ".join(words): cli.at_terminal(*words, stdin=stdin)
+               for words, stdin in examples(cli, stub, tmp_path) if words[:2] not in need_a_real_server}
+    silent = [line for line, (code, shown) in results.items() if code or not shown.strip()]
+    assert not silent, "\n".join(silent)
+    assert cli.at_terminal("repo", "move", "a", "b") == (0, "Renamed the repository 'a' to 'b'.\r\n")
+    assert cli.at_terminal("read-only", "on") == (0, "Changes are now rejected in all repositories.\r\n")
+    assert (cli("repo", "move", "a", "b"), cli.err) == ("", "")
+    assert json.loads(cli.at_terminal("repo", "move", "a", "b", "--json")[1])
+    assert "Deleted" not in cli.at_terminal("repo", "delete", "a", "--dry-run")[1]
+
+
+def test_the_usual_verbs_work_for_every_kind_of_object(cli):
+    """A verb that cannot work says what to do instead."""
+    names = {row["name"] for row, _ in commands(cli)}
+    nouns = {name.split()[0] for name in names if name.endswith((" list", " show"))} - {"retention"}
+    lacking = set()
+    for noun in nouns:
+        for verb, short in (("create", "create"), ("show", "show"), ("list", "ls"), ("delete", "rm")):
+            process = cli.start("help", noun, verb, "--json")
+            out, err = process.communicate()
+            if process.returncode:
+                assert f"there is no '{noun} {verb}'. " in err, err
+                lacking.add(f"{noun} {verb}")
+            else:
+                assert cli.json("help", noun, short) == json.loads(out)
+                assert len(json.loads(out)["commands"]) == 1
+    assert len(nouns) > 20
+    assert lacking == {"backup delete", "advisory delete", "job create", "settings create", "settings delete",
+                       "cooldown create", "cooldown delete"}
+
+
+def test_a_verb_in_the_first_place_gets_a_suggestion(cli):
+    for typed, meant in (("ls", "repo list"), ("rm", "repo delete"), ("quickstart npm", "repo quickstart"),
+                         ("list users", "user list"), ("create token", "token create")):
+        refuses(cli, typed.split(), f"did you mean '{meant}'?")
 
 
 @SOME_OR_ALL_ROWS

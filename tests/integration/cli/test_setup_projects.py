@@ -15,11 +15,12 @@ from urllib.parse import quote
 import pytest
 
 import pydist
-from command_line import Cli
+from command_line import FAILED, Cli
 from drivers import FORMATS
 from maven_kit import QUICK
 from npm_clients import COMMANDS
 from npm_kit import tgz
+from pantera import ROOT
 from tools import helm_program, script
 from upstream import Upstream
 
@@ -33,8 +34,8 @@ class Project:
         self.folder.mkdir()
         self.cli.folder = self.folder
         # The proxy refuses, so no client reaches a public registry.
-        self.cli.variables = {"HOME": str(home), "PATH": os.environ["PATH"], "NO_UPDATE_NOTIFIER": "1",
-                              "https_proxy": old.url, "no_proxy": "127.0.0.1"}
+        self.cli.variables = {"HOME": str(home), "PATH": f"{home}:{os.environ['PATH']}",
+                              "NO_UPDATE_NOTIFIER": "1", "https_proxy": old.url, "no_proxy": "127.0.0.1"}
         self.old_url = old.url
 
     def use(self, programs, **variables):
@@ -311,6 +312,58 @@ def test_a_projects_own_sources_are_named_without_their_passwords(project):
         assert warnings == [f"{name} leads to {destination}"] * bool(destination)
         assert "secret" not in project.cli.err
         (project.folder / name).unlink()
+
+
+CONVERSIONS = [  # the format, a file, and its text, in which @ @ stands for the registry's address
+    ("npm", "package-lock.json", '{"resolved": "@ @/a/-/a-1.tgz", "x": "@ @/@s/b/-/b-1.tgz"}\n'
+                                 '{"y": "@ @/@s/c/-/@s/c-1.tgz", "git": "git+https://git.example/a.git"}'),
+    ("npm", "yarn.lock", '# https://kept.example/a/-/a-1.tgz\na@1:\n  resolved "@ @/a/-/a-1.tgz#12ab"\n'),
+    ("npm", "pnpm-lock.yaml", "    resolution: {integrity: sha512-x, tarball: @ @/%40s/a/-/a-1.tgz}\n"),
+    ("npm", ".npmrc", "registry=@ @/\n@s:registry = @ @/\n; registry=https://kept.example/\n"),
+    ("pypi", "pyproject.toml", '[[tool.uv.index]]\n# ours\nname = "a"\nurl = "@ @/simple/"\n'
+                               '[project.urls]\nurl = "https://kept.example"\n'),
+    ("pypi", "Pipfile", "[[source]]\nurl = '@ @/simple/'\n"),
+    ("gem", "Gemfile", "source '@ @/'\ngem 'a', git: 'https://kept.example/a'\n"),
+    ("gem", "Gemfile.lock", "GEM\n  remote: @ @/\nGIT\n  remote: https://kept.example/a\n"),
+    ("helm", "Chart.yaml", "home: https://kept.example\ndependencies:\n- repository: @ @\n"),
+    ("conda", "explicit.txt", "@EXPLICIT\n@ @/linux-64/a-1-0.conda#12ab\n@ @/noarch/b-1-0.tar.bz2\n"),
+]
+
+
+def proxy_url(project, kind):
+    repo = {"type": f"{kind}-proxy", "storage": "default", "remotes": [{"url": project.old.url}]}
+    project.admin.must("PUT", f"/repositories/all-{kind}?probe=false", {"repo": repo})
+    return project.admin.must("GET", f"/repositories/all-{kind}/setup")["url"].rstrip("/")
+
+
+@pytest.mark.parametrize("old, mark, line_end", [(OLD, "", "\n"), ("http://old.example", "\ufeff", "\r\n")])
+def test_convert_replaces_only_the_addresses_of_registries(project, old, mark, line_end):
+    for kind, name, text in CONVERSIONS:
+        path, template = project.folder / name, mark + text.replace("\n", line_end)
+        before, after = (template.replace("@ @", url).encode() for url in (old, proxy_url(project, kind)))
+        path.write_bytes(before)
+        assert project.cli.json("convert", f"all-{kind}", "--dry-run")["converted"] == [name]
+        assert path.read_bytes() == before
+        assert f"Converted {name}" in project.cli("convert", f"all-{kind}")
+        assert path.read_bytes() == after
+        assert (project.folder / f"{name}.pantera-1.bak").read_bytes() == before
+        assert project.cli.json("convert", f"all-{kind}")["converted"] == []
+        path.unlink()
+
+
+def test_convert_fails_for_a_file_that_it_cannot_convert(project):
+    proxy_url(project, "npm")
+    lock, plain = project.folder / "package-lock.json", f'"{OLD}/a/-/a-1.tgz"'
+    cases = [(plain.encode("utf-16"), "UTF-16"), (plain.replace("/", "\\/").encode(), "still leads"),
+             (b'"https://git.example/a/-/archive/a.tgz"', "still leads to git.example")]
+    for data, problem in cases:
+        lock.write_bytes(data)
+        project.cli("convert", "all-npm", code=FAILED)
+        assert problem in project.cli.err and lock.read_bytes() == data
+
+
+def test_no_snippet_needs_perl():
+    assert not [path for path in Path(ROOT, "src/formats").glob("*/setup.toml") if "perl" in path.read_text()]
 
 
 def test_a_pypi_remote_without_its_last_folder_gets_a_warning(project):

@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Tells a person at a terminal what a command has done, if the command has no output of its own. */
+#include <stdarg.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "pantera/base/strbuf.h"
+#include "src/cli/usage/usage.h"
+
+enum { LINE_BYTES = 4096 };
+
+/* {1} is the first argument. {1:text} is `text` if that argument is missing. */
+static const struct {
+    const char *command, *text;
+} confirmations[] = {
+    { "logout", "Signed out." },
+    { "repo delete", "Deleted the repository {1}." },
+    { "repo move", "Renamed the repository {1} to {2}." },
+    { "repo offline", "The proxy {1} is now offline." },
+    { "repo online", "The proxy {1} is now online." },
+    { "preset put", "Saved the preset {1}." },
+    { "preset delete", "Deleted the preset {1}." },
+    { "package yank", "Yanked {2} {3} in {1}." },
+    { "package unyank", "{2} {3} is offered again in {1}." },
+    { "file upload", "Uploaded {2} to {1}." },
+    { "file delete", "Deleted {2} from {1}." },
+    { "user create", "Created the user {1}." },
+    { "user delete", "Deleted the user {1}." },
+    { "user enable", "Enabled the user {1}." },
+    { "user disable", "Disabled the user {1}." },
+    { "user passwd", "Changed the password of {1:your account}." },
+    { "role put", "Saved the role {1}." },
+    { "role delete", "Deleted the role {1}." },
+    { "role enable", "Enabled the role {1}." },
+    { "role disable", "Disabled the role {1}." },
+    { "token rotate-key", "Tokens are now signed with a new key." },
+    { "token revoke", "The token {1} is revoked." },
+    { "session end", "Signed out of the session {1}." },
+    { "mfa disable", "Removed your second factor." },
+    { "mfa reset", "Removed the second factor of {1}." },
+    { "service put", "Saved the service account {1}." },
+    { "service revoke", "Revoked the token {2} of {1}." },
+    { "service delete", "Deleted the service account {1}." },
+    { "trust put", "Saved the trust rule {1}." },
+    { "trust delete", "Deleted the trust rule {1}." },
+    { "webhook put", "Saved the webhook {1}." },
+    { "webhook retry", "Queued the event {2} for {1} again." },
+    { "webhook enable", "Enabled the webhook {1}." },
+    { "webhook disable", "Disabled the webhook {1}." },
+    { "webhook delete", "Deleted the webhook {1}." },
+    { "provider add", "Added the sign-in provider." },
+    { "provider set", "Updated the sign-in provider {1}." },
+    { "provider link", "Linked the user {2} to the identity {3}." },
+    { "provider unlink", "Unlinked the user {2} from the provider {1}." },
+    { "provider enable", "Enabled the sign-in provider {1}." },
+    { "provider disable", "Disabled the sign-in provider {1}." },
+    { "provider delete", "Deleted the sign-in provider {1}." },
+    { "storage put", "Saved the storage {1}." },
+    { "storage delete", "Deleted the storage {1}." },
+    { "storage allow-deletions", "Deletions in the storage {1} are allowed for 24 hours." },
+    { "settings set", "Updated the settings in {1}." },
+    { "cooldown set", "Updated the cooldown rules." },
+    { "cooldown release", "Allowed {2} {3} in {1}." },
+    { "cooldown unrelease", "The rules apply to {2} {3} in {1} again." },
+    { "cooldown exempt", "Exempted {1} from the cooldown in {2:all repositories}." },
+    { "cooldown unexempt", "Deleted the exemption {1}." },
+    { "rate set", "Set the rate limit of {1} to {2} requests per minute." },
+    { "rate unset", "The default rate limit applies to {1} again." },
+    { "backup allow-deletions", "This cluster deletes objects again." },
+    { "read-only on", "Changes are now rejected in {1:all repositories}." },
+    { "read-only off", "Ended the read-only mode of {1:the server}." },
+    { "block remove", "Deleted the block {1}." },
+    { "advisory waive", "Waived {1} in {2:all repositories}." },
+    { "advisory unwaive", "Deleted the waiver {1}." },
+    { "job cancel", "Canceled the job {1}." },
+    { "cluster add", "Added the node {1} at {2}." },
+    { "cluster remove", "Removed the node {1}." },
+    { "cluster resize", "The nodes 1 to {1} are now the members." },
+    { "cluster transfer", "Moved the leadership to {1:another node}." },
+};
+
+/* Pipes and --json get exactly the command's result, and nothing else. */
+void cli_done(const struct cli *cli, const char *fmt, ...)
+{
+    char line[LINE_BYTES];
+    va_list arguments;
+
+    if (cli->json || cli_option(cli, "dry-run") || !isatty(STDOUT_FILENO))
+        return;
+    va_start(arguments, fmt);
+    (void)vsnprintf(line, sizeof line, fmt, arguments);
+    va_end(arguments);
+    cli_print_line(line);
+}
+
+static const char *template_fill(struct arena *a, const char *template, const struct arguments *arguments)
+{
+    struct strbuf text = strbuf_in(a);
+
+    for (const char *open; (open = strchr(template, '{')); template = strchr(open, '}') + 1) {
+        int position = open[1] - '1';
+        strbuf_add(&text, template, (size_t)(open - template));
+        if (position < arguments->count)
+            strbuf_printf(&text, "'%s'", arguments->words[position]);
+        else
+            strbuf_add(&text, open + strlen("{1:"), strcspn(open + strlen("{1:"), "}"));
+    }
+    strbuf_puts(&text, template);
+    return text.text;
+}
+
+void command_confirm(struct cli *cli, const struct cli_command *command, const struct arguments *arguments)
+{
+    for (size_t i = 0; i < sizeof confirmations / sizeof *confirmations; i++)
+        if (strcmp(confirmations[i].command, command_name(cli, command)) == 0)
+            cli_done(cli, "%s", template_fill(&cli->arena, confirmations[i].text, arguments));
+}
