@@ -321,6 +321,16 @@ void import_free(struct import *im)
     free(im);
 }
 
+static int exit_code_of(const struct import *im)
+{
+    bool lacks_files = im->skipped && !cli_option(im->cli, "allow-skipped");
+    if (lacks_files)
+        cli_say("The import is incomplete. If you do not need what was skipped, add --allow-skipped.");
+    if (im->stop)
+        return im->stop;
+    return im->failed || lacks_files ? CLI_FAILED : CLI_OK;
+}
+
 int cli_import(struct cli *cli, int argc, char **argv)
 {
     struct import *im = import_new(cli);
@@ -338,8 +348,10 @@ int cli_import(struct cli *cli, int argc, char **argv)
             layouts_import(im, source);
         else
             import_run(im, source);
+        im->failed += source->failed;
+        im->skipped = source->skipped;
         import_summary(im);
-        code = im->stop ? im->stop : im->failed || source->failed ? CLI_FAILED : CLI_OK;
+        code = exit_code_of(im);
     }
     if (source)
         source->close(source);

@@ -25,6 +25,7 @@ struct import_source {
     bool remote;
     int64_t files, bytes; /* totals, counted before the import; -1: not known */
     unsigned failed;      /* folders and files that could not be read; each error was printed */
+    unsigned skipped;     /* those that cannot be imported at all; import_skip has named each */
     bool stopped;         /* the rest is only counted, so `next` must send no more requests */
     unsigned unlisted;    /* the folders that `next` has left out for that reason */
     /* Gives the next file; false: there is no more. May run the loop. */
@@ -34,10 +35,7 @@ struct import_source {
 /* NULL: the source cannot be opened; the error was printed. */
 struct import_source *import_dir_open(const char *path);
 struct import_source *import_url_open(struct cli *cli, const char *url, const char *authorization);
-/* Calls `each` for every link in a listing that leads to a direct child of `folder` (a URL that
- * ends in a slash). `name` is the link's last segment, decoded. */
-void import_links(const char *html, const char *folder, void *arg,
-                  void (*each)(void *arg, const char *name, bool directory));
+void import_skip(struct import_source *s, const char *what, const char *reason);
 
 /* --- uploads: import_job.c --- */
 enum { IMPORT_JOBS = 32 };
@@ -81,6 +79,7 @@ struct import {
     bool sign_in;                            /* the token has expired: sign in again */
     int stop;                                /* not 0: start no more jobs, and exit with this code */
     int64_t created, present, failed, bytes; /* bytes: without failed files */
+    int64_t skipped;
     int64_t not_tried[IMPORT_UNITS];
     int64_t rate, allowance;            /* bytes per second (0: no limit); bytes left to download */
     int64_t files_before, bytes_before; /* of earlier sources, for the progress bar */

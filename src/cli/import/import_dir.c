@@ -32,9 +32,9 @@ static bool dir_next(struct import_source *source, struct import_item *ret)
             cli_say("%s: %s", e->fts_path, strerror(e->fts_errno));
             source->failed++;
         } else if (e->fts_info == FTS_SL || e->fts_info == FTS_SLNONE) {
-            cli_say("%s: a link, left out", e->fts_path);
-        } else if (e->fts_info == FTS_DEFAULT) {
-            cli_say("%s: not a regular file, left out", e->fts_path);
+            import_skip(source, e->fts_path, "it is a symbolic link, and the import does not follow links");
+        } else if (e->fts_info == FTS_DEFAULT || e->fts_info == FTS_DC) {
+            import_skip(source, e->fts_path, "it is not a regular file");
         } else if (e->fts_info == FTS_F) {
             ret->from = strdup(e->fts_path);
             ret->path = strdup(e->fts_path + s->root);

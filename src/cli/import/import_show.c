@@ -3,6 +3,7 @@
  * end a summary. */
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
@@ -34,6 +35,14 @@ void import_show(struct import *im, enum import_outcome outcome, const char *pat
         (void)fflush(stdout); /* the log of a killed run says how far it got */
     }
     import_draw(im, message != NULL);
+}
+
+void import_skip(struct import_source *s, const char *what, const char *reason)
+{
+    if (isatty(STDERR_FILENO))
+        fputs("\r\033[K", stderr);
+    cli_say_tamed("skipped %s: %s", what, reason);
+    s->skipped++;
 }
 
 void import_draw(struct import *im, bool now)
@@ -103,11 +112,14 @@ void import_summary(struct import *im)
         json_t *sum = json_pack("{s:I, s:I, s:I, s:I, s:f, s:o}", "created", (json_int_t)im->created,
                                 "present", (json_int_t)im->present, "failed", (json_int_t)im->failed, "bytes",
                                 (json_int_t)im->bytes, "seconds", seconds, "not_tried", not_tried_json(im));
+        json_object_set_new(sum, "skipped", json_integer(im->skipped));
         cli_print_json(sum);
         json_decref(sum);
     } else {
-        printf("%lld created, %lld present already, %lld failed%s; %s in %.1f s\n", (long long)im->created,
-               (long long)im->present, (long long)im->failed, not_tried_text(im),
+        const char *skipped =
+            im->skipped ? arena_printf(&im->cli->arena, ", %lld skipped", (long long)im->skipped) : "";
+        printf("%lld created, %lld present already, %lld failed%s%s; %s in %.1f s\n", (long long)im->created,
+               (long long)im->present, (long long)im->failed, skipped, not_tried_text(im),
                import_sized(&im->cli->arena, (double)im->bytes), seconds);
     }
 }

@@ -4,11 +4,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "src/cli/import/import.h"
+#include "src/cli/import/listing.h"
 
 enum { DEPTH = 64, TRIES = 8 };
 #define LISTING_BYTES MIB(16)
@@ -26,92 +26,14 @@ struct url_source {
     char **files;               /* decoded paths from the last listing, sorted */
     size_t count, capacity, at;
     struct url_folder *reading;
+    const char *reading_url;
+    bool has_next_page; /* the page that is being read links to a further one */
 };
-
-/* --- links --- */
-
-/* Decodes, in place, the HTML entities that occur in links of listings. */
-static void unescape(char *text)
-{
-    static const struct {
-        const char *name;
-        char is;
-    } names[] = { { "&amp;", '&' },  { "&lt;", '<' },   { "&gt;", '>' },
-                  { "&quot;", '"' }, { "&#39;", '\'' }, { "&#x27;", '\'' } };
-    char *out = text;
-    while (*text) {
-        size_t i = 0, n = sizeof names / sizeof *names;
-        while (i < n && strncasecmp(text, names[i].name, strlen(names[i].name)) != 0)
-            i++;
-        *out++ = i < n ? names[i].is : *text;
-        text += i < n ? strlen(names[i].name) : 1;
-    }
-    *out = '\0';
-}
-
-/* The part of `link` after `folder`, still encoded; NULL: the link leads out of the folder. */
-static const char *below(const char *link, const char *folder)
-{
-    const char *host = strstr(folder, "://"), *path = host ? strchr(host + 3, '/') : NULL;
-    size_t whole = strlen(folder), own = path ? strlen(path) : 0;
-    if (strncasecmp(link, "http://", 7) == 0 || strncasecmp(link, "https://", 8) == 0)
-        return strncmp(link, folder, whole) == 0 ? link + whole : NULL;
-    if (*link == '/')
-        return path && link[1] != '/' && strncmp(link, path, own) == 0 ? link + own : NULL;
-    while (strncmp(link, "./", 2) == 0)
-        link += 2;
-    size_t segment = strcspn(link, "/:");
-    return link[segment] == ':' ? NULL : link; /* "mailto:" */
-}
-
-static void link_take(char *link, const char *folder, void *arg,
-                      void (*each)(void *arg, const char *name, bool directory))
-{
-    size_t length;
-    unescape(link);
-    if (strchr(link, '?')) /* to another page, or sorted differently (Apache) */
-        return;
-    link[strcspn(link, "#")] = '\0';
-    const char *child = below(link, folder);
-    size_t n = child ? strcspn(child, "/") : 0;
-    bool directory = n && child[n] == '/';
-    if (!n || (directory && child[n + 1])) /* deeper files are in their folder's listing */
-        return;
-    char *name = malloc(n + 1);
-    check(name != NULL);
-    bool good = percent_decode(child, n, name, &length) && strlen(name) == length && !strchr(name, '/') &&
-                strcmp(name, ".") != 0 && strcmp(name, "..") != 0;
-    if (good)
-        each(arg, name, directory);
-    free(name);
-}
-
-void import_links(const char *html, const char *folder, void *arg,
-                  void (*each)(void *arg, const char *name, bool directory))
-{
-    while ((html = strcasestr(html, "href"))) {
-        html += 4;
-        html += strspn(html, " \t\r\n");
-        if (*html != '=')
-            continue;
-        html++;
-        html += strspn(html, " \t\r\n");
-        const char *end = *html == '"' || *html == '\'' ? strchr(html + 1, *html) : NULL;
-        if (!end)
-            continue;
-        char *link = strndup(html + 1, (size_t)(end - html - 1));
-        check(link != NULL);
-        link_take(link, folder, arg, each);
-        free(link);
-        html = end;
-    }
-}
 
 /* --- a listing --- */
 
-static void on_link(void *arg, const char *name, bool directory)
+static void child_add(struct url_source *s, const char *name, bool directory)
 {
-    struct url_source *s = arg;
     char *path = NULL;
     check(asprintf(&path, "%s%s%s", s->reading->path, name, directory ? "/" : "") >= 0);
     if (!directory) {
@@ -127,6 +49,8 @@ static void on_link(void *arg, const char *name, bool directory)
     for (const char *p = path; *p; p++)
         depth += *p == '/';
     bool known = depth > DEPTH; /* stops at servers whose links form a circle */
+    if (known)
+        import_skip(&s->source, path, "it is more than 64 folders deep");
     for (struct url_folder *f = s->folders; f && !known; f = f->next)
         known = strcmp(f->path, path) == 0; /* icon and name often have the same link */
     if (known) {
@@ -138,6 +62,18 @@ static void on_link(void *arg, const char *name, bool directory)
     f->path = path;
     f->next = s->folders;
     s->folders = f;
+}
+
+static void on_link(void *arg, enum listing_link kind, const char *text)
+{
+    struct url_source *s = arg;
+    if (kind == LINK_FILE || kind == LINK_FOLDER)
+        child_add(s, text, kind == LINK_FOLDER);
+    else if (kind == LINK_NEXT_PAGE)
+        s->has_next_page = true;
+    else
+        import_skip(&s->source, arena_printf(&s->cli->arena, "%s in %s", text, s->reading_url),
+                    kind == LINK_UNUSABLE ? "its name is not valid" : "the link leads out of the folder");
 }
 
 struct fetch {
@@ -174,8 +110,8 @@ static const char *next_page(struct cli *cli, const struct fetch *f, const char 
 }
 
 /* Gets a listing, with several attempts. Jobs continue while it waits for the response. False: it
- * failed; the error was printed. */
-static bool fetch(struct url_source *s, const char *url, struct fetch *f)
+ * failed; the error was printed, unless it is a status and the page `may_be_missing`. */
+static bool fetch(struct url_source *s, const char *url, bool may_be_missing, struct fetch *f)
 {
     const char *headers[] = { "Accept: text/html", s->authorization, NULL };
     struct why why = { "" };
@@ -198,7 +134,8 @@ static bool fetch(struct url_source *s, const char *url, struct fetch *f)
         if (!e && !f->request.err && status == 200 && !buf_err(&f->body))
             return true;
         if (!e && !f->request.err && status != 503 && status != 429) {
-            cli_say("%s: HTTP %d", url, status);
+            if (!may_be_missing)
+                cli_say("%s: HTTP %d%s", url, status, status == 200 ? ", but larger than 16 MiB" : "");
             return false;
         }
         unsigned usual_ms = 200u << tries > 5000 ? 5000 : 200u << tries;
@@ -220,6 +157,46 @@ static void files_clear(struct url_source *s)
     s->count = s->at = 0;
 }
 
+static const char *text_of(struct arena *a, const struct fetch *f)
+{
+    return f->body.length ? arena_strndup(a, f->body.data, f->body.length) : "";
+}
+
+/* Web servers answer a folder that has an index.html with that file, which need not link to the others. */
+static bool is_listing(struct url_source *s, struct arena *a, const char *html)
+{
+    enum listing_kind kind = listing_kind(a, html, s->reading_url);
+    if (kind != LISTING_POSSIBLE)
+        return kind == LISTING_DECLARED;
+    struct fetch f = { .done = false };
+    buf_init(&f.body, LISTING_BYTES);
+    bool is_file = fetch(s, arena_printf(a, "%sindex.html", s->reading_url), true, &f) &&
+                   strcmp(text_of(a, &f), html) == 0;
+    free(f.link);
+    buf_free(&f.body);
+    return !is_file;
+}
+
+/* Returns the URL of the next page, or NULL. */
+static const char *page_read(struct url_source *s, const struct fetch *f, bool is_first)
+{
+    struct arena a;
+    arena_init(&a);
+    const char *html = text_of(&a, f), *next = next_page(s->cli, f, s->reading_url);
+    if (is_first && !is_listing(s, &a, html))
+        import_skip(
+            &s->source, s->reading_url,
+            "the server sent a page instead of a listing, so only the files that it links to were found. "
+            "Copy this folder from the server's disk, and import the copy");
+    s->has_next_page = f->link && strstr(f->link, "rel=\"next\"");
+    listing_links(&a, html, s->reading_url, s, on_link);
+    if (s->has_next_page && !next)
+        import_skip(&s->source, arena_printf(&a, "the rest of %s", s->reading_url),
+                    "the listing has further pages, in a form that the import cannot follow");
+    arena_release(&a);
+    return next;
+}
+
 static void folder_read(struct url_source *s)
 {
     struct cli *cli = s->cli;
@@ -230,12 +207,12 @@ static void folder_read(struct url_source *s)
     struct fetch f = { .done = false };
     buf_init(&f.body, LISTING_BYTES);
     files_clear(s);
-    for (const char *page = url; page; page = next_page(cli, &f, url)) {
-        if (!fetch(s, page, &f)) {
+    s->reading_url = url;
+    for (const char *page = url; page; page = page_read(s, &f, page == url)) {
+        if (!fetch(s, page, false, &f)) {
             s->source.failed++;
             break;
         }
-        import_links(f.body.data ? f.body.data : "", url, s, on_link);
     }
     if (s->count)
         qsort(s->files, s->count, sizeof *s->files, by_text);

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """`pantera import`: a folder and listings, interrupted and repeated, on a server that is busy or dies."""
+import contextlib
 import http.server
 import json
 import os
@@ -13,6 +14,7 @@ import threading
 import pytest
 
 from pantera import PASSWORD, binary, inherited, wait_until
+from upstream import Upstream
 
 
 def command(node, *words, url=None, **env):
@@ -88,14 +90,14 @@ def test_a_folder(node, tmp_path):
     os.symlink("/etc/passwd", os.path.join(folder, "link"))
     os.mkfifo(os.path.join(folder, "pipe"))
     r = run(node, folder, "files/moved/here")
-    assert r.returncode == 0, r
+    assert r.returncode == 1 and "--allow-skipped" in r.stderr, r
     lines = r.stdout.splitlines()
     assert sorted(lines[:-1]) == sorted("created " + p for p in files)
-    assert lines[-1].startswith(f"{len(files)} created, 0 present already, 0 failed; ")
-    assert "link: a link, left out" in r.stderr and "pipe: not a regular file" in r.stderr
+    assert lines[-1].startswith(f"{len(files)} created, 0 present already, 0 failed, 2 skipped; ")
+    assert "link: it is a symbolic link" in r.stderr and "pipe: it is not a regular file" in r.stderr
     there(admin, "files", files, "moved/here/")
     assert admin.repo("GET", "/files/moved/here/link").status == 404
-    r = run(node, folder + "/", "files/moved/here/", "--json")
+    r = run(node, folder + "/", "files/moved/here/", "--json", "--allow-skipped")
     assert r.returncode == 0 and (sums(r)["created"], sums(r)["present"]) == (0, len(files)), r
     assert set(written(admin).values()) == {1} and len(written(admin)) == len(files)
     # What has changed here goes there; what somebody changed there stays, and is named.
@@ -246,7 +248,52 @@ def test_a_foreign_listing(node):
         server.shutdown()
     there(node.admin(), "files", {"a b.txt": b"one", "abs.txt": b"two", "sub/c&d.txt": b"three",
                                    "sub/e.txt": b"four"})
-    assert set(Foreign.seen) == {*Foreign.pages, "/dist/gone.txt", *Foreign.files}
+    probes = {"/dist/index.html", "/dist/sub/index.html"}  # these listings have no title
+    assert set(Foreign.seen) == {*Foreign.pages, "/dist/gone.txt", *Foreign.files, *probes}
+
+
+INDEX = "<title>Index of /art/site/</title>"
+LINK = '<a href="a.txt">a.txt</a>'
+# What the server answers for the folder site/, which has a.txt, and what the import must name.
+FOLDERS = {
+    "nginx": (INDEX + LINK, None),
+    "python": ("<title>Directory listing for /art/site/</title>" + LINK, None),
+    "caddy": ('<title>/art/site/</title><a href="?sort=name">Name</a><a href="/art/">art</a>' + LINK, None),
+    "iis": ('<title>old - /art/site/</title><A HREF="/art/site/a.txt">a.txt</A>', None),
+    "go": (f"<pre>{LINK}</pre>", None),
+    "own title": (f'<title>Downloads</title><pre><a href="../">../</a>{LINK}</pre>', None),
+    "no quotes": (INDEX + "<a class=file href=a&#46;txt>a.txt</a>", None),
+    "query": (INDEX + '<link href="style.css?v=1"><a href="a.txt?download">a.txt</a>', None),
+    "report": ("<title>Coverage</title>" + LINK, "art/site/: the server sent a page"),
+    "index.html": ("<h1>Report</h1>" + LINK, "art/site/: the server sent a page"),
+    "json": ('[{"name": "a.txt"}]', "art/site/: the server sent a page"),
+    "other host": (INDEX + '<a href="http://127.0.0.1:1/b.txt">b.txt</a>', "127.0.0.1:1/b.txt in"),
+    "bad name": (INDEX + '<a href="100%.txt">100%.txt</a>', "100%.txt in"),
+    "pages": (INDEX + LINK + '<a href="?page=2">Next page</a>', "the rest of"),
+    "deeper link": (INDEX + '<a href="deep/b.txt">deep/b.txt</a>', "art/site/deep/: HTTP 404"),
+}
+
+
+def test_an_import_names_what_a_listing_hides(node):
+    with contextlib.closing(Upstream()) as up:
+        up.files["art/"] = b'<title>Index of /art/</title><a href="site/">site/</a>'
+        up.files["art/site/a.txt"] = b"a"
+        for number, (name, (page, named)) in enumerate(FOLDERS.items()):
+            up.files["art/site/"] = page.encode()
+            up.files["art/site/index.html"] = page.encode() if name == "index.html" else None
+            r = run(node, f"{up.url}/art/", f"files/{number}", "--json")
+            if named:
+                assert r.returncode == 1 and named in r.stderr, (name, r)
+                assert sums(r)["skipped"] + sums(r)["failed"] == 1, (name, r)
+            else:
+                assert (r.returncode, r.stderr, sums(r)["created"]) == (0, "", 1), (name, r)
+
+
+def test_a_listing_whose_links_form_a_circle_ends_with_an_error(node):
+    with contextlib.closing(Upstream()) as up:
+        up.every = lambda handler: handler.answer(200, b'<title>Index of</title><a href="d/">d/</a>')
+        r = run(node, up.url, "files")
+    assert r.returncode == 1 and "more than 64 folders deep" in r.stderr, r
 
 
 def test_a_terminal_sees_a_bar(node, tmp_path):
