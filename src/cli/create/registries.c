@@ -58,11 +58,25 @@ bool registry_is_on_loopback(const struct client_url *url)
     return kind && strcmp(kind, "loopback") == 0;
 }
 
-static bool is_same_server(const struct client_url *left, const struct client_url *right)
+static const char *path_of(const struct client_url *url)
 {
-    bool both_on_loopback = registry_is_on_loopback(left) && registry_is_on_loopback(right);
+    const char *host = strstr(url->text, "://") + strlen("://");
 
-    return left->port == right->port && (both_on_loopback || strcmp(left->host, right->host) == 0);
+    return host + strcspn(host, "/");
+}
+
+/* Below a sub-path, the same host can have other registries. */
+static bool is_below(const struct client_url *url, const struct client_url *base)
+{
+    bool both_on_loopback = registry_is_on_loopback(url) && registry_is_on_loopback(base);
+    const char *path = path_of(url), *prefix = path_of(base);
+    size_t length = strlen(prefix);
+
+    while (length > 0 && prefix[length - 1] == '/')
+        length--;
+    if (strncmp(path, prefix, length) != 0 || (path[length] != '/' && path[length] != '\0'))
+        return false;
+    return url->port == base->port && (both_on_loopback || strcmp(url->host, base->host) == 0);
 }
 
 /* An earlier trial may have had other ports. A Pantera on another machine is a registry like any other. */
@@ -74,7 +88,7 @@ static bool is_pantera(struct arena *a, const char *text, const json_t *own_urls
         return false;
     for (size_t i = 0; i < json_array_size(own_urls); i++)
         if (client_url(a, NULL, json_string_value(json_array_get(own_urls, i)), &own, NULL) == OK &&
-            is_same_server(&url, &own))
+            is_below(&url, &own))
             return true;
     const char *host = strstr(text, "://") + strlen("://");
     return registry_is_on_loopback(&url) &&

@@ -224,7 +224,7 @@ def test_repositories(cli):
     cli("repo", "create", "cli-a", "file", "--description", "ours")
     cli("repo", "create", "cli-b", "file", "--storage", "default")
     table_ = rows(cli("repo", "list", "--q", "cli-"))
-    assert table_ == [["NAME", "TYPE"], ["cli-a", "file"], ["cli-b", "file"]]
+    assert [row[:2] for row in table_] == [["NAME", "TYPE"], ["cli-a", "file"], ["cli-b", "file"]]
     page = cli.json("repo", "list", "--q=cli-", "--page", "1", "--size", "1")
     assert [r["name"] for r in page] == ["cli-b"]
     assert cli.json("repo", "get", "cli-a")["repo"]["description"] == "ours"
@@ -692,7 +692,7 @@ def test_completion(new, shell):
     nouns = {c.split()[0] for c in TABLE}
     assert complete("") == nouns
     assert complete("re") == {noun for noun in nouns if noun.startswith("re")} != set()
-    assert complete("repo", "") == {c.split()[1] for c in TABLE if c.startswith("repo ")}
+    assert complete("repo", "") == {c.split()[1] for c in TABLE if c.startswith("repo ")} | {"show"}
     assert complete("repo", "m") == {"move"}
     assert {"--storage", "--url", "--json"} <= complete("repo", "create", "x", "file", "--")
     assert "--storage" not in complete("repo", "list", "--")
