@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "pantera/api/quickstart.h"
 #include "pantera/base/destination.h"
 #include "pantera/base/json.h"
 #include "pantera/base/log.h"
@@ -84,12 +85,24 @@ static const char *registry_add(struct arena *a, const struct client_url *url, c
     return entry;
 }
 
+static json_t *registries_find(struct arena *a, const struct config *config)
+{
+    json_t *by_format = registries_of_all_clients(a, own_urls(a, config)), *urls;
+    json_t *all = json_in(a, json_array());
+    const char *format;
+
+    api_quickstart_suggest(by_format);
+    json_object_foreach (by_format, format, urls)
+        json_array_extend(all, urls);
+    return all;
+}
+
 void allow_upstreams_detect(const struct config *config)
 {
     struct arena a;
 
     arena_init(&a);
-    const json_t *registries = registries_of_all_clients(&a, own_urls(&a, config));
+    const json_t *registries = registries_find(&a, config);
     size_t count = 0, most = json_array_size(registries);
     struct client_url *urls = arena_alloc(&a, (most + 1) * sizeof *urls);
     const char **commands = (const char **)arena_alloc(&a, (most + 1) * sizeof *commands);

@@ -6,6 +6,7 @@
 #include "api/internal.h"
 #include "api/repositories/remotes.h"
 #include "api/repositories/repositories.h"
+#include "pantera/api/quickstart.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
@@ -26,15 +27,24 @@ static const char *default_name(struct arena *a, const struct format *format)
     return repo_name_reserved(format->name) ? arena_printf(a, "%s-all", format->name) : format->name;
 }
 
+static json_t *suggestions; /* {FORMAT: [URL]}, or NULL; the workers only read it */
+
+void api_quickstart_suggest(const json_t *registries)
+{
+    suggestions = json_deep_copy(registries);
+}
+
 void quickstart_get(struct http_request *req)
 {
     json_t *formats = json_array();
     const struct format *format;
 
     for (size_t i = 0; (format = format_at(i)); i++) {
-        json_array_append_new(formats, json_pack("{s:s, s:s, s:s?}", "format", format->name, "name",
+        const json_t *suggested = json_array_get(json_object_get(suggestions, format->name), 0);
+        json_array_append_new(formats, json_pack("{s:s, s:s, s:s?, s:s*}", "format", format->name, "name",
                                                  default_name(&req->arena, format), "upstream_command",
-                                                 format->clients->upstream_command));
+                                                 format->clients->upstream_command, "suggested_url",
+                                                 json_string_value(suggested)));
     }
     reply_json(req, 200,
                json_pack("{s:o, s:o}", "formats", formats, "presets", preset_list(worker_of(req)->reader)));

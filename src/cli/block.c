@@ -62,6 +62,8 @@ static void understood(struct cli *cli, const json_t *block)
                (long long)json_integer_value(matches), json_integer_value(matches) == 1 ? "" : "s");
     } else if (!id) {
         puts("The block is valid.");
+    } else {
+        cli_done(cli, "Created the block %lld.", (long long)json_integer_value(id));
     }
 }
 

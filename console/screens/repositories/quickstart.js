@@ -47,7 +47,8 @@ async function presetCard(presets, formats, reader) {
 }
 
 /** @type {(about: Json, presets: Json[], name: string, reader: Reader) => HTMLElement} */
-function quickstartForm({format, upstream_command: command}, presets, name, reader) {
+function quickstartForm(
+    {format, upstream_command: command, suggested_url: suggested}, presets, name, reader) {
   const own = presets.filter((preset) => preset.format === format);
   const hint = command ? [t('upstream command'), ' ', copyField(command)] : t('about upstream');
   const fields = [
@@ -61,8 +62,8 @@ function quickstartForm({format, upstream_command: command}, presets, name, read
     await reader.go(`${repositoryUrl(made.group)}/setup`);
     tell(made.created.length ? t('created', {names: made.created.join(', ')}) : t('nothing created'));
   }
-  return form(
-      {fields, value: {format, name, remotes: [{url: own[0]?.url}]}, label: t('create and set up'), submit});
+  const remotes = [{url: own[0]?.url ?? suggested}];
+  return form({fields, value: {format, name, remotes}, label: t('create and set up'), submit});
 }
 
 /** @type {ScreenMaker} */

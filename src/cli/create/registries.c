@@ -136,7 +136,7 @@ json_t *registries_of_client(struct arena *a, const struct format *format, const
 
 json_t *registries_of_all_clients(struct arena *a, const json_t *own_urls)
 {
-    json_t *all = json_in(a, json_array());
+    json_t *all = json_in(a, json_object());
     enum registries_origin origin;
     size_t count = 0;
 
@@ -153,7 +153,7 @@ json_t *registries_of_all_clients(struct arena *a, const json_t *own_urls)
     for (size_t i = 0; i < count; i++) {
         const char *name = format_at(i)->name;
         if (outputs[i])
-            json_array_extend(all, registries_choose(a, name, outputs[i], own_urls, &origin));
+            json_object_set(all, name, registries_choose(a, name, outputs[i], own_urls, &origin));
         else
             cli_say("warning: the %s client did not answer in time, so its registry was not allowed", name);
     }

@@ -19,7 +19,7 @@ enum registries_origin {
 
 json_t *registries_of_client(struct arena *a, const struct format *format, const json_t *own_urls,
                              enum registries_origin *ret_origin);
-/* Asks all clients, but only in ways that are quick and need no network. */
+/* Asks all clients, but only in ways that are quick and need no network. Returns {FORMAT: [URL]}. */
 json_t *registries_of_all_clients(struct arena *a, const json_t *own_urls);
 bool registry_is_on_loopback(const struct client_url *url);
 

@@ -30,10 +30,12 @@ const char *setup_lock_read(struct arena *a, const char *path)
         char *text = arena_alloc(a, (size_t)about.st_size + 1);
         size_t size = fread(text, 1, (size_t)about.st_size, file);
         (void)fclose(file);
-        if (size == (size_t)about.st_size && strlen(text) == size)
-            return text;
         if (strlen(text) != size)
             problem = "it seems to be in UTF-16. Save it as UTF-8";
+        else if (strchr(text, '\r') && !strchr(text, '\n'))
+            problem = "its lines end with a carriage return alone. Save it with LF or CRLF";
+        else if (size == (size_t)about.st_size)
+            return text;
     }
     cli_say_tamed("warning: %s was not checked, because %s.", path, problem);
     return NULL;

@@ -39,7 +39,7 @@ class Stub(http.server.BaseHTTPRequestHandler):
                  "token": "t", "refresh_token": "r", "secret": "s", "backup_codes": ["1"], "type": "pypi",
                  "roles": ["readers"], "items": [], "providers": [], "versions": [], "steps": [], "tags": [],
                  "clients": [{"name": "npm"}], "scopes": {"publish": {}}, "warnings": self.server.warnings,
-                 "fields": [], "presets": [], "tokens": [], "matches": 0}
+                 "fields": [], "presets": [], "tokens": []}
         if self.command == "GET" and self.path.split("?")[0].endswith(LISTS):
             value["items"] = value["sessions"] = LISTED
         if self.path.endswith("/repositories/libs"):

@@ -65,6 +65,8 @@ def test_the_first_task_works_twice_and_can_be_undone(make_node, tmp_path, mirro
         node.start()
         assert f"your package clients use: 127.0.0.1:{mirror.port}\n".encode() in node.log(node.log_at)
         assert allowed(node) == {f"127.0.0.1:{mirror.port}"}
+        formats = node.admin().must("GET", "/quickstart")["formats"]
+        assert [row["suggested_url"] for row in formats if "suggested_url" in row] == [f"{mirror.url}/"]
         cli("repo", "quickstart", "npm", "--pass-stdin", stdin=PASSWORD + "\n")
         assert f"Using {mirror.url}/ as the upstream" in cli.err
         assert ("no longer valid" in cli.err) == (attempt == "second")

@@ -355,7 +355,8 @@ def test_convert_fails_for_a_file_that_it_cannot_convert(project):
     proxy_url(project, "npm")
     lock, plain = project.folder / "package-lock.json", f'"{OLD}/a/-/a-1.tgz"'
     cases = [(plain.encode("utf-16"), "UTF-16"), (plain.replace("/", "\\/").encode(), "still leads"),
-             (b'"https://git.example/a/-/archive/a.tgz"', "still leads to git.example")]
+             (b'"https://git.example/a/-/archive/a.tgz"', "still leads to git.example"),
+             (f"# a comment\r{plain}\r".encode(), "carriage return")]
     for data, problem in cases:
         lock.write_bytes(data)
         project.cli("convert", "all-npm", code=FAILED)

@@ -382,7 +382,7 @@ def test_login_and_out(make_node):
     home = Home(node.dir + "/home", f"http://127.0.0.1:{node.port}/npm")
     status, said = typed(home, "login", "--auth-type=legacy",
                          answers=[("Username:", USER), ("Password:", "wrong")])
-    assert status != 0 and "Invalid credentials" in said, said
+    assert status != 0 and "Invalid credentials. npm cannot create accounts" in said, said
     # The way of npm's default, which asks for a login in the browser first.
     status, said = typed(home, "login", answers=[("Username:", USER), ("Password:", PASSWORD)])
     assert status == 0, said
