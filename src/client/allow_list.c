@@ -26,7 +26,7 @@ enum err client_allow(const char *const *texts, struct why *why)
     arena_init(&next.arena);
     next.texts = (const char **)arena_alloc(&next.arena, (next.count + 1) * sizeof *next.texts);
     next.destinations = arena_alloc(&next.arena, (next.count + 1) * sizeof *next.destinations);
-    for (size_t i = 0; i < next.count; i++) {
+    for (size_t i = 0; texts && texts[i]; i++) {
         next.texts[i] = arena_strdup(&next.arena, texts[i]);
         if (!destination_parse(texts[i], &next.destinations[i])) {
             arena_release(&next.arena);

@@ -175,6 +175,7 @@ static bool command_run(const struct setup *s, const char *command)
                                 with_token(s, setup_path_expand(&s->cli->arena, strsep(&rest, " "))));
     cli_print_line(arena_printf(&s->cli->arena, "$ %s", command));
     (void)fflush(stdout);
+    check(words[0] != NULL);
     problem = rest ? E2BIG : posix_spawnp(&child, words[0], NULL, NULL, words, environ);
     if (!problem && waitpid(child, &status, 0) < 0)
         problem = errno;
