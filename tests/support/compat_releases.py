@@ -99,6 +99,8 @@ ACCEPTED = [
              "/referrers/DIGEST"),
     Accepted("0.2.0", r"/docker-hosted/packages\.items\[\]\.latest was 'sha256:",
              "`latest` of an image is a tag"),
+    Accepted("0.5.0", r"-hosted/artifact/pull\S+\.instructions\[\] was .*-hosted/.*, is .*-group/",
+             "`install` and `instructions`"),
 ]
 
 
