@@ -21,9 +21,7 @@ static const char *line_fill(struct arena *a, const json_t *values, char *words)
         if (!word || (*written == '{' && *word == '-'))
             return NULL;
         strbuf_puts(&line, line.length ? " " : "");
-        if (strchr(
-                written,
-                '"')) /* the table quotes this word itself, and puts only safe names into it */
+        if (strchr(written, '"')) /* the table quotes this word itself, and puts only safe names into it */
             strbuf_puts(&line, word);
         else
             strbuf_puts(&line, shell_quote(a, word));
