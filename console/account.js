@@ -54,6 +54,7 @@ export async function signInScreen(done) {
   const ask = (fields, known) => place.replaceChildren(form({
     fields,
     label: t('sign in'),
+    query: true,
     submit: async (value) => {
       const {name, password, mfa_code: code} = {...known, ...value};
       try {
@@ -80,7 +81,10 @@ export async function signInScreen(done) {
     content:
         [h('div', {class: 'sign-in'}, h('h1', null, t('sign in')), place,
            providers.filter((p) => p.enabled && !['local', 'ldap'].includes(p.type))
-               .map((p) => action(t('sign in with', {name: p.type}), () => leaveFor(p.type))))]
+               .map((p) => action(t('sign in with', {name: p.type}), () => leaveFor(p.type))),
+           h('details', {class: 'fold'}, h('summary', null, t('first sign-in')),
+             h('div', null, h('p', null, t('first sign-in.where')), command("journalctl -u pantera | grep 'admin password'"),
+               h('p', null, t('first sign-in.lost')), command('panterad -f /etc/pantera/pantera.yml --reset-admin'))))]
   };
 }
 

@@ -31,3 +31,6 @@ export const replaceAddress = (address) => history.replaceState(null, '', public
 
 /** Where a sign-in provider sends the browser back to. */
 export const callbackUrl = () => location.origin + publicAddress('/console/callback');
+
+/** What `pantera login` needs. */
+export const serverUrl = () => location.origin + ROOT;

@@ -82,22 +82,24 @@ export const signOut = () => call('DELETE', '/auth/session');
 // Slashes stay: a package's name is the rest of a path.
 export const encodePath = (name) => name.split('/').map(encodeURIComponent).join('/');
 
-// Sends a file to a repository. `progress(part)`: from 0 to 1. Only XMLHttpRequest tells how much was sent.
-export const upload = (repository, path, file, progress) => new Promise((resolve, reject) => {
+// `progress(part)`: from 0 to 1. Only XMLHttpRequest tells how much was sent.
+const send = (method, path, body, progress) => new Promise((resolve, reject) => {
   const xhr = new XMLHttpRequest();
-  xhr.open(
-      'PUT',
-      apiUrl(`/repositories/${encodeURIComponent(repository)}/artifact?path=${encodeURIComponent(path)}`),
-  );
+  xhr.open(method, apiUrl(path));
   xhr.responseType = 'json';
   xhr.upload.onprogress = (event) => progress(event.loaded / event.total);
   xhr.onload = () => xhr.status < 300 ?
       resolve(xhr.response) :
       reject(new Failure(xhr.status, xhr.response?.message ?? xhr.statusText));
-  xhr.onloadend = () => reportWarnings(
-      'PUT', encodePath(`/${repository}/${path}`), xhr.response, xhr.getResponseHeader('Pantera-Warning'));
+  xhr.onloadend = () => reportWarnings(method, path, xhr.response, xhr.getResponseHeader('Pantera-Warning'));
   xhr.onerror = () => reject(new Failure(0, 'the connection was lost'));
-  xhr.setRequestHeader('Content-Type', file.type || 'application/octet-stream');
+  if (body instanceof Blob) xhr.setRequestHeader('Content-Type', body.type || 'application/octet-stream');
   xhr.setRequestHeader('Prefer', 'handling=strict');
-  xhr.send(file);
+  xhr.send(body);
 });
+
+export const upload = (repository, path, file, progress) => send(
+    'PUT', `/repositories/${encodeURIComponent(repository)}/artifact?path=${encodeURIComponent(path)}`, file,
+    progress);
+export const uploadForm = (repository, form, progress) =>
+    send('POST', `/repositories/${encodeURIComponent(repository)}/components`, form, progress);

@@ -8,6 +8,7 @@ import {tell} from './components.js';
 import {h} from './dom.js';
 import {stopListening} from './events.js';
 import {screenOfAddress} from './features.js';
+import {mayDiscard} from './form.js';
 import {makeShell} from './shell.js';
 import {t} from './texts.js';
 import {emptyState} from './ui/parts.js';
@@ -27,14 +28,16 @@ const reader = {
     tell(t('saved'));
     await show();
   },
-  go: (address) => {
+  go: async (address) => {
+    if (!await mayLeave()) return;
     history.pushState(null, '', publicAddress(address));
     scrollTo(0, 0);
-    return show();
+    await show();
   },
 };
 
 const shell = makeShell(reader);
+const mayLeave = () => mayDiscard(document.querySelector('main'));
 const account = () => import('./account.js');
 
 async function signedIn() {
@@ -89,6 +92,7 @@ async function screenHere() {
 let shown = 0;  // a slow screen must not replace the one that the reader has opened since
 
 let visited = new URL(location.href);
+let presented = location.href;  // the address of the screen that the user sees
 
 // The browser cannot scroll to an anchor that a screen makes only after the address has changed.
 function scrollToAnchor() {
@@ -97,6 +101,12 @@ function scrollToAnchor() {
 }
 
 async function show() {
+  if (!await mayLeave()) {
+    // The browser's Back button has changed the address already.
+    if (location.href !== presented) history.pushState(null, '', presented);
+    visited = new URL(location.href);
+    return;
+  }
   const turn = (shown += 1);
   let screen;
   stopListening();
@@ -112,6 +122,7 @@ async function show() {
   if (turn !== shown) return;
   shell.loading.hidden = true;
   shell.present(screen);
+  presented = location.href;
   scrollToAnchor();
 }
 

@@ -170,7 +170,10 @@ export function action(label, work, {name = null, kind = ''} = {}) {
   return button;
 }
 
+let dialogCount = 0;
+
 export function dialog(title, ...content) {
+  const id = `dialog-title-${(dialogCount += 1)}`;  // a question can open above another dialog
   function onclose() {
     box.remove();
     // The button that opened it is gone if the screen was shown again.
@@ -178,8 +181,8 @@ export function dialog(title, ...content) {
   }
   const box = h(
       'dialog',
-      {'aria-labelledby': 'dialog-title', onclose},
-      h('h2', {id: 'dialog-title'}, title),
+      {'aria-labelledby': id, onclose},
+      h('h2', {id}, title),
       content,
   );
   document.body.append(box);
@@ -189,12 +192,23 @@ export function dialog(title, ...content) {
 
 export const buttons = (...content) => h('div', {class: 'buttons'}, content);
 
-// A button that first asks whether people are sure.
+/**
+ * Asks before something is lost. `refusal` labels the safe choice, which has the focus.
+ * @type {(question: string, consent: string, refusal?: string) => Promise<boolean>}
+ */
+export const confirmed = (question, consent, refusal = t('cancel')) => new Promise((resolve) => {
+  const box = dialog(
+      question,
+      buttons(action(refusal, () => box.close()), action(consent, () => box.close('yes'), {kind: 'bad'})));
+  box.addEventListener('close', () => resolve(box.returnValue === 'yes'));
+});
+
+// A button that first asks whether people are sure. `question`: a text, or a function that fetches one.
 export const carefully = (label, question, work, options = {}) => action(
     label,
-    () => {
+    async () => {
       const box = dialog(
-          question,
+          typeof question === 'function' ? await question() : question,
           buttons(
               action(
                   label,

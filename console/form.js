@@ -3,9 +3,9 @@
 // required, default, values, most }. A name with dots is a member of an object: 'cache.negative.ttl'. Labels
 // are the texts 'field.NAME'; a text 'help.NAME' replaces the server's English one. A field of the type
 // 'section' folds its `fields` away. An error appears at the field that it names.
-import {action, attempt, dialog} from './components.js';
+import {action, attempt, confirmed, dialog} from './components.js';
 import {h} from './dom.js';
-import {putAt, same, valueAt} from './edits.js';
+import {editsBetween, putAt, same, valueAt} from './edits.js';
 import {t, translated} from './texts.js';
 
 const labelOf = (field) => field.label ?? translated(`field.${field.name}`) ?? field.name;
@@ -141,6 +141,48 @@ const widgets = {
   object: json,
 };
 
+// --- unsaved edits ---
+
+/** @type {Map<Element, () => boolean>} */
+const editors = new Map();
+
+/**
+ * Protects the edits in a part of the screen. Every form calls this; an editor that is no form must do so.
+ * @param {Element} element
+ * @param {() => boolean} isEdited
+ */
+export function guardEdits(element, isEdited) {
+  // Only an editor that the user has touched can have edits, and by then it is in the document.
+  for (const type of ['input', 'change', 'click'])
+    element.addEventListener(type, () => editors.set(element, isEdited), {capture: true});
+}
+
+/** @param {Element|null} area */
+function editorsWithEdits(area) {
+  for (const element of editors.keys())
+    if (!element.isConnected) editors.delete(element);
+  return [...editors].filter(([element, isEdited]) => area?.contains(element) && isEdited()).map(([e]) => e);
+}
+
+/** @type {Promise<boolean>|null} */
+let openQuestion = null;
+
+/**
+ * True if `area` can be replaced: it has no unsaved edits, or the user has agreed to discard them.
+ * @param {Element|null} area
+ */
+export async function mayDiscard(area) {
+  const edited = editorsWithEdits(area);
+  if (!edited.length) return true;
+  openQuestion ??= confirmed(t('ask.discard'), t('discard'), t('keep editing'));
+  const agreed = await openQuestion;
+  openQuestion = null;
+  if (agreed) edited.forEach((element) => editors.delete(element));
+  return agreed;
+}
+
+addEventListener('beforeunload', (event) => editorsWithEdits(document.body).length && event.preventDefault());
+
 // --- the form ---
 
 let ids = 0;
@@ -259,17 +301,28 @@ function valid(made, excused) {
   return !wrong.length;
 }
 
+const editsOfForm = new WeakMap();
+
+const hasField = (fields, name) =>
+    fields.some((field) => field.name === name || hasField(field.fields ?? [], name));
+
 /**
  * `value` has the first values; members without a field stay as they are. `submit(value)` gets the new
  * ones. With `stored`, the form shows that object and saves the edits itself, in place of `submit`.
  * `done(value, result)` follows both. `trial`: a second button that checks the fields and passes them to
- * `run`. `buttons`: more of them. `inline`: the fields are next to each other.
+ * `run`. `buttons`: more of them. `inline`: the fields are next to each other. `query`: the form only asks
+ * something or signs in, so its input is not worth a question when the user leaves. `replaces`: an earlier form,
+ * whose edits this one takes over where it has the same fields.
  * @param {{fields: Field[], value?: Json, stored?: import('./stored.js').Stored|null, label?: string,
  *     submit?: (value: Json) => unknown, done?: (value: Json, result: Json) => unknown,
- *     trial?: {label: string, run: (value: Json) => unknown}, buttons?: Content, inline?: boolean}} options
+ *     trial?: {label: string, run: (value: Json) => unknown}, buttons?: Content, inline?: boolean,
+ *     query?: boolean, replaces?: Element|null}} options
  */
-export function form({fields, value = {}, stored, label = t('save'), submit, done, trial, buttons, inline}) {
-  const part = fieldset(fields, stored?.value ?? value);
+export function form({fields, value = {}, stored, label = t('save'), submit, done, trial, buttons, inline, query, replaces}) {
+  const inherited = (editsOfForm.get(replaces)?.() ?? []).filter(({keys}) => hasField(fields, keys.join('.')));
+  const first = structuredClone(stored?.value ?? value);
+  for (const edit of inherited) putAt(first, edit.keys, edit.value);
+  const part = fieldset(fields, first);
   // The member `trial` holds the fields that only the trial uses.
   function readForSaving() {
     const result = part.read();
@@ -281,9 +334,25 @@ export function form({fields, value = {}, stored, label = t('save'), submit, don
       new Map(part.made.flatMap((one) => one.controls()).map((control) => [control, control.value]));
   const excused = (control) =>
       stored && !control.validity.badInput && firstTexts.get(control) === control.value;
+  let saved = structuredClone(before);
+  for (const {keys} of inherited) putAt(saved, keys, undefined);
+  function isEdited() {
+    try {
+      return editsBetween(saved, readForSaving()).length > 0;
+    } catch {
+      return true;  // a field has a text that cannot be read yet
+    }
+  }
   async function save() {
-    const after = readForSaving();
-    const result = await (stored ? stored.save(after, before) : submit(after));
+    const [earlier, after] = [saved, readForSaving()];
+    let result;
+    saved = after;  // already now, because `submit` may open another screen
+    try {
+      result = await (stored ? stored.save(after, before) : submit(after));
+    } catch (error) {
+      saved = earlier;
+      throw error;
+    }
     await done?.(after, result);
   }
   const general = h('p', {role: 'alert', class: 'error'});
@@ -303,18 +372,22 @@ export function form({fields, value = {}, stored, label = t('save'), submit, don
       h('form', {class: inline ? 'form inline' : 'form', novalidate: true, onsubmit}, stored?.sourceNotice(),
         part.elements, general,
         h('div', {class: 'buttons'}, h('button', {type: 'submit'}, label), trialButton, buttons));
+  editsOfForm.set(element, () => editsBetween(saved, readForSaving()));
+  if (inherited.length) editors.set(element, isEdited);
+  if (!query) guardEdits(element, isEdited);
   return element;
 }
 
 // Asks for `fields` in a dialog. `submit(value)` may return what the dialog shows next; otherwise it closes.
-export function formDialog(title, fields, submit, label = t('create')) {
+export function formDialog(title, fields, submit, label = t('create'), value = {}) {
   const box = dialog(
       title,
       form({
         fields,
         label,
-        submit: async (value) => {
-          const next = await submit(value);
+        value,
+        submit: async (entered) => {
+          const next = await submit(entered);
           if (!next) {
             box.close();
             return;
@@ -325,4 +398,11 @@ export function formDialog(title, fields, submit, label = t('create')) {
         buttons: action(t('cancel'), () => box.close()),
       }),
   );
+  // Cancel says clearly what the user wants, but Escape is easily pressed for something else.
+  box.addEventListener('keydown', async (event) => {
+    if (event.key !== 'Escape') return;
+    event.preventDefault();
+    if (await mayDiscard(box)) box.close();
+  });
+  return box;
 }

@@ -51,6 +51,7 @@ export async function explain(_, query, reader) {
   const items = await allPages('/repositories');
   return screen(
       {title: t('explain'), lead: t('about explain')}, form({
+        query: true,
         fields: [
           {name: 'question', type: 'text', required: true, attributes: {autofocus: !result}},
           {name: 'repo', type: 'word', none: t('explain.any repository'), values: items.map((r) => r.name)},

@@ -114,10 +114,11 @@ function dependenciesCard(format, {dependencies}) {
 }
 
 async function packageParts(repository, about, version) {
-  const markdown = version.readme ?? about.readme;
+  const text = version.readme ?? about.readme;
+  const source = version.links?.source ?? version.links?.homepage;
   const lists = [dependenciesCard(formatOf(about.type), version), filesCard(about.repository, version)];
   const versions = versionsCard(repository, about, version.version);
-  return markdown ? {main: card(null, await readme(markdown)), side: [versions, lists]} :
+  return text ? {main: card(null, await readme(text, {type: version.readme_type, source})), side: [versions, lists]} :
                     {main: lists, side: versions};
 }
 

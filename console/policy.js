@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Which versions are blocked, what may pass nevertheless, and the rules for all repositories.
+// The three tabs of the policy: the rules for all repositories, what is blocked, and the exceptions.
 import {call, get} from './api.js';
 import {
   action,
@@ -19,57 +19,58 @@ import {
 import {h} from './dom.js';
 import {form, formDialog} from './form.js';
 import {releaseDialog, waiverDialog} from './screens/policy/exceptions.js';
+import {rulePreview} from './screens/policy/preview.js';
 import {sourceTags, Stored} from './stored.js';
-import {t, translated} from './texts.js';
+import {dateTime, duration, t, translated} from './texts.js';
 import {formatBadge} from './ui/formats.js';
 import {icon} from './ui/icons.js';
-import {card, emptyState} from './ui/parts.js';
+import {card} from './ui/parts.js';
 
 // A tab of the policy: `about` is its sentence, `next` its main button.
 const policyScreen = (reader, about, next, ...content) =>
     screen({title: t('policy'), lead: t(about), actions: next}, menuTabs('policy', reader), content);
-const adder = (text, work, reader) =>
-    mayChange(reader) && action([icon('plus'), t(text)], () => work(reader), {kind: 'first'});
+const adder = (text, work, reader, kind = '') =>
+    mayChange(reader) && action([icon('plus'), t(text)], () => work(reader), {kind});
 const badge = (format) =>
     (format && format !== '*' ? formatBadge(format) : h('span', {class: 'symbol'}, icon('shield')));
 const subject = (title, version, ...note) =>
     h('span', {class: 'stack grow'}, h('span', null, title, ' ', h('span', {class: 'version'}, version)),
       h('small', null, note));
-const nothing = (filter, title, text) => emptyState(
-    filter ? {icon: 'search', title: t('none.results')} : {icon: 'shield', title: t(title), text: t(text)});
 const mayChange = (reader) => reader.may('api_cooldown_permissions', 'write');
-const until = (date) => date && !date.startsWith('9999') && [' · ', t('until'), ' ', time(date)];
+const hasEnd = (date) => date && !date.startsWith('9999');
+const until = (date) => hasEnd(date) && [' · ', t('ends'), ' ', time(date)];
 
-// --- blocked versions ---
+// A list in a card. It scrolls by itself, so that a long one does not hide the cards below it.
+function listCard({title, lead, actions}, list) {
+  const element = card({title: t(title), lead: t(lead), actions},
+      h('div', {class: 'flush scrolling', tabindex: 0, role: 'group', 'aria-label': t(title)}, list.element));
+  return {element, first: list.first};
+}
 
-// The repository '*' stands for a block, which has its own screen.
-const blockedUrl = (item) => item.repo === '*' ?
-    `/console/policy/blocks?q=${encodeURIComponent(item.package_name)}` :
-    packageUrl(item.repo, item.package_name, item.version);
+const stacked = (...cards) =>
+    ({element: h('div', null, cards.map((one) => one.element)), first: Promise.all(cards.map((one) => one.first))});
 
-const blockedRow = (reader) => (item) =>
+// --- the tab Blocked: refused downloads ---
+
+// Leaves out the repository '*', which stands for a block.
+const refusedRow = (reader) => (item) => item.repo !== '*' &&
     row(badge(item.repo_type),
         subject(
-            h('a', {class: 'plain', href: blockedUrl(item)}, item.package_name), item.version,
-            translated(`reason.${item.reason}`) ?? item.reason, until(item.blocked_until)),
-        tag(item.repo === '*' ? t('all repositories') : item.repo),
-        mayChange(reader) && item.repo !== '*' &&
+            h('a', {class: 'plain', href: packageUrl(item.repo, item.package_name, item.version)}, item.package_name), item.version,
+            refusalText(item)),
+        tag(item.repo),
+        mayChange(reader) &&
             action(
                 t('release'), () => releaseDialog(reader, item.repo, item.package_name, item.version),
                 {kind: 'quiet', name: `${t('release')}: ${item.package_name} ${item.version}`}));
 
-export async function blocked(_, query, reader) {
-  return policyScreen(
-      reader, 'about blocked', null,
-      await filtered(
-          t('filter.blocked'),
-          (text) => endless(
-              (last, n) => get(`/cooldown/blocked?size=100&page=${n}&search=${encodeURIComponent(text)}`),
-              blockedRow(reader), nothing(text, 'none.blocked', 'none.blocked.why')),
-          ({type}) => /block|released/.test(type)));
+function refusalText({reason, blocked_until: end}) {
+  const seconds = (new Date(end) - Date.now()) / 1000;
+  if (reason !== 'TOO_YOUNG' || !hasEnd(end) || seconds <= 0) return [translated(`reason.${reason}`) ?? reason, until(end)];
+  return h('time', {datetime: end, title: dateTime(end)}, t('cooldown left', {time: duration(seconds, 'long')}));
 }
 
-// --- blocks ---
+// --- the tab Blocked: blocks ---
 
 async function newBlock(reader) {
   const formats = (await get('/repository-types')).types.filter((type) => !/-(proxy|group)$/.test(type));
@@ -110,17 +111,20 @@ const blockRow = (reader, sourceTag) => (item) => {
               {kind: 'quiet', name: `${t('unblock')}: ${name}`}));
 };
 
-export async function blocks(_, query, reader) {
+export async function blocked(_, query, reader) {
   const sourceTag = await sourceTags('block');
-  const list = (text) => endless(
-      (last, n) => get(`/blocks?size=100&page=${n}&search=${encodeURIComponent(text)}`),
-      blockRow(reader, sourceTag), nothing(text, 'none.blocks', 'none.blocks.why'));
+  const pages = (path, text) => (last, n) => get(`${path}?size=100&page=${n}&search=${encodeURIComponent(text)}`);
+  const lists = (text) => stacked(
+      listCard({title: 'blocks', lead: 'about blocks'},
+          endless(pages('/blocks', text), blockRow(reader, sourceTag), t(text ? 'none.results' : 'none.blocks'))),
+      listCard({title: 'refused downloads', lead: 'about refused'},
+          endless(pages('/cooldown/blocked', text), refusedRow(reader), t(text ? 'none.results' : 'none.refused'))));
   return policyScreen(
-      reader, 'about blocks', adder('new block', newBlock, reader),
-      await filtered(t('filter.blocks'), list, ({type}) => type.startsWith('block')));
+      reader, 'about blocked', adder('new block', newBlock, reader, 'first'),
+      await filtered(t('filter.blocked'), lists, ({type}) => /block|released/.test(type)));
 }
 
-// --- exemptions ---
+// --- the tab Exceptions ---
 
 const newExemption = async (reader) => formDialog(
     t('new exemption'),
@@ -136,7 +140,7 @@ const newExemption = async (reader) => formDialog(
 const exemptionRow = (reader, sourceTag) => (item) => row(
     badge(),
     subject(
-        h('strong', null, item.package), item.version, item.reason, ' · ',
+        h('strong', null, item.package), item.version !== '*' && item.version, item.reason, ' · ',
         t('by', {name: item.created_by ?? '?'}), until(item.expires)),
     sourceTag(item.id), tag(item.repo ?? t('all repositories')), !item.active && tag(t('expired'), 'warn'),
     mayChange(reader) &&
@@ -144,17 +148,6 @@ const exemptionRow = (reader, sourceTag) => (item) => row(
             t('delete'), t('ask.delete', {name: item.package}),
             () => reader.send('DELETE', `/cooldown/exemptions/${item.id}`),
             {kind: 'quiet', name: `${t('delete')}: ${item.package}`}));
-
-export async function exemptions(_, query, reader) {
-  const list = endless(
-      (last, n) => get(`/cooldown/exemptions?size=100&page=${n}`),
-      exemptionRow(reader, await sourceTags('exemption')),
-      nothing('', 'none.exemptions', 'none.exemptions.why'));
-  await list.first;
-  return policyScreen(reader, 'about exemptions', adder('new exemption', newExemption, reader), list.element);
-}
-
-// --- releases and waivers ---
 
 const exceptionRow = (reader, item, name, detail, takeBack) =>
     row(badge(),
@@ -167,30 +160,31 @@ const exceptionRow = (reader, item, name, detail, takeBack) =>
                 t('take back'), t('ask.take back', {name}), takeBack,
                 {kind: 'quiet', name: `${t('take back')}: ${name} ${detail}`}));
 
-export async function releases(_, query, reader) {
-  const line = (item) => exceptionRow(
-      reader, item, item.package, item.version,
-      () => reader.send(
-          'POST', `/repositories/${encodeURIComponent(item.repo)}/cooldown/unrelease`,
-          {artifact: item.package, version: item.version}));
-  const list = endless(
-      (last, n) => get(`/cooldown/releases?size=100&page=${n}`), line,
-      nothing('', 'none.releases', 'none.releases.why'));
-  await list.first;
-  return policyScreen(reader, 'about releases', null, list.element);
+const releaseRow = (reader) => (item) => exceptionRow(
+    reader, item, item.package, item.version,
+    () => reader.send(
+        'POST', `/repositories/${encodeURIComponent(item.repo)}/cooldown/unrelease`,
+        {artifact: item.package, version: item.version}));
+
+const waiverRow = (reader) => (item) => exceptionRow(
+    reader, item, item.advisory, item.packages.join(', ') || t('waiver.unknown'),
+    () => reader.send('DELETE', `/waivers/${item.id}`));
+
+export async function exceptions(_, query, reader) {
+  const list = (path, line, empty) => endless((last, n) => get(`${path}?size=100&page=${n}`), line, t(empty));
+  const sourceTag = await sourceTags('exemption');
+  const cards = stacked(
+      listCard({title: 'exemptions', lead: 'about exemptions', actions: adder('new exemption', newExemption, reader)},
+          list('/cooldown/exemptions', exemptionRow(reader, sourceTag), 'none.exemptions')),
+      listCard({title: 'releases', lead: 'about releases'},
+          list('/cooldown/releases', releaseRow(reader), 'none.releases')),
+      listCard({title: 'waivers', lead: 'about waivers', actions: adder('new waiver', waiverDialog, reader)},
+          list('/waivers', waiverRow(reader), 'none.waivers')));
+  await cards.first;
+  return policyScreen(reader, 'about exceptions', null, cards.element);
 }
 
-export async function waivers(_, query, reader) {
-  const line = (item) => exceptionRow(
-      reader, item, item.advisory, item.packages.join(', ') || t('waiver.unknown'),
-      () => reader.send('DELETE', `/waivers/${item.id}`));
-  const list = endless(
-      (last, n) => get(`/waivers?size=100&page=${n}`), line, nothing('', 'none.waivers', 'none.waivers.why'));
-  await list.first;
-  return policyScreen(reader, 'about waivers', adder('new waiver', waiverDialog, reader), list.element);
-}
-
-// --- rules ---
+// --- the tab Rules ---
 
 const ruleFields = [
   {name: 'enabled', type: 'switch', default: false},
@@ -213,6 +207,7 @@ export async function rules(_, query, reader) {
       reader, 'about rules', null,
       h('div', {class: 'grid'},
         mayChange(reader) &&
-            card(t('all repositories'), form({fields: ruleFields, stored, done: reader.reload})),
-        card(t('repositories with rules'), rows(repos.map(proxyRow), t('none.rules')))));
+            card(t('cooldown for all'), form({fields: ruleFields, stored, done: reader.reload})),
+        card(t('repositories with rules'), rows(repos.map(proxyRow), t('none.rules')))),
+      await rulePreview());
 }

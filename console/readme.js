@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-// Shows a readme. The server parses the Markdown (POST /markdown), and this module makes elements of the
+// Shows a readme. The server parses it (POST /markdown), and this module makes elements of the
 // tags that it knows, so nothing in a readme can run. Images become links, because loading one would tell its
 // server who reads the page.
 import {call} from './api.js';
 import {h} from './dom.js';
 import {t} from './texts.js';
+import {icon} from './ui/icons.js';
 
 /**
  * @typedef {object} Tagged
@@ -16,15 +17,30 @@ import {t} from './texts.js';
  * @property {number} [start]
  */
 /** @typedef {string | Tagged} Part */
-/** @typedef {{ids: Map<string, number>, inLink: boolean}} Context ids: how often each anchor has occurred */
+/**
+ * @typedef {object} Context
+ * @property {Map<string, number>} ids how often each anchor has occurred
+ * @property {number[]} outline the written levels of the headings above the present place
+ * @property {boolean} inLink
+ * @property {string} [files] the address below which the source repository shows its files
+ */
 
-const PLAIN_TAGS = new Set('p blockquote ul li hr br thead tbody tr em strong code del'.split(' '));
+const PLAIN_TAGS = new Set('p ul li dl dt dd hr br thead tbody tr em strong code del'.split(' '));
 
 // Browsers need seconds to lay out a very long paragraph or table. So a readme is cut into portions of about
 // this many characters, and the browser lays out only those near the window.
 const PORTION = 8000;
 const ELEMENT_WEIGHT = 16;  // in characters
 const URL_LENGTH_MOST = 8192;
+
+/** @type {Record<string, Tone>} */
+const ALERTS = {
+  note: 'info',
+  tip: 'good',
+  important: 'info',
+  warning: 'warn',
+  caution: 'bad'
+};
 
 /**
  * The prefix keeps a readme from taking an id of the console.
@@ -40,24 +56,26 @@ const textOf = (part) => typeof part === 'string' ? part : (part.children ?? [])
 
 /**
  * The id that GitHub gives a heading, because tables of contents are written for it.
- * @param {Tagged} heading
+ * @param {Tagged} part
  * @param {Context} context
  */
-function headingId(heading, {ids}) {
-  const slug = textOf(heading).toLowerCase().replace(/[^\p{L}\p{M}\p{N}_ -]/gu, '').replaceAll(' ', '-');
+function headingId(part, {ids}) {
+  const slug = textOf(part).toLowerCase().replace(/[^\p{L}\p{M}\p{N}_ -]/gu, '').replaceAll(' ', '-');
   const earlier = ids.get(slug) ?? 0;
   ids.set(slug, earlier + 1);
   return idOf(earlier ? `${slug}-${earlier}` : slug);
 }
 
 /**
- * Allows only addresses that cannot run anything. Relative ones would point into this console.
+ * Allows only addresses that cannot run anything. Relative ones lead into the source repository.
  * @param {string} url
+ * @param {Context} context
  */
-function linkAttributes(url) {
+function linkAttributes(url, {files}) {
   if (url.length > URL_LENGTH_MOST) return null;
   if (/^#(readme|top)?$/.test(url)) return {href: '#readme'};
   if (url.startsWith('#')) return {href: `#${idOf(url.slice(1))}`};
+  if (files && /^\/?[\w.][^:]*$/.test(url)) url = files + url.replace(/^\.?\//, '');
   return /^(https?:\/\/|mailto:)/i.test(url) ?
       {href: url, target: '_blank', rel: 'noopener noreferrer nofollow'} :
       null;
@@ -68,10 +86,61 @@ function linkAttributes(url) {
  * @param {Context} context
  */
 function link(part, context) {
-  const attributes = context.inLink ? null : linkAttributes(part.url ?? '');
+  const attributes = context.inLink ? null : linkAttributes(part.url ?? '', context);
   const content = children(part, {...context, inLink: true});
-  const named = textOf(part).trim() !== '';
-  return attributes && named ? h('a', attributes, content) : h('span', null, content);
+  if (textOf(part).trim() === '') return h('span', null, content);
+  if (part.tag === 'img')
+    return h(attributes ? 'a' : 'span', {...attributes, class: 'image'}, icon('image'), content);
+  return h(attributes ? 'a' : 'span', attributes, content);
+}
+
+/**
+ * The page has the only h1, and screen readers expect that no level is skipped.
+ * @param {Tagged} part
+ * @param {Context} context
+ */
+function heading(part, context) {
+  if (textOf(part).trim() === '') return children(part, context);  // it had only a logo
+  const {outline} = context;
+  const level = Number(part.tag[1]);
+  while ((outline.at(-1) ?? 0) >= level) outline.pop();
+  outline.push(level);
+  return h(`h${Math.min(outline.length + 1, 6)}`, {id: headingId(part, context)}, children(part, context));
+}
+
+/**
+ * A quote that begins with a line such as "[!NOTE]" is one of GitHub's alerts.
+ * @param {Tagged} part
+ * @param {Context} context
+ */
+function quote(part, context) {
+  const [first, ...others] = part.children ?? [];
+  const [text, ...rest] = typeof first === 'object' && first.tag === 'p' && first.children || [];
+  const [marker, kind] = typeof text === 'string' && text.match(/^\[!(\w+)\](?:\n|$)/) || [];
+  const name = kind?.toLowerCase() ?? '';
+  if (!marker || !Object.hasOwn(ALERTS, name)) return h('blockquote', null, children(part, context));
+  const paragraph = {tag: 'p', children: [String(text).slice(marker.length), ...rest]};
+  const content = textOf(paragraph) ? [paragraph, ...others] : others;
+  return h(
+      'div', {class: `notice ${ALERTS[name]}`, role: 'note'}, h('strong', null, t(`alert.${name}`)),
+      children({...part, children: content}, context));
+}
+
+/**
+ * Authors repeat <br> to make room around images, which this page does not show.
+ * @param {Part[]} parts
+ */
+function withoutGaps(parts) {
+  let isLineStart = true;
+  return parts.filter((part) => {
+    if (typeof part === 'string') {
+      isLineStart &&= part.trim() === '';
+      return true;
+    }
+    const isGap = part.tag === 'br' && isLineStart;
+    isLineStart = /^(br|h[1-6])$/.test(part.tag);
+    return !isGap;
+  });
 }
 
 /**
@@ -79,7 +148,7 @@ function link(part, context) {
  * @param {Context} context
  * @return {unknown[]}
  */
-const children = (part, context) => (part.children ?? []).map((child) => element(child, context));
+const children = (part, context) => withoutGaps(part.children ?? []).map((child) => element(child, context));
 
 /**
  * @param {Part} part
@@ -91,10 +160,10 @@ function element(part, context) {
   const {tag} = part;
   if (tag === 'a' || tag === 'img') return link(part, context);
   if (tag === 'anchor') return h('span', {id: idOf(part.name ?? '')});
+  if (tag === 'blockquote') return quote(part, context);
+  if (/^h[1-6]$/.test(tag)) return heading(part, context);
   const content = children(part, context);
   if (PLAIN_TAGS.has(tag)) return h(tag, null, content);
-  if (/^h[1-6]$/.test(tag))  // the page has the only h1
-    return h(`h${Math.min(Number(tag[1]) + 1, 6)}`, {id: headingId(part, context)}, content);
   if (tag === 'ol') return h('ol', {start: part.start}, content);
   if (tag === 'th' || tag === 'td') return h(tag, {class: part.align && `align-${part.align}`}, content);
   if (tag === 'pre') return h('pre', {tabindex: 0}, h('code', null, content));
@@ -166,20 +235,30 @@ function portions(parts) {
 }
 
 /**
- * @param {string} text Markdown
+ * Where GitHub and GitLab show the files of a repository. Other hosts have other layouts.
+ * @param {string} source
+ */
+function filesAddress(source) {
+  const [root] = source.match(/^https:\/\/git(?:hub|lab)\.[^/@]+\/[\w.-]+\/[\w.-]+(?=\/?$)/) ?? [];
+  return root && `${root}/blob/HEAD/`;
+}
+
+/**
+ * @param {string} text
+ * @param {{type?: string, source?: string}} about `source`: the address of the package's source repository
  * @return {Promise<HTMLElement>} the readme, as plain text if the server does not parse it
  */
-export async function readme(text) {
+export async function readme(text, {type = 'markdown', source = ''} = {}) {
   const article = h('article', {id: 'readme', class: 'readme', 'aria-label': t('readme')});
   /** @type {Part[]} */
   let parts;
   try {
-    parts = (await call('POST', '/markdown', {text})).nodes;
+    parts = (await call('POST', '/markdown', type === 'markdown' ? {text} : {text, type})).nodes;
   } catch {
     article.append(h('p', {class: 'notice'}, t('readme.plain')));
     parts = [{tag: 'pre', children: [text]}];
   }
-  const context = {ids: new Map(), inLink: false};
+  const context = {ids: new Map(), outline: [], inLink: false, files: filesAddress(source)};
   for (const portion of portions(parts)) {
     const full = weight({tag: 'div', children: portion}) > PORTION / 2;
     article.append(

@@ -5,6 +5,7 @@ import {signOut} from './api.js';
 import {action, messages} from './components.js';
 import {h} from './dom.js';
 import {menuLinks} from './features.js';
+import {mayDiscard} from './form.js';
 import {language, languages, t} from './texts.js';
 import {icon, mark} from './ui/icons.js';
 import {warnings} from './ui/warnings.js';
@@ -98,6 +99,7 @@ function identity(reader) {
   if (reader.me.anonymous) return [h('a', {class: 'button first', href: '/console/sign-in'}, t('sign in'))];
   const {name} = reader.me;
   const leave = async () => {
+    if (!await mayDiscard(document.body)) return;
     await signOut();
     reader.me = null;
     await reader.reload();

@@ -54,9 +54,9 @@ export function size(bytes) {
 }
 
 // "0.4 sec", "7 days": in the largest unit that fits.
-export function duration(seconds) {
+export function duration(seconds, unitDisplay = 'short') {
   const [unit, length] = TIME_UNITS.find(([, l]) => seconds >= l) ?? ['second', 1];
-  return new Intl.NumberFormat(locale, {style: 'unit', unit, maximumFractionDigits: 1})
+  return new Intl.NumberFormat(locale, {style: 'unit', unit, unitDisplay, maximumFractionDigits: 1})
       .format(seconds / length);
 }
 

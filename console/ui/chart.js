@@ -50,10 +50,11 @@ export function barChart({label, series, bars}) {
       part.style.height = `${(100 * value) / (step * STEPS)}%`;
       return part;
     });
-    const labelled = index % Math.ceil(bars.length / TICKS) === 1;
+    const distance = Math.ceil(bars.length / TICKS);
+    const isMinor = Math.floor(index / distance) % 2 === 1;  // a phone has room for every second label
     return h(
         'div', {class: 'column', onpointerenter: () => choose(index)}, parts,
-        labelled && h('span', null, tick));
+        index % distance === 1 && h('span', {class: isMinor && 'minor'}, tick));
   });
   const plot = h('div', {class: 'plot', tabindex: 0, role: 'group', 'aria-label': label}, columns, tip);
   plot.addEventListener('keydown', ({key}) => {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The server's warnings, above every screen. They stay until the user closes them or repeats the request.
+// A text that several requests give appears once.
 import {onWarnings} from '../api.js';
 import {h} from '../dom.js';
 import {t} from '../texts.js';
@@ -10,21 +11,24 @@ export const warnings = h('div', {class: 'warnings'});
 
 /** @type {(method: string, path: string, texts: string[]) => void} */
 function showWarnings(method, path, texts) {
-  const name = decodeURIComponent(path.split('?')[0].slice(1));
-  const request = `${method === 'GET' ? 'read' : 'change'} ${name}`;
+  const [route, query] = path.split('?');
+  const file = new URLSearchParams(query).get('path') ?? '';
+  const request = `${method === 'GET' ? 'read' : 'change'} ${route} ${file}`;
   warnings.querySelector(`[data-request="${CSS.escape(request)}"]`)?.remove();
-  if (!texts.length) return;
+  const shown = [...warnings.querySelectorAll('p')].map((line) => line.textContent);
+  const fresh = texts.filter((text) => !shown.includes(text));
+  if (texts.length && method !== 'GET') scrollTo(0, 0);
+  if (!fresh.length) return;
   const close = () => {
     box.remove();
     warnings.parentElement?.focus();
   };
-  const box = h(
-      'div', {class: 'notice warn', role: 'alert', 'data-request': request},
-      h('div', null, h('strong', null, t('warning about', {name})), texts.map((text) => h('p', null, text))),
-      h('button', {type: 'button', class: 'quiet', 'aria-label': t('close warning'), onclick: close},
-        icon('close')));
+  const box =
+      h('div', {class: 'notice warn', role: 'alert', 'data-request': request},
+        h('div', null, h('strong', null, t('warning')), fresh.map((text) => h('p', null, text))),
+        h('button', {type: 'button', class: 'quiet', 'aria-label': t('close warning'), onclick: close},
+          icon('close')));
   warnings.prepend(box);
-  if (method !== 'GET') scrollTo(0, 0);
 }
 
 onWarnings(showWarnings);

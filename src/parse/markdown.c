@@ -23,7 +23,7 @@ struct tree {
     struct source source;
     struct level {
         json_t *children;
-        bool html_link; /* opened by <a>, so md4c will not close it */
+        bool html_link, html_heading; /* opened by a tag of HTML, so md4c will not close it */
     } levels[MARKDOWN_DEPTH + 1];
     unsigned depth, element_count;
     size_t text_bytes;
@@ -31,6 +31,8 @@ struct tree {
     struct buf html; /* the current block of HTML */
     bool in_html_block, in_script, over_limit;
 };
+
+static const char *const headings[] = { "h1", "h2", "h3", "h4", "h5", "h6" };
 
 static void parse(struct tree *t, const char *text, size_t size, unsigned flags);
 
@@ -140,9 +142,17 @@ static void html_link_close(struct tree *t)
     }
 }
 
+static void html_elements_close(struct tree *t)
+{
+    while (t->levels[t->depth].html_link || t->levels[t->depth].html_heading) {
+        text_flush(t);
+        t->depth--;
+    }
+}
+
 static void element_close(struct tree *t)
 {
-    html_link_close(t);
+    html_elements_close(t);
     text_flush(t);
     t->depth--;
 }
@@ -181,11 +191,23 @@ static json_t *attribute(struct tree *t, const char *tag, size_t size, const cha
     return text_take(t);
 }
 
-/* Adds what a reader needs of a tag: its anchor, its link, the description of its image or its line end. */
+static void heading_tag_add(struct tree *t, const char *tag, size_t size)
+{
+    for (size_t i = 0; i < sizeof headings / sizeof *headings; i++) {
+        const char end[] = { '/', 'h', headings[i][1], 0 };
+        if (tag_is(tag, size, headings[i]) || tag_is(tag, size, end))
+            html_elements_close(t);
+        if (tag_is(tag, size, headings[i])) {
+            element_open(t, headings[i]);
+            t->levels[t->depth].html_heading = true;
+        }
+    }
+}
+
+/* Adds what a reader needs of a tag: its anchor, link, heading, image or line end. */
 static void tag_add(struct tree *t, const char *tag, size_t size)
 {
-    static const char *const line_ends[] = { "br",  "/p",  "/li", "/tr", "/summary", "/h1",
-                                             "/h2", "/h3", "/h4", "/h5", "/h6" };
+    static const char *const line_ends[] = { "br", "/p", "/li", "/tr", "/summary" };
     json_t *value;
     if (tag_is(tag, size, "script") || tag_is(tag, size, "style"))
         t->in_script = true;
@@ -195,6 +217,7 @@ static void tag_add(struct tree *t, const char *tag, size_t size)
         return;
     if ((value = attribute(t, tag, size, " id=")) || (value = attribute(t, tag, size, " name=")))
         json_object_set_new(element_add(t, "anchor"), "name", value);
+    heading_tag_add(t, tag, size);
     if (tag_is(tag, size, "a") || tag_is(tag, size, "/a"))
         html_link_close(t);
     if (tag_is(tag, size, "a") && (value = attribute(t, tag, size, " href="))) {
@@ -249,11 +272,10 @@ static void item_open(struct tree *t, const MD_BLOCK_LI_DETAIL *item)
 
 static int on_enter_block(MD_BLOCKTYPE type, void *detail, void *arg)
 {
-    static const char *const headings[] = { "h1", "h2", "h3", "h4", "h5", "h6" };
     struct tree *t = arg;
     if (t->over_limit)
         return -1;
-    html_link_close(t);
+    html_elements_close(t);
     switch (type) {
     case MD_BLOCK_DOC: break;
     case MD_BLOCK_HTML: t->in_html_block = true; break;

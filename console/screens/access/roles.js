@@ -14,8 +14,8 @@ import {
   tag
 } from '../../components.js';
 import {h} from '../../dom.js';
-import {putAt, valueAt} from '../../edits.js';
-import {formDialog} from '../../form.js';
+import {putAt, same, valueAt} from '../../edits.js';
+import {formDialog, guardEdits} from '../../form.js';
 import {sourceTags, Stored} from '../../stored.js';
 import {number, t} from '../../texts.js';
 import {icon} from '../../ui/icons.js';
@@ -106,7 +106,11 @@ async function repositoriesCard(permissions, actions) {
   const add = h('input', {id: 'repository', list: 'known', 'aria-describedby': 'patterns'});
   add.addEventListener('change', () => {
     const key = add.value.trim();
-    if (key && !isListed(key)) grants.push(plainGrant(key));
+    if (key && !isListed(key)) {
+      grants.push(plainGrant(key));
+      // With only one action to choose from, adding a repository can only mean granting it.
+      if (actions.length === 1) putAt(permissions, plainGrant(key).keys, [...actions]);
+    }
     add.value = '';
     shown.replaceWith(shown = grantTable(permissions, grants, actions));
   });
@@ -170,9 +174,20 @@ export async function role([name], query, reader) {
   const stored = await Stored.open(roleApi(name), {member: 'permissions'});
   const {permissions, enabled} = structuredClone(stored.whole);
   const refusal = h('div', {role: 'alert'});
-  const save = () => attempt(
-      refusal, () => stored.save(permissions).then(reader.reload),
-      (text) => refusal.replaceChildren(notice('bad', h('p', {class: 'error'}, text))));
+  let saved = stored.value;
+  const isEdited = () => !same(permissions, saved);
+  async function store() {
+    await stored.save(permissions);
+    saved = structuredClone(permissions);
+  }
+  const attemptHere = (/** @type {() => Promise<void>} */ work) => attempt(
+      refusal, work, (text) => refusal.replaceChildren(notice('bad', h('p', {class: 'error'}, text))));
+  const save = () => attemptHere(() => store().then(reader.reload));
+  // Users expect the role to be enabled with the permissions that the page shows.
+  const toggle = () => attemptHere(async () => {
+    if (isEdited() && may('update')) await store();
+    await reader.send('POST', `${roleApi(name)}/${enabled ? 'disable' : 'enable'}`);
+  });
   const may = (/** @type {string} */ what) => reader.may('api_role_permissions', what);
   const isPublic = name === 'anonymous';
   const remove = async () => {
@@ -181,12 +196,13 @@ export async function role([name], query, reader) {
   };
   const actions = [
     may('delete') && carefully(t('delete'), t('ask.delete', {name}), remove, {kind: 'bad'}),
-    may('enable') &&
-        action(
-            t(enabled ? 'disable' : 'enable'),
-            () => reader.send('POST', `${roleApi(name)}/${enabled ? 'disable' : 'enable'}`)),
+    may('enable') && action(t(enabled ? 'disable' : 'enable'), toggle),
     may('update') && action(t('save'), save, {kind: 'first'}),
   ];
+  const editor =
+      h('div', null, await repositoriesCard(permissions, isPublic ? ['read'] : ACTIONS.repository),
+        containerCards(permissions), !isPublic && administrationCard(permissions, reader));
+  guardEdits(editor, isEdited);
   return screen(
       {
         title: name,
@@ -196,8 +212,6 @@ export async function role([name], query, reader) {
       },
       refusal, stored.sourceNotice(), grantsAll(permissions) && notice('warn', t('grants all')),
       isPublic && notice('info', t('access.about anonymous')),
-      h('div', {class: 'columns'},
-        h('div', null, await repositoriesCard(permissions, isPublic ? ['read'] : ACTIONS.repository),
-          containerCards(permissions), !isPublic && administrationCard(permissions, reader)),
+      h('div', {class: 'columns'}, editor,
         !isPublic && reader.may('api_user_permissions', 'read') && await usersCard(name)));
 }

@@ -44,7 +44,7 @@ async function madeToken(maker, order, reader) {
   return [h('p', null, t('shown once')), command(token), buttons(close)];
 }
 
-/** @type {(id: string, maker: string, reader: Reader) => void} */
+/** @type {(id: string, maker: string, reader: Reader) => HTMLElement} */
 const replaceToken = (id, maker, reader) => formDialog(
     t('token.replace'),
     [{name: 'overlap', type: 'duration', label: t('token.overlap'), required: true, default: '24h'}],

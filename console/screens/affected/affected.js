@@ -153,5 +153,5 @@ export async function affected(_, query, reader) {
       reader.go(`/console/affected?q=${encodeURIComponent(value.q.trim())}`);
   return screen(
       {title: t('affected'), lead: t('affected.why')},
-      form({fields: [field], value: {q}, label: t('affected.ask'), submit}), result);
+      form({fields: [field], value: {q}, label: t('affected.ask'), submit, query: true}), result);
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The tab with a repository's files: folders, downloads, uploads and deletion.
-import {call, get, upload} from '../../api.js';
+import {call, get} from '../../api.js';
 import {
   carefully,
   downloadUrl,
@@ -10,64 +10,14 @@ import {
   repositoryUrl,
   row,
   tag,
-  tell,
   time
 } from '../../components.js';
 import {h} from '../../dom.js';
-import {size, t} from '../../texts.js';
+import {number, size, t} from '../../texts.js';
 import {kindOf} from '../../ui/formats.js';
 import {repositoryApi as api, repositoryScreen} from '../repositories/frame.js';
 
-// A button and the whole screen take files; a folder's content is uploaded one after the other.
-/** @type {(name: string, folder: string, reload: () => Promise<void>) => HTMLElement} */
-function uploader(name, folder, reload) {
-  const list = h('ul', {class: 'rows'});
-  /** @param {File[]} files */
-  async function send(files) {
-    let failed = false;
-    for (const file of files) {
-      const bar = h('progress', {max: 1, value: 0, 'aria-label': file.name});
-      const line = row(file.name, bar);
-      list.append(line);
-      try {
-        await upload(
-            name, `${folder ? `${folder}/` : ''}${file.name}`, file, (/** @type {number} */ part) => {
-              bar.value = part;
-            });
-        line.remove();
-      } catch (e) {
-        failed = true;
-        bar.replaceWith(h('span', {class: 'error', role: 'alert'}, /** @type {Error} */ (e).message));
-      }
-    }
-    if (failed) return;
-    await reload();
-    tell(t('uploaded', {n: files.length}));
-  }
-  const input = h('input', {
-    type: 'file',
-    multiple: true,
-    id: 'upload',
-    class: 'offscreen',
-    onchange: () => send([...input.files ?? []]),
-  });
-  return h(
-      'div',
-      {
-        class: 'drop',
-        ondragover: (/** @type {DragEvent} */ event) => event.preventDefault(),
-        ondrop: (/** @type {DragEvent} */ event) => {
-          event.preventDefault();
-          send([...event.dataTransfer?.files ?? []]);
-        },
-      },
-      input,
-      h('label', {class: 'button', 'for': 'upload'}, t('upload')),
-      ' ',
-      h('span', {class: 'quiet'}, t('drop')),
-      list,
-  );
-}
+import {uploader} from './upload.js';
 
 /** A time of zero keeps nothing. @type {(repo: Json) => boolean} */
 const keepsDeleted = (repo) => /[1-9]/.test(repo.keep_deleted ?? '');
@@ -81,12 +31,20 @@ function remover(name, repo, reader) {
   const cached = repo.type.endsWith('-proxy');
   const deletion = keepsDeleted(repo) ? 'deleted.ask' : 'ask.delete';
   const [label, question] = cached ? [t('forget'), 'ask.forget'] : [t('delete'), deletion];
+  async function ask(/** @type {Json} */ item) {
+    const values = {name: item.path, time: repo.keep_deleted};
+    if (cached || item.type !== 'directory') return t(question, values);
+    const {file_count: count, file_count_exact: isExact} =
+        await get(`${api(name)}/tree?limit=1&count=true&path=${encodeURIComponent(item.path)}`);
+    const amount = t(count === 1 ? 'one file' : 'n files', {n: `${number(count)}${isExact ? '' : '+'}`});
+    return t(`${question} folder`, {...values, files: amount});
+  }
   // Versions consist of internal files, so people delete those on the page of the package.
   return (item) => item.internal && !cached ?
       tag(t('internal'), '', t('about internal')) :
       carefully(
              label,
-             t(question, {name: item.path, time: repo.keep_deleted}),
+             () => ask(item),
              async () => {
                const tree = item.type === 'directory';
                if (cached)
@@ -140,7 +98,8 @@ export async function files([name, folder], query, reader) {
               [name, filesUrl(name)],
               ...steps.map((step, i) => [step, filesUrl(name, steps.slice(0, i + 1).join('/'))]),
               ),
-      kindOf(repo.type) === 'hosted' && reader.mayRepo(name, 'write') && uploader(name, at, reader.reload),
+      kindOf(repo.type) === 'hosted' && reader.mayRepo(name, 'write') &&
+          uploader(name, repo.type, at, reader.reload),
       keepsDeleted(repo) &&
           h('p', null, h('a', {href: `${repositoryUrl(name)}/deleted`}, t('deleted.files'))),
       list.element,

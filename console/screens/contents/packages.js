@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // The tab with a repository's packages.
 import {get} from '../../api.js';
-import {endless, filtered, packageUrl, row, time} from '../../components.js';
+import {endless, filtered, packageUrl, row} from '../../components.js';
 import {h} from '../../dom.js';
 import {t} from '../../texts.js';
 import {emptyState} from '../../ui/parts.js';
+import {sortChoice} from '../../ui/sort.js';
 import {findingTags} from '../policy/findings.js';
 import {nothingYet, repositoryApi as api, repositoryScreen} from '../repositories/frame.js';
+import {packageFigures, packageTitle} from '../search/rows.js';
 
 /**
  * The filter only knows the beginnings of names, so the search is the next step.
@@ -18,25 +20,33 @@ const noMatch = (q) => emptyState({
   next: [t('search.everywhere'), `/console/search?${new URLSearchParams({q})}`],
 });
 
+/**
+ * Names continue after the last one, which is stable while packages come and go. Other orders count.
+ * @type {(name: string, prefix: string, sort: string) => (last: Json) => Promise<Json>}
+ */
+function pageLoader(name, prefix, sort) {
+  let count = 0;
+  return async (last) => {
+    const place = sort === 'name' ? `after=${encodeURIComponent(last?.name ?? '')}` : `offset=${count}`;
+    const page = await get(`${api(name)}/packages?limit=${last ? 1000 : 100}&sort=${sort}&prefix=${
+        encodeURIComponent(prefix)}&${place}`);
+    count += page.items.length;
+    return page;
+  };
+}
+
 /** @type {ScreenMaker} */
 export async function repository([name], query, reader) {
   const {repo} = await get(api(name));
-  const list = await filtered(
+  const order = sortChoice(['name', 'updated', 'size'], query, reader);
+  const line = (/** @type {Json} */ p) =>
+      row(packageTitle(p, p.title ?? p.name, packageUrl(name, p.title ?? p.name)), findingTags(p),
+          packageFigures(p));
+  const [filter, list] = await filtered(
       t('filter.packages'),
-      (/** @type {string} */ text) => endless(
-          (/** @type {Json} */ last) => get(
-              `${api(name)}/packages?limit=${last ? 1000 : 100}&prefix=${encodeURIComponent(text)}&after=${
-                  encodeURIComponent(last?.name ?? '')}`,
-              ),
-          (/** @type {Json} */ p) => row(
-              h('a', {href: packageUrl(name, p.title ?? p.name)}, p.title ?? p.name),
-              h('span', {class: 'version'}, p.latest),
-              findingTags(p),
-              time(p.updated),
-              ),
-          text ? noMatch(text) : nothingYet(name, repo),
-          ),
+      (/** @type {string} */ text) =>
+          endless(pageLoader(name, text, order.sort), line, text ? noMatch(text) : nothingYet(name, repo)),
       (/** @type {Json} */ {data}) => [name, ...repo.members ?? []].includes(data.repository),
   );
-  return repositoryScreen(name, repo, reader, list);
+  return repositoryScreen(name, repo, reader, h('div', {class: 'toolbar'}, filter, order.element), list);
 }

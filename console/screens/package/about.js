@@ -26,6 +26,12 @@ function link([kind, address]) {
           h('small', {title: address}, shown)));
 }
 
+/** @param {string} keyword */
+const keywordLink = (keyword) =>
+    h('a',
+      {class: 'tag', href: `/console/search?${new URLSearchParams({q: `"${keyword.replaceAll('"', '')}"`})}`},
+      keyword);
+
 /**
  * @param {string} repository the one in the address; a group's page names the member that has the package
  * @param {Json} about the package
@@ -47,5 +53,8 @@ export function aboutCard(repository, about, version) {
               about.repository !== repository &&
                   h('a', {href: repositoryUrl(about.repository)}, about.repository)
             ])),
+      version.keywords &&
+          h('nav', {class: 'chips keywords', 'aria-label': t('package.keywords')},
+            version.keywords.map(keywordLink)),
       links.length > 0 && h('ul', {class: 'links'}, links));
 }

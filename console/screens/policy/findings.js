@@ -8,8 +8,13 @@ import {card, notice} from '../../ui/parts.js';
 /** @type {(item: Json) => string} */
 const fixText = ({fixed}) => (fixed ? t('finding.fixed in', {version: fixed}) : t('finding.no fix'));
 
+/** The most common gap gets the next step instead of the server's words. @type {(text: string) => string} */
+const gapText = (text) => text === 'the contents are unknown: no SBOM is attached' ?
+    t('finding.not scanned') :
+    t('finding.unchecked', {text});
+
 /** @type {(gaps: string[]) => Content} */
-export const gapList = (gaps) => gaps.map((text) => h('p', null, t('finding.unchecked', {text})));
+export const gapList = (gaps) => gaps.map((text) => h('p', null, gapText(text)));
 
 /** @type {(item: Json) => Content} */
 const gapTag = ({contents}) => contents?.unchecked.length > 0 &&

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Tries a rule for vulnerable versions on a proxy's recent downloads.
 import {get} from '../../api.js';
-import {menuTabs, packageUrl, repositoryUrl, row, rows, screen, tag} from '../../components.js';
+import {packageUrl, repositoryUrl, row, rows, tag} from '../../components.js';
 import {h} from '../../dom.js';
 import {form} from '../../form.js';
 import {t} from '../../texts.js';
@@ -30,11 +30,12 @@ function resultCard(repo, answer) {
       rows(answer.items.map(line), t('rule preview.none')));
 }
 
-/** @type {ScreenMaker} */
-export async function preview(_, query, reader) {
+/** @returns {Promise<Content>} nothing if there is no proxy */
+export async function rulePreview() {
+  const proxies = await proxyNames();
   const result = h('div', {'aria-live': 'polite'});
   const fields = [
-    {name: 'repo', type: 'word', required: true, values: await proxyNames()},
+    {name: 'repo', type: 'word', required: true, values: proxies},
     {name: 'advisories.refuse_from', type: 'word', required: true, values: SEVERITIES},
     ...Object.keys(SWITCHES).map((key) => ({name: `advisories.${key}`, type: 'switch', default: false})),
   ];
@@ -43,7 +44,8 @@ export async function preview(_, query, reader) {
     const answer = await get(`/repositories/${encodeURIComponent(repo)}/advisory-preview?${rule}`);
     result.replaceChildren(resultCard(repo, answer));
   };
-  return screen(
-      {title: t('policy'), lead: t('about rule preview')}, menuTabs('policy', reader),
-      h('div', {class: 'grid'}, card(null, form({fields, submit, label: t('preview')})), result));
+  const heading = {title: t('rule preview'), lead: t('about rule preview')};
+  return proxies.length > 0 &&
+      h('div', {class: 'grid'}, card(heading, form({fields, submit, label: t('preview'), query: true})),
+        result);
 }

@@ -32,13 +32,11 @@ export async function newRepository(_, query, reader) {
     place.ariaBusy = 'true';
     const fields = await fieldsOf(wanted, undefined, reader);
     if (type !== wanted) return;
-    const typed = (/** @type {string} */ name) => place.querySelector('form')?.elements.namedItem(name);
-    const [name, description] = ['name', 'description'].map(
-        (key) => /** @type {HTMLInputElement} */ (typed(key))?.value || undefined);
     if (place.isConnected) history.replaceState(null, '', `?type=${type}`);
     place.replaceChildren(form({
       fields: [{name: 'name', type: 'text', required: true, hint: t('about name')}, ...fields],
-      value: {type, name, description},
+      value: {type},
+      replaces: place.querySelector('form'),
       label: t('create'),
       submit
     }));

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // How a client is configured for a repository, installs from it and publishes to it. A token is made only
 // when people ask for it. Until then, a text that needs one cannot be copied.
+import {serverUrl} from '../../address.js';
 import {call, get} from '../../api.js';
 import {action, tag} from '../../components.js';
 import {h} from '../../dom.js';
@@ -45,6 +46,21 @@ function stepContent({type, text, path, per_host: perHost}, token, unlock) {
   ];
 }
 
+/**
+ * Steps that convert a project's lock files and settings are folded, because a new project needs none.
+ * @type {(steps: Json[], show: (step: Json) => Content) => Content}
+ */
+function stepList(steps, show) {
+  const conversions = steps.filter((step) => step.locks);
+  return [
+    steps.filter((step) => !step.locks).map(show),
+    conversions.length > 0 &&
+        h('details', {class: 'fold'},
+          h('summary', null, h('strong', null, t('setup.existing')), h('small', null, t('about existing'))),
+          h('div', null, conversions.map(show))),
+  ];
+}
+
 /** @type {(clients: Json[], choose: (client: Json) => void) => HTMLElement} */
 const clientChoice = (clients, choose) =>
     h('fieldset', {class: 'tiles clients'}, h('legend', {class: 'offscreen'}, t('client')),
@@ -67,6 +83,7 @@ const tokenForm = (publishes, make) => form({
     ...(publishes ? [{name: 'write', type: 'switch', default: false}] : []),
   ],
   label: t('new token'),
+  query: true,
   submit: (value) => make(Boolean(value.write), value.expiry_days),
 });
 
@@ -78,7 +95,7 @@ export async function setup([name], query, reader) {
   const publishes = !anonymous && mayPublish(scopes, reader);
   const steps = h('div', {class: 'setup', tabindex: -1});
   const status = h('div', {role: 'status', class: 'connection'});
-  const byCommand = h('div');
+  const byCommand = h('div', {class: 'by-command'});
   let [client] = clients;
   /** @type {{token?: string, id?: string, write?: boolean}} */
   let made = {};
@@ -106,9 +123,9 @@ export async function setup([name], query, reader) {
             lead,
             actions: lead && publishes && action(t('new upload token'), () => makeToken(true, DAYS))
           },
-          client[part].map((/** @type {Json} */ step) => stepContent(step, token, unlock)));
+          stepList(client[part], (step) => stepContent(step, token, unlock)));
     }));
-    byCommand.replaceChildren(command(`pantera setup ${client.name} ${name}`));
+    byCommand.replaceChildren(command(`pantera login ${serverUrl()}\npantera setup ${client.name} ${name}`));
   }
   if (!anonymous) {
     await listen((/** @type {Json} */ {type, data}) => {
@@ -126,7 +143,9 @@ export async function setup([name], query, reader) {
       h('div', null,
         !anonymous &&
             card({title: t('field.token'), lead: t('about setup')}, tokenForm(publishes, makeToken), status),
-        card({title: t('setup.command'), lead: t('about setup command')}, byCommand),
+        card(
+            {title: t('setup.command'), lead: t('about setup command')}, byCommand,
+            h('small', null, t('setup.get cli'))),
         card({title: t('setup.any'), lead: t('about any client')}, copyField(url, t('field.url'))));
   return repositoryScreen(
       name, repo, reader, clients.length > 1 && clientChoice(clients, choose),

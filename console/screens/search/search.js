@@ -1,57 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 // The results of the header's search field: one for each package.
-import {encodePath, get} from '../../api.js';
-import {endless, packageUrl, row, screen, tag, time} from '../../components.js';
+import {get} from '../../api.js';
+import {endless, packageUrl, row, screen, tag} from '../../components.js';
 import {h} from '../../dom.js';
 import {number, t} from '../../texts.js';
 import {formatBadge, formatName} from '../../ui/formats.js';
 import {icon} from '../../ui/icons.js';
 import {card, emptyState} from '../../ui/parts.js';
+import {sortChoice} from '../../ui/sort.js';
+
+import {packageFigures, packageTitle} from './rows.js';
 
 const FILTERS = ['type', 'repo'];
 const FACETS_SHOWN = 20;
-const TYPING_PAUSE_MS = 300;
-
-/** @type {Map<string, Promise<string|undefined>>} */
-const summaries = new Map();
-
-/**
- * A description is in the package's file, which the server has to open. So descriptions follow the results,
- * only for those that stay in view, and each is asked for once.
- * @param {Json} item
- */
-function summary({repository, name, latest}) {
-  const element = h('span', {class: 'summary'});
-  const path = `/repositories/${encodeURIComponent(repository)}/packages/${encodePath(name)}?${
-      new URLSearchParams({version: latest, brief: 'true'})}`;
-  const load = () => get(path).then((found) => found.versions[0].summary ?? found.summary, () => undefined);
-  const observer = new IntersectionObserver(async (entries) => {
-    if (!entries.some((entry) => entry.isIntersecting)) return;
-    observer.disconnect();
-    if (!summaries.has(path))
-      await new Promise((resolve) => {
-        setTimeout(resolve, TYPING_PAUSE_MS);
-      });
-    if (!element.isConnected) return;
-    if (!summaries.has(path)) summaries.set(path, load());
-    element.textContent = await summaries.get(path) ?? '';
-  });
-  if (latest) observer.observe(element);
-  return element;
-}
 
 /** @param {Json} item */
 const result = (item) =>
     row(formatBadge(item.format),
-        h('div', {class: 'stack grow result'},
-          h('span', null,
-            h('a', {class: 'plain', href: packageUrl(item.repository, item.name, item.version)}, item.name),
-            ' ', h('span', {class: 'version'}, item.version ?? item.latest),
+        packageTitle(
+            item, item.name, packageUrl(item.repository, item.name, item.version),
             h('span', {class: 'offscreen'}, ` ${formatName(item.format)}`)),
-          summary(item)),
         h('span', {class: 'minor'},
           item.repositories.slice(0, 3).map((/** @type {string} */ name) => [tag(name), ' '])),
-        h('span', {class: 'minor when'}, time(item.updated)));
+        packageFigures(item));
 
 /**
  * The present address with other filters; an empty value removes one.
@@ -108,11 +79,12 @@ async function nothingFound(q, filters) {
 }
 
 /** @type {ScreenMaker} */
-export async function search(_, query) {
+export async function search(_, query, reader) {
   const q = query.get('q')?.trim();
   if (!q) return screen({title: t('search'), lead: t('about search')});
   const filters = Object.fromEntries(FILTERS.map((key) => [key, query.get(key) ?? '']));
-  const load = (/** @type {number} */ page) => find({q, size: '30', page: String(page), ...filters});
+  const {sort, element: order} = sortChoice(['relevance', 'name', 'updated', 'size'], query, reader);
+  const load = (/** @type {number} */ page) => find({q, sort, size: '30', page: String(page), ...filters});
   const first = await load(0);
   if (!first.total)
     return screen({title: t('search')}, await nothingFound(q, Object.values(filters).filter(Boolean)));
@@ -122,6 +94,7 @@ export async function search(_, query) {
   return screen(
       {
         title: t('search'),
+        actions: order,
         lead: t(first.total_exact ? 'search.found' : 'search.found more', {n: number(first.total)})
       },
       h('div', {class: 'columns results'}, list.element,

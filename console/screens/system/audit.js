@@ -105,6 +105,7 @@ export async function audit(_, address, reader) {
       auditRow, t('none.audit'));
   await list.first;
   const filter = form({
+    query: true,
     fields: filters.map((name) => ({name, type: ['from', 'to'].includes(name) ? 'time' : 'text'})),
     value: Object.fromEntries(query),
     inline: true,

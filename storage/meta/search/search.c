@@ -240,7 +240,9 @@ static const char *compile_summaries(struct compile *c)
     if (!any)
         return NULL;
     c->with_about = true;
-    struct value v = both(c, (struct value){ MATCHES, any }, compile_node(c, c->query->root));
+    struct value v = { MATCHES, any };
+    if (c->query->root->kind != SEARCH_TERM)
+        v = both(c, v, compile_node(c, c->query->root));
     if (!c->query->everything)
         v = both(c, v, in_repos(c, NULL));
     return v.kind == MATCHES ? v.text : NULL;

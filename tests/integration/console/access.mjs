@@ -21,6 +21,8 @@ async function people() {
   await page.keyboard.press('Enter');
   await taken();
   await page.keyboard.press('Escape');
+  await press('Discard changes');
+  await page.getByRole('dialog').first().waitFor({ state: 'detached' });
   await inspect('roles');
   await follow('Users');
   await page.getByRole('listitem').filter({ hasText: 'wendy' }).getByText('rust').waitFor();

@@ -151,7 +151,6 @@ async function people() {
 
 async function policy() {
   await follow('Policy');
-  await follow('Blocks');
   await press('New block');
   await fill('Package, digest or upstream', 'left-pad');
   await page.getByLabel('Format of the package').selectOption('npm');
@@ -159,14 +158,10 @@ async function policy() {
   await press('Create');
   await see('steals tokens');
   await inspect('blocks');
-  await follow('Blocked versions');
-  await page.getByRole('link', { name: 'left-pad' }).waitFor();
-  await inspect('blocked-versions');
-  await follow('left-pad');
   await press('Unblock: left-pad');
   await confirm('Unblock');
-  await see('Nothing matches.');
-  await follow('Exemptions');
+  await see('There are no blocks.');
+  await follow('Exceptions');
   await press('New exemption');
   await fill('Package', '@corp/*');
   await fill('Reason', 'ours');

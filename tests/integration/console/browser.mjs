@@ -25,7 +25,15 @@ page.setDefaultTimeout(90000); // other tests run beside this one
 
 const problems = [];
 const isOurs = () => page.url().startsWith(home); // a provider's page may do what it likes
-page.on('dialog', (dialog) => { problems.push(`a script opened a dialog: ${dialog.message()}`); dialog.dismiss(); });
+export const unloadQuestions = [];
+page.on('dialog', (dialog) => {
+  if (dialog.type() === 'beforeunload') {
+    unloadQuestions.push(page.url());
+    return dialog.accept();
+  }
+  problems.push(`a script opened a dialog: ${dialog.message()}`);
+  return dialog.dismiss();
+});
 page.on('pageerror', (error) => problems.push(`script: ${error.stack}`));
 const expectedStatuses = [];
 export const expectStatus = (status) => expectedStatuses.push(status);

@@ -42,6 +42,8 @@ async function everyObject() {
     assert.equal(writes.length, 0, path);
     await open(address);
     await field(name).fill(text);
+    await follow('Home');
+    await press('Keep editing');
     await save(/^Saved$/, form);
     (member ? expected[member] : expected)[name] = stored;
     assert.deepEqual(await api(path), expected);

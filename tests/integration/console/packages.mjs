@@ -21,7 +21,7 @@ async function search() {
   await follow('Search everywhere');
   await see('Packages found: 1');
   await page.goto(`${home}/console/repositories/crates?q=lock`);
-  await see('No package here begins with “lock”.');
+  await see('No package name here begins with “lock”.');
   await fill('Search packages and files', 'pad@1.9.0');
   await page.keyboard.press('Enter');
   await follow('pad');

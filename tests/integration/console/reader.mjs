@@ -34,6 +34,7 @@ await run(async () => {
   await heading('Search');
   assert.equal(await page.getByLabel('Search packages and files').inputValue(), order.package.slice(-5));
   await page.getByRole('navigation', { name: 'Formats' }).getByRole('link', { name: 'npm' }).waitFor();
+  await page.keyboard.press('Tab'); // the order of the results
   await page.keyboard.press('Tab');
   await page.keyboard.press('Enter');
   await heading(order.package);
@@ -57,7 +58,7 @@ await run(async () => {
   await follow('npm');
   await follow('Set up');
   await see('your token');
-  await page.getByLabel('Also for uploads').check();
+  await page.getByLabel('Allow publishing').check();
   await press('New token');
   await see(/_authToken=eyJ/);
 
@@ -86,19 +87,19 @@ await run(async () => {
   await follow('other');
   await heading('other');
   await page.goto(`${home}/console/repositories/proxy/packages/${order.blocked}`);
-  await see(/too new. The block ends in 7 days/);
+  await see(/in cooldown. It becomes available in 7 days/);
   await inspect('blocked');
-  await follow('Does it not install? See why');
+  await follow('Troubleshoot this install');
   await heading('Explain');
   await see('refused');
   await fill('URL, message or package', `npm ERR! 403 GET ${order.repositories}/proxy/other/-/other-0.1.0.tgz blocked`);
   await press('Explain');
-  await page.getByRole('button', { name: 'Release this version' }).waitFor();
+  await page.getByRole('button', { name: 'Allow this version' }).waitFor();
   await inspect('explain');
   await page.goto(`${home}/console/repositories/proxy/packages/${order.blocked}`);
   await heading(order.blocked);
   await page.getByLabel('Language').selectOption('de');
-  await see(/zu neu. Die Sperre endet in 7 Tagen/);
+  await see(/in der Wartezeit. Die Sperre endet in 7 Tagen/);
   await press('Freigeben');
   await fill('Grund', 'dringend');
   await page.getByRole('dialog').getByRole('button', { name: 'Freigeben' }).click();

@@ -6,7 +6,7 @@ import pytest
 from browser import publish, use
 from cargo_kit import crate, frames
 from images import push_platform, push_signed_image
-from pantera import PASSWORD
+from pantera import PASSWORD, wait_until
 
 MANIFEST = """[package]
 name = "pad"
@@ -28,6 +28,7 @@ def site(make_node):
         data = crate("pad", version, {"Cargo.toml": MANIFEST.format(version)})
         assert admin.repo("PUT", "/crates/api/v1/crates/new", frames("pad", version, data)).status == 200
     publish(admin, "padlock", "1.0.0")
+    wait_until("the description is read", lambda: admin.must("GET", "/search?q=pads")["items"])
     return node, admin
 
 

@@ -116,6 +116,7 @@ def outline(nodes):
     ("<div>\n    a &amp; <b>b</b><br>c\n</div>", "p(\na & bbr()c\n)"),
     ("a<script>b</script>c<style>d\n\ne", "p(ac)p(e)"),
     ("*<a href='u' id=i>a*</a> b</a>", "p(em(anchor name=i()a url=u(a)) b)"),
+    ("<h1><a href=u>a</h1>b<h2>c", "p(h1(a url=u(a))bh2(c))"),
     ("a <img alt='b' src=u>", "p(a img url=u(b))"),
     ("- <a href=u>a\n  - b", "ul(li(a url=u(a)ul(li(b))))"),
 ])
