@@ -311,15 +311,17 @@ const hasField = (fields, name) =>
  * ones. With `stored`, the form shows that object and saves the edits itself, in place of `submit`.
  * `done(value, result)` follows both. `trial`: a second button that checks the fields and passes them to
  * `run`. `buttons`: more of them. `inline`: the fields are next to each other. `query`: the form only asks
- * something or signs in, so its input is not worth a question when the user leaves. `replaces`: an earlier form,
- * whose edits this one takes over where it has the same fields.
+ * something or signs in, so its input is not worth a question when the user leaves. `replaces`: an earlier
+ * form, whose edits this one takes over where it has the same fields.
  * @param {{fields: Field[], value?: Json, stored?: import('./stored.js').Stored|null, label?: string,
  *     submit?: (value: Json) => unknown, done?: (value: Json, result: Json) => unknown,
  *     trial?: {label: string, run: (value: Json) => unknown}, buttons?: Content, inline?: boolean,
  *     query?: boolean, replaces?: Element|null}} options
  */
-export function form({fields, value = {}, stored, label = t('save'), submit, done, trial, buttons, inline, query, replaces}) {
-  const inherited = (editsOfForm.get(replaces)?.() ?? []).filter(({keys}) => hasField(fields, keys.join('.')));
+export function form(
+    {fields, value = {}, stored, label = t('save'), submit, done, trial, buttons, inline, query, replaces}) {
+  const inherited =
+      (editsOfForm.get(replaces)?.() ?? []).filter(({keys}) => hasField(fields, keys.join('.')));
   const first = structuredClone(stored?.value ?? value);
   for (const edit of inherited) putAt(first, edit.keys, edit.value);
   const part = fieldset(fields, first);

@@ -118,8 +118,9 @@ async function packageParts(repository, about, version) {
   const source = version.links?.source ?? version.links?.homepage;
   const lists = [dependenciesCard(formatOf(about.type), version), filesCard(about.repository, version)];
   const versions = versionsCard(repository, about, version.version);
-  return text ? {main: card(null, await readme(text, {type: version.readme_type, source})), side: [versions, lists]} :
-                    {main: lists, side: versions};
+  return text ?
+      {main: card(null, await readme(text, {type: version.readme_type, source})), side: [versions, lists]} :
+      {main: lists, side: versions};
 }
 
 export async function packagePage([repository, name], query, reader) {

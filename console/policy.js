@@ -42,13 +42,16 @@ const until = (date) => hasEnd(date) && [' · ', t('ends'), ' ', time(date)];
 
 // A list in a card. It scrolls by itself, so that a long one does not hide the cards below it.
 function listCard({title, lead, actions}, list) {
-  const element = card({title: t(title), lead: t(lead), actions},
+  const element = card(
+      {title: t(title), lead: t(lead), actions},
       h('div', {class: 'flush scrolling', tabindex: 0, role: 'group', 'aria-label': t(title)}, list.element));
   return {element, first: list.first};
 }
 
-const stacked = (...cards) =>
-    ({element: h('div', null, cards.map((one) => one.element)), first: Promise.all(cards.map((one) => one.first))});
+const stacked = (...cards) => ({
+  element: h('div', null, cards.map((one) => one.element)),
+  first: Promise.all(cards.map((one) => one.first))
+});
 
 // --- the tab Blocked: refused downloads ---
 
@@ -56,8 +59,9 @@ const stacked = (...cards) =>
 const refusedRow = (reader) => (item) => item.repo !== '*' &&
     row(badge(item.repo_type),
         subject(
-            h('a', {class: 'plain', href: packageUrl(item.repo, item.package_name, item.version)}, item.package_name), item.version,
-            refusalText(item)),
+            h('a', {class: 'plain', href: packageUrl(item.repo, item.package_name, item.version)},
+              item.package_name),
+            item.version, refusalText(item)),
         tag(item.repo),
         mayChange(reader) &&
             action(
@@ -66,8 +70,10 @@ const refusedRow = (reader) => (item) => item.repo !== '*' &&
 
 function refusalText({reason, blocked_until: end}) {
   const seconds = (new Date(end) - Date.now()) / 1000;
-  if (reason !== 'TOO_YOUNG' || !hasEnd(end) || seconds <= 0) return [translated(`reason.${reason}`) ?? reason, until(end)];
-  return h('time', {datetime: end, title: dateTime(end)}, t('cooldown left', {time: duration(seconds, 'long')}));
+  if (reason !== 'TOO_YOUNG' || !hasEnd(end) || seconds <= 0)
+    return [translated(`reason.${reason}`) ?? reason, until(end)];
+  return h(
+      'time', {datetime: end, title: dateTime(end)}, t('cooldown left', {time: duration(seconds, 'long')}));
 }
 
 // --- the tab Blocked: blocks ---
@@ -113,12 +119,18 @@ const blockRow = (reader, sourceTag) => (item) => {
 
 export async function blocked(_, query, reader) {
   const sourceTag = await sourceTags('block');
-  const pages = (path, text) => (last, n) => get(`${path}?size=100&page=${n}&search=${encodeURIComponent(text)}`);
+  const pages = (path, text) => (last, n) =>
+      get(`${path}?size=100&page=${n}&search=${encodeURIComponent(text)}`);
   const lists = (text) => stacked(
-      listCard({title: 'blocks', lead: 'about blocks'},
-          endless(pages('/blocks', text), blockRow(reader, sourceTag), t(text ? 'none.results' : 'none.blocks'))),
-      listCard({title: 'refused downloads', lead: 'about refused'},
-          endless(pages('/cooldown/blocked', text), refusedRow(reader), t(text ? 'none.results' : 'none.refused'))));
+      listCard(
+          {title: 'blocks', lead: 'about blocks'},
+          endless(
+              pages('/blocks', text), blockRow(reader, sourceTag), t(text ? 'none.results' : 'none.blocks'))),
+      listCard(
+          {title: 'refused downloads', lead: 'about refused'},
+          endless(
+              pages('/cooldown/blocked', text), refusedRow(reader),
+              t(text ? 'none.results' : 'none.refused'))));
   return policyScreen(
       reader, 'about blocked', adder('new block', newBlock, reader, 'first'),
       await filtered(t('filter.blocked'), lists, ({type}) => /block|released/.test(type)));
@@ -174,11 +186,18 @@ export async function exceptions(_, query, reader) {
   const list = (path, line, empty) => endless((last, n) => get(`${path}?size=100&page=${n}`), line, t(empty));
   const sourceTag = await sourceTags('exemption');
   const cards = stacked(
-      listCard({title: 'exemptions', lead: 'about exemptions', actions: adder('new exemption', newExemption, reader)},
+      listCard(
+          {
+            title: 'exemptions',
+            lead: 'about exemptions',
+            actions: adder('new exemption', newExemption, reader)
+          },
           list('/cooldown/exemptions', exemptionRow(reader, sourceTag), 'none.exemptions')),
-      listCard({title: 'releases', lead: 'about releases'},
+      listCard(
+          {title: 'releases', lead: 'about releases'},
           list('/cooldown/releases', releaseRow(reader), 'none.releases')),
-      listCard({title: 'waivers', lead: 'about waivers', actions: adder('new waiver', waiverDialog, reader)},
+      listCard(
+          {title: 'waivers', lead: 'about waivers', actions: adder('new waiver', waiverDialog, reader)},
           list('/waivers', waiverRow(reader), 'none.waivers')));
   await cards.first;
   return policyScreen(reader, 'about exceptions', null, cards.element);

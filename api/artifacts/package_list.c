@@ -172,6 +172,7 @@ static void ranking_add(struct package_listing *l, struct ranking *all, const st
         all->list[all->count++] = (struct ranked){ .totals.key = key, .name = m->row.name };
         json_object_set_new_nocheck(all->positions, key, json_integer((json_int_t)position));
     }
+    check(all->list != NULL);
     struct ranked *package = &all->list[position];
     if (strcmp(m->row.name, package->name) < 0)
         package->name = m->row.name;

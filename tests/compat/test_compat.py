@@ -120,6 +120,9 @@ def reopen(site, upstream):
     """Notes what today's program shows of the release's data. The cached files come first and without the
     upstream, or else a proxy that has lost them would fetch them again."""
     wait_until("today's schema", lambda: site.admin.must("GET", "/cluster")["schema"] == SCHEMA, 60)
+    yanked = "/repositories/pypi-hosted/packages?prefix=mixed-name"
+    wait_until("the leader has read the yanks",
+               lambda: site.admin.must("GET", yanked)["items"][0]["latest"] == "1.0.0", 60)
     upstream.node.stop()
     try:
         cached = packages.cached_files(site)

@@ -49,8 +49,18 @@ async function setup() {
   await inspect('setup-folded');
 }
 
+async function repeatedWarning() {
+  await page.route('**/api/v1/repositories/**', async (route) => {
+    const response = await route.fetch();
+    await route.fulfill({response, headers: {...response.headers(), 'pantera-warning': 'Twice'}});
+  });
+  await page.goto(`${home}/console/repositories/npm`);
+  await heading('npm');
+  assert.deepEqual(await page.locator('.warnings p').allTextContents(), ['Twice']);
+}
+
 await run(async () => {
   await page.goto(`${home}/console/repositories/npm`);
   await signIn();
-  for (const part of [list, readme, policy, setup]) await part();
+  for (const part of [list, readme, policy, setup, repeatedWarning]) await part();
 });

@@ -65,12 +65,16 @@ def test_maven_resolves_an_uploaded_jar(make_node, tmp_path, mvn, plugins):
     write_jar(tmp_path / "vendor.jar", ("org.example", "driver", "1.0"))
     write_jar(tmp_path / "shaded-2.0.jar", ("org.other", "bundled", "9"), ("org.example", "shaded", "2.0"))
     write_jar(tmp_path / "bare-3.1-jre.jar")
+    write_jar(tmp_path / "own-1.0.jar")
+    pom = b"<project><groupId>dev.example</groupId><description>Mine</description></project>"
+    (tmp_path / "own-1.0.pom").write_bytes(pom)
     (tmp_path / "notes.txt").write_text("newer")
     use("uploads", [node], tmp_path, folder=str(tmp_path))
 
     packages = admin.must("GET", "/repositories/maven/packages")["items"]
     assert {item["title"]: item["latest"] for item in packages if "latest" in item} == {
-        "org.example:driver": "1.0", "net.example:bare": "3.1-jre"}
+        "org.example:driver": "1.0", "net.example:bare": "3.1-jre", "dev.example:own": "1.0"}
+    assert admin.repo("GET", "/maven/dev/example/own/1.0/own-1.0.pom").body == pom
     forget(plugins, "org/example")
     mvn(GET, f"-DremoteRepositories=pantera::default::{url(node)}", "-Dartifact=org.example:driver:[1.0,2.0)")
     assert {"driver-1.0.jar", "driver-1.0.pom"} <= set(os.listdir(f"{plugins}/org/example/driver/1.0"))

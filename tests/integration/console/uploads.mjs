@@ -25,6 +25,15 @@ async function jars() {
   await press('Upload');
   await see('net/');
 
+  await page.locator('#upload').setInputFiles(
+      ['own-1.0.jar', 'own-1.0.pom'].map((name) => `${order.folder}/${name}`));
+  await see('Upload own-1.0.pom');
+  await fill('Group ID', 'dev.example');
+  await press('Upload');
+  await see('Upload own-1.0.jar');
+  await press('Upload');
+  await see('dev/');
+
   await choose('notes.txt');
   await see('Maven cannot resolve \'notes.txt\'');
 }
