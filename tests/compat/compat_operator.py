@@ -100,13 +100,17 @@ def settings(table):
     return found
 
 
+# The second kind accepts every value of the first.
+WIDER_KINDS = {"NETWORKS": "DESTINATIONS"}
+
+
 def changed_settings(old, new):
     """A setting must stay, and must accept all values that it accepted."""
     found = []
     for name, (kind, _, least, most) in old.items():
         if name not in new:
             found.append(f"setting {name} is gone")
-        elif new[name][0] != kind or new[name][2] > least or new[name][3] < most:
+        elif new[name][0] not in (kind, WIDER_KINDS.get(kind)) or new[name][2] > least or new[name][3] < most:
             found.append(f"setting {name} was {old[name]}, is {new[name]}")
     return found
 
