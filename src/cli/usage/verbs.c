@@ -7,7 +7,7 @@
 
 static const struct alias {
     const char *noun, *verb;
-    const char *command; /* "role put"; NULL: there is none, and `advice` says what to do instead */
+    const char *command; /* The command to run, such as "role put". If it is NULL, `advice` is shown. */
     const char *advice;
 } aliases[] = {
 #define CLI(...)
