@@ -18,6 +18,7 @@
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/policy/released.h"
 #include "pantera/meta/policy/range.h"
+#include "pantera/meta/repositories/repository.h"
 
 /* --- reading --- */
 
@@ -298,9 +299,10 @@ static const char *exempt_ids(struct http_request *req, const json_t *names)
 
     strbuf_puts(&ids, ",");
     json_array_foreach (names, i, name) {
-        const struct repo *repo = registry_repo(worker_of(req)->registry, json_string_value(name));
-        if (repo)
-            strbuf_printf(&ids, "%lld,", (long long)repo->id);
+        struct repository_row repo;
+        if (json_is_string(name) &&
+            repository_get(worker_of(req)->reader, &req->arena, json_string_value(name), &repo) == OK)
+            strbuf_printf(&ids, "%lld,", (long long)repo.id);
     }
     return ids.text;
 }
