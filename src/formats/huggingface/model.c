@@ -15,6 +15,8 @@ void identify_huggingface(struct arena *a, const char *path, struct file_identit
     ret->version = file.commit;
     ret->name = file.model.id;
     ret->group = file.model.is_dataset ? "dataset" : "model";
+    if (record_time(file.path))
+        ret->kind = FILE_DESCRIPTOR;
 }
 
 const char *variant_huggingface(struct arena *a, const char *path)
