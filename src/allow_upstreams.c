@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The allow-list consists of meta.http_client.allow_upstreams and the registries that were detected at the
- * start. Both come from the node's own machine, so no request can change them. */
+ * start. Both come from the node's own machine, so no request can change them. An explicitly empty list
+ * allows nothing. */
 #include "src/allow_upstreams.h"
 
 #include <stdio.h>
@@ -101,6 +102,8 @@ void allow_upstreams_detect(const struct config *config)
 {
     struct arena a;
 
+    if (config->has_empty_allow_list)
+        return;
     arena_init(&a);
     const json_t *registries = registries_find(&a, config);
     size_t count = 0, most = json_array_size(registries);
@@ -145,8 +148,9 @@ enum err allow_upstreams_apply(const struct config *config, struct why *why)
     arena_init(&a);
     const char **all = (const char **)arena_alloc(&a, (count + json_object_size(detected) + 1) * sizeof *all);
     memcpy((void *)all, (const void *)config->allow_upstreams, count * sizeof *all);
-    json_object_foreach (detected, entry, unused)
-        all[count++] = entry;
+    if (!config->has_empty_allow_list) /* SIGHUP can have emptied it since the start */
+        json_object_foreach (detected, entry, unused)
+            all[count++] = entry;
     enum err e = upstream_allow(all, why);
     arena_release(&a);
     return e;

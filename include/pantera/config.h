@@ -65,6 +65,7 @@ struct config {
     /* meta.http_client */
     uint64_t max_download;        /* largest file from an upstream, in bytes; 0: any */
     const char **allow_upstreams; /* NULL-terminated; default: loopback if `host` is, else none */
+    bool has_empty_allow_list;    /* the operator has given `allow_upstreams`, without any entry */
     const char **aws_upstreams;   /* NULL-terminated, or NULL */
     const char *http_ca_file;     /* PEM, or NULL */
     const char *http_ca_where;    /* "pantera.yml:4: meta.http_client.ca_file" */

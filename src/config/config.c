@@ -348,6 +348,7 @@ static enum err finish(struct build *b, struct config **ret, struct why *why)
         c->cache_dir = arena_printf(&b->arena, "%s/cache", c->home);
     if (!c->global_prefixes)
         c->global_prefixes = arena_alloc(&b->arena, sizeof *c->global_prefixes);
+    c->has_empty_allow_list = c->allow_upstreams && !*c->allow_upstreams;
     if (!c->allow_upstreams)
         c->allow_upstreams = host_is_loopback(c->host) ? loopback : loopback + 2;
     const char *storage = where_of(b, "meta.storage.type");

@@ -5,16 +5,18 @@ import contextlib
 import json
 import pathlib
 import shutil
+import signal
 import subprocess
 
 import pytest
 
 from command_line import FAILED, USAGE, Cli
 from npm_kit import document, tgz
-from pantera import PASSWORD, ROOT, binary
+from pantera import PASSWORD, ROOT, binary, wait_until
 from upstream import Upstream
 
 TOOLS = ("cat", "getent", "grep", "sed", "tr")
+OWN_ENTRY = "unused.example"  # a list replaces the default, which would allow all of loopback
 FAKE_NPM = """#!/bin/sh
 [ "$2" = get ] && sed -n 's/^registry=//p' "$HOME/.npmrc" || cat "$HOME/.npmrc"
 """
@@ -44,7 +46,7 @@ def trial(make_node, tmp_path, npm=None):
         (programs / name).chmod(0o755)
     variables = {"HOME": str(home), "PATH": str(programs), "XDG_CONFIG_HOME": str(home / ".config"),
                  "CARGO_HOME": str(home)}
-    node = make_node({"http_client": {"allow_upstreams": []}}, env=variables, start=False)
+    node = make_node({"http_client": {"allow_upstreams": [OWN_ENTRY]}}, env=variables, start=False)
     node.program = str(programs / "panterad")
     cli = Cli(home, f"http://127.0.0.1:{node.api_port}")
     cli.variables = variables
@@ -52,7 +54,7 @@ def trial(make_node, tmp_path, npm=None):
 
 
 def allowed(node):
-    return set(node.admin().must("GET", "/settings")["http_client"]["allow_upstreams"])
+    return set(node.admin().must("GET", "/settings")["http_client"]["allow_upstreams"]) - {OWN_ENTRY}
 
 
 @pytest.mark.parametrize("real", [False, pytest.param(True, marks=pytest.mark.long)])
@@ -96,6 +98,18 @@ def test_other_clients_are_asked_but_pantera_is_never_allowed(make_node, tmp_pat
     cli.variables["PANTERA_REPO_URL"] = f"http://127.0.0.1:{node.port}"
     cli.login()("repo", "quickstart", "npm", code=USAGE)
     assert "cannot be its own upstream" in cli.err
+
+
+def test_an_empty_allow_list_allows_no_registry_of_a_client(make_node, tmp_path):
+    node, _, home = trial(make_node, tmp_path)
+    (home / ".npmrc").write_text("registry=http://127.0.0.1:11\n")
+    assert allowed(node.start()) == {"127.0.0.1:11"}
+    node.config["http_client"]["allow_upstreams"] = []
+    pathlib.Path(node.dir, "pantera.yml").write_text(json.dumps({"meta": node.config}))
+    node.signal(signal.SIGHUP)
+    wait_until("the list is reloaded", lambda: not allowed(node))
+    node.stop()
+    assert not allowed(node.start()) and b"your package clients" not in node.log(node.log_at)
 
 
 @pytest.fixture(name="cli")
