@@ -321,9 +321,10 @@ void import_free(struct import *im)
     free(im);
 }
 
-static int exit_code_of(const struct import *im)
+/* What a listing hides are files. A folder's links and devices have no content, so they only get warnings. */
+static int exit_code_of(const struct import *im, const struct import_source *source)
 {
-    bool lacks_files = im->skipped && !cli_option(im->cli, "allow-skipped");
+    bool lacks_files = source->remote && im->skipped && !cli_option(im->cli, "allow-skipped");
     if (lacks_files)
         cli_say("The import is incomplete. If you do not need what was skipped, add --allow-skipped.");
     if (im->stop)
@@ -351,7 +352,7 @@ int cli_import(struct cli *cli, int argc, char **argv)
         im->failed += source->failed;
         im->skipped = source->skipped;
         import_summary(im);
-        code = exit_code_of(im);
+        code = exit_code_of(im, source);
     }
     if (source)
         source->close(source);

@@ -90,14 +90,14 @@ def test_a_folder(node, tmp_path):
     os.symlink("/etc/passwd", os.path.join(folder, "link"))
     os.mkfifo(os.path.join(folder, "pipe"))
     r = run(node, folder, "files/moved/here")
-    assert r.returncode == 1 and "--allow-skipped" in r.stderr, r
+    assert r.returncode == 0, r
     lines = r.stdout.splitlines()
     assert sorted(lines[:-1]) == sorted("created " + p for p in files)
     assert lines[-1].startswith(f"{len(files)} created, 0 present already, 0 failed, 2 skipped; ")
     assert "link: it is a symbolic link" in r.stderr and "pipe: it is not a regular file" in r.stderr
     there(admin, "files", files, "moved/here/")
     assert admin.repo("GET", "/files/moved/here/link").status == 404
-    r = run(node, folder + "/", "files/moved/here/", "--json", "--allow-skipped")
+    r = run(node, folder + "/", "files/moved/here/", "--json")
     assert r.returncode == 0 and (sums(r)["created"], sums(r)["present"]) == (0, len(files)), r
     assert set(written(admin).values()) == {1} and len(written(admin)) == len(files)
     # What has changed here goes there; what somebody changed there stays, and is named.
@@ -287,6 +287,9 @@ def test_an_import_names_what_a_listing_hides(node):
                 assert sums(r)["skipped"] + sums(r)["failed"] == 1, (name, r)
             else:
                 assert (r.returncode, r.stderr, sums(r)["created"]) == (0, "", 1), (name, r)
+        up.files["art/site/"] = FOLDERS["report"][0].encode()
+        r = run(node, f"{up.url}/art/", "files/allowed", "--allow-skipped")
+        assert r.returncode == 0 and "skipped" in r.stderr, r
 
 
 def test_a_listing_whose_links_form_a_circle_ends_with_an_error(node):
