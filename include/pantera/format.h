@@ -210,6 +210,9 @@ enum err format_purl_subject(struct arena *a, const char *purl, json_t **ret, st
  * `versions`. The result is the arena's. BAD_REQUEST. */
 enum err format_written_subject(struct arena *a, const char *format, const char *package, json_t **ret,
                                 struct why *why);
+/* True if a block of such a `package`, with `versions` (or NULL) as people write them, would include
+ * `version`. Text that cannot be read includes nothing. */
+bool format_written_includes(struct arena *a, const char *package, const char *versions, const char *version);
 /* name_form.c: BAD_REQUEST, with an example, if this name from package_split is that of a file, or has a
  * form that the format's names never have. Unless `is_literal`, also if it seems to contain a version or a
  * host. */

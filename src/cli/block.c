@@ -5,6 +5,7 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
+#include "pantera/format.h"
 #include "src/cli/list/list.h"
 
 static void problems_say(struct cli *cli, const json_t *rows)
@@ -99,6 +100,14 @@ static int entry_block(struct package_list *list, const struct list_entry *entry
         package_list_problem(list, entry->line, "other lines have versions; write * to block all of them");
         return CLI_OK;
     }
+    const char *fix = list_entry_included_fix(&cli->arena, entry);
+    if (fix) {
+        package_list_problem(
+            list, entry->line,
+            arena_printf(&cli->arena, "this would also block the fixed version %s; write a range without it",
+                         fix));
+        return CLI_OK;
+    }
     json_t *body = block_body(cli, entry->versions);
     json_object_set_new(body, "package", json_string(entry->package));
     struct cli_request r = { .method = "POST",
@@ -133,6 +142,7 @@ static int list_block(struct cli *cli)
         cli_say("nothing was blocked, because the list is ambiguous");
         return CLI_FAILED;
     }
+    meta_set_formats(format_rules); /* for list_entry_included_fix */
     bool is_dry_run = cli_option(cli, "dry-run") != NULL;
     for (i = 0; code == CLI_OK && i < list.count; i++)
         code = entry_block(&list, &list.entries[i], blocks);

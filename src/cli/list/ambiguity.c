@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "pantera/base/text.h"
+#include "pantera/format.h"
 #include "src/cli/list/list.h"
 
 #define DIGITS "0123456789"
@@ -76,5 +77,21 @@ const char *list_line_ambiguity(struct arena *a, const char *line, bool is_remar
         return "these titles are not understood; call the columns Package and Version";
     if (begins_with_version(line))
         return "this version has no package; write each version in the line of its package";
+    return NULL;
+}
+
+const char *list_entry_included_fix(struct arena *a, const struct list_entry *entry)
+{
+    static const char *const signs[][2] = { { ">=", " " }, { "> ", ">" }, { "< ", "<" }, { "<= ", "<" } };
+    const char *fixes = entry->fixes ? entry->fixes : "";
+
+    /* The version after ">" or "<" need not be fixed. It keeps its sign, and so is not read as a version. */
+    for (size_t i = 0; i < sizeof signs / sizeof *signs; i++)
+        fixes = text_replace(a, fixes, signs[i][0], signs[i][1]);
+    for (char *rest = arena_strdup(a, fixes); rest;) {
+        const char *word = strsep(&rest, " \t\n,;|\\^*`\"()[]");
+        if (text_has_version(word) && format_written_includes(a, entry->package, entry->versions, word))
+            return word;
+    }
     return NULL;
 }

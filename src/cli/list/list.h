@@ -9,6 +9,7 @@ struct list_entry {
     unsigned line;
     const char *package;  /* FORMAT:NAME, a package URL, or the id of an advisory */
     const char *versions; /* in the format's notation; NULL: the line has none beside its package */
+    const char *fixes;    /* the text in the row's columns such as Patched; or NULL */
     bool has_versions;    /* also inside a package URL */
 };
 
@@ -39,6 +40,8 @@ enum err list_entry_read(struct arena *a, const char *format, const char *text, 
 bool text_has_version(const char *text);
 /* True for a title or a short heading such as "Patched" or "Safe versions". */
 bool text_speaks_of_fixes(struct arena *a, const char *text);
+/* A version that the entry calls fixed although its own versions include it, or NULL. */
+const char *list_entry_included_fix(struct arena *a, const struct list_entry *entry);
 /* For a line outside of tables: why it makes the list ambiguous, or NULL. A remark is a comment or a
  * heading. */
 const char *list_line_ambiguity(struct arena *a, const char *line, bool is_remark);

@@ -37,7 +37,7 @@ struct header {
     char separator; /* 0: there is no table */
     int positions[COLUMNS], count;
     bool has_more_versions; /* in a column that is not read */
-    bool has_fixes;         /* a column has the versions that are not affected */
+    uint64_t fix_columns;   /* a bit for each column with versions that are not affected */
     bool says_affected;     /* in the title of the versions */
 };
 
@@ -134,13 +134,35 @@ static bool header_read(struct arena *a, const char *line, bool is_first, struct
             if (c < COLUMNS)
                 header_column_set(&header, c, i, row.cells[i]);
             known += c < COLUMNS;
-            header.has_fixes |= text_speaks_of_fixes(a, text_replace(a, row.cells[i], "_", " "));
+            if (text_speaks_of_fixes(a, text_replace(a, row.cells[i], "_", " ")))
+                header.fix_columns |= UINT64_C(1) << i;
         }
         bool is_alone = is_first && row.count == 1 && strcspn(line, "\t|;,") >= row.length;
         if (header.positions[COLUMN_NAME] != NO_COLUMN && (known > 1 || is_alone)) {
             *ret = is_alone ? (struct header){ 0 } : header;
             return true;
         }
+    }
+    return false;
+}
+
+/* For a line that is no header: true if it has the title of the packages beside unknown ones, as in
+ * "Package | Patched". A package can be called "name", but then it has versions or "*". */
+static bool has_unknown_titles(struct arena *a, const char *line)
+{
+    if (strpbrk(line, "0123456789"))
+        return false;
+    for (const char *separator = "\t|;,"; *separator; separator++) {
+        struct row row = row_read(a, line, *separator);
+        unsigned names = 0, others = 0;
+        for (int i = 0; i < row.count; i++) {
+            if (column_of(a, row.cells[i]) == COLUMN_NAME)
+                names++;
+            else if (*row.cells[i] && strcmp(row.cells[i], "*") != 0)
+                others++;
+        }
+        if (names && others)
+            return true;
     }
     return false;
 }
@@ -176,9 +198,10 @@ static void ambiguity_note(struct package_list *list, unsigned line, const char 
     list->is_ambiguous = true;
 }
 
-static void entry_add(struct package_list *list, unsigned line, const char *format, const char *text)
+static void entry_add(struct package_list *list, unsigned line, const char *format, const char *text,
+                      const char *fixes)
 {
-    struct list_entry entry = { .line = line };
+    struct list_entry entry = { .line = line, .fixes = fixes };
     struct why why;
     enum err e = list_entry_read(&list->cli->arena, format, text, &entry, &why);
 
@@ -198,6 +221,16 @@ static const char *cell_of(const struct header *header, const struct row *row, e
     int position = header->positions[column];
 
     return position != NO_COLUMN && position < row->count ? row->cells[position] : "";
+}
+
+static const char *fixes_of(struct arena *a, const struct header *header, const struct row *row)
+{
+    struct strbuf fixes = strbuf_in(a);
+
+    for (int i = 0; i < row->count; i++)
+        if (header->fix_columns & UINT64_C(1) << i)
+            strbuf_printf(&fixes, "%s,", row->cells[i]);
+    return fixes.length ? fixes.text : NULL;
 }
 
 /* True if a cell that is not read passes the test. */
@@ -232,7 +265,7 @@ static const char *row_ambiguity(struct arena *a, const struct header *header, c
 
     if (!names_versions && other_cell_is(a, header, row, is_version_cell))
         return "no title says which versions are affected; put them, or a range, below the title Version";
-    if (!header->says_affected && !header->has_fixes && other_cell_is(a, header, row, is_fixed_status))
+    if (!header->says_affected && !header->fix_columns && other_cell_is(a, header, row, is_fixed_status))
         return "this row may name a fixed version; remove it, or remove the column that says so";
     return NULL;
 }
@@ -255,7 +288,7 @@ static void row_add(struct package_list *list, unsigned line, const struct heade
         ambiguity_note(list, line, ambiguity);
         return;
     }
-    bool may_overflow = header->positions[COLUMN_VERSIONS] == header->count - 1 && !header->has_fixes;
+    bool may_overflow = header->positions[COLUMN_VERSIONS] == header->count - 1 && !header->fix_columns;
     if (row->count > header->count && !may_overflow) {
         package_list_problem(list, line, "there are more cells than titles; put several versions in quotes");
         return;
@@ -266,7 +299,7 @@ static void row_add(struct package_list *list, unsigned line, const struct heade
     strbuf_printf(&text, "%s %s", name, cell_of(header, row, COLUMN_VERSIONS));
     for (int i = header->count; i < row->count; i++)
         strbuf_printf(&text, ",%s", row->cells[i]);
-    entry_add(list, line, *format ? format : NULL, text.text);
+    entry_add(list, line, *format ? format : NULL, text.text, fixes_of(&list->cli->arena, header, row));
 }
 
 /* Empty rows, rules, comments, fences, and Excel's line that names the separator. */
@@ -320,14 +353,17 @@ static void lines_read(struct package_list *list, const char *text)
             /* It names no package. */
         } else if (number < first_header && !strchr(line, '@')) {
             heading_skip(list, number, line);
+        } else if (has_unknown_titles(a, line)) {
+            ambiguity_note(list, number,
+                           "no title says which versions are affected; call that column Version");
         } else if (is_row) {
             struct row row = row_read(a, text, header.separator);
             length = row.length;
             row_add(list, number, &header, &row);
-        } else if (header.has_fixes) {
+        } else if (header.fix_columns) {
             package_list_problem(list, number, "this line lacks the columns of the table");
         } else {
-            entry_add(list, number, list->format, line);
+            entry_add(list, number, list->format, line, NULL);
         }
         for (const char *end = text + length; *text && text <= end; text++)
             number += *text == '\n';

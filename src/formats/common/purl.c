@@ -10,6 +10,7 @@
 #include "pantera/base/typed.h"
 #include "pantera/format.h"
 #include "pantera/format/inventory.h"
+#include "pantera/meta/policy/notation.h"
 #include "src/formats/common/clients.h"
 
 enum { VERSION_BYTES = 240, TYPE_BYTES = 40 };
@@ -228,4 +229,21 @@ enum err format_written_subject(struct arena *a, const char *format, const char 
         return purl_written(a, known, text, ret, why);
     *ret = json_in(a, json_pack("{s:s, s:s}", "format", known, "package", package));
     return OK;
+}
+
+bool format_written_includes(struct arena *a, const char *package, const char *versions, const char *version)
+{
+    struct written read;
+    json_t *subject = NULL;
+    struct why why;
+
+    if (format_written_subject(a, NULL, package, &subject, &why) != OK)
+        return false;
+    const char *type = json_get_text(subject, "format");
+    if (package_read(a, type, json_get_text(subject, "package"),
+                     versions ? versions : json_string_at(subject, "versions"), &read, &why) != OK)
+        return false;
+    const struct meta_format *rules = package_rules(a, type, read.name);
+    version = version_read(a, rules, version);
+    return version && range_contains(rules, read.versions, version);
 }
