@@ -16,7 +16,7 @@ enum { GROUPS = 2 }; /* the match, and the part that \1 keeps */
 
 struct conversion {
     struct cli *cli;
-    const char *host;
+    const char *site;
     json_t *converted; /* paths */
     json_t *relocks;   /* the commands that the user runs next, as keys */
 };
@@ -116,7 +116,7 @@ static bool file_convert(struct conversion *c, struct arena *a, const char *path
     int mark_length = (int)typed_mark(old, strlen(old)); /* patterns with ^ must match after it */
     const char *text = old + mark_length;
     json_array_foreach (notes, i, note) {
-        if (!setup_lock_destination(a, old, note, c->host))
+        if (!setup_lock_destination(a, old, note, c->site))
             continue;
         json_array_foreach (json_object_get(note, "rewrite"), k, rule)
             text = rule_apply(a, rule, text);
@@ -127,7 +127,7 @@ static bool file_convert(struct conversion *c, struct arena *a, const char *path
     if (strcmp(text, old) != 0 && !file_save(c, path, old, text))
         return false;
     json_array_foreach (notes, i, note) {
-        const char *destination = setup_lock_destination(a, text, note, c->host);
+        const char *destination = setup_lock_destination(a, text, note, c->site);
         if (destination && json_object_get(note, "rewrite")) {
             cli_say_tamed("%s still leads to %.100s, in a form that this command cannot convert. Edit it "
                           "yourself.",
@@ -166,7 +166,7 @@ int cli_convert(struct cli *cli, int argc, char **argv)
     if (!answer)
         return code;
     struct conversion c = { .cli = cli,
-                            .host = setup_host_of(a, answer),
+                            .site = setup_site_of(a, answer),
                             .converted = json_in(a, json_array()),
                             .relocks = json_in(a, json_object()) };
     const json_t *notes = notes_of_all_clients(a, answer);

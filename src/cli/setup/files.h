@@ -23,17 +23,18 @@ json_t *setup_keys(json_t *object); /* as a new array */
 
 /* --- setup.c --- */
 
-const char *setup_host_of(struct arena *a, const json_t *answer); /* of GET .../setup, with the port */
+/* The server's host, port and sub-path, from the answer of GET .../setup. */
+const char *setup_site_of(struct arena *a, const json_t *answer);
 
 /* --- locks.c: a note is a step with `locks`; other steps are ignored --- */
 
 json_t *setup_locks_find(struct arena *a, const json_t *notes); /* {path: [note]}, in the current folder */
 const char *setup_lock_read(struct arena *a, const char *path); /* NULL: it cannot be checked */
-/* The words for the other registry that the text leads to, or NULL if it leads only to `own_host`. */
+/* The words for the other registry that the text leads to, or NULL if it leads only to `own_site`. */
 const char *setup_lock_destination(struct arena *a, const char *text, const json_t *note,
-                                   const char *own_host);
+                                   const char *own_site);
 void setup_lock_warn(struct arena *a, const char *path, const char *destination, const json_t *note);
-void setup_locks_warn(struct arena *a, const json_t *notes, const char *own_host); /* all of the above */
+void setup_locks_warn(struct arena *a, const json_t *notes, const char *own_site); /* all of the above */
 
 /* --- journal.c --- */
 

@@ -16,6 +16,7 @@
 #include "src/cli/setup/merge.h"
 
 #define SCHEME_END "://"
+#define AUTHORITY_ENDS "/\" \t\r\n"
 
 enum { LOCK_BYTES = 256 << 20 };
 
@@ -41,7 +42,18 @@ const char *setup_lock_read(struct arena *a, const char *path)
     return NULL;
 }
 
-/* Returns the text without comment lines, and without the escapes that Yarn and JSON use in addresses. */
+static const char *without_xml_comments(struct arena *a, const char *text)
+{
+    struct strbuf kept = strbuf_in(a);
+
+    for (const char *begin, *end; (begin = strstr(text, "<!--")) && (end = strstr(begin, "-->"));) {
+        strbuf_add(&kept, text, (size_t)(begin - text));
+        text = end + strlen("-->");
+    }
+    return kept.length ? arena_printf(a, "%s%s", kept.text, text) : text;
+}
+
+/* Returns the text without comments, and without the escapes that Yarn and JSON use in addresses. */
 static const char *lock_simplify(struct arena *a, const char *whole)
 {
     struct strbuf kept = strbuf_in(a);
@@ -49,7 +61,7 @@ static const char *lock_simplify(struct arena *a, const char *whole)
     for (const char *line = whole + typed_mark(whole, strlen(whole)); *line; line = merge_next_line(line))
         if (!strchr("#;", line[strspn(line, " \t")]))
             strbuf_add(&kept, line, (size_t)(merge_next_line(line) - line));
-    const char *text = text_replace(a, kept.text, "\\/", "/");
+    const char *text = text_replace(a, without_xml_comments(a, kept.text), "\\/", "/");
     text = text_replace(a, text, "%3A%2F%2F", SCHEME_END);
     return text_replace(a, text, "%2F-%2F", "/-/");
 }
@@ -57,7 +69,7 @@ static const char *lock_simplify(struct arena *a, const char *whole)
 /* Returns the host and port of an address without its scheme. It leaves out credentials. */
 static const char *host_read(struct arena *a, const char *address)
 {
-    const char *authority = arena_strndup(a, address, strcspn(address, "/\" \t\r\n"));
+    const char *authority = arena_strndup(a, address, strcspn(address, AUTHORITY_ENDS));
     const char *credentials_end = strrchr(authority, '@');
     const char *host = text_replace(a, credentials_end ? credentials_end + 1 : authority, "%2F", "/");
 
@@ -66,33 +78,47 @@ static const char *host_read(struct arena *a, const char *address)
     return text_replace(a, credentials_end ? credentials_end + strlen("%40") : host, "%3A", ":");
 }
 
+/* Returns the words for where an address without its scheme leads, or NULL if it leads here. Under a
+ * sub-path, the rest of the host belongs to other applications, such as the old registry. */
+static const char *address_destination(struct arena *a, const char *address, const char *own_site)
+{
+    const char *host = host_read(a, address), *sub_path = own_site + strcspn(own_site, "/");
+
+    if (strcasecmp(host, arena_strndup(a, own_site, (size_t)(sub_path - own_site))) != 0)
+        return *host ? host : NULL;
+    const char *path = address + strcspn(address, AUTHORITY_ENDS);
+    if (!*sub_path || (strncmp(path, sub_path, strlen(sub_path)) == 0 && path[strlen(sub_path)] == '/'))
+        return NULL;
+    return arena_printf(a, "%s outside of %s", host, sub_path);
+}
+
 /* Returns the words for where the text leads, or NULL if it leads only here. */
 static const char *destination_find(struct arena *a, const char *text, const regex_t *mark,
-                                    const char *own_host)
+                                    const char *own_site)
 {
     const regoff_t length = (regoff_t)strlen(text);
     regmatch_t match = { .rm_so = 0, .rm_eo = length };
-    bool needs_own_host = false;
+    bool needs_own_site = false;
 
     while (regexec(mark, text, 1, &match, REG_STARTEND) == 0 && match.rm_eo > match.rm_so) {
         const char *address =
             memmem(text + match.rm_so, (size_t)(match.rm_eo - match.rm_so), SCHEME_END, strlen(SCHEME_END));
         if (address) {
-            const char *host = host_read(a, address + strlen(SCHEME_END));
-            if (*host && strcasecmp(host, own_host) != 0)
-                return host;
+            const char *destination = address_destination(a, address + strlen(SCHEME_END), own_site);
+            if (destination)
+                return destination;
         } else {
-            needs_own_host = true;
+            needs_own_site = true;
         }
         match = (regmatch_t){ .rm_so = match.rm_eo, .rm_eo = length };
     }
-    if (needs_own_host && !strstr(text, arena_printf(a, "%s/", own_host)))
+    if (needs_own_site && !strstr(text, arena_printf(a, "%s/", own_site)))
         return "other sources";
     return NULL;
 }
 
 const char *setup_lock_destination(struct arena *a, const char *text, const json_t *note,
-                                   const char *own_host)
+                                   const char *own_site)
 {
     regex_t mark;
 
@@ -100,7 +126,7 @@ const char *setup_lock_destination(struct arena *a, const char *text, const json
         cli_say("warning: some lock files were not checked, because the server's pattern is invalid");
         return NULL;
     }
-    const char *destination = destination_find(a, lock_simplify(a, text), &mark, own_host);
+    const char *destination = destination_find(a, lock_simplify(a, text), &mark, own_site);
     regfree(&mark);
     return destination;
 }
@@ -134,7 +160,7 @@ json_t *setup_locks_find(struct arena *a, const json_t *notes)
     return files;
 }
 
-void setup_locks_warn(struct arena *a, const json_t *notes, const char *own_host)
+void setup_locks_warn(struct arena *a, const json_t *notes, const char *own_site)
 {
     const json_t *note;
     json_t *own_notes;
@@ -145,7 +171,7 @@ void setup_locks_warn(struct arena *a, const json_t *notes, const char *own_host
     json_object_foreach (files, path, own_notes) {
         const char *text = setup_lock_read(a, path);
         json_array_foreach (own_notes, i, note) {
-            const char *destination = text ? setup_lock_destination(a, text, note, own_host) : NULL;
+            const char *destination = text ? setup_lock_destination(a, text, note, own_site) : NULL;
             if (destination)
                 setup_lock_warn(a, path, destination, note);
         }

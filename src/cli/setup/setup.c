@@ -23,6 +23,8 @@ struct setup {
     struct cli *cli;
     const char *repository;
     const char *host; /* of the repository's URL, with the port */
+    const char *site; /* the same with the server's sub-path */
+    bool is_hosted;
     const json_t *client;
     json_t *steps;      /* those that this command applies */
     json_t *host_files; /* the paths of the files that have one token for the host, as keys */
@@ -238,6 +240,22 @@ static bool step_apply(const struct setup *s, const json_t *step)
            (strcmp(change.after, change.before) == 0 || setup_journal_add(a, s->run, &change));
 }
 
+/* The client's file can have further sources that win over ours, such as the registry of an npm scope. They
+ * stay, because our upstream may lack their packages. */
+static bool other_sources_warn(const struct setup *s, const json_t *step)
+{
+    struct arena *a = &s->cli->arena;
+    const char *path = json_object_get(step, "mark") ? setup_file_find(a, step) : NULL;
+    const char *text = path ? setup_file_read(a, path) : NULL;
+    const char *destination = text ? setup_lock_destination(a, text, step, s->site) : NULL;
+
+    if (destination)
+        cli_say_tamed("warning: %s also leads to %.100s. Packages from there bypass Pantera and its blocks. "
+                      "Remove that entry if '%s' has these packages.",
+                      path, destination, s->repository);
+    return true;
+}
+
 /* Files, and the commands of configure. The other commands are the user's to run. */
 static void steps_choose(const struct setup *s, bool publish)
 {
@@ -325,7 +343,9 @@ static int setup_apply(struct setup *s, const json_t *needed, bool publish)
     if (publish)
         stage_print(s, stdout, "publish", s->steps);
     (void)fflush(stdout);
-    setup_locks_warn(&cli->arena, json_object_get(s->client, "configure"), s->host);
+    if (!s->is_hosted)
+        (void)steps_do(s, other_sources_warn);
+    setup_locks_warn(&cli->arena, json_object_get(s->client, "configure"), s->site);
     return CLI_OK;
 }
 
@@ -374,11 +394,19 @@ static const json_t *client_find(struct cli *cli, const json_t *answer, const ch
     return NULL;
 }
 
-const char *setup_host_of(struct arena *a, const json_t *answer)
+const char *setup_site_of(struct arena *a, const json_t *answer)
 {
-    const char *url = json_get_text(answer, "url"), *host = strstr(url, "://") ? strstr(url, "://") + 3 : url;
+    const char *url = json_get_text(answer, "url"), *site = strstr(url, "://") ? strstr(url, "://") + 3 : url;
+    const char *repository = strrchr(site, '/');
 
-    return arena_strndup(a, host, strcspn(host, "/"));
+    return repository ? arena_strndup(a, site, (size_t)(repository - site)) : site;
+}
+
+static const char *host_of(struct arena *a, const json_t *answer)
+{
+    const char *site = setup_site_of(a, answer);
+
+    return arena_strndup(a, site, strcspn(site, "/"));
 }
 
 /* `pantera setup --undo` accepts each name of the client, and its format. */
@@ -404,7 +432,9 @@ static int client_set_up(struct cli *cli, char **argv)
         return code;
     struct setup s = { .cli = cli,
                        .repository = argv[1],
-                       .host = setup_host_of(a, answer),
+                       .host = host_of(a, answer),
+                       .site = setup_site_of(a, answer),
+                       .is_hosted = strcmp(json_get_text(answer, "kind"), "hosted") == 0,
                        .client = client_find(cli, answer, argv[0], argv[1]),
                        .steps = json_in(a, json_array()),
                        .host_files = json_in(a, json_object()),
