@@ -73,8 +73,24 @@ static void take_bytes(struct source *s, const char *data, size_t size)
     s->read = true;
 }
 
+/* A document about one version is the first step of its download, and if the cooldown empties it, the client
+ * never asks for the file. So the refusal is recorded here, and lists leave the version out from then on. */
+static void refusal_record(const struct source *s)
+{
+    const char *version = s->document->variant;
+    const struct document_date *date = version ? document_date_find(&s->pub, version) : NULL;
+    const struct repo *repo = repo_ref_get(s->worker->registry, &s->repo);
+
+    if (!date || date->released_ms <= 0 || !repo)
+        return;
+    struct cooldown_verdict verdict =
+        policy_age_verdict(s->policy, version, date->released_ms, clock_wall_ms());
+    policy_record(s->worker, repo, s->document->package, version, &verdict);
+}
+
 static void on_dated(struct source *s)
 {
+    refusal_record(s);
     s->done(s, s->arg);
 }
 

@@ -205,9 +205,11 @@ def test_conda_without_shards_keeps_a_replaced_build(bench):
         offer("1.1", 1)
 
 
-def test_terraform_dates_providers_that_are_not_stored(bench):
-    ages = {"1.0.0": 400, "1.0.1": 300, "1.1.0": 200, "1.1.1": 1}
-    ages |= {f"2.{minor}.0": 100 for minor in range(16)} | {"3.0.0": 2}
+NEWER_LINES = {f"2.{minor}.0": 100 for minor in range(16)} | {"3.0.0": 2}
+
+
+def offer_provider(bench, ages):
+    """`ages`: in days, of each version. Returns the provider's folder."""
     folder, platforms = "v1/providers/acme/null", [{"os": "linux", "arch": "amd64"}]
     bench.offer(".well-known/terraform.json", {"providers.v1": "/v1/providers/"})
     bench.offer(f"{folder}/versions", {"versions": [{"version": v, "platforms": platforms} for v in ages]})
@@ -216,6 +218,26 @@ def test_terraform_dates_providers_that_are_not_stored(bench):
         bench.up.add(f"{version}.zip", data, days)
         archive = {"download_url": f"{bench.up.url}/{version}.zip", "shasum": sha256(data)}
         bench.offer(f"{folder}/{version}/download/linux/amd64", archive)
+    return folder
+
+
+def test_terraform_drops_a_backport_to_an_old_line_after_its_first_refusal(bench):
+    folder = offer_provider(bench, {"1.0.0": 400, "1.0.1": 1, "1.1.0": 200} | NEWER_LINES)
+    proxy = bench.proxy("terraform", cooldown=WEEK)
+
+    def listed():
+        versions = bench.admin.get(f"/{proxy}/{folder}/versions").json()["versions"]
+        return [entry["version"] for entry in versions if entry["version"] < "2"]
+
+    assert listed() == ["1.0.0", "1.0.1", "1.1.0"]
+    for version, status in (("1.0.0", 200), ("1.0.1", 404)):
+        bench.admin.get(f"/{proxy}/{folder}/{version}/download/linux/amd64", status)
+    wait_until("the list drops it", lambda: listed() == ["1.0.0", "1.1.0"])
+
+
+def test_terraform_dates_providers_that_are_not_stored(bench):
+    ages = {"1.0.0": 400, "1.0.1": 300, "1.1.0": 200, "1.1.1": 1} | NEWER_LINES
+    folder = offer_provider(bench, ages)
     proxy = bench.proxy("terraform", cooldown=WEEK)
     listed = bench.admin.get(f"/{proxy}/{folder}/versions").json()["versions"]
     assert [entry["version"] for entry in listed] == [v for v, days in ages.items() if days > 7]
