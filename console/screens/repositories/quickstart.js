@@ -46,9 +46,9 @@ async function presetCard(presets, formats, reader) {
   return card({title: t('presets'), actions: action(t('new preset'), add)}, rows(items, t('none.presets')));
 }
 
-/** @type {(about: Json, presets: Json[], name: string, reader: Reader) => HTMLElement} */
+/** @type {(about: Json, presets: Json[], replaces: Element|null, reader: Reader) => HTMLElement} */
 function quickstartForm(
-    {format, upstream_command: command, suggested_url: suggested}, presets, name, reader) {
+    {format, name, upstream_command: command, suggested_url: suggested}, presets, replaces, reader) {
   const own = presets.filter((preset) => preset.format === format);
   const hint = command ? [t('upstream command'), ' ', copyField(command)] : t('about upstream');
   const fields = [
@@ -63,7 +63,7 @@ function quickstartForm(
     tell(made.created.length ? t('created', {names: made.created.join(', ')}) : t('nothing created'));
   }
   const remotes = [{url: own[0]?.url ?? suggested}];
-  return form({fields, value: {format, name, remotes}, label: t('create and set up'), submit});
+  return form({fields, value: {format, name, remotes}, replaces, label: t('create and set up'), submit});
 }
 
 /** @type {ScreenMaker} */
@@ -75,14 +75,10 @@ export async function quickstart(_, query, reader) {
   const nameField = () => /** @type {HTMLInputElement|null} */ (place.querySelector('[name=name]'));
   const showPlan = () => planned.replaceChildren(...plan(nameField()?.value.trim() || '…'));
   const place = h('div', {oninput: showPlan});
-  let suggested = '';
   /** @param {string} format */
   function choose(format) {
     const about = formats[names.indexOf(format)];
-    const typed = nameField()?.value;
-    place.replaceChildren(
-        quickstartForm(about, presets, typed && typed !== suggested ? typed : about.name, reader));
-    suggested = about.name;
+    place.replaceChildren(quickstartForm(about, presets, place.querySelector('form'), reader));
     if (place.isConnected) history.replaceState(null, '', `?format=${format}`);
     showPlan();
   }

@@ -86,6 +86,21 @@ async function anotherType() {
   await heading('Home');
 }
 
+async function anotherFormat() {
+  const values = () =>
+      Promise.all(['url', 'name'].map((name) => page.locator(`[name=${name}]`).inputValue()));
+  await page.goto(`${home}/console/quickstart`);
+  await page.locator('[name=url]').fill('https://typed.example/all');
+  await page.getByRole('radio', {name: 'PyPI'}).check();
+  assert.deepEqual(await values(), ['https://typed.example/all', 'pypi']);
+  await fill('Name', 'mine');
+  await page.getByRole('radio', {name: 'Maven'}).check();
+  assert.deepEqual(await values(), ['https://typed.example/all', 'mine']);
+  await follow('Home');
+  await press('Discard changes');
+  await heading('Home');
+}
+
 async function role() {
   await page.goto(`${home}/console/roles/anonymous`);
   await fill('Add a repository', 'files');
@@ -103,5 +118,5 @@ await run(async () => {
   await inspect('sign-in-hint');
   await signIn();
   await heading('Home');
-  for (const part of [everyWayOut, dialogs, anotherType, role]) await part();
+  for (const part of [everyWayOut, dialogs, anotherType, anotherFormat, role]) await part();
 });
