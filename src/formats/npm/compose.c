@@ -45,7 +45,8 @@ struct composing {
     const struct text *texts_end; /* behind that of the last member */
     struct version_of *list;
     size_t count, capacity;
-    unsigned blocked, vulnerable;
+    unsigned blocked, vulnerable, young;
+    int64_t first_allowed_ms; /* when the first of the young versions leaves the cooldown */
     const char *vulnerable_version, *vulnerable_reason; /* of the last one that a rule refuses */
     const char *reason;                                 /* why a version is blocked */
     const char *wanted_reason; /* why the one version that is asked for is blocked, or NULL */
@@ -223,6 +224,10 @@ static bool allowed(struct composing *c, const struct document_source *s, const 
         return true;
     c->blocked++;
     c->reason = v.reason;
+    if (v.is_in_cooldown && strcmp(v.reason, "TOO_YOUNG") == 0) {
+        c->young++;
+        c->first_allowed_ms = clock_earlier(c->first_allowed_ms, v.until_ms);
+    }
     if (reason_is_vulnerable(v.reason)) {
         c->vulnerable++;
         c->vulnerable_version = arena_strdup(c->q->arena, version);
@@ -528,6 +533,18 @@ static enum err put_one(const struct composing *c, struct buf *b, const char *wa
     return OK;
 }
 
+static enum err all_blocked_fail(const struct composing *c, struct why *why)
+{
+    char time[32];
+
+    if (c->young < c->blocked || !c->first_allowed_ms)
+        return fail(why, ERR_FORBIDDEN, "all versions of '%.100s' are blocked (%s)", c->q->package,
+                    c->reason);
+    return fail(why, ERR_FORBIDDEN,
+                "all versions of '%.100s' are still in cooldown (%s). The first becomes available at %s",
+                c->q->package, c->reason, clock_rfc3339(c->first_allowed_ms, time));
+}
+
 static enum err answer_write(const struct composing *c, struct buf *ret, struct document_answer *answer,
                              struct why *why)
 {
@@ -536,8 +553,7 @@ static enum err answer_write(const struct composing *c, struct buf *ret, struct 
     enum err e = OK;
 
     if (!c->count && c->blocked)
-        return fail(why, ERR_FORBIDDEN, "every version of '%.100s' is blocked here (%s)", c->q->package,
-                    c->reason);
+        return all_blocked_fail(c, why);
     if (!c->count)
         return fail(why, ERR_NOT_FOUND, "package '%.100s' has no versions", c->q->package);
     answer->content_type = brief ? "application/vnd.npm.install-v1+json" : "application/json";

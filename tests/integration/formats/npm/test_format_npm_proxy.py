@@ -129,7 +129,7 @@ def test_cooldown(cluster, tmp_path, closing):
     assert "E403" in said and "lib" in said and "TOO_YOUNG" in said.upper().replace(" ", "_"), said
     assert not up.count("lib/-/lib-2.0.0.tgz")
     r = admin.repo("GET", "/mirror/new")
-    assert r.status == 403 and "every version" in r.json()["error"], r
+    assert r.status == 403 and "cooldown (TOO_YOUNG). The first becomes available" in r.json()["error"], r
     # Released by hand at one node, installed through another at once.
     admin.at(cluster.node(3)).must("POST", "/repositories/mirror/cooldown/unblock",
                                    {"artifact": "lib", "version": "2.0.0"})
