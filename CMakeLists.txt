@@ -13,6 +13,7 @@ option(PANTERA_ASAN "AddressSanitizer and UndefinedBehaviorSanitizer" OFF)
 option(PANTERA_TSAN "ThreadSanitizer" OFF)
 option(PANTERA_FUZZ "libFuzzer targets (clang)" OFF)
 option(PANTERA_TESTS "unit tests" ON)
+option(PANTERA_LIBS3 "libs3 as a second S3 client; the program then falls under GPL-3" ON)
 option(PANTERA_WERROR "warnings are errors; switch it off for a newer compiler" ON)
 
 add_compile_options(-Wall -Wextra $<$<BOOL:${PANTERA_WERROR}>:-Werror>
@@ -96,6 +97,9 @@ folder(parse src/parse sandbox PkgConfig::expat PkgConfig::md4c PkgConfig::md4c_
 folder(archive src/archive base PkgConfig::libarchive PkgConfig::zlib)
 folder(http src/http base llhttp)
 folder(client src/client base PkgConfig::libcurl)
+if(PANTERA_LIBS3)
+  include(cmake/libs3.cmake)
+endif()
 folder(storage storage base parse client PkgConfig::sqlite3)
 folder(cluster cluster storage http PkgConfig::raft)
 folder(upstream src/upstream storage client PkgConfig::zlib)

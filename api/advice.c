@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "api/internal.h"
+#include "pantera/blob.h"
 #include "pantera/meta/policy/advisory_rule.h"
 #include "pantera/auth/patterns.h"
 #include "pantera/base/json.h"
@@ -236,7 +237,7 @@ void advise_storage_location(struct http_request *req, int64_t repo_id, const ch
     struct alias_row row;
 
     if (alias_get(worker_of(req)->reader, &req->arena, repo_id, name, &row) == OK &&
-        !alias_same_location(json_in(&req->arena, json_loads(row.config, 0, NULL)), config))
+        !blob_same_location(json_in(&req->arena, json_loads(row.config, 0, NULL)), config))
         reply_warn(req,
                    "this points the storage at another folder or bucket; no other server may use that one");
 }

@@ -11,12 +11,17 @@ import http.client
 import random
 import threading
 import time
+from contextlib import closing
+
+import pytest
 
 from pantera import Client, figure, figure_of, wait_until
 from faults import Counters, Faults, all_ready, repeat_faults, seconds_of
 from register import ask
 from replicas import check_replicas
 from people import new_token
+from relay import FaultProxy
+from stores import running_store
 
 
 class Files:
@@ -142,6 +147,20 @@ def test_nothing_acknowledged_is_lost(small_disk, make_cluster, tmp_path):
     faults = Faults(seed, seconds, tmp_path, small_disk)
     cluster = faults.cluster = make_cluster("fs", {"gc": {"grace": "5s", "interval": "1s"}}, faults.prepare)
     survive(cluster, faults, seed, seconds)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("kind", ["libs3-strict", "azure"])
+def test_nothing_is_lost_in_a_bucket(small_disk, make_cluster, tmp_path, tmp_path_factory, kind):
+    """The bucket fails too."""
+    seed, seconds = seconds_of(0.3)
+    folder = tmp_path_factory.mktemp("store")
+    with running_store(kind, folder) as store, closing(FaultProxy(store.port)) as relay:
+        faults = Faults(seed, seconds, tmp_path, small_disk, relay)
+        config = {"gc": {"grace": "5s", "interval": "1s"}, "cache": {"bytes": 0}}
+        cluster = faults.cluster = make_cluster(store.storage("chaos", relay.port), config, faults.prepare)
+        survive(cluster, faults, seed, seconds)
+        cluster.stop()
 
 
 def survive(cluster, faults, seed, seconds):

@@ -129,6 +129,11 @@ json_t *cluster_unreachable(const struct cluster *c)
     return ids;
 }
 
+int cluster_member_without_libs3(const struct cluster *c)
+{
+    return atomic_load(&c->f_without_libs3);
+}
+
 void cluster_figures(const struct cluster *shared, struct cluster_figures *ret)
 {
     struct cluster *c = (struct cluster *)(uintptr_t)shared;

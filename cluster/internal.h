@@ -94,6 +94,7 @@ struct hello {
     unsigned recoveries;
     struct claim claim;
     bool upgrade_hold; /* it was started with a hold */
+    bool has_libs3;    /* its program was built with that library */
     char version[24];  /* of its program; "" before 0.4.0 */
     struct health health;
     int origin; /* as in cluster.copied */
@@ -189,6 +190,7 @@ struct cluster {
     _Atomic int f_state, f_leader;
     _Atomic unsigned f_members, f_reachable, f_slow;
     _Atomic int f_unreachable[MOST_MEMBERS]; /* ids, or 0 */
+    _Atomic int f_without_libs3;             /* an id, or 0 */
     _Atomic bool f_damaged, f_disputed;
     _Atomic uint64_t f_compared_rows, f_lag_us;
     _Atomic int64_t f_compared_ms;

@@ -210,13 +210,17 @@ bool node_follows(struct cluster *c, int leader, uint64_t term)
 static void publish_figures(struct cluster *c)
 {
     unsigned reachable = 0;
+    int without_libs3 = 0;
     for (unsigned i = 0; i < MOST_MEMBERS; i++)
         reachable += c->peers[i].id && c->peers[i].up;
     for (unsigned i = 0; i < MOST_MEMBERS; i++) {
         int id = i < c->raft.configuration.n ? (int)c->raft.configuration.servers[i].id : 0;
         const struct peer *p = id && id != cluster_node_id(c) ? peer_find(c, id) : NULL;
         atomic_store(&c->f_unreachable[i], p && !p->up ? id : 0);
+        if (p && !p->hello.has_libs3)
+            without_libs3 = id;
     }
+    atomic_store(&c->f_without_libs3, without_libs3);
     atomic_store(&c->f_term, c->raft.current_term);
     atomic_store(&c->f_last, raft_last_index(&c->raft));
     atomic_store(&c->f_commit, c->raft.commit_index);

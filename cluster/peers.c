@@ -7,6 +7,7 @@
 #include "cluster/internal.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
+#include "pantera/client/libs3.h"
 
 void node_name(int id, char ret[32])
 {
@@ -73,7 +74,7 @@ void hello_write(struct cluster *c, struct buf *b)
     history_claim(c, &claim);
     bool in_charge = c->running && guard_own_applied(&c->guard) && lease_leader_valid(c);
     buf_u8(b, (uint8_t)(c->diverged | c->leader << 1 | in_charge << 2 | c->options->upgrade_hold << 3 |
-                        c->health.is_stalled << 4));
+                        c->health.is_stalled << 4 | libs3_is_built_in() << 5));
     buf_u64(b, claim.term);
     buf_u64(b, claim.applied_term);
     buf_u64(b, claim.applied);
@@ -101,6 +102,7 @@ static void hello_members(struct cursor *at, struct hello *h)
     h->in_charge = state & 4;
     h->upgrade_hold = state & 8;
     h->health.is_stalled = state & 16;
+    h->has_libs3 = state & 32;
     h->claim.term = cursor_u64(at);
     h->claim.applied_term = cursor_u64(at);
     h->claim.applied = cursor_u64(at);

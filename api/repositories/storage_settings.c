@@ -10,6 +10,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/log.h"
+#include "pantera/blob.h"
 #include "pantera/meta/config_object.h"
 #include "pantera/meta/repositories/alias.h"
 #include "pantera/meta/repositories/storage_key.h"
@@ -125,7 +126,7 @@ void storage_settings_tick(struct worker *w)
     json_t *config = json_in(&a, stored_config(w));
     json_t *credentials = json_in(&a, json_deep_copy(json_object_get(w->config->storage, "credentials")));
     rotation.is_due = false;
-    if (tag && config && alias_same_location(config, w->config->storage)) {
+    if (tag && config && blob_same_location(config, w->config->storage)) {
         if (!json_equal(json_object_get(config, "credentials"), credentials)) {
             json_object_set(config, "credentials", credentials);
             rotation.change = change_new(w, config, tag);
@@ -150,7 +151,7 @@ void storage_settings_check(struct worker *w)
     if (!stored)
         return;
     /* Other kinds of credentials differ from node to node, so a test on this node proves nothing. */
-    if (storage_key_id(settings) && alias_same_location(stored, settings)) {
+    if (storage_key_id(settings) && blob_same_location(stored, settings)) {
         json_t *credentials = json_deep_copy(json_object_get(settings, "credentials"));
         if (meta_reader_schema(w->reader) < V0_6 &&
             !json_equal(json_object_get(stored, "credentials"), credentials))

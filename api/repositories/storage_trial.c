@@ -13,7 +13,11 @@
 
 const char *storage_key_id(const json_t *config)
 {
-    return json_string_at(json_object_get(config, "credentials"), "accessKeyId");
+    const json_t *credentials = json_object_get(config, "credentials");
+
+    /* Azure's keys have no ids. */
+    return json_object_get(credentials, "accountKey") ? json_string_at(config, "account")
+                                                      : json_string_at(credentials, "accessKeyId");
 }
 
 /* The store has no name, so that its failures do not count against the storage that is in use. */
@@ -75,7 +79,7 @@ void storage_trial_start(struct storage_trial *trial, struct worker *w, const ch
     struct store_usage usage;
 
     *trial = (struct storage_trial){ .worker = w, .done = done };
-    if (stored && alias_same_location(stored, config) && !json_equal(stored, config)) {
+    if (stored && blob_same_location(stored, config) && !json_equal(stored, config)) {
         bool is_empty = store_usage_get(w->reader, store, &usage) && usage.files == 0;
         trial->stored = json_incref(stored);
         trial->must_work = !is_empty && !has_same_credentials(stored, config);

@@ -140,7 +140,7 @@ static json_t *config_to_test(struct http_request *req, const char *store)
     if (alias_of_store(w->reader, a, store, &row) == OK)
         stored = json_in(a, json_loads(row.config, 0, NULL));
     if (!blob_has_test(config) || req->call->draft ||
-        (req->call->is_dry_run && !alias_same_location(stored, config)))
+        (req->call->is_dry_run && !blob_same_location(stored, config)))
         return NULL;
     /* If this rejects a mask, the operation will reject it too. */
     if (secrets_seal(a, key, alias_aad(a, store), config, stored, NULL) != OK ||
@@ -149,13 +149,34 @@ static json_t *config_to_test(struct http_request *req, const char *store)
     return config;
 }
 
+/* Every member must be able to open the storage. One that uses libs3 already may still get a new key. */
+static enum err members_check(struct http_request *req, const char *store, struct why *why)
+{
+    const struct worker *w = worker_of(req);
+    int member = cluster_member_without_libs3(w->cluster);
+    struct alias_row row;
+
+    if (!member || !blob_wants_libs3(req->call->body))
+        return OK;
+    if (alias_of_store(w->reader, &req->arena, store, &row) == OK &&
+        blob_wants_libs3(json_in(&req->arena, json_loads(row.config, 0, NULL))))
+        return OK;
+    return fail(why, ERR_CONFLICT,
+                "node %d was built without libs3, or is not running. Start it with a build that includes "
+                "libs3, or use the client builtin",
+                member);
+}
+
 static void put(struct http_request *req, int64_t repo_id, const char *name)
 {
+    const char *store = alias_store(&req->arena, repo_id, name);
     json_t *body = req->call->body;
     struct why why = { "" };
     enum err e = name_valid(name) ? blob_store_check(body, !cluster_alone(worker_of(req)->cluster), &why)
                                   : fail(&why, ERR_BAD_REQUEST, "not a valid alias name");
 
+    if (e == OK)
+        e = members_check(req, store, &why);
     if (e) {
         reply_fail(req, e, &why);
         return;
@@ -163,7 +184,6 @@ static void put(struct http_request *req, int64_t repo_id, const char *name)
     req->context = arena_memdup(&req->arena, &(struct put){ repo_id, name }, sizeof(struct put));
     if (req->call->is_dry_run)
         advise_storage_location(req, repo_id, name, body);
-    const char *store = alias_store(&req->arena, repo_id, name);
     const json_t *config = config_to_test(req, store);
     if (!config) {
         save(req);

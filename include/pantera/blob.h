@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* pantera/blob.h: stores immutable objects by key, in a folder or in S3.
- * What:      one `struct blob_store` for each storage alias and loop. There are two kinds: fs and
- *            s3.
+/* pantera/blob.h: stores immutable objects by key, in a folder or in a bucket.
+ * What:      one `struct blob_store` for each storage alias and loop. The kinds are fs, s3, azure and
+ *            gcs. What this file says about s3 also holds for the last two.
  * Not here:  names, reference counts, permissions (registry.h). A store knows only keys and bytes.
  * Keys:      "blobs/<2 hex>/<32 hex>", random. The caller chooses the key before it writes
  *            (blob_key_new). Keys are never used again, so a write never replaces an object and a
@@ -55,6 +55,9 @@ struct blob_store_options {
  * secrets. ERR_BAD_REQUEST names an unknown key or a wrong value, and what was expected. */
 enum err blob_store_check(const json_t *config, bool clustered, struct why *why); /* no I/O */
 void blob_store_needs(const json_t *config, struct version_need *need);           /* the marks of its keys */
+/* True if both configurations lead to the same objects. Either may be NULL. */
+bool blob_same_location(const json_t *a, const json_t *b);
+bool blob_wants_libs3(const json_t *config); /* `config` may be NULL */
 enum err blob_store_open(const struct blob_store_options *o, const json_t *config, struct blob_store **ret,
                          struct why *why);
 void blob_store_close(struct blob_store *s); /* when no op runs */
@@ -218,7 +221,7 @@ struct blob_test {
     unsigned passed;                      /* one bit for each essential kind of request that has worked */
     void (*on_done)(struct blob_test *t); /* private */
 };
-bool blob_has_test(const json_t *config); /* only stores of the kind s3 have one */
+bool blob_has_test(const json_t *config); /* only buckets have one */
 /* Writes, reads, lists and deletes a small object, without retries. Calls on_done once. */
 void blob_test(struct blob_store *s, struct blob_test *t, void (*on_done)(struct blob_test *t));
 

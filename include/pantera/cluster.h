@@ -121,6 +121,8 @@ unsigned cluster_recoveries(const struct cluster *c);
 enum disk_state cluster_disk(const struct cluster *c);
 /* The ids of the members to which this node has no connection, as a new array. */
 json_t *cluster_unreachable(const struct cluster *c);
+/* The id of another member that lacks libs3, or that this node has not heard from since it started; or 0. */
+int cluster_member_without_libs3(const struct cluster *c);
 /* Figures for /metrics. Does not wait for the cluster thread. */
 struct cluster_figures {
     uint64_t term, last_index, commit_index, applied_index, batches, ops, snapshots, elections, lease_waits,

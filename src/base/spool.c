@@ -43,20 +43,27 @@ static bool has_room(int fd, size_t size)
            (uint64_t)volume.f_bavail * volume.f_frsize >= size + 2 * (uint64_t)DISK_RESERVE;
 }
 
-enum err spool_write(struct spool *s, const char *data, size_t size)
+enum err spool_file_write(int fd, const char *data, size_t size, int64_t offset)
 {
-    if (size > SPOOL_MOST - s->size)
-        return ERR_TOO_BIG;
-    if (!has_room(s->fd, size))
+    if (!has_room(fd, size))
         return ERR_NO_SPACE;
     for (size_t done = 0; done < size;) {
-        ssize_t n = pwrite(s->fd, data + done, size - done, (off_t)(s->size + done));
+        ssize_t n = pwrite(fd, data + done, size - done, (off_t)offset + (off_t)done);
         if (n == 0 || (n < 0 && errno != EINTR))
             return n && errno != ENOSPC && errno != EDQUOT ? ERR_IO : ERR_NO_SPACE;
         done += n > 0 ? (size_t)n : 0;
     }
-    s->size += size;
     return OK;
+}
+
+enum err spool_write(struct spool *s, const char *data, size_t size)
+{
+    enum err e =
+        size > SPOOL_MOST - s->size ? ERR_TOO_BIG : spool_file_write(s->fd, data, size, (int64_t)s->size);
+
+    if (e == OK)
+        s->size += size;
+    return e;
 }
 
 enum err spool_read(const struct spool *s, char *ret)

@@ -38,6 +38,7 @@ static const struct queue_rules {
     [WORK_WRITER] = { "writer", 1, 1, 0, MEMORY_NONE },
     [WORK_DIRECTORY] = { "directory", 8, 8, 64, MEMORY_NONE },
     [WORK_MAIL] = { "mail", 2, 2, 200, MEMORY_NONE },
+    [WORK_LIBS3] = { "libs3", 64, 64, 0, MEMORY_NONE },
     [WORK_NAMES] = { "names", 32, 32, 1024, MEMORY_NONE },
 };
 

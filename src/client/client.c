@@ -8,6 +8,7 @@
 #include <pthread.h>
 #include <stdlib.h>
 
+#include "libs3_call.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
 #include "private.h"
@@ -357,12 +358,20 @@ enum err client_submit(struct client *c, struct client_request *r, struct why *w
 
 void client_resume(struct client_request *r)
 {
+    if (r->priv->is_libs3) {
+        libs3_resume(r->priv);
+        return;
+    }
     r->priv->resume = true;
     todo_add(r->priv);
 }
 
 void client_cancel(struct client_request *r)
 {
+    if (r->priv->is_libs3) {
+        libs3_cancel(r->priv);
+        return;
+    }
     r->priv->canceled = true;
     todo_add(r->priv);
 }

@@ -60,11 +60,14 @@ struct client_private {
     char guarded_host[CLIENT_HOST_BYTES]; /* of the URL, for the allow-list; "" if it is too long */
     unsigned guarded_port;
     bool body_begun;
+    bool is_libs3;                  /* this is a part of a struct libs3_call */
     bool guarded, refused, reached; /* refused, reached: the guard refused, allowed an address */
 };
 
 /* request.c */
 enum err request_prepare(struct client_private *p, struct why *why);
+void request_header_add(struct client_private *p, const char *name, size_t name_size, const char *value,
+                        size_t value_size);
 void request_free(struct client_private *p);
 enum err request_result(struct client_private *p, CURLcode code);
 /* Gives libcurl the time that remains. False: none remains for connecting. */

@@ -23,6 +23,18 @@ static char lower(char c)
     return c >= 'A' && c <= 'Z' ? (char)(c + 32) : c;
 }
 
+void request_header_add(struct client_private *p, const char *name, size_t name_size, const char *value,
+                        size_t value_size)
+{
+    for (size_t i = 0; i < name_size; i++) {
+        char l = lower(name[i]);
+        buf_add(&p->head, &l, 1);
+    }
+    buf_add(&p->head, "", 1);
+    buf_add(&p->head, value, value_size);
+    buf_add(&p->head, "", 1);
+}
+
 static bool head_add(struct client_private *p, const char *line, size_t size)
 {
     const char *colon = memchr(line, ':', size);
@@ -33,13 +45,7 @@ static bool head_add(struct client_private *p, const char *line, size_t size)
         value++;
     while (end > value && (end[-1] == '\r' || end[-1] == '\n' || end[-1] == ' ' || end[-1] == '\t'))
         end--;
-    for (const char *c = line; c < colon; c++) {
-        char l = lower(*c);
-        buf_add(&p->head, &l, 1);
-    }
-    buf_add(&p->head, "", 1);
-    buf_add(&p->head, value, (size_t)(end - value));
-    buf_add(&p->head, "", 1);
+    request_header_add(p, line, (size_t)(colon - line), value, (size_t)(end - value));
     return buf_err(&p->head) == OK;
 }
 

@@ -145,8 +145,14 @@ static enum err check_cluster(const struct build *b, struct why *why)
 
 static enum err check_storage(const struct build *b, struct why *why)
 {
-    static const char *const fs[] = { "meta.storage.path", NULL };
-    static const char *const s3[] = { "meta.storage.bucket", NULL };
+    static const struct {
+        const char *type, *required[3];
+    } types[] = {
+        { "fs", { "meta.storage.path" } },
+        { "s3", { "meta.storage.bucket" } },
+        { "azure", { "meta.storage.account", "meta.storage.container" } },
+        { "gcs", { "meta.storage.bucket" } },
+    };
     static const char *const basic[] = { "meta.storage.credentials.accessKeyId",
                                          "meta.storage.credentials.secretAccessKey", NULL };
     const json_t *o = b->config.storage;
@@ -156,15 +162,16 @@ static enum err check_storage(const struct build *b, struct why *why)
     if (!o)
         return OK;
     if (!type)
-        return fail(why, ERR_BAD_REQUEST, "meta.storage: needs meta.storage.type, fs or s3");
-    if (strcmp(type, "fs") != 0 && strcmp(type, "s3") != 0)
-        return fail(why, ERR_BAD_REQUEST, "%s: expected fs or s3, got '%s'", where, type);
+        return fail(why, ERR_BAD_REQUEST, "meta.storage: needs meta.storage.type: fs, s3, azure or gcs");
     if (credentials && strcmp(credentials, "basic") == 0) {
         enum err e = require(b, "meta.storage.credentials.type", basic, why);
         if (e)
             return e;
     }
-    return require(b, "meta.storage.type", type[0] == 'f' ? fs : s3, why);
+    for (size_t i = 0; i < sizeof types / sizeof *types; i++)
+        if (strcmp(type, types[i].type) == 0)
+            return require(b, "meta.storage.type", types[i].required, why);
+    return fail(why, ERR_BAD_REQUEST, "%s: expected fs, s3, azure or gcs, got '%s'", where, type);
 }
 
 /* True if only clients on this machine can connect to a node that listens on `host`. */

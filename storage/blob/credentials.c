@@ -5,7 +5,9 @@
  *   alias | env ──> web identity (token file on the pool ──> STS) ──> shared file (pool) ──>
  *   container (token file on the pool ──> agent) ──> IMDSv2 (token ──> role name ──> keys) ──> nothing found
  *
- * If that source fails, the attempt ends: using another identity would hide the failure. */
+ * If that source fails, the attempt ends: using another identity would hide the failure.
+ *
+ * Azure and Google have no chain, only a workload identity (bearer.h) or a fixed key. */
 #include "pantera/blob/credentials.h"
 
 #include <stdio.h>
@@ -14,8 +16,10 @@
 #include <time.h>
 
 #include "answer.h"
+#include "bearer.h"
 #include "pantera/base/buf.h"
 #include "pantera/base/clock.h"
+#include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "store.h"
 
@@ -25,6 +29,7 @@ enum {
     REFRESH_BEFORE_MS = 5 * 60 * 1000,
     RETRY_MS = 15 * 1000,         /* wait after a failed renewal of keys that are still valid */
     FILE_GOOD_MS = 5 * 60 * 1000, /* a shared file may be rotated: look again */
+    BEARER_SECONDS_MOST = 86400,
 };
 
 enum source {
@@ -33,13 +38,16 @@ enum source {
     SOURCE_PROFILE,
     SOURCE_WEB_IDENTITY,
     SOURCE_CONTAINER,
-    SOURCE_IMDS
+    SOURCE_IMDS,
+    SOURCE_BEARER
 };
 
 struct credentials {
     struct loop *loop;
     struct client *client;
     enum source source;
+    const struct bearer_source *bearer; /* of SOURCE_BEARER */
+    bool uses_proxy; /* the current request may; a proxy must not see the secrets of local agents */
     char *region, *profile;
     json_t *config; /* or NULL */
     /* the current keys; `expires_ms` is wall-clock time, 0: never */
@@ -107,7 +115,7 @@ static void finish(struct credentials *c, enum err e, const struct why *why)
 static void finish_failed(struct credentials *c, enum err e, const char *text)
 {
     struct why why;
-    finish(c, fail(&why, e, "AWS credentials: %s", text), &why);
+    finish(c, fail(&why, e, "%s: %s", c->bearer ? c->bearer->name : "AWS credentials", text), &why);
 }
 
 static void finish_keys(struct credentials *c, const char *access, const char *secret, const char *token,
@@ -159,8 +167,6 @@ static void on_done(struct client_request *r)
         c->on_answer(c, r->status);
 }
 
-static void on_sts(struct credentials *c, int status);
-
 static void ask(struct credentials *c, const char *method, const char *url, const char *header,
                 const char *body, void (*on_answer)(struct credentials *c, int status))
 {
@@ -175,7 +181,7 @@ static void ask(struct credentials *c, const char *method, const char *url, cons
         .headers = headers,
         .body = body,
         .body_size = body ? strlen(body) : 0,
-        .direct = on_answer != on_sts, /* a proxy must not see the secrets of this machine's own agents */
+        .direct = !c->uses_proxy,
         .connect_timeout_ms = 2000,
         .stall_timeout_ms = 5000,
         .total_timeout_ms = 10000,
@@ -294,7 +300,7 @@ static void ask_sts(struct credentials *c)
                                     percent_encode(&c->arena, c->role_arn, false),
                                     percent_encode(&c->arena, session ? session : "pantera", false),
                                     percent_encode(&c->arena, c->file_text, false));
-    c->source_exists = true;
+    c->source_exists = c->uses_proxy = true;
     ask(c, "POST", url, "Content-Type: application/x-www-form-urlencoded", body, on_sts);
 }
 
@@ -492,6 +498,59 @@ static void start_files(struct credentials *c)
         start_container(c);
 }
 
+/* --- the workload identity of Azure or Google --- */
+
+static void on_bearer(struct credentials *c, int status)
+{
+    const json_t *o = json_in(&c->arena, json_loadb(c->answer.data, c->answer.length, 0, NULL));
+    const char *token = json_get_text(o, "access_token");
+    int64_t seconds = json_integer_value(json_object_get(o, "expires_in"));
+    if (status != 200 || !*token || strpbrk(token, " \r\n") || seconds <= 0) {
+        const char *reason = json_get_text(o, "error_description");
+        finish_failed(c, ERR_STORE_DOWN,
+                      arena_printf(&c->arena, "the token service answers %d and gives no token%s%.*s", status,
+                                   *reason ? ": " : "", (int)strcspn(reason, "\r\n"), reason));
+        return;
+    }
+    keys_free(c);
+    c->token = strdup(token);
+    c->expires_ms = clock_wall_ms() + (seconds < BEARER_SECONDS_MOST ? seconds : BEARER_SECONDS_MOST) * 1000;
+    c->retry_at_ms = clock_wall_ms() + RETRY_MS; /* GKE repeats a token until shortly before it expires. */
+    c->stale = false;
+    finish(c, OK, NULL);
+}
+
+static void on_pod_token(struct work *work)
+{
+    struct credentials *c = container_of(work, struct credentials, work);
+    char *token = c->container_token;
+    struct bearer_request r;
+    struct why why;
+    c->container_token = NULL;
+    if (token)
+        token[strcspn(token, "\r\n")] = 0;
+    if (c->freed) {
+        credentials_destroy(c);
+    } else if (c->bearer->request(&c->arena, token, &r, &why) != OK) {
+        finish_failed(c, ERR_STORE_DOWN, why.text);
+    } else {
+        c->source_exists = true;
+        c->uses_proxy = !r.is_local;
+        ask(c, r.method, r.url, r.header, r.body, on_bearer);
+    }
+    free(token);
+}
+
+static void start_bearer(struct credentials *c)
+{
+    free(c->token_file);
+    c->token_file = copy_or_null(c->bearer->file_variable ? environment(c->bearer->file_variable) : NULL);
+    if (c->token_file)
+        work_submit(&c->work, c->loop, container_token_run, on_pod_token);
+    else
+        on_pod_token(&c->work);
+}
+
 /* --- an attempt --- */
 
 static void start(struct task *task)
@@ -505,6 +564,8 @@ static void start(struct task *task)
         finish_keys(c, access, secret, environment("AWS_SESSION_TOKEN"), 0);
     else if (c->source == SOURCE_CONTAINER)
         start_container(c);
+    else if (c->source == SOURCE_BEARER)
+        start_bearer(c);
     else if (c->source == SOURCE_IMDS)
         start_imds(c);
     else
@@ -516,7 +577,7 @@ static void fetch(struct credentials *c)
     if (c->fetching)
         return;
     c->fetching = true;
-    c->source_exists = false;
+    c->source_exists = c->uses_proxy = false;
     c->later.run = start;
     loop_post(c->loop, &c->later);
 }
@@ -524,7 +585,7 @@ static void fetch(struct credentials *c)
 bool credentials_now(struct credentials *c, struct sigv4_keys *ret)
 {
     int64_t left = c->expires_ms ? c->expires_ms - clock_wall_ms() : INT64_MAX;
-    if (!c->access || c->stale || left <= 0)
+    if ((!c->secret && !c->token) || c->stale || left <= 0)
         return false;
     if (left < REFRESH_BEFORE_MS && c->source != SOURCE_BASIC && clock_wall_ms() >= c->retry_at_ms)
         fetch(c);
@@ -566,68 +627,108 @@ static const struct blob_config_key basic_keys[] = {
     { 0 },
 }, profile_keys[] = {
     { "type", JSON_STRING, true, V0_1 }, { "profile", JSON_STRING, true, V0_1 }, { 0 },
+}, shared_keys[] = {
+    { "type", JSON_STRING, true, V0_6 }, { "accountKey", JSON_STRING, true, V0_6 }, { 0 },
 }, plain_keys[] = {
     { "type", JSON_STRING, true, V0_1 }, { 0 },
 };
 
+/* The first kind of each store is its default. */
 static const struct kind {
-    const char *name;
+    const char *name, *store;
     enum source source;
     const struct blob_config_key *keys;
     int since;
+    const struct bearer_source *bearer;
 } kinds[] = {
-    { "basic", SOURCE_BASIC, basic_keys, V0_1 },
-    { "default", SOURCE_DEFAULT, plain_keys, V0_1 },
-    { "profile", SOURCE_PROFILE, profile_keys, V0_1 },
-    { "web-identity", SOURCE_WEB_IDENTITY, plain_keys, V0_1 },
-    { "imds", SOURCE_IMDS, plain_keys, V0_1 },
-    { "container", SOURCE_CONTAINER, plain_keys, V0_3 },
+    { "default", "s3", SOURCE_DEFAULT, plain_keys, V0_1 },
+    { "basic", "s3", SOURCE_BASIC, basic_keys, V0_1 },
+    { "profile", "s3", SOURCE_PROFILE, profile_keys, V0_1 },
+    { "web-identity", "s3", SOURCE_WEB_IDENTITY, plain_keys, V0_1 },
+    { "container", "s3", SOURCE_CONTAINER, plain_keys, V0_3 },
+    { "imds", "s3", SOURCE_IMDS, plain_keys, V0_1 },
+    { "workload-identity", "azure", SOURCE_BEARER, plain_keys, V0_6, &azure_identity },
+    { "shared-key", "azure", SOURCE_BASIC, shared_keys, V0_6 },
+    { "workload-identity", "gcs", SOURCE_BEARER, plain_keys, V0_6, &google_identity },
 };
 
-static const struct kind *kind_of(const json_t *config)
+static const struct kind *kind_of(const json_t *storage)
 {
-    const char *type = config ? json_string_value(json_object_get(config, "type")) : "default";
-    for (size_t i = 0; type && i < sizeof kinds / sizeof kinds[0]; i++)
-        if (strcmp(kinds[i].name, type) == 0)
+    const json_t *config = json_object_get(storage, "credentials");
+    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
+        if (strcmp(kinds[i].store, json_get_text(storage, "type")) == 0 &&
+            (!config || strcmp(kinds[i].name, json_get_text(config, "type")) == 0))
             return &kinds[i];
     return NULL;
 }
 
-enum err credentials_check(const json_t *config, struct why *why)
+static enum err kind_refuse(const json_t *storage, struct why *why)
 {
-    const struct kind *kind = kind_of(config);
-    if (!kind)
-        return fail_input(why, "credentials.type",
-                          "storage: credentials.type: expected basic, default, "
-                          "profile, web-identity, container or imds");
-    return config ? blob_config_check(config, "credentials.", kind->keys, why) : OK;
+    char names[128] = "";
+    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
+        if (strcmp(kinds[i].store, json_get_text(storage, "type")) == 0)
+            snprintf(names + strlen(names), sizeof names - strlen(names), "%s%s", *names ? ", " : "",
+                     kinds[i].name);
+    return fail_input(why, "credentials.type", "storage: credentials.type: expected one of %s", names);
 }
 
-void credentials_needs(const json_t *config, struct version_need *need)
+static enum err account_key_check(const char *key, struct why *why)
 {
-    const struct kind *kind = kind_of(config);
+    struct arena a;
+    size_t size;
+    arena_init(&a);
+    bool is_valid = strstr(key, "***") /* a mask, which stands for the stored key */ ||
+                    base64_decode(&a, key, strlen(key), &size);
+    arena_release(&a);
+    return is_valid
+               ? OK
+               : fail_input(why, "credentials.accountKey",
+                            "storage: credentials.accountKey: expected the key in base64, not a connection "
+                            "string");
+}
+
+enum err credentials_check(const json_t *storage, struct why *why)
+{
+    const json_t *config = json_object_get(storage, "credentials");
+    const struct kind *kind = kind_of(storage);
+    if (!kind)
+        return kind_refuse(storage, why);
+    enum err e = config ? blob_config_check(config, "credentials.", kind->keys, why) : OK;
+    if (e == OK && kind->bearer && json_string_at(storage, "endpoint"))
+        return bearer_endpoint_check(kind->bearer, json_string_at(storage, "endpoint"), why);
+    if (e == OK && json_string_at(config, "accountKey"))
+        return account_key_check(json_string_at(config, "accountKey"), why);
+    return e;
+}
+
+void credentials_needs(const json_t *storage, struct version_need *need)
+{
+    const struct kind *kind = kind_of(storage);
     if (!kind)
         return;
     version_need_note(need, kind->since, "the type '%s' of credentials", kind->name);
-    blob_config_needs(config, kind->keys, need);
+    blob_config_needs(json_object_get(storage, "credentials"), kind->keys, need);
 }
 
-static void source_set(struct credentials *c, const json_t *config)
+static void source_set(struct credentials *c, const json_t *storage)
 {
+    const json_t *config = json_object_get(storage, "credentials");
+    const char *account_key = json_string_at(config, "accountKey");
     keys_free(c);
     free(c->profile);
     json_decref(c->config);
     c->config = json_deep_copy(config);
-    c->source = kind_of(config)->source;
+    c->source = kind_of(storage)->source;
+    c->bearer = kind_of(storage)->bearer;
     c->access = copy_or_null(json_string_value(json_object_get(config, "accessKeyId")));
-    c->secret = copy_or_null(json_string_value(json_object_get(config, "secretAccessKey")));
+    c->secret = copy_or_null(account_key ? account_key : json_string_at(config, "secretAccessKey"));
     c->token = copy_or_null(json_string_value(json_object_get(config, "sessionToken")));
     c->profile = copy_or_null(json_string_value(json_object_get(config, "profile")));
     c->expires_ms = c->retry_at_ms = 0;
     c->stale = false;
 }
 
-struct credentials *credentials_new(struct loop *loop, struct client *client, const json_t *config,
+struct credentials *credentials_new(struct loop *loop, struct client *client, const json_t *storage,
                                     const char *region)
 {
     struct credentials *c = calloc(1, sizeof *c);
@@ -637,17 +738,18 @@ struct credentials *credentials_new(struct loop *loop, struct client *client, co
     c->region = strdup(region);
     arena_init(&c->arena);
     buf_init(&c->answer, ANSWER_BYTES);
-    source_set(c, config);
+    source_set(c, storage);
     return c;
 }
 
-bool credentials_replace(struct credentials *c, const json_t *config)
+bool credentials_replace(struct credentials *c, const json_t *storage)
 {
+    const json_t *config = json_object_get(storage, "credentials");
     if (config == c->config || json_equal(config, c->config))
         return true;
     if (c->fetching)
         return false;
-    source_set(c, config);
+    source_set(c, storage);
     return true;
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The `s3` store: configuration, open and close, presigned URLs. Streams are in s3_put.c and
- * s3_get.c, deleting is in s3_delete.c. */
+/* The `s3` store's configuration, and opening and closing for every store that uses a bucket. Streams are in
+ * s3_put.c and s3_get.c, deleting is in s3_delete.c. */
 #include "s3.h"
 
 #include <stdio.h>
@@ -11,6 +11,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/gen.h"
 #include "pantera/base/text.h"
+#include "pantera/client/libs3.h"
 
 enum { LINK_SECONDS = 60, LINK_SECONDS_MOST = 3600 };
 
@@ -23,7 +24,7 @@ static const struct blob_config_key s3_keys[] = {
     { "ca-file", JSON_STRING, false, V0_1 },    { "credentials", JSON_OBJECT, false, V0_1 },
     { "multipart", JSON_OBJECT, false, V0_1 },  { "http", JSON_OBJECT, false, V0_1 },
     { "encryption", JSON_OBJECT, false, V0_3 }, { "redirect", JSON_OBJECT, false, V0_4 },
-    { 0 },
+    { "client", JSON_STRING, false, V0_6 },     { 0 },
 }, redirect_keys[] = {
     { "min-size", JSON_INTEGER, true, V0_4 },   { "seconds", JSON_INTEGER, false, V0_4 }, { 0 },
 }, encryption_keys[] = {
@@ -53,13 +54,18 @@ static bool made_of(const char *text, const char *characters)
 static enum err check_names(const json_t *config, struct why *why)
 {
     const char *bucket = text_of(config, "bucket", ""), *region = text_of(config, "region", "r");
-    const char *prefix = text_of(config, "prefix", "p");
     if (!made_of(bucket, MIXED) || strlen(bucket) < 3 || strlen(bucket) > 63)
         return fail_input(why, "bucket",
                           "storage: bucket: expected 3 to 63 letters, digits, '-', "
                           "'.'");
     if (!made_of(region, MIXED) || strlen(region) >= S3_REGION_BYTES)
         return fail_input(why, "region", "storage: region: expected a name such as eu-central-1");
+    return OK;
+}
+
+static enum err check_prefix(const json_t *config, struct why *why)
+{
+    const char *prefix = text_of(config, "prefix", "p");
     if (!made_of(prefix, MIXED "/") || strlen(prefix) > 512 || prefix[0] == '/' ||
         prefix[strlen(prefix) - 1] == '/' || strstr(prefix, "..") || strstr(prefix, "//"))
         return fail_input(why, "prefix",
@@ -69,18 +75,22 @@ static enum err check_names(const json_t *config, struct why *why)
 }
 
 /* "http[s]://host[:port]" and at most a '/' after it. */
-static enum err check_endpoint(const json_t *config, struct why *why)
+bool bucket_origin_is_valid(const char *endpoint)
 {
-    const char *endpoint = text_of(config, "endpoint", NULL), *host;
-    if (!endpoint)
-        return OK;
-    host = strncasecmp(endpoint, "https://", 8) == 0  ? endpoint + 8
-           : strncasecmp(endpoint, "http://", 7) == 0 ? endpoint + 7
-                                                      : "";
+    const char *host = strncasecmp(endpoint, "https://", 8) == 0  ? endpoint + 8
+                       : strncasecmp(endpoint, "http://", 7) == 0 ? endpoint + 7
+                                                                  : "";
     size_t n = strspn(host, MIXED ":[]");
-    if (n == 0 || n > 255 || (host[n] && strcmp(host + n, "/") != 0))
+    return n > 0 && n <= 255 && (!host[n] || strcmp(host + n, "/") == 0);
+}
+
+enum err s3_location_check(const json_t *config, struct why *why)
+{
+    const char *endpoint = text_of(config, "endpoint", NULL);
+    enum err e = check_names(config, why);
+    if (e == OK && endpoint && !bucket_origin_is_valid(endpoint))
         return fail_input(why, "endpoint", "storage: endpoint: expected http[s]://host[:port]");
-    return OK;
+    return e;
 }
 
 static enum err check_numbers(const json_t *config, struct why *why)
@@ -140,20 +150,42 @@ static enum err check_redirect(const json_t *redirect, struct why *why)
     return OK;
 }
 
+bool blob_wants_libs3(const json_t *config)
+{
+    return strcmp(text_of(config, "client", ""), "libs3") == 0;
+}
+
+static enum err check_client(const json_t *config, struct why *why)
+{
+    if (!blob_wants_libs3(config) && strcmp(text_of(config, "client", "builtin"), "builtin") != 0)
+        return fail_input(why, "client", "storage: client: expected builtin or libs3");
+    if (blob_wants_libs3(config) && !libs3_is_built_in())
+        return fail_input(why, "client",
+                          "storage: client: this program was built without libs3, which is licensed under "
+                          "GPL-3. Use the client builtin, or build Pantera from source");
+    return OK;
+}
+
+enum err bucket_settings_check(const json_t *config, struct why *why)
+{
+    enum err e = check_prefix(config, why);
+    if (e == OK && json_object_get(config, "redirect"))
+        e = check_redirect(json_object_get(config, "redirect"), why);
+    if (e == OK)
+        e = credentials_check(config, why);
+    return e == OK ? check_numbers(config, why) : e;
+}
+
 static enum err s3_judge(const json_t *config, bool clustered, struct why *why)
 {
     enum err e = blob_config_check(config, "", s3_keys, why);
     if (e == OK)
-        e = check_names(config, why);
-    if (e == OK)
-        e = check_endpoint(config, why);
+        e = s3_location_check(config, why);
     if (e == OK && json_object_get(config, "encryption"))
         e = check_encryption(json_object_get(config, "encryption"), why);
-    if (e == OK && json_object_get(config, "redirect"))
-        e = check_redirect(json_object_get(config, "redirect"), why);
     if (e == OK)
-        e = credentials_check(json_object_get(config, "credentials"), why);
-    return e == OK ? check_numbers(config, why) : e;
+        e = check_client(config, why);
+    return e == OK ? bucket_settings_check(config, why) : e;
 }
 
 static void s3_needs(const json_t *config, struct version_need *need)
@@ -163,7 +195,7 @@ static void s3_needs(const json_t *config, struct version_need *need)
     blob_config_needs(json_object_get(config, "multipart"), multipart_keys, need);
     blob_config_needs(json_object_get(config, "http"), http_keys, need);
     blob_config_needs(json_object_get(config, "redirect"), redirect_keys, need);
-    credentials_needs(json_object_get(config, "credentials"), need);
+    credentials_needs(config, need);
 }
 
 /* --- life --- */
@@ -183,7 +215,10 @@ static void set_origin(struct s3_store *s)
     struct arena a;
     arena_init(&a);
     char *host = endpoint ? arena_strdup(&a, endpoint + (plain ? 7 : 8)) : aws_host(&a, "s3", s->region);
-    host[strcspn(host, "/")] = 0;
+    char *path = strchrnul(host, '/');
+    free(s->account_path);
+    s->account_path = strndup(path, strlen(path) - text_has_suffix(path, "/"));
+    *path = 0;
     const char *standard = plain ? ":80" : ":443";
     size_t n = strlen(host), m = strlen(standard);
     if (n > m && strcmp(host + n - m, standard) == 0)
@@ -207,9 +242,8 @@ bool s3_region_set(struct s3_store *s, const char *region)
     return true;
 }
 
-static void set_place(struct s3_store *s, const json_t *config)
+static void set_place(struct s3_store *s, const json_t *config, const char *endpoint)
 {
-    const char *endpoint = text_of(config, "endpoint", NULL);
     const json_t *style = json_object_get(config, "path-style");
     s->endpoint = endpoint ? strdup(endpoint) : NULL;
     /* The wildcard in the certificate of AWS does not cover a bucket whose name has dots. */
@@ -262,28 +296,35 @@ static void open_cache(struct s3_store *s, const struct blob_store_options *o)
     work_submit(&scan->work, o->loop, scan_run, on_scanned);
 }
 
-static enum err s3_open(const struct blob_store_options *o, const json_t *config, struct blob_store **ret,
-                        struct why *why)
+enum err bucket_open(const struct blob_store_options *o, const json_t *config,
+                     const struct bucket_place *place, struct blob_store **ret, struct why *why)
 {
     const json_t *http = json_object_get(config, "http"), *redirect = json_object_get(config, "redirect");
     struct s3_store *s = calloc(1, sizeof *s);
     check(o->client != NULL);
     if (!s)
         return fail(why, ERR_UNAVAILABLE, "out of memory for a store");
-    s->base.ops = &blob_s3_ops;
+    s->base.ops = place->ops;
+    s->protocol = place->protocol;
     s->base.loop = o->loop;
     s->refs = 1;
     s->client = o->client;
     s->config_reload = o->config_reload;
     s->reload_arg = o->reload_arg;
     s->name = o->name ? strdup(o->name) : NULL;
-    s->bucket = strdup(text_of(config, "bucket", ""));
+    s->config = json_deep_copy(config);
+    json_object_del(s->config, "credentials");
+    s->account = strdup(place->account ? place->account : "");
+    s->bucket = strdup(place->bucket);
     s->prefix = strdup(text_of(config, "prefix", ""));
     const char *ca = text_of(config, "ca-file", NULL);
     s->ca_file = ca ? strdup(ca) : NULL;
     s->spool_dir = strdup(o->cache_dir ? o->cache_dir : "");
     s->part_bytes = number_of(json_object_get(config, "multipart"), "part-size", S3_PART_BYTES);
-    s->sign_parts = !json_is_false(json_object_get(json_object_get(config, "multipart"), "sign-parts"));
+    bool protects_parts = !json_is_false(json_object_get(json_object_get(config, "multipart"), "sign-parts"));
+    s->sign_parts = protects_parts && s->protocol->signs_body && s->protocol->parts;
+    s->wants_md5 = protects_parts && !s->protocol->signs_body;
+    s->unlisted = !s->protocol->parts || !s->protocol->parts->has_upload_id;
     s->connect_ms = number_of(http, "connect-timeout", S3_CONNECT_MS);
     s->stall_ms = number_of(http, "stall-timeout", S3_STALL_MS);
     s->retry_ms = number_of(http, "retry-timeout", S3_RETRY_MS);
@@ -291,21 +332,23 @@ static enum err s3_open(const struct blob_store_options *o, const json_t *config
     s->base.redirect_bytes = json_integer_value(json_object_get(redirect, "min-size"));
     s->base.redirect_seconds = redirect ? number_of(redirect, "seconds", LINK_SECONDS) : 0;
     s->fails_fast = o->fails_fast;
-    set_place(s, config);
+    set_place(s, config, place->endpoint);
     set_encryption(s, json_object_get(config, "encryption"));
-    s->credentials = credentials_new(o->loop, o->client, json_object_get(config, "credentials"), s->region);
+    s->credentials = credentials_new(o->loop, o->client, config, s->region);
     open_cache(s, o);
     uv_timer_init(&o->loop->uv, &s->timer);
     *ret = &s->base;
     return OK;
 }
 
-/* A key goes only to the location for which it was stored. */
-static bool has_location(const struct s3_store *s, const json_t *config)
+static enum err s3_open(const struct blob_store_options *o, const json_t *config, struct blob_store **ret,
+                        struct why *why)
 {
-    return strcmp(text_of(config, "bucket", ""), s->bucket) == 0 &&
-           strcmp(text_of(config, "prefix", ""), s->prefix) == 0 &&
-           strcmp(text_of(config, "endpoint", ""), s->endpoint ? s->endpoint : "") == 0;
+    const struct bucket_place place = { .ops = &blob_s3_ops,
+                                        .protocol = blob_wants_libs3(config) ? &libs3_protocol : &s3_protocol,
+                                        .bucket = text_of(config, "bucket", ""),
+                                        .endpoint = text_of(config, "endpoint", NULL) };
+    return bucket_open(o, config, &place, ret, why);
 }
 
 void s3_credentials_refresh(struct s3_store *s)
@@ -315,9 +358,9 @@ void s3_credentials_refresh(struct s3_store *s)
     if (stamp == s->config_stamp || !s->config_reload || s->closed)
         return;
     json_t *config = s->config_reload(s->name, s->reload_arg);
-    const json_t *credentials = json_object_get(config, "credentials");
-    bool applies = has_location(s, config) && credentials_check(credentials, NULL) == OK;
-    if (!applies || credentials_replace(s->credentials, credentials))
+    /* A key goes only to the location for which it was stored. */
+    bool applies = blob_same_location(s->config, config) && credentials_check(config, NULL) == OK;
+    if (!applies || credentials_replace(s->credentials, config))
         s->config_stamp = stamp;
     json_decref(config);
 }
@@ -337,6 +380,12 @@ static void on_timer_closed(uv_handle_t *handle)
     struct s3_store *s = container_of((uv_timer_t *)handle, struct s3_store, timer);
     free(s->name);
     free(s->spool_dir);
+    json_decref(s->config);
+    free(s->account);
+    free(s->account_path);
+    free(s->delegation);
+    free(s->bookmark.key);
+    free(s->bookmark.marker);
     free(s->bucket);
     free(s->endpoint);
     for (char **header = s->encryption_headers; *header; header++)
@@ -358,7 +407,7 @@ void s3_unref(struct s3_store *s)
     uv_close((uv_handle_t *)&s->timer, on_timer_closed);
 }
 
-static void s3_close(struct blob_store *store)
+void bucket_close(struct blob_store *store)
 {
     struct s3_store *s = s3_of(store);
     s->closed = true;
@@ -419,12 +468,12 @@ void s3_delay_cancel(struct s3_store *s, struct s3_delay *d)
 
 /* --- small operations --- */
 
-static int s3_open_now(struct blob_store *s, const char *key)
+int bucket_open_now(struct blob_store *s, const char *key)
 {
     return s3_of(s)->cache ? blob_cache_get(s3_of(s)->cache, key) : -1;
 }
 
-static bool s3_doubt_copy(struct blob_store *s, const char *key)
+bool bucket_doubt_copy(struct blob_store *s, const char *key)
 {
     struct blob_cache *cache = s3_of(s)->cache;
     if (cache)
@@ -432,46 +481,20 @@ static bool s3_doubt_copy(struct blob_store *s, const char *key)
     return cache != NULL;
 }
 
-static enum err s3_presign(struct blob_store *store, const char *key, unsigned seconds, struct arena *arena,
-                           char **ret_url)
+enum err bucket_presign(struct blob_store *store, const char *key, unsigned seconds, struct arena *arena,
+                        char **ret_url)
 {
     struct s3_store *s = s3_of(store);
     struct sigv4_keys keys;
+    if (!s->protocol->presign)
+        return ERR_NOT_IMPLEMENTED;
     if (!credentials_now(s->credentials, &keys)) {
         credentials_prefetch(s->credentials);
         return ERR_AGAIN;
     }
-    const char *path = s3_object_path(s, arena, key);
-    struct sigv4_request r = { .method = "GET",
-                               .host = s->host,
-                               .path = path,
-                               .query = "",
-                               .region = s->region,
-                               .service = "s3",
-                               .wall_ms = clock_wall_ms() };
-    *ret_url = arena_printf(arena, "%s%s?%s", s->origin, path, sigv4_presign(arena, &r, &keys, seconds));
-    return OK;
+    return s->protocol->presign(s, &keys, key, seconds, arena, ret_url);
 }
 
 const struct blob_ops blob_s3_ops = {
-    .type = "s3",
-    .judge = s3_judge,
-    .needs = s3_needs,
-    .open = s3_open,
-    .close = s3_close,
-    .put_begin = s3_put_begin,
-    .put_write = s3_put_write,
-    .put_finish = s3_put_finish,
-    .put_abort = s3_put_abort,
-    .get_open = s3_get_open,
-    .get_more = s3_get_more,
-    .get_close = s3_get_close,
-    .open_now = s3_open_now,
-    .doubt_copy = s3_doubt_copy,
-    .is_there = s3_check,
-    .delete = s3_delete,
-    .list = s3_list,
-    .test = s3_test,
-    .watch = s3_watch,
-    .presign = s3_presign,
+    .type = "s3", .judge = s3_judge, .needs = s3_needs, .open = s3_open, BUCKET_OPS
 };

@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Shared by the files of the `s3` store: the store, its timers, and the signed request with retries
- * that all operations use. s3.c: open, close, presign. s3_call.c: one operation on the server.
- * s3_put.c, s3_get.c: streams. s3_delete.c: delete. */
+/* Shared by the files of the stores that use a bucket (`s3`, `azure` and `gcs`): the store, its timers, and
+ * the signed request with retries that all operations use. protocol.h has what differs between them.
+ * s3.c: open, close, presign. s3_call.c: one operation on the server. s3_put.c, s3_get.c: streams.
+ * s3_delete.c: delete. */
 #ifndef BLOB_S3_H
 #define BLOB_S3_H
 
 #include "cache.h"
 #include "pantera/blob/credentials.h"
 #include "pantera/base/buf.h"
+#include "protocol.h"
 #include "store.h"
 
 enum {
@@ -25,6 +27,8 @@ enum {
     S3_SAMPLE_KEY_BYTES = 40,
 };
 
+#define S3_OBJECT_MOST ((int64_t)S3_PART_MOST * S3_PARTS_MOST)
+
 /* A timer of an operation. All timers of a store share one uv handle. */
 struct s3_delay {
     struct s3_delay *next;
@@ -34,6 +38,7 @@ struct s3_delay {
 
 struct s3_store {
     struct blob_store base;
+    const struct bucket_protocol *protocol;
     unsigned refs;
     struct client *client;
     struct credentials *credentials;
@@ -43,7 +48,13 @@ struct s3_store {
     char *name;
     uint64_t config_stamp;
     struct blob_cache *cache; /* or NULL */
+    json_t *config;           /* as it was opened, without the credentials */
     char *bucket, *prefix, *ca_file;
+    char *account, *account_path;        /* Azure's; the path is "" unless the endpoint has one */
+    struct azure_delegation *delegation; /* azure_sign.c; or NULL */
+    struct {
+        char *key, *marker;       /* The page after `key` has this marker. */
+    } bookmark;                   /* s3_list.c */
     char *endpoint;               /* NULL: the one that AWS has for the region */
     char region[S3_REGION_BYTES]; /* changes if the server names another one */
     char *encryption_headers[4];  /* "name:value" for requests that create an object; ends with NULL */
@@ -61,6 +72,34 @@ struct s3_store {
     uv_timer_t timer;
     struct s3_delay *delays;
 };
+
+/* For the blob_ops of a service. */
+struct bucket_place {
+    const struct blob_ops *ops;
+    const struct bucket_protocol *protocol;
+    const char *account, *bucket; /* `account` may be NULL */
+    const char *endpoint;         /* NULL: the one that AWS has for the region */
+};
+enum err bucket_open(const struct blob_store_options *o, const json_t *config,
+                     const struct bucket_place *place, struct blob_store **ret, struct why *why);
+/* Checks the keys that all services have: prefix, credentials, multipart, http and redirect. */
+enum err bucket_settings_check(const json_t *config, struct why *why);
+enum err s3_location_check(const json_t *config, struct why *why); /* bucket, region and endpoint */
+bool bucket_origin_is_valid(const char *endpoint);
+void bucket_close(struct blob_store *s);
+int bucket_open_now(struct blob_store *s, const char *key);
+bool bucket_doubt_copy(struct blob_store *s, const char *key);
+enum err bucket_presign(struct blob_store *s, const char *key, unsigned seconds, struct arena *a,
+                        char **ret_url);
+#define BUCKET_OPS                                                                                           \
+    .close = bucket_close, .put_begin = s3_put_begin, .put_write = s3_put_write,                             \
+    .put_finish = s3_put_finish, .put_abort = s3_put_abort, .get_open = s3_get_open,                         \
+    .get_more = s3_get_more, .get_close = s3_get_close, .open_now = bucket_open_now,                         \
+    .doubt_copy = bucket_doubt_copy, .is_there = s3_check, .delete = s3_delete, .list = s3_list,             \
+    .test = s3_test, .watch = s3_watch, .presign = bucket_presign
+
+/* "name=value&", or "" if the value is empty. */
+const char *query_parameter(struct arena *a, const char *name, const char *value);
 
 struct s3_store *s3_of(struct blob_store *s);
 void s3_ref(struct s3_store *s);
@@ -90,19 +129,22 @@ struct s3_call {
     const char *query; /* canonical; "" */
     const void *body;
     size_t body_size;
-    const char *body_hash;  /* hex; NULL: there is no body */
-    bool conditional;       /* send If-None-Match: * if the server supports it */
-    bool creates;           /* send the store's encryption_headers */
-    const char *result;     /* a 200 needs a root element whose name begins so; NULL: any body */
-    bool optional;          /* its outcome says nothing about the store's health */
-    bool is_probe;          /* stays out of the latency metric */
-    bool brief;             /* one short attempt; also set for calls that meet an outage */
-    size_t answer_limit;    /* of an XML answer, in bytes; 0: S3_ANSWER_BYTES */
-    unsigned patience;      /* multiplies the store's time limits; 0: 1 */
-    bool ranged;            /* GET of the part at offset, length */
-    bool continues;         /* it is a later part of a download */
-    int64_t offset, length; /* of a GET: a retry continues where the last attempt ended */
-    int64_t object_size;    /* an answer to a range must not name another size; 0: any */
+    int body_fd;                      /* has the `body_size` bytes if `body` is NULL; only for libs3 */
+    const struct page_question *page; /* of a listing: s3_list_prepare */
+    bool of_account;                  /* Azure: the request is not about the container */
+    const char *body_hash;            /* hex; NULL: there is no body */
+    bool conditional;                 /* send If-None-Match: * if the server supports it */
+    bool creates;                     /* send the store's encryption_headers */
+    const char *result;               /* a 200 needs a root element whose name begins so; NULL: any body */
+    bool optional;                    /* its outcome says nothing about the store's health */
+    bool is_probe;                    /* stays out of the latency metric */
+    bool brief;                       /* one short attempt; also set for calls that meet an outage */
+    size_t answer_limit;              /* of an XML answer, in bytes; 0: S3_ANSWER_BYTES */
+    unsigned patience;                /* multiplies the store's time limits; 0: 1 */
+    bool ranged;                      /* GET of the part at offset, length */
+    bool continues;                   /* it is a later part of a download or an upload */
+    int64_t offset, length;           /* of a GET: a retry continues where the last attempt ended */
+    int64_t object_size;              /* an answer to a range must not name another size; 0: any */
     /* A GET's bytes; false: not taken, they come again after s3_call_resume. */
     bool (*on_data)(struct s3_call *c, const void *data, size_t size);
     s3_call_done *on_done;
@@ -116,6 +158,7 @@ struct s3_call {
     int64_t received;  /* of a GET */
     /* private */
     struct client_request request;
+    int64_t attempt_end; /* of a GET: `received` when this attempt has all that it asked for */
     struct credentials_wait wait;
     struct s3_delay delay;
     struct arena arena;            /* of one attempt */
@@ -132,6 +175,8 @@ struct s3_call {
 /* Clears the call and sets what every call needs. The key "" is the bucket. */
 void s3_call_prepare(struct s3_call *c, struct s3_store *s, const char *method, const char *key,
                      s3_call_done *on_done);
+/* Makes a prepared GET of the bucket a listing. `a` must outlive the call. */
+void s3_list_prepare(struct s3_call *c, struct arena *a, const struct page_question *page);
 void s3_call_start(struct s3_call *c);
 void s3_call_resume(struct s3_call *c);
 void s3_call_cancel(struct s3_call *c);   /* on_done comes, later, with ERR_CANCELED */

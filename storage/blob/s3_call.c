@@ -16,17 +16,17 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "answer.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/ids.h"
 #include "pantera/base/text.h"
 #include "pantera/base/url_mask.h"
+#include "pantera/client/libs3.h"
 #include "s3.h"
 
-enum { BACKOFF_FIRST_MS = 200, BACKOFF_MOST_MS = 4000, STALL_LEAST_MS = 500, HEADERS_MOST = 12 };
-
-#define EMPTY_HASH "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
+enum { BACKOFF_FIRST_MS = 200, BACKOFF_MOST_MS = 4000, STALL_LEAST_MS = 500 };
 
 static void call_try(struct s3_call *c);
 
@@ -73,7 +73,8 @@ static void call_end(struct s3_call *c, enum err e, const struct why *why)
 static void call_fail(struct s3_call *c, enum err e, const char *text)
 {
     struct why why;
-    call_end(c, fail_because(&why, e, c->cause, "S3 %s: %s", c->method, text), &why);
+    call_end(c, fail_because(&why, e, c->cause, "%s %s: %s", c->store->protocol->name, c->method, text),
+             &why);
 }
 
 static unsigned patience(const struct s3_call *c)
@@ -115,8 +116,7 @@ static void call_measure(struct s3_call *c)
 /* A download that has begun and a multipart upload keep their retries, because they have much to lose. */
 static bool may_fail_fast(const struct s3_call *c)
 {
-    return c->store->fails_fast && c != c->store->recheck && !c->received && !c->continues &&
-           !strstr(c->query, "uploadId=");
+    return c->store->fails_fast && c != c->store->recheck && !c->received && !c->continues;
 }
 
 static void on_rechecked(struct s3_call *c, enum err e, const struct why *why)
@@ -271,15 +271,29 @@ static void on_inquired(struct s3_call *c, bool missing)
         refusal_end(c, ERR_STORE_DOWN, "the server answers 403 AccessDenied; allow s3:GetObject");
 }
 
+/* Gives the call S3's status for the service's error, and returns S3's code. */
+static const char *error_translate(struct s3_call *c, const char *code)
+{
+    for (const struct error_synonym *error = c->store->protocol->errors; error && error->code; error++)
+        if (code_is(code, error->code)) {
+            c->status = error->s3_status;
+            return error->s3_code;
+        }
+    return code;
+}
+
 static void judge_refusal(struct s3_call *c)
 {
     const char *code = answer_text(&c->arena, &c->answer, "Code");
     char *message = answer_text(&c->arena, &c->answer, "Message");
-    if (message) /* A URL that is cut off before its '@' could no longer be masked. */
+    if (message) { /* A URL that is cut off before its '@' could no longer be masked. */
         url_credentials_mask(message);
+        message[strcspn(message, "\r\n")] = 0; /* Azure adds lines with a request id and the time. */
+    }
     const char *otherwise = c->status / 100 == 2 ? "without a result" : "";
     const char *text = arena_printf(&c->arena, "the server answers %d %.60s%s%.100s", c->status,
                                     code ? code : otherwise, message ? ": " : "", message ? message : "");
+    code = error_translate(c, code);
     c->denied = c->status == 403 && code_is(code, "AccessDenied");
     c->cause = code_is(code, "InvalidObjectState") ? CAUSE_ARCHIVED : CAUSE_NONE;
     if (!retryable(c, code))
@@ -289,7 +303,7 @@ static void judge_refusal(struct s3_call *c)
         call_delay(c, 0);
     } else if (retryable(c, code)) {
         call_again(c, ERR_STORE_DOWN, text);
-    } else if (c->denied && c->on_data) {
+    } else if (c->denied && c->on_data && !c->store->protocol->role) {
         s3_denied_inquire(c, on_inquired);
     } else {
         refusal_end(c, err_from_s3(c, code), text);
@@ -334,8 +348,10 @@ static void on_answered(struct client_request *r)
         judge_unanswered(c);
     else if (c->status / 100 != 2 || lacks_result(c))
         judge_refusal(c);
-    else if (c->on_data && c->received != c->length)
+    else if (c->on_data && c->received != c->attempt_end)
         call_again(c, ERR_STORE_DOWN, "the answer ended early");
+    else if (c->on_data && c->received != c->length)
+        call_try(c); /* for the next range */
     else {
         blob_outage_end(c->store->base.health);
         call_end(c, OK, &(struct why){ "" });
@@ -355,16 +371,21 @@ static bool content_range_fits(const struct s3_call *c, const char *range)
     return first == c->offset + c->received;
 }
 
+static bool asks_for_range(const struct s3_call *c)
+{
+    return c->on_data && (c->ranged || c->received > 0 || c->attempt_end < c->length);
+}
+
 /* A GET's head must promise exactly the bytes that were asked for. */
 static void on_head(struct client_request *r)
 {
     struct s3_call *c = r->arg;
-    int64_t expected = c->length - c->received;
+    int64_t expected = c->attempt_end - c->received;
     call_measure(c);
     if (r->status / 100 != 2 || !c->on_data)
         return;
     blob_outage_end(c->store->base.health);
-    bool partial = c->ranged || c->received > 0;
+    bool partial = asks_for_range(c);
     const char *range = client_header(r, "content-range");
     if (r->status != (partial ? 206 : 200) || (r->length >= 0 && r->length != expected)) {
         c->wrong_head = true;
@@ -388,7 +409,7 @@ static bool on_data(struct client_request *r, const void *data, size_t size)
     }
     if (c->canceled)
         return true;
-    if ((int64_t)size > c->length - c->received) {
+    if ((int64_t)size > c->attempt_end - c->received) {
         c->wrong_head = true;
         fail(&c->head_why, ERR_IO, "the server sends more than was asked for");
         client_cancel(r);
@@ -410,51 +431,52 @@ const char *s3_full_key(const struct s3_store *s, struct arena *a, const char *k
 
 const char *s3_object_path(const struct s3_store *s, struct arena *a, const char *key)
 {
+    const char *bucket = s->path_style ? arena_printf(a, "%s/%s", s->account_path, s->bucket) : "";
     if (!key[0]) /* the bucket itself */
-        return percent_encode(a, arena_printf(a, "/%s", s->path_style ? s->bucket : ""), true);
-    return percent_encode(a,
-                          arena_printf(a, "/%s%s%s", s->path_style ? s->bucket : "", s->path_style ? "/" : "",
-                                       s3_full_key(s, a, key)),
-                          true);
+        return percent_encode(a, *bucket ? bucket : "/", true);
+    return percent_encode(a, arena_printf(a, "%s/%s", bucket, s3_full_key(s, a, key)), true);
 }
 
 static const char *const *call_headers(struct s3_call *c, const struct sigv4_keys *keys, const char *path)
 {
     struct arena *a = &c->arena;
-    const char **out = arena_alloc(a, HEADERS_MOST * sizeof *out),
-               **extra = arena_alloc(a, HEADERS_MOST * sizeof *extra);
-    const char *hash = c->body_hash ? c->body_hash : EMPTY_HASH;
-    unsigned n = 0, m = 0;
-    char date[17];
-    struct sigv4_request r = {
-        .method = c->method,
-        .host = c->store->host,
-        .path = path,
-        .query = c->query,
-        .payload_hash = hash,
-        .headers = extra,
-        .region = c->store->region,
-        .service = "s3",
-        .wall_ms = clock_wall_ms(),
-    };
-    if (c->conditional && !c->store->unconditional)
-        extra[m++] = "if-none-match:*";
-    if (c->on_data && (c->ranged || c->received > 0))
-        extra[m++] = arena_printf(a, "range:bytes=%lld-%lld", (long long)(c->offset + c->received),
-                                  (long long)(c->offset + c->length - 1));
+    struct header_lines *h = arena_alloc(a, sizeof *h);
+    if (asks_for_range(c))
+        header_lines_add(h, arena_printf(a, "range:bytes=%lld-%lld", (long long)(c->offset + c->received),
+                                         (long long)(c->offset + c->attempt_end - 1)));
     if (c->md5[0])
-        extra[m++] = arena_printf(a, "content-md5:%s", c->md5);
-    for (char **header = c->store->encryption_headers; c->creates && *header; header++)
-        extra[m++] = *header;
-    for (unsigned i = 0; i < m; i++)
-        out[n++] = extra[i];
-    sigv4_date(r.wall_ms, date);
-    out[n++] = arena_printf(a, "x-amz-date: %s", date);
-    out[n++] = arena_printf(a, "x-amz-content-sha256: %s", hash);
-    if (keys->token)
-        out[n++] = arena_printf(a, "x-amz-security-token: %s", keys->token);
-    out[n++] = arena_printf(a, "Authorization: %s", sigv4_authorization(a, &r, keys));
-    return out;
+        header_lines_add(h, arena_printf(a, "content-md5:%s", c->md5));
+    c->store->protocol->sign(c, keys, path, h);
+    return h->lines;
+}
+
+static enum err submit_to_libs3(struct s3_call *c, struct why *why)
+{
+    const struct s3_store *s = c->store;
+    size_t range_bytes = c->on_data ? (size_t)(c->attempt_end - c->received) : 0;
+    struct libs3_target target = { .host = s->path_style ? s->host : s->host + strlen(s->bucket) + 1,
+                                   .bucket = s->bucket,
+                                   .is_secure = strncmp(s->origin, "https:", 6) == 0,
+                                   .is_path_style = s->path_style,
+                                   .key = c->page ? NULL : s3_full_key(s, &c->arena, c->key),
+                                   .body_fd = c->body_fd,
+                                   .response_max =
+                                       range_bytes > c->answer.limit ? range_bytes : c->answer.limit };
+    if (c->page) {
+        const char *marker = *c->page->marker ? c->page->marker : c->page->after;
+        target.prefix = c->page->prefix;
+        target.marker = *marker ? marker : NULL;
+        target.delimiter = c->page->is_folder ? "/" : NULL;
+        target.max_keys = c->page->limit;
+    }
+    return libs3_submit(s->client, &c->request, &target, why);
+}
+
+/* libs3 cannot pause a download, so it reads one in ranges that fit into memory. */
+static int64_t attempt_end_of(const struct s3_call *c)
+{
+    int64_t end = c->store->protocol->uses_libs3 ? c->received + (int64_t)libs3_range_bytes() : c->length;
+    return end < c->length ? end : c->length;
 }
 
 static void call_send(struct s3_call *c, const struct sigv4_keys *keys)
@@ -463,7 +485,9 @@ static void call_send(struct s3_call *c, const struct sigv4_keys *keys)
     struct s3_store *s = c->store;
     arena_reset(&c->arena);
     buf_clear(&c->answer);
-    const char *path = s3_object_path(s, &c->arena, c->key);
+    const char *path = c->of_account ? arena_printf(&c->arena, "%s/", s->account_path)
+                                     : s3_object_path(s, &c->arena, c->key);
+    c->attempt_end = attempt_end_of(c);
     uint64_t left = time_left(c), stall = (uint64_t)s->stall_ms * patience(c);
     stall = left < stall ? left : stall;
     if (c->brief && stall > S3_BRIEF_MS)
@@ -486,7 +510,9 @@ static void call_send(struct s3_call *c, const struct sigv4_keys *keys)
     memcpy(c->region, s->region, sizeof c->region);
     c->tries++;
     c->sent_us = clock_mono_us();
-    c->in_flight = client_submit(s->client, &c->request, &why) == OK;
+    enum err e =
+        s->protocol->uses_libs3 ? submit_to_libs3(c, &why) : client_submit(s->client, &c->request, &why);
+    c->in_flight = e == OK;
     if (!c->in_flight)
         call_again(c, ERR_STORE_DOWN, why.text);
 }
@@ -509,12 +535,25 @@ static void on_keys(struct credentials_wait *w, enum err e, const struct why *wh
         call_fail(c, ERR_STORE_DOWN, "the credentials have expired");
 }
 
+/* After an error the digest is wrong, so the server rejects the request. */
+static void file_digest(struct digester *digester, int fd, size_t size)
+{
+    char piece[64 << 10];
+    ssize_t n;
+    for (size_t done = 0; done < size && (n = pread(fd, piece, sizeof piece, (off_t)done)) > 0;
+         done += (size_t)n)
+        digester_update(digester, piece, (size_t)n);
+}
+
 static void md5_run(struct work *work)
 {
     struct s3_call *c = container_of(work, struct s3_call, md5_work);
     struct digester *digester = digester_new(DIGEST_MD5);
     struct digest_values values;
-    digester_update(digester, c->body, c->body_size);
+    if (c->body)
+        digester_update(digester, c->body, c->body_size);
+    else
+        file_digest(digester, c->body_fd, c->body_size);
     digester_final(digester, &values);
     digester_free(digester);
     snprintf(c->md5, sizeof c->md5, "%s", base64_encode(&c->arena, values.md5, sizeof values.md5));

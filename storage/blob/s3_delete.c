@@ -30,6 +30,7 @@ static void start(struct s3_delete *x, const char *method, const char *key, cons
 {
     s3_call_prepare(&x->call, x->store, method, key, on_done);
     x->call.query = query;
+    x->call.continues = key[0] && query[0]; /* an abort keeps its retries */
     x->call.optional = !key[0] || x->delete->optional;
     s3_call_start(&x->call);
 }

@@ -83,8 +83,6 @@ void s3_denied_inquire(struct s3_call *denied, void (*done)(struct s3_call *deni
     x->done = done;
     const char *key = s3_full_key(denied->store, &x->arena, denied->key);
     s3_sample_prepare(&x->call, denied->store, "GET", "", on_listed);
-    x->call.query =
-        arena_printf(&x->arena, "list-type=2&max-keys=1&prefix=%s", percent_encode(&x->arena, key, false));
-    x->call.result = "List";
+    s3_list_prepare(&x->call, &x->arena, &(struct page_question){ key, "", "", .limit = 1 });
     s3_call_start(&x->call);
 }

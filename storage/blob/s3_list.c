@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lists a folder of the `s3` store with ListObjectsV2. A server may send a page without objects and say that
- * more follow, for example after many deletions in a bucket with versions. Callers continue after the last
- * name that they got, so this file follows such pages until it has a name or the list ends. */
+/* Lists a folder of a bucket. A server may send a page without objects and say that more follow, for example
+ * after many deletions in a bucket with versions. Callers continue after the last name that they got, so this
+ * file follows such pages until it has a name or the list ends.
+ *
+ * Azure cannot begin after a name, so earlier names are skipped here. The store remembers where its last page
+ * ended, which saves a caller that goes through a whole folder from reading it again and again. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -9,76 +12,106 @@
 #include "pantera/base/text.h"
 #include "s3.h"
 
-enum { LIST_BYTES = 4 << 20 }; /* 1000 objects, with keys of at most 1024 bytes */
+enum { PAGE_OBJECTS = 1000, LIST_BYTES = 4 << 20 }; /* keys have at most 1024 bytes */
 
 struct s3_list {
     struct s3_call call;
     struct arena arena;
     struct blob_list *list;
-    const char *folder;     /* with the store's prefix, and a slash at the end */
-    const char *token;      /* the page that was asked for; "": the first one */
-    const char *next_token; /* from the answer, or NULL */
-    const char *key;        /* of the object whose element is being read, or NULL */
+    struct page_question page;
+    const char *next_marker; /* from the answer, or "" */
+    const char *key;         /* of the object whose element is being read, or NULL */
     int64_t size;
 };
 
-static void page_ask(struct s3_list *x, const char *token);
+void s3_list_prepare(struct s3_call *c, struct arena *a, const struct page_question *page)
+{
+    const struct listing_protocol *listing = c->store->protocol->listing;
+
+    c->page = arena_memdup(a, page, sizeof *page);
+    c->query = listing->query(a, page);
+    c->result = listing->root;
+}
+
+static void page_ask(struct s3_list *x, const char *marker);
 
 static void on_element(void *arg, const char *path, const char *text)
 {
     struct s3_list *x = arg;
+    const struct listing_protocol *listing = x->call.store->protocol->listing;
 
     if (strcmp(path, "IsTruncated") == 0) {
         x->list->more = strcmp(text, "true") == 0;
-    } else if (strcmp(path, "NextContinuationToken") == 0) {
-        x->next_token = arena_strdup(&x->arena, text);
-    } else if (strcmp(path, "Contents/Key") == 0) {
+    } else if (strcmp(path, listing->marker) == 0) {
+        x->next_marker = arena_strdup(&x->arena, text);
+    } else if (strcmp(path, listing->key) == 0) {
         x->key = arena_strdup(&x->arena, text);
-    } else if (strcmp(path, "Contents/Size") == 0) {
+    } else if (strcmp(path, listing->size) == 0) {
         x->size = strtoll(text, NULL, 10);
-    } else if (strcmp(path, "Contents") == 0) {
-        if (x->key && strlen(x->key) > strlen(x->folder))
-            blob_list_add(x->list, x->key + strlen(x->folder), x->size);
+    } else if (strcmp(path, listing->entry) == 0) {
+        bool is_wanted = x->key && (!listing->ignores_after || strcmp(x->key, x->page.after) > 0);
+        if (is_wanted && strlen(x->key) > strlen(x->page.prefix))
+            blob_list_add(x->list, x->key + strlen(x->page.prefix), x->size);
         x->key = NULL;
     }
+}
+
+static void bookmark_set(struct s3_store *s, struct s3_list *x)
+{
+    const struct blob_list *l = x->list;
+
+    free(s->bookmark.key);
+    free(s->bookmark.marker);
+    s->bookmark.key = strdup(arena_printf(&x->arena, "%s%s", x->page.prefix, l->entries[l->count - 1].name));
+    s->bookmark.marker = strdup(x->next_marker);
+    check(s->bookmark.key && s->bookmark.marker);
+}
+
+/* A bookmark serves only the next listing, because an old marker could skip a key that was added since. */
+static const char *bookmark_take(struct s3_store *s, struct s3_list *x)
+{
+    bool fits = s->bookmark.key && strcmp(s->bookmark.key, x->page.after) == 0;
+
+    if (!fits)
+        return "";
+    free(s->bookmark.key);
+    s->bookmark.key = NULL;
+    return arena_strdup(&x->arena, s->bookmark.marker);
 }
 
 static void on_page(struct s3_call *c, enum err e, const struct why *why)
 {
     struct s3_list *x = container_of(c, struct s3_list, call);
+    bool ignores_after = c->store->protocol->listing->ignores_after;
     struct blob_list *l = x->list;
     struct why text = *why;
 
     l->more = false;
-    x->next_token = NULL;
+    x->next_marker = "";
     if (e == OK && !answer_read(&x->arena, &c->answer, on_element, x))
         e = fail(&text, ERR_IO, "the server's list of objects is not readable");
+    if (ignores_after)
+        l->more = *x->next_marker != 0;
     if (e == OK && l->more && !l->count) {
-        if (x->next_token && *x->next_token && strcmp(x->next_token, x->token) != 0) {
-            page_ask(x, x->next_token);
+        if (*x->next_marker && strcmp(x->next_marker, x->page.marker) != 0) {
+            page_ask(x, x->next_marker);
             return;
         }
         e = fail(&text, ERR_IO, "the server says that its list of objects goes on, but not where");
     }
+    if (e == OK && l->more && ignores_after)
+        bookmark_set(c->store, x);
     arena_release(&x->arena);
     free(x);
     l->on_done(l, e, &text);
 }
 
-static void page_ask(struct s3_list *x, const char *token)
+static void page_ask(struct s3_list *x, const char *marker)
 {
-    struct arena *a = &x->arena;
-    const char *after =
-        x->list->after[0] && !*token ? arena_printf(a, "%s%s", x->folder, x->list->after) : "";
-
-    x->token = token;
+    x->page.marker = marker;
     s3_call_prepare(&x->call, s3_of(x->list->store), "GET", "", on_page);
+    s3_list_prepare(&x->call, &x->arena, &x->page);
     x->call.answer_limit = LIST_BYTES;
-    x->call.result = "List";
-    x->call.query = arena_printf(a, "%s%s%sdelimiter=%%2F&list-type=2&max-keys=1000&prefix=%s%s%s",
-                                 *token ? "continuation-token=" : "", percent_encode(a, token, false),
-                                 *token ? "&" : "", percent_encode(a, x->folder, false),
-                                 *after ? "&start-after=" : "", percent_encode(a, after, false));
     s3_call_start(&x->call);
 }
 
@@ -89,6 +122,11 @@ void s3_list(struct blob_store *s, struct blob_list *l)
     check(x != NULL);
     arena_init(&x->arena);
     x->list = l;
-    x->folder = arena_printf(&x->arena, "%s/", s3_full_key(s3_of(s), &x->arena, l->folder));
-    page_ask(x, "");
+    const char *folder = arena_printf(&x->arena, "%s/", s3_full_key(s3_of(s), &x->arena, l->folder));
+    x->page =
+        (struct page_question){ .prefix = folder,
+                                .after = *l->after ? arena_printf(&x->arena, "%s%s", folder, l->after) : "",
+                                .limit = PAGE_OBJECTS,
+                                .is_folder = true };
+    page_ask(x, bookmark_take(s3_of(s), x));
 }

@@ -53,7 +53,7 @@ static void on_answered(struct s3_call *c, enum err e, const struct why *why)
 
     if (e == ERR_NOT_FOUND || (c->denied && p->hides_missing))
         probe_end(p, OK, NULL);
-    else if (c->denied && !p->is_stopped)
+    else if (c->denied && !p->is_stopped && !p->store->protocol->role)
         s3_denied_inquire(c, on_inquired);
     else
         probe_end(p, e, why_text(why, e));
@@ -65,7 +65,7 @@ static void on_deadline(struct s3_delay *timer)
     struct s3_probe *p = container_of(timer, struct s3_probe, timer);
     struct why why;
 
-    fail(&why, ERR_STORE_DOWN, "S3 GET: no answer within %d ms", S3_BRIEF_MS);
+    fail(&why, ERR_STORE_DOWN, "%s GET: no answer within %d ms", p->store->protocol->name, S3_BRIEF_MS);
     p->due_ms = blob_probe_failed(p->store->base.health, p->began_ms, FAILURE_TIMEOUT, why.text);
     p->began_ms = clock_mono_ms();
     p->has_timed_out = true;

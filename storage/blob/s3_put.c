@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Writing to the `s3` store. Bytes are copied into part buffers on the loop and digested on the
+/* Writing to a bucket. Bytes are copied into part buffers on the loop and digested on the
  * pool. An object that fits one part is sent with one PUT, a larger one as a multipart upload with up
  * to three parts in memory: one is filled while two are sent.
+ *
+ * libs3 has no multipart uploads. Its parts are "sent" into a file, and completing is one PUT of that file.
  *
  * A part that outgrows WINDOW_BYTES reserves its memory. If the node has none, the part goes through that
  * window into a file. It returns into memory when it can be sent, so no upload waits for another's client.
@@ -24,6 +26,7 @@
 #include "pantera/base/spool.h"
 #include "pantera/base/text.h"
 #include "s3.h"
+#include "staged_file.h"
 
 enum { BUFFERS = 3, HASH_BYTES = 256 << 10, XML_BYTES = 4 << 20 };
 enum { WINDOW_BYTES = 128 << 10, MEMORY_POLL_MS = 20 };
@@ -65,14 +68,16 @@ struct s3_put {
     enum put_state state;
     struct part parts[BUFFERS];
     unsigned last_number; /* of the newest part */
-    char **etags;         /* by part number - 1 */
-    unsigned etag_count, sent_count;
+    json_t *etags;        /* by part number - 1; null until the part has arrived */
+    unsigned sent_count;
     char *upload_query;     /* "uploadId=...", or NULL */
     struct s3_call control; /* create, single, complete, verify, abort */
     struct buf xml;
     char xml_hash[65];
-    unsigned calls;       /* counts the running S3 calls and the running hashes of parts */
-    struct part *spooled; /* the newest part, while its beginning is in the file; or NULL */
+    struct staged_file *staged; /* has the parts if the protocol cannot send them; or NULL */
+    bool staging;               /* a part is being written there */
+    unsigned calls;             /* counts the running S3 calls and the running hashes of parts */
+    struct part *spooled;       /* the newest part, while its beginning is in the file; or NULL */
     struct s3_delay memory_poll;
     bool spooling; /* spool_work or memory_poll runs, and counts as a call */
     /* used by the pool while `spooling` */
@@ -85,6 +90,7 @@ struct s3_put {
     const char *hash_at;
     size_t hash_size;
     bool hash_last;
+    char whole_hash[65]; /* up to the end of the last digested part */
     /* used by the loop */
     const char *pending;
     size_t pending_size;
@@ -104,6 +110,12 @@ static void put_fail(struct s3_put *u, enum err e, const struct why *why)
         return;
     u->err = e;
     u->why = *why;
+}
+
+static void put_fail_text(struct s3_put *u, enum err e, const char *text)
+{
+    struct why why;
+    put_fail(u, fail(&why, e, "%s upload: %s", u->store->protocol->name, text), &why);
 }
 
 /* --- part buffers --- */
@@ -190,13 +202,13 @@ static struct part *part_to_fill(struct s3_put *u)
     if (!p || (held && p->share == MEMORY_NONE && !plenty))
         return NULL;
     if (u->last_number == S3_PARTS_MOST) {
-        put_fail(u, ERR_TOO_BIG,
-                 &(struct why){ "S3 upload: more than 10,000 parts; send Content-Length, or raise the "
-                                "storage's multipart.part-size" });
+        put_fail_text(u, ERR_TOO_BIG,
+                      "more than 10,000 parts; send Content-Length, or raise the "
+                      "storage's multipart.part-size");
         return NULL;
     }
     if (!part_map(p, capacity)) {
-        put_fail(u, ERR_TOO_BIG, &(struct why){ "S3 upload: out of memory" });
+        put_fail_text(u, ERR_TOO_BIG, "out of memory");
         return NULL;
     }
     if (held && !part_reserve(p, MEMORY_PARTS_FILLING))
@@ -265,9 +277,9 @@ static void spooling_end(struct s3_put *u)
     u->spooling = false;
     u->calls--;
     if (u->spool_err != OK)
-        put_fail(u, ERR_UNAVAILABLE,
-                 &(struct why){ "S3 upload: other uploads use this node's memory, and its cache folder is "
-                                "full or fails; try again" });
+        put_fail_text(u, ERR_UNAVAILABLE,
+                      "other uploads use this node's memory, and its cache folder is "
+                      "full or fails; try again");
     put_step(u);
 }
 
@@ -316,10 +328,12 @@ static void hash_run(struct work *work)
     struct s3_put *u = container_of(work, struct s3_put, work);
     unsigned char digest[32];
     digester_update(u->whole, u->hash_at, u->hash_size);
-    if (u->hash_last && u->hash_part->number == 1) {
-        digester_sha256_so_far(u->whole, digest);
-        hex_encode(digest, sizeof digest, u->hash_part->hash);
-    }
+    if (!u->hash_last)
+        return;
+    digester_sha256_so_far(u->whole, digest);
+    hex_encode(digest, sizeof digest, u->whole_hash);
+    if (u->hash_part->number == 1)
+        memcpy(u->hash_part->hash, u->whole_hash, sizeof u->whole_hash);
 }
 
 static void on_hashed(struct work *work)
@@ -411,7 +425,7 @@ static void on_created(struct s3_call *c, enum err e, const struct why *why)
     if (e != OK) {
         put_fail(u, e, why);
     } else if (!id || !*id) {
-        put_fail(u, ERR_IO, &(struct why){ "S3 upload: the server gave no upload id" });
+        put_fail_text(u, ERR_IO, "the server gave no upload id");
     } else {
         check(asprintf(&u->upload_query, "uploadId=%s", percent_encode(&a, id, false)) >= 0);
     }
@@ -420,49 +434,72 @@ static void on_created(struct s3_call *c, enum err e, const struct why *why)
     put_step(u);
 }
 
-static bool keep_etag(struct s3_put *u, unsigned number, const char *etag)
+static void part_release(struct part *p)
 {
-    if (number > u->etag_count) {
-        unsigned count = u->etag_count ? u->etag_count * 2 : 16;
-        char **more = realloc(u->etags, count * sizeof *more);
-        if (!more)
-            return false;
-        memset(more + u->etag_count, 0, (count - u->etag_count) * sizeof *more);
-        u->etags = more;
-        u->etag_count = count;
-    }
-    free(u->etags[number - 1]);
-    return (u->etags[number - 1] = strdup(etag)) != NULL;
+    p->put->calls--;
+    p->put->sent_count++;
+    p->state = PART_FREE;
+    if (p->share == MEMORY_PARTS_SENDING)
+        part_unmap(p);
 }
 
 static void on_part_sent(struct s3_call *c, enum err e, const struct why *why)
 {
     struct part *p = container_of(c, struct part, call);
     struct s3_put *u = p->put;
-    u->calls--;
     free(p->query);
-    p->state = PART_FREE;
-    if (p->share == MEMORY_PARTS_SENDING)
-        part_unmap(p);
-    u->sent_count++;
+    part_release(p);
     if (e != OK)
         put_fail(u, e, why);
-    else if (!c->etag || !*c->etag || !keep_etag(u, p->number, c->etag))
-        put_fail(u, ERR_IO, &(struct why){ "S3 upload: a part got no ETag" });
+    else if (c->etag && *c->etag)
+        json_array_set_new(u->etags, p->number - 1, json_string_nocheck(c->etag));
+    else if (u->upload_query)
+        put_fail_text(u, ERR_IO, "a part got no ETag");
     put_step(u);
 }
 
 static void part_send(struct s3_put *u, struct part *p)
 {
+    struct arena a;
+    arena_init(&a);
+    p->query = strdup(u->store->protocol->parts->part_query(&a, u->upload_query, p->number));
+    check(p->query != NULL);
+    arena_release(&a);
+    json_array_append_new(u->etags, json_null());
     s3_call_prepare(&p->call, u->store, "PUT", u->key, on_part_sent);
-    check(asprintf(&p->query, "partNumber=%u&%s", p->number, u->upload_query) >= 0);
-    p->state = PART_SENDING;
     p->call.query = p->query;
+    p->call.continues = true;
     p->call.body = p->data;
     p->call.body_size = p->size;
     p->call.body_hash = p->hash;
-    u->calls++;
     s3_call_start(&p->call);
+}
+
+static void on_part_staged(void *arg, enum err e)
+{
+    struct part *p = arg;
+    struct s3_put *u = p->put;
+    u->staging = false;
+    part_release(p);
+    if (e != OK)
+        put_fail_text(
+            u, ERR_UNAVAILABLE,
+            "libs3 needs room for the whole file in this node's cache folder, which is full or fails");
+    put_step(u);
+}
+
+static void part_pass_on(struct s3_put *u, struct part *p)
+{
+    p->state = PART_SENDING;
+    u->calls++;
+    if (u->store->protocol->parts) {
+        part_send(u, p);
+        return;
+    }
+    u->staging = true;
+    if (!u->staged)
+        u->staged = staged_file_new(u->store->base.loop, u->store->spool_dir);
+    staged_file_append(u->staged, p->data, p->size, on_part_staged, p);
 }
 
 /* An attempt whose answer was lost may have stored the object: then the next one gets "exists
@@ -476,7 +513,7 @@ static void on_verified(struct s3_call *c, enum err e, const struct why *why)
     if (e != OK)
         put_fail(u, e == ERR_NOT_FOUND ? ERR_IO : e, why);
     else if (c->answer_length != u->total)
-        put_fail(u, ERR_CONFLICT, &(struct why){ "S3 upload: the key holds another object" });
+        put_fail_text(u, ERR_CONFLICT, "the key holds another object");
     put_step(u);
 }
 
@@ -496,13 +533,24 @@ static void on_stored(struct s3_call *c, enum err e, const struct why *why)
     put_step(u);
 }
 
+/* The server may join or copy the bytes only at the end, so a large object needs more time. */
+static unsigned patience_of(const struct s3_put *u)
+{
+    return 3 + (unsigned)(u->total >> 28);
+}
+
+/* `p` is the only part, or NULL for the staged file. */
 static void store_single(struct s3_put *u, struct part *p)
 {
     control_prepare(u);
-    p->state = PART_SENDING;
-    u->control.body = p->data;
-    u->control.body_size = p->size;
-    u->control.body_hash = p->hash;
+    if (p)
+        p->state = PART_SENDING;
+    u->control.body = p ? p->data : NULL;
+    u->control.body_fd = p ? -1 : staged_file_fd(u->staged);
+    u->control.body_size = (size_t)u->total;
+    u->control.body_hash = u->whole_hash;
+    u->control.patience = p ? 1 : patience_of(u);
+    u->control.continues = !p;
     u->control.conditional = true;
     u->control.creates = true;
     control_start(u, PUT_SINGLE, "PUT", "", on_stored);
@@ -510,13 +558,11 @@ static void store_single(struct s3_put *u, struct part *p)
 
 static void store_complete(struct s3_put *u)
 {
+    const struct parts_protocol *parts = u->store->protocol->parts;
     unsigned char digest[32];
-    buf_puts(&u->xml, "<CompleteMultipartUpload>");
-    for (unsigned i = 0; i < u->last_number; i++)
-        buf_printf(&u->xml, "<Part><PartNumber>%u</PartNumber><ETag>%s</ETag></Part>", i + 1, u->etags[i]);
-    buf_puts(&u->xml, "</CompleteMultipartUpload>");
+    parts->join_body(&u->xml, u->etags, u->last_number);
     if (buf_err(&u->xml) != OK) {
-        put_fail(u, ERR_IO, &(struct why){ "S3 upload: the part list is too large" });
+        put_fail_text(u, ERR_IO, "the part list is too large");
         put_step(u);
         return;
     }
@@ -526,10 +572,11 @@ static void store_complete(struct s3_put *u)
     u->control.body = u->xml.data;
     u->control.body_size = u->xml.length;
     u->control.body_hash = u->xml_hash;
-    u->control.result = "CompleteMultipartUpload";
-    /* The server may join the parts only now, so a large object needs more time. */
-    u->control.patience = 3 + (unsigned)(u->total >> 28);
-    control_start(u, PUT_COMPLETING, "POST", u->upload_query, on_stored);
+    u->control.result = parts->join_result;
+    u->control.continues = true;
+    u->control.patience = patience_of(u);
+    control_start(u, PUT_COMPLETING, parts->join_method,
+                  u->upload_query ? u->upload_query : parts->join_query, on_stored);
 }
 
 /* --- the end --- */
@@ -540,9 +587,8 @@ static void put_free(struct s3_put *u)
         part_unmap(&u->parts[i]);
     if (u->spool.fd >= 0)
         close(u->spool.fd);
-    for (unsigned i = 0; i < u->etag_count; i++)
-        free(u->etags[i]);
-    free(u->etags);
+    staged_file_free(u->staged);
+    json_decref(u->etags);
     free(u->upload_query);
     buf_free(&u->xml);
     digester_free(u->whole);
@@ -565,6 +611,7 @@ static void put_let_go(struct s3_put *u)
         return;
     if (u->upload_query && (u->state != PUT_DONE || u->err != OK)) {
         control_prepare(u);
+        u->control.continues = true;
         control_start(u, PUT_ABORTING, "DELETE", u->upload_query, on_aborted);
         return;
     }
@@ -627,23 +674,36 @@ static bool needs_multipart(const struct s3_put *u)
                                   (u->pending_size || u->expected > (int64_t)first->capacity));
 }
 
+static void parts_begin(struct s3_put *u)
+{
+    const struct parts_protocol *parts = u->store->protocol->parts;
+    u->etags = json_array();
+    if (!parts || !parts->has_upload_id) {
+        u->state = PUT_PARTS;
+        return;
+    }
+    control_prepare(u);
+    u->control.creates = true;
+    control_start(u, PUT_CREATING, "POST", "uploads=", on_created);
+}
+
 static void send_step(struct s3_put *u)
 {
     struct part *p;
-    if (u->state == PUT_PLAIN && needs_multipart(u)) {
-        control_prepare(u);
-        u->control.creates = true;
-        control_start(u, PUT_CREATING, "POST", "uploads=", on_created);
-    }
-    while (u->state == PUT_PARTS && u->err == OK && (p = part_in(u, PART_READY)) &&
+    if (u->state == PUT_PLAIN && needs_multipart(u))
+        parts_begin(u);
+    while (u->state == PUT_PARTS && u->err == OK && !u->staging && (p = part_in(u, PART_READY)) &&
            p->hash_state == HASH_KNOWN)
-        part_send(u, p);
+        part_pass_on(u, p);
     if (!u->finishing || u->pending_size)
         return;
+    bool has_all_parts = u->state == PUT_PARTS && u->sent_count == u->last_number;
     if (u->state == PUT_PLAIN && (p = part_in(u, PART_READY)))
         store_single(u, p);
-    else if (u->state == PUT_PARTS && u->sent_count == u->last_number)
+    else if (has_all_parts && u->store->protocol->parts)
         store_complete(u);
+    else if (has_all_parts)
+        store_single(u, NULL);
 }
 
 static void put_step(struct s3_put *u)
@@ -678,9 +738,9 @@ enum err s3_put_begin(struct blob_store *store, struct blob_put *p, const char *
     struct s3_put *u = calloc(1, sizeof *u);
     if (!u)
         return fail(why, ERR_UNAVAILABLE, "out of memory for an upload");
-    if (expected > (int64_t)S3_PART_MOST * S3_PARTS_MOST) {
+    if (expected > s3_of(store)->protocol->object_bytes_max) {
         free(u);
-        return fail(why, ERR_TOO_BIG, "an object of the s3 store is at most 625 GiB");
+        return fail(why, ERR_TOO_BIG, "%s", s3_of(store)->protocol->too_big);
     }
     u->store = s3_of(store);
     s3_ref(u->store);
@@ -704,6 +764,8 @@ void s3_put_write(struct blob_put *p, const void *data, size_t size,
     u->pending_size = size;
     u->on_written = on_written;
     u->arg = arg;
+    if (u->total + (int64_t)size > u->store->protocol->object_bytes_max)
+        put_fail_text(u, ERR_TOO_BIG, u->store->protocol->too_big);
     put_step(u);
 }
 

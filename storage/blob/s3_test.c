@@ -67,6 +67,10 @@ void s3_sample_prepare(struct s3_call *c, struct s3_store *s, const char *method
 
 static bool step_possible(const struct s3_test *t)
 {
+    const struct parts_protocol *parts = t->store->protocol->parts;
+
+    if ((t->step == BEGIN_PARTS || t->step == LIST_UPLOADS) && !(parts && parts->has_upload_id))
+        return false;
     if (t->step == GET || t->step == BEGIN_PARTS)
         return t->stored || *t->full.text;
     return t->step != ABORT_PARTS || t->upload_id;
@@ -78,7 +82,6 @@ static const char *step_query(struct s3_test *t)
     const char *key = percent_encode(a, s3_full_key(t->store, a, t->key), false);
 
     switch (t->step) {
-    case LIST: return arena_printf(a, "list-type=2&max-keys=1&prefix=%s", key);
     case BEGIN_PARTS: return "uploads=";
     case ABORT_PARTS: return arena_printf(a, "uploadId=%s", percent_encode(a, t->upload_id, false));
     case LIST_UPLOADS: return arena_printf(a, "prefix=%s&uploads=", key);
@@ -107,7 +110,10 @@ static void test_continue(struct s3_test *t)
     s3_sample_prepare(&t->call, t->store, steps[t->step].method, of_bucket ? "" : t->key, on_step_done);
     t->call.query = step_query(t);
     t->call.creates = t->step == PUT || t->step == BEGIN_PARTS;
-    t->call.result = t->step == LIST ? "List" : NULL;
+    if (t->step == LIST)
+        s3_list_prepare(
+            &t->call, &t->arena,
+            &(struct page_question){ s3_full_key(t->store, &t->arena, t->key), "", "", .limit = 1 });
     s3_call_start(&t->call);
 }
 
@@ -133,13 +139,19 @@ static void on_step_done(struct s3_call *c, enum err e, const struct why *why)
 
     if (has_passed && !steps[t->step].is_optional)
         t->test->passed |= 1U << t->step;
+    if (has_passed && t->step == PUT &&
+        !(t->store->protocol->parts && t->store->protocol->parts->has_upload_id))
+        t->test->passed |= 1U << BEGIN_PARTS; /* Large files need no other kind of request. */
     if (is_full)
         fail(&t->full, e, "%s", why_text(why, e));
     if (!e && t->step == PUT)
         t->stored = true;
     if (!e && t->step == BEGIN_PARTS)
         t->upload_id = answer_text(&t->arena, &c->answer, "UploadId");
-    if (e && c->denied)
+    if (e && c->denied && t->store->protocol->role)
+        blob_test_warn(t->test, "%s needs the role %s for '%s'", purpose, t->store->protocol->role,
+                       t->store->bucket);
+    else if (e && c->denied)
         blob_test_warn(t->test, "%s needs the permission %s for the bucket '%s'%s", purpose,
                        steps[t->step].permission, t->store->bucket, other_cause(t));
     else if (!has_passed)

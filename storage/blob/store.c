@@ -10,7 +10,7 @@
 #include "parked.h"
 #include "pantera/base/ids.h"
 
-static const struct blob_ops *const kinds[] = { &blob_fs_ops, &blob_s3_ops };
+static const struct blob_ops *const kinds[] = { &blob_fs_ops, &blob_s3_ops, &blob_azure_ops, &blob_gcs_ops };
 
 static const struct blob_ops *kind_of(const json_t *config, struct why *why)
 {
@@ -18,7 +18,7 @@ static const struct blob_ops *kind_of(const json_t *config, struct why *why)
     for (size_t i = 0; type && i < sizeof kinds / sizeof kinds[0]; i++)
         if (strcmp(kinds[i]->type, type) == 0)
             return kinds[i];
-    fail_input(why, "type", "storage: type: expected \"fs\" or \"s3\"");
+    fail_input(why, "type", "storage: type: expected \"fs\", \"s3\", \"azure\" or \"gcs\"");
     return NULL;
 }
 
@@ -98,6 +98,20 @@ void blob_config_needs(const json_t *config, const struct blob_config_key *keys,
     for (const struct blob_config_key *key = keys; key->name; key++)
         if (json_object_get(config, key->name))
             version_need_note(need, key->since, "the key '%s' of a storage", key->name);
+}
+
+bool blob_same_location(const json_t *a, const json_t *b)
+{
+    static const char *const keys[] = {
+        "type", "path", "bucket", "account", "container", "prefix", "endpoint"
+    };
+
+    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
+        const json_t *left = json_object_get(a, keys[i]), *right = json_object_get(b, keys[i]);
+        if (left != right && !json_equal(left, right))
+            return false;
+    }
+    return true;
 }
 
 void blob_store_needs(const json_t *config, struct version_need *need)

@@ -72,7 +72,7 @@ void blob_test_warn(struct blob_test *t, const char *fmt, ...) PRINTF_LIKE(2, 3)
 /* Adds an entry to a list that is being filled. Any thread. */
 void blob_list_add(struct blob_list *l, const char *name, int64_t size);
 
-extern const struct blob_ops blob_fs_ops, blob_s3_ops;
+extern const struct blob_ops blob_fs_ops, blob_s3_ops, blob_azure_ops, blob_gcs_ops;
 
 /* One key of a configuration object. blob_config_check refuses all keys that are not listed. */
 struct blob_config_key {

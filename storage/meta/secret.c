@@ -13,8 +13,8 @@
 
 bool secret_key(const char *name)
 {
-    static const char *const exact[] = { "accessKeyId", "access-key-id", "privateKey", "private-key",
-                                         "passphrase" };
+    static const char *const exact[] = { "accessKeyId", "access-key-id", "privateKey",
+                                         "private-key", "passphrase",    "accountKey" };
 
     if (strcasestr(name, "password") || strcasestr(name, "secret") || strcasestr(name, "token"))
         return true;
@@ -92,7 +92,7 @@ static bool address_key(const char *name)
     for (size_t i = 0; i < sizeof endings / sizeof *endings; i++)
         if (size >= strlen(endings[i]) && strcasecmp(name + size - strlen(endings[i]), endings[i]) == 0)
             return true;
-    return false;
+    return strcmp(name, "account") == 0 || strcmp(name, "container") == 0; /* of Azure */
 }
 
 /* A slash at the end leads to the same server. */

@@ -94,8 +94,10 @@ class BucketHandler(http.server.BaseHTTPRequestHandler):
 
 
 class SlowBucket(Server):
-    def __init__(self):
-        super().__init__(("127.0.0.1", 0), BucketHandler)
+    def __init__(self, host="127.0.0.1", tls=None):
+        super().__init__((host, 0), BucketHandler)
+        if tls:
+            self.socket = tls.wrap_socket(self.socket, server_side=True)
         self.objects, self.parts, self.reads = {}, {}, []
         self.upload_id, self.etag_start = "1", ""
         threading.Thread(target=self.serve_forever, args=(0.1,), daemon=True).start()

@@ -21,6 +21,8 @@ struct spool {
 
 /* An empty file without a name on the volume of `folder`, or -1. */
 int spool_file_open(const char *folder);
+/* NO_SPACE: the volume would have too little room left. */
+MUST_USE enum err spool_file_write(int fd, const char *data, size_t size, int64_t offset);
 MUST_USE enum err spool_write(struct spool *s, const char *data, size_t size); /* appends to the file */
 MUST_USE enum err spool_read(const struct spool *s, char *ret); /* all `size` bytes of the file */
 

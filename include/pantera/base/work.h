@@ -20,6 +20,7 @@ enum work_queue {
     WORK_WRITER, /* all writes to the replica (cluster/writer.c) */
     WORK_DIRECTORY,
     WORK_MAIL,
+    WORK_LIBS3, /* each thread makes one request to a bucket */
     WORK_NAMES, /* has no `home` and no `done`, and the end of the process does not wait for it */
     WORK_QUEUES
 };

@@ -2,6 +2,7 @@
 /* Finds the access keys of an S3 store: in the alias itself, in the environment, by web identity
  * (STS), in the shared file, from the agent of a container (EKS Pod Identity, ECS), or from the instance
  * metadata service (IMDSv2). Keys are fetched without blocking and renewed before they expire.
+ * For Azure and Google, the keys are only a `token`, or only the account key as `secret`.
  * Not here: signing (sigv4.h). Threads: one loop. Keys never reach a log or a `why`. */
 #ifndef BLOB_CREDENTIALS_H
 #define BLOB_CREDENTIALS_H
@@ -20,15 +21,15 @@ struct credentials_wait {
     void (*on_ready)(struct credentials_wait *w, enum err e, const struct why *why);
 };
 
-/* `config`: the alias's "credentials" object, or NULL for the default chain. No I/O. */
-enum err credentials_check(const json_t *config, struct why *why);
-void credentials_needs(const json_t *config, struct version_need *need);
-struct credentials *credentials_new(struct loop *loop, struct client *client, const json_t *config,
+/* `storage`: the alias's whole configuration. Without "credentials", its type's default applies. No I/O. */
+enum err credentials_check(const json_t *storage, struct why *why);
+void credentials_needs(const json_t *storage, struct version_need *need);
+struct credentials *credentials_new(struct loop *loop, struct client *client, const json_t *storage,
                                     const char *region);
 void credentials_free(struct credentials *c); /* cancel all waiters first */
-/* Switches to another checked `config`. False: keys are being fetched at the moment, so call it again
+/* Switches to another checked `storage`. False: keys are being fetched at the moment, so call it again
  * later. */
-bool credentials_replace(struct credentials *c, const json_t *config);
+bool credentials_replace(struct credentials *c, const json_t *storage);
 /* True: `ret` is valid until the loop's next turn. Also starts to renew keys that expire soon.
  * False: there are no valid keys yet, use credentials_wait. */
 bool credentials_now(struct credentials *c, struct sigv4_keys *ret);

@@ -39,7 +39,7 @@ static json_t *referenced_value_show(struct arena *a, const char *key, json_t *v
 {
     const char *text = json_string_value(value);
 
-    if (strcmp(key, "path") == 0 || strcmp(key, "bucket") == 0)
+    if (strcmp(key, "path") == 0 || strcmp(key, "bucket") == 0 || strcmp(key, "container") == 0)
         return json_incref(value);
     if (!text || strchr(text, '@')) /* a password with a slash would pass as a host */
         return json_string("***");

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "pantera/base/json.h"
+#include "pantera/blob.h"
 #include "pantera/meta/backup.h"
 #include "pantera/meta/repositories/alias.h"
 #include "pantera/meta/secret.h"
@@ -73,7 +74,7 @@ static struct storage_place *defined_by_name(const struct storage_map *m, const 
 static struct storage_place *defined_by_address(const struct storage_map *m, const json_t *config)
 {
     for (unsigned i = 0; i < m->defined_count; i++)
-        if (alias_same_location(m->defined[i].config, config))
+        if (blob_same_location(m->defined[i].config, config))
             return &m->defined[i];
     return NULL;
 }
@@ -125,7 +126,7 @@ static enum err place_fits(const struct storage_map *m, struct storage_place *p,
 {
     enum err e = storage_place_open(m, p, why);
 
-    *ret = alias_same_location(p->config, s->inherited.config);
+    *ret = blob_same_location(p->config, s->inherited.config);
     if (e != OK || *ret)
         return e;
     e = has_object_of(m, p, s, ret, why);
@@ -195,7 +196,7 @@ static enum err storage_find(const struct storage_map *m, struct mapped_storage 
 
 static bool stays_in_place(const struct mapped_storage *s)
 {
-    return alias_same_location(s->destination->config, s->inherited.config);
+    return blob_same_location(s->destination->config, s->inherited.config);
 }
 
 /* A cluster on a copy of one storage must not get the original of another one. */

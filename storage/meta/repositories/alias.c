@@ -9,6 +9,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
+#include "pantera/blob.h"
 #include "pantera/meta/secret.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
@@ -126,7 +127,7 @@ unsigned alias_main_buckets(struct meta_reader *r, struct arena *a, const char *
     struct sql *q = sql_read(
         r, "SELECT name FROM storage_alias "
            "LEFT JOIN (SELECT storage, count(*) AS users FROM repository GROUP BY storage) ON storage = name "
-           "WHERE repo = '' AND deleted_ms IS NULL AND json_extract(config, '$.type') = 's3' "
+           "WHERE repo = '' AND deleted_ms IS NULL AND json_extract(config, '$.type') <> 'fs' "
            "AND (name = 'default' OR users > 0) ORDER BY name = 'default' DESC, users DESC, name LIMIT ?");
     unsigned count = 0;
 
@@ -154,18 +155,6 @@ static json_t *config_before(struct txn *t, const char *scope, const char *name,
     }
     sql_end(q);
     return config;
-}
-
-bool alias_same_location(const json_t *a, const json_t *b)
-{
-    static const char *const keys[] = { "type", "path", "bucket", "prefix", "endpoint" };
-
-    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
-        const json_t *left = json_object_get(a, keys[i]), *right = json_object_get(b, keys[i]);
-        if (left != right && !json_equal(left, right))
-            return false;
-    }
-    return true;
 }
 
 /* An alias may point to another place only while nothing is stored in it. Deletes the reserved
@@ -214,7 +203,7 @@ enum err op_alias_put(struct txn *t, const json_t *args, json_t **ret_result, st
     old = config_before(t, scope, name, &hidden);
     if (!old && (e = typed_name_check(name, why)))
         goto out;
-    if (old && !alias_same_location(old, config) && (e = relocate(t, store, why)))
+    if (old && !blob_same_location(old, config) && (e = relocate(t, store, why)))
         goto out;
     e = secrets_seal(a, txn_seal_key(t), alias_aad(a, store), config, old, why);
     if (e)

@@ -22,8 +22,6 @@ struct alias_row {
 
 const char *alias_store(struct arena *a, int64_t repo_id, const char *name);
 const char *alias_aad(struct arena *a, const char *store);
-/* True if objects stored with the configuration `a` can be found with `b`. */
-bool alias_same_location(const json_t *a, const json_t *b);
 
 /* NOT_FOUND. repo_id 0: global. */
 enum err alias_get(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *name,

@@ -1,0 +1,109 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What is special about libs3 as a storage's client. test_store_contract.py has what all stores share."""
+
+import http.client
+import os
+import socket
+import ssl
+import subprocess
+import threading
+from contextlib import closing
+
+import pytest
+
+from edges import shared_admin
+from pantera import ROOT, wait_until
+from slow_bucket import SlowBucket
+
+MIB = 1 << 20
+LIBS3 = {"client": "libs3"}
+
+
+@pytest.fixture(name="admin", scope="module")
+def _admin(tmp_path_factory):
+    yield from shared_admin(tmp_path_factory)
+
+
+def test_a_storage_switches_between_the_clients(make_node, s3, s3_prefix, s3_proxy):
+    admin = make_node({"cache": {"bytes": 0}}).admin()
+    storage, files = s3.storage(s3_prefix, f"http://127.0.0.1:{s3_proxy.port}"), {}
+    for number, client in enumerate(("builtin", "libs3", "builtin")):
+        admin.must("PUT", "/storages/bucket", storage | {"client": client})
+        admin.put_repo("files", "bucket")
+        s3_proxy.set_mode("record")
+        s3_proxy.recorded.clear()
+        files[f"/files/{number}"] = os.urandom(MIB + 1)
+        admin.put(f"/files/{number}", files[f"/files/{number}"])
+        assert {path: admin.get(path).body for path in files} == files
+        sent = b"".join(s3_proxy.recorded.values())
+        assert (b"; libs3 " in sent) == (client == "libs3")
+        assert b"Authorization: AWS4-HMAC-SHA256 " in sent and b"Authorization: AWS " not in sent
+
+
+@pytest.mark.parametrize(
+    "host, trusts_ca, passes",
+    [("127.0.0.1", True, True), ("127.0.0.1", False, False), ("127.0.0.2", True, False)],
+)
+def test_the_certificate_is_verified(admin, s3_prefix, tmp_path, host, trusts_ca, passes):
+    """The certificate names 127.0.0.1."""
+    subprocess.run([f"{ROOT}/scripts/certs", tmp_path, "1"], check=True)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(tmp_path / "node-1.pem", tmp_path / "node-1.key")
+    with closing(SlowBucket(host, context)) as bucket:
+        storage = bucket.storage() | LIBS3 | {"endpoint": f"https://{host}:{bucket.server_port}"}
+        storage |= {"ca-file": str(tmp_path / "ca.pem")} if trusts_ca else {}
+        warnings = (admin.must("PUT", f"/storages/{s3_prefix}", storage) or {}).get("warnings", [])
+        assert not warnings if passes else "certificate" in warnings[0]
+        assert bool(bucket.reads) == passes
+
+
+def test_more_than_5_gib_is_rejected_at_once(admin, s3, s3_prefix):
+    admin.must("PUT", f"/storages/{s3_prefix}", s3.storage(s3_prefix) | LIBS3)
+    admin.put_repo(s3_prefix, s3_prefix)
+    with socket.create_connection(("127.0.0.1", admin.node.port), 30) as connection:
+        head = f"PUT /{s3_prefix}/huge HTTP/1.1\r\nHost: a\r\nAuthorization: {admin.authorization}\r\n"
+        connection.sendall(f"{head}Content-Length: {(5 << 30) + 1}\r\n\r\n".encode() + bytes(MIB))
+        response = http.client.HTTPResponse(connection)
+        response.begin()
+        assert response.status == 413 and b"5 GiB; set the storage's client to builtin" in response.read()
+
+
+@pytest.mark.long
+def test_a_silent_bucket_holds_up_neither_other_requests_nor_a_stop(make_node, s3, s3_prefix, s3_proxy):
+    storage = s3.storage(s3_prefix, f"http://127.0.0.1:{s3_proxy.port}") | LIBS3
+    storage |= {"http": {"stall-timeout": 600000, "retry-timeout": 600000}}
+    node = make_node({"storage": storage, "cache": {"bytes": 0}})
+    admin = node.admin()
+    admin.put_repo("files")
+    admin.put("/files/a", b"a")
+    s3_proxy.set_mode("hang")
+    downloads = [socket.create_connection(("127.0.0.1", node.port)) for _ in range(20)]
+    request = f"GET /files/a HTTP/1.1\r\nHost: a\r\nAuthorization: {admin.authorization}\r\n\r\n"
+    for download in downloads:
+        download.sendall(request.encode())
+    wait_until("waiting requests", lambda: s3_proxy.requests >= 20)
+    admin.put_repo("other")
+    threading.Timer(0.5, lambda: [download.close() for download in downloads]).start()
+    assert node.stop() == 0
+
+
+@pytest.mark.long
+def test_a_cluster_needs_libs3_on_every_member(make_cluster, s3, s3_prefix):
+    folder = os.path.join(ROOT, "build/without-libs3")
+    options = ["-DPANTERA_LIBS3=OFF", "-DPANTERA_TESTS=OFF", "-DCMAKE_BUILD_TYPE=None"]
+    subprocess.run(["cmake", "-S", ROOT, "-B", folder, "-G", "Ninja", *options], check=True)
+    subprocess.run(["cmake", "--build", folder, "--target", "panterad"], check=True)
+
+    def prepare(node):
+        node.program = f"{folder}/panterad" if node.id == 3 else None
+
+    cluster, storage = make_cluster(prepare=prepare), s3.storage(s3_prefix) | LIBS3
+    with_it, without = cluster.node(1).admin(), cluster.node(3).admin()
+    response = without.api("PUT", "/storages/b", storage)
+    assert response.status == 400 and b"built without libs3, which is licensed under GPL-3" in response.body
+    response = with_it.api("PUT", "/storages/b", storage)
+    assert response.status == 409 and b"node 3 was built without libs3" in response.body
+    cluster.node(3).stop()
+    cluster.node(3).program = None
+    cluster.node(3).start()
+    wait_until("the storage", lambda: with_it.api("PUT", "/storages/b", storage).status == 200)

@@ -1,0 +1,91 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A node gets and renews the tokens of Azure's and Google's workload identities, from mocks."""
+
+from contextlib import closing
+
+import pytest
+
+from cloud_mocks import GoogleBucket, TokenServices
+from pantera import wait_until
+
+AZURE = {"type": "azure", "account": "pantera", "container": "bucket"}
+
+
+@pytest.fixture(name="tokens")
+def _tokens(tmp_path):
+    with closing(TokenServices(tmp_path)) as tokens:
+        yield tokens
+
+
+@pytest.fixture(name="google")
+def _google(tokens):
+    with closing(GoogleBucket(tokens)) as bucket:
+        yield bucket
+
+
+def warnings_of(admin, storage):
+    return " ".join((admin.must("PUT", "/storages/cloud", storage) or {}).get("warnings", []))
+
+
+def test_a_rejected_token_is_replaced_although_its_service_fails_at_first(make_node, tokens, google):
+    admin = make_node({"storage": google.storage("p"), "cache": {"bytes": 0}}, tokens.env).admin()
+    admin.put_repo("files")
+    admin.put("/files/a", b"a")
+    revoked, tokens.issued, tokens.failures = tokens.issued, [], 2
+    assert admin.get("/files/a").body == b"a"
+    assert not any(token.encode() in admin.node.log() for token in revoked + tokens.issued)
+
+
+@pytest.mark.long
+def test_a_token_is_renewed_before_it_expires(make_node, tokens, google):
+    tokens.lifetime = 240
+    admin = make_node(
+        {"storage": google.storage("p"), "cache": {"bytes": 0}, "workers": 1}, tokens.env
+    ).admin()
+    admin.put_repo("files")
+    admin.put("/files/a", b"a")
+    tokens.lifetime, count = 3600, len(tokens.issued)
+    wait_until("a new token", lambda: admin.get("/files/a") and len(tokens.issued) > count)
+
+
+def test_a_missing_role_is_named(make_node, tokens, google):
+    google.denied = {"DELETE"}
+    assert "needs the role roles/storage.objectAdmin" in warnings_of(
+        make_node(env=tokens.env).admin(), google.storage("p")
+    )
+
+
+def test_azure_reads_the_current_assertion_and_explains_failures(make_node, tokens, google):
+    """Any server that takes the token can play the container here."""
+    storage, admin = (
+        AZURE | {"endpoint": f"http://127.0.0.1:{google.port}"},
+        make_node(env=tokens.env).admin(),
+    )
+    for count in (1, 2):
+        tokens.rotate_assertion()
+        warnings_of(admin, storage)
+        assert len(tokens.issued) >= count
+    tokens.assertion = "another"
+    assert "AADSTS70021" in warnings_of(admin, storage)
+    tokens.token_file.unlink()
+    assert "azure.workload.identity/use" in warnings_of(admin, storage)
+
+
+def test_bad_definitions_are_rejected_with_their_field(make_node, tokens):
+    admin = make_node(env=tokens.env).admin()
+    google = {"type": "gcs", "bucket": "bucket", "endpoint": f"http://127.0.0.1:{tokens.port}"}
+    azure = AZURE | {"endpoint": google["endpoint"]}
+    connection_string = {"type": "shared-key", "accountKey": "AccountName=pantera;AccountKey=YQ=="}
+    for field, storage in (
+        ("endpoint", google | {"endpoint": "https://tokens.invalid"}),
+        ("endpoint", azure | {"endpoint": "https://a.blob.core.windows.net.invalid"}),
+        ("endpoint", azure | {"endpoint": azure["endpoint"] + "/another"}),
+        ("account", azure | {"account": "A/b"}),
+        ("container", azure | {"container": "a?b"}),
+        ("credentials.accountKey", azure | {"credentials": connection_string}),
+        ("credentials.type", azure | {"credentials": {"type": "basic"}}),
+        ("credentials.type", google | {"credentials": {"type": "shared-key", "accountKey": "YQ=="}}),
+        ("redirect", google | {"redirect": {"min-size": 1 << 20}}),
+    ):
+        response = admin.api("PUT", "/storages/bad?dry_run=true", storage)
+        assert response.status == 400 and f"storage: {field}: " in response.json()["message"], response
