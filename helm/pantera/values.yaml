@@ -26,25 +26,33 @@ admin:
   # A secret with the keys `username` and `password`, instead of the two values above.
   existingSecret: ""
 storage:
-  # Where artifacts are stored: `s3`, or `fs` for a volume. The first start decides; later only the access key can change.
+  # Where artifacts are stored: `s3`, `azure` (Blob Storage), `gcs` (Google Cloud Storage), or `fs` for a volume. The first start decides; later only the key can change.
   type: "s3"
   # `fs`: a ReadWriteMany claim that all nodes share. A single node can do without.
   existingClaim: ""
-  # `s3`: the bucket.
+  # `s3`, `gcs`: the bucket.
   bucket: ""
   # `s3`: its region.
   region: ""
-  # `s3`: URL of the server, if it is not AWS.
+  # `s3`, `azure`, `gcs`: URL of the server, if it is not the usual one of AWS, Azure or Google.
   endpoint: ""
   # `s3`: the bucket is in the path of requests, not in the host name.
   pathStyle: false
-  # `s3`: begins the name of every object.
+  # `s3`, `azure`, `gcs`: begins the name of every object.
   prefix: ""
+  # `s3`: the client library. `libs3` needs an image made from your own build, because the released one lacks it.
+  client: "builtin"
   # `s3`: the access key. Without a key, pods use the identity of their service account or machine.
   accessKeyId: ""
   # `s3`: the secret of the access key.
   secretAccessKey: ""
-  # `s3`: a secret with the keys `accessKeyId` and `secretAccessKey`, instead of the two values above.
+  # `azure`: the storage account.
+  account: ""
+  # `azure`: the container.
+  container: ""
+  # `azure`: the account key. Without a key, pods get the label `azure.workload.identity/use` and use workload identity.
+  accountKey: ""
+  # A secret with the key, instead of the values above. It has `accessKeyId` and `secretAccessKey` for `s3`, or `accountKey` for `azure`.
   existingSecret: ""
 persistence:
   # Volume of each node, for metadata and cached artifacts.
@@ -165,7 +173,7 @@ test:
 serviceAccount:
   # An existing service account; without it the chart makes one.
   name: ""
-  # For pod identity, for example `eks.amazonaws.com/role-arn`.
+  # For workload identity: `eks.amazonaws.com/role-arn`, `azure.workload.identity/client-id` or `iam.gke.io/gcp-service-account`.
   annotations: {}
 podLabels: {}
 podAnnotations: {}

@@ -11,11 +11,14 @@ import yaml
 
 from command_line import Cli
 from helm_kit import sdk  # noqa: F401 (fixture)
-from pantera import ROOT, Node
+from pantera import ROOT, Node, free_port
 from tools import helm_program
 
 CHART = os.path.join(ROOT, "helm/pantera")
 S3 = ["storage.bucket=artifacts"]
+AZURE = ["storage.type=azure", "storage.account=acme", "storage.container=artifacts"]
+GCS = ["storage.type=gcs", *S3]
+ACCOUNT_KEY = base64.b64encode(b"the key of the account acme").decode()
 
 
 def run_helm(command, values):
@@ -75,6 +78,12 @@ def test_lint_of_the_program():
     (["clusterKey.existingSecret=keys", "image.tag=0.3.0", *S3], "need Pantera 0.4.0"),
     (["storage.type=fs"], "ReadWriteMany"),
     (["certificates.source=cert-manager", *S3], "certificates.issuer"),
+    (["storage.type=azure", "storage.container=artifacts"], "storage.account"),
+    (["storage.type=azure", "storage.account=acme"], "storage.container"),
+    (["storage.type=gcs"], "storage.bucket"),
+    (["storage.accountKey=x", *S3], "storage.accountKey: the type 's3' does not use"),
+    (["storage.client=libs3", *AZURE], "storage.client: the type 'azure' does not use"),
+    (["storage.existingSecret=keys", *GCS], "storage.existingSecret: the type 'gcs' does not use"),
     (["storage.accessKeyId=x", *S3], "storage.secretAccessKey")])
 def test_wrong_values_are_refused(template, values, message):
     """Before anything is installed, and with the name of the value."""
@@ -91,6 +100,57 @@ def test_members(render, replicas):
     assert peers[0]["address"] == "r-pantera-1.r-pantera-nodes.default.svc:7070"
     template = objects["StatefulSet/r-pantera"]["spec"]["template"]
     assert template == render("replicas=3", *S3)["StatefulSet/r-pantera"]["spec"]["template"]
+
+
+def storage_variables(objects):
+    """{variable: (secret, key)} of the nodes' storage."""
+    variables = objects["StatefulSet/r-pantera"]["spec"]["template"]["spec"]["containers"][0]["env"]
+    return {v["name"]: (v["valueFrom"]["secretKeyRef"]["name"], v["valueFrom"]["secretKeyRef"]["key"])
+            for v in variables if v["name"].startswith("PANTERA_STORAGE_")}
+
+
+def test_s3_names_its_client_only_for_libs3(render):
+    assert "client" not in settings(render(*S3))["storage"]
+    assert settings(render(*S3, "storage.client=libs3"))["storage"]["client"] == "libs3"
+
+
+@pytest.mark.parametrize("values, annotation, labels", [
+    (AZURE, "azure.workload.identity/client-id", {"azure.workload.identity/use": "true"}),
+    (GCS, "iam.gke.io/gcp-service-account", {})])
+def test_workload_identity(render, values, annotation, labels):
+    escaped = annotation.replace(".", "\\.")
+    objects = render(*values, f"serviceAccount.annotations.{escaped}=identity", "podLabels.team=builds")
+    statefulset = objects["StatefulSet/r-pantera"]["spec"]
+    expected = statefulset["selector"]["matchLabels"] | labels | {"team": "builds"}
+    assert statefulset["template"]["metadata"]["labels"] == expected
+    assert objects["ServiceAccount/r-pantera"]["metadata"]["annotations"] == {annotation: "identity"}
+    assert storage_variables(objects) == {}
+
+
+def test_an_account_key_from_an_existing_secret(render):
+    objects = render(*AZURE, "storage.existingSecret=keys")
+    assert storage_variables(objects) == {"PANTERA_STORAGE_CREDENTIALS_ACCOUNTKEY": ("keys", "accountKey")}
+    assert "Secret/keys" not in objects and "workload" not in json.dumps(objects)
+
+
+@pytest.mark.parametrize("values, expected", [
+    ([*S3, "storage.accessKeyId=id", "storage.secretAccessKey=secret", "storage.pathStyle=true"],
+     {"type": "s3", "bucket": "artifacts", "credentials": "basic"}),
+    ([*AZURE, f"storage.accountKey={ACCOUNT_KEY}"],
+     {"type": "azure", "account": "acme", "container": "artifacts", "credentials": "shared-key"}),
+    (AZURE, {"type": "azure", "credentials": "workload-identity"}),
+    (GCS, {"type": "gcs", "bucket": "artifacts", "credentials": None})])
+def test_a_node_accepts_the_storage(render, make_node, values, expected):
+    """With the configuration and the variables that a pod would get. Nothing listens at the endpoint."""
+    nowhere = f"127.0.0.1:{free_port()}"
+    objects = render(*values, f"storage.endpoint=http://{nowhere}", "storage.prefix=team")
+    env = {name: base64.b64decode(objects[f"Secret/{secret}"]["data"][key]).decode()
+           for name, (secret, key) in storage_variables(objects).items()}
+    env |= {"GCE_METADATA_HOST": nowhere, "AZURE_AUTHORITY_HOST": f"http://{nowhere}"}
+    node = make_node({"storage": settings(objects)["storage"]}, env=env)
+    stored = node.admin().must("GET", "/storages/default")
+    stored["credentials"] = stored.get("credentials", {}).get("type")
+    assert stored.items() >= (expected | {"endpoint": f"http://{nowhere}", "prefix": "team"}).items()
 
 
 def test_only_a_cluster_takes_further_pods(render):
@@ -212,7 +272,8 @@ def test_values_of_an_older_chart(render):
     """--reuse-values leaves the newer values out. The pods must keep their user, or lose their files."""
     newer = ["fullnameOverride", "affinity", "podSecurityContext", "securityContext", "jobs", "test",
              "image.digest", "httpRoute.timeouts", "httpRoute.backendAuthority", "clusterKey",
-             "backup.period", "backup.continuousStorage", "followScale"]
+             "backup.period", "backup.continuousStorage", "followScale", "storage.client", "storage.account",
+             "storage.container", "storage.accountKey"]
     old, new = pods(render(*BACKUP, *(f"{key}=null" for key in newer))), pods(render(*BACKUP))
     assert old[0] == new[0] and secrets_in(old[1]) == secrets_in(new[1])
 

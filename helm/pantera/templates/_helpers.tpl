@@ -55,7 +55,19 @@ list even before --create-namespace. */ -}}
 
 {{- /* Whether the storage uses a key, and the secret that has it. */ -}}
 {{- define "pantera.keySecret" -}}
-{{- if eq .Values.storage.type "s3" }}{{ .Values.storage.existingSecret | default (empty .Values.storage.accessKeyId | ternary "" (printf "%s-s3" (include "pantera.name" .))) }}{{ end }}
+{{- $s := .Values.storage }}
+{{- with get (dict "s3" "accessKeyId" "azure" "accountKey") $s.type }}
+{{- $s.existingSecret | default (empty (get $s .) | ternary "" (printf "%s-%s" (include "pantera.name" $) $s.type)) }}
+{{- end }}
+{{- end -}}
+
+{{- /* Labels of the nodes' pods besides the selector. Azure's webhook gives a token only to pods with its label. */ -}}
+{{- define "pantera.podLabels" -}}
+{{- $labels := deepCopy (.Values.podLabels | default dict) }}
+{{- if and (eq .Values.storage.type "azure") (not (include "pantera.keySecret" .)) }}
+{{- $_ := set $labels "azure.workload.identity/use" "true" }}
+{{- end }}
+{{- with $labels }}{{ toYaml . }}{{ end }}
 {{- end -}}
 
 {{- /* Address of node {id} for the other nodes. */ -}}
@@ -63,30 +75,56 @@ list even before --create-namespace. */ -}}
 {{ include "pantera.name" . }}-{id}.{{ include "pantera.name" . }}-nodes.{{ .Release.Namespace }}.svc:7070
 {{- end -}}
 
+{{- /* Fails if one of these values is set, because it would have no effect. Arguments: .Values.storage and the names. */ -}}
+{{- define "pantera.rejectStorageValues" -}}
+{{- $s := first . }}
+{{- range rest . }}
+{{- if and (get $s .) (ne (toString (get $s .)) "builtin") }}{{ fail (printf "storage.%s: the type '%s' does not use this value; remove it, or change storage.type" . $s.type) }}{{ end }}
+{{- end }}
+{{- end -}}
+
 {{- /* meta.storage of pantera.yml */ -}}
 {{- define "pantera.storage" -}}
 {{- $s := .Values.storage }}
-{{- if eq $s.type "s3" }}
-type: s3
-bucket: {{ required "storage.bucket: name the bucket, or set storage.type to 'fs'" $s.bucket | quote }}
-{{- with $s.region }}
-region: {{ . | quote }}
-{{- end }}
+{{- if ne $s.type "fs" }}
 {{- with $s.endpoint }}
 endpoint: {{ . | quote }}
 {{- end }}
 {{- with $s.prefix }}
 prefix: {{ . | quote }}
 {{- end }}
+{{- end }}
+{{- if eq $s.type "s3" }}
+{{- include "pantera.rejectStorageValues" (list $s "account" "container" "accountKey") }}
+type: s3
+bucket: {{ required "storage.bucket: name the bucket, or set storage.type to 'fs'" $s.bucket | quote }}
+{{- with $s.region }}
+region: {{ . | quote }}
+{{- end }}
+{{- /* Nodes before 0.6.0 reject this key, so the default is left out. */}}
+{{- if eq (toString $s.client) "libs3" }}
+client: libs3
+{{- end }}
 path-style: {{ $s.pathStyle }}
 credentials:
   type: {{ include "pantera.keySecret" . | empty | ternary "default" "basic" }}
+{{- else if eq $s.type "azure" }}
+{{- include "pantera.rejectStorageValues" (list $s "bucket" "client" "accessKeyId" "secretAccessKey") }}
+type: azure
+account: {{ required "storage.account: name the storage account" $s.account | quote }}
+container: {{ required "storage.container: name the container" $s.container | quote }}
+credentials:
+  type: {{ include "pantera.keySecret" . | empty | ternary "workload-identity" "shared-key" }}
+{{- else if eq $s.type "gcs" }}
+{{- include "pantera.rejectStorageValues" (list $s "account" "container" "client" "accessKeyId" "secretAccessKey" "accountKey" "existingSecret") }}
+type: gcs
+bucket: {{ required "storage.bucket: name the bucket" $s.bucket | quote }}
 {{- else if $s.existingClaim }}
 type: fs
 path: /var/lib/pantera-artifacts
 shared: true
 {{- else if gt (int .Values.replicas) 1 }}
-{{- fail "storage: several nodes need storage.type 's3', or storage.existingClaim with a ReadWriteMany claim" }}
+{{- fail "storage: several nodes need storage.type 's3', 'azure' or 'gcs', or storage.existingClaim with a ReadWriteMany claim" }}
 {{- else }}
 type: fs
 path: /var/lib/pantera/artifacts

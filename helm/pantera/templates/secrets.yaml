@@ -34,9 +34,13 @@ data:
 apiVersion: v1
 kind: Secret
 metadata:
-  name: {{ $name }}-s3
+  name: {{ include "pantera.keySecret" . }}
   labels: {{- include "pantera.labels" . | nindent 4 }}
 data:
+  {{- if eq .Values.storage.type "azure" }}
+  accountKey: {{ .Values.storage.accountKey | b64enc }}
+  {{- else }}
   accessKeyId: {{ .Values.storage.accessKeyId | b64enc }}
   secretAccessKey: {{ required "storage.secretAccessKey: the access key needs its secret" .Values.storage.secretAccessKey | b64enc }}
+  {{- end }}
 {{- end }}

@@ -20,7 +20,7 @@ spec:
     metadata:
       labels:
         {{- include "pantera.selector" . | nindent 8 }}
-        {{- with .Values.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
+        {{- with include "pantera.podLabels" . }}{{ . | nindent 8 }}{{ end }}
       annotations:
         pantera/settings: {{ include "pantera.settings" . | sha256sum | trunc 16 | quote }}
         {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
@@ -92,11 +92,11 @@ spec:
             {{- if $clusterKey }}
             - {name: PANTERA_SECRETS_KEY_FILE, value: /etc/pantera/keys/cluster.key}
             {{- end }}
-            {{- with include "pantera.keySecret" . }}
-            - name: PANTERA_STORAGE_CREDENTIALS_ACCESSKEYID
-              valueFrom: {secretKeyRef: {name: {{ . }}, key: accessKeyId}}
-            - name: PANTERA_STORAGE_CREDENTIALS_SECRETACCESSKEY
-              valueFrom: {secretKeyRef: {name: {{ . }}, key: secretAccessKey}}
+            {{- with $secret := include "pantera.keySecret" . }}
+            {{- range eq $.Values.storage.type "azure" | ternary (list "accountKey") (list "accessKeyId" "secretAccessKey") }}
+            - name: PANTERA_STORAGE_CREDENTIALS_{{ upper . }}
+              valueFrom: {secretKeyRef: {name: {{ $secret }}, key: {{ . }}}}
+            {{- end }}
             {{- end }}
             {{- with .Values.env }}{{ toYaml . | nindent 12 }}{{ end }}
           ports:
