@@ -30,7 +30,7 @@ async function read(path) {
 }
 
 /** @param {Edit} edit */
-const setsSecret = ({keys}) => /password|secret/i.test(keys.at(-1) ?? '');
+const setsSecret = ({keys}) => /password|secret|accountKey/i.test(keys.at(-1) ?? '');
 
 /**
  * Lays the edits over the present object. `conflicts` has the changes of others that the user must see first.

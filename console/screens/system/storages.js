@@ -28,18 +28,52 @@ const FIELDS = {
     },
     {name: 'credentials.accessKeyId', type: 'text'},
     {name: 'credentials.secretAccessKey', type: 'password'},
+    {
+      name: 'client',
+      type: 'word',
+      label: t('storage.client'),
+      hint: t('storage.client hint'),
+      values: ['libs3'],
+      default: 'builtin'
+    },
+  ],
+  azure: [
+    {name: 'account', type: 'text', label: t('storage.account'), required: true},
+    {name: 'container', type: 'text', label: t('storage.container'), required: true},
+    {name: 'endpoint', type: 'url', hint: t('storage.endpoint hint')},
+    {name: 'prefix', type: 'text'},
+    {
+      name: 'credentials',
+      type: 'password',
+      label: t('storage.account key'),
+      hint: t('storage.account key hint'),
+      toWidget: (credentials) => credentials?.accountKey,
+      fromWidget: (accountKey) => accountKey && { type: 'shared-key', accountKey }
+    },
+  ],
+  gcs: [
+    {name: 'bucket', type: 'text', hint: t('storage.gcs hint'), required: true},
+    {name: 'endpoint', type: 'url', hint: t('storage.endpoint hint')},
+    {name: 'prefix', type: 'text'},
   ],
 };
 
 /** @param {string} name */
 const storageApi = (name) => `/storages/${encodeURIComponent(name)}`;
 
+/** @type {(config: Json, key?: string) => string} */
+function whereAndKey(config, key) {
+  if (config.type === 'azure')
+    return `${config.account}/${config.container}${key ? ` · ${t('storage.shared key')}` : ''}`;
+  return `${config.path ?? config.bucket}${key ? ` · ${t('storage.key', {key})}` : ''}`;
+}
+
 /** @type {(sourceTag: SourceTag) => (storage: Json) => HTMLElement} */
 const storageRow = (sourceTag) => ({name, config, files, bytes, key_id: key}) => row(
-    h('span', {class: 'symbol'}, icon(config.type === 's3' ? 'cloud' : 'folder')),
+    h('span', {class: 'symbol'}, icon(config.type === 'fs' ? 'folder' : 'cloud')),
     h('span', {class: 'stack grow'},
       h('a', {class: 'plain', href: `${LIST}/${encodeURIComponent(name)}`}, name),
-      h('small', null, config.path ?? config.bucket, key && ` · ${t('storage.key', {key})}`)),
+      h('small', null, whereAndKey(config, key))),
     files !== undefined && h('small', null, t('storage.usage', {files: number(files), size: size(bytes)})),
     sourceTag(name), config.shared && tag(t('shared')), tag(t(`storage.${config.type}`)));
 
@@ -59,7 +93,7 @@ export async function storage([name], query, reader) {
   const force = /** @type {HTMLInputElement} */ (h('input', {type: 'checkbox'}));
   const forceQuery = () => (force.checked ? '?force=true' : '');
   const known = name ? await Stored.open(storageApi(name), {query: forceQuery}) : null;
-  const type = known?.value.type ?? (query.get('type') === 's3' ? 's3' : 'fs');
+  const type = known?.value.type ?? Object.keys(FIELDS).find((one) => one === query.get('type')) ?? 'fs';
   const nameField = {name: 'name', type: 'text', required: true, attributes: {autofocus: true}};
   /** @param {Json} value */
   async function submit({name: given, ...config}) {
@@ -71,7 +105,7 @@ export async function storage([name], query, reader) {
     const {warnings} = await call('PUT', `${storageApi(name)}?dry_run=true`, config);
     if (!warnings) tell(t('storage.accepted'));
   }
-  const isStoredBucket = Boolean(known) && type === 's3';
+  const isStoredBucket = Boolean(known) && type !== 'fs';
   async function remove() {
     await call('DELETE', storageApi(name));
     await reader.go(LIST);
