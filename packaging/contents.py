@@ -17,8 +17,9 @@ from dataclasses import dataclass
 
 HERE = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 OUT = os.path.join(HERE, "build/packages")
-BINARY = os.environ.get("PANTERA_TEST_BINARY") or os.path.join(HERE, "build/release/panterad")
+BINARY = os.environ.get("PANTERA_TEST_BINARY") or os.path.join(HERE, "build/distributed/panterad")
 LETTERS = "/usr/lib/locale/C.utf8/LC_CTYPE"  # the format go asks this locale which characters are letters
+LIBS3_HEADER = "/usr/include/libs3.h"  # libs3 is linked statically, so ldd does not show it
 
 
 def run(*command: str) -> str:
@@ -108,6 +109,7 @@ def spdx_purl(purl: str) -> dict[str, object]:
 class Contents:
     version: str
     commit: str
+    licence: str  # of the program, as an SPDX expression
     time: int  # of the commit; 0 for a source without history
     program: bytes  # without symbols
     libraries: dict[str, str]
@@ -119,7 +121,7 @@ class Contents:
 
     def bill(self) -> bytes:
         """SPDX 2.3: panterad and the packages whose files come with it."""
-        main = spdx_package("pantera", self.version, "Apache-2.0") | spdx_purl(
+        main = spdx_package("pantera", self.version, self.licence) | spdx_purl(
             f"pkg:generic/pantera@{self.version}?vcs_commit={self.commit}")
         # Trivy knows the distribution by this id, and a source package by these words.
         system = spdx_package("debian", debian_release()) | {
@@ -140,12 +142,14 @@ class Contents:
 
 
 def collect() -> Contents:
-    """Builds panterad, unless PANTERA_TEST_BINARY names one."""
+    """Builds panterad without libs3, unless PANTERA_TEST_BINARY names a program."""
     if "PANTERA_TEST_BINARY" not in os.environ:
-        subprocess.run([os.path.join(HERE, "scripts/build")], check=True)
+        for command in (["scripts/deps", "distributed"], ["scripts/build-preset", "distributed", "panterad"]):
+            subprocess.run(command, check=True, stdout=subprocess.DEVNULL, cwd=HERE)
     os.makedirs(OUT, exist_ok=True)
+    first_line, _, build = run(BINARY, "--version").partition("\n")
     # The first versions did not name their commit.
-    named = re.fullmatch(r"panterad (\S+)(?: \((\S+)\))?", run(BINARY, "--version"))
+    named = re.fullmatch(r"panterad (\S+)(?: \((\S+)\))?", first_line)
     if not named:
         sys.exit(f"{sys.argv[0]}: {BINARY} does not tell its version")
     version, commit = named.groups("HEAD")
@@ -155,8 +159,11 @@ def collect() -> Contents:
         run("strip", "--remove-section=.note.gnu.build-id", "-o", f"{folder}/panterad", BINARY)
         program = read(f"{folder}/panterad")
     files = libraries()
-    packages = owners([*files.values(), LETTERS, "/usr/share/ca-certificates"])
-    return Contents(version, commit, committed, program, files, packages)
+    licence, debian_files = "Apache-2.0", [*files.values(), LETTERS, "/usr/share/ca-certificates"]
+    if build.startswith("libs3: included"):
+        licence = "Apache-2.0 AND GPL-3.0-only"
+        debian_files.append(LIBS3_HEADER)
+    return Contents(version, commit, licence, committed, program, files, owners(debian_files))
 
 
 class Tar:

@@ -21,6 +21,7 @@
 #include "pantera/base/resources.h"
 #include "pantera/base/stall.h"
 #include "pantera/base/work.h"
+#include "pantera/client/libs3.h"
 #include "pantera/cluster/key.h"
 #include "pantera/config.h"
 #include "pantera/format.h"
@@ -733,6 +734,17 @@ static int print_new_cluster_key(void)
     return 1;
 }
 
+/* The scripts in packaging/ read both lines. */
+static int print_version(void)
+{
+    printf("panterad %s (%s)\n", PANTERA_VERSION, panterad_commit);
+    if (libs3_is_built_in())
+        puts("libs3: included, so this program is licensed under GPL-3.0");
+    else
+        puts("libs3: not included, so this program is licensed under Apache-2.0");
+    return 0;
+}
+
 int main(int argc, char **argv)
 {
     const char *config_file = NULL, *admin = NULL;
@@ -746,7 +758,7 @@ int main(int argc, char **argv)
     }
     for (int i = 1; i < argc; i++) {
         if (strcmp(argv[i], "--version") == 0)
-            return printf("panterad %s (%s)\n", PANTERA_VERSION, panterad_commit), 0;
+            return print_version();
         if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0)
             return usage_print(stdout);
         if (strcmp(argv[i], "--new-cluster-key") == 0)

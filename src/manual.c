@@ -126,7 +126,8 @@ static void panterad_print(void)
                                  "factor, sessions and tokens, and exit; the node may run");
     item("--new-cluster-key", "print a random key, as a line for meta.secrets.key_file, and exit");
     item("--manual PAGE", "print a manual page: pantera.1, panterad.8 or pantera.yml.5");
-    item("--version", "print the version and the commit of the source");
+    item("--version", "print the version and the commit of the source, and on a second line whether this "
+                      "build includes libs3 (GPL-3.0)");
     item("--help", "print the usage");
     fputs(".SH SIGNALS\n", stdout);
     item("SIGTERM, SIGINT", "finish running requests, then stop; a second signal ends the process at once");

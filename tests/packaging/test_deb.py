@@ -23,4 +23,4 @@ def test_debian_package(tmp_path):
                     "bookworm", root, "-"], input=sources, text=True, check=True, capture_output=True)
     shown = subprocess.run(["chroot", "--userspec=pantera", root, "panterad", "--version"], check=True,
                            capture_output=True, text=True).stdout
-    assert shown.startswith("panterad ")
+    assert shown.startswith("panterad ") and "\nlibs3: not included" in shown

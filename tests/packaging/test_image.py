@@ -67,6 +67,7 @@ def test_bill_of_materials(blobs):
     manifest, blob = blobs
     config = json.load(blob(manifest["config"]["digest"]))
     assert config["config"]["User"] == "10001:10001"
+    assert packages["pantera"]["licenseDeclared"] == "Apache-2.0" and "libs3-dev" not in packages
 
 
 @pytest.mark.usefixtures("digest")

@@ -30,7 +30,7 @@ def run(*command):
 
 def test_installed_files(root):
     """Both programs run; systemd accepts the unit and its user."""
-    assert re.fullmatch(r"panterad [0-9.]+ \([0-9a-f]{12}\)\n",
+    assert re.fullmatch(r"panterad [0-9.]+ \([0-9a-f]{12}\)\nlibs3: .*\n",
                         run(f"{root}/usr/bin/panterad", "--version").stdout)
     assert "pantera login" in run(f"{root}/usr/bin/pantera", "help").stdout
     unit = f"{root}/usr/lib/systemd/system/pantera.service"
@@ -41,6 +41,12 @@ def test_installed_files(root):
     assert "\nStartLimitIntervalSec=0\n" in text.split("[Service]")[0]
     assert "ProcSubset" not in text  # the Denia dialect reads /proc/stat and /proc/meminfo
     run("systemd-sysusers", "--dry-run", f"{root}/usr/lib/sysusers.d/pantera.conf")
+
+
+def test_the_version_says_whether_libs3_is_linked():
+    is_linked = " S3_initialize\n" in run("nm", f"{BUILD}/panterad").stdout
+    expected = r"libs3: included, .* GPL-3.0" if is_linked else r"libs3: not included, .* Apache-2.0"
+    assert re.fullmatch(expected, run(f"{BUILD}/panterad", "--version").stdout.splitlines()[1])
 
 
 def test_the_manual_is_whole(root):
