@@ -146,6 +146,8 @@ static json_t *event_json(const struct audit_row *row, enum permission *ret_need
         json_object_update_new(data, json_loads(row->after, 0, NULL));
     } else if (*ret_need != IN_REPOSITORY) {
         json_object_set_new(data, "name", json_string(row->resource));
+        if (*ret_need == PERM_AGENT_READ)
+            json_object_update_new(data, json_loads(row->after, 0, NULL));
     } else {
         json_object_set_new(
             data, "repository",

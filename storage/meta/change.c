@@ -93,6 +93,8 @@ static const struct watched {
     UNCACHED("webhook"), UNCACHED("webhook_delivery"), UNCACHED("rewrite"), UNCACHED("periodic_work"),
     UNCACHED("repository_blob"), UNCACHED("part_claim"), UNCACHED("collected_part"),
     UNCACHED("store_usage"), UNCACHED("parked_piece"),
+    UNCACHED("agent"), UNCACHED("agent_event"), UNCACHED("agent_policy"), UNCACHED("content_blob"),
+    UNCACHED("workload"), UNCACHED("workload_image"), UNCACHED("workload_threat"),
     /* clang-format on */
 };
 

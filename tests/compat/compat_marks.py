@@ -17,7 +17,7 @@ class Request(NamedTuple):
 WITHOUT_REQUEST = {
     "a node proposes it in the background": [
         "periodic.report", "storage.claim", "storage.offer_key", "absence.note", "object.unpark",
-        "provider.report", "download.record", "download.sweep",
+        "provider.report", "download.record", "download.sweep", "agent.sweep",
         "token.connect", "token.use", "garbage.hold", "blob.replace", "cache.evict", "time.settle",
         "download.note", "deleted.sweep", "webhook.report", "indexed", "queue_all", "rewrite", "base"],
     "only a job or a sweep proposes it": [
@@ -28,6 +28,7 @@ WITHOUT_REQUEST = {
     "it needs a service account: test_config_plans.py has the request": [
         "trust.put config.read_configuration"],
     "it needs something that the older cluster cannot store": [
+        "agent.heartbeat", "agent.inventory", "agent.delete",
         "trust.put", "trust.delete", "trust.exchange", "trust.end", "token.add replaces",
         "user.first_password", "webhook.retry", "threat.remove", "job.cancel",
         "repo_key.add", "repo_key.delete", "project.member", "repo.put project", "repo.delete if_empty",
@@ -147,6 +148,8 @@ def written(address):
         ("operation", ["device.begin"], "POST", "/auth/devices", {"client": "a laptop"}),
         ("operation", ["threat.report"], "POST", "/panguard/api/threats", {"value": "pkg:npm/b", "risk": 50}),
         ("operation", ["threat.judge"], "POST", "/panguard/api/iocs", {"value": "pkg:npm/c"}),
+        ("operation", ["agent.register"], "POST", "/panguard/api/agents/register",
+         {"hostname": "prod", "os": "linux", "version": "1"}),
         ("argument", ["mfa.enrol codes"], "POST", "/panguard/api/auth/totp/setup", {"password": PASSWORD}),
         ("stored setting", ["components"], "PUT", "/packyard/api/v1/components/a", {"visibility": "private"}),
         ("operation", ["job.start"], "POST", "/check", {}),

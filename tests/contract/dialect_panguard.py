@@ -28,6 +28,10 @@ panguard = Dialect("panguard", error, {
     "GET /health": "has no `agents`",
     "GET /api/events/stream": "has the [events of the registry](../guide/events.md); "
                               "`Last-Event-ID` continues on any node",
+    "POST /api/agents/register": "works: an account that registers a hostname again gets the same agent; "
+                                 "another account gets 409",
+    "POST /api/agents/:id/heartbeat": "works: also takes `inventoryHash` and `error`; `pendingPolicies` is "
+                                      "always 0, because the server applies the policy",
     "POST /api/threats": "takes reports about packages, files and upstreams: see above",
     "GET /api/threats": "the latest report of each reporter; filters: `since`, `iocId`",
     "POST /api/sightings": "the same as `/api/threats`",
@@ -267,3 +271,38 @@ def _(s):
 def _(s):
     for path, limit in (("/api/auth/me", 20), ("/api/%61uth/me", 20), ("/health", 60), ("/api/iocs", 120)):
         assert s.expect(200, "GET", path).headers["X-RateLimit-Limit"] == str(limit)
+
+
+def agent(s, **more):
+    """The credentials of a new account with the role `agent`, and the registration of its agent."""
+    name = s.name("agent")
+    s.native("PUT", f"/users/{name}", {"pass": PASSWORD, "roles": ["agent"]})
+    body = {"hostname": name, "os": "linux", "version": "1.0", **more}
+    account = basic(name, PASSWORD)
+    return account, data(s, 201, "POST", "/api/agents/register", body, as_=account)
+
+
+@case("POST /api/agents/register", "201, also again; 400, 409")
+def _(s):
+    account, made = agent(s, ip="10.0.0.1", org_id="acme", tags=["eu"])
+    body = {key: made[key] for key in ("hostname", "os", "version", "ip", "org_id", "tags")}
+    assert made == body | {"id": made["id"], "status": "online", "registeredAt": made["registeredAt"]}
+    assert (body["ip"], body["org_id"], body["tags"]) == ("10.0.0.1", "acme", ["eu"])
+    assert data(s, 201, "POST", "/api/agents/register", body, as_=account) == made
+    s.error(409, "POST", "/api/agents/register", body)
+    for wrong in ({"hostname": ""}, {"hostname": "a\nb"}, {"os": None}, {"version": 1}, {"tags": [1]}):
+        s.error(400, "POST", "/api/agents/register", body | wrong, as_=account)
+
+
+@case("POST /api/agents/:id/heartbeat", "200; 400, 404")
+def _(s):
+    account, made = agent(s)
+    path = f"/api/agents/{made['id']}/heartbeat"
+    answer = data(s, 200, "POST", path, {"uptime": 5, "cpu": 0.5}, as_=account)
+    assert answer == {"id": made["id"], "status": "online", "lastHeartbeat": answer["lastHeartbeat"],
+                      "pendingPolicies": 0, "inventoryHash": None}
+    data(s, 200, "POST", path, as_=account)
+    for wrong in ({"cpu": "high"}, {"inventoryHash": "x" * 129}, {"error": 1}):
+        s.error(400, "POST", path, wrong, as_=account)
+    s.error(404, "POST", path, {})
+    s.error(404, "POST", "/api/agents/nonexistent/heartbeat", {}, as_=account)

@@ -8,6 +8,7 @@ import pytest
 
 import cases_advisories  # noqa: F401
 import cases_exceptions  # noqa: F401
+import cases_fleet  # noqa: F401
 import cases_identity  # noqa: F401  (registers its cases)
 import cases_jobs  # noqa: F401
 import cases_objects  # noqa: F401

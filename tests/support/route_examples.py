@@ -293,6 +293,11 @@ class Scene:
         return self.must("POST", f"{API}/cooldown/exemptions", {"package": self.new, **REASON})["id"]
 
     @once
+    def agent(self):
+        body = {"hostname": self.new, "os": "linux", "version": "1"}
+        return self.must("POST", "/panguard/api/agents/register", body)["data"]["id"]
+
+    @once
     def indicator(self):
         return self.must("POST", "/panguard/api/iocs", {"value": f"pkg:npm/{self.new}"})["data"]["id"]
 
@@ -433,6 +438,8 @@ PARAMETERS = {
     "components/:name": "component",
     "registries/:registry": "registry",
     "iocs/*value": "indicator",
+    "agents/:id": "agent",
+    "agent/:id": "agent",
 }
 CONSTANTS = {
     ":format": "pypi", ":version": "1.0.0", ":type": "file", ":section": "http_client", ":kind": "role",
@@ -680,6 +687,9 @@ EXAMPLES = {
     "panguard_erase": lambda s: Example({"password": s.password}),
     "panguard_threats_post": lambda s: Example({"value": f"pkg:npm/{s.new}", "risk": 5}),
     "panguard_iocs_post": lambda s: Example({"value": f"pkg:npm/{s.new}"}),
+    "panguard_agent_register": lambda s: Example({"hostname": s.new, "os": "linux", "version": "1"}),
+    "panguard_agent_heartbeat": Example({"uptime": 1}),
+    "agents_inventory_put": Example({"hash": "empty", "count": 0, "workloads": []}),
     "conan.authenticate": lambda s: Example(
         headers={"Authorization": basic("__token__", s.caller.token)} if s.caller.token else {}
     ),

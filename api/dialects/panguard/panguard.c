@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/fleet/fleet.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
@@ -35,6 +36,8 @@ static enum err limit(struct http_request *req, struct why *why)
     if (path_normalise(&req->arena, req->target, strlen(req->target), &path, NULL) ||
         strncmp(path, "/api/auth/", 10) == 0)
         return auth_rate(req, &accounts, NULL, why);
+    if (strncmp(path, "/api/agents/", 12) == 0 || strncmp(path, "/api/policy/agent/", 18) == 0)
+        return agent_rate(req, why);
     for (size_t i = 0; i < sizeof of_threats / sizeof *of_threats; i++)
         if (strncmp(path, of_threats[i], strlen(of_threats[i])) == 0)
             return auth_rate(req, &threats, auth_token_id(worker_of(req)->auth, req), why);

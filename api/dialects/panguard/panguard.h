@@ -20,6 +20,13 @@ static inline const char *panguard_text(const json_t *object, const char *key)
     return json_string_value(json_object_get(object, key));
 }
 
+/* A label is one short line of text, such as a name. panguard_label_copy checks the member `key`, and copies
+ * it. BAD_REQUEST. */
+enum panguard_need { PANGUARD_OPTIONAL, PANGUARD_REQUIRED };
+bool panguard_is_label(const json_t *value);
+enum err panguard_label_copy(const json_t *from, const char *key, enum panguard_need need, json_t *to,
+                             struct why *why);
+
 /* Reads a query parameter that must be a number of at least `least`. Leaves *value alone if it is absent.
  * False: the 400 response has been sent. */
 bool panguard_number(struct http_request *req, const char *name, int64_t least, int64_t *value);

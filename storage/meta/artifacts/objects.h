@@ -35,6 +35,7 @@ enum err feed_subject_read(struct txn *t, const json_t *package, struct block_su
 void threat_block_removed(struct txn *t, int64_t block_id);
 /* threat.c: the reports of a deleted user still count, but lose the user's name. */
 void threat_reporter_forget(struct txn *t, const char *user);
+void agents_forget_account(struct txn *t, const char *account);
 struct meta_format;
 /* True if the statement gives a row. */
 bool sql_exists(struct txn *t, const char *text, const char *kinds, const char *a, const char *b);

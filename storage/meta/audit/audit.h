@@ -87,6 +87,9 @@ struct audit_entry {
 void audit_append(struct txn *t, const struct audit_entry *e);
 /* The user who has asked for the running operation, or "system". */
 const char *audit_actor(struct txn *t);
+/* For an operation that writes its own rows: appends one in the name of the operation's request. */
+void audit_append_own(struct txn *t, const char *action, const char *type, const char *resource,
+                      const json_t *after);
 /* An operation's row is named after only one of its files. This adds a row for another one, so that a search
  * for its path finds the change. */
 void audit_append_file(struct txn *t, const char *action, int64_t repo_id, const char *path,

@@ -131,6 +131,19 @@ const char *audit_actor(struct txn *t)
     return actor ? actor : "system";
 }
 
+void audit_append_own(struct txn *t, const char *action, const char *type, const char *resource,
+                      const json_t *after)
+{
+    audit_append(t, &(struct audit_entry){ .actor = audit_actor(t),
+                                           .address = envelope_text(t, "address"),
+                                           .request_id = envelope_text(t, "request_id"),
+                                           .token_id = envelope_text(t, "token_id"),
+                                           .action = action,
+                                           .type = type,
+                                           .resource = resource,
+                                           .after = after });
+}
+
 void audit_append_file(struct txn *t, const char *action, int64_t repo_id, const char *path,
                        const json_t *before, const json_t *after)
 {

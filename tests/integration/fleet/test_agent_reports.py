@@ -1,0 +1,102 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Agents register, send heartbeats, and replace their inventories."""
+import contextlib
+import json
+import sqlite3
+
+import pytest
+
+from fleet import Agent, agent_account, inventory, workload
+from panguard import ask
+from pantera import Node
+
+DIGEST = "sha256:" + "a" * 64
+
+
+@pytest.fixture(scope="module", name="admin")
+def admin_fixture(tmp_path_factory):
+    node = Node(str(tmp_path_factory.mktemp("agents") / "node"))
+    node.start()
+    yield node.admin()
+    node.stop()
+
+
+def select(admin, query, *values):
+    with contextlib.closing(sqlite3.connect(f"file:{admin.node.data}/replica.db?mode=ro", uri=True)) as db:
+        return db.execute(query, values).fetchall()
+
+
+def stored(admin, agent):
+    return select(admin, "SELECT w.name, i.reference, w.running FROM workload w, workload_image i, agent a "
+                         "WHERE i.id = w.image_id AND a.id = w.agent_id AND a.uuid = ? ORDER BY 1", agent.id)
+
+
+def test_an_agent_belongs_to_its_account(admin):
+    """Not even a later account with the same name can replace its inventory."""
+    first, second = agent_account(admin, "first"), agent_account(admin, "second")
+    agent = Agent(first, "prod")
+    agent.report(workload("web", "app:1"))
+    assert Agent(first, "prod").id == agent.id and agent.heartbeat()["inventoryHash"] == agent.hash
+    admin.must("DELETE", "/users/first")
+    for stranger in (second, agent_account(admin, "first")):
+        body = {"hostname": "prod", "os": "linux", "version": "1"}
+        assert ask(stranger, "POST", "/agents/register", body).status == 409
+        assert ask(stranger, "POST", f"/agents/{agent.id}/heartbeat", {"uptime": 1}).status == 404
+        assert stranger.api("PUT", f"/agents/{agent.id}/inventory", inventory([])).status == 404
+    assert stored(admin, agent) == [("web", "app:1", 1)]
+
+
+def test_only_the_difference_is_written(admin):
+    agent = Agent(agent_account(admin), "large")
+    assert agent.heartbeat(uptime=1)["inventoryHash"] is None
+    many = [workload(f"w{n:04}", f"app:{n % 7}", DIGEST) for n in range(1200)]
+    assert agent.report(*many)["written"] == 1200
+    changed = [many[0] | {"running": False}, *many[1:600], many[1] | {"running": False}, workload("x", "new")]
+    answer = agent.report(*changed)
+    assert (answer["count"], answer["written"], answer["removed"]) == (601, 2, 600)
+    assert stored(admin, agent)[:2] == [("w0000", "app:0", 0), ("w0001", "app:1", 1)]
+    agent.report()
+    assert not stored(admin, agent)
+    assert not select(admin, "SELECT 1 FROM workload_image WHERE digest = ?", DIGEST)
+
+
+def test_a_bad_report_changes_nothing(admin):
+    agent = Agent(agent_account(admin), "careful")
+    good = workload("web", "app:1")
+    agent.report(good)
+    whole = inventory([workload("other", "app:2")])
+    for body, message in [
+        (whole | {"count": 2}, "partial"),
+        (whole | {"count": None}, "'count'"),
+        (whole | {"hash": ""}, "'hash'"),
+        (whole | {"workloads": None}, "'workloads'"),
+        (inventory([good, good | {"running": "yes"}]), "workloads[1].running"),
+        (inventory([good | {"digest": "sha256:12"}]), "workloads[0].digest"),
+        (inventory([good | {"image": None}]), "workloads[0].image"),
+        (inventory(["web"]), "workloads[0].namespace"),
+    ]:
+        answer = agent.client.api("PUT", f"/agents/{agent.id}/inventory", body)
+        assert answer.status == 400 and message in answer.json()["message"], answer
+    cut = json.dumps(whole).encode()[:-9]
+    answer = agent.client.request(admin.node.api_port, "PUT", f"/api/v1/agents/{agent.id}/inventory", cut)
+    assert answer.status == 400 and b"malformed JSON" in answer.body, answer
+    assert stored(admin, agent) == [("web", "app:1", 1)]
+    assert agent.heartbeat()["inventoryHash"] == agent.hash
+
+
+def test_untidy_references_are_accepted(admin):
+    references = {
+        "nginx": ("nginx", "latest", ""),
+        " localhost:5000/a/b:1 ": ("a/b", "1", ""),
+        "localhost/a": ("a", "latest", ""),
+        "team/app:2": ("team/app", "2", ""),
+        f"[::1]:80/a:1@{DIGEST}": ("a", "1", DIGEST),
+        DIGEST: ("", "", DIGEST),
+        "": ("", "latest", ""),
+        "::/@": ("", "latest", ""),
+    }
+    agent = Agent(agent_account(admin), "untidy")
+    agent.report(*(workload("web", image) for image in [*references, "x" + "ü" * 2000]))
+    for image, parts in references.items():
+        query = "SELECT path, tag, pinned_digest FROM workload_image WHERE reference = ?"
+        assert select(admin, query, image) == [parts], image
