@@ -295,7 +295,7 @@ class Scene:
     @once
     def agent(self):
         body = {"hostname": self.new, "os": "linux", "version": "1"}
-        return self.must("POST", "/panguard/api/agents/register", body)["data"]["id"]
+        return self.owner.must("POST", "/panguard/api/agents/register", body)["data"]["id"]
 
     @once
     def indicator(self):
