@@ -74,6 +74,11 @@ struct bucket_protocol {
     bool uses_libs3;
 };
 
+static inline bool has_upload_ids(const struct bucket_protocol *protocol)
+{
+    return protocol->parts && protocol->parts->has_upload_id;
+}
+
 extern const struct bucket_protocol s3_protocol, libs3_protocol;
 /* Google's XML API has these too. */
 extern const struct parts_protocol s3_parts;

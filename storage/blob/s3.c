@@ -324,7 +324,7 @@ enum err bucket_open(const struct blob_store_options *o, const json_t *config,
     bool protects_parts = !json_is_false(json_object_get(json_object_get(config, "multipart"), "sign-parts"));
     s->sign_parts = protects_parts && s->protocol->signs_body && s->protocol->parts;
     s->wants_md5 = protects_parts && !s->protocol->signs_body;
-    s->unlisted = !s->protocol->parts || !s->protocol->parts->has_upload_id;
+    s->unlisted = !has_upload_ids(s->protocol);
     s->connect_ms = number_of(http, "connect-timeout", S3_CONNECT_MS);
     s->stall_ms = number_of(http, "stall-timeout", S3_STALL_MS);
     s->retry_ms = number_of(http, "retry-timeout", S3_RETRY_MS);

@@ -300,7 +300,13 @@ static void on_memory_poll(struct s3_delay *delay)
     spooling_end(container_of(delay, struct s3_put, memory_poll));
 }
 
-static bool needs_multipart(const struct s3_put *u);
+/* True if there is a second part, or there will certainly be one. */
+static bool needs_multipart(const struct s3_put *u)
+{
+    const struct part *first = &u->parts[0];
+    return u->last_number > 1 || (u->last_number == 1 && first->state >= PART_CLOSED &&
+                                  (u->pending_size || u->expected > (int64_t)first->capacity));
+}
 
 static void spool_step(struct s3_put *u)
 {
@@ -666,19 +672,10 @@ static void close_last_part(struct s3_put *u)
         p->state = PART_CLOSED;
 }
 
-/* True if there is a second part, or there will certainly be one. */
-static bool needs_multipart(const struct s3_put *u)
-{
-    const struct part *first = &u->parts[0];
-    return u->last_number > 1 || (u->last_number == 1 && first->state >= PART_CLOSED &&
-                                  (u->pending_size || u->expected > (int64_t)first->capacity));
-}
-
 static void parts_begin(struct s3_put *u)
 {
-    const struct parts_protocol *parts = u->store->protocol->parts;
     u->etags = json_array();
-    if (!parts || !parts->has_upload_id) {
+    if (!has_upload_ids(u->store->protocol)) {
         u->state = PUT_PARTS;
         return;
     }
@@ -735,13 +732,11 @@ static void put_step(struct s3_put *u)
 enum err s3_put_begin(struct blob_store *store, struct blob_put *p, const char *key, int64_t expected,
                       unsigned digest_kinds, struct why *why)
 {
+    if (expected > s3_of(store)->protocol->object_bytes_max)
+        return fail(why, ERR_TOO_BIG, "%s", s3_of(store)->protocol->too_big);
     struct s3_put *u = calloc(1, sizeof *u);
     if (!u)
         return fail(why, ERR_UNAVAILABLE, "out of memory for an upload");
-    if (expected > s3_of(store)->protocol->object_bytes_max) {
-        free(u);
-        return fail(why, ERR_TOO_BIG, "%s", s3_of(store)->protocol->too_big);
-    }
     u->store = s3_of(store);
     s3_ref(u->store);
     u->put = p;

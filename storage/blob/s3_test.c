@@ -67,9 +67,7 @@ void s3_sample_prepare(struct s3_call *c, struct s3_store *s, const char *method
 
 static bool step_possible(const struct s3_test *t)
 {
-    const struct parts_protocol *parts = t->store->protocol->parts;
-
-    if ((t->step == BEGIN_PARTS || t->step == LIST_UPLOADS) && !(parts && parts->has_upload_id))
+    if ((t->step == BEGIN_PARTS || t->step == LIST_UPLOADS) && !has_upload_ids(t->store->protocol))
         return false;
     if (t->step == GET || t->step == BEGIN_PARTS)
         return t->stored || *t->full.text;
@@ -139,8 +137,7 @@ static void on_step_done(struct s3_call *c, enum err e, const struct why *why)
 
     if (has_passed && !steps[t->step].is_optional)
         t->test->passed |= 1U << t->step;
-    if (has_passed && t->step == PUT &&
-        !(t->store->protocol->parts && t->store->protocol->parts->has_upload_id))
+    if (has_passed && t->step == PUT && !has_upload_ids(t->store->protocol))
         t->test->passed |= 1U << BEGIN_PARTS; /* Large files need no other kind of request. */
     if (is_full)
         fail(&t->full, e, "%s", why_text(why, e));
