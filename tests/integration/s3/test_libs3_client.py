@@ -11,8 +11,9 @@ from contextlib import closing
 
 import pytest
 
+from compat_releases import RELEASES
 from edges import shared_admin
-from pantera import ROOT, wait_until
+from pantera import ROOT, binary, free_ports, wait_until
 from slow_bucket import SlowBucket
 
 MIB = 1 << 20
@@ -107,3 +108,17 @@ def test_a_cluster_needs_libs3_on_every_member(make_cluster, s3, s3_prefix):
     cluster.node(3).program = None
     cluster.node(3).start()
     wait_until("the storage", lambda: with_it.api("PUT", "/storages/b", storage).status == 200)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("client", ["libs3", ""])
+def test_the_cluster_script_names_a_client_only_on_request(tmp_path, client):
+    """Without one, the script must also start the last release, which rejects keys that it does not know."""
+    env = os.environ | {"PANTERA_CLUSTER_DIR": str(tmp_path), "PANTERA_CLUSTER_S3_CLIENT": client}
+    env["PANTERA_CLUSTER_PORT_BASE"] = str(free_ports(24))
+    env["PANTERA_TEST_BINARY"] = binary() if client else RELEASES[-1].program
+    try:
+        subprocess.run([f"{ROOT}/scripts/cluster", "up"], env=env, check=True)
+        assert ("client: libs3" in (tmp_path / "node-1/pantera.yml").read_text()) == bool(client)
+    finally:
+        subprocess.run([f"{ROOT}/scripts/cluster", "down"], env=env, check=True)
