@@ -102,6 +102,8 @@ class GoogleHandler(BucketHandler):
         if not super().parse_request():
             return False
         self.data = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        if self.server.damages_uploads and self.command == "PUT":
+            self.data = self.data[::-1]
         token = self.headers.get("Authorization", "").removeprefix("Bearer ")
         digest = base64.b64encode(hashlib.md5(self.data).digest()).decode()
         if token not in self.server.tokens.issued:
@@ -153,7 +155,7 @@ class GoogleBucket(Mock):
     def __init__(self, tokens):
         self.tokens, self.denied, self.continuations = tokens, set(), {}
         self.objects, self.parts, self.reads = {}, {}, []
-        self.upload_id, self.etag_start = "1", ""
+        self.upload_id, self.etag_start, self.damages_uploads = "1", "", False
         super().__init__(GoogleHandler)
 
     def storage(self, prefix, endpoint=None):
