@@ -24,6 +24,7 @@ static struct {
     json_t *change; /* the arguments of alias.put; NULL: the key is in use already */
     struct proposal proposal;
     struct storage_trial trial;
+    char fingerprint[KEY_FINGERPRINT_SIZE];
 } rotation;
 
 static json_t *stored_config(const struct worker *w)
@@ -33,7 +34,7 @@ static json_t *stored_config(const struct worker *w)
 
 static const char *new_key_id(void)
 {
-    return storage_key_id(rotation.worker->config->storage);
+    return storage_key_id(rotation.worker->config->storage, rotation.fingerprint);
 }
 
 static void attempt_end(void)
@@ -151,7 +152,7 @@ void storage_settings_check(struct worker *w)
     if (!stored)
         return;
     /* Other kinds of credentials differ from node to node, so a test on this node proves nothing. */
-    if (storage_key_id(settings) && blob_same_location(stored, settings)) {
+    if (storage_key_id(settings, rotation.fingerprint) && blob_same_location(stored, settings)) {
         json_t *credentials = json_deep_copy(json_object_get(settings, "credentials"));
         if (meta_reader_schema(w->reader) < V0_6 &&
             !json_equal(json_object_get(stored, "credentials"), credentials))

@@ -6,18 +6,25 @@
 #include "api/repositories/storage_trial.h"
 
 #include <stdio.h>
+#include <string.h>
 
+#include "pantera/base/digest.h"
 #include "pantera/base/json.h"
 #include "pantera/meta/repositories/alias.h"
 #include "pantera/meta/repositories/store_usage.h"
 
-const char *storage_key_id(const json_t *config)
+const char *storage_key_id(const json_t *config, char ret[KEY_FINGERPRINT_SIZE])
 {
     const json_t *credentials = json_object_get(config, "credentials");
+    const char *account_key = json_string_at(credentials, "accountKey");
+    unsigned char digest[32];
 
-    /* Azure's keys have no ids. */
-    return json_object_get(credentials, "accountKey") ? json_string_at(config, "account")
-                                                      : json_string_at(credentials, "accessKeyId");
+    if (!account_key)
+        return json_string_at(credentials, "accessKeyId");
+    sha256(account_key, strlen(account_key), digest);
+    snprintf(ret, KEY_FINGERPRINT_SIZE, "sha256:%02x%02x%02x%02x", digest[0], digest[1], digest[2],
+             digest[3]);
+    return ret;
 }
 
 /* The store has no name, so that its failures do not count against the storage that is in use. */

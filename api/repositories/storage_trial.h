@@ -25,7 +25,9 @@ struct storage_trial {
 void storage_trial_start(struct storage_trial *trial, struct worker *w, const char *store,
                          const json_t *config, void (*done)(struct storage_trial *trial));
 
-/* The id of the access key in a configuration whose secrets are in the clear, or NULL. */
-const char *storage_key_id(const json_t *config);
+/* The id of the access key in a configuration whose secrets are in the clear, or NULL. Azure's keys have no
+ * ids, so they get a fingerprint, which is written to `ret`. */
+enum { KEY_FINGERPRINT_SIZE = sizeof "sha256:01234567" };
+const char *storage_key_id(const json_t *config, char ret[KEY_FINGERPRINT_SIZE]);
 
 #endif

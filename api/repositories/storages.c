@@ -37,10 +37,12 @@ static json_t *item_json(struct http_request *req, int64_t repo_id, const struct
     const char *store = alias_store(&req->arena, repo_id, row->name);
     const json_t *clear =
         json_in(&req->arena, alias_config_open(w->reader, cluster_seal_key(w->cluster), store));
+    char fingerprint[KEY_FINGERPRINT_SIZE];
+    const char *key_id = storage_key_id(clear, fingerprint);
     struct store_usage usage;
 
-    if (storage_key_id(clear))
-        json_object_set_new(item, "key_id", json_string(storage_key_id(clear)));
+    if (key_id)
+        json_object_set_new(item, "key_id", json_string(key_id));
     if (store_usage_get(w->reader, store, &usage)) {
         json_object_set_new(item, "files", json_integer(usage.files));
         json_object_set_new(item, "bytes", json_integer(usage.bytes));

@@ -314,6 +314,7 @@ enum err bucket_open(const struct blob_store_options *o, const json_t *config,
     s->name = o->name ? strdup(o->name) : NULL;
     s->config = json_deep_copy(config);
     json_object_del(s->config, "credentials");
+    s->bookmarks = json_object();
     s->account = strdup(place->account ? place->account : "");
     s->bucket = strdup(place->bucket);
     s->prefix = strdup(text_of(config, "prefix", ""));
@@ -384,8 +385,7 @@ static void on_timer_closed(uv_handle_t *handle)
     free(s->account);
     free(s->account_path);
     free(s->delegation);
-    free(s->bookmark.key);
-    free(s->bookmark.marker);
+    json_decref(s->bookmarks);
     free(s->bucket);
     free(s->endpoint);
     for (char **header = s->encryption_headers; *header; header++)

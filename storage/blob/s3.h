@@ -52,13 +52,11 @@ struct s3_store {
     char *bucket, *prefix, *ca_file;
     char *account, *account_path;        /* Azure's; the path is "" unless the endpoint has one */
     struct azure_delegation *delegation; /* azure_sign.c; or NULL */
-    struct {
-        char *key, *marker;       /* The page after `key` has this marker. */
-    } bookmark;                   /* s3_list.c */
-    char *endpoint;               /* NULL: the one that AWS has for the region */
-    char region[S3_REGION_BYTES]; /* changes if the server names another one */
-    char *encryption_headers[4];  /* "name:value" for requests that create an object; ends with NULL */
-    char *origin, *host;          /* "https://host[:port]"; "host[:port]" as the Host header has it */
+    json_t *bookmarks;                   /* s3_list.c: markers, by the first key of their page */
+    char *endpoint;                      /* NULL: the one that AWS has for the region */
+    char region[S3_REGION_BYTES];        /* changes if the server names another one */
+    char *encryption_headers[4];         /* "name:value" for requests that create an object; ends with NULL */
+    char *origin, *host;                 /* "https://host[:port]"; "host[:port]" as the Host header has it */
     bool path_style, sign_parts;
     bool fails_fast, closed;
     struct s3_probe *probe;  /* while the store is watched; or NULL */

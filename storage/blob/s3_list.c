@@ -3,8 +3,9 @@
  * after many deletions in a bucket with versions. Callers continue after the last name that they got, so this
  * file follows such pages until it has a name or the list ends.
  *
- * Azure cannot begin after a name, so earlier names are skipped here. The store remembers where its last page
- * ended, which saves a caller that goes through a whole folder from reading it again and again. */
+ * Azure cannot begin after a name, so earlier names are skipped here. To read a long folder from its start
+ * only once, the store keeps a bookmark for each page: its first key, and the marker that led to it. A
+ * listing begins at the last page whose first key it would skip, so it misses no key that was added since. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,6 +14,7 @@
 #include "s3.h"
 
 enum { PAGE_OBJECTS = 1000, LIST_BYTES = 4 << 20 }; /* keys have at most 1024 bytes */
+enum { BOOKMARKS_MAX = 4096 };
 
 struct s3_list {
     struct s3_call call;
@@ -21,7 +23,9 @@ struct s3_list {
     struct page_question page;
     const char *next_marker; /* from the answer, or "" */
     const char *key;         /* of the object whose element is being read, or NULL */
+    const char *first_key;   /* of the answer, or NULL */
     int64_t size;
+    bool began_at_bookmark;
 };
 
 void s3_list_prepare(struct s3_call *c, struct arena *a, const struct page_question *page)
@@ -46,6 +50,8 @@ static void on_element(void *arg, const char *path, const char *text)
         x->next_marker = arena_strdup(&x->arena, text);
     } else if (strcmp(path, listing->key) == 0) {
         x->key = arena_strdup(&x->arena, text);
+        if (!x->first_key)
+            x->first_key = x->key;
     } else if (strcmp(path, listing->size) == 0) {
         x->size = strtoll(text, NULL, 10);
     } else if (strcmp(path, listing->entry) == 0) {
@@ -56,27 +62,28 @@ static void on_element(void *arg, const char *path, const char *text)
     }
 }
 
-static void bookmark_set(struct s3_store *s, struct s3_list *x)
+static void bookmark_add(struct s3_store *s, const char *first_key, const char *marker)
 {
-    const struct blob_list *l = x->list;
-
-    free(s->bookmark.key);
-    free(s->bookmark.marker);
-    s->bookmark.key = strdup(arena_printf(&x->arena, "%s%s", x->page.prefix, l->entries[l->count - 1].name));
-    s->bookmark.marker = strdup(x->next_marker);
-    check(s->bookmark.key && s->bookmark.marker);
+    if (json_object_size(s->bookmarks) == BOOKMARKS_MAX)
+        json_object_clear(s->bookmarks);
+    json_object_set_new(s->bookmarks, first_key, json_string(marker));
 }
 
-/* A bookmark serves only the next listing, because an old marker could skip a key that was added since. */
-static const char *bookmark_take(struct s3_store *s, struct s3_list *x)
+/* The marker at which the listing can begin, or "". */
+static const char *bookmark_find(const struct s3_store *s, const struct page_question *page)
 {
-    bool fits = s->bookmark.key && strcmp(s->bookmark.key, x->page.after) == 0;
+    const char *key, *best_key = "", *best_marker = "";
+    size_t length = strlen(page->prefix);
+    json_t *marker;
 
-    if (!fits)
-        return "";
-    free(s->bookmark.key);
-    s->bookmark.key = NULL;
-    return arena_strdup(&x->arena, s->bookmark.marker);
+    json_object_foreach (s->bookmarks, key, marker) {
+        bool is_in_folder = strncmp(key, page->prefix, length) == 0 && !strchr(key + length, '/');
+        if (is_in_folder && strcmp(key, page->after) <= 0 && strcmp(key, best_key) > 0) {
+            best_key = key;
+            best_marker = json_string_value(marker);
+        }
+    }
+    return best_marker;
 }
 
 static void on_page(struct s3_call *c, enum err e, const struct why *why)
@@ -86,12 +93,21 @@ static void on_page(struct s3_call *c, enum err e, const struct why *why)
     struct blob_list *l = x->list;
     struct why text = *why;
 
+    if (x->began_at_bookmark && c->status == 400) { /* Nobody promises that a marker stays valid. */
+        json_object_clear(c->store->bookmarks);
+        x->began_at_bookmark = false;
+        page_ask(x, "");
+        return;
+    }
     l->more = false;
     x->next_marker = "";
+    x->first_key = NULL;
     if (e == OK && !answer_read(&x->arena, &c->answer, on_element, x))
         e = fail(&text, ERR_IO, "the server's list of objects is not readable");
     if (ignores_after)
         l->more = *x->next_marker != 0;
+    if (e == OK && ignores_after && x->first_key && *x->page.marker)
+        bookmark_add(c->store, x->first_key, x->page.marker);
     if (e == OK && l->more && !l->count) {
         if (*x->next_marker && strcmp(x->next_marker, x->page.marker) != 0) {
             page_ask(x, x->next_marker);
@@ -99,8 +115,6 @@ static void on_page(struct s3_call *c, enum err e, const struct why *why)
         }
         e = fail(&text, ERR_IO, "the server says that its list of objects goes on, but not where");
     }
-    if (e == OK && l->more && ignores_after)
-        bookmark_set(c->store, x);
     arena_release(&x->arena);
     free(x);
     l->on_done(l, e, &text);
@@ -128,5 +142,7 @@ void s3_list(struct blob_store *s, struct blob_list *l)
                                 .after = *l->after ? arena_printf(&x->arena, "%s%s", folder, l->after) : "",
                                 .limit = PAGE_OBJECTS,
                                 .is_folder = true };
-    page_ask(x, bookmark_take(s3_of(s), x));
+    const char *marker = arena_strdup(&x->arena, bookmark_find(s3_of(s), &x->page));
+    x->began_at_bookmark = *marker != 0;
+    page_ask(x, marker);
 }

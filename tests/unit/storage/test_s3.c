@@ -4,7 +4,7 @@
  *
  *     S3_CONFIG=<alias JSON> [S3_CACHE=<folder> S3_CACHE_BYTES=<n>] test_s3 COMMAND... [, COMMAND...]
  *     put KEY SIZE KNOWN(0|1) · putfile KEY FILE · get KEY SIZE OFFSET LENGTH FILE · abort KEY SIZE
- *     now KEY · delete KEY · presign KEY
+ *     now KEY · delete KEY · presign KEY · list FOLDER AFTER
  *
  * Each prints one line: "OK name=value..." or "ERR <name> ms=<n> <text>". */
 #include <fcntl.h>
@@ -302,6 +302,26 @@ static void do_presign(struct driver *d, const char *key)
     arena_release(&a);
 }
 
+static void on_listed(struct blob_list *l, enum err e, const struct why *why)
+{
+    struct driver *d = l->arg;
+    d->done = true;
+    d->err = e;
+    d->why = *why;
+}
+
+static void do_list(struct driver *d, const char *folder, const char *after)
+{
+    struct blob_list l;
+    d->done = false;
+    blob_list(d->store, &l, folder, after, on_listed, d);
+    driver_wait(d);
+    if (d->err == OK)
+        printf("OK first=%s more=%d ", l.count ? l.entries[0].name : "-", l.more);
+    report(d, d->err);
+    blob_list_free(&l);
+}
+
 static int64_t number(const char *text)
 {
     return strtoll(text, NULL, 10);
@@ -338,6 +358,8 @@ static int run_driver(int argc, char **argv)
             do_now(&d, a[1]);
         else if (strcmp(a[0], "presign") == 0 && left > 1)
             do_presign(&d, a[1]);
+        else if (strcmp(a[0], "list") == 0 && left > 2)
+            do_list(&d, a[1], a[2]);
         while (i < argc && strcmp(argv[i], ",") != 0)
             i++;
     }
