@@ -116,9 +116,13 @@ def test_a_link_opens_only_its_object(admin, repo, store):
 @pytest.mark.parametrize("store", BUCKETS, indirect=True)
 @pytest.mark.parametrize("failure", ["error", "hang"])
 @pytest.mark.long
-def test_an_outage_is_a_503_and_passes(admin, repo, store, failure):
+def test_an_outage_is_a_503_and_passes(make_node, store, s3_prefix, failure):
+    """It has a node of its own, because its storage cannot be reached once the relay is closed."""
+    admin, name = make_node(EAGER, store.env).admin(), s3_prefix
     with closing(FaultProxy(store.port)) as relay:
-        name = repo(relay.port, http={"retry-timeout": 1000, "stall-timeout": 5000})
+        timeouts = {"http": {"retry-timeout": 1000, "stall-timeout": 5000}}
+        admin.must("PUT", f"/storages/{name}", store.storage(name, relay.port) | timeouts)
+        admin.put_repo(name, name)
         admin.put(f"/{name}/before", b"before")
         relay.set_mode(failure)
         admin.get(f"/{name}/before", 503)
