@@ -1,24 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keeps the cluster's members equal to the pods of its StatefulSet. Every node repeats a round: it reads its
- * token, asks Kubernetes for the number of pods, and compares that with the members. The leader then makes
+/* Keeps the cluster's members equal to the pods of its StatefulSet. Every node repeats a round: it asks
+ * Kubernetes for the number of pods, and compares that with the members. The leader then makes
  * one change. Kubernetes ends surplus pods at once, so nodes delay their stop until those members are removed
  * (docs/adr/0029-members-follow-the-statefulset.md). */
 #include "src/scaler.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/base/buf.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/log.h"
-#include "pantera/client.h"
+#include "pantera/kubernetes.h"
 
 enum {
     MAX_NODES = 5, /* the chart's certificate names no more */
-    TOKEN_BYTES = 8192,
-    ANSWER_BYTES = 65536,
     ROUND_MS = 2000,
     REQUEST_MS = 3000,
     WARN_EVERY_MS = 60000,
@@ -31,7 +27,7 @@ struct scaler {
     struct loop *loop;
     struct cluster *cluster;
     const struct config *config;
-    struct client *client;
+    struct kube_api kubernetes;
     uv_timer_t timer;
     int replicas;              /* Kubernetes' last answer; 0 changes no member */
     uint64_t patient_until_ms; /* members that differ before this time are an operator's change */
@@ -42,11 +38,7 @@ struct scaler {
 
     /* the present round */
     struct arena arena;
-    struct work work;
-    char token[TOKEN_BYTES];
-    const char *headers[2];
-    struct client_request request;
-    struct buf answer;
+    struct kube_request request;
     struct proposal proposal;
     bool is_answered;
 };
@@ -138,9 +130,8 @@ static void on_closed(uv_handle_t *timer)
 {
     struct scaler *s = container_of(timer, struct scaler, timer);
 
-    client_free(s->client);
+    client_free(s->kubernetes.client);
     arena_release(&s->arena);
-    buf_free(&s->answer);
     s->on_stopped(s->arg);
     free(s);
 }
@@ -172,11 +163,8 @@ static void on_status(struct proposal *p)
 
 /* --- the number of pods --- */
 
-static enum err replicas_read(struct scaler *s, struct why *why)
+static enum err replicas_read(struct scaler *s, const json_t *scale, struct why *why)
 {
-    if (s->request.status != 200 || s->answer.length == 0)
-        return fail(why, ERR_UPSTREAM, "Kubernetes answered %d", s->request.status);
-    const json_t *scale = json_in(&s->arena, json_loadb(s->answer.data, s->answer.length, 0, NULL));
     const json_t *spec = json_object_get(scale, "spec");
     json_int_t replicas = json_integer_value(json_object_get(spec, "replicas")); /* 0 is left out */
     if (!spec || replicas < 0 || replicas > MAX_NODES)
@@ -189,58 +177,17 @@ static enum err replicas_read(struct scaler *s, struct why *why)
     return OK;
 }
 
-static bool on_data(struct client_request *r, const void *data, size_t size)
-{
-    buf_add(&container_of(r, struct scaler, request)->answer, data, size);
-    return true;
-}
-
-static void on_answered(struct client_request *r)
+static void on_answered(struct kube_request *r)
 {
     struct scaler *s = container_of(r, struct scaler, request);
     enum err e = r->err;
 
     if (e == OK)
-        e = replicas_read(s, &r->why);
+        e = replicas_read(s, json_in(&s->arena, r->result), &r->why);
     if (e != OK)
-        warn_rarely(s, r->url, why_text(&r->why, e));
+        warn_rarely(s, s->kubernetes.url, why_text(&r->why, e));
     s->is_answered = e == OK;
     propose(s, "cluster.status", json_object(), on_status);
-}
-
-static void on_token_read(struct work *work)
-{
-    struct scaler *s = container_of(work, struct scaler, work);
-    struct client_request *r = &s->request;
-
-    s->headers[0] = arena_printf(&s->arena, "Authorization: Bearer %s", s->token);
-    *r = (struct client_request){ .method = "GET",
-                                  .url = s->config->scale_url,
-                                  .headers = s->headers,
-                                  .ca_file = arena_printf(&s->arena, "%s/ca.crt", s->config->scale_account),
-                                  .direct = true,
-                                  .total_timeout_ms = REQUEST_MS,
-                                  .on_data = on_data,
-                                  .on_done = on_answered };
-    if (*s->token)
-        r->err = client_submit(s->client, r, &r->why);
-    else
-        r->err = fail(&r->why, ERR_IO, "cannot read %s/token", s->config->scale_account);
-    if (r->err)
-        on_answered(r);
-}
-
-/* In every round, because Kubernetes replaces the token before it expires. */
-static void token_read(struct work *work)
-{
-    struct scaler *s = container_of(work, struct scaler, work);
-    FILE *file = fopen(arena_printf(&s->arena, "%s/token", s->config->scale_account), "re");
-
-    if (!file || !fgets(s->token, sizeof s->token, file))
-        *s->token = '\0';
-    s->token[strcspn(s->token, "\r\n")] = '\0';
-    if (file)
-        fclose(file);
 }
 
 static void round_begin(uv_timer_t *timer)
@@ -249,8 +196,8 @@ static void round_begin(uv_timer_t *timer)
 
     arena_release(&s->arena);
     arena_init(&s->arena);
-    buf_clear(&s->answer);
-    work_submit(&s->work, s->loop, token_read, on_token_read);
+    s->request = (struct kube_request){ .path = "", .timeout_ms = REQUEST_MS, .on_done = on_answered };
+    kube_submit(&s->kubernetes, &s->request);
 }
 
 struct scaler *scaler_start(struct loop *loop, struct cluster *cluster, const struct config *config)
@@ -262,10 +209,9 @@ struct scaler *scaler_start(struct loop *loop, struct cluster *cluster, const st
     s->loop = loop;
     s->cluster = cluster;
     s->config = config;
-    s->client = client_new(loop);
+    s->kubernetes = (struct kube_api){ loop, client_new(loop), config->scale_url, config->scale_account };
     s->current_ms = clock_mono_ms();
     arena_init(&s->arena);
-    buf_init(&s->answer, ANSWER_BYTES);
     uv_timer_init(&loop->uv, &s->timer);
     uv_timer_start(&s->timer, round_begin, 0, 0);
     return s;

@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* One request to the Kubernetes API:
+ *
+ *   read the token (pool) ──> send and collect the response (loop) ──> parse it (pool) ──> on_done */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "pantera/base/buf.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
+#include "pantera/kubernetes.h"
+
+enum { TOKEN_BYTES = 8192, TIMEOUT_MS = 30000 };
+#define RESPONSE_BYTES MIB(32)
+
+struct kube_private {
+    struct kube_api api;
+    struct kube_request *request;
+    struct arena arena;
+    struct work work;
+    struct client_request http;
+    const char *headers[3];
+    char token[TOKEN_BYTES];
+    struct buf response;
+    json_t *parsed;
+};
+
+const char *kube_url_in_pod(struct arena *a)
+{
+    const char *host = getenv("KUBERNETES_SERVICE_HOST"), *port = getenv("KUBERNETES_SERVICE_PORT");
+
+    if (!host || !*host || !port)
+        return NULL;
+    if (strchr(host, ':'))
+        return arena_printf(a, "https://[%s]:%s", host, port);
+    return arena_printf(a, "https://%s:%s", host, port);
+}
+
+static void request_end(struct kube_private *p, enum err e)
+{
+    struct kube_request *r = p->request;
+
+    r->err = e;
+    r->result = e == OK ? json_incref(p->parsed) : NULL;
+    r->priv = NULL;
+    json_decref(p->parsed);
+    buf_free(&p->response);
+    arena_release(&p->arena);
+    free(p);
+    r->on_done(r);
+}
+
+/* --- the response --- */
+
+static void response_parse(struct work *work)
+{
+    struct kube_private *p = container_of(work, struct kube_private, work);
+
+    p->parsed = json_read_foreign(p->response.data, p->response.length, 0, NULL);
+}
+
+static void on_response_parsed(struct work *work)
+{
+    struct kube_private *p = container_of(work, struct kube_private, work);
+    struct kube_request *r = p->request;
+    const char *message = json_string_at(p->parsed, "message");
+    enum err e = OK;
+
+    r->status = p->http.status;
+    if (r->status / 100 != 2)
+        e = fail(&r->why, ERR_UPSTREAM, "Kubernetes answered %d%s%s", r->status, message ? ": " : "",
+                 message ? message : "");
+    else if (!json_is_object(p->parsed))
+        e = fail(&r->why, ERR_UPSTREAM, "the response of Kubernetes is incomplete, or is not JSON");
+    request_end(p, e);
+}
+
+static bool on_data(struct client_request *http, const void *data, size_t size)
+{
+    buf_add(&container_of(http, struct kube_private, http)->response, data, size);
+    return true;
+}
+
+static void on_http_done(struct client_request *http)
+{
+    struct kube_private *p = container_of(http, struct kube_private, http);
+    struct why *why = &p->request->why;
+
+    if (http->err != OK)
+        request_end(
+            p, fail(why, ERR_UNAVAILABLE, "cannot reach Kubernetes: %s", why_text(&http->why, http->err)));
+    else if (buf_err(&p->response) != OK)
+        request_end(p, fail(why, ERR_UPSTREAM, "the response of Kubernetes is larger than 32 MiB"));
+    else
+        work_submit(&p->work, p->api.loop, response_parse, on_response_parsed);
+}
+
+/* --- the request --- */
+
+/* For every request, because Kubernetes replaces the token before it expires. */
+static void token_read(struct work *work)
+{
+    struct kube_private *p = container_of(work, struct kube_private, work);
+    FILE *file = fopen(arena_printf(&p->arena, "%s/token", p->api.account), "re");
+
+    if (!file || !fgets(p->token, sizeof p->token, file))
+        *p->token = '\0';
+    p->token[strcspn(p->token, "\r\n")] = '\0';
+    if (file)
+        (void)fclose(file);
+}
+
+static void on_token_read(struct work *work)
+{
+    struct kube_private *p = container_of(work, struct kube_private, work);
+    struct kube_request *r = p->request;
+
+    if (!*p->token) {
+        request_end(p, fail(&r->why, ERR_UNAVAILABLE, "cannot read %s/token", p->api.account));
+        return;
+    }
+    p->headers[0] = arena_printf(&p->arena, "Authorization: Bearer %s", p->token);
+    p->http = (struct client_request){ .method = r->method ? r->method : "GET",
+                                       .url = arena_printf(&p->arena, "%s%s", p->api.url, r->path),
+                                       .headers = p->headers,
+                                       .ca_file = arena_printf(&p->arena, "%s/ca.crt", p->api.account),
+                                       .direct = true,
+                                       .total_timeout_ms = r->timeout_ms ? r->timeout_ms : TIMEOUT_MS,
+                                       .on_data = on_data,
+                                       .on_done = on_http_done };
+    p->http.err = client_submit(p->api.client, &p->http, &p->http.why);
+    if (p->http.err != OK)
+        on_http_done(&p->http);
+}
+
+void kube_submit(const struct kube_api *api, struct kube_request *r)
+{
+    struct kube_private *p = calloc(1, sizeof *p);
+
+    check(p != NULL);
+    p->api = *api;
+    p->request = r;
+    arena_init(&p->arena);
+    buf_init(&p->response, RESPONSE_BYTES);
+    r->priv = p;
+    r->status = 0;
+    work_submit(&p->work, api->loop, token_read, on_token_read);
+}
