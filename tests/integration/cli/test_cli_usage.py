@@ -39,12 +39,12 @@ class Stub(http.server.BaseHTTPRequestHandler):
                  "token": "t", "refresh_token": "r", "secret": "s", "backup_codes": ["1"], "type": "pypi",
                  "roles": ["readers"], "items": [], "providers": [], "versions": [], "steps": [], "tags": [],
                  "clients": [{"name": "npm"}], "scopes": {"publish": {}}, "warnings": self.server.warnings,
-                 "fields": [], "presets": [], "tokens": []}
+                 "fields": [], "presets": [], "tokens": [], "data": {"id": "1"}}
         if self.command == "GET" and self.path.split("?")[0].endswith(LISTS):
             value["items"] = value["sessions"] = LISTED
         if self.path.endswith("/repositories/libs"):
             value["repo"] = {"type": "file"}
-        body = json.dumps(value if self.path.startswith(("/api/v1/", "/v2/")) else []).encode()
+        body = json.dumps(value if self.path.startswith(("/api/v1/", "/v2/", "/panguard/")) else []).encode()
         self.send_response(404 if self.command == "GET" and self.path in self.server.missing else 200)
         for warning in self.server.warning_headers:
             self.send_header("Pantera-Warning", warning)
@@ -110,6 +110,7 @@ def examples(cli, stub, tmp_path):
     for name in ("report.pdf", "secret.json", "ldap.json", "cluster.key"):
         (tmp_path / name).write_text("{}")
     (tmp_path / "MAL-1.json").write_text(json.dumps(ADVISORY))
+    (tmp_path / "containers.txt").write_text("app:1\n")
     (tmp_path / "registry.yaml").write_text("roles: {}")
     (tmp_path / "old-repository").mkdir()
     (tmp_path / "go.mod").write_text("module corp.example/lib\n")

@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Collects the images of a host from a list: a table with the column IMAGE, as `docker ps` and `podman ps`
+ * print it, or lines of the form "IMAGE [NAME]". The agent reads a list because a runtime's socket would
+ * give it root.
+ *
+ * A list that may be incomplete is rejected, because the server would stop protecting what it lacks. */
+#include <string.h>
+
+#include "agent.h"
+#include "pantera/base/text.h"
+
+#define ADVICE "use the output of `docker ps --no-trunc`"
+#define BLANKS " \t\r"
+
+enum { NO_COLUMN = -1, SHORT_ID_DIGITS = 12, ID_DIGITS = 64 };
+
+/* Where a table's columns begin, in characters. */
+struct columns {
+    int image, name, status;
+};
+
+static int column_find(const char *header, const char *title)
+{
+    size_t length = strlen(title);
+
+    for (const char *at = header; (at = strstr(at, title)); at += length) {
+        bool is_first_word = at == header || (at - header >= 2 && at[-1] == ' ' && at[-2] == ' ');
+        bool is_last_word = !at[length] || at[length] == '\r' || strncmp(at + length, "  ", 2) == 0;
+        if (is_first_word && is_last_word)
+            return (int)(at - header);
+    }
+    return NO_COLUMN;
+}
+
+static struct columns columns_find(const char *header)
+{
+    struct columns columns = { column_find(header, "IMAGE"), column_find(header, "NAMES"),
+                               column_find(header, "STATUS") };
+
+    if (columns.name == NO_COLUMN)
+        columns.name = column_find(header, "NAME");
+    return columns;
+}
+
+/* The word that begins in this column. NULL: the row is shorter, or is not aligned with the header. */
+static const char *cell_word(struct arena *a, const char *row, int column)
+{
+    const char *at = row;
+
+    for (int i = 0; i < column && *at; i++) {
+        size_t size = utf8_sequence(at, strlen(at));
+        at += size ? size : 1;
+    }
+    if (column == NO_COLUMN || strchr(BLANKS, *at) || (at > row && at[-1] != ' '))
+        return NULL;
+    return arena_strndup(a, at, strcspn(at, BLANKS));
+}
+
+static enum err row_read(struct arena *a, const char *row, const struct columns *columns,
+                         struct image_use *ret, struct why *why)
+{
+    const char *status = cell_word(a, row, columns->status);
+
+    ret->image = cell_word(a, row, columns->image);
+    ret->name = cell_word(a, row, columns->name);
+    ret->is_running = !status || (strcmp(status, "Exited") != 0 && strcmp(status, "Created") != 0);
+    return ret->image ? OK : fail(why, ERR_BAD_REQUEST, "there is no image below the title IMAGE");
+}
+
+static enum err words_read(char *line, struct image_use *ret, struct why *why)
+{
+    char *rest = NULL;
+
+    ret->image = strtok_r(line, BLANKS, &rest);
+    ret->name = strtok_r(NULL, BLANKS, &rest);
+    ret->is_running = true;
+    if (strtok_r(NULL, BLANKS, &rest) || strpbrk(ret->image, "{[\","))
+        return fail(why, ERR_BAD_REQUEST, "expected an image and an optional name");
+    return OK;
+}
+
+/* Once a tag has moved, a runtime shows the image's id instead. */
+static enum err id_read(struct arena *a, struct image_use *use, struct why *why)
+{
+    const char *hex =
+        use->image + (strncmp(use->image, "sha256:", strlen("sha256:")) == 0 ? strlen("sha256:") : 0);
+    size_t digits = strspn(hex, "0123456789abcdef");
+    bool is_id = !hex[digits] && digits >= SHORT_ID_DIGITS;
+
+    if ((is_id && digits != ID_DIGITS) || strstr(use->image, "…") || strstr(use->image, "..."))
+        return fail(why, ERR_BAD_REQUEST, "'%.80s' is shortened, so it does not identify an image",
+                    use->image);
+    if (is_id)
+        use->image_id = arena_printf(a, "sha256:%s", hex);
+    return OK;
+}
+
+enum err container_list_collect(struct arena *a, const char *text, struct inventory *ret, struct why *why)
+{
+    struct columns columns = { NO_COLUMN, NO_COLUMN, NO_COLUMN };
+    char *rest = arena_strdup(a, text), *line;
+    struct why reason;
+
+    if (!text[strspn(text, BLANKS "\n")])
+        return fail(why, ERR_BAD_REQUEST, "the list is empty, as it is when its command fails; " ADVICE);
+    if (text[strlen(text) - 1] != '\n')
+        return fail(why, ERR_BAD_REQUEST, "the list does not end with a newline, so it may be cut off");
+    for (unsigned number = 1; (line = strsep(&rest, "\n")); number++) {
+        struct image_use use = { .namespace = "", .kind = "Container" };
+        if (!line[strspn(line, BLANKS)] || *line == '#')
+            continue;
+        if (column_find(line, "IMAGE") != NO_COLUMN) {
+            columns = columns_find(line);
+            continue;
+        }
+        enum err e = columns.image == NO_COLUMN ? words_read(line, &use, &reason)
+                                                : row_read(a, line, &columns, &use, &reason);
+        if (e != OK || id_read(a, &use, &reason) != OK)
+            return fail(why, ERR_BAD_REQUEST, "line %u of the list: %s; " ADVICE, number, reason.text);
+        if (!use.name)
+            use.name = use.image;
+        inventory_add(ret, &use);
+    }
+    return OK;
+}

@@ -1,0 +1,149 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`pantera agent` reports to a real node, from lists and from a mock of Kubernetes."""
+
+import contextlib
+import sqlite3
+
+import pytest
+
+from command_line import FAILED, SIGN_IN, USAGE, Cli
+from edges import shared_admin
+from fleet import agent_account
+from kubernetes_lists import KubernetesLists, kube_object, pod, template
+from pantera import figure, process_kib, wait_until
+
+ONE, TWO = "sha256:" + "1" * 64, "sha256:" + "2" * 64
+
+
+@pytest.fixture(name="admin", scope="module")
+def _admin(tmp_path_factory):
+    yield from shared_admin(tmp_path_factory)
+
+
+@pytest.fixture(name="cli")
+def _cli(admin, tmp_path):
+    cli = Cli(tmp_path / "home", f"http://127.0.0.1:{admin.node.api_port}")
+    cli.variables["PANTERA_TOKEN"] = agent_account(admin).authorization.split()[1]
+    return cli
+
+
+@pytest.fixture(name="kubernetes")
+def _kubernetes(tmp_path):
+    with contextlib.closing(KubernetesLists(tmp_path)) as mock:
+        yield mock
+
+
+def stored(admin, hostname):
+    query = """SELECT w.kind || '/' || w.name, i.reference, i.digest, w.running
+               FROM workload w, workload_image i, agent a
+               WHERE i.id = w.image_id AND a.id = w.agent_id AND a.hostname = ?"""
+    with contextlib.closing(sqlite3.connect(f"file:{admin.node.data}/replica.db?mode=ro", uri=True)) as db:
+        return set(db.execute(query, [hostname]))
+
+
+def test_pods_and_templates_are_reported_under_their_workloads(admin, cli, kubernetes):
+    with_more = pod("debugged", "base:1", ONE)
+    with_more["spec"] |= {"initContainers": [{"name": "init", "image": "init:1"}]}
+    with_more["spec"] |= {"volumes": [{"name": "tmp"}, {"name": "model", "image": {"reference": "model:1"}}]}
+    kubernetes.objects = {
+        "deployments": [kube_object("web", spec=template("web:2"))],
+        "replicasets": [kube_object(f"web-{n}", "Deployment/web", spec=template(f"web:{n}")) for n in (1, 2)],
+        "cronjobs": [kube_object("report", spec={"jobTemplate": {"spec": template("report:2")}})],
+        "jobs": [kube_object("report-1", "CronJob/report", spec=template("report:1"))],
+        "controllerrevisions": [kube_object("db-1", "StatefulSet/db", data={"spec": template("db:1")})],
+        "pods": [
+            pod(f"web-2-{n}", "web:2", f"docker-pullable://other@{TWO}", "ReplicaSet/web-2")
+            for n in range(120)
+        ]
+        + [pod("report-1-a", "report:1", ONE, "Job/report-1", "Succeeded")]
+        + [pod("waiting", "missing:1", "", "Node/machine", "Pending"), with_more],
+    }
+    cli("agent", "--once", "--name", "prod", *kubernetes.options)
+    assert stored(admin, "prod") == {
+        ("Deployment/web", "web:1", "", 0),
+        ("Deployment/web", "web:2", TWO, 1),
+        ("CronJob/report", "report:2", "", 0),
+        ("CronJob/report", "report:1", ONE, 0),
+        ("StatefulSet/db", "db:1", "", 0),
+        ("Pod/waiting", "missing:1", "", 0),
+        ("Pod/debugged", "base:1", ONE, 1),
+        ("Pod/debugged", "init:1", "", 0),
+        ("Pod/debugged", "model:1", "", 1),
+    }
+    kubernetes.objects["pods"].reverse()
+    cli("agent", "--once", "--name", "prod", *kubernetes.options)
+    assert "reported" not in cli.err
+
+
+@pytest.mark.parametrize(
+    "status, body, message",
+    [
+        (410, b'{"message": "the continue token is too old"}', "410: the continue token is too old"),
+        (200, b'{"items": [', "incomplete"),
+        (200, b"{}", "not a list"),
+    ],
+)
+def test_a_partial_list_of_pods_replaces_nothing(admin, cli, kubernetes, status, body, message):
+    kubernetes.objects = {"pods": [pod(f"p{n}", "app:1", ONE) for n in range(60)]}
+    cli("agent", "--once", "--name", "partial", *kubernetes.options)
+    kubernetes.faults["pods", 50] = status, body
+    cli("agent", "--once", "--name", "partial", *kubernetes.options, code=FAILED)
+    assert "cannot list pods" in cli.err and message in cli.err
+    assert len(stored(admin, "partial")) == 60
+
+
+def table(*rows):
+    rows = [("CONTAINER ID", "IMAGE", "COMMAND", "STATUS", "PORTS", "NAMES"), *rows]
+    return "".join("".join(cell.ljust(80) for cell in row).rstrip() + "\n" for row in rows)
+
+
+def test_lists_of_other_hosts(admin, cli):
+    rows = [
+        ("a1", "web:1", '"nginx -g …"', "Up 2 hours", "", "web"),
+        ("b2", ONE, "sh", "Exited (0)", "", "old"),
+    ]
+    cli("agent", "--from", "-", "--name", "host", stdin=table(*rows))
+    expected = {("Container/web", "web:1", "", 1), ("Container/old", ONE, ONE, 0)}
+    assert stored(admin, "host") == expected
+    for text, message in [
+        ("", "empty"),
+        (table(*rows)[:-2], "cut off"),
+        (table(("c3", "4f6a1c2b9d0e", "sh", "Up", "", "moved")), "--no-trunc"),
+        (table(*rows) + "Error: the daemon has gone away\n", "line 4"),
+        ('{"Image":"web:1"}\n', "expected an image"),
+        ("Cannot connect to the daemon\n", "expected an image"),
+    ]:
+        cli("agent", "--from", "-", "--name", "host", stdin=text, code=FAILED)
+        assert message in cli.err and stored(admin, "host") == expected, text
+    cli("agent", "--from", "-", "--name", "host", stdin="# by hand\r\na:1\r\n\r\nb:1\tsecond\r\n")
+    assert stored(admin, "host") == {("Container/a:1", "a:1", "", 1), ("Container/second", "b:1", "", 1)}
+    cli("agent", "--from", "-", "--name", "host", stdin=table())
+    assert not stored(admin, "host")
+
+
+def test_mistakes_are_explained(cli, kubernetes):
+    cli("agent", "--name", "a", code=USAGE, env={"KUBERNETES_SERVICE_HOST": ""})
+    assert "--from" in cli.err
+    cli("agent", *kubernetes.options, code=USAGE)
+    assert "--name" in cli.err
+    cli("agent", "--from", "-", stdin="a:1\n", env={"PANTERA_TOKEN": "wrong"}, code=SIGN_IN)
+
+
+@pytest.mark.parametrize("pods", [10, pytest.param(10000, marks=pytest.mark.long)])
+def test_it_follows_changes_in_little_memory(admin, cli, kubernetes, pods):
+    """Each pod is a workload of its own, and is about as large as a real one."""
+    name, fields = f"size-{pods}", {f"f:field{n}": {".": {}, "f:name": {}} for n in range(250)}
+    objects = [pod(f"service-{n}", f"registry.example/images/team/app-{n}:1.2.3", ONE) for n in range(pods)]
+    for item in objects:
+        item["metadata"]["managedFields"] = [fields]
+    kubernetes.objects = {"pods": objects}
+    with cli.start("agent", "--name", name, "--interval", "1s", *kubernetes.options) as agent:
+        try:
+            for _ in range(3):
+                objects.pop()
+                wait_until("the inventory", lambda: len(stored(admin, name)) == len(objects), 180, 0.2)
+            peak_mib = process_kib(agent.pid, "status", "VmHWM") / 1024
+        finally:
+            agent.terminate()
+    figure(f"the agent's peak with {pods} pods: {peak_mib:.0f} MiB")
+    assert agent.returncode == 0 and peak_mib < 64
