@@ -56,9 +56,10 @@ class Publisher:
         dist.mkdir()
         values = f"image: {{repository: '{self.host}/images/pantera'}}\n{more_values}"
         write_tar(dist / "pantera-1.0.0-image.tar", "w", image_files(architecture))
-        write_tar(dist / "pantera-1.0.0.tgz", "w:gz", {
-            "pantera/Chart.yaml": b"apiVersion: v2\nname: pantera\nversion: 1.0.0\n",
-            "pantera/values.yaml": values.encode()})
+        for chart in "pantera", "pantera-agent":
+            write_tar(dist / f"{chart}-1.0.0.tgz", "w:gz", {
+                f"{chart}/Chart.yaml": f"apiVersion: v2\nname: {chart}\nversion: 1.0.0\n".encode(),
+                f"{chart}/values.yaml": values.encode()})
         subprocess.run(["sh", "-c", "sha256sum pantera* >SHA256SUMS"], cwd=dist, check=True)
         return dist
 
@@ -68,7 +69,7 @@ class Publisher:
 
     def manifests(self):
         return [self.admin.get(f"/v2/images/{name}/manifests/1.0.0").body
-                for name in ("pantera", "pantera/charts/pantera")]
+                for name in ("pantera", "pantera/charts/pantera", "pantera/charts/pantera-agent")]
 
 
 def test_a_published_version_stays(make_node, tmp_path):

@@ -1,0 +1,6 @@
+apiVersion: v2
+name: pantera-agent
+description: Reports the images that a cluster uses to Pantera
+type: application
+version: 0.6.0
+appVersion: "0.6.0"
