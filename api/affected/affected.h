@@ -47,6 +47,7 @@ struct affected {
     struct findings findings; /* of these advisories */
     json_t *packages;         /* {format, package, versions} by family and key */
     json_t *named;            /* the keys of `packages` that a question has named itself */
+    bool has_campaign;        /* among the questions */
     enum err name_err;        /* the name looks wrong, so "nobody" would mislead */
     struct contents_search *contents;
 

@@ -103,7 +103,7 @@ static void affected_answer(struct search_job *j)
         reply_warn(j->req,
                    "this answer covers only the hosted repositories and proxies that your roles name; "
                    "others can be affected too");
-    else if (!f->problems && json_object_size(f->gaps.unseen_names))
+    else if (!f->problems && !f->has_campaign && json_object_size(f->gaps.unseen_names))
         reply_warn(j->req, "this name was never seen here; write an image without its repository, and a "
                            "module without its subfolders");
     reply_json(j->req, 200, answer);

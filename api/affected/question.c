@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Resolves the packages and advisories that a request to /affected names into packages with version
- * ranges. */
+/* Resolves the packages, advisories and campaigns that a request to /affected names into packages with
+ * version ranges. */
 #include <string.h>
 #include <strings.h>
 
@@ -10,6 +10,9 @@
 #include "pantera/base/typed.h"
 #include "pantera/format/component.h"
 #include "pantera/meta/policy/notation.h"
+#include "pantera/meta/policy/threat_label.h"
+
+#define CAMPAIGN_PREFIX "campaign:"
 
 /* The ranges of one package are joined, so that no download is listed twice. Returns its key in
  * f->packages. */
@@ -53,12 +56,51 @@ static enum err advisory_read(struct affected *f, const char *id, struct why *wh
     return OK;
 }
 
+/* A campaign is the list of its packages. They come from blocks and reports, which not everybody may see. */
+static enum err campaign_read(struct affected *f, const char *name, const char *versions, struct why *why)
+{
+    struct threat_filter filter = { 0 };
+    size_t i, unchecked = 0;
+    const json_t *member;
+
+    if (versions)
+        return fail_input(why, "versions", "a campaign has its own versions; leave out 'versions'");
+    enum err e = campaign_name_read(f->arena, typed_trim(f->arena, name), &filter.campaign, why);
+    if (e != OK)
+        return e;
+    if (!f->sees_sources)
+        return fail(why, ERR_NOT_FOUND, "campaigns are visible only with api_cooldown_permissions: read");
+    const json_t *members = threat_count(f->reader, f->arena, CAMPAIGN_MEMBERS, &filter);
+    if (!json_array_size(members))
+        return fail(why, ERR_NOT_FOUND, "no report, indicator or block names the campaign '%s'",
+                    filter.campaign);
+    f->has_campaign = true;
+    json_array_foreach (members, i, member) {
+        if (strcmp(json_get_text(member, "type"), "package") != 0) {
+            unchecked++;
+            continue;
+        }
+        const char *key = package_add(f, json_get_text(member, "kind"), json_get_text(member, "package"),
+                                      json_get_text(member, "versions"));
+        json_object_set_new(f->named, key, json_null());
+    }
+    if (unchecked)
+        json_array_append_new(
+            f->unchecked,
+            json_pack("{s:s, s:o}", "kind", "campaign", "message",
+                      json_sprintf("the digests, upstreams and IP addresses of the campaign %s (%zu)",
+                                   filter.campaign, unchecked)));
+    return OK;
+}
+
 static enum err question_read(struct affected *f, const char *question, const char *versions, struct why *why)
 {
     struct component_question asked;
     /* Some ids have a colon too, but after a digit, as in RHSA-2024:1234. */
     bool names_format = question[strcspn(question, "0123456789:")] == ':';
 
+    if (strncasecmp(question, CAMPAIGN_PREFIX, strlen(CAMPAIGN_PREFIX)) == 0)
+        return campaign_read(f, question + strlen(CAMPAIGN_PREFIX), versions, why);
     if (strncasecmp(question, "sha256:", strlen("sha256:")) == 0)
         return fail(why, ERR_BAD_REQUEST, "a digest needs its image, written as FORMAT:IMAGE@DIGEST");
     if (!names_format && versions)

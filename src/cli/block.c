@@ -87,8 +87,9 @@ static const char *versions_joined(struct cli *cli)
 
 static json_t *block_body(struct cli *cli, const char *versions)
 {
-    return json_pack("{s:s*, s:s*, s:s*, s:o*}", "reason", cli_option(cli, "reason"), "versions", versions,
-                     "expires", cli_option(cli, "expires"), "exempt", cli_option_list(cli, "exempt"));
+    return json_pack("{s:s*, s:s*, s:s*, s:s*, s:o*}", "campaign", cli_option(cli, "campaign"), "reason",
+                     cli_option(cli, "reason"), "versions", versions, "expires", cli_option(cli, "expires"),
+                     "exempt", cli_option_list(cli, "exempt"));
 }
 
 /* Adds the block to `blocks`, or names the line's mistake. Any other failure gives its exit code. */

@@ -134,6 +134,8 @@ def written(address):
         ("operation", ["webhook.secret"], "POST", "/webhooks/ci/secret", {}),
         ("operation", ["webhook.delete"], "DELETE", "/webhooks/ci"),
         ("operation", ["block.add"], "POST", "/blocks", {"format": "npm", "package": "a", "reason": "bad"}),
+        ("argument", ["block.add campaign"], "POST", "/blocks",
+         {"format": "npm", "package": "worm", "reason": "bad", "campaign": "worm"}),
         ("operation", ["block.change"], "PUT", "/blocks/1", {"reason": "worse"}),
         ("operation", ["block.remove"], "DELETE", "/blocks/1"),
         ("operation", ["block.feed"], "POST", "/block-imports", {"records": [{"id": "MAL-1"}]}),

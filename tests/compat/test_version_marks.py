@@ -15,6 +15,7 @@ from download_record import affected, downloads
 from linters import marks
 from linters.tree import ROOT
 from npm_kit import publish, put_npm
+from panguard import ask
 from pantera import PASSWORD, wait_until
 from rpms import small_rpm
 from upgrades import TODAY, make_leader, replace, wait_state
@@ -246,3 +247,17 @@ def test_an_import_warns_until_labels_are_kept(make_cluster, leader):
     assert admin.must("GET", "/search?q=repo:files")["total"] == 1
     assert "imported" not in admin.must("GET", "/repositories/files/artifact?path=a/full")
     admin.must("DELETE", "/repositories/files/packages", {"path": "a"})
+
+
+@pytest.mark.long
+@EACH_LEADER
+def test_reports_count_without_their_labels_until_the_upgrade(make_cluster, leader):
+    release = next(release for release in RELEASES if release.version == "0.5.0")
+    admin = Mixed(make_cluster, release, leader).admin
+    r = ask(admin, "POST", "/threats", {"value": "pkg:npm/a", "risk": 5, "country": "DE", "campaign": "worm"})
+    assert r.status == 201 and "0.6.0" in r.json()["warnings"][0]
+    assert ask(admin, "POST", "/iocs", {"value": "192.0.2.1"}).status == 400
+    assert ask(admin, "GET", "/query/geo").json()["data"]["unlabeledReports"] == 1
+    assert ask(admin, "GET", "/campaigns").json()["data"] == []
+    for path in ("/query/timeseries", "/query/trends", "/query/mitre-heatmap", "/feeds/ip-blocklist"):
+        assert ask(admin, "GET", path).status == 200

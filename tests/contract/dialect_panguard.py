@@ -32,17 +32,26 @@ panguard = Dialect("panguard", error, {
                                  "another account gets 409",
     "POST /api/agents/:id/heartbeat": "works: also takes `inventoryHash` and `error`; `pendingPolicies` is "
                                       "always 0, because the server applies the policy",
-    "POST /api/threats": "takes reports about packages, files and upstreams: see above",
+    "POST /api/threats": "takes reports about packages, files, upstreams and addresses: see above",
     "GET /api/threats": "the latest report of each reporter; filters: `since`, `iocId`",
     "POST /api/sightings": "the same as `/api/threats`",
     "GET /api/sightings": "the same as `/api/threats`",
-    "GET /api/iocs": "`type` is `package`, `digest` or `upstream`; `status` is `reported`, `blocked` or "
-                     "`cleared`; a high `risk` is bad",
+    "GET /api/iocs": "`type` is `package`, `digest`, `upstream` or `ip`; `status` is `reported`, `blocked` "
+                     "or `cleared`; a high `risk` is bad",
     "POST /api/iocs": "new: an administrator's verdict",
     "GET /api/iocs/*value": "works: also by id, which URLs and ranges of versions need",
     "DELETE /api/iocs/*value": "new: removes the indicator, its reports and its block",
     "GET /api/skill-blacklist": "lists indicators of all formats",
     "GET /api/feeds/package-blocklist": "new: one package URL and its versions on each line",
+    "GET /api/campaigns": "a campaign is a [label](#campaigns); `affectedOrgs` is null",
+    "GET /api/campaigns/stats": "`totalAffectedOrgs` is null; `topMitreTechniques` counts campaigns",
+    "GET /api/campaigns/:id": "`description` and `recommendations` are null; `timeline` has the first 1,000 "
+                              "indicators",
+    "GET /api/query/timeseries": "`sightings` are [reports](#counts)",
+    "GET /api/query/trends": "compares the numbers of reports by category",
+    "GET /api/query/geo": "counts the reporters' labels; `name` is null",
+    "GET /api/query/mitre-heatmap": "counts the reporters' labels; `name` and `tactic` are null",
+    "GET /api/feeds/ip-blocklist": "only [addresses with a verdict](#ip-addresses)",
 })
 panguard.rate_header = "X-RateLimit-"
 case = panguard.case
@@ -208,8 +217,8 @@ def _(s):
 @case("POST /api/threats", "400; a batch counts completely or not at all")
 def _(s):
     good, scanner = {"value": "pkg:npm/" + s.name("bad"), "risk": 50}, reporter(s)
-    values = ("10.0.0.1", "pkg:none/x", "pkg:npm", "pkg:npm/", "pkg:npm/x@", "pkg:npm/x@1||2", "pkg:npm/%00",
-              "pkg:npm/x\ny", "abc", "ftp://x/", 5)
+    values = ("10.0.0.256", "pkg:none/x", "pkg:npm", "pkg:npm/", "pkg:npm/x@", "pkg:npm/x@1||2",
+              "pkg:npm/%00", "pkg:npm/x\ny", "abc", "ftp://x/", 5)
     for wrong in ({"risk": 101}, {"risk": "5"}, {"category": "a b"}, {"details": "x" * 2001},
                   {"versions": "=>1"}, {"details": 5}, *({"value": v} for v in values)):
         s.error(400, "POST", "/api/threats", {"threats": [good, good | wrong]}, as_=scanner)
@@ -257,6 +266,102 @@ def _(s):
     assert s.expect(200, "GET", "/api/iocs?limit=999").json()["pagination"]["limit"] == 200
     for wrong in ("page=0", "limit=x", "since=yesterday"):
         s.error(400, "GET", "/api/iocs?" + wrong)
+
+
+@case("GET /api/campaigns", "GET /api/campaigns/stats", "GET /api/campaigns/:id",
+      "reports, verdicts and blocks carry the label; 400, 404")
+def _(s):
+    label, scanner = {"campaign": "Sand Worm"}, reporter(s)
+    report = label | {"value": "pkg:npm/worm-a@1.0.0", "risk": 60, "country": "de", "mitreIds": ["T1195"]}
+    data(s, 201, "POST", "/api/threats", report, as_=scanner)
+    data(s, 201, "POST", "/api/iocs", label | {"value": "192.0.2.9", "verdict": ""})
+    for package in ("npm:worm-a@1.0.0", "npm:worm-b"):
+        s.native("POST", "/blocks", label | {"package": package, "reason": "worm"})
+
+    [listed] = data(s, 200, "GET", "/api/campaigns?status=active")
+    assert listed == {"id": "sand-worm", "name": "sand-worm", "status": "active", "severity": "high",
+                      "iocCount": 3, "affectedOrgs": None, "mitreIds": ["T1195"], "tags": ["malware"],
+                      "firstSeen": listed["firstSeen"], "lastActivity": listed["lastActivity"]}
+    for query in ("status=dormant", "since=2999-01-01", "page=2"):
+        assert data(s, 200, "GET", "/api/campaigns?" + query) == []
+    one = data(s, 200, "GET", "/api/campaigns/sand-worm")
+    assert one["iocs"] == {"total": 3, "byType": {"package": 2, "ip": 1}}
+    assert {i["value"] for i in one["timeline"]} == {"worm-a", "192.0.2.9", "worm-b"}
+    assert (one["geography"], one["totalReports"]) == ([{"code": "DE", "count": 1}], 1)
+    stats = data(s, 200, "GET", "/api/campaigns/stats")
+    assert (stats["activeCampaigns"], stats["bySeverity"]["high"], stats["avgIocsPerCampaign"]) == (1, 1, 3)
+    assert stats["topMitreTechniques"] == [{"id": "T1195", "count": 1}]
+    assert stats["unlabeledReports"] == stats["totalReports"] - 1
+
+    answer = s.native("GET", "/affected?q=campaign:sand-worm").json()
+    assert {p["package"]: p["versions"] for p in answer["packages"]} == {"worm-a": "1.0.0", "worm-b": "*"}
+    assert "campaign" in [gap["kind"] for gap in answer["unchecked"]]
+    for name, who in (("unknown", s.admin), ("sand-worm", s.nobody)):
+        assert s.send("api", "GET", f"/api/v1/affected?q=campaign:{name}", as_=who).status == 404
+
+    for value in ("192.0.2.9", report["value"]):
+        data(s, 201, "POST", "/api/iocs", {"value": value, "verdict": "benign"})
+    one = data(s, 200, "GET", "/api/campaigns/sand-worm")
+    assert (one["iocCount"], one["severity"]) == (2, None)
+    s.error(404, "GET", "/api/campaigns/unknown")
+    s.error(400, "GET", "/api/campaigns?status=over")
+    for wrong in ({"campaign": "a/b"}, {"campaign": "stats"}, {"campaign": 1}, {"country": "Germany"},
+                  {"mitreIds": "T1195"}, {"mitreIds": ["T1"]}, {"mitreIds": [1]}):
+        s.error(400, "POST", "/api/threats", report | wrong, as_=scanner)
+
+
+@case("GET /api/query/timeseries", "GET /api/query/trends", "GET /api/query/geo",
+      "GET /api/query/mitre-heatmap", "count the reports and those without a label; 400")
+def _(s):
+    labels = [{"country": "FR", "mitreIds": ["T1059", "t1059", "TA0002"]}, {"country": "BR"}, {},
+              {"country": "FR", "mitreIds": ["T1059", "T1195.002"]}, {"country": "FR"}]
+    reports = [{"value": "pkg:npm/" + s.name("bad"), "risk": 5, "category": "counted"} | more
+               for more in labels]
+    data(s, 201, "POST", "/api/threats", {"threats": reports}, as_=reporter(s))
+
+    assert data(s, 200, "GET", "/api/query/geo?category=counted&limit=1") == {
+        "countries": [{"code": "FR", "name": None, "count": 3, "percentage": 75}],
+        "total": 4, "totalReports": 5, "unlabeledReports": 1}
+    assert data(s, 200, "GET", "/api/query/geo?category=counted&type=ip")["countries"] == []
+    heatmap = data(s, 200, "GET", "/api/query/mitre-heatmap?category=counted&period=1h")
+    assert [(t["id"], t["count"], t["intensity"]) for t in heatmap["techniques"]] == [
+        ("T1059", 2, 1), ("T1195.002", 1, 0.5)]
+    assert heatmap["tactics"] == [{"id": "TA0002", "name": None, "count": 1}]
+    assert heatmap["unlabeledReports"] == 3
+    for query, points in (("period=7d", 8), ("period=24h&granularity=hour", 25),
+                          ("period=14d&granularity=week", 3)):
+        series = data(s, 200, "GET", "/api/query/timeseries?category=counted&" + query)["series"]
+        assert len(series) in (points, points + 1)  # a new step can begin during the request
+        assert [sum(point[key] for point in series) for key in ("newIocs", "sightings")] == [5, 5]
+    trends = data(s, 200, "GET", "/api/query/trends?periodDays=2")
+    assert {"category": "counted", "count": 5} in trends["emergingThreats"]
+    assert {"category": "counted", "direction": "increasing", "changePercent": None, "currentRate": 2.5,
+            "previousRate": 0} in trends["trends"]
+    for wrong in ("timeseries?granularity=year", "timeseries?period=366d", "geo?type=x", "geo?limit=0",
+                  "mitre-heatmap?period=7", "trends?periodDays=366", "trends?minChange=x"):
+        s.error(400, "GET", "/api/query/" + wrong)
+
+
+@case("GET /api/feeds/ip-blocklist", "an address needs a verdict, and makes no block; 400")
+def _(s):
+    def addresses(query=""):
+        comment, *lines = s.expect(200, "GET", "/api/feeds/ip-blocklist" + query).body.decode().splitlines()
+        assert comment.startswith("#")
+        return lines
+
+    for _ in range(3):
+        report = {"value": "2001:DB8:0::1", "risk": 80}
+        assert data(s, 201, "POST", "/api/threats", report, as_=reporter(s))["blocked"] == 0
+    assert addresses() == []
+    data(s, 201, "POST", "/api/iocs", {"value": "2001:db8::1"})
+    data(s, 201, "POST", "/api/iocs", {"value": "192.0.2.1", "category": "c2"})
+    assert addresses() == ["192.0.2.1", "2001:db8::1"]
+    assert addresses("?minReputation=81") == addresses("?category=c2") == ["192.0.2.1"]
+    assert data(s, 200, "GET", "/api/iocs/2001:db8::1")["type"] == "ip"
+    assert s.native("GET", "/blocks?search=192.0.2.1").json()["total"] == 0
+    data(s, 200, "DELETE", "/api/iocs/192.0.2.1")
+    assert addresses() == ["2001:db8::1"]
+    s.error(400, "GET", "/api/feeds/ip-blocklist?minReputation=101")
 
 
 @case("GET /api/audit-log", "200")

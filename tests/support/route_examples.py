@@ -302,6 +302,12 @@ class Scene:
         return self.must("POST", "/panguard/api/iocs", {"value": f"pkg:npm/{self.new}"})["data"]["id"]
 
     @once
+    def campaign(self):
+        name = self.new
+        self.must("POST", "/panguard/api/iocs", {"value": f"pkg:npm/{name}", "campaign": name})
+        return name
+
+    @once
     def job(self):
         job = self.must("POST", f"{API}/check", {"quick": True})["id"]
         self.world.wait_for_jobs()
@@ -438,6 +444,7 @@ PARAMETERS = {
     "components/:name": "component",
     "registries/:registry": "registry",
     "iocs/*value": "indicator",
+    "campaigns/:id": "campaign",
     "agents/:id": "agent",
     "agent/:id": "agent",
 }

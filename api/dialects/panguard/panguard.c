@@ -29,8 +29,9 @@ static enum err limit(struct http_request *req, struct why *why)
     static const struct rate accounts = { "panguard accounts", 20, 60, RATE_LEGACY };
     static const struct rate manager = { "panguard manager", 60, 60, RATE_LEGACY };
     static const struct rate threats = { "panguard threats", 120, 60, RATE_LEGACY };
-    static const char *const of_threats[] = { "/api/threats", "/api/sightings",       "/api/iocs",
-                                              "/api/feeds/",  "/api/skill-blacklist", "/api/audit-log" };
+    static const char *const of_threats[] = { "/api/threats",   "/api/sightings",       "/api/iocs",
+                                              "/api/feeds/",    "/api/skill-blacklist", "/api/audit-log",
+                                              "/api/campaigns", "/api/query/" };
     char *path; /* decoded as the router does it, or an encoded letter would select another limit */
 
     if (path_normalise(&req->arena, req->target, strlen(req->target), &path, NULL) ||
@@ -92,8 +93,7 @@ bool panguard_page(struct http_request *req, enum panguard_list kind, struct pan
     return true;
 }
 
-void panguard_reply_page(struct http_request *req, const struct panguard_page *p, json_t *items,
-                         int64_t total)
+json_t *panguard_page_json(const struct panguard_page *p, json_t *items, int64_t total)
 {
     json_t *body = panguard_ok(items);
 
@@ -101,7 +101,13 @@ void panguard_reply_page(struct http_request *req, const struct panguard_page *p
                         json_pack("{s:I, s:I, s:I, s:I}", "total", (json_int_t)total, "page",
                                   (json_int_t)p->page, "limit", (json_int_t)p->limit, "pages",
                                   (json_int_t)((total + p->limit - 1) / p->limit)));
-    reply_json(req, 200, body);
+    return body;
+}
+
+void panguard_reply_page(struct http_request *req, const struct panguard_page *p, json_t *items,
+                         int64_t total)
+{
+    reply_json(req, 200, panguard_page_json(p, items, total));
 }
 
 /* --- handlers --- */

@@ -37,6 +37,7 @@ struct panguard_page {
 };
 enum panguard_list { PANGUARD_LIST, PANGUARD_FEED }; /* a page has 50 to 200 items; of a feed 5000 */
 bool panguard_page(struct http_request *req, enum panguard_list kind, struct panguard_page *ret);
+json_t *panguard_page_json(const struct panguard_page *p, json_t *items, int64_t total); /* takes items */
 void panguard_reply_page(struct http_request *req, const struct panguard_page *p, json_t *items,
                          int64_t total);
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Panguard's Threat Cloud: reports, indicators of compromise ("IoCs") and feeds. The form of an indicator's
- * value tells its type: a package URL, a SHA-256, or the URL or domain of an upstream. */
+ * value tells its type: a package URL, a SHA-256, an IP address, or the URL or domain of an upstream. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -25,7 +25,7 @@ static bool is_domain(const char *text)
            !consists_of(text, "0123456789.");
 }
 
-/* The subject as block.add takes it; the arena's. */
+/* The subject as indicator_subject_read takes it; the arena's. */
 static enum err subject_of(struct arena *a, const char *value, json_t **ret, struct why *why)
 {
     const char *lower = text_lower(a, value ? value : "");
@@ -34,21 +34,39 @@ static enum err subject_of(struct arena *a, const char *value, json_t **ret, str
         return format_purl_subject(a, value, ret, why);
     if (strncmp(lower, "sha256:", 7) == 0 || consists_of(lower, "0123456789abcdef"))
         *ret = json_in(a, json_pack("{s:s}", "digest", lower));
+    else if (threat_address_read(a, lower))
+        *ret = json_in(a, json_pack("{s:s}", THREAT_IP, lower));
     else if (strstr(lower, "://"))
         *ret = json_in(a, json_pack("{s:s}", "upstream", value));
     else if (is_domain(lower))
         *ret = json_in(a, json_pack("{s:s++}", "upstream", "https://", lower, "/"));
     else
         return fail(why, ERR_BAD_REQUEST,
-                    "'value' must be a package URL (pkg:TYPE/NAME@VERSION), a SHA-256, or the URL or domain "
-                    "of an upstream");
+                    "'value' must be a package URL (pkg:TYPE/NAME@VERSION), a SHA-256, an IP address, or "
+                    "the URL or domain of an upstream");
     return OK;
 }
 
-static enum err indicator_read(struct arena *a, const json_t *body, json_t **ret, struct why *why)
+/* A cluster with an older version stores no addresses and no labels. The report itself matters more than its
+ * labels, so they only get a warning. */
+static enum err version_check(struct http_request *req, const json_t *args, struct why *why)
 {
-    static const char *const texts[] = { "value", "versions", "category", "details", "verdict" };
-    enum err e = subject_of(a, panguard_text(body, "value"), ret, why);
+    if (meta_reader_schema(worker_of(req)->reader) >= V0_6)
+        return OK;
+    if (json_object_get(args, THREAT_IP))
+        return fail(why, ERR_BAD_REQUEST,
+                    "IP addresses can be indicators once the cluster is upgraded to 0.6.0");
+    if (json_object_get(args, "campaign") || json_object_get(args, "country") ||
+        json_object_get(args, "mitreIds"))
+        reply_warn(req, "campaign, country and mitreIds are ignored until the cluster is upgraded to 0.6.0");
+    return OK;
+}
+
+static enum err indicator_read(struct http_request *req, const json_t *body, json_t **ret, struct why *why)
+{
+    static const char *const texts[] = { "value",   "versions", "category", "details",
+                                         "verdict", "campaign", "country" };
+    enum err e = subject_of(&req->arena, panguard_text(body, "value"), ret, why);
 
     for (size_t i = 0; !e && i < sizeof texts / sizeof *texts; i++) {
         bool bad = false;
@@ -57,7 +75,10 @@ static enum err indicator_read(struct arena *a, const json_t *body, json_t **ret
         if (bad)
             e = fail(why, ERR_BAD_REQUEST, "'%s' must be a string", texts[i]);
     }
-    return e;
+    if (e)
+        return e;
+    json_object_set(*ret, "mitreIds", json_object_get(body, "mitreIds"));
+    return version_check(req, *ret, why);
 }
 
 /* A new reference; NULL: the report has neither a risk nor a known severity. */
@@ -98,7 +119,7 @@ static void threats_body(struct http_request *req, json_t *body)
         e = fail(&why, ERR_BAD_REQUEST, "'threats' must be an array of 1 to %d reports", BATCH_MOST);
     for (size_t i = 0; !e && i < json_array_size(threats); i++) {
         const json_t *threat = json_array_get(threats, i);
-        if ((e = indicator_read(a, threat, &report, &why)))
+        if ((e = indicator_read(req, threat, &report, &why)))
             break;
         json_object_set_new(report, "risk", risk_of(threat));
         json_array_append(reports, report);
@@ -151,7 +172,8 @@ void panguard_reports(struct http_request *req)
 static json_t *indicator_json(const struct indicator *i)
 {
     const char *kind = i->subject.kind;
-    bool package = strcmp(kind, BLOCK_DIGEST) != 0 && strcmp(kind, BLOCK_UPSTREAM) != 0;
+    bool package =
+        strcmp(kind, BLOCK_DIGEST) != 0 && strcmp(kind, BLOCK_UPSTREAM) != 0 && strcmp(kind, THREAT_IP) != 0;
 
     return json_pack("{s:I, s:s, s:s, s:s?, s:s, s:s, s:s?, s:I, s:I, s:o, s:o}", "id", (json_int_t)i->id,
                      "type", package ? "package" : kind, "value", i->value, "versions",
@@ -173,7 +195,7 @@ static bool indicator_find(struct http_request *req, struct indicator *ret)
     if (strlen(req->rest) < 19 && consists_of(req->rest, "0123456789"))
         found = !indicator_get(r, a, NULL, strtoll(req->rest, NULL, 10), ret);
     else
-        found = !subject_of(a, req->rest, &args, NULL) && !block_subject_read(a, args, &subject, NULL) &&
+        found = !subject_of(a, req->rest, &args, NULL) && !indicator_subject_read(a, args, &subject, NULL) &&
                 !indicator_get(r, a, &subject, 0, ret);
     if (!found)
         reply_refuse(req, ERR_NOT_FOUND, &(struct why){ "no indicator has this id or value" });
@@ -200,7 +222,7 @@ static void judge_body(struct http_request *req, json_t *body)
 
     if (!json_object_get(body, "verdict"))
         json_object_set_new(body, "verdict", json_string("malicious"));
-    enum err e = indicator_read(&req->arena, body, &args, &why);
+    enum err e = indicator_read(req, body, &args, &why);
     if (e)
         reply_fail(req, e, &why);
     else

@@ -13,6 +13,7 @@
 #include "pantera/base/text.h"
 #include "pantera/meta/policy/cooldown.h"
 #include "pantera/meta/policy/notation.h"
+#include "pantera/meta/policy/threat_label.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/policy/old_keys.h"
@@ -330,13 +331,14 @@ static int64_t same_block(struct txn *t, const struct block_subject *s, const ch
 /* A block that exists gets the new reason, end and exemptions, so that a client can repeat its request. */
 enum err op_block_add(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
-    const char *reason = arg_text(args, "reason"), *exempt;
+    const char *reason = arg_text(args, "reason"), *exempt, *campaign;
     int64_t until = arg_int(args, "until_ms", 0), id;
     struct block_subject s;
     enum err e;
 
     if ((e = block_subject_read(txn_arena(t), args, &s, why)) || (e = reason_check(reason, why)) ||
         (e = exempt_read(t, json_object_get(args, "exempt"), &exempt, why)) ||
+        (e = campaign_name_read(txn_arena(t), arg_text(args, "campaign"), &campaign, why)) ||
         (e = until_check(t, &until, why)))
         return e;
     sql_repeat(t,
@@ -352,6 +354,8 @@ enum err op_block_add(struct txn *t, const json_t *args, json_t **ret_result, st
     check(!sql_do(t, "INSERT INTO block (" COLUMNS ") VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", "issssssiis",
                   id, s.kind, s.key, s.package, s.versions, reason, exempt, until, txn_now(t),
                   arg_text(args, "by")));
+    if (campaign && txn_has(t, THREAT_LABELS_SCHEMA))
+        check(!sql_do(t, "UPDATE block SET campaign = ? WHERE id = ?", "si", campaign, id));
     *ret_result = json_pack("{s:I, s:b}", "id", (json_int_t)id, "replaced", replaces);
     return OK;
 }

@@ -3,9 +3,11 @@
  * (pantera/meta/policy/threat.h). Every operation ends with `settle`, which alone applies the rule. */
 #include "pantera/meta/policy/threat.h"
 
+#include <arpa/inet.h>
 #include <string.h>
 
 #include "pantera/base/json.h"
+#include "pantera/meta/policy/threat_label.h"
 #include "pantera/meta/time.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/audit/audit.h"
@@ -15,6 +17,36 @@
 enum { CATEGORY_MOST = 60, DETAILS_MOST = 2000, VALUE_MOST = 2000 };
 #define KEPT_MS (90ll * 24 * 3600 * 1000)
 #define SOURCE "indicator:" /* and the id: the creator of an indicator's block */
+
+/* --- subjects --- */
+
+const char *threat_address_read(struct arena *a, const char *text)
+{
+    int family = strchr(text, ':') ? AF_INET6 : AF_INET;
+    struct in6_addr address;
+    char spelled[INET6_ADDRSTRLEN];
+
+    if (inet_pton(family, text, &address) != 1 || !inet_ntop(family, &address, spelled, sizeof spelled))
+        return NULL;
+    return arena_strdup(a, spelled);
+}
+
+enum err indicator_subject_read(struct arena *a, const json_t *args, struct block_subject *ret,
+                                struct why *why)
+{
+    const char *ip = arg_text(args, THREAT_IP);
+
+    if (!ip)
+        return block_subject_read(a, args, ret, why);
+    ip = threat_address_read(a, ip);
+    *ret = (struct block_subject){ .kind = THREAT_IP, .key = ip, .package = ip, .versions = "*" };
+    return ip ? OK : fail_input(why, THREAT_IP, "'ip' must be an IPv4 or IPv6 address");
+}
+
+static bool is_address(const struct block_subject *subject)
+{
+    return strcmp(subject->kind, THREAT_IP) == 0;
+}
 
 /* --- reading --- */
 
@@ -70,7 +102,7 @@ enum err indicator_get(struct meta_reader *r, struct arena *a, const struct bloc
     "SELECT * FROM (SELECT " COLUMNS " FROM indicator WHERE " condition " AND last_ms >= ?2 "                \
     "ORDER BY last_ms DESC, id DESC LIMIT ?3) "                                                              \
     "WHERE reporters >= ?4 AND risk >= ?5 AND (?6 IS NULL OR category = ?6) AND (?7 IS NULL OR "             \
-    "?7 = iif(kind IN ('" BLOCK_DIGEST "', '" BLOCK_UPSTREAM "'), kind, 'package'))"
+    "?7 = iif(kind IN ('" BLOCK_DIGEST "', '" BLOCK_UPSTREAM "', '" THREAT_IP "'), kind, 'package'))"
 
 int64_t indicator_each(struct meta_reader *r, struct arena *a, const struct indicator_query *query,
                        void (*each)(const struct indicator *i, void *arg), void *arg)
@@ -119,7 +151,7 @@ static const char *block_reason(struct arena *a, const struct indicator *i)
 {
     if (strcmp(i->verdict, "malicious") == 0)
         return arena_printf(a, "MALICIOUS (%s): confirmed by an administrator", i->category);
-    if (*i->verdict || i->reporters < THREAT_REPORTERS || i->risk < THREAT_RISK)
+    if (*i->verdict || is_address(&i->subject) || i->reporters < THREAT_REPORTERS || i->risk < THREAT_RISK)
         return NULL;
     return arena_printf(a, "MALICIOUS (%s): %lld reporters, average risk %lld", i->category,
                         (long long)i->reporters, (long long)i->risk);
@@ -160,7 +192,8 @@ static bool settle(struct txn *t, struct indicator *i)
                   : *i->verdict ? "cleared"
                                 : "reported",
                   i->reporters, i->risk, txn_date(t), i->id));
-    block_set(t, i, reason);
+    if (!is_address(&i->subject))
+        block_set(t, i, reason);
     return reason != NULL;
 }
 
@@ -199,7 +232,7 @@ static enum err indicator_open(struct txn *t, const json_t *args, struct indicat
     struct block_subject s;
     enum err e;
 
-    if ((e = block_subject_read(txn_arena(t), args, &s, why)))
+    if ((e = indicator_subject_read(txn_arena(t), args, &s, why)))
         return e;
     if (!value || strlen(value) > VALUE_MOST || strpbrk(value, "\r\n"))
         return fail_input(why, "value", "'value' must be one line of at most %d bytes", VALUE_MOST);
@@ -227,12 +260,20 @@ static enum err report_add(struct txn *t, const char *reporter, const json_t *re
         return fail_input(why, "risk", "'risk' must be a whole number from 0 to 100");
     if (details && strlen(details) > DETAILS_MOST)
         return fail_input(why, "details", "'details' may have %d bytes", DETAILS_MOST);
-    enum err e = indicator_open(t, report, ret, why);
-    return e ? e
-             : sql_do(t,
-                      "INSERT INTO threat_report VALUES (?1, ?2, ?3, ?4, ?5) "
-                      "ON CONFLICT DO UPDATE SET risk = ?3, details = ?4, created_ms = ?5",
-                      "isisi", ret->id, reporter, risk, details ? details : "", txn_date(t));
+    json_t *labels;
+    enum err e;
+    if ((e = threat_labels_read(txn_arena(t), report, &labels, why)) ||
+        (e = indicator_open(t, report, ret, why)))
+        return e;
+    e = sql_do(
+        t,
+        "INSERT INTO threat_report (indicator, reporter, risk, details, created_ms) "
+        "VALUES (?1, ?2, ?3, ?4, ?5) ON CONFLICT DO UPDATE SET risk = ?3, details = ?4, created_ms = ?5",
+        "isisi", ret->id, reporter, risk, details ? details : "", txn_date(t));
+    if (e || !txn_has(t, THREAT_LABELS_SCHEMA))
+        return e;
+    return sql_do(t, "UPDATE threat_report SET labels = ? WHERE indicator = ? AND reporter = ?", "sis",
+                  json_text(txn_arena(t), json_incref(labels)), ret->id, reporter);
 }
 
 enum err op_threat_report(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
@@ -257,6 +298,16 @@ enum err op_threat_report(struct txn *t, const json_t *args, json_t **ret_result
     return OK;
 }
 
+/* An empty name removes the label. */
+static enum err campaign_set(struct txn *t, int64_t id, const char *name, struct why *why)
+{
+    enum err e = campaign_name_read(txn_arena(t), *name ? name : NULL, &name, why);
+
+    if (e || !txn_has(t, THREAT_LABELS_SCHEMA))
+        return e;
+    return sql_do(t, "UPDATE indicator SET campaign = ? WHERE id = ?", "si", name, id);
+}
+
 enum err op_threat_judge(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *verdict = arg_text(args, "verdict"), *category = arg_text(args, "category");
@@ -266,6 +317,8 @@ enum err op_threat_judge(struct txn *t, const json_t *args, json_t **ret_result,
         return fail_input(why, "verdict",
                           "'verdict' must be \"malicious\", \"benign\", or \"\" to let the reports decide");
     enum err e = indicator_open(t, args, &i, why);
+    if (!e && arg_text(args, "campaign"))
+        e = campaign_set(t, i.id, arg_text(args, "campaign"), why);
     if (e)
         return e;
     i.verdict = verdict;

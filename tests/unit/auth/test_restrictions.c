@@ -32,7 +32,7 @@ static const char moment[] =
     " (2, 'all', 'npm-group', '{\"repo\":{\"members\":[\"libs\"],\"allow_upstream\":[\"a\",\"b\"]}}', 1, 1);"
     "INSERT INTO repo_key VALUES (1, 'K1', '', '', '', 1, NULL);"
     "INSERT INTO counter VALUES ('block', 1), ('repository', 2);"
-    "INSERT INTO block VALUES ('npm', 'bad', 1, 'bad', '*', 'why', ',1,2,', 9000, 1, 'root');"
+    "INSERT INTO block VALUES ('npm', 'bad', 1, 'bad', '*', 'why', ',1,2,', 9000, 1, 'root', NULL);"
     "INSERT INTO cooldown_exemption VALUES (1, 1, 'p', '*', '', 0, 1, NULL), (2, 0, 'ended', '*', '', 2, 1, "
     "NULL);"
     "INSERT INTO cooldown_decision (repo_id, key, version, decision, decided_ms) VALUES (1, 'p', '1', "
@@ -163,8 +163,9 @@ static const struct example {
     { "UPDATE block SET id = 2, key = 'ended', until_ms = 3", "", "SELECT group_concat(key) FROM block",
       "bad", NULL },
     { "UPDATE counter SET value = 3", "", "SELECT value FROM counter WHERE name = 'repository'", "3", NULL },
-    { "INSERT INTO indicator VALUES (1, 'npm', 'x', 'x', '*', 'x', 'malware', '', 'reported', 1, 9, 2, 2);"
-      "INSERT INTO threat_report VALUES (1, 'ann', 9, '', 2)",
+    { "INSERT INTO indicator VALUES (1, 'npm', 'x', 'x', '*', 'x', 'malware', '', 'reported', 1, 9, 2, 2, "
+      "NULL);"
+      "INSERT INTO threat_report VALUES (1, 'ann', 9, '', 2, NULL)",
       "x was reported as a threat", "SELECT reporter FROM threat_report JOIN indicator ON id = indicator",
       "ann", NULL },
     /* all that goes with a repository */

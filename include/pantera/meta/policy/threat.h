@@ -3,7 +3,10 @@
  * Rule:    an indicator has a block (meta/policy/block.h) while THREAT_REPORTERS different users have
  *          reported it and their average risk is at least THREAT_RISK. An administrator's verdict overrules
  *          the reports. The block changes in the same transaction, and the policy engine reads only blocks.
- * Ops:     SUBJECT stands for the subject of block.add, and {value, category?}.
+ *          An IP address is often shared, so only a verdict makes it "blocked". It has no block: a registry
+ *          serves no addresses, and only lists them for firewalls.
+ * Ops:     SUBJECT stands for the subject of block.add or {ip}, and {value, category?, campaign?}. A report
+ *          can have further labels (meta/policy/threat_label.h).
  *          threat.report {reporter, reports: [{SUBJECT, risk: 0..100, details?}]} → {ids, blocked}: all or
  *            nothing. A report replaces the same user's earlier one.
  *          threat.judge {SUBJECT, verdict: "malicious" | "benign" | ""} → {id}
@@ -18,6 +21,14 @@
 
 enum { THREAT_REPORTERS = 3, THREAT_RISK = 70, THREAT_LOOK_AT = 20000 };
 
+#define THREAT_IP "ip" /* the kind of an address */
+
+/* The one spelling of an IPv4 or IPv6 address; the arena's. NULL: `text` is no address. */
+const char *threat_address_read(struct arena *a, const char *text);
+/* Like block_subject_read, but it also takes {ip}. */
+enum err indicator_subject_read(struct arena *a, const json_t *args, struct block_subject *ret,
+                                struct why *why);
+
 struct indicator { /* the columns of migrations/0026_create_indicator.sql; strings are the arena's */
     struct block_subject subject;
     const char *value, *category, *verdict, *status;
@@ -30,7 +41,7 @@ enum err indicator_get(struct meta_reader *r, struct arena *a, const struct bloc
 
 struct indicator_query { /* NULL or 0: any */
     const char *status, *category;
-    const char *kind; /* BLOCK_DIGEST, BLOCK_UPSTREAM, or "package" for all others */
+    const char *kind; /* BLOCK_DIGEST, BLOCK_UPSTREAM, THREAT_IP, or "package" for all others */
     int64_t since_ms, least_reporters, least_risk, offset, limit;
 };
 /* Calls `each` for one page, newest first. Returns the number of matches. */
