@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/fleet/fleet.h"
 #include "api/internal.h"
 #include "api/operate/takeover.h"
 #include "api/settings.h"
@@ -368,6 +369,7 @@ static void metrics_render(struct http_request *req, bool names)
         meta_bytes(worker_of(req)->reader) + meta_wal_bytes());
     render_jobs(&b, worker_of(req)->reader);
     periodic_metrics(&b, worker_of(req)->reader);
+    fleet_metrics(&b, worker_of(req)->reader);
     render_shipping(&b, worker_of(req)->cluster);
     render_advisories(&b, worker_of(req)->reader);
     trust_metrics(&b);

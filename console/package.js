@@ -5,6 +5,7 @@ import {encodePath, get} from './api.js';
 import {action, downloadUrl, packageUrl, repositoryUrl, row, rows, screen, tag, time} from './components.js';
 import {h} from './dom.js';
 import {readme} from './readme.js';
+import {runningCard} from './screens/fleet/workloads.js';
 import {aboutCard, stateTag} from './screens/package/about.js';
 import {versionActions} from './screens/package/actions.js';
 import {imageFacts, imageParts, manifestKindTag, shortName} from './screens/package/image.js';
@@ -139,6 +140,7 @@ export async function packagePage([repository, name], query, reader) {
                            waiverDialog(reader, {advisory, repo: member})));
   const {main, side} =
       await (image ? imageParts(repository, about, image, query) : packageParts(repository, about, version));
+  const running = image && await runningCard(member, about.name, shown, reader);
   const explain = !reader.me.anonymous &&
       h('a', {href: `/console/explain?${new URLSearchParams({repository, package: name})}`},
         t('explain link'));
@@ -163,5 +165,5 @@ export async function packagePage([repository, name], query, reader) {
             card({title: t('install'), actions: explain}, command(version.install.join('\n'))) :
             h('p', null, explain),
         h('aside', {'aria-label': t('package.about')}, aboutCard(repository, about, version), side),
-        h('div', null, findingsCard(version, waive, isHosted), main)));
+        h('div', null, findingsCard(version, waive, isHosted), running, main)));
 }

@@ -26,6 +26,7 @@ CREATE TABLE agent (
     event_count INTEGER NOT NULL DEFAULT 0
 );
 CREATE INDEX agent_by_account ON agent (account);
+CREATE INDEX agent_by_deadline ON agent (outdated_ms) WHERE reports_inventory;
 
 -- Many workloads have the same image, so it is stored and parsed once (pantera/meta/fleet/workload.h).
 CREATE TABLE workload_image (

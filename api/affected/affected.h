@@ -6,6 +6,7 @@
 #include "pantera/meta/artifacts/download_record.h"
 #include "pantera/meta/contents/findings.h"
 #include "pantera/meta/contents/search.h"
+#include "pantera/meta/fleet/workload.h"
 #include "pantera/registry/search_job.h"
 
 enum affected_list {
@@ -15,6 +16,7 @@ enum affected_list {
     LIST_CONTAINED,
     LIST_PULLS, /* downloads of what contains a version */
     LIST_UNKNOWN,
+    LIST_RUNNING, /* workloads that use what is stored or contains a version */
     LISTS
 };
 
@@ -37,7 +39,7 @@ struct affected {
     struct search_job *job;
     struct arena *arena;
     struct meta_reader *reader;
-    bool sees_downloads, sees_all_repos, sees_sources;
+    bool sees_downloads, sees_all_repos, sees_sources, sees_fleet;
     json_t *closed_groups; /* as keys: the caller may read these groups, but not all their members */
     int64_t page, size;
 
@@ -50,6 +52,10 @@ struct affected {
     bool has_campaign;        /* among the questions */
     enum err name_err;        /* the name looks wrong, so "nobody" would mislead */
     struct contents_search *contents;
+    struct workload_search *workloads;
+    struct workload_totals workload_totals;
+    int64_t inventories;        /* of agents; 0: nobody knows what is running */
+    json_t *inventory_problems; /* inventory_problems */
 
     json_t *items[LISTS];
     int64_t totals[LISTS];

@@ -47,7 +47,8 @@ static void affected_find(struct search_job *j, struct meta_reader *r)
         f->are_contents_ready = contents_ready(r);
         affected_lists_make(f);
         affected_gaps_describe(f);
-        if (!f->totals[LIST_STORED] && !f->totals[LIST_DOWNLOADS] && !f->totals[LIST_CONTAINED])
+        if (!f->totals[LIST_STORED] && !f->totals[LIST_DOWNLOADS] && !f->totals[LIST_CONTAINED] &&
+            !f->totals[LIST_RUNNING])
             j->err = f->name_err;
     }
     sql_snapshot_end(r);
@@ -59,28 +60,30 @@ static const char *verdict_of(const struct affected *f)
         return "affected";
     if (f->totals[LIST_CONTAINED] || json_object_size(f->gaps.hosted_repos))
         return "possibly_affected";
-    return "none_found";
+    return f->totals[LIST_RUNNING] ? "affected" : "none_found"; /* an image from another registry */
 }
 
 static json_t *list_json(const struct affected *f, enum affected_list list)
 {
     bool has_downloads = list == LIST_DOWNLOADS || list == LIST_PULLS;
 
-    if (has_downloads && !f->sees_downloads)
+    if ((has_downloads && !f->sees_downloads) || (list == LIST_RUNNING && !f->workloads))
         return json_null();
     json_t *json = json_pack("{s:O, s:I}", "items", f->items[list], "total", (json_int_t)f->totals[list]);
     if (has_downloads) {
         json_object_set_new(json, "users", json_integer((json_int_t)json_object_size(f->users[list])));
         json_object_set(json, "complete", f->period);
+    } else if (list == LIST_RUNNING) {
+        json_object_set_new(json, "running", json_integer(f->workload_totals.running));
+        json_object_set_new(json, "clusters", json_integer(f->workload_totals.agents));
     }
     return json;
 }
 
 static void affected_answer(struct search_job *j)
 {
-    static const char *const names[LISTS] = {
-        "stored", "hosted", "downloads", "contained", "pulls", "unknown"
-    };
+    static const char *const names[LISTS] = { "stored", "hosted",  "downloads", "contained",
+                                              "pulls",  "unknown", "running" };
     const struct affected *f = j->arg;
     json_t *packages = json_array(), *package;
     json_t *advisory = f->problems ? NULL : json_array_get(f->advisories, 0);
@@ -160,6 +163,7 @@ static void affected_begin(struct http_request *req, json_t *questions, bool is_
                             .unreachable = json_text(a, cluster_unreachable(worker_of(req)->cluster)),
                             .sees_downloads = may(principal_of(req), PERM_DOWNLOAD_READ),
                             .sees_sources = may(principal_of(req), PERM_COOLDOWN_READ),
+                            .sees_fleet = may(principal_of(req), PERM_AGENT_READ),
                             .sees_all_repos = may_repo_any(principal_of(req), REPO_READ),
                             .page = json_integer_value(json_object_get(query, "page")),
                             .size = size ? json_integer_value(size) : USUAL_PAGE_SIZE,

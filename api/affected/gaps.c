@@ -11,7 +11,7 @@
 #include "pantera/base/url_mask.h"
 #include "pantera/meta/advisories/age.h"
 
-enum { NAMES_SHOWN = 8, FILES_COUNTED_MAX = 2000, DATE_BYTES = 32 };
+enum { NAMES_SHOWN = 8, AGENTS_SHOWN = 20, FILES_COUNTED_MAX = 2000, DATE_BYTES = 32 };
 
 PRINTF_LIKE(3, 4) static void gap_add(struct affected *f, const char *kind, const char *format, ...)
 {
@@ -43,7 +43,8 @@ static const char *count_text(const struct affected *f, int64_t count, const cha
 static void name_gaps(struct affected *f)
 {
     size_t unseen = json_object_size(f->gaps.unseen_names);
-    bool is_empty = !f->totals[LIST_STORED] && !f->totals[LIST_DOWNLOADS] && !f->totals[LIST_CONTAINED];
+    bool is_empty = !f->totals[LIST_STORED] && !f->totals[LIST_DOWNLOADS] && !f->totals[LIST_CONTAINED] &&
+                    !f->totals[LIST_RUNNING];
 
     if (json_array_size(f->problems))
         gap_add(f, "questions", "%s could not be read",
@@ -228,6 +229,22 @@ static void download_gaps(struct affected *f)
         gap_add(f, "nodes", "downloads that a node has not reported: %s", names_text(f, nodes));
 }
 
+static void fleet_gaps(struct affected *f)
+{
+    size_t count = json_array_size(f->inventory_problems);
+
+    if (f->inventories && !f->sees_fleet) {
+        gap_add(f, "agents", "what is running, because you lack 'read' of api_agent_permissions");
+        return;
+    }
+    for (size_t i = 0; i < count && i < AGENTS_SHOWN; i++)
+        gap_add(f, "agents", "what is running now, because %s",
+                json_string_value(json_array_get(f->inventory_problems, i)));
+    if (count > AGENTS_SHOWN)
+        gap_add(f, "agents", "what is running now at %s with an outdated inventory; see `pantera agent list`",
+                count_text(f, (int64_t)(count - AGENTS_SHOWN), "more agent"));
+}
+
 void affected_gaps_describe(struct affected *f)
 {
     name_gaps(f);
@@ -238,6 +255,7 @@ void affected_gaps_describe(struct affected *f)
         source_gaps(f);
     }
     download_gaps(f);
+    fleet_gaps(f);
     if (!f->sees_all_repos)
         gap_add(f, "rights", "the hosted repositories and proxies that your roles do not name");
     if (json_object_size(f->closed_groups))

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds where the packages are stored, who has downloaded them, what contains them, and who has pulled that.
- * On the way it counts what it cannot check. */
+/* Finds where the packages are stored, who has downloaded them, what contains them, who has pulled that,
+ * and where it runs. On the way it counts what it cannot check. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "api/affected/affected.h"
+#include "api/fleet/fleet.h"
 #include "api/internal.h"
 #include "pantera/base/json.h"
 #include "pantera/meta/artifacts/package.h"
@@ -45,14 +46,19 @@ const struct search_repo *job_readable_repo(const struct search_job *j, int64_t 
 
 /* --- items --- */
 
+static json_t *item_new(const struct search_repo *repo, const char *package, const char *version)
+{
+    return json_pack("{s:s?, s:o, s:o}", "repository", repo ? repo->name : NULL, "package",
+                     text_or_null(package), "version", text_or_null(version));
+}
+
 /* Counts an item of a list, and returns it for further members. NULL: it is on another page. */
 static json_t *item_add(struct affected *f, enum affected_list list, const struct search_repo *repo,
                         const char *package, const char *version)
 {
     if (f->totals[list]++ / f->size != f->page)
         return NULL;
-    json_t *item = json_pack("{s:s?, s:o, s:o}", "repository", repo ? repo->name : NULL, "package",
-                             text_or_null(package), "version", text_or_null(version));
+    json_t *item = item_new(repo, package, version);
     json_array_append_new(f->items[list], item);
     return item;
 }
@@ -118,6 +124,10 @@ static void on_stored(const struct package_stored *stored, void *arg)
         json_object_set_new(f->gaps.hosted_repos, repo->name, json_null());
     } else if (proxy_is_meant(s, repo->id)) {
         item_add(f, LIST_STORED, repo, title, stored->version);
+        if (f->workloads && *type_versions(stored->type)) {
+            workload_search_label(f->workloads, item_new(repo, title, stored->version));
+            workload_search_image(f->workloads, repo->id, stored->path);
+        }
     }
 }
 
@@ -180,6 +190,10 @@ static void package_search(struct affected *f, const char *key, const json_t *pa
     s.wanted.key = package_key(f->arena, wanted->kind, wanted->package);
     json_object_clear(f->gaps.other_versions);
     package_find(f->reader, f->arena, wanted->kind, wanted->key, on_stored, &s);
+    if (f->workloads && s.is_named) {
+        workload_search_label(f->workloads, item_new(NULL, wanted->package, NULL));
+        s.is_seen |= workload_search_package(f->workloads, wanted);
+    }
     if (f->sees_downloads)
         download_records_each(f->reader, wanted->kind, wanted->key, wanted->versions, on_download, &s);
     if (f->sees_downloads && f->sees_all_repos)
@@ -315,6 +329,21 @@ static void pulls_add(struct holder_visit *v)
     part_pulls_add(v, h->parts, true);
 }
 
+/* A workload that names the index or its tag can be running any of the platforms. */
+static void workloads_add(const struct holder_visit *v, const struct contents_hit *hit)
+{
+    const struct contents_holder *h = v->holder;
+    struct workload_search *search = v->affected->workloads;
+    json_t *label = item_new(v->repo, h->name, h->version);
+
+    json_object_set_new(label, "dependency", text_or_null(hit->package));
+    json_object_set_new(label, "dependency_versions", text_or_null(hit->versions));
+    workload_search_label(search, label);
+    for (const struct contents_part *p = h->parts; p < h->parts + h->part_count; p++)
+        if (part_contains(v, p, NULL))
+            workload_search_file(search, h->repo_id, p->path);
+}
+
 /* False: the caller may not read the holder. */
 static bool visit_begin(struct holder_visit *v, const struct contents_holder *h)
 {
@@ -333,6 +362,8 @@ static void hits_add(struct holder_visit *v)
         hit_add(v, hits[i]);
     if (*hits && v->affected->sees_downloads)
         pulls_add(v);
+    if (*hits && h->is_image && v->affected->workloads)
+        workloads_add(v, *hits);
 }
 
 static void gaps_count(const struct holder_visit *v)
@@ -388,6 +419,16 @@ static void on_package_with_gaps(const struct contents_holder *h, void *visit)
         gaps_count(visit);
 }
 
+static void workloads_list(struct affected *f)
+{
+    const struct workload_page page = {
+        .offset = f->page * f->size, .limit = f->size, .each = workload_append, .arg = f->items[LIST_RUNNING]
+    };
+
+    f->workload_totals = workload_search_list(f->workloads, &page);
+    f->totals[LIST_RUNNING] = f->workload_totals.workloads;
+}
+
 void affected_lists_make(struct affected *f)
 {
     struct holder_visit visit = { .affected = f,
@@ -401,6 +442,9 @@ void affected_lists_make(struct affected *f)
         if (strncasecmp(json_string_value(json_array_get(f->advisories, i)), "CVE-", 4) == 0)
             visit.ids_without_cve = contents_ids_without_cve(f->reader, f->arena);
     job_repos_sort(f->job);
+    f->inventory_problems = inventory_problems(f->reader, f->arena, &f->inventories);
+    if (f->sees_fleet && f->inventories)
+        f->workloads = workload_search_new(f->reader, f->arena);
     json_object_foreach (f->packages, key, package)
         package_search(f, key, package);
     contents_each_image(f->reader, on_image, &visit);
@@ -408,4 +452,6 @@ void affected_lists_make(struct affected *f)
     if (documents)
         contents_packages_with(f->reader, documents, on_package_with_hits, &visit);
     contents_each_partly_known(f->reader, on_package_with_gaps, &visit);
+    if (f->workloads)
+        workloads_list(f);
 }

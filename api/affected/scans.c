@@ -71,8 +71,7 @@ static void on_image(const struct contents_holder *h, void *arg)
         bool is_available = part->is_stored || type_is_proxy(repo->type);
         if (!reason || !is_available || json_object_get(s->digests, part->digest))
             continue;
-        if (offers_image_is_blocked(s->offers[repo - s->job->repos], s->reader, repo->id, h->name,
-                                    part->digest)) {
+        if (offers_image_block(s->offers[repo - s->job->repos], s->reader, repo->id, h->name, part->digest)) {
             const char *name = arena_printf(h->arena, "%s/%s@%.19s", repo->name, h->name, part->digest);
             json_object_set_new(s->blocked, name, json_null());
             continue;

@@ -5,16 +5,37 @@
 
 #include "pantera/api.h"
 #include "pantera/meta/fleet/agent.h"
+#include "pantera/meta/fleet/workload.h"
 #include "pantera/worker/periodic.h"
+
+/* --- agents.c --- */
 
 /* The arguments that every report of an agent has: its uuid, the caller's account and the deadlines. A new
  * reference. */
 json_t *agent_report_args(struct http_request *req, const char *uuid);
 /* Counts a request of an agent by its token, because many clusters can share one address. TOO_MANY. */
 MUST_USE enum err agent_rate(struct http_request *req, struct why *why);
+/* The agent whose id or name is the path's first parameter. False: the 404 response has been sent. */
+bool agent_of_path(struct http_request *req, struct agent *ret);
+/* Deletes that agent; `then` is as for api_propose. */
+void agent_delete(struct http_request *req, void (*then)(struct http_request *req, json_t *result));
+void fleet_metrics(struct buf *b, struct meta_reader *r);
+
+/* --- workloads.c; any thread --- */
+
+void workload_append(const struct workload *workload, void *items); /* for struct workload_page */
+/* A text for each outdated inventory, in an array of the arena. *ret_inventories counts the current ones
+ * too. */
+json_t *inventory_problems(struct meta_reader *r, struct arena *a, int64_t *ret_inventories);
+
+/* --- threats.c --- */
+
+/* Returns a new array with the changes for agent.threats. */
+json_t *threats_scan(struct meta_reader *r);
 
 /* --- watch.c: rows of api/operate/periodic.def --- */
 
 void agents_sweep(struct periodic_run *run);
+void running_images_check(struct periodic_run *run);
 
 #endif

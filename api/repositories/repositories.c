@@ -22,6 +22,7 @@
 #include "api/internal.h"
 #include "api/repositories/remotes.h"
 #include "api/repositories/repositories.h"
+#include "pantera/registry/parts.h"
 #include "pantera/sign/verify.h"
 #include "pantera/worker/address.h"
 
@@ -336,7 +337,10 @@ void repositories_delete(struct http_request *req)
 {
     const struct principal *p = req->principal;
     json_t *args = json_pack("{s:s, s:s}", "name", req->params[0], "by", p->name);
+    const struct repo *repo = registry_repo(worker_of(req)->registry, req->params[0]);
 
+    if (repo)
+        registry_warn_if_needed(req, repo, "", true);
     if (req->call->is_dry_run)
         advise_repository_deletion(req, req->params[0]);
     json_object_set(args, "if_empty", json_object_get(req->call->query, "if_empty"));

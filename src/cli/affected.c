@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `pantera affected`: where versions are stored, who has downloaded them, and what contains them. */
+/* `pantera affected`: where versions are stored, who has downloaded them, what contains them, and where
+ * they run. */
 #include <string.h>
 
 #include "pantera/base/json.h"
@@ -22,7 +23,8 @@ static long long total_of(const json_t *answer, const char *list)
     return json_integer_value(json_object_get(json_object_get(answer, list), "total"));
 }
 
-static const char *const lists[] = { "stored", "hosted", "downloads", "contained", "pulls", "unknown", NULL };
+static const char *const lists[] = { "stored", "hosted",  "downloads", "contained",
+                                     "pulls",  "running", "unknown",   NULL };
 
 /* Each page repeats the search, and a table shows only the first unknown images. */
 static bool needs_next_page(const struct cli *cli, const json_t *answer)
@@ -216,6 +218,10 @@ static void answer_print(struct cli *cli, const json_t *answer)
     else
         cli_table(json_object_get(answer, "packages"),
                   (const char *const[]){ "FORMAT:format", "PACKAGE:package", "VERSIONS:versions", NULL });
+    if (items_of(answer, "running"))
+        list_print(answer, "running", "In use",
+                   (const char *const[]){ "CLUSTER:cluster", "NAMESPACE:namespace", "KIND:kind",
+                                          "WORKLOAD:workload", "RUNNING:running", "IMAGE:image", NULL });
     list_print(answer, "stored", "Stored", columns);
     if (json_array_size(items_of(answer, "hosted")))
         list_print(answer, "hosted", "Hosted under the same name", columns);
@@ -228,7 +234,7 @@ static void answer_print(struct cli *cli, const json_t *answer)
 static bool has_hit(const json_t *answer)
 {
     return total_of(answer, "stored") || total_of(answer, "downloads") || total_of(answer, "contained") ||
-           strcmp(json_get_text(answer, "verdict"), "possibly_affected") == 0;
+           total_of(answer, "running") || strcmp(json_get_text(answer, "verdict"), "possibly_affected") == 0;
 }
 
 /* The reason why the caller's rights hide even the caller's own packages, or NULL. */

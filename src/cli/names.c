@@ -19,6 +19,7 @@ static const struct list {
     { "ACCOUNT", "service", "/service-accounts", "items" },
     { "RULE", "trust", "/trust-rules", "items" },
     { "WEBHOOK", "webhook", "/webhooks", "items" },
+    { "AGENT", "agent", "/agents", "items" },
     { "TYPE", "", "/repository-types", "types" },
 };
 

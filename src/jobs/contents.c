@@ -139,13 +139,13 @@ static void inventory_batch(const struct file_inventory *v)
     }
     /* A proxy fetches layers after their manifest, so that is read a second time. */
     bool retry = current.layers.is_any_uncached && !current.files[current.done].was_read;
-    batch_add(json_pack("{s:s, s:O, s:O, s:b, s:s, s:I, s:s, s:s*, s:s*, s:b}", "kind", kinds[v->kind],
-                        "links", v->links, "platforms", v->platforms, "attachment",
+    batch_add(json_pack("{s:s, s:O, s:O, s:O, s:b, s:s, s:I, s:s, s:s*, s:s*, s:b}", "kind", kinds[v->kind],
+                        "links", v->links, "platforms", v->platforms, "blobs", v->blobs, "attachment",
                         manifest_is(v, MANIFEST_ATTACHMENT), "families",
                         contents_families(v->arena, v->items), "dropped", (json_int_t)v->dropped, "tool",
                         v->tool, "problem", unscannable_reason(v), "manifest_kind", v->manifest_kind, "retry",
                         retry),
-              1 + json_array_size(v->links));
+              1 + json_array_size(v->links) + json_object_size(v->blobs));
 }
 
 /* --- reading --- */

@@ -28,7 +28,7 @@ WITHOUT_REQUEST = {
     "it needs a service account: test_config_plans.py has the request": [
         "trust.put config.read_configuration"],
     "it needs something that the older cluster cannot store": [
-        "agent.heartbeat", "agent.inventory", "agent.delete",
+        "agent.heartbeat", "agent.inventory", "agent.delete", "agent.events", "agent.threats",
         "trust.put", "trust.delete", "trust.exchange", "trust.end", "token.add replaces",
         "user.first_password", "webhook.retry", "threat.remove", "job.cancel",
         "repo_key.add", "repo_key.delete", "project.member", "repo.put project", "repo.delete if_empty",
@@ -150,6 +150,7 @@ def written(address):
         ("operation", ["device.begin"], "POST", "/auth/devices", {"client": "a laptop"}),
         ("operation", ["threat.report"], "POST", "/panguard/api/threats", {"value": "pkg:npm/b", "risk": 50}),
         ("operation", ["threat.judge"], "POST", "/panguard/api/iocs", {"value": "pkg:npm/c"}),
+        ("operation", ["agent.policy"], "POST", "/panguard/api/policy", {"name": "none", "rules": []}),
         ("operation", ["agent.register"], "POST", "/panguard/api/agents/register",
          {"hostname": "prod", "os": "linux", "version": "1"}),
         ("argument", ["mfa.enrol codes"], "POST", "/panguard/api/auth/totp/setup", {"password": PASSWORD}),

@@ -32,8 +32,16 @@ panguard = Dialect("panguard", error, {
                                  "another account gets 409",
     "POST /api/agents/:id/heartbeat": "works: also takes `inventoryHash` and `error`; `pendingPolicies` is "
                                       "always 0, because the server applies the policy",
+    "GET /api/agents": "works: in pages of up to 5,000",
+    "POST /api/agents/:id/events": "works: up to 100 at once; they never count as reports that can block",
+    "GET /api/overview": "works: `topThreats` covers seven days",
+    "GET /api/threats/summary": "works: counts the events of agents; `topSourceIps` counts "
+                                "`details.sourceIp`",
+    "POST /api/policy": "the server applies the [rules](../guide/running.md#choose-which-events-you-get) "
+                        "for all agents at once; `block_ip` and `auto_respond` get 400",
     "POST /api/threats": "takes reports about packages, files, upstreams and addresses: see above",
-    "GET /api/threats": "the latest report of each reporter; filters: `since`, `iocId`",
+    "GET /api/threats": "the latest report of each reporter, and the events of agents if you may see them; "
+                        "filters: `since`, `iocId`",
     "POST /api/sightings": "the same as `/api/threats`",
     "GET /api/sightings": "the same as `/api/threats`",
     "GET /api/iocs": "`type` is `package`, `digest`, `upstream` or `ip`; `status` is `reported`, `blocked` "
@@ -411,3 +419,112 @@ def _(s):
         s.error(400, "POST", path, wrong, as_=account)
     s.error(404, "POST", path, {})
     s.error(404, "POST", "/api/agents/nonexistent/heartbeat", {}, as_=account)
+
+
+def send_events(s, account, made, *events):
+    return data(s, 201, "POST", f"/api/agents/{made['id']}/events", {"events": events}, as_=account)
+
+
+def event(kind, **more):
+    return {"type": kind, "severity": "high", "details": {"sourceIp": "203.0.113.7"}, **more}
+
+
+@case("GET /api/agents", "200 with each filter; 400")
+def _(s):
+    org, tag = s.name("org"), s.name("tag")
+    first, second = agent(s, org_id=org)[1], agent(s, org_id=org, tags=[tag])[1]
+    listed = data(s, 200, "GET", f"/api/agents?org_id={org}&status=online")
+    assert {item["id"] for item in listed} == {first["id"], second["id"]} and listed[0]["lastHeartbeat"]
+    assert [item["id"] for item in data(s, 200, "GET", f"/api/agents?tag={tag}")] == [second["id"]]
+    assert data(s, 200, "GET", f"/api/agents?org_id={org}&status=offline") == []
+    s.error(400, "GET", "/api/agents?status=asleep")
+
+
+@case("POST /api/agents/:id/events", "GET /api/agents/:id", "DELETE /api/agents/:id",
+      "201, 200; events outlive their agent; 400, 404")
+def _(s):
+    account, made = agent(s)
+    path = f"/api/agents/{made['id']}"
+    sent = send_events(s, account, made, event("old", timestamp="2020-01-01T00:00:00Z"),
+                       event("scan", ruleId="r1", confidence=0.5))
+    assert sent["received"] == len(set(sent["eventIds"])) == 2
+    for wrong in ({"severity": "bad"}, {"type": ""}, {"details": None}, {"details": "x" * 5000},
+                  {"timestamp": "today"}, {"confidence": "high"}):
+        s.error(400, "POST", path + "/events", {"events": [event("fine"), event("x") | wrong]}, as_=account)
+    s.error(400, "POST", path + "/events", {"events": []}, as_=account)
+    s.error(404, "POST", path + "/events", {"events": [event("foreign")]})
+    data(s, 200, "POST", path + "/heartbeat", {"uptime": 5, "cpu": 0.5}, as_=account)
+    shown = data(s, 200, "GET", path)
+    assert (shown["uptime"], shown["cpu"], shown["memory"]) == (5, 0.5, None)
+    newest, oldest = shown["recentThreats"]
+    assert newest == event("scan", ruleId="r1", confidence=0.5) | {
+        "id": sent["eventIds"][1], "agentId": made["id"], "hostname": made["hostname"], "source": "agent",
+        "timestamp": newest["timestamp"]}
+    assert oldest["timestamp"] == "2020-01-01T00:00:00Z"
+    assert data(s, 200, "DELETE", path)["message"]
+    for method in ("GET", "DELETE"):
+        s.error(404, method, path)
+    s.error(404, "POST", path + "/heartbeat", {}, as_=account)
+    assert newest in data(s, 200, "GET", "/api/threats")
+
+
+@case("GET /api/threats", "events and reports share the pages, but only for those who may see agents")
+def _(s):
+    account, made = agent(s)
+    for _ in range(2):
+        send_events(s, account, made, event("mixed"))
+        data(s, 201, "POST", "/api/threats", {"value": f"pkg:npm/{s.name('mixed')}", "risk": 1})
+    whole = data(s, 200, "GET", "/api/threats?limit=4")
+    assert ["agentId" in item for item in whole] == [False, True, False, True]
+    assert [data(s, 200, "GET", f"/api/threats?limit=1&page={n}")[0] for n in (1, 2, 3, 4)] == whole
+    s.native("PUT", "/roles/analysts", {"permissions": {"api_cooldown_permissions": ["read"]}})
+    s.native("PUT", "/users/analyst", {"pass": PASSWORD, "roles": ["analysts"]})
+    visible = data(s, 200, "GET", "/api/threats", as_=basic("analyst", PASSWORD))
+    assert visible and not any("agentId" in item for item in visible)
+
+
+@case("GET /api/overview", "GET /api/threats/summary", "200; 400")
+def _(s):
+    before, hour = data(s, 200, "GET", "/api/overview"), data(s, 200, "GET", "/api/threats/summary?period=1h")
+    system, kind = s.name("os"), s.name("kind")
+    account, made = agent(s, os=system)
+    days_ago = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() - 3 * 86400))
+    send_events(s, account, made, *[event(kind)] * 20, event(kind, timestamp=days_ago))
+    after = data(s, 200, "GET", "/api/overview")
+    assert [after[key] - before[key] for key in ("totalAgents", "onlineAgents", "offlineAgents")] == [1, 1, 0]
+    added = {key: count - before["threatSummary"][key] for key, count in after["threatSummary"].items()}
+    assert added == {"last24h": 20, "last7d": 21}
+    assert after["topThreats"][0] == {"type": kind, "count": 21} and after["agentsByOs"][system] == 1
+    summary = data(s, 200, "GET", "/api/threats/summary?period=1h")
+    assert (summary["period"], summary["total"] - hour["total"], summary["byType"][kind]) == ("1h", 20, 20)
+    assert summary["bySeverity"]["high"] - hour["bySeverity"]["high"] == 20
+    assert summary["topAgents"][0] == {"agentId": made["id"], "hostname": made["hostname"], "count": 20}
+    assert summary["topSourceIps"][0]["ip"] == "203.0.113.7"
+    for period in ("31d", "5m", "long"):
+        s.error(400, "GET", f"/api/threats/summary?period={period}")
+
+
+@case("POST /api/policy", "GET /api/policy/active", "GET /api/policy/agent/:id", "201, 200; 400, 404")
+def _(s):
+    account, made = agent(s)
+    path = f"/api/policy/agent/{made['id']}"
+    assert data(s, 200, "GET", "/api/policy/active") is None
+    assert data(s, 200, "GET", path, as_=account) == {
+        "agentId": made["id"], "policyVersion": None, "rules": [], "appliedAt": None}
+    rule = {"type": "alert_threshold", "config": {"minSeverity": "high"}}
+    assert data(s, 201, "POST", "/api/policy", {"name": "first", "rules": []})["version"] == "v1"
+    policy = data(s, 201, "POST", "/api/policy", {"name": "second", "rules": [rule]})
+    assert (policy["version"], policy["rules"]) == ("v2", [rule | {"enabled": True}])
+    assert policy["broadcastedTo"] == data(s, 200, "GET", "/api/overview")["totalAgents"]
+    for wrong, reason in [({"type": "block_ip"}, "firewall"), ({"type": "auto_respond"}, "only read"),
+                          ({"type": "custom"}, "cannot enforce"), ({"config": {"minSeverity": "bad"}}, "low"),
+                          ({"config": {}}, "minSeverity"), ({"type": None}, "'type'"),
+                          ({"enabled": 1}, "true")]:
+        answer = s.error(400, "POST", "/api/policy", {"name": "wrong", "rules": [rule | wrong]})
+        assert reason in answer.json()["error"], answer
+    s.error(400, "POST", "/api/policy", {"rules": []})
+    assert data(s, 200, "GET", "/api/policy/active") == policy
+    assert data(s, 200, "GET", path, as_=account) == {
+        "agentId": made["id"], "policyVersion": "v2", "rules": policy["rules"],
+        "appliedAt": policy["createdAt"]}
+    s.error(404, "GET", path, as_=agent(s)[0])

@@ -17,6 +17,7 @@ GARBAGE = 'pantera_periodic_failing work="garbage"'
 BRIEFLY = "0x117 1 1 1"
 UPSTREAM, PASSWORD = (f'pantera_upstream_failing reason="{reason}"' for reason in ("timeout", "credentials"))
 STORE = 'pantera_store_failing store="default",reason="unavailable"'
+OFFLINE = 'pantera_agents status="offline"'
 # A metric's name, and after a space its own labels.
 HEALTHY = {
     SHIPPING: "1x117 0 0 0",
@@ -38,6 +39,8 @@ HEALTHY = {
     "pantera_webhooks_failing": ONCE,
     "pantera_cluster_key_file_incomplete": "0x117 1 1 1",
     "pantera_copy": ONCE,
+    OFFLINE: BRIEFLY,
+    "pantera_inventories_outdated": BRIEFLY,
     "pantera_storages_disputed": ZERO,
     "pantera_replica_damaged": ZERO,
     "pantera_replica_disputed": ZERO,
@@ -56,6 +59,8 @@ CASES = {
     "pantera-never-up": ([{"up": ZERO}], ["NodeDown", "AllNodesDown"]),
     "no-targets": ([DOWN | {"up": ENDS}], ["AllNodesDown"]),
     "stalls": ([HEALTHY | {"pantera_loop_stall_seconds": "2x120"}], ["LoopStalls"]),
+    "agent": ([HEALTHY | {OFFLINE: ONE}], ["AgentOffline"]),
+    "inventory": ([HEALTHY | {"pantera_inventories_outdated": ONE}], ["InventoryOutdated"]),
     "upstream": ([HEALTHY | {UPSTREAM: ONE}], ["UpstreamFails"]),
     "password": ([HEALTHY | {PASSWORD: ONE}], ["UpstreamRejectsCredentials"]),
     "store": ([HEALTHY, HEALTHY | {STORE: ONE}], ["StoreFails"]),

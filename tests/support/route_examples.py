@@ -459,6 +459,7 @@ REPOSITORY_TYPES = {
     ),
     **dict.fromkeys(("signing_keys_list", "signing_keys_post", "signing_keys_delete"), "deb"),
     "tag_history_get": "docker",
+    "image_workloads_get": "docker",
 }
 
 
@@ -696,6 +697,9 @@ EXAMPLES = {
     "panguard_iocs_post": lambda s: Example({"value": f"pkg:npm/{s.new}"}),
     "panguard_agent_register": lambda s: Example({"hostname": s.new, "os": "linux", "version": "1"}),
     "panguard_agent_heartbeat": Example({"uptime": 1}),
+    "panguard_agent_events": Example({"events": [{"type": "scan", "severity": "low", "details": "a test"}]}),
+    "panguard_policy_post": Example({"name": "a test", "rules": []}),
+    "image_workloads_get": Example(query="package=app"),
     "agents_inventory_put": Example({"hash": "empty", "count": 0, "workloads": []}),
     "conan.authenticate": lambda s: Example(
         headers={"Authorization": basic("__token__", s.caller.token)} if s.caller.token else {}

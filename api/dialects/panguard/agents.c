@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Panguard's Manager: agents register, send heartbeats and report events. */
+/* Panguard's Manager: agents register and send heartbeats, and people list and delete them. */
 #include <string.h>
 
 #include "api/dialects/panguard/panguard.h"
@@ -180,4 +180,83 @@ void panguard_agent_heartbeat(struct http_request *req)
         api_body(req, on_heartbeat);
     else
         on_heartbeat(req, json_in(&req->arena, json_object()));
+}
+
+/* --- listing and deleting --- */
+
+static json_t *agent_json(const struct agent *agent)
+{
+    json_t *json = registration_json(agent);
+
+    json_object_set_new(json, "lastHeartbeat", api_time(agent->heartbeat_ms));
+    return json;
+}
+
+static bool agent_matches(struct http_request *req, const json_t *agent)
+{
+    const char *status = query_get(&req->arena, req->query, "status");
+    const char *org_id = query_get(&req->arena, req->query, "org_id");
+    const char *tag = query_get(&req->arena, req->query, "tag");
+
+    return (!status || strcmp(status, json_get_text(agent, "status")) == 0) &&
+           (!org_id || strcmp(org_id, json_get_text(agent, "org_id")) == 0) &&
+           (!tag || json_has_text(json_object_get(agent, "tags"), tag));
+}
+
+static bool is_status(const char *text)
+{
+    for (enum agent_status status = 0; status < AGENT_STATUSES; status++)
+        if (strcmp(text, agent_status_name(status)) == 0)
+            return true;
+    return false;
+}
+
+/* Panguard's clients expect all agents in one response, so a page is as large as that of a feed. */
+void panguard_agents_list(struct http_request *req)
+{
+    const char *status = query_get(&req->arena, req->query, "status");
+    struct panguard_page page;
+    int64_t total = 0;
+    unsigned count;
+
+    if (status && !is_status(status)) {
+        reply_fail_text(req, ERR_BAD_REQUEST, "'status' must be online, stale or offline");
+        return;
+    }
+    if (!panguard_page(req, PANGUARD_FEED, &page))
+        return;
+    const struct agent *agents = agent_list(worker_of(req)->reader, &req->arena, &count);
+    json_t *items = json_array();
+    for (unsigned i = 0; i < count; i++) {
+        json_t *agent = json_in(&req->arena, agent_json(&agents[i]));
+        if (agent_matches(req, agent) && total++ / page.limit == page.page - 1)
+            json_array_append(items, agent);
+    }
+    panguard_reply_page(req, &page, items, total);
+}
+
+void panguard_agents_get(struct http_request *req)
+{
+    enum { RECENT_EVENTS = 20 };
+    struct agent agent;
+
+    if (!agent_of_path(req, &agent))
+        return;
+    const struct agent_event_query recent = { .agent_uuid = agent.uuid, .limit = RECENT_EVENTS };
+    json_t *json = agent_json(&agent);
+    json_object_update_new(json, json_pack("{s:n, s:n, s:n, s:o, s:o}", "cpu", "memory", "uptime",
+                                           "recentThreats", panguard_event_rows(req, &recent),
+                                           "activePolicyVersion", panguard_policy_version(req)));
+    json_object_update_new(json, json_loads(agent.load, 0, NULL));
+    reply_json(req, 200, panguard_ok(json));
+}
+
+static void on_deleted(struct http_request *req, json_t *result)
+{
+    reply_done(req, 200, panguard_ok(json_pack("{s:s}", "message", "the agent is deleted; its events stay")));
+}
+
+void panguard_agents_delete(struct http_request *req)
+{
+    agent_delete(req, on_deleted);
 }

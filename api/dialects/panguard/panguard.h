@@ -10,6 +10,7 @@
 
 #define ROUTE(method, pattern, permission, handler, ...) void handler(struct http_request *req);
 #include "api/dialects/panguard/routes.def"
+#include "pantera/meta/fleet/event.h"
 #undef ROUTE
 
 json_t *panguard_ok(json_t *data); /* {"ok": true, "data": data}; takes data */
@@ -41,8 +42,13 @@ json_t *panguard_page_json(const struct panguard_page *p, json_t *items, int64_t
 void panguard_reply_page(struct http_request *req, const struct panguard_page *p, json_t *items,
                          int64_t total);
 
-/* Both return a new array. */
+json_t *panguard_policy_version(struct http_request *req); /* "v2" or null; a new reference */
+
+/* These return a new array. */
 json_t *panguard_audit_rows(struct http_request *req, const struct audit_query *query, int64_t *ret_total);
 json_t *panguard_report_rows(struct http_request *req, const struct report_query *query, int64_t *ret_total);
+json_t *panguard_event_rows(struct http_request *req, const struct agent_event_query *query);
+json_t *panguard_reports_and_events(struct http_request *req, const struct panguard_page *page,
+                                    int64_t *ret_total);
 
 #endif

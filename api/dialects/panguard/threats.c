@@ -9,6 +9,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/fleet/agent.h"
 
 enum { BATCH_MOST = 100 };
 
@@ -163,7 +164,9 @@ void panguard_reports(struct http_request *req)
     struct report_query query = {
         .indicator = id, .since_ms = page.since_ms, .offset = page.offset, .limit = page.limit
     };
-    json_t *items = panguard_report_rows(req, &query, &total);
+    bool has_events = !id && may(principal_of(req), PERM_AGENT_READ) && agents_ready(worker_of(req)->reader);
+    json_t *items = has_events ? panguard_reports_and_events(req, &page, &total)
+                               : panguard_report_rows(req, &query, &total);
     panguard_reply_page(req, &page, items, total);
 }
 

@@ -8,6 +8,7 @@ import {dateTime, number, t} from '../../texts.js';
 import {formatBadge} from '../../ui/formats.js';
 import {card, notice} from '../../ui/parts.js';
 import {sortableTable} from '../../ui/table.js';
+import {WORKLOAD_COLUMNS} from '../fleet/workloads.js';
 import {shortName} from '../package/image.js';
 import {gapList} from '../policy/findings.js';
 
@@ -117,6 +118,7 @@ async function answerCards(answer, path, reader) {
           actions: action(t('affected.export'), () => exportCsv(path))
         },
         rows(answer.packages.map(subjectRow), '')),
+    answer.running && listCard('running', answer.running, WORKLOAD_COLUMNS, t('affected.running.why')),
     downloadsCard(answer.downloads),
     listCard(
         'contained', answer.contained, [...place, column('relation', relationCell)],

@@ -5,7 +5,8 @@ import {h} from '../../dom.js';
 
 const COLUMNS =
     ('kind repository package version tags user erased token_id token_label job address ' +
-     'first last count dependency dependency_versions node reason digest platform platforms deleted')
+     'first last count dependency dependency_versions node reason digest platform platforms deleted ' +
+     'cluster namespace workload_kind workload image running')
         .split(' ');
 const LARGEST_PAGE = 5000;
 const SAVE_MS = 60000;
@@ -48,6 +49,8 @@ export async function exportCsv(path) {
     for (const list of ['stored', 'hosted', 'downloads', 'contained', 'pulls', 'unknown']) {
       for (const item of answer[list]?.items ?? []) lines.push(line(item.relation ?? list, item));
     }
+    for (const item of answer.running?.items ?? [])
+      lines.push(line('in_use', {...item, workload_kind: item.kind}));
     hasMore = answer.hasMore;
   }
   const href = URL.createObjectURL(new Blob(lines, {type: 'text/csv'}));

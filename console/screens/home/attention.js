@@ -193,6 +193,19 @@ function waitingUpgrade({upgrade}) {
   }];
 }
 
+/** A node of an older release has no such route. @type {() => Promise<Problem[]>} */
+async function pausedRetention() {
+  const answer = await get('/agents?size=1').catch(() => null);
+  if (!answer?.retention_paused) return [];
+  return [{
+    tone: 'warn',
+    icon: 'server',
+    title: t('fleet.attention'),
+    text: t('fleet.attention.why'),
+    href: '/console/fleet',
+  }];
+}
+
 /** @type {() => Promise<Problem[]>} */
 async function failingComparison() {
   const {comparison_failure: failure} = await get('/auth-providers');
@@ -212,15 +225,16 @@ async function failingComparison() {
  */
 export async function attention(all, stats, continuous, reader) {
   const operator = reader.may('api_admin_permissions', 'admin');
-  const [metrics, status, unsafeBackups, directory, matches] = await Promise.all([
+  const [metrics, status, unsafeBackups, directory, matches, paused] = await Promise.all([
     operator && readMetrics(reader), operator && get('/cluster'), operator ? backupsBesideFiles(all) : [],
     operator && reader.may('api_role_permissions', 'read') ? failingComparison() : [],
-    reader.me.anonymous ? [] : recentMatches()
+    reader.me.anonymous ? [] : recentMatches(),
+    reader.may('api_agent_permissions', 'read') ? pausedRetention() : []
   ]);
   const checks = [failedJobs, failingWork, certificates, disks, ...(stats.artifact_count ? [backups] : [])];
   const problems = [
     ...(continuous ? [...ownership(continuous), ...continuousBackup(continuous)] : []), ...matches,
-    ...directory, ...upstreams(all), ...offlineProxies(all), ...suspendedRules(all, reader),
+    ...directory, ...upstreams(all), ...offlineProxies(all), ...suspendedRules(all, reader), ...paused,
     ...(status ? [...members(status), ...storages(status), ...waitingUpgrade(status)] : []),
     ...(metrics ? checks.flatMap((check) => check(metrics)) : []), ...unsafeBackups
   ];

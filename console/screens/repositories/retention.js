@@ -34,6 +34,9 @@ const COLUMNS = [
   {title: t('size'), numeric: true, cell: (v) => size(v.size)},
 ];
 
+const KEPT_COLUMNS =
+    [...COLUMNS.slice(0, 2), {title: t('preview.reason'), cell: (/** @type {Json} */ v) => v.reason}];
+
 /** @type {(repository: string, rules: Json[]) => Promise<Content[]>} */
 async function preview(repository, rules) {
   const query = new URLSearchParams({rules: JSON.stringify(rules)});
@@ -47,6 +50,9 @@ async function preview(repository, rules) {
         hasMore && ` ${t('preview.partial')}`),
     items.length > 0 && sortableTable({label: t('preview'), columns: COLUMNS, items: items.slice(0, SHOWN)}),
     items.length > SHOWN && h('p', {class: 'quiet'}, t('preview.more', {n: number(items.length - SHOWN)})),
+    kept.length > 0 &&
+        h('details', null, h('summary', null, t('preview.kept')),
+          sortableTable({label: t('preview.kept'), columns: KEPT_COLUMNS, items: kept.slice(0, SHOWN)})),
   ];
 }
 

@@ -186,6 +186,20 @@ groups:
         annotations:
           summary: "the periodic work '{{ $labels.work }}' keeps failing, or hangs"
           description: "`pantera job periodic` shows its last error."
+      - alert: PanteraAgentOffline
+        expr: max by (job) (pantera_agents{status="offline"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} agents have stopped sending heartbeats"
+          description: "`pantera agent list` names them. Delete an agent whose cluster is gone."
+      - alert: PanteraInventoryOutdated
+        expr: max by (job) (pantera_inventories_outdated) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "image retention is paused, because {{ $value }} agents have not confirmed what is running"
+          description: "`pantera agent list` names them and says why."
       - alert: PanteraBackupOld
         expr: >-
           time() - max by (job) (pantera_job_last_success_timestamp_seconds{kind=~"backup|metadata_backup"} > 0)

@@ -21,6 +21,7 @@ bool inventory_is_named_like_sbom(const char *path);
  * JSON text {ids, format, package, version, severity, fixed, summary}; unknown members are "". Only
  * `fixed` is null if it is unknown, because "" says that there is no fix. */
 enum { INVENTORY_DESCRIPTION_MAX = 3000, INVENTORY_TOOL_MAX = 100 };
+enum { INVENTORY_BLOBS_MAX = 500 }; /* far more layers than a runtime can mount */
 
 enum inventory_kind {
     INVENTORY_OTHER,
@@ -44,6 +45,7 @@ struct file_inventory {
     const char *manifest_kind; /* pantera/meta/artifacts/manifest.h; NULL for other files */
     json_t *items, *links;
     json_t *platforms;      /* the names of an index's members, such as "linux/arm64", by their paths */
+    json_t *blobs;          /* {digest: it is the configuration} for an image's configuration and layers */
     json_t *foreign_layers; /* the paths of an image's layers that the repository does not need to have */
     /* The paths of layers that make the manifest an image if one of them is an archive, or is missing. */
     json_t *doubtful_layers;

@@ -19,9 +19,10 @@ bool offers_name(struct offers *o, struct meta_reader *r, int64_t member_id,
 /* offers_name, and the policy allows the file's version. A refused version is shown, but is not "latest". */
 bool offers_version(struct offers *o, struct meta_reader *r, int64_t member_id,
                     const struct artifact_label *file);
-/* True if a block refuses this manifest of an image. Its age does not count. */
-bool offers_image_is_blocked(struct offers *o, struct meta_reader *r, int64_t member_id, const char *image,
-                             const char *digest);
+/* The reason of a block that refuses this tag or digest of an image, or NULL. Its age does not count. The
+ * text is valid until the next question. */
+const char *offers_image_block(struct offers *o, struct meta_reader *r, int64_t member_id, const char *image,
+                               const char *version);
 /* The latest of the member's stored versions that offers_version accepts, or "". */
 const char *offers_latest(struct offers *o, struct meta_reader *r, int64_t member_id,
                           const struct package_row *package);

@@ -14,6 +14,11 @@
 /* Releases the visible part at `path`, or the one that the version at `path` names. Call it before
  * commit_delete. It does nothing if the repository's format has no parts. */
 void commit_release(struct commit *c, const struct repo *repo, const char *path);
+/* For cleanups: like commit_delete with `may_miss`, unless a workload may need the file
+ * (pantera/meta/fleet/need.h). False: the file stays. */
+bool commit_delete_unneeded(struct commit *c, const char *path);
+/* For deletions that a user has asked for: warns the request if workloads need the file or the folder. */
+void registry_warn_if_needed(struct http_request *req, const struct repo *repo, const char *path, bool tree);
 /* Notes that one more unfinished push relies on this part, or one less. */
 enum claim_change { CLAIM_END = -1, CLAIM_ADD = 1 };
 void commit_claim(struct commit *c, const char *path, enum claim_change change);

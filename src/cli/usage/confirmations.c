@@ -48,6 +48,7 @@ static const struct {
     { "webhook enable", "Enabled the webhook {1}." },
     { "webhook disable", "Disabled the webhook {1}." },
     { "webhook delete", "Deleted the webhook {1}." },
+    { "agent delete", "Deleted the agent {1}." },
     { "provider add", "Added the sign-in provider." },
     { "provider set", "Updated the sign-in provider {1}." },
     { "provider link", "Linked the user {2} to the identity {3}." },

@@ -77,9 +77,8 @@ static void page_delete(struct task *task)
     s->page = (struct parts_collected){ .seen = count };
     for (unsigned i = 0; i < count; i++) {
         snprintf(s->after, sizeof s->after, "%s", files[i].path);
-        if (files[i].modified_ms >= s->before_ms)
+        if (files[i].modified_ms >= s->before_ms || !commit_delete_unneeded(c, files[i].path))
             continue;
-        commit_delete(c, files[i].path, NULL, true);
         s->page.deleted++;
         s->page.bytes += files[i].size;
     }

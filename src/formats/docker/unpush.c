@@ -243,17 +243,32 @@ static void unpush(struct http_request *req, const struct repo *repo, const char
     u->image = arena_strdup(&u->task.arena, image);
     u->digest = *digest;
     u->path = manifest_path(&u->task.arena, image, digest);
+    registry_warn_if_needed(req, repo, u->path, false);
     registry_load(u->task.worker, repo, u->path, MANIFEST_LIMIT, on_loaded, u);
 }
 
 /* --- entry points --- */
 
+/* The distribution specification has this header for warnings. Its text is a quoted string. */
+static void warning_set(struct http_request *req, const char *warning)
+{
+    char *text = arena_strdup(&req->arena, warning);
+
+    for (char *c = text; *c; c++)
+        if (*c < ' ' || *c > '~' || *c == '"' || *c == '\\')
+            *c = '?';
+    http_set_header(req, "Warning", arena_printf(&req->arena, "299 - \"%s\"", text));
+}
+
 static void on_deleted(struct http_request *req, enum err e, const struct why *why)
 {
-    if (e)
+    if (e) {
         oci_fail_as(req, e, why, "MANIFEST_UNKNOWN");
-    else
-        http_reply(req, 202, NULL, NULL, 0);
+        return;
+    }
+    for (size_t i = 0; i < json_array_size(req->warnings); i++)
+        warning_set(req, json_string_value(json_array_get(req->warnings, i)));
+    http_reply(req, 202, NULL, NULL, 0);
 }
 
 bool oci_answer_collected(struct oci_call *c, const struct repo *repo, const char *path)

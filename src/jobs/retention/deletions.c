@@ -17,9 +17,9 @@ json_t *deletion_append(const struct run *r, json_t *deletions)
 
 json_t *deletion_add(json_t *deletion, const char *path, struct file_dates_seen seen)
 {
-    json_t *item =
-        json_pack("{s:s, s:s, s:b, s:I, s:I}", "do", "delete", "path", path, "may_miss", true,
-                  "if_modified_ms", (json_int_t)seen.modified_ms, "if_used_ms", (json_int_t)seen.used_ms);
+    json_t *item = json_pack("{s:s, s:s, s:b, s:b, s:I, s:I}", "do", "delete", "path", path, "may_miss", true,
+                             "unless_needed", true, "if_modified_ms", (json_int_t)seen.modified_ms,
+                             "if_used_ms", (json_int_t)seen.used_ms);
 
     json_array_append_new(json_object_get(deletion, "items"), item);
     return item;

@@ -110,7 +110,7 @@ static bool is_just_marked(const struct part_node *node)
 
 static bool must_stay(const struct part_node *node)
 {
-    return !node->is_candidate || node->is_spared;
+    return !node->is_candidate || node->is_spared || node->need;
 }
 
 static bool holds_parts(const struct part_node *node)
@@ -293,6 +293,21 @@ static void candidates_find_by_graph(struct parts_plan *plan)
             plan->nodes[i].is_candidate = true;
 }
 
+/* Returns true if workloads keep a part that the plan would have deleted. */
+static bool needed_parts_keep(struct parts_plan *plan)
+{
+    bool has_any = false;
+
+    for (unsigned i = 0; i < plan->doomed_count; i++) {
+        struct part_node *node = plan->doomed[i];
+        node->need = node->part.hidden ? NULL : judge_need(plan->judge, plan->arena, node->part.path);
+        has_any = has_any || node->need;
+    }
+    if (has_any)
+        decide(plan);
+    return has_any;
+}
+
 static bool has_work(const struct parts_plan *plan)
 {
     for (unsigned i = 0; i < plan->count; i++)
@@ -325,7 +340,8 @@ enum err parts_plan_make(struct parts_plan *plan, struct judge *j, struct arena 
     plan->doomed = arena_alloc(a, plan->count * sizeof(struct part_node *));
     candidates_find_by_graph(plan);
     decide(plan);
-    if (!has_work(plan))
+    /* A need can end without a change of the rows, so such a package is not idle. */
+    if (!needed_parts_keep(plan) && !has_work(plan))
         atomic_store(&idle_packages[hash % IDLE_SLOTS], hash);
     return OK;
 }

@@ -6,8 +6,8 @@
  *   - those that a deletion has released (RETENTION_MARKS): its own parts and their companions. A manifest
  *     that is still being pulled waits for a day, unless a user has just asked for the deletion.
  *   - after a day of rest, those that a rule matches, and all hidden ones, which nobody can pull by name.
- * A candidate is deleted unless a remaining part or version refers to it. A companion, such as a signature,
- * is kept or deleted together with its subject.
+ * A candidate is deleted unless a workload needs it, or a remaining part or version refers to it. A
+ * companion, such as a signature, is kept or deleted together with its subject.
  * Threads: a job's, because reading waits for the stores. */
 #ifndef JOBS_RETENTION_PARTS_PLAN_H
 #define JOBS_RETENTION_PARTS_PLAN_H
@@ -38,6 +38,7 @@ struct part_node { /* a part or a version */
     int64_t marked_ms;
     bool is_just_marked; /* by a deletion whose user is waiting */
     bool is_candidate, is_spared;
+    const char *need;        /* judge_need, if the part would be deleted otherwise */
     bool is_newer_than_mark; /* somebody has pushed or restored it since, so the mark does not count */
     unsigned sets;
 };

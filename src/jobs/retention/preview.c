@@ -6,11 +6,13 @@
 
 #include <pthread.h>
 
+#include "pantera/auth.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/manifest.h"
+#include "pantera/meta/fleet/need.h"
 #include "pantera/meta/time.h"
 #include "pantera/worker/task.h"
 #include "src/jobs/retention/parts_plan.h"
@@ -32,7 +34,7 @@ struct preview {
     atomic_bool abandoned; /* tells the preview's thread that the client is gone */
     const char *repo, *after;
     json_t *draft;
-    bool all_kept;
+    bool all_kept, names_workloads;
     struct item_list going, kept;
     struct retention_page page;
     enum err err;
@@ -107,26 +109,39 @@ static void going_add(struct preview *p, struct arena *a, struct parts_plan *pla
     list_add(&p->going, a, item);
 }
 
-/* Parts that go without a version get an item, together with the parts that they name. */
+static struct verdict part_verdict(struct arena *a, const struct parts_plan *plan,
+                                   const struct retention_part *part, const char *reason)
+{
+    const char *version = file_identify(a, plan->judge->rules->type, part->path).version;
+
+    return (struct verdict){
+        .package = plan->package,
+        .version = version ? version : "",
+        .file_count = 1,
+        .bytes = part->size,
+        .facts = { .path = part->path, .changed_ms = part->changed_ms, .downloaded_ms = part->downloaded_ms },
+        .reason = reason,
+    };
+}
+
+/* Parts that go without a version get an item, together with the parts that they name. So do the manifests
+ * without a tag that only workloads keep. */
 static void leftovers_add(struct preview *p, struct arena *a, struct parts_plan *plan)
 {
     for (unsigned i = 0; i < plan->doomed_count; i++) {
-        const struct part_node *node = plan->doomed[i];
-        const struct retention_part *part = &node->part;
-        if (node->is_claimed)
+        const struct retention_part *part = &plan->doomed[i]->part;
+        if (plan->doomed[i]->is_claimed)
             continue;
-        const char *version = file_identify(a, plan->judge->rules->type, part->path).version;
-        struct verdict v = {
-            .package = plan->package,
-            .version = version ? version : "",
-            .file_count = 1,
-            .bytes = part->size,
-            .facts = { .path = part->path,
-                       .changed_ms = part->changed_ms,
-                       .downloaded_ms = part->downloaded_ms },
-            .reason = part->rule ? retention_part_reason(a, part) : "no version needs it",
-        };
+        const char *reason = part->rule ? retention_part_reason(a, part) : "no version needs it";
+        struct verdict v = part_verdict(a, plan, part, reason);
         going_add(p, a, plan, &v);
+    }
+    for (unsigned i = 0; i < plan->count; i++) {
+        const struct part_node *node = &plan->nodes[i];
+        if (!node->need || node->part.version)
+            continue;
+        struct verdict v = part_verdict(a, plan, &node->part, node->need);
+        list_add(&p->kept, a, verdict_json(plan->judge, a, &v));
     }
 }
 
@@ -170,6 +185,11 @@ static void page_fill(struct preview *p)
     unsigned count = retention_packages(reader, a, rules, p->after, PAGE_PACKAGES, names);
     judge_init(&judge, &p->job, rules, time_settled(reader));
     judge.abandoned = &p->abandoned;
+    judge.names_workloads = p->names_workloads;
+    struct image_need pause = image_retention_pause(reader, a);
+    if (pause.summary && *type_versions(rules->type))
+        json_array_append_new(p->page.warnings,
+                              json_string(p->names_workloads ? pause.detail : pause.summary));
     if (parts_wait_for_upgrade(&judge))
         json_array_append_new(
             p->page.warnings,
@@ -239,6 +259,7 @@ void retention_preview(struct http_request *req, const char *repo, const json_t 
     p->after = arena_strdup(a, after);
     p->draft = draft ? json_in(a, json_deep_copy(draft)) : NULL;
     p->all_kept = all_kept;
+    p->names_workloads = may(req->principal, PERM_AGENT_READ);
     p->going.text = strbuf_in(a);
     p->kept.text = strbuf_in(a);
     p->page.warnings = json_in(a, json_array());

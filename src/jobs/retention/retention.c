@@ -5,6 +5,7 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
+#include "pantera/meta/fleet/need.h"
 #include "pantera/meta/repositories/read_only.h"
 #include "pantera/meta/repositories/repository.h"
 #include "pantera/meta/time.h"
@@ -146,6 +147,18 @@ static void apply(struct run *r, int64_t since_ms)
     judge_release(&r->judge);
 }
 
+/* The verdicts keep the images. This only tells the job's reader why. */
+static void pause_note(struct run *r)
+{
+    if (!*type_versions(r->rules->type) || json_object_get(r->job->progress, "paused"))
+        return;
+    const char *pause = image_retention_pause(r->job->worker.reader, &r->job->arena).detail;
+    if (!pause)
+        return;
+    log_warn("jobs", "%s", pause);
+    json_object_set_new(r->job->progress, "paused", json_string(pause));
+}
+
 static enum err repository_run(struct run *r, struct why *why)
 {
     struct meta_reader *reader = r->job->worker.reader;
@@ -172,6 +185,7 @@ static enum err repository_run(struct run *r, struct why *why)
     }
     json_object_set_new(r->job->progress, "repository", json_string(r->rules->repo));
     apply(r, since_ms);
+    pause_note(r);
     if (r->stopped)
         r->unfinished = arena_strdup(&r->job->arena, r->rules->repo);
     e = job_step(r->job, why);

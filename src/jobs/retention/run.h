@@ -72,7 +72,7 @@ json_t *deletion_add(json_t *deletion, const char *path, struct file_dates_seen 
 void deletion_mark(const struct run *r, json_t *deletion, const char *part);
 void deletions_log(const struct run *r, json_t *deletions, enum deletion_log log);
 /* Commits some deletions from the index *at on, in order, and moves *at behind them. An error belongs to the
- * deletion at *at. PRECONDITION: one of its files has other dates by now. */
+ * deletion at *at. PRECONDITION: one of its files has other dates by now, or a workload needs it. */
 enum err deletions_step(struct run *r, const json_t *deletions, size_t *at, struct why *why);
 
 #endif

@@ -5,7 +5,7 @@
  *   1. Group the package's files into versions, and count the newer versions of each.
  *   2. Apply the rules, which set `goes` on the versions to delete.
  *   3. Spare the latest version, the newest of each suite or platform, and those with a tag or an alias.
- *   4. Spare versions that other packages need, such as parent POMs.
+ *   4. Spare versions that workloads use, or that other packages need, such as parent POMs.
  *   5. Evaluate the builds of each version that stays, such as those of a Maven snapshot.
  *
  * A judge has the state of a run over one repository, a trial that of one package, and a verdict the
@@ -22,6 +22,7 @@
 #include "pantera/meta/artifacts/attachment.h"
 #include "pantera/meta/artifacts/completion.h"
 #include "pantera/meta/artifacts/manifest.h"
+#include "pantera/meta/fleet/need.h"
 #include "pantera/meta/policy/block.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/registry.h"
@@ -117,6 +118,13 @@ const char *judge_belongs_to(struct judge *j, struct arena *a, const char *path)
         subject = needs.belongs_to;
     buf_free(&content);
     return subject;
+}
+
+const char *judge_need(const struct judge *j, struct arena *a, const char *path)
+{
+    struct image_need need = image_need_of(j->job->worker.reader, a, j->rules->repo_id, path, NEED_POSSIBLE);
+
+    return j->names_workloads ? need.detail : need.summary;
 }
 
 /* --- names in the package's document --- */
@@ -517,6 +525,8 @@ static void spare_needed(struct trial *t, struct verdict *v)
 {
     const char *reason = NULL;
 
+    for (unsigned i = 0; v->goes && i < v->own_count; i++)
+        spare(t, v, judge_need(t->judge, t->arena, v->files[i]->path));
     if (t->alone || !v->goes || !t->judge->model->linking)
         return;
     if (!t->err)

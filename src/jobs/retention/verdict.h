@@ -47,6 +47,7 @@ struct judge { /* of one repository */
     const atomic_bool *abandoned; /* a preview or a collector sets it, because it cannot call job_step */
     bool follows_deletion;        /* somebody has just deleted an image, and expects its quota back */
     int64_t unnamed_before_ms;    /* as in parts_order */
+    bool names_workloads;         /* reasons may show the fleet */
     /* private */
     const struct format *format;
     const struct package_model *model;
@@ -80,6 +81,8 @@ enum err judge_read(struct judge *j, const char *path, const struct artifact_row
                     struct why *why);
 /* The path of the file that a version's file accompanies, or NULL. It may read the file. */
 const char *judge_belongs_to(struct judge *j, struct arena *a, const char *path);
+/* Why a file must stay for the sake of workloads (meta/fleet/need.h), or NULL. */
+const char *judge_need(const struct judge *j, struct arena *a, const char *path);
 /* True if this file of the judged repository goes, unless another package needs it. */
 bool judge_deletes(struct judge *j, const char *package, const char *path);
 

@@ -172,21 +172,24 @@ static bool offers_view_load(struct offers *o, struct meta_reader *r, int64_t me
     return true;
 }
 
-bool offers_image_is_blocked(struct offers *o, struct meta_reader *r, int64_t member_id, const char *image,
-                             const char *digest)
+const char *offers_image_block(struct offers *o, struct meta_reader *r, int64_t member_id, const char *image,
+                               const char *version)
 {
-    const char *colon = strchr(digest, ':'), *hex = colon ? colon + 1 : "";
+    const char *colon = strchr(version, ':'), *hex = colon ? colon + 1 : "";
     struct digest_values listed = { 0 };
     int64_t now_ms = clock_wall_ms();
 
     if (!offers_view_load(o, r, member_id, "")) /* only the view of all packages has every blocked digest */
-        return false;
+        return NULL;
     arena_reset(&o->scratch);
-    const char *question = arena_printf(&o->scratch, "%s %s", image, digest);
+    const char *question = arena_printf(&o->scratch, "%s %s", image, version);
     if (strlen(hex) == 2 * sizeof listed.sha256 && hex_decode(hex, strlen(hex), listed.sha256))
         listed.kinds = DIGEST_SHA256;
-    return policy_digest_block(o->view, question, &listed, now_ms) ||
-           !policy_block_verdict(o->view, question, now_ms).allowed;
+    const struct policy_block *block = policy_digest_block(o->view, question, &listed, now_ms);
+    if (block)
+        return block->reason;
+    struct cooldown_verdict verdict = policy_block_verdict(o->view, question, now_ms);
+    return verdict.allowed ? NULL : verdict.reason;
 }
 
 bool offers_version(struct offers *o, struct meta_reader *r, int64_t member_id,

@@ -6,6 +6,7 @@
 
 #include "pantera/http/record.h"
 #include "pantera/meta/artifacts/retention.h"
+#include "pantera/meta/fleet/need.h"
 #include "pantera/meta/repositories/format.h"
 #include "pantera/registry/parts.h"
 #include "pantera/registry/origin.h"
@@ -156,6 +157,20 @@ void commit_delete(struct commit *c, const char *path, const char *if_sha256, bo
 {
     commit_add(c, json_pack("{s:s, s:s?, s:b}", "path", path, "if_sha256", if_sha256, "may_miss", may_miss),
                "delete");
+}
+
+bool commit_delete_unneeded(struct commit *c, const char *path)
+{
+    int64_t repo_id = json_integer_value(json_object_get(c->args, "repo_id"));
+    struct arena a;
+
+    arena_init(&a);
+    bool is_needed = image_need_of(c->worker->reader, &a, repo_id, path, NEED_POSSIBLE).summary != NULL;
+    arena_release(&a);
+    if (!is_needed)
+        commit_add(c, json_pack("{s:s, s:b, s:b}", "path", path, "may_miss", true, "unless_needed", true),
+                   "delete");
+    return !is_needed;
 }
 
 /* This node finds the file, and the leader checks that it is still the same. */

@@ -5,6 +5,7 @@
 
 #include "pantera/http/record.h"
 #include "pantera/registry/if_match.h"
+#include "pantera/registry/parts.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/task.h"
 #include "src/registry/internal.h"
@@ -72,6 +73,7 @@ static void remove_begin(struct remove *d, const struct repo *repo, const char *
     struct proposal *p = &d->proposal;
     struct artifact_row row;
 
+    registry_warn_if_needed(req, repo, path, tree);
     if (!tags || tree)
         p->err = if_match_check(tags, NULL, &p->why);
     else if (artifact_get(d->task.worker->reader, &req->arena, repo->id, path, &row) != OK)

@@ -2,7 +2,11 @@
 /* Passes orders to collect parts on to the collector (pantera/registry/parts.h). */
 #include "pantera/registry/parts.h"
 
+#include "pantera/auth.h"
+#include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/artifacts/retention.h"
+#include "pantera/meta/fleet/need.h"
+#include "pantera/reply.h"
 #include "pantera/worker.h"
 
 /* A collection reads every manifest of its package from the store. */
@@ -17,6 +21,20 @@ bool registry_was_collected(struct http_request *req, const struct repo *repo, c
 
     return registry_stat(w->registry, &req->arena, repo, path, &stat) == ERR_NOT_FOUND &&
            part_was_collected(w->reader, repo->id, path);
+}
+
+void registry_warn_if_needed(struct http_request *req, const struct repo *repo, const char *path, bool tree)
+{
+    struct meta_reader *reader = worker_of(req)->reader;
+    struct arena *a = &req->arena;
+    struct image_need need = tree ? image_need_below(reader, a, repo->id, path)
+                                  : image_need_of(reader, a, repo->id, path, NEED_REPORTED);
+
+    if (!need.summary)
+        return;
+    bool sees_fleet = req->principal && may(req->principal, PERM_AGENT_READ);
+    reply_warn(req, "%s is %s, which may fail to start again",
+               *path ? image_path_to_name(a, path) : repo->name, sees_fleet ? need.detail : need.summary);
 }
 
 void parts_collector_set(parts_collector_fn *collector)

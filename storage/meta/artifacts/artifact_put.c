@@ -9,6 +9,7 @@
 #include "pantera/meta/artifacts/blob.h"
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/artifacts/tag_history.h"
+#include "pantera/meta/fleet/need.h"
 #include "pantera/meta/search/search.h"
 #include "pantera/meta/search/summary.h"
 #include "pantera/meta/artifacts/attachment.h"
@@ -554,6 +555,8 @@ static enum err item_delete(struct txn *t, const json_t *item, const struct put 
     if ((c.exists || p->again) && (e = conditions_check(p, &c, why)))
         return e;
     e = file_use_check(t, p->repo_id, item, why);
+    if (e == OK && json_is_true(json_object_get(item, "unless_needed")))
+        e = needed_image_refuses(t, p->repo_id, p->path, NEED_POSSIBLE, why);
     return e ? e : path_delete_logged(t, item, p, why);
 }
 

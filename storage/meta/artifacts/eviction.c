@@ -3,6 +3,7 @@
  * (pantera/meta/artifacts/eviction.h). */
 #include "pantera/meta/artifacts/eviction.h"
 
+#include "pantera/meta/fleet/need.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 
@@ -35,29 +36,50 @@ struct cache_size *cache_sizes(struct meta_reader *r, struct arena *a, unsigned 
 /* A file that upstream has removed is protected from eviction only while its proxy has `keep_vanished`. */
 #define KEEPING_PROXIES "SELECT id FROM repository WHERE json_extract(config, '$.repo.cache.keep_vanished')"
 
-struct cache_copy *eviction_candidates(struct meta_reader *r, struct arena *a, const char *repo_ids,
-                                       int64_t now_ms, unsigned limit, unsigned *ret_count)
+struct candidate_search {
+    const char *repo_ids;
+    int64_t now_ms;
+    struct cache_copy *list;
+    unsigned limit, count;
+    int64_t offset; /* the copies that have been looked at */
+};
+
+/* False: this was the last page. */
+static bool candidates_add_page(struct meta_reader *r, struct arena *a, struct candidate_search *s)
 {
-    struct cache_copy *list = arena_alloc(a, limit * sizeof *list);
+    int64_t end = s->offset + s->limit;
     struct sql *q = sql_read(r, "SELECT a.repo_id, a.size, " USED_MS " AS used, a.path, a.content_type, "
                                 "u.remote, ifnull(u.asked, u.url) FROM " COPIES
                                 " LEFT JOIN upstream u ON u.repo_id = a.repo_id AND u.path = a.path "
                                 "WHERE a.repo_id IN (SELECT value FROM json_each(?1)) "
                                 "AND (ifnull(u.kept_until_ms, 0) <= ?2 OR a.repo_id NOT IN (" KEEPING_PROXIES
-                                ")) ORDER BY used, a.modified_ms LIMIT ?3");
+                                ")) ORDER BY used, a.modified_ms LIMIT ?3 OFFSET ?4");
 
-    *ret_count = 0;
-    sql_bind(q, "sii", repo_ids, now_ms, (int64_t)limit);
-    while (sql_row(q))
-        list[(*ret_count)++] = (struct cache_copy){ .repo_id = sql_int(q, 0),
-                                                    .size = sql_int(q, 1),
-                                                    .used_ms = sql_int(q, 2),
-                                                    .path = sql_str(q, 3, a),
-                                                    .content_type = sql_str(q, 4, a),
-                                                    .remote = sql_str(q, 5, a),
-                                                    .url = sql_str(q, 6, a) };
+    sql_bind(q, "siii", s->repo_ids, s->now_ms, (int64_t)s->limit, s->offset);
+    for (; sql_row(q); s->offset++)
+        if (!image_need_of(r, a, sql_int(q, 0), sql_str(q, 3, NULL), NEED_REPORTED).summary)
+            s->list[s->count++] = (struct cache_copy){ .repo_id = sql_int(q, 0),
+                                                       .size = sql_int(q, 1),
+                                                       .used_ms = sql_int(q, 2),
+                                                       .path = sql_str(q, 3, a),
+                                                       .content_type = sql_str(q, 4, a),
+                                                       .remote = sql_str(q, 5, a),
+                                                       .url = sql_str(q, 6, a) };
     sql_end(q);
-    return list;
+    return s->offset == end;
+}
+
+/* A running pod pulls nothing, so the images in use can fill whole pages of the least recently used files. */
+struct cache_copy *eviction_candidates(struct meta_reader *r, struct arena *a, const char *repo_ids,
+                                       int64_t now_ms, unsigned limit, unsigned *ret_count)
+{
+    struct candidate_search s = { repo_ids, now_ms, arena_alloc(a, limit * sizeof *s.list), limit };
+    bool has_more = true;
+
+    while (has_more && s.count == 0)
+        has_more = candidates_add_page(r, a, &s);
+    *ret_count = s.count;
+    return s.list;
 }
 
 int64_t eviction_kept_count(struct meta_reader *r, const char *repo_ids, int64_t now_ms)
@@ -98,7 +120,8 @@ static bool copy_evict(struct txn *t, const json_t *copy)
     bool unused = sql_row(q) && sql_int(q, 0) <= arg_int(copy, "used_ms", 0);
     bool hidden = unused && sql_int(q, 1);
     sql_end(q);
-    if (!unused || read_only_refuses(t, repo_id, NULL))
+    if (!unused || read_only_refuses(t, repo_id, NULL) ||
+        needed_image_refuses(t, repo_id, path, NEED_REPORTED, NULL) != OK)
         return false;
     digests_keep(t, repo_id, path);
     served_entry_delete(t, repo_id, path);

@@ -274,6 +274,22 @@ static void links_add(struct txn *t, int64_t repo_id, int64_t file_id, const jso
     }
 }
 
+/* Only eviction needs the layers. Retention in a hosted repository reads the manifests itself. */
+static void blobs_add(struct txn *t, int64_t repo_id, int64_t file_id, json_t *blobs)
+{
+    const json_t *is_config;
+    const char *digest;
+
+    if (!json_object_size(blobs) || !txn_has(t, "content_blob"))
+        return;
+    bool is_proxy = is_proxy_of_images(t, repo_id);
+    json_object_foreach (blobs, digest, is_config)
+        if (is_proxy || json_is_true(is_config))
+            check(sql_do(t,
+                         "INSERT OR IGNORE INTO content_blob (file_id, digest, is_config) VALUES (?, ?, ?)",
+                         "isi", file_id, digest, (int64_t)json_is_true(is_config)) == OK);
+}
+
 static void file_put(struct txn *t, const json_t *file)
 {
     int64_t id = arg_int(file, "id", 0);
@@ -292,6 +308,7 @@ static void file_put(struct txn *t, const json_t *file)
     if (json_object_get(file, "links")) /* an older release may have found others */
         check(sql_do(t, "DELETE FROM content_link WHERE file_id = ?", "i", id) == OK);
     links_add(t, repo_id, id, file);
+    blobs_add(t, repo_id, id, json_object_get(file, "blobs"));
     if (!arg_text(file, "kind"))
         return;
     manifest_kind_set(t, repo_id, path, arg_text(file, "manifest_kind"));

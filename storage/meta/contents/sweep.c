@@ -43,6 +43,8 @@ void content_file_forget(struct txn *t, int64_t repo_id, const char *path)
     check(sql_do(t, "DELETE FROM content_link " OF_FILE, "is", repo_id, path) == OK);
     if (txn_has(t, "content_image"))
         check(sql_do(t, "DELETE FROM content_image " OF_FILE, "is", repo_id, path) == OK);
+    if (txn_has(t, "content_blob"))
+        check(sql_do(t, "DELETE FROM content_blob " OF_FILE, "is", repo_id, path) == OK);
     check(sql_do(t, "UPDATE content_file SET path = NULL, due_ms = NULL WHERE repo_id = ? AND path = ?", "is",
                  repo_id, path) == OK);
 }

@@ -4,6 +4,8 @@
 #define STORAGE_META_FLEET_INTERNAL_H
 
 #include "pantera/meta/fleet/agent.h"
+#include "pantera/meta/fleet/event.h"
+#include "pantera/meta/fleet/workload.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/sql.h"
 
@@ -26,6 +28,11 @@ void agent_confirm_inventory(struct txn *t, const struct agent *agent, const jso
 /* Adds a row about the agent to the audit log. Takes `facts`, which may be NULL. */
 void agent_audit(struct txn *t, const char *action, const struct agent *agent, json_t *facts);
 
+/* --- event.c --- */
+
+/* Stores an event as agent.events takes it, and returns its id. */
+int64_t agent_event_add(struct txn *t, const struct agent *agent, const json_t *event, bool is_from_server);
+
 /* --- inventory.c --- */
 
 /* Deletes workloads of the agent. True: the budget has ended the work. */
@@ -40,5 +47,42 @@ struct reference_parts { /* "" stands for a missing part */
 };
 /* Reads any text as far as it can. */
 struct reference_parts reference_parse(struct arena *a, const char *reference);
+/* The names under which a repository can have the image with this path, as keys. `prefixes` has the names of
+ * the repository and its groups as keys. The value is true if the path names one of those. */
+json_t *reference_names(struct arena *a, const char *path, const json_t *prefixes);
+
+/* --- search.c --- */
+
+/* Readers and the leader ask the same questions, so a search has either a reader or a transaction. */
+struct workload_search {
+    struct meta_reader *reader;
+    struct txn *txn;
+    struct arena *arena;
+    bool is_idle;     /* there are no workloads */
+    json_t *prefixes; /* {repository id: prefixes for reference_names}, as far as they were needed */
+    json_t *repos;    /* locate.c */
+    json_t *label;
+    json_t *matches; /* {id of workload_image: [the workloads can be running this very image, label]} */
+};
+void workload_search_init(struct workload_search *s);
+struct sql *search_sql(struct workload_search *s, const char *text);
+const json_t *search_prefixes(struct workload_search *s, int64_t repo_id);
+/* Adds the manifests of a proxy that list the blob. */
+void search_blob(struct workload_search *s, int64_t repo_id, const char *name, const char *digest);
+
+/* workload.c: lists up to page->limit workloads of the matches, in any order. */
+void search_sample(struct workload_search *s, const struct workload_page *page);
+
+/* What identifies a manifest. All three are objects with these texts as keys. */
+struct image_identity {
+    json_t *digests; /* its own, those of its indexes and platforms, and those of their configurations */
+    json_t *tags;    /* its own, and those of its indexes */
+    json_t *indexes; /* the paths of those */
+};
+struct image_identity image_identify(struct workload_search *s, struct arena *a, int64_t repo_id,
+                                     const char *manifest);
+/* The path of the manifest that a tag points to, or NULL. */
+const char *search_manifest_of_tag(struct workload_search *s, struct arena *a, int64_t repo_id,
+                                   const char *tag_path);
 
 #endif

@@ -2,6 +2,7 @@
 /* Reads image references as container runtimes do: [HOST[:PORT]/]PATH[:TAG][@DIGEST]. */
 #include <string.h>
 
+#include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "storage/meta/fleet/internal.h"
 
@@ -42,4 +43,26 @@ struct reference_parts reference_parse(struct arena *a, const char *reference)
         parts.tag = "latest";
     parts.path = path;
     return parts;
+}
+
+/* A proxy keeps an official image below library/, also if the client has left that out. */
+static void name_add(struct arena *a, json_t *names, const char *name, bool is_named)
+{
+    if (!*name)
+        return;
+    json_object_set_new(names, name, json_boolean(is_named));
+    if (!strchr(name, '/'))
+        json_object_set_new(names, arena_printf(a, "library/%s", name), json_boolean(is_named));
+}
+
+/* The whole path is the name if the repository is at the root of a host or a port, or is a mirror. */
+json_t *reference_names(struct arena *a, const char *path, const json_t *prefixes)
+{
+    json_t *names = json_in(a, json_object());
+
+    name_add(a, names, path, false);
+    for (const char *segment = path, *slash; (slash = strchr(segment, '/')); segment = slash + 1)
+        if (json_object_getn(prefixes, segment, (size_t)(slash - segment)))
+            name_add(a, names, slash + 1, true);
+    return names;
 }

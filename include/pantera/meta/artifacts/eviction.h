@@ -31,8 +31,8 @@ struct cache_copy {
     const char *content_type; /* or NULL */
     const char *remote, *url; /* where it was fetched; NULL: not known */
 };
-/* At most `limit` copies of these proxies (a JSON array of ids), least recently used first. Reads all their
- * rows, so never call it on a loop. */
+/* At most `limit` copies of these proxies (a JSON array of ids), least recently used first, without the
+ * images in use. Reads all their rows, so never call it on a loop. */
 struct cache_copy *eviction_candidates(struct meta_reader *r, struct arena *a, const char *repo_ids,
                                        int64_t now_ms, unsigned limit, unsigned *ret_count);
 /* How many copies of these proxies cache.evict has marked to be kept beyond `now_ms`. */

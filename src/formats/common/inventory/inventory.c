@@ -146,6 +146,7 @@ static enum err inventory_run(void *call, struct why *why)
     v->items = json_in(v->arena, json_array());
     v->links = json_in(v->arena, json_array());
     v->platforms = json_in(v->arena, json_object());
+    v->blobs = json_in(v->arena, json_object());
     v->foreign_layers = json_in(v->arena, json_array());
     v->doubtful_layers = json_in(v->arena, json_array());
     v->tool = v->frozen = "";
@@ -188,9 +189,11 @@ static void inventory_results(struct parcel *p, void *call, enum err e)
     parcel_json(p, &v->items);
     parcel_json(p, &v->links);
     parcel_json(p, &v->platforms);
+    parcel_json(p, &v->blobs);
     parcel_json(p, &v->foreign_layers);
     parcel_json(p, &v->doubtful_layers);
     parcel_require(p, json_is_object(v->platforms) && json_object_size(v->platforms) <= LINKS_MAX);
+    parcel_require(p, json_is_object(v->blobs) && json_object_size(v->blobs) <= INVENTORY_BLOBS_MAX);
     parcel_require(p, strlen(v->tool) <= INVENTORY_TOOL_MAX && utf8_valid(v->tool, strlen(v->tool)));
     parcel_require(p, strlen(v->frozen) <= INVENTORY_TOOL_MAX && utf8_valid(v->frozen, strlen(v->frozen)));
     parcel_require(p, tuples_valid(v->items, ITEMS_MAX, 3, INVENTORY_DESCRIPTION_MAX));

@@ -69,6 +69,15 @@ static size_t documents_link(struct file_inventory *v, const char *image, const 
     return count;
 }
 
+static void blob_add(struct file_inventory *v, const json_t *descriptor, bool is_config)
+{
+    struct oci_digest digest;
+
+    if (json_object_size(v->blobs) < INVENTORY_BLOBS_MAX &&
+        oci_digest_parse(json_get_text(descriptor, "digest"), &digest))
+        json_object_set_new(v->blobs, oci_digest_text(v->arena, &digest), json_boolean(is_config));
+}
+
 static void foreign_layers_list(struct file_inventory *v, const char *image, const json_t *layers)
 {
     const json_t *layer;
@@ -138,6 +147,9 @@ enum err image_links_read(struct file_inventory *v, const char *text, struct why
     /* A tag is read only for its link. Its manifest is a file of its own. */
     bool accompanies = kind == OCI_KIND_ATTACHMENT || file.belongs_to || (is_document && subject);
     v->kind = accompanies ? INVENTORY_OTHER : INVENTORY_IMAGE;
+    blob_add(v, json_object_get(manifest, "config"), true);
+    for (size_t i = 0; i < json_array_size(layers); i++)
+        blob_add(v, json_array_get(layers, i), false);
     foreign_layers_list(v, file.package, layers);
     if (!file.belongs_to)
         doubtful_layers_list(v, file.package, text);

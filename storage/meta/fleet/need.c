@@ -1,0 +1,144 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Tells what needs an image: pantera/meta/fleet/need.h. */
+#include "pantera/meta/fleet/need.h"
+
+#include <string.h>
+
+#include "pantera/base/clock.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/artifacts/manifest.h"
+#include "pantera/meta/repositories/format.h"
+#include "storage/meta/fleet/internal.h"
+
+#define BLOBS "/_blobs/"
+enum { COUNTED_MAX = 100 };
+
+/* --- the workloads --- */
+
+struct sample {
+    struct arena *arena;
+    unsigned count;
+    const char *example; /* a running workload, if there is one */
+    bool is_running;
+};
+
+static void sample_add(const struct workload *workload, void *arg)
+{
+    struct sample *sample = arg;
+
+    if (sample->count++ > 0 && (sample->is_running || !workload->entry.is_running))
+        return;
+    sample->is_running = workload->entry.is_running;
+    sample->example = arena_printf(sample->arena, "%s in %s", workload_title(sample->arena, &workload->entry),
+                                   workload->hostname);
+}
+
+static struct image_need need_of_matches(struct workload_search *s)
+{
+    struct sample sample = { .arena = s->arena };
+
+    search_sample(s, &(struct workload_page){ .limit = COUNTED_MAX, .each = sample_add, .arg = &sample });
+    if (sample.count == 0)
+        return (struct image_need){ 0 };
+    if (sample.count == 1)
+        return (struct image_need){ arena_printf(s->arena, "in use by %s", sample.example),
+                                    "in use by 1 workload" };
+    const char *bound = sample.count == COUNTED_MAX ? "at least " : "";
+    return (struct image_need){
+        .detail =
+            arena_printf(s->arena, "in use by %s and %s%u more", sample.example, bound, sample.count - 1),
+        .summary = arena_printf(s->arena, "in use by %s%u workloads", bound, sample.count),
+    };
+}
+
+/* --- outdated inventories --- */
+
+static struct image_need pause_of(struct workload_search *s)
+{
+    int64_t now_ms = s->txn ? txn_now(s->txn) : clock_wall_ms();
+    struct image_need need = { 0 };
+    struct sql *q = search_sql(s, SELECT_AGENTS "AND reports_inventory AND outdated_ms <= ? "
+                                                "ORDER BY outdated_ms LIMIT 2");
+
+    sql_bind(q, "i", now_ms);
+    if (sql_row(q)) {
+        struct agent agent = agent_from_row(q, s->arena);
+        const char *problem = agent_inventory_problem(s->arena, &agent, now_ms);
+        const char *others = sql_row(q) ? ". `pantera agent list` shows more such agents" : "";
+        need.detail = arena_printf(s->arena, "image retention is paused: %s%s", problem, others);
+        need.summary = "image retention is paused until all agents have confirmed what is running";
+    }
+    sql_end(q);
+    return need;
+}
+
+struct image_need image_retention_pause(struct meta_reader *r, struct arena *a)
+{
+    return agents_ready(r) ? pause_of(&(struct workload_search){ .reader = r, .arena = a })
+                           : (struct image_need){ 0 };
+}
+
+/* --- the question --- */
+
+/* NULL: the repository has no images. */
+static const char *image_repository_type(struct workload_search *s, int64_t repo_id)
+{
+    struct sql *q = search_sql(s, "SELECT type FROM repository WHERE id = ?");
+
+    sql_bind(q, "i", repo_id);
+    const char *type = sql_row(q) ? sql_str(q, 0, s->arena) : NULL;
+    sql_end(q);
+    return type && *type_versions(type) ? type : NULL;
+}
+
+static struct image_need need_find(struct workload_search *s, int64_t repo_id, const char *path,
+                                   enum need_scope scope)
+{
+    const char *type = *path != '.' && strstr(path, "/_") ? image_repository_type(s, repo_id) : NULL;
+    const char *blob = strstr(path, BLOBS);
+
+    if (!type || (blob ? !type_is_proxy(type) : !image_reference_at(s->arena, path).package))
+        return (struct image_need){ 0 };
+    workload_search_init(s);
+    if (blob)
+        search_blob(s, repo_id, arena_strndup(s->arena, path, (size_t)(blob - path)),
+                    text_replace(s->arena, blob + strlen(BLOBS), "/", ":"));
+    else
+        workload_search_file(s, repo_id, path);
+    struct image_need need = need_of_matches(s);
+    return need.detail || scope == NEED_REPORTED ? need : pause_of(s);
+}
+
+struct image_need image_need_of(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
+                                enum need_scope scope)
+{
+    struct image_need need = { 0 };
+    struct arena scratch;
+
+    arena_init(&scratch);
+    if (agents_ready(r))
+        need = need_find(&(struct workload_search){ .reader = r, .arena = &scratch }, repo_id, path, scope);
+    need = (struct image_need){ arena_strdup_or_null(a, need.detail), arena_strdup_or_null(a, need.summary) };
+    arena_release(&scratch);
+    return need;
+}
+
+struct image_need image_need_below(struct meta_reader *r, struct arena *a, int64_t repo_id,
+                                   const char *folder)
+{
+    struct workload_search *s = workload_search_new(r, a);
+
+    if (!s->is_idle && image_repository_type(s, repo_id))
+        workload_search_folder(s, repo_id, folder);
+    return need_of_matches(s);
+}
+
+enum err needed_image_refuses(struct txn *t, int64_t repo_id, const char *path, enum need_scope scope,
+                              struct why *why)
+{
+    if (!txn_has(t, FLEET_SCHEMA))
+        return OK;
+    struct image_need need =
+        need_find(&(struct workload_search){ .txn = t, .arena = txn_arena(t) }, repo_id, path, scope);
+    return need.summary ? fail(why, ERR_PRECONDITION, "'%.200s' stays: %s", path, need.summary) : OK;
+}

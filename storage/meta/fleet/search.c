@@ -1,0 +1,324 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Finds the workloads that use stored images: pantera/meta/fleet/workload.h. */
+#include <string.h>
+
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/artifacts/manifest.h"
+#include "pantera/meta/policy/notation.h"
+#include "pantera/meta/policy/range.h"
+#include "storage/meta/contents/internal.h"
+#include "storage/meta/fleet/internal.h"
+
+enum { RELATIVES_MAX = 1000 }; /* indexes can be nested, and many can share a platform */
+
+/* --- a search --- */
+
+struct sql *search_sql(struct workload_search *s, const char *text)
+{
+    return s->txn ? sql_txn(s->txn, text) : sql_read(s->reader, text);
+}
+
+void workload_search_init(struct workload_search *s)
+{
+    s->prefixes = json_in(s->arena, json_object());
+    s->matches = json_in(s->arena, json_object());
+    s->is_idle = s->txn ? !txn_has(s->txn, FLEET_SCHEMA) : !agents_ready(s->reader);
+    if (s->is_idle)
+        return;
+    struct sql *q = search_sql(s, "SELECT 1 FROM workload_image LIMIT 1");
+    s->is_idle = !sql_row(q);
+    sql_end(q);
+}
+
+struct workload_search *workload_search_new(struct meta_reader *r, struct arena *a)
+{
+    struct workload_search *s = arena_alloc(a, sizeof *s);
+
+    s->reader = r;
+    s->arena = a;
+    workload_search_init(s);
+    return s;
+}
+
+void workload_search_label(struct workload_search *s, json_t *label)
+{
+    s->label = json_in(s->arena, label);
+}
+
+static void match_add(struct workload_search *s, int64_t image_id, bool is_same_build)
+{
+    char key[24];
+
+    (void)snprintf(key, sizeof key, "%lld", (long long)image_id);
+    const json_t *known = json_object_get(s->matches, key);
+    if (!known || (is_same_build && json_is_false(json_array_get(known, 0))))
+        json_object_set_new(s->matches, key, json_pack("[b, O?]", is_same_build, s->label));
+}
+
+/* Adds the first column of each row to a set, and ends the statement. */
+static void keys_take(struct sql *q, json_t *set)
+{
+    while (sql_row(q))
+        json_object_set_new(set, sql_str(q, 0, NULL), json_null());
+    sql_end(q);
+}
+
+const json_t *search_prefixes(struct workload_search *s, int64_t repo_id)
+{
+    char key[24];
+
+    (void)snprintf(key, sizeof key, "%lld", (long long)repo_id);
+    if (json_object_get(s->prefixes, key))
+        return json_object_get(s->prefixes, key);
+    json_t *names = json_object();
+    struct sql *q =
+        search_sql(s, "WITH RECURSIVE serving(name) AS (SELECT name FROM repository WHERE id = ? UNION "
+                      "SELECT g.name FROM serving CROSS JOIN repository g CROSS JOIN json_each(g.config, "
+                      "'$.repo.members') m WHERE g.type GLOB '*-group' AND m.value = serving.name) "
+                      "SELECT name FROM serving");
+    sql_bind(q, "i", repo_id);
+    keys_take(q, names);
+    json_object_set_new(s->prefixes, key, names);
+    return names;
+}
+
+static bool path_reaches(struct workload_search *s, const char *path, int64_t repo_id, const char *name)
+{
+    struct arena a;
+
+    arena_init(&a);
+    bool reaches = json_object_get(reference_names(&a, path, search_prefixes(s, repo_id)), name) != NULL;
+    arena_release(&a);
+    return reaches;
+}
+
+/* --- what identifies a manifest --- */
+
+#define SELECT_INDEXES "SELECT whole FROM content_link WHERE repo_id = ? AND part = ? AND is_platform"
+#define SELECT_PLATFORMS "SELECT part FROM content_link WHERE repo_id = ? AND whole = ? AND is_platform"
+
+/* The manifest, and those that `step` leads to from there, as keys. */
+static json_t *relatives_find(struct workload_search *s, struct arena *a, const char *step, int64_t repo_id,
+                              const char *manifest)
+{
+    json_t *found = json_in(a, json_pack("{s:n}", manifest));
+
+    /* New keys come last, so the loop visits them too. */
+    for (void *at = json_object_iter(found); at && json_object_size(found) < RELATIVES_MAX;
+         at = json_object_iter_next(found, at)) {
+        struct sql *q = search_sql(s, step);
+        sql_bind(q, "is", repo_id, json_object_iter_key(at));
+        keys_take(q, found);
+    }
+    return found;
+}
+
+struct image_identity image_identify(struct workload_search *s, struct arena *a, int64_t repo_id,
+                                     const char *manifest)
+{
+    struct image_identity identity = { .digests = json_in(a, json_object()),
+                                       .tags = json_in(a, json_object()),
+                                       .indexes = relatives_find(s, a, SELECT_INDEXES, repo_id, manifest) };
+    json_t *platforms = relatives_find(s, a, SELECT_PLATFORMS, repo_id, manifest), *unused;
+    const char *path;
+
+    json_object_foreach (identity.indexes, path, unused) {
+        struct manifest_name name = manifest_name_of(a, repo_id, path);
+        if (!name.digest)
+            continue;
+        json_object_set_new(identity.digests, name.digest, json_null());
+        struct sql *q = search_sql(s, SELECT_TAGS);
+        manifest_tags_bind(q, a, &name);
+        while (sql_row(q))
+            json_object_set_new(identity.tags, path_file_name(sql_str(q, 0, NULL)), json_null());
+        sql_end(q);
+    }
+    json_object_foreach (platforms, path, unused) {
+        json_object_set_new(identity.digests, manifest_name_of(a, repo_id, path).digest, json_null());
+        struct sql *q =
+            search_sql(s, "SELECT b.digest FROM content_file f CROSS JOIN content_blob b "
+                          "ON b.file_id = f.id WHERE f.repo_id = ? AND f.path = ? AND b.is_config");
+        sql_bind(q, "is", repo_id, path);
+        keys_take(q, identity.digests);
+    }
+    json_object_del(identity.indexes, manifest);
+    return identity;
+}
+
+const char *search_manifest_of_tag(struct workload_search *s, struct arena *a, int64_t repo_id,
+                                   const char *tag_path)
+{
+    struct sql *q = search_sql(s, SELECT_MANIFEST_OF_TAG);
+
+    sql_bind(q, "is", repo_id, tag_path);
+    const char *manifest = sql_row(q) ? sql_str(q, 0, a) : NULL;
+    sql_end(q);
+    return manifest;
+}
+
+/* --- adding images --- */
+
+static void digest_search(struct workload_search *s, const char *digest)
+{
+    struct sql *q = search_sql(s, "SELECT id FROM workload_image WHERE digest = ?1 "
+                                  "UNION ALL SELECT id FROM workload_image WHERE pinned_digest = ?1");
+
+    sql_bind(q, "s", digest);
+    while (sql_row(q))
+        match_add(s, sql_int(q, 0), true);
+    sql_end(q);
+}
+
+/* A pull ignores the tag of a reference that also has a digest. */
+static void tag_search(struct workload_search *s, int64_t repo_id, const char *name, const char *tag)
+{
+    struct sql *q = search_sql(s, "SELECT id, path, digest = '' FROM workload_image INDEXED BY "
+                                  "workload_image_by_name WHERE leaf = ? AND tag = ? AND pinned_digest = ''");
+
+    sql_bind(q, "ss", path_file_name(name), tag);
+    while (sql_row(q))
+        if (path_reaches(s, sql_str(q, 1, NULL), repo_id, name))
+            match_add(s, sql_int(q, 0), sql_int(q, 2) != 0);
+    sql_end(q);
+}
+
+/* Until the leader has read a manifest, any blob of the image can be its configuration. */
+static void unread_search(struct workload_search *s, int64_t repo_id, const char *name, const char *manifest)
+{
+    struct sql *q = search_sql(
+        s,
+        "SELECT i.id FROM (SELECT 1 WHERE NOT EXISTS (SELECT 1 FROM content_file WHERE repo_id = ?1 "
+        "AND path = ?2 AND due_ms IS NULL)) CROSS JOIN workload_image i INDEXED BY workload_image_by_name "
+        "CROSS JOIN artifact a WHERE i.leaf IN (?4, '') AND a.repo_id = ?1 AND a.path = ?3 || '/_blobs/' || "
+        "replace(iif(i.digest = '', i.pinned_digest, i.digest), ':', '/')");
+
+    sql_bind(q, "isss", repo_id, manifest, name, path_file_name(name));
+    while (sql_row(q))
+        match_add(s, sql_int(q, 0), false);
+    sql_end(q);
+}
+
+void workload_search_file(struct workload_search *s, int64_t repo_id, const char *path)
+{
+    const json_t *unused;
+    const char *key;
+    struct arena a;
+
+    if (s->is_idle)
+        return;
+    arena_init(&a);
+    struct image_reference image = image_reference_at(&a, path);
+    const char *manifest = image.is_tag ? search_manifest_of_tag(s, &a, repo_id, path) : path;
+    if (image.package && manifest) {
+        struct image_identity identity = image_identify(s, &a, repo_id, manifest);
+        json_t *tags = image.is_tag ? json_in(&a, json_pack("{s:n}", image.version)) : identity.tags;
+        json_object_foreach (identity.digests, key, unused)
+            digest_search(s, key);
+        json_object_foreach (tags, key, unused)
+            tag_search(s, repo_id, image.package, key);
+        unread_search(s, repo_id, image.package, manifest);
+    }
+    arena_release(&a);
+}
+
+void workload_search_image(struct workload_search *s, int64_t repo_id, const char *path)
+{
+    bool is_tag = image_reference_at(s->arena, path).is_tag;
+    const char *manifest = is_tag ? search_manifest_of_tag(s, s->arena, repo_id, path) : path;
+
+    if (manifest)
+        workload_search_file(s, repo_id, manifest);
+}
+
+/* A manifest that has not been read yet may list the blob too. */
+void search_blob(struct workload_search *s, int64_t repo_id, const char *name, const char *digest)
+{
+    if (s->is_idle)
+        return;
+    struct sql *q = search_sql(
+        s, "SELECT path FROM (SELECT f.repo_id, f.path FROM content_blob b CROSS JOIN content_file f "
+           "ON f.id = b.file_id WHERE b.digest = ?3 UNION ALL SELECT repo_id, path FROM content_file "
+           "INDEXED BY content_file_due WHERE due_ms IS NOT NULL) "
+           "WHERE +repo_id = ?1 AND instr(path, ?2 || '" MANIFESTS "') = 1");
+    sql_bind(q, "iss", repo_id, name, digest);
+    while (sql_row(q))
+        workload_search_file(s, repo_id, sql_str(q, 0, NULL));
+    sql_end(q);
+}
+
+bool workload_search_package(struct workload_search *s, const struct block_subject *wanted)
+{
+    enum { ID, PATH, TAG, DIGEST, PINNED_DIGEST };
+    bool has_found = false;
+    struct arena a;
+
+    if (s->is_idle || !*type_versions(wanted->kind))
+        return false;
+    const struct meta_format *rules = package_rules(s->arena, wanted->kind, wanted->key);
+    json_t *repos = json_in(s->arena, json_object());
+    keys_take(search_sql(s, "SELECT name FROM repository"), repos);
+    struct sql *q =
+        search_sql(s, "SELECT id, path, tag, digest, pinned_digest FROM workload_image WHERE leaf = ?");
+    sql_bind(q, "s", path_file_name(wanted->key));
+    for (arena_init(&a); sql_row(q); arena_reset(&a)) {
+        if (!json_object_get(reference_names(&a, sql_str(q, PATH, NULL), repos), wanted->key))
+            continue;
+        for (int column = TAG; column <= PINNED_DIGEST; column++) {
+            const char *version = sql_str(q, column, NULL);
+            if (!*version || !range_affects(rules, wanted->versions, version))
+                continue;
+            match_add(s, sql_int(q, ID), true);
+            has_found = true;
+        }
+    }
+    sql_end(q);
+    arena_release(&a);
+    return has_found;
+}
+
+void workload_search_name(struct workload_search *s, int64_t repo_id, const char *name)
+{
+    if (s->is_idle)
+        return;
+    struct sql *q = search_sql(s, "SELECT id, path FROM workload_image WHERE leaf = ?");
+    sql_bind(q, "s", path_file_name(name));
+    while (sql_row(q))
+        if (path_reaches(s, sql_str(q, 1, NULL), repo_id, name))
+            match_add(s, sql_int(q, 0), true);
+    sql_end(q);
+}
+
+/* True if the folder has files of the image `name`. */
+static bool folder_has_image(struct workload_search *s, int64_t repo_id, const char *folder, const char *name)
+{
+    struct sql *q = search_sql(s, "SELECT 1 FROM artifact WHERE repo_id = ?1 AND path > ?3 || '/_' "
+                                  "AND path < ?3 || '/`' AND (?2 = '' OR instr(path, ?2 || '/') = 1)");
+
+    sql_bind(q, "iss", repo_id, folder, name);
+    bool found = sql_row(q);
+    sql_end(q);
+    return found;
+}
+
+void workload_search_folder(struct workload_search *s, int64_t repo_id, const char *folder)
+{
+    const json_t *unused;
+    const char *name;
+    struct arena a;
+
+    if (s->is_idle)
+        return;
+    const char *part = strstr(folder, "/_");
+    const char *image = arena_strndup(s->arena, folder, part ? (size_t)(part - folder) : strlen(folder));
+    struct sql *q = search_sql(s, "SELECT id, path FROM workload_image WHERE instr('library/' || path, ?)");
+    sql_bind(q, "s", path_file_name(image));
+    for (arena_init(&a); sql_row(q); arena_reset(&a)) {
+        json_t *names = reference_names(&a, sql_str(q, 1, NULL), search_prefixes(s, repo_id));
+        json_object_foreach (names, name, unused)
+            if (folder_has_image(s, repo_id, folder, name))
+                match_add(s, sql_int(q, 0), true);
+    }
+    sql_end(q);
+    arena_release(&a);
+}

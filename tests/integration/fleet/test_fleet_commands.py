@@ -1,0 +1,63 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The command line shows the fleet, and a restore does not trust old inventories."""
+import pytest
+
+from backups import wait_job
+from command_line import NOT_FOUND, Cli
+from fleet import Agent, FleetSite, workload
+from image_site import image_of
+from pantera import wait_until
+
+
+def test_the_commands_show_what_is_running(make_node, tmp_path):
+    site = FleetSite(make_node())
+    cli = Cli(tmp_path / "home", f"http://127.0.0.1:{site.nodes[0].api_port}").login()
+    for tag in "12":
+        site.push("prod/app", image_of(tag, tag.encode()), tag)
+    site.configure("prod", retention=[{"keep_versions": 1}])
+    site.agent.report(workload("web", "host.example/prod/app:1"), workload("cache", "redis:7"))
+    assert "in use by Deployment shop/web in eu" in cli("retention", "show", "prod")
+    lines = cli("affected", "docker:app@1").splitlines()
+    row = lines[lines.index("In use: 1") + 2].split()
+    assert row[:4] == ["eu", "shop", "Deployment", "web"]
+    process = cli.start("affected", "docker:redis@7", "--fail-on-hit")
+    assert process.communicate()[0].startswith("Affected.") and process.returncode == 6
+    shown = cli("agent", "show", "eu", "--q", "redis")
+    assert "redis:7" in shown and "prod/app" not in shown
+    assert len(cli.json("agent", "show", "eu")["workloads"]) == 2
+    assert "workload" not in cli("config", "export")
+
+    Agent(site.agent.client, "blind").heartbeat(error="no access")
+    assert "Image retention is paused: agent 'blind' cannot read" in cli("agent", "list")
+    assert "Not checked: what is running now, because agent 'blind'" in cli("affected", "docker:app@1")
+    cli("retention", "show", "prod")
+    assert "image retention is paused" in cli.err
+    cli("package", "delete", "prod", "app", "1")
+    assert "app:1 is in use by Deployment shop/web in eu" in cli.err
+    cli("agent", "delete", "blind")
+    cli("agent", "delete", "blind", code=NOT_FOUND)
+    assert [agent["name"] for agent in cli.json("agent", "list")] == ["eu"]
+
+
+@pytest.mark.long
+def test_a_restored_inventory_counts_as_outdated(make_node, tmp_path):
+    """The agent learns from the old hash that it must report again, and retention waits for that."""
+    site = FleetSite(make_node({"agents": {"stale_after": "1s", "offline_after": "3s"}}))
+    site.agent.report(workload("web", "app:1"))
+    old_hash = site.agent.hash
+    site.client.must("PUT", "/storages/backups", {"type": "fs", "path": str(tmp_path / "backups")})
+    job = site.client.must("POST", "/backups", {"storage": "backups"}, status=(202,))
+    assert wait_job(site.nodes, job["id"], site.client.authorization)["state"] == "done"
+    site.agent.report(workload("web", "app:2"))
+
+    node = make_node()
+    cli = Cli(tmp_path / "home", f"http://127.0.0.1:{node.api_port}").login()
+    node.admin().must("PUT", "/storages/backups", {"type": "fs", "path": str(tmp_path / "backups")})
+    cli("backup", "restore", "backups")
+    admin = node.wait_ready().admin()
+    wait_until("the pause", lambda: admin.must("GET", "/agents")["retention_paused"])
+    assert [item["image"] for item in admin.must("GET", "/agents/eu/workloads")["items"]] == ["app:1"]
+    site.agent.client = site.agent.client.at(node)
+    assert site.agent.heartbeat()["inventoryHash"] == old_hash
+    site.agent.report(workload("web", "app:2"))
+    assert admin.must("GET", "/agents")["retention_paused"] is None

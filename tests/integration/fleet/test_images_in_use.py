@@ -1,0 +1,148 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Nothing deletes an image that is in use."""
+import contextlib
+
+import pytest
+
+from fleet import Agent, FleetSite, events_of, workload
+from image_group import ImageGroup
+from image_site import image_of, index_of
+from oci import sha
+from pantera import figure_of, wait_until
+from upstream import Upstream
+
+KEEP_ONE = [{"keep_versions": 1}]
+
+
+def stored_parts(site, image):
+    """Counts the manifest and the blobs without a pull, which would protect them too."""
+    names = {path.rsplit("/", 1)[1] for path in site.paths() if not path.startswith(".")}
+    return sum(sha(part).removeprefix("sha256:") in names for part in (image.data, *image.blobs))
+
+
+def test_retention_keeps_what_workloads_need(make_node):
+    """Each way in which a cluster can name an image protects it, and only while the workload exists."""
+    site = FleetSite(make_node())
+    names = ["tag", "group", "root", "digest", "pinned", "config", "platform", "template",
+             "elsewhere", "foreign", "unused", "newest"]
+    images = {name: image_of(name, name.encode()) for name in names}
+    arm = site.push("prod/team/app", image_of("arm", b"arm"))
+    images["platform"] = index_of(arm)
+    for name, image in images.items():
+        site.push("prod/team/app", image, name)
+    untagged = site.push("prod/team/app", image_of("moved", b"moved"), "tag")
+    site.push("prod/team/app", images["tag"], "tag")
+    site.push("prod/team/app", images["newest"], "newest")
+    site.wait_read(*images.values(), arm)
+    site.agent.report(
+        workload("tag", "registry.example:8080/prod/team/app:tag", untagged.digest),
+        workload("group", "registry.example/all/team/app:group"),
+        workload("root", "localhost:5000/team/app:root"),
+        workload("digest", "other.example/copy:1", images["digest"].digest),
+        workload("pinned", f"registry.example/prod/team/app:unused@{images['pinned'].digest}"),
+        workload("config", "app", sha(images["config"].blobs[0])),
+        workload("platform", f"registry.example/prod/team/app@{arm.digest}"),
+        workload("nightly", "registry.example/prod/team/app:template", running=False, kind="CronJob"),
+        workload("elsewhere", "registry.example/dev/team/app:elsewhere"),
+        workload("foreign", "quay.example/someone/team/app:foreign"),
+    )
+    site.configure("prod", retention=KEEP_ONE)
+    preview = site.preview()
+    assert sorted(item["version"] for item in preview["items"]) == ["elsewhere", "foreign", "unused"]
+    kept = {item["version"]: item["reason"] for item in preview["kept"]}
+    assert kept["template"] == "in use by CronJob shop/nightly in eu"
+    assert "in use by 1 workload" in {item["reason"] for item in site.preview(client=site.reader())["kept"]}
+
+    site.run_retention()
+    assert site.tags("prod/team/app") == sorted(set(names) - {"elsewhere", "foreign", "unused"})
+    for name in [*site.tags("prod/team/app"), untagged.digest]:
+        site.pull("prod/team/app", name)
+    site.agent.report()
+    site.run_retention()
+    assert len(site.tags("prod/team/app")) <= 2  # the newest by publication, and by its last change
+
+
+def test_a_deletion_warns_and_leaves_the_platform_that_runs(make_node):
+    site = FleetSite(make_node())
+    amd, arm = (site.push("prod/app", image_of(name, name.encode())) for name in ("amd", "arm"))
+    index = site.push("prod/app", index_of(amd, arm), "1")
+    site.push("prod/app", image_of("idle", b"idle"), "idle")
+    site.push("prod/web", image_of("web", b"web"), "1")
+    site.wait_read(index)
+    web = workload("web", "host.example/prod/web:1")
+    site.agent.report(workload("api", f"host.example/prod/app@{arm.digest}"), web)
+
+    assert "Warning" not in site.client.repo("DELETE", "/v2/prod/app/manifests/idle").headers
+    answer = site.client.repo("DELETE", f"/v2/prod/app/manifests/{index.digest}")
+    assert answer.status == 202 and "is in use by Deployment shop/api in eu" in answer.headers["Warning"]
+    assert stored_parts(site, arm) == 3 and stored_parts(site, amd) == 0
+    assert "in use" in str(site.client.must("DELETE", "/repositories/prod?dry_run=true")["warnings"])
+    answer = site.reader().api("DELETE", "/repositories/prod/packages", {"path": "web"})
+    assert "web%20is%20in%20use%20by%201%20workload" in answer.headers["Pantera-Warning"], answer
+
+    site.run_retention()
+    assert stored_parts(site, arm) == 3
+    site.agent.report(web)
+    site.run_retention()
+    assert stored_parts(site, arm) == 0
+
+
+def test_an_outdated_inventory_pauses_retention(make_node):
+    """Also when the agent is alive but blind. An agent that only sends events pauses nothing."""
+    site = FleetSite(make_node({"agents": {"stale_after": "300ms", "offline_after": "1s"}}))
+    Agent(site.agent.client, "events-only")
+    for tag in "123":
+        site.push("prod/app", image_of(tag, tag.encode()), tag)
+    site.configure("prod", retention=KEEP_ONE)
+    site.agent.report(workload("web", "host.example/prod/app:1"))
+
+    def blind():
+        site.agent.heartbeat(error="pods is\nforbidden")
+        return site.client.must("GET", "/agents")["retention_paused"]
+
+    assert "'eu' cannot read its workloads: pods is forbidden" in wait_until("the pause", blind, pause=0.1)
+    wait_until("the event", lambda: "eu" in [data["name"] for _, data in events_of(site.client, "agent_off")])
+    assert "agent 'eu' is offline" in site.run_retention()["paused"]
+    assert site.tags("prod/app") == ["1", "2", "3"] and not site.preview()["items"]
+    assert "agent 'eu' is offline" in site.preview()["warnings"][0]
+    assert "eu" not in site.preview(client=site.reader())["warnings"][0].split("'")
+    assert figure_of(site.client, 'pantera_agents{status="offline"}') == 2
+    assert figure_of(site.client, "pantera_inventories_outdated") == 1
+    answer = site.client.must("GET", "/affected?q=docker:app@1")
+    assert [item["workload"] for item in answer["running"]["items"]] == ["web"]
+    (gap,) = [gap["message"] for gap in answer["unchecked"] if gap["kind"] == "agents"]
+    assert "'eu' is offline" in gap
+
+    site.agent.heartbeat(inventoryHash="another")
+    assert site.client.must("GET", "/agents")["retention_paused"]
+    assert [kind for kind, data in events_of(site.client, "agent_") if data["name"] == "eu"][-2:] == [
+        "agent_offline", "agent_online"]
+    site.client.must("DELETE", "/agents/eu")
+    assert "paused" not in site.run_retention() and site.tags("prod/app") == ["3"]
+    wait_until("the sweep", lambda: not site.select("SELECT 1 FROM workload_image"))
+
+
+@pytest.mark.parametrize("cleanup", ["eviction", "denia"])
+def test_a_cache_keeps_what_workloads_need(make_node, cleanup):
+    """Of a name in use, only the images in use stay, with their layers."""
+    with contextlib.closing(Upstream()) as upstream:
+        site = FleetSite(make_node({"gc": {"interval": "100ms"}}))
+        group = ImageGroup(site.nodes[0], upstream)
+        used, idle = image_of("used", b"base", b"used"), image_of("idle", b"base", b"idle")
+        group.offer("library/web", used)
+        index = group.offer("library/web", index_of(used), "1")
+        group.offer("library/web", idle, "2")
+        for tag in "12":
+            site.pull("mirror/library/web", tag)
+        site.wait_read(index, used, idle)
+        site.agent.report(workload("web", "web:1"))
+        if cleanup == "eviction":
+            config = site.client.must("GET", "/repositories/mirror")["repo"]
+            site.client.must("PUT", "/repositories/mirror", {"repo": config | {"quota": 1}})
+        else:
+            path = "/denia/v1/oci/cache/gc?min_age_secs=0"
+            assert site.client.request(site.nodes[0].api_port, "POST", path).status == 200
+        unused = [sha(blob)[7:] for blob in (idle.blobs[0], b"idle")] + ["_tags/2"]
+        wait_until("the cleanup", lambda: not any(word in path for word in unused for path in site.paths()))
+        upstream.files.clear()
+        assert site.pull("mirror/library/web", "1") == index.digest
