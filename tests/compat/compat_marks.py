@@ -108,6 +108,8 @@ def generated(row, name, address):
 def written(address):
     """(table, name): request. `address` refuses connections."""
     url = f"http://{address}"
+    azure = {"type": "azure", "account": "account", "container": "container", "endpoint": url,
+             "http": {"retry-timeout": 100}, "credentials": {"type": "shared-key", "accountKey": "YQ=="}}
     s3 = {"type": "s3", "bucket": "bucket", "endpoint": url, "path-style": True, "region": "here",
           "http": {"retry-timeout": 100},
           "credentials": {"type": "basic", "accessKeyId": "id", "secretAccessKey": "secret"}}
@@ -193,6 +195,13 @@ def written(address):
         ("storage key", ["redirect", "min-size", "seconds"], "PUT", "/storages/s3",
          s3 | {"redirect": {"min-size": 1 << 30, "seconds": 30}}),
         ("storage key", ["sign-parts"], "PUT", "/storages/s3", s3 | {"multipart": {"sign-parts": True}}),
+        ("storage key", ["client"], "PUT", "/storages/s3", s3 | {"client": "builtin"}),
+        # The keys of a new type are refused together with that type.
+        ("storage key", [*azure, "bucket", "accountKey", "prefix", "ca-file", "multipart"], "PUT",
+         "/storages/azure", azure),
+        ("credentials", ["shared-key"], "PUT", "/storages/azure", azure),
+        ("credentials", ["workload-identity"], "PUT", "/storages/gcs?dry_run=true",
+         {"type": "gcs", "bucket": "bucket", "endpoint": url}),  # A dry run asks for no token.
         ("credentials", ["container"], "PUT", "/storages/s3", s3 | {"credentials": {"type": "container"}}),
         ("provider key", ["userinfo"], "POST", "/auth-providers", {"type": "oidc", "config": oidc}),
         ("provider key", by_search, "POST", "/auth-providers", {"type": "ldap", "config": by_search}),

@@ -37,6 +37,12 @@ static void table_fill(sqlite3 *db, const char *table, const char *values, int r
 }
 
 /* Every table gets rows, without the triggers, which expect real ones. */
+/* However large the registry is, there is one row for each kind of id, and for each sign-in provider. */
+static bool stays_small(const char *table)
+{
+    return strcmp(table, "counter") == 0 || strcmp(table, "auth_provider") == 0;
+}
+
 static sqlite3 *replica_make(int schema, int rows, json_t *ret_tables)
 {
     sqlite3 *db;
@@ -56,7 +62,7 @@ static sqlite3 *replica_make(int schema, int rows, json_t *ret_tables)
     sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_TRIGGER, 0, NULL);
     execute(db, "PRAGMA ignore_check_constraints = ON");
     json_object_foreach (ret_tables, table, values)
-        table_fill(db, table, json_string_value(values), rows);
+        table_fill(db, table, json_string_value(values), stays_small(table) ? FEW_ROWS : rows);
     execute(db, "PRAGMA ignore_check_constraints = OFF");
     sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_TRIGGER, 1, NULL);
     return db;
@@ -74,8 +80,7 @@ static int on_access(void *arg, int action, const char *table, const char *colum
     struct cost *cost = arg;
     bool is_row_access = action == SQLITE_READ || action == SQLITE_UPDATE || action == SQLITE_DELETE;
 
-    /* The table `counter` has one row for each kind of id, however large the registry is. */
-    if (is_row_access && json_object_get(cost->old_tables, table) && strcmp(table, "counter") != 0)
+    if (is_row_access && json_object_get(cost->old_tables, table) && !stays_small(table))
         cost->touches_rows = true;
     return SQLITE_OK;
 }
