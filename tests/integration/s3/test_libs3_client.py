@@ -15,6 +15,7 @@ from compat_releases import RELEASES
 from edges import shared_admin
 from pantera import ROOT, binary, free_ports, wait_until
 from slow_bucket import SlowBucket
+from tools import script
 
 MIB = 1 << 20
 LIBS3 = {"client": "libs3"}
@@ -90,10 +91,7 @@ def test_a_silent_bucket_holds_up_neither_other_requests_nor_a_stop(make_node, s
 
 @pytest.mark.long
 def test_a_cluster_needs_libs3_on_every_member(make_cluster, s3, s3_prefix):
-    folder = os.path.join(ROOT, "build/without-libs3")
-    options = ["-DPANTERA_LIBS3=OFF", "-DPANTERA_TESTS=OFF", "-DCMAKE_BUILD_TYPE=None"]
-    subprocess.run(["cmake", "-S", ROOT, "-B", folder, "-G", "Ninja", *options], check=True)
-    subprocess.run(["cmake", "--build", folder, "--target", "panterad"], check=True)
+    folder = script("build-preset", "distributed", "panterad")
 
     def prepare(node):
         node.program = f"{folder}/panterad" if node.id == 3 else None
