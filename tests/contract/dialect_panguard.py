@@ -315,7 +315,9 @@ def _(s):
     s.error(400, "GET", "/api/campaigns?status=over")
     for wrong in ({"campaign": "a/b"}, {"campaign": "stats"}, {"campaign": 1}, {"country": "Germany"},
                   {"mitreIds": "T1195"}, {"mitreIds": ["T1"]}, {"mitreIds": [1]}):
-        s.error(400, "POST", "/api/threats", report | wrong, as_=scanner)
+        body = {"value": "pkg:npm/mislabeled", "risk": 1} | wrong
+        r = s.expect(201, "POST", "/api/threats", body, as_=scanner)
+        assert "ignored" in r.body.decode() + r.headers.get("Pantera-Warning", ""), wrong
 
 
 @case("GET /api/query/timeseries", "GET /api/query/trends", "GET /api/query/geo",

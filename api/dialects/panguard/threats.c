@@ -10,6 +10,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/fleet/agent.h"
+#include "pantera/meta/policy/threat_label.h"
 
 enum { BATCH_MOST = 100 };
 
@@ -63,10 +64,29 @@ static enum err version_check(struct http_request *req, const json_t *args, stru
     return OK;
 }
 
+/* Earlier releases ignored these fields, so a malformed one must not cost the client its report. */
+static void labels_add(struct http_request *req, const json_t *body, json_t *args)
+{
+    static const char *const labels[] = { "campaign", "country", "mitreIds" };
+    struct arena *a = &req->arena;
+
+    for (size_t i = 0; i < sizeof labels / sizeof *labels; i++) {
+        json_t *value = json_object_get(body, labels[i]), *read;
+        struct why why;
+        if (!value || json_is_null(value))
+            continue;
+        if (threat_labels_read(a, json_in(a, json_pack("{s:O}", labels[i], value)), &read, &why) != OK)
+            reply_warn(req, "a label was ignored: %s", why.text);
+        else if (!json_is_string(value) && strcmp(labels[i], "mitreIds") != 0)
+            reply_warn(req, "a label was ignored: '%s' must be a string", labels[i]);
+        else
+            json_object_set(args, labels[i], value);
+    }
+}
+
 static enum err indicator_read(struct http_request *req, const json_t *body, json_t **ret, struct why *why)
 {
-    static const char *const texts[] = { "value",   "versions", "category", "details",
-                                         "verdict", "campaign", "country" };
+    static const char *const texts[] = { "value", "versions", "category", "details", "verdict" };
     enum err e = subject_of(&req->arena, panguard_text(body, "value"), ret, why);
 
     for (size_t i = 0; !e && i < sizeof texts / sizeof *texts; i++) {
@@ -78,7 +98,7 @@ static enum err indicator_read(struct http_request *req, const json_t *body, jso
     }
     if (e)
         return e;
-    json_object_set(*ret, "mitreIds", json_object_get(body, "mitreIds"));
+    labels_add(req, body, *ret);
     return version_check(req, *ret, why);
 }
 
