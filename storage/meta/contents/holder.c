@@ -45,11 +45,13 @@ void contents_each_image(struct meta_reader *r, contents_holder_cb *each, void *
     arena_init(&a);
     const char *family = image_family(r, &a);
     /* A proxy can have only the tag of an image. The pull of an official image is recorded under its short
-     * name too, which has no files. */
+     * name too, which has no files. A deleted image that only an agent reports has just its contents. */
     struct sql *q = sql_read(
         r, "SELECT r.id, iif(instr(a.path, '" MANIFESTS "'), a.path, " MANIFEST_OF_TAG ") "
            "FROM repository r CROSS JOIN artifact a ON a.repo_id = r.id WHERE r.type IN (?1, ?1 || '-proxy') "
            "AND (instr(a.path, '" MANIFESTS "') OR (r.type <> ?1 AND instr(a.path, '" TAGS "'))) "
+           "UNION SELECT r.id, f.path FROM repository r CROSS JOIN content_file f ON f.repo_id = r.id "
+           "WHERE r.type IN (?1, ?1 || '-proxy') AND instr(f.path, '" MANIFESTS "') "
            "UNION SELECT repo_id, name || '" MANIFESTS "' || replace(version, ':', '/') "
            "FROM downloaded_version d WHERE family = ?1 AND instr(version, ':') AND NOT EXISTS ("
            "SELECT 1 FROM downloaded_version WHERE family = ?1 AND key = 'library/' || d.key "

@@ -5,6 +5,7 @@
 
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/fleet/need.h"
 #include "pantera/meta/repositories/format.h"
 #include "storage/meta/contents/internal.h"
 
@@ -42,6 +43,14 @@ bool manifest_was_pulled(struct sql *select_pull, struct arena *a, const char *f
     bool found = sql_row(select_pull);
     sql_end(select_pull);
     return found;
+}
+
+/* A deleted image still matters if somebody has pulled it, or an agent reports it. */
+static bool manifest_may_be_running(struct meta_reader *r, const struct contents_holder *h,
+                                    const struct manifest_name *m)
+{
+    return manifest_was_pulled(sql_read(r, SELECT_PULL), h->arena, h->family, m) ||
+           image_need_of(r, h->arena, m->repo_id, m->path, NEED_REPORTED).summary;
 }
 
 const char *image_family_among(struct sql *select_types, struct arena *a)
@@ -103,7 +112,7 @@ bool image_is_listed_by_index(struct meta_reader *r, const struct contents_holde
         struct manifest_name index = manifest_name_of(h->arena, h->repo_id, sql_str(q, 0, NULL));
         has_index = manifest_file(r, h->arena, &index) != NULL;
         if (!has_index && h->is_deleted)
-            has_index = manifest_was_pulled(sql_read(r, SELECT_PULL), h->arena, h->family, &index);
+            has_index = manifest_may_be_running(r, h, &index);
     }
     sql_end(q);
     return has_index && !*contents_tags(r, h);
@@ -333,7 +342,7 @@ static bool image_describe_as(struct meta_reader *r, struct contents_holder *h, 
     if (!m.digest || (!is_disguised && !manifest_may_be_image(r, h, &whole)))
         return false;
     whole.is_stored = is_served || manifest_file(r, h->arena, &m) != NULL;
-    if (!whole.is_stored && !manifest_was_pulled(sql_read(r, SELECT_PULL), h->arena, h->family, &m))
+    if (!whole.is_stored && !manifest_may_be_running(r, h, &m))
         return false;
     if (!whole.is_stored && whole.problem)
         whole.problem = "the image was deleted, and its contents were not kept";

@@ -54,7 +54,7 @@ const char *image_family_among(struct sql *select_types, struct arena *a); /* or
 const char *manifest_file(struct meta_reader *r, struct arena *a, const struct manifest_name *m);
 
 /* Completes a holder that has its arena, repository, family and path. False: it is no image, or it is gone
- * and nobody has pulled it. */
+ * and cannot be running. */
 bool image_describe(struct meta_reader *r, struct contents_holder *h);
 /* The same for a manifest that is about to be sent, and so is not gone. `is_disguised`: see pulled_image. */
 bool image_describe_served(struct meta_reader *r, struct contents_holder *h, bool is_disguised);

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Removes the contents of files that are gone. A deleted image may still be running, so its contents stay
- * for as long as the record of downloads has a pull of it. */
+ * for as long as the record of downloads has a pull of it, or an agent reports it. */
 #include <string.h>
 
 #include "pantera/base/clock.h"
+#include "pantera/meta/fleet/need.h"
 #include "storage/meta/contents/internal.h"
 #include "storage/meta/ops.h"
 
@@ -69,9 +70,9 @@ static bool manifest_has_tag(struct txn *t, int64_t repo_id, const char *path)
     return found;
 }
 
-/* True if the file is, or belongs to, a deleted image that somebody has pulled. In doubt it is true: a file
+/* True if the file is, or belongs to, a deleted image that may be running. In doubt it is true: a file
  * that very many images share stays until they are fewer. */
-static bool belongs_to_pulled_image(struct txn *t, int64_t repo_id, const char *path)
+static bool belongs_to_used_image(struct txn *t, int64_t repo_id, const char *path)
 {
     enum { WHOLES_MAX = 200 };
     struct arena *a = txn_arena(t);
@@ -84,10 +85,12 @@ static bool belongs_to_pulled_image(struct txn *t, int64_t repo_id, const char *
     bool found = false;
 
     sql_bind(q, "isi", repo_id, path, (int64_t)WHOLES_MAX);
-    for (; family && !found && sql_row(q); count++) {
+    for (; !found && sql_row(q); count++) {
         struct manifest_name m = manifest_name_of(a, repo_id, sql_str(q, 0, NULL));
-        found = m.digest && !file_exists(t, repo_id, m.path) &&
-                manifest_was_pulled(sql_txn(t, SELECT_PULL), a, family, &m);
+        if (!m.digest || file_exists(t, repo_id, m.path))
+            continue;
+        found = (family && manifest_was_pulled(sql_txn(t, SELECT_PULL), a, family, &m)) ||
+                needed_image_refuses(t, repo_id, m.path, NEED_REPORTED, NULL) != OK;
     }
     sql_end(q);
     return found || count == WHOLES_MAX;
@@ -96,7 +99,7 @@ static bool belongs_to_pulled_image(struct txn *t, int64_t repo_id, const char *
 static bool contents_are_needed(struct txn *t, int64_t repo_id, const char *path)
 {
     if (repo_id != SCANS_REPO_ID)
-        return manifest_has_tag(t, repo_id, path) || belongs_to_pulled_image(t, repo_id, path);
+        return manifest_has_tag(t, repo_id, path) || belongs_to_used_image(t, repo_id, path);
     struct sql *q = sql_txn(t, "SELECT 1 FROM content_image WHERE digest = ?");
     sql_bind(q, "s", arena_strndup(txn_arena(t), path, strcspn(path, "/")));
     bool has_image = sql_row(q);

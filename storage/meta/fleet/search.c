@@ -247,6 +247,16 @@ void search_blob(struct workload_search *s, int64_t repo_id, const char *name, c
     sql_end(q);
 }
 
+/* The cache of another registry can put any folders before a name. A name without a folder would then fit
+ * every namesake, so it stands for the official image. */
+static bool path_has_name(struct arena *a, const char *path, const char *name, const json_t *repos)
+{
+    const char *full_name = strchr(name, '/') ? name : arena_printf(a, "library/%s", name);
+
+    return strcmp(path, full_name) == 0 || text_has_suffix(path, arena_printf(a, "/%s", full_name)) ||
+           json_object_get(reference_names(a, path, repos), name);
+}
+
 bool workload_search_package(struct workload_search *s, const struct block_subject *wanted)
 {
     enum { ID, PATH, TAG, DIGEST, PINNED_DIGEST };
@@ -262,7 +272,7 @@ bool workload_search_package(struct workload_search *s, const struct block_subje
         search_sql(s, "SELECT id, path, tag, digest, pinned_digest FROM workload_image WHERE leaf = ?");
     sql_bind(q, "s", path_file_name(wanted->key));
     for (arena_init(&a); sql_row(q); arena_reset(&a)) {
-        if (!json_object_get(reference_names(&a, sql_str(q, PATH, NULL), repos), wanted->key))
+        if (!path_has_name(&a, sql_str(q, PATH, NULL), wanted->key, repos))
             continue;
         for (int column = TAG; column <= PINNED_DIGEST; column++) {
             const char *version = sql_str(q, column, NULL);

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Where an image runs, and the events about dangerous ones."""
+import contextlib
+import sqlite3
+
 import pytest
 
 from fleet import Agent, FleetSite, data_of, events_of, workload
@@ -62,6 +65,49 @@ def test_affected_says_where_it_runs(site):
     assert site.client.must("GET", "/repositories/dev/workloads?package=shop")["total"] == 0
     hidden = site.reader().must("GET", "/affected?q=npm:weak@1.0.0")
     assert hidden["running"] is None and "agents" in [gap["kind"] for gap in hidden["unchecked"]]
+
+
+def test_affected_finds_an_image_below_any_prefix(site):
+    """Other registries' caches put their own folders before a name, and runtimes put library/ there."""
+    Agent(site.agent.client, "prefixes").report(
+        workload("short", "caddy:2"),
+        workload("full", "docker.example/library/caddy:2"),
+        workload("cached", "cache.example/hub/library/caddy:2"),
+        workload("namesake", "docker.example/someone/caddy:2"),
+        workload("tool", "cache.example/hub/acme/tool:2"),
+        workload("other", "cache.example/not-acme/tool:2"),
+    )
+    official = ["cached", "full", "short"]
+    for name, expected in [("caddy", official), ("library/caddy", official), ("acme/tool", ["tool"])]:
+        items = site.client.must("GET", f"/affected?q=docker:{name}@2")["running"]["items"]
+        assert sorted(item["workload"] for item in items) == expected, name
+
+
+def test_a_deleted_image_keeps_its_contents_while_it_runs(make_node):
+    """The record of downloads has no pull of it, as when a cluster pulls a copy, or pulled it long ago."""
+    site = FleetSite(make_node())
+    used, idle = (site.push("prod/app", image_of(name, name.encode()), name) for name in ("used", "idle"))
+    site.wait_read(used, idle)
+    site.agent.report(workload("web", "host.example/prod/app:used", used.digest))
+    for image in (used, idle):
+        scan(site, image, "pkg:npm/weak@1.0.0")
+        site.delete("prod/app", image.digest)
+
+    def found():
+        answer = site.client.must("GET", "/affected?q=npm:weak@1.0.0")
+        return ([item["version"] for item in answer["contained"]["items"]],
+                [item["workload"] for item in answer["running"]["items"]])
+
+    assert found() == ([used.digest], ["web"])
+    (node,) = site.nodes
+    node.stop()
+    with contextlib.closing(sqlite3.connect(f"{node.data}/replica.db", isolation_level=None)) as db:
+        db.execute("UPDATE content_kept SET check_ms = 1")
+    node.start()
+    site.client = node.admin()
+    wait_until("the sweep", lambda: not site.select("SELECT 1 FROM content_kept WHERE check_ms = 1"))
+    assert site.select("SELECT digest FROM content_image") == [(used.digest,)]
+    assert found() == ([used.digest], ["web"])
 
 
 @pytest.mark.parametrize("first", ["threat", "workload"])
