@@ -126,6 +126,10 @@ void image_workloads_get(struct http_request *req)
 
     if (!repo)
         return;
+    if (!*package) {
+        reply_fail_missing(req, "package", "'package' must name an image");
+        return;
+    }
     if (!*type_versions(repo->type) || repository_kind(repo) == REPO_GROUP) {
         reply_fail_text(req, ERR_BAD_REQUEST, "'%.100s' is not a hosted repository or a proxy of images",
                         repo->name);

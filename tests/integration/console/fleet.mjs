@@ -12,9 +12,9 @@ await run(async () => {
   await follow('eu');
   await see('backdoor');
   await page.getByLabel('Filter by namespace, name or image').fill('nightly');
-  await page.getByText('shop/web-1').waitFor({ state: 'hidden' });
+  await page.getByText('shop/web-2').waitFor({ state: 'hidden' });
   await page.getByLabel('Filter by namespace, name or image').fill('');
-  await see('shop/web-1');
+  await see('shop/web-2');
   await inspect('agent');
 
   await page.goto(`${home}/console/repositories/prod/packages/app?version=1`);

@@ -53,8 +53,9 @@ def test_a_restored_inventory_counts_as_outdated(make_node, tmp_path):
     node = make_node()
     cli = Cli(tmp_path / "home", f"http://127.0.0.1:{node.api_port}").login()
     node.admin().must("PUT", "/storages/backups", {"type": "fs", "path": str(tmp_path / "backups")})
-    cli("backup", "restore", "backups")
-    admin = node.wait_ready().admin()
+    cli("backup", "restore", "backups", "--key-file", f"{site.nodes[0].data}/cluster.key")
+    node.wait_ready()
+    admin = node.admin()
     wait_until("the pause", lambda: admin.must("GET", "/agents")["retention_paused"])
     assert [item["image"] for item in admin.must("GET", "/agents/eu/workloads")["items"]] == ["app:1"]
     site.agent.client = site.agent.client.at(node)
