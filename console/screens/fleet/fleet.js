@@ -1,7 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 // The agents that report what is running, and the workloads of one of them.
 import {allPages, call, get} from '../../api.js';
-import {carefully, endless, facts, filtered, row, rows, screen, tag, time} from '../../components.js';
+import {
+  carefully,
+  endless,
+  facts,
+  filtered,
+  row,
+  rows,
+  screen,
+  section,
+  tag,
+  time
+} from '../../components.js';
 import {h} from '../../dom.js';
 import {number, t} from '../../texts.js';
 import {card, emptyState, figure, grid, notice} from '../../ui/parts.js';
@@ -86,7 +97,7 @@ export async function all() {
         heading, card(null, emptyState({icon: 'server', title: t('fleet.none'), text: t('fleet.none.why')})));
   return screen(
       heading, pauseNotice(agents), figures(agents),
-      card(null, sortableTable({label: t('fleet'), columns: COLUMNS, items: agents})));
+      card(t('fleet.agents'), sortableTable({label: t('fleet.agents'), columns: COLUMNS, items: agents})));
 }
 
 /** @param {Json} threat */
@@ -135,7 +146,5 @@ export async function one([id], query, reader) {
               [t('fleet.tags'), agent.tags.join(', ')])),
       agent.threats.length > 0 && card(t('fleet.threats'), rows(agent.threats.map(threatRow), '')),
       agent.inventory &&
-          card(
-              {title: [t('fleet.workloads'), ' ', tag(number(workloadCount(agent)))]},
-              await workloadList(path)));
+          section([t('fleet.workloads'), ' ', tag(number(workloadCount(agent)))], await workloadList(path)));
 }

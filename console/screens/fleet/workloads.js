@@ -7,7 +7,7 @@ import {number, t} from '../../texts.js';
 import {card, notice} from '../../ui/parts.js';
 import {sortableTable} from '../../ui/table.js';
 
-const PAGE_SIZE = 10;
+const PAGE_SIZE = 5;
 
 /** @param {string} id */
 export const agentUrl = (id) => `/console/fleet/${encodeURIComponent(id)}`;
@@ -25,7 +25,7 @@ export const stateCell = ({running}) =>
 export const WORKLOAD_COLUMNS = [
   {title: t('fleet.workload'), cell: workloadCell, sort: (item) => item.workload},
   {
-    title: t('fleet.cluster'),
+    title: t('fleet.in cluster'),
     cell: (item) => h('a', {href: agentUrl(item.agent)}, item.cluster),
     sort: (item) => item.cluster
   },
@@ -44,7 +44,8 @@ export async function runningCard(repository, name, version, reader) {
   const first = await get(path).catch(() => null);
   if (!first?.inventories) return null;
   const items = first.items;
-  const table = () => sortableTable({label: t('fleet.where'), columns: WORKLOAD_COLUMNS, items});
+  const columns = WORKLOAD_COLUMNS.filter((column) => !column.minor);
+  const table = () => sortableTable({label: t('fleet.where'), columns, items});
   const place = h('div', {class: 'history'}, items.length > 0 && table());
   let page = 0;
   const more = action(t('fleet.more'), async () => {

@@ -21,6 +21,8 @@ await run(async () => {
   await see('Running: 12. Only referenced: 1.');
   await inspect('where-it-runs');
   await press('Show more');
+  await see('web-6');
+  await press('Show more');
   await see('nightly');
   await page.goto(`${home}/console/affected?q=docker:app@1`);
   await see('In use: 13');

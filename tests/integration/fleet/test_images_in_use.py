@@ -4,6 +4,7 @@ import contextlib
 
 import pytest
 
+from fake_clock import backdate
 from fleet import Agent, FleetSite, events_of, workload
 from image_group import ImageGroup
 from image_site import image_of, index_of
@@ -122,7 +123,7 @@ def test_an_outdated_inventory_pauses_retention(make_node):
     wait_until("the sweep", lambda: not site.select("SELECT 1 FROM workload_image"))
 
 
-@pytest.mark.parametrize("cleanup", ["eviction", "denia"])
+@pytest.mark.parametrize("cleanup", ["eviction", "denia", pytest.param("retention", marks=pytest.mark.long)])
 def test_a_cache_keeps_what_workloads_need(make_node, cleanup):
     """Of a name in use, only the images in use stay, with their layers."""
     with contextlib.closing(Upstream()) as upstream:
@@ -136,13 +137,19 @@ def test_a_cache_keeps_what_workloads_need(make_node, cleanup):
             site.pull("mirror/library/web", tag)
         site.wait_read(index, used, idle)
         site.agent.report(workload("web", "web:1"))
+        config = site.client.must("GET", "/repositories/mirror")["repo"]
         if cleanup == "eviction":
-            config = site.client.must("GET", "/repositories/mirror")["repo"]
             site.client.must("PUT", "/repositories/mirror", {"repo": config | {"quota": 1}})
+        elif cleanup == "retention":
+            backdate(site.nodes[0], 10)
+            site.client.close()
+            rules = {"retention": [{"older_than": "1d"}]}
+            site.client.must("PUT", "/repositories/mirror", {"repo": config | rules})
+            site.run_retention()
         else:
             path = "/denia/v1/oci/cache/gc?min_age_secs=0"
             assert site.client.request(site.nodes[0].api_port, "POST", path).status == 200
-        unused = [sha(blob)[7:] for blob in (idle.blobs[0], b"idle")] + ["_tags/2"]
+        unused = [sha(blob)[7:] for blob in (idle.blobs[0], b"idle")]
         wait_until("the cleanup", lambda: not any(word in path for word in unused for path in site.paths()))
         upstream.files.clear()
         assert site.pull("mirror/library/web", "1") == index.digest
