@@ -11,6 +11,7 @@
 #include "pantera/base/disk.h"
 #include "pantera/base/log.h"
 #include "pantera/base/work.h"
+#include "pantera/client/libs3.h"
 #include "pantera/http/tls.h"
 #include "tests/simulation/sim.h"
 
@@ -293,4 +294,10 @@ enum err tls_context_watch(struct tls_context *c, const char *use, const char *n
 
 void tls_context_free(struct tls_context *c)
 {
+}
+
+/* The real one would bring in the HTTP client, which the simulation does not have. */
+bool libs3_is_built_in(void)
+{
+    return true;
 }
