@@ -4,6 +4,7 @@
  * reserved names, no name begins with a dot, and /console/ belongs to a repository of that name. */
 #include <string.h>
 
+#include "api/fleet/fleet.h"
 #include "api/internal.h"
 #include "pantera/registry.h"
 
@@ -33,7 +34,9 @@ static bool is_for_console(struct http_request *req)
 
 bool shared_port_divert(struct http_request *req)
 {
-    if (!req->listener->management || !(is_below(req->target, "/api/v1") || is_for_console(req)))
+    bool is_for_api = is_below(req->target, "/api/v1") || is_below(req->target, AGENT_ROUTES);
+
+    if (!req->listener->management || !(is_for_api || is_for_console(req)))
         return false;
     req->listener = req->listener->management;
     return true;

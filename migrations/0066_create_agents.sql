@@ -16,6 +16,7 @@ CREATE TABLE agent (
     announced_online INTEGER NOT NULL DEFAULT 0,
     load TEXT NOT NULL DEFAULT '{}',        -- JSON: the uptime, cpu and memory of the last heartbeat
     error TEXT,                             -- why the agent cannot read its cluster
+    origin TEXT,                            -- identifies the cluster or machine that it reads
     reports_inventory INTEGER NOT NULL DEFAULT 0,
     inventory_hash TEXT,                    -- NULL: there is no inventory, or one is being written
     inventory_ms INTEGER NOT NULL DEFAULT 0,

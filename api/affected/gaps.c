@@ -10,6 +10,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/url_mask.h"
 #include "pantera/meta/advisories/age.h"
+#include "pantera/meta/fleet/workload.h"
 
 enum { NAMES_SHOWN = 8, AGENTS_SHOWN = 20, FILES_COUNTED_MAX = 2000, DATE_BYTES = 32 };
 
@@ -237,6 +238,12 @@ static void fleet_gaps(struct affected *f)
         gap_add(f, "agents", "what is running, because you lack 'read' of api_agent_permissions");
         return;
     }
+    const char *by_tag = f->inventories ? agent_without_digests(f->reader, f->arena) : NULL;
+    if (by_tag)
+        gap_add(f, "agents",
+                "containers that still run an earlier build of their tag, because agents such as '%s' report "
+                "no digests",
+                by_tag);
     for (size_t i = 0; i < count && i < AGENTS_SHOWN; i++)
         gap_add(f, "agents", "what is running now, because %s",
                 json_string_value(json_array_get(f->inventory_problems, i)));

@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "api/dialects/dialect.h"
+#include "api/fleet/fleet.h"
 #include "pantera/base/endpoint.h"
 #include "pantera/base/strbuf.h"
 
@@ -48,11 +49,19 @@ bool api_dialect_listener(const struct config *config, unsigned i, struct http_l
     return true;
 }
 
+/* Agents know only the server's address, so their routes also have a prefix that no setting changes. */
+static const char *prefix_for(struct http_request *req, const struct dialect *d)
+{
+    if (d == &dialect_panguard && strncmp(req->target, AGENT_ROUTES "/", strlen(AGENT_ROUTES "/")) == 0)
+        return AGENT_PREFIX;
+    return place_of(worker_of(req)->config, d)->path;
+}
+
 enum err dialect_enter(struct http_request *req, const struct http_router **ret, struct why *why)
 {
     *ret = NULL;
     for (unsigned i = 0; i < DIALECTS && !*ret; i++) {
-        const char *prefix = place_of(worker_of(req)->config, dialects[i])->path;
+        const char *prefix = prefix_for(req, dialects[i]);
         size_t n = prefix ? strlen(prefix) : 0;
         if (n && !req->listener->about && strncmp(req->target, prefix, n) == 0 && req->target[n] == '/')
             req->target += n;

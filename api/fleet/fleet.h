@@ -8,6 +8,10 @@
 #include "pantera/meta/fleet/workload.h"
 #include "pantera/worker/periodic.h"
 
+/* No repository's name begins with a dot, so this prefix of Panguard's dialect also works on a shared port. */
+#define AGENT_PREFIX "/.panguard"
+#define AGENT_ROUTES AGENT_PREFIX "/api/agents"
+
 /* --- agents.c --- */
 
 /* The arguments that every report of an agent has: its uuid, the caller's account and the deadlines. A new

@@ -8,8 +8,6 @@ tokenSecret: pantera-agent
 caSecret: ""
 # The time between two reports.
 interval: 1m
-# The server's meta.dialects.panguard.path.
-panguardPath: /panguard
 image:
   repository: localhost/pantera
   tag: "" # default: the chart's appVersion

@@ -58,6 +58,7 @@ def _site(values_file, tmp_path):
     site = Site(tmp_path)
     kubectl("create", "namespace", NAMESPACE)
     yield site
+    print(kubectl("-n", "pantera-agent", "logs", "deployment/pantera-agent", check=False))
     run("helm", "uninstall", "pantera-agent", "-n", "pantera-agent", check=False)
     kubectl("delete", "namespace", NAMESPACE, "pantera-agent", "--wait=false", check=False)
     site.process.terminate()
@@ -111,7 +112,9 @@ def test_retention_keeps_what_runs_and_a_block_finds_it(site):
         site.push(tag)
     start_workloads()
     install_agent(site)
-    wait_until("the inventory", lambda: site.get("/repositories/images/workloads?package=app")["total"] == 2)
+    wait_until(
+        "the inventory", lambda: site.get("/repositories/images/workloads?package=app")["total"] == 2, 30
+    )
 
     preview = site.shell("pantera retention show images")
     assert "web" in preview and "report" in preview, preview

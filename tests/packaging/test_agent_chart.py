@@ -24,7 +24,8 @@ def test_the_agent_may_list_what_it_reads_and_nothing_else():
     name = 'eu: "west" #1'
     done = render("url=https://registry.example", f"clusterName={name}", "caSecret=ca")
     objects = {item["kind"]: item for item in yaml.safe_load_all(done.stdout)}
-    rules = objects["ClusterRole"]["rules"]
+    identity, *rules = objects["ClusterRole"]["rules"]
+    assert (identity["resourceNames"], identity["verbs"]) == (["kube-system"], ["get"])
     source = pathlib.Path(ROOT, "src/cli/agent/workloads.c").read_text(encoding="utf-8")
     assert {r for rule in rules for r in rule["resources"]} == set(re.findall(r'/v1/(\w+)"', source))
     assert all(rule["verbs"] == ["list"] for rule in rules)

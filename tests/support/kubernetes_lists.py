@@ -12,10 +12,12 @@ class ListHandler(BucketHandler):
     def do_GET(self):
         url = urlsplit(self.path)
         resource, query = url.path.rpartition("/")[2], dict(parse_qsl(url.query))
-        first, limit = int(query.get("continue", "at+0").removeprefix("at+")), int(query["limit"])
+        first, limit = int(query.get("continue", "at+0").removeprefix("at+")), int(query.get("limit", 0))
         objects = self.server.objects.get(resource, [])
         if self.headers["Authorization"] != "Bearer reader":
             self.answer(401)
+        elif url.path == "/api/v1/namespaces/kube-system":
+            self.answer(200, json.dumps({"metadata": {"uid": self.server.uid}}).encode())
         elif (resource, first) in self.server.faults:
             self.answer(*self.server.faults[resource, first])
         else:
@@ -28,6 +30,7 @@ class ListHandler(BucketHandler):
 class KubernetesLists(Mock):
     def __init__(self, folder):
         super().__init__(ListHandler)
+        self.uid = "first"
         self.objects = {}  # by the resource's name, such as "pods"
         self.faults = {}  # (resource, position of the page) → (status, body)
         (folder / "token").write_text("reader\n")

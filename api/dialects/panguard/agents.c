@@ -159,7 +159,8 @@ static enum err heartbeat_read(struct arena *a, const json_t *body, json_t *args
         json_object_set_new(args, "hash", json_string(hash));
     if (error && *error)
         json_object_set_new(args, "error", error_tidy(a, error));
-    return panguard_label_copy(body, "version", PANGUARD_OPTIONAL, args, why);
+    enum err e = panguard_label_copy(body, "origin", PANGUARD_OPTIONAL, args, why);
+    return e == OK ? panguard_label_copy(body, "version", PANGUARD_OPTIONAL, args, why) : e;
 }
 
 static void on_heartbeat(struct http_request *req, json_t *body)

@@ -28,7 +28,6 @@ spec:
             - {{ printf "--url=%s" (required "Set url to the address of Pantera's management API" .Values.url) | quote }}
             - {{ printf "--name=%s" (required "Set clusterName to a name for this cluster" .Values.clusterName) | quote }}
             - --interval={{ .Values.interval }}
-            - {{ printf "--panguard-path=%s" .Values.panguardPath | quote }}
             {{- if .Values.caSecret }}
             - --ca=/etc/pantera/ca/ca.crt
             {{- end }}

@@ -7,13 +7,14 @@ metadata:
   namespace: {{ .Release.Namespace | quote }}
   labels: {{ include "agent.labels" . }}
 ---
-# The agent can list workloads, and nothing else. It cannot read Secrets.
+# The agent can list workloads and identify the cluster. It cannot read Secrets.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: {{ $clusterWideName }}
   labels: {{ include "agent.labels" . }}
 rules:
+  - {apiGroups: [""], resources: [namespaces], resourceNames: [kube-system], verbs: [get]} # Its uid identifies the cluster.
   - {apiGroups: [""], resources: [pods, replicationcontrollers], verbs: [list]}
   - {apiGroups: [apps], resources: [deployments, replicasets, statefulsets, daemonsets, controllerrevisions], verbs: [list]}
   - {apiGroups: [batch], resources: [jobs, cronjobs], verbs: [list]}

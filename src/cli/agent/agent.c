@@ -8,7 +8,9 @@
 #include <unistd.h>
 
 #include "pantera/base/clock.h"
+#include "pantera/base/digest.h"
 #include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "pantera/base/typed.h"
 #include "src/cli/cli.h"
 
@@ -17,11 +19,11 @@ enum { INTERVAL_MS = 60000, INTERVAL_MS_MIN = 100, INTERVAL_MS_MAX = 3600000, RE
 struct agent {
     struct cli *cli;
     const char *name;
-    const char *prefix;    /* of Panguard's dialect on the server */
     const char *list_path; /* NULL: it reads Kubernetes */
     struct kube_api kubernetes;
     uint64_t started_ms;
-    char id[128]; /* "" until the agent has registered */
+    char id[128];    /* "" until the agent has registered */
+    char origin[64]; /* of its inventories; "" while that is unknown */
 };
 
 /* --- the server --- */
@@ -31,8 +33,7 @@ static int server_post(struct agent *agent, const char *path, json_t *body, cons
 {
     struct cli *cli = agent->cli;
     struct cli_request r = { .method = "POST",
-                             .url = arena_printf(&cli->arena, "%s%s/api/agents/%s", cli->url, agent->prefix,
-                                                 path),
+                             .url = arena_printf(&cli->arena, "%s/.panguard/api/agents/%s", cli->url, path),
                              .headers = { arena_printf(&cli->arena, "Authorization: Bearer %s", cli->token) },
                              .text = json_text(&cli->arena, body) };
     const json_t *response = json_in(&cli->arena, cli_send(cli, &r));
@@ -69,6 +70,8 @@ static int heartbeat_send(struct agent *agent, const char *field, const char *te
         return code;
     json_t *body = json_pack("{s:I, s:s, s:o}", "uptime", uptime, "version", PANTERA_VERSION, field,
                              json_text_foreign(text, strlen(text)));
+    if (*agent->origin)
+        json_object_set_new(body, "origin", json_string(agent->origin));
     code = server_post(agent, arena_printf(&agent->cli->arena, "%s/heartbeat", agent->id), body, ret_data);
     if (code == CLI_NOT_FOUND) /* It was deleted, or the server was restored. */
         *agent->id = '\0';
@@ -98,6 +101,18 @@ static int report_send(struct agent *agent, const struct inventory_report *repor
 
 /* --- a round --- */
 
+/* A machine's id must not leave it, so the origin is a hash. */
+static void machine_identify(struct cli *cli, struct inventory *ret)
+{
+    unsigned char digest[32];
+    const char *id;
+
+    if (cli_file_text(cli, "/etc/machine-id", &id, &(struct why){ "" }) != OK || !*id)
+        return;
+    hmac_sha256(id, strlen(id), "pantera agent", strlen("pantera agent"), digest);
+    hex_encode(digest, sizeof digest / 2, ret->origin);
+}
+
 static enum err inventory_collect(struct agent *agent, struct inventory *ret, struct why *why)
 {
     const char *text;
@@ -105,6 +120,7 @@ static enum err inventory_collect(struct agent *agent, struct inventory *ret, st
 
     if (!agent->list_path)
         return workloads_collect(&agent->kubernetes, ret, why);
+    machine_identify(agent->cli, ret);
     if (cli_file_text(agent->cli, agent->list_path, &text, &reason) != OK)
         return fail(why, ERR_IO, "%s: %s", agent->list_path, reason.text);
     return container_list_collect(&agent->cli->arena, text, ret, why);
@@ -122,6 +138,8 @@ static int round_run(struct agent *agent)
     enum err e = inventory_collect(agent, &inventory, &why);
     if (e == OK)
         e = inventory_write(&inventory, &report, &why);
+    if (*inventory.origin)
+        memcpy(agent->origin, inventory.origin, sizeof agent->origin);
     inventory_release(&inventory);
     if (e == OK) {
         code = report_send(agent, &report);
@@ -183,7 +201,6 @@ static enum err agent_configure(struct agent *agent, int64_t *ret_interval_ms, s
     const char *interval = cli_option(cli, "interval");
     char host[256] = "";
 
-    agent->prefix = option_or(cli, "panguard-path", "/panguard");
     agent->list_path = cli_option(cli, "from");
     if (agent->list_path && interval)
         return fail(

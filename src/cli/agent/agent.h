@@ -14,8 +14,11 @@ struct image_use {
     bool is_running;
 };
 
+const char *image_id_digest(const char *image_id); /* "sha256:HEX", or NULL */
+
 struct inventory {
-    json_t *uses; /* the beginning of an entry's JSON text → whether it runs */
+    json_t *uses;    /* the beginning of an entry's JSON text → whether it runs */
+    char origin[64]; /* identifies the cluster or the machine; "" if that is unknown */
 };
 
 void inventory_init(struct inventory *inventory);

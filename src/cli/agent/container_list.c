@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Collects the images of a host from a list: a table with the column IMAGE, as `docker ps` and `podman ps`
- * print it, or lines of the form "IMAGE [NAME]". The agent reads a list because a runtime's socket would
+ * print it, or lines of the form "IMAGE [NAME [ID]]". The agent reads a list because a runtime's socket would
  * give it root.
  *
  * A list that may be incomplete is rejected, because the server would stop protecting what it lacks. */
@@ -64,7 +64,14 @@ static enum err row_read(struct arena *a, const char *row, const struct columns 
     ret->image = cell_word(a, row, columns->image);
     ret->name = cell_word(a, row, columns->name);
     ret->is_running = !status || (strcmp(status, "Exited") != 0 && strcmp(status, "Created") != 0);
-    return ret->image ? OK : fail(why, ERR_BAD_REQUEST, "there is no image below the title IMAGE");
+    if (!ret->image)
+        return fail(why, ERR_BAD_REQUEST, "there is no image below the title IMAGE");
+    /* A table with short container ids also cuts the digests off its images. */
+    bool is_short = strspn(row, "0123456789abcdef") == SHORT_ID_DIGITS && row[SHORT_ID_DIGITS] == ' ';
+    if (is_short && !strchr(path_file_name(ret->image), ':'))
+        return fail(why, ERR_BAD_REQUEST, "'%.80s' has no tag, and its digest may have been cut off",
+                    ret->image);
+    return OK;
 }
 
 static enum err words_read(char *line, struct image_use *ret, struct why *why)
@@ -73,9 +80,11 @@ static enum err words_read(char *line, struct image_use *ret, struct why *why)
 
     ret->image = strtok_r(line, BLANKS, &rest);
     ret->name = strtok_r(NULL, BLANKS, &rest);
+    ret->image_id = strtok_r(NULL, BLANKS, &rest);
     ret->is_running = true;
-    if (strtok_r(NULL, BLANKS, &rest) || strpbrk(ret->image, "{[\","))
-        return fail(why, ERR_BAD_REQUEST, "expected an image and an optional name");
+    bool has_bad_id = ret->image_id && !image_id_digest(ret->image_id);
+    if (has_bad_id || strtok_r(NULL, BLANKS, &rest) || strpbrk(ret->image, "{[\","))
+        return fail(why, ERR_BAD_REQUEST, "expected an image, then optionally a name and a whole image id");
     return OK;
 }
 

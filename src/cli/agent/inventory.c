@@ -12,7 +12,7 @@
 
 void inventory_init(struct inventory *inventory)
 {
-    inventory->uses = json_object();
+    *inventory = (struct inventory){ .uses = json_object() };
 }
 
 void inventory_release(struct inventory *inventory)
@@ -21,7 +21,7 @@ void inventory_release(struct inventory *inventory)
 }
 
 /* Runtimes write "sha256:HEX", "REPOSITORY@sha256:HEX", and either of them after a scheme. */
-static const char *digest_of(const char *image_id)
+const char *image_id_digest(const char *image_id)
 {
     const char *digest = image_id ? strstr(image_id, "sha256:") : NULL;
     const char *hex = digest ? digest + strlen("sha256:") : "";
@@ -38,7 +38,7 @@ void inventory_add(struct inventory *inventory, const struct image_use *use)
 {
     json_t *entry = json_pack("{s:o, s:o, s:o, s:o, s:s*}", "namespace", text_json(use->namespace), "kind",
                               text_json(use->kind), "name", text_json(use->name), "image",
-                              text_json(use->image), "digest", digest_of(use->image_id));
+                              text_json(use->image), "digest", image_id_digest(use->image_id));
     char *key = json_dumps(entry, JSON_COMPACT);
 
     check(key != NULL);

@@ -4,6 +4,7 @@
  *
  * Lists are read in small pages, so memory depends on the number of workloads, not on the size of the
  * pods. */
+#include <stdio.h>
 #include <string.h>
 
 #include "agent.h"
@@ -122,9 +123,32 @@ static void object_add(struct collector *c, const struct resource *resource, con
 
 /* --- lists --- */
 
-static void on_page(struct kube_request *r)
+static void on_response(struct kube_request *r)
 {
     container_of(r, struct collector, request)->is_answered = true;
+}
+
+/* Returns a new reference, or NULL with the reason in the collector's request. */
+static json_t *api_get(struct collector *c, const char *path)
+{
+    c->request = (struct kube_request){ .path = path, .on_done = on_response };
+    c->is_answered = false;
+    kube_submit(c->api, &c->request);
+    loop_run_until(c->api->loop, &c->is_answered);
+    return c->request.result;
+}
+
+/* A cluster has no id of its own, but this namespace exists for as long as the cluster does. */
+static enum err origin_read(struct collector *c, struct why *why)
+{
+    json_t *namespace = api_get(c, "/api/v1/namespaces/kube-system");
+
+    if (!namespace)
+        return fail(why, ERR_UPSTREAM, "cannot identify the cluster: %s", c->request.why.text);
+    (void)snprintf(c->inventory->origin, sizeof c->inventory->origin, "%s",
+                   json_get_text(json_object_get(namespace, "metadata"), "uid"));
+    json_decref(namespace);
+    return OK;
 }
 
 /* `*next` is the page's continuation token, and becomes that of the next page. Both are "" at the ends. */
@@ -136,11 +160,7 @@ static enum err page_collect(struct collector *c, struct arena *a, const struct 
     const json_t *object;
     size_t i;
 
-    c->request = (struct kube_request){ .path = path, .on_done = on_page };
-    c->is_answered = false;
-    kube_submit(c->api, &c->request);
-    loop_run_until(c->api->loop, &c->is_answered);
-    json_t *page = c->request.result, *items = json_object_get(page, "items");
+    json_t *page = api_get(c, path), *items = json_object_get(page, "items");
     if (!json_is_array(items)) {
         json_decref(page);
         return fail(why, ERR_UPSTREAM, "cannot list %s: %s", path_file_name(resource->path),
@@ -170,7 +190,7 @@ static enum err resource_collect(struct collector *c, const struct resource *res
 enum err workloads_collect(const struct kube_api *api, struct inventory *ret, struct why *why)
 {
     struct collector c = { .api = api, .inventory = ret, .owners = json_object() };
-    enum err e = OK;
+    enum err e = origin_read(&c, why);
 
     for (size_t i = 0; e == OK && i < sizeof resources / sizeof *resources; i++)
         e = resource_collect(&c, &resources[i], why);

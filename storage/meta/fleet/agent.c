@@ -210,6 +210,22 @@ enum err op_agent_register(struct txn *t, const json_t *args, json_t **ret_resul
 
 /* --- agent.heartbeat --- */
 
+/* Two clusters with the same name and account would replace each other's inventory, so the first one keeps it. */
+static enum err origin_claim(struct txn *t, const struct agent *agent, const char *origin, struct why *why)
+{
+    struct sql *q = sql_txn(t, "SELECT 1 FROM agent WHERE id = ? AND origin <> ?");
+
+    sql_bind(q, "is", agent->id, origin);
+    bool is_taken = sql_row(q);
+    sql_end(q);
+    if (is_taken)
+        return fail(why, ERR_CONFLICT,
+                    "another cluster or host already reports as '%.60s'. Choose another name. If that one is "
+                    "gone, run `pantera agent delete`",
+                    agent->hostname);
+    return sql_do(t, "UPDATE agent SET origin = ? WHERE id = ? AND origin IS NULL", "si", origin, agent->id);
+}
+
 enum err op_agent_heartbeat(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *hash = arg_text(args, "hash"), *error = arg_text(args, "error");
@@ -219,6 +235,8 @@ enum err op_agent_heartbeat(struct txn *t, const json_t *args, json_t **ret_resu
     if (!json_is_object(load))
         return fail(why, ERR_BAD_REQUEST, "agent.heartbeat: bad arguments");
     enum err e = agent_of_report(t, args, &agent, why);
+    if (e == OK && arg_text(args, "origin"))
+        e = origin_claim(t, &agent, arg_text(args, "origin"), why);
     if (e != OK)
         return e;
     /* An agent that cannot read its cluster from the start has workloads too, and nobody knows them. */

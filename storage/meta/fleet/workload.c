@@ -99,3 +99,15 @@ int64_t workloads_of_agent(struct meta_reader *r, int64_t agent_id, const char *
     page_read(q, NULL, page);
     return total;
 }
+
+const char *agent_without_digests(struct meta_reader *r, struct arena *a)
+{
+    struct sql *q =
+        sql_read(r, "SELECT a.hostname FROM workload_image i CROSS JOIN workload w ON w.image_id = i.id "
+                    "CROSS JOIN agent a ON a.id = w.agent_id WHERE i.digest = '' "
+                    "AND i.pinned_digest = '' AND w.running AND a.uuid NOT NULL LIMIT 1");
+    const char *hostname = sql_row(q) ? sql_str(q, 0, a) : NULL;
+
+    sql_end(q);
+    return hostname;
+}

@@ -44,7 +44,7 @@ class Stub(http.server.BaseHTTPRequestHandler):
             value["items"] = value["sessions"] = LISTED
         if self.path.endswith("/repositories/libs"):
             value["repo"] = {"type": "file"}
-        body = json.dumps(value if self.path.startswith(("/api/v1/", "/v2/", "/panguard/")) else []).encode()
+        body = json.dumps(value if self.path.startswith(("/api/v1/", "/v2/", "/.panguard/")) else []).encode()
         self.send_response(404 if self.command == "GET" and self.path in self.server.missing else 200)
         for warning in self.server.warning_headers:
             self.send_header("Pantera-Warning", warning)

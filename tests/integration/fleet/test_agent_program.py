@@ -92,6 +92,25 @@ def test_a_partial_list_of_pods_replaces_nothing(admin, cli, kubernetes, status,
     assert len(stored(admin, "partial")) == 60
 
 
+def test_a_second_cluster_cannot_take_the_name(admin, cli, kubernetes):
+    kubernetes.objects = {"pods": [pod("web", "app:1", ONE)]}
+    cli("agent", "--once", "--name", "twin", *kubernetes.options)
+    kubernetes.objects, kubernetes.uid = {}, "second"
+    cli("agent", "--once", "--name", "twin", *kubernetes.options, code=FAILED)
+    assert "already reports as 'twin'" in cli.err and len(stored(admin, "twin")) == 1
+    admin.must("DELETE", "/agents/twin")
+    cli("agent", "--once", "--name", "twin", *kubernetes.options)
+
+
+def test_affected_says_that_a_tag_alone_does_not_tell_the_build(make_node, tmp_path):
+    """The agent also needs neither a second port nor the dialect's prefix."""
+    node = make_node({"single_port": True, "dialects": {"panguard": {"path": "/other"}}})
+    cli = Cli(tmp_path / "home", f"http://127.0.0.1:{node.port}").login()
+    for line, is_unchecked in ("app:1 web\n", True), (f"app:1 web {ONE}\n", False):
+        cli("agent", "--from", "-", stdin=line)
+        assert ("report no digests" in cli("affected", "npm:lib") + cli.err) == is_unchecked
+
+
 def table(*rows):
     rows = [("CONTAINER ID", "IMAGE", "COMMAND", "STATUS", "PORTS", "NAMES"), *rows]
     return "".join("".join(cell.ljust(80) for cell in row).rstrip() + "\n" for row in rows)
@@ -107,6 +126,7 @@ def test_lists_of_other_hosts(admin, cli):
     assert stored(admin, "host") == expected
     for text, message in [
         ("", "empty"),
+        (table(("0123456789ab", "app", "sh", "Up", "", "pinned")), "its digest may have been cut off"),
         (table(*rows)[:-2], "cut off"),
         (table(("c3", "4f6a1c2b9d0e", "sh", "Up", "", "moved")), "--no-trunc"),
         (table(*rows) + "Error: the daemon has gone away\n", "line 4"),

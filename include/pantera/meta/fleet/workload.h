@@ -47,6 +47,8 @@ struct workload_totals workload_search_list(struct workload_search *s, const str
 /* The workloads of one agent that have `text` in their namespace, name or image. Returns their number. */
 int64_t workloads_of_agent(struct meta_reader *r, int64_t agent_id, const char *text,
                            const struct workload_page *page);
+/* The name of an agent that reports a running image only by its tag, or NULL. */
+const char *agent_without_digests(struct meta_reader *r, struct arena *a);
 
 /* "Deployment shop/web" */
 const char *workload_title(struct arena *a, const struct inventory_entry *entry);
