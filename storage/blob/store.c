@@ -100,20 +100,6 @@ void blob_config_needs(const json_t *config, const struct blob_config_key *keys,
             version_need_note(need, key->since, "the key '%s' of a storage", key->name);
 }
 
-bool blob_same_location(const json_t *a, const json_t *b)
-{
-    static const char *const keys[] = {
-        "type", "path", "bucket", "account", "container", "prefix", "endpoint"
-    };
-
-    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
-        const json_t *left = json_object_get(a, keys[i]), *right = json_object_get(b, keys[i]);
-        if (left != right && !json_equal(left, right))
-            return false;
-    }
-    return true;
-}
-
 void blob_store_needs(const json_t *config, struct version_need *need)
 {
     const struct blob_ops *ops = kind_of(config, NULL);
