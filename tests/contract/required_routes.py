@@ -62,7 +62,7 @@ UNREACHABLE = {
     "GET /auth/me: 403": "one's own name needs no right",
     "GET /config/objects: 409": "a cluster that holds an older version: tests/compat",
     "POST /config/plan: 409": "a cluster that holds an older version: tests/compat",
-    "PUT /agents/{}/inventory: 409": "two reports at once: tests/unit/storage/test_fleet.c",
+    "PUT /agents/{}/inventory: 409": "two reports at once: tests/unit/jobs/test_fleet.c",
     "PUT /users/{}: 404": MAKES,
     "PUT /roles/{}: 404": MAKES,
     "PUT /roles/default/{}: 404": MAKES,

@@ -125,7 +125,8 @@ enum err agent_of_report(struct txn *t, const json_t *args, struct agent *ret, s
     sql_bind(q, "ss", arg_text(args, "uuid"), arg_text(args, "account"));
     if (agent_take(q, txn_arena(t), ret))
         return OK;
-    return fail(why, ERR_NOT_FOUND, "this account has no agent with this id; register the agent again");
+    fail(why, ERR_NOT_FOUND, "this account has no agent with this id; register the agent again");
+    return ERR_NOT_FOUND;
 }
 
 void agent_audit(struct txn *t, const char *action, const struct agent *agent, json_t *facts)
@@ -166,10 +167,12 @@ static enum err agent_insert(struct txn *t, const json_t *args, struct agent *re
     sql_bind(q, "s", account);
     bool is_full = sql_row(q) && sql_int(q, 0) >= ACCOUNT_AGENTS_MAX;
     sql_end(q);
-    if (is_full)
-        return fail(why, ERR_CONFLICT,
-                    "this account already has %d agents; delete unused ones, or use another account",
-                    ACCOUNT_AGENTS_MAX);
+    if (is_full) {
+        fail(why, ERR_CONFLICT,
+             "this account already has %d agents; delete unused ones, or use another account",
+             ACCOUNT_AGENTS_MAX);
+        return ERR_CONFLICT;
+    }
     enum err e = sql_do(t,
                         "INSERT INTO agent (id, uuid, hostname, account, os, version, tags, registered_ms) "
                         "VALUES (?, ?, ?, ?, '', '', '[]', ?)",

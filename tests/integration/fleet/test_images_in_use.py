@@ -77,6 +77,8 @@ def test_a_deletion_warns_and_leaves_the_platform_that_runs(make_node):
     answer = site.client.repo("DELETE", f"/v2/prod/app/manifests/{index.digest}")
     assert answer.status == 202 and "is in use by Deployment shop/api in eu" in answer.headers["Warning"]
     assert stored_parts(site, arm) == 3 and stored_parts(site, amd) == 0
+    move = {"to": "dev", "package": "web", "version": "1", "move": True, "dry_run": True}
+    assert "web:1 is in use" in site.client.must("POST", "/repositories/prod/copy", move)["warnings"][0]
     assert "in use" in str(site.client.must("DELETE", "/repositories/prod?dry_run=true")["warnings"])
     answer = site.reader().api("DELETE", "/repositories/prod/packages", {"path": "web"})
     assert "web%20is%20in%20use%20by%201%20workload" in answer.headers["Pantera-Warning"], answer

@@ -2,7 +2,7 @@
 /* The fleet: what the leader checks at the moment of a commit, and inventories that are written in steps. */
 #include "pantera/format.h"
 
-#include "fx_meta.h"
+#include "unit/storage/fx_meta.h"
 
 #include "pantera/meta/artifacts/eviction.h"
 
