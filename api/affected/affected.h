@@ -50,6 +50,8 @@ struct affected {
     json_t *packages;         /* {format, package, versions} by family and key */
     json_t *named;            /* the keys of `packages` that a question has named itself */
     bool has_campaign;        /* among the questions */
+    bool has_skipped_members; /* of a campaign, so an empty answer proves nothing */
+    json_t *digests;          /* of campaigns, as keys; only workloads are searched for them */
     enum err name_err;        /* the name looks wrong, so "nobody" would mislead */
     struct contents_search *contents;
     struct workload_search *workloads;

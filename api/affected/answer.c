@@ -60,7 +60,9 @@ static const char *verdict_of(const struct affected *f)
         return "affected";
     if (f->totals[LIST_CONTAINED] || json_object_size(f->gaps.hosted_repos))
         return "possibly_affected";
-    return f->totals[LIST_RUNNING] ? "affected" : "none_found"; /* an image from another registry */
+    if (f->totals[LIST_RUNNING]) /* an image from another registry, or a campaign's digest */
+        return "affected";
+    return f->has_skipped_members ? "possibly_affected" : "none_found";
 }
 
 static json_t *list_json(const struct affected *f, enum affected_list list)
@@ -172,6 +174,7 @@ static void affected_begin(struct http_request *req, json_t *questions, bool is_
                             .advisories = json_in(a, json_array()),
                             .packages = json_in(a, json_object()),
                             .named = json_in(a, json_object()),
+                            .digests = json_in(a, json_object()),
                             .gaps = { .unchecked_families = json_in(a, json_object()),
                                       .scanned_families = json_in(a, json_object()),
                                       .hosted_repos = json_in(a, json_object()),

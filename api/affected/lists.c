@@ -419,6 +419,17 @@ static void on_package_with_gaps(const struct contents_holder *h, void *visit)
         gaps_count(visit);
 }
 
+static void digests_search(struct affected *f)
+{
+    const json_t *unused;
+    const char *digest;
+
+    json_object_foreach (f->digests, digest, unused) {
+        workload_search_label(f->workloads, item_new(NULL, digest, NULL));
+        workload_search_digest(f->workloads, digest);
+    }
+}
+
 static void workloads_list(struct affected *f)
 {
     const struct workload_page page = {
@@ -447,6 +458,8 @@ void affected_lists_make(struct affected *f)
         f->workloads = workload_search_new(f->reader, f->arena);
     json_object_foreach (f->packages, key, package)
         package_search(f, key, package);
+    if (f->workloads)
+        digests_search(f);
     contents_each_image(f->reader, on_image, &visit);
     const char *documents = contents_search_documents(f->contents);
     if (documents)

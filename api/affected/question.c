@@ -56,7 +56,12 @@ static enum err advisory_read(struct affected *f, const char *id, struct why *wh
     return OK;
 }
 
-/* A campaign is the list of its packages. They come from blocks and reports, which not everybody may see. */
+static const char *member_digest(const struct affected *f, const json_t *member)
+{
+    return arena_printf(f->arena, "sha256:%s", json_get_text(member, "key"));
+}
+
+/* A campaign's packages and digests come from blocks and reports, which not everybody may see. */
 static enum err campaign_read(struct affected *f, const char *name, const char *versions, struct why *why)
 {
     struct threat_filter filter = { 0 };
@@ -76,7 +81,10 @@ static enum err campaign_read(struct affected *f, const char *name, const char *
                     filter.campaign);
     f->has_campaign = true;
     json_array_foreach (members, i, member) {
-        if (strcmp(json_get_text(member, "type"), "package") != 0) {
+        const char *type = json_get_text(member, "type");
+        if (strcmp(type, BLOCK_DIGEST) == 0)
+            json_object_set_new(f->digests, member_digest(f, member), json_null());
+        if (strcmp(type, "package") != 0) {
             unchecked++;
             continue;
         }
@@ -84,11 +92,13 @@ static enum err campaign_read(struct affected *f, const char *name, const char *
                                       json_get_text(member, "versions"));
         json_object_set_new(f->named, key, json_null());
     }
+    f->has_skipped_members |= unchecked > 0;
     if (unchecked)
         json_array_append_new(
             f->unchecked,
             json_pack("{s:s, s:o}", "kind", "campaign", "message",
-                      json_sprintf("the digests, upstreams and IP addresses of the campaign %s (%zu)",
+                      json_sprintf("the digests, upstreams and IP addresses of the campaign %s (%zu); "
+                                   "digests are compared only with the images that agents report",
                                    filter.campaign, unchecked)));
     return OK;
 }

@@ -68,14 +68,26 @@ static struct offers *offers_of(struct threat_scan *s, const struct image_place 
     return s->offers[s->offers_count++].offers;
 }
 
-static void blocks_check(struct threat_scan *s, const struct image_place *place)
+static void name_blocks_check(struct threat_scan *s, const struct image_place *place, const char *name)
 {
     const json_t *unused;
     const char *version;
 
     json_object_foreach (place->versions, version, unused)
         threat_note(s, THREAT_BLOCKED, SEVERITY_HIGH,
-                    offers_image_block(offers_of(s, place), s->reader, place->repo_id, place->name, version));
+                    offers_image_block(offers_of(s, place), s->reader, place->repo_id, name, version));
+}
+
+/* An image that is not stored here may come through the cache of another registry, which can put any folders
+ * before its name. As in workload_search_package, a name without a folder stands for the official image. */
+static void blocks_check(struct threat_scan *s, const struct image_place *place)
+{
+    name_blocks_check(s, place, place->name);
+    if (place->manifest)
+        return;
+    for (const char *name = place->name, *slash; (slash = strchr(name, '/')); name = slash + 1)
+        if (strchr(slash + 1, '/') || strncmp(name, "library/", strlen("library/")) == 0)
+            name_blocks_check(s, place, slash + 1);
 }
 
 static void finding_check(struct threat_scan *s, const struct component_finding *found, int64_t repo_id)

@@ -231,6 +231,21 @@ void workload_search_image(struct workload_search *s, int64_t repo_id, const cha
         workload_search_file(s, repo_id, manifest);
 }
 
+void workload_search_digest(struct workload_search *s, const char *digest)
+{
+    if (s->is_idle)
+        return;
+    digest_search(s, digest);
+    struct sql *q = search_sql(
+        s, "SELECT f.repo_id, f.path FROM (SELECT file_id FROM content_image WHERE digest = ?1 UNION "
+           "SELECT file_id FROM content_blob WHERE digest = ?1) d "
+           "CROSS JOIN content_file f ON f.id = d.file_id WHERE f.path NOT NULL");
+    sql_bind(q, "s", digest);
+    while (sql_row(q))
+        workload_search_file(s, sql_int(q, 0), sql_str(q, 1, NULL));
+    sql_end(q);
+}
+
 /* A manifest that has not been read yet may list the blob too. */
 void search_blob(struct workload_search *s, int64_t repo_id, const char *name, const char *digest)
 {

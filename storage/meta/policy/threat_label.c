@@ -144,8 +144,9 @@ enum err threat_labels_read(struct arena *a, const json_t *report, json_t **ret,
     "END, 'first_ms', first_ms, 'last_ms', last_ms, 'iocCount', iocs, 'mitreIds', json(ifnull(ids, '[]')), " \
     "'tags', json(tags)) FROM summary LEFT JOIN technique USING (name) ORDER BY last_ms DESC, name"
 #define MEMBERS                                                                                              \
-    "SELECT json_object('type', " TYPE ", 'kind', kind, 'package', package, 'versions', versions, "          \
-    "'first_ms', min(first_ms)) FROM mention GROUP BY kind, key, versions ORDER BY min(first_ms), key"
+    "SELECT json_object('type', " TYPE ", 'kind', kind, 'key', key, 'package', package, "                    \
+    "'versions', versions, 'first_ms', min(first_ms)) FROM mention GROUP BY kind, key, versions "            \
+    "ORDER BY min(first_ms), key"
 
 #define NO_BLOCKS "(SELECT *, NULL campaign FROM block WHERE false)"
 #define WITH_LABELS TABLES("labels", "campaign", "campaign_block")

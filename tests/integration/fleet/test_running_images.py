@@ -181,3 +181,41 @@ def test_the_policy_selects_events_and_agents_never_vote(site):
     assert [data["name"] for _, data in events_of(site.client, "policy_created")] == ["strict"]
     wait_raised(site, "voter-0", ("host.example/prod/old:1", "vulnerable"))
     assert data_of(ask(site.client, "GET", "/iocs")) == []
+
+
+@pytest.mark.long
+def test_affected_finds_the_digests_of_a_campaign(make_node):
+    site = FleetSite(make_node())
+    platform = site.push("prod/app", image_of("amd", b"amd"))
+    index = site.push("prod/app", index_of(platform), "1")
+    site.wait_read(index, platform)
+    foreign = sha(b"foreign")
+    for digest in (index.digest, foreign):
+        site.client.must("POST", "/blocks", {"digest": digest, "reason": "miner", "campaign": "worm"})
+
+    def answer():
+        found = site.client.must("GET", "/affected?q=campaign:worm")
+        assert "campaign" in [gap["kind"] for gap in found["unchecked"]]
+        return found["verdict"], sorted(item["workload"] for item in found["running"]["items"])
+
+    assert answer() == ("possibly_affected", [])
+    site.agent.report(workload("tag", "host.example/prod/app:1", running=False),
+                      workload("platform", "other.example/copy:1", platform.digest),
+                      workload("foreign", "other.example/tool:1", foreign),
+                      workload("pinned", f"other.example/tool@{foreign}"),
+                      workload("clean", "other.example/tool:2", sha(b"clean")))
+    assert answer() == ("affected", ["foreign", "pinned", "platform", "tag"])
+
+
+@pytest.mark.long
+def test_a_block_by_name_reaches_images_behind_a_prefix(make_node):
+    site = FleetSite(make_node())
+    blocked = ["nginx:1.25", "hub.example/library/nginx:1.25", "cache.example/hub/library/nginx:1.25",
+               "cache.example/ghcr/tools/scanner:1.25"]
+    others = ["hub.example/someone/nginx:1.25", "hub.example/library/nginx:1.26",
+              "cache.example/mytools/scanner:1.25"]
+    for name in ("nginx", "tools/scanner"):
+        block = {"format": "docker", "package": name, "versions": "1.25", "reason": "backdoor"}
+        site.client.must("POST", "/blocks", block)
+    site.agent.report(*(workload(f"w{n}", image) for n, image in enumerate(blocked + others)))
+    wait_raised(site, "eu", *((image, "blocked") for image in blocked))

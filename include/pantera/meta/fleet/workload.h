@@ -22,6 +22,8 @@ void workload_search_label(struct workload_search *s, json_t *label);
 void workload_search_file(struct workload_search *s, int64_t repo_id, const char *path);
 /* The same, but a tag also stands for the other tags of its manifest. */
 void workload_search_image(struct workload_search *s, int64_t repo_id, const char *path);
+/* Adds the images that have this digest, or a part that has it, even if no repository has them. */
+void workload_search_digest(struct workload_search *s, const char *digest);
 /* Adds the references to versions of an image, even if no repository has them. False: there are none. */
 bool workload_search_package(struct workload_search *s, const struct block_subject *wanted);
 /* These two add all references to the repository's images with this name, or in this folder. */

@@ -36,7 +36,7 @@ enum threat_count {
     THREAT_TRENDS,    /* category, current, previous */
     THREAT_ADDRESSES, /* address; those with the verdict "malicious" */
     CAMPAIGN_LIST,    /* id, status, severity, first_ms, last_ms, iocCount, mitreIds, tags; latest first */
-    CAMPAIGN_MEMBERS, /* type, kind, package, versions, first_ms; oldest first */
+    CAMPAIGN_MEMBERS, /* type, kind, key, package, versions, first_ms; oldest first */
 };
 /* Returns an array of objects that belongs to the arena. */
 json_t *threat_count(struct meta_reader *r, struct arena *a, enum threat_count what,
