@@ -15,6 +15,7 @@
 #include "pantera/base/text.h"
 #include "pantera/http/record.h"
 #include "pantera/meta/artifacts/upstream.h"
+#include "pantera/meta/fleet/need.h"
 #include "src/registry/index/derived.h"
 #include "src/registry/index/earlier.h"
 #include "src/registry/index/memo.h"
@@ -413,6 +414,13 @@ static struct path_rules source_rules(struct source *s, const struct repo *repo)
     return rules;
 }
 
+/* A workload must be able to start again after upstream has removed its image. This takes several queries, so
+ * ask only when upstream has not given the document. */
+static bool is_in_use(struct source *s)
+{
+    return image_need_of(s->worker->reader, &s->arena, s->repo.id, s->path, NEED_REPORTED).summary != NULL;
+}
+
 /* Upstream does not give the document: opens the next form of it, or ends with `o`. Object stores refuse a
  * file that they lack. In an outage, only a stored form helps. */
 static void open_instead(struct source *s, const struct repo *repo, struct outcome o)
@@ -455,8 +463,11 @@ static bool vanished_forget(struct source *s)
 
 static void source_settle(struct source *s, const struct repo *repo, struct flight_view *v)
 {
-    const struct path_rules rules = source_rules(s, repo);
-    enum answer answer = flight_settle(v, repo, s->path, is_cached(s), &rules);
+    struct path_rules rules = source_rules(s, repo);
+    bool has_copy = is_cached(s);
+
+    rules.keeps_vanished |= has_copy && v->outcome.err && is_in_use(s);
+    enum answer answer = flight_settle(v, repo, s->path, has_copy, &rules);
 
     if (answer == ANSWER_COPY && v->outcome.err &&
         s->earlier) /* The current copy's content will never come. */
@@ -638,6 +649,8 @@ static void open_or_ask(struct source *s, const struct repo *repo)
 
     if (plan == PLAN_NOT_FOUND && path_doubt_if_listed(s->worker, &s->arena, repo, s->document, s->path))
         plan = path_plan(s->worker, repo, s->path, has_copy, &rules);
+    if (plan == PLAN_NOT_FOUND && has_copy && is_in_use(s))
+        plan = PLAN_SERVE;
     if (s->is_patient && path_is_stale(repo->id, s->path) && flight_is_running(repo->id, s->path))
         plan = PLAN_ASK; /* Another request has stopped waiting for this flight. */
     switch (plan) {

@@ -11,6 +11,7 @@
 #include "storage/meta/fleet/internal.h"
 
 #define BLOBS "/_blobs/"
+#define REFERRERS "/_referrers/"
 enum { COUNTED_MAX = 100 };
 
 /* --- the workloads --- */
@@ -91,18 +92,32 @@ static const char *image_repository_type(struct workload_search *s, int64_t repo
     return type && *type_versions(type) ? type : NULL;
 }
 
-static struct image_need need_find(struct workload_search *s, int64_t repo_id, const char *path,
+/* The manifest whose referrers the file lists, in a hidden folder. NULL: it is no such list. */
+static const char *listed_subject(struct arena *a, const char *path)
+{
+    bool is_list = *path == '.' && strstr(path, REFERRERS);
+
+    return is_list ? text_replace(a, strchr(path, '/') + 1, REFERRERS, "/_manifests/") : NULL;
+}
+
+/* A hosted repository keeps blobs and attachments as long as their manifest. A proxy deletes file by file. */
+static struct image_need need_find(struct workload_search *s, int64_t repo_id, const char *file,
                                    enum need_scope scope)
 {
+    const char *subject = listed_subject(s->arena, file), *path = subject ? subject : file;
     const char *type = *path != '.' && strstr(path, "/_") ? image_repository_type(s, repo_id) : NULL;
     const char *blob = strstr(path, BLOBS);
 
-    if (!type || (blob ? !type_is_proxy(type) : !image_reference_at(s->arena, path).package))
+    if (!type || ((blob || subject) && !type_is_proxy(type)))
+        return (struct image_need){ 0 };
+    if (!blob && !image_reference_at(s->arena, path).package)
         return (struct image_need){ 0 };
     workload_search_init(s);
     if (blob)
         search_blob(s, repo_id, arena_strndup(s->arena, path, (size_t)(blob - path)),
                     text_replace(s->arena, blob + strlen(BLOBS), "/", ":"));
+    else if (type_is_proxy(type))
+        search_with_subjects(s, repo_id, path);
     else
         workload_search_file(s, repo_id, path);
     struct image_need need = need_of_matches(s);

@@ -246,6 +246,69 @@ void workload_search_digest(struct workload_search *s, const char *digest)
     sql_end(q);
 }
 
+/* A tag like cosign's "sha256-HEX.sig" belongs to the manifest with that digest. False: it is another tag. */
+static bool tag_subject_add(struct arena *a, const char *tag_path, json_t *subjects)
+{
+    struct image_reference tag = image_reference_at(a, tag_path);
+
+    if (strncmp(tag.version, "sha256-", strlen("sha256-")) != 0)
+        return false;
+    const char *digest = arena_printf(a, "sha256:%.64s", tag.version + strlen("sha256-"));
+    json_object_set_new(subjects, image_reference_path(a, tag.package, digest), json_null());
+    return true;
+}
+
+static bool is_attachment(struct workload_search *s, int64_t repo_id, const char *manifest)
+{
+    struct sql *q = search_sql(s, "SELECT 1 FROM content_file WHERE repo_id = ? AND path = ? "
+                                  "AND kind = '" CONTENT_OTHER "'");
+
+    sql_bind(q, "is", repo_id, manifest);
+    bool found = sql_row(q);
+    sql_end(q);
+    return found;
+}
+
+/* A proxy does not record the subjects of referrers, so these count for every image of their name. */
+static void subjects_add(struct workload_search *s, struct arena *a, int64_t repo_id, const char *path,
+                         json_t *subjects)
+{
+    struct image_reference image = image_reference_at(a, path);
+    bool has_subject = false;
+
+    if (!image.package)
+        return;
+    if (image.is_tag) {
+        tag_subject_add(a, path, subjects);
+        return;
+    }
+    struct manifest_name name = manifest_name_of(a, repo_id, path);
+    struct sql *q = search_sql(s, SELECT_TAGS);
+    manifest_tags_bind(q, a, &name);
+    while (sql_row(q))
+        has_subject |= tag_subject_add(a, sql_str(q, 0, a), subjects);
+    sql_end(q);
+    if (!has_subject && is_attachment(s, repo_id, path))
+        workload_search_name(s, repo_id, image.package);
+}
+
+void search_with_subjects(struct workload_search *s, int64_t repo_id, const char *path)
+{
+    struct arena a;
+
+    if (s->is_idle)
+        return;
+    arena_init(&a);
+    json_t *found = json_in(&a, json_pack("{s:n}", path));
+    /* An attachment can have attachments too. New keys come last, so the loop visits them. */
+    for (void *at = json_object_iter(found); at && json_object_size(found) < RELATIVES_MAX;
+         at = json_object_iter_next(found, at)) {
+        workload_search_file(s, repo_id, json_object_iter_key(at));
+        subjects_add(s, &a, repo_id, json_object_iter_key(at), found);
+    }
+    arena_release(&a);
+}
+
 /* A manifest that has not been read yet may list the blob too. */
 void search_blob(struct workload_search *s, int64_t repo_id, const char *name, const char *digest)
 {
@@ -258,7 +321,7 @@ void search_blob(struct workload_search *s, int64_t repo_id, const char *name, c
            "WHERE +repo_id = ?1 AND instr(path, ?2 || '" MANIFESTS "') = 1");
     sql_bind(q, "iss", repo_id, name, digest);
     while (sql_row(q))
-        workload_search_file(s, repo_id, sql_str(q, 0, NULL));
+        search_with_subjects(s, repo_id, sql_str(q, 0, NULL));
     sql_end(q);
 }
 

@@ -1,14 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """Nothing deletes an image that is in use."""
 import contextlib
+import json
 
 import pytest
 
-from fake_clock import backdate
+from fake_clock import backdate, stopped_replica
 from fleet import Agent, FleetSite, events_of, workload
-from image_group import ImageGroup
+from image_group import ImageGroup, referrer, signature
 from image_site import image_of, index_of
-from oci import sha
+from oci import OCI_INDEX, sha
 from pantera import figure_of, wait_until
 from upstream import Upstream
 
@@ -155,3 +156,82 @@ def test_a_cache_keeps_what_workloads_need(make_node, cleanup):
         wait_until("the cleanup", lambda: not any(word in path for word in unused for path in site.paths()))
         upstream.files.clear()
         assert site.pull("mirror/library/web", "1") == index.digest
+
+
+@pytest.mark.long
+def test_a_proxy_keeps_a_tag_in_use_that_upstream_has_removed(make_node):
+    with contextlib.closing(Upstream()) as upstream:
+        site = FleetSite(make_node())
+        group = ImageGroup(site.nodes[0], upstream, cache={"metadata": {"ttl": "1s"}})
+        for tag in ("used", "idle"):
+            group.offer("library/web", image_of(tag, tag.encode()), tag)
+            site.pull("mirror/library/web", tag)
+        site.agent.report(workload("web", "web:used"))
+        upstream.files.clear()
+        wait_until("the idle tag is gone", lambda: group.status("library/web", "idle") == 404, pause=0.1)
+        for repo in ("mirror", "all"):
+            site.pull(f"{repo}/library/web", "used")
+
+        # Once upstream's 404 is remembered, the copy expires again.
+        group.offer("library/web", image_of("clock", b"clock"), "clock")
+        site.pull("mirror/library/web", "clock")
+        upstream.files.clear()
+        wait_until("another expiry", lambda: group.status("library/web", "clock") == 404, pause=0.1)
+        site.pull("all/library/web", "used")
+        site.agent.report()
+        wait_until("the tag is gone", lambda: group.status("library/web", "used") == 404, pause=0.1)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("cleanup", ["eviction", "retention"])
+def test_a_proxy_keeps_the_attachments_of_an_image_in_use(make_node, cleanup):
+    with contextlib.closing(Upstream()) as upstream:
+        site = FleetSite(make_node({"gc": {"interval": "100ms"}}))
+        group = ImageGroup(site.nodes[0], upstream)
+        images, notes = {}, {}
+        for name in ("team/used", "team/idle"):
+            image = images[name] = group.offer(name, image_of(name, name.encode()), "1")
+            note = notes[name] = group.offer(name, referrer(image))
+            group.offer(name, signature(name), image.sig)
+            listed = {"schemaVersion": 2, "mediaType": OCI_INDEX, "manifests": [note.descriptor]}
+            upstream.files[f"v2/{name}/referrers/{image.digest}"] = json.dumps(listed).encode()
+            for reference in ("1", image.sig, note.digest):
+                site.pull(f"mirror/{name}", reference)
+            assert site.client.repo("GET", f"/v2/mirror/{name}/referrers/{image.digest}").json()["manifests"]
+        wait_until("the manifests are read",
+                   lambda: not site.select("SELECT 1 FROM content_file WHERE due_ms IS NOT NULL"))
+        site.agent.report(workload("web", "team/used:1"))
+
+        def files_of(name):
+            return {path for path in site.paths() if name in path}
+
+        needed = files_of("team/used")
+        config = site.client.must("GET", "/repositories/mirror")["repo"]
+        change = {"quota": 1} if cleanup == "eviction" else {"retention": [{"older_than": "1d"}]}
+        site.client.must("PUT", "/repositories/mirror", {"repo": config | change})
+        if cleanup == "retention":
+            with stopped_replica(site.nodes[0]) as db:
+                db.execute("UPDATE artifact SET modified_ms = modified_ms - 900000000")
+            site.client = site.nodes[0].admin()
+            site.run_retention()
+        wait_until("the cleanup", lambda: not files_of("team/idle/_blobs"))
+        assert files_of("team/used") == needed
+        upstream.files.clear()
+        for reference in ("1", images["team/used"].sig, notes["team/used"].digest):
+            site.pull("mirror/team/used", reference)
+
+
+@pytest.mark.long
+def test_a_move_warns_like_a_deletion(make_node):
+    site = FleetSite(make_node())
+    for tag in ("used", "idle"):
+        site.push("dev/app", image_of(tag, tag.encode()), tag)
+    site.agent.report(workload("web", "host.example/dev/app:used"))
+
+    def warnings(tag, **options):
+        order = {"to": "prod", "package": "app", "version": tag, **options}
+        return site.client.must("POST", "/repositories/dev/copy", order).get("warnings", [])
+
+    assert warnings("used") == warnings("idle", move=True) == []
+    expected = ["app:used is in use by Deployment shop/web in eu, which may fail to start again"]
+    assert warnings("used", move=True, dry_run=True) == warnings("used", move=True) == expected

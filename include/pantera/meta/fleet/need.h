@@ -20,8 +20,8 @@ enum need_scope {
     NEED_POSSIBLE, /* also, every image is needed while an inventory is outdated */
 };
 
-/* `path` is a tag, a manifest, or a blob of a proxy. Other files are never needed: a hosted blob stays as
- * long as a manifest names it. */
+/* `path` is a tag, a manifest, or a proxy's blob or list of referrers. In a proxy, an image's attachments are
+ * needed with it. Other files never are: a hosted blob stays as long as a manifest names it. */
 struct image_need image_need_of(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
                                 enum need_scope scope);
 /* NEED_REPORTED for all images in a folder; "" is the whole repository. */
