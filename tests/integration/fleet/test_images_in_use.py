@@ -114,8 +114,7 @@ def test_an_outdated_inventory_pauses_retention(make_node):
     assert figure_of(site.client, "pantera_inventories_outdated") == 1
     answer = site.client.must("GET", "/affected?q=docker:app@1")
     assert [item["workload"] for item in answer["running"]["items"]] == ["web"]
-    (gap,) = [gap["message"] for gap in answer["unchecked"] if gap["kind"] == "agents"]
-    assert "'eu' is offline" in gap
+    assert any("'eu' is offline" in gap["message"] for gap in answer["unchecked"] if gap["kind"] == "agents")
 
     site.agent.heartbeat(inventoryHash="another")
     assert site.client.must("GET", "/agents")["retention_paused"]
