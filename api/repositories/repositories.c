@@ -337,7 +337,9 @@ void repositories_delete(struct http_request *req)
 {
     const struct principal *p = req->principal;
     json_t *args = json_pack("{s:s, s:s}", "name", req->params[0], "by", p->name);
-    const struct repo *repo = registry_repo(worker_of(req)->registry, req->params[0]);
+    /* The draft of a plan has neither a registry nor workloads. */
+    const struct repo *repo =
+        req->call->draft ? NULL : registry_repo(worker_of(req)->registry, req->params[0]);
 
     if (repo)
         registry_warn_if_needed(req, repo, "", true);
