@@ -8,7 +8,7 @@
 #include "pantera/meta/fleet/workload.h"
 #include "pantera/worker/periodic.h"
 
-/* No repository's name begins with a dot, so this prefix of Panguard's dialect also works on a shared port. */
+/* No repository's name begins with a dot, so this prefix of the dialect also works on a shared port. */
 #define AGENT_PREFIX "/.panguard"
 #define AGENT_ROUTES AGENT_PREFIX "/api/agents"
 

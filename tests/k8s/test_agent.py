@@ -40,7 +40,8 @@ class Site:
         return run("bash", "-eo", "pipefail", "-c", f"{path}\n{text}", PANTERA_URL=self.url, **self.env)
 
     def get(self, path):
-        return json.loads(run("curl", "-sSf", "-u", f"{USER}:{PASSWORD}", f"{self.url}/api/v1{path}"))
+        options = ["-sSf", "-u", f"{USER}:{PASSWORD}", "-H", "Last-Event-ID: 0"]
+        return json.loads(run("curl", *options, f"{self.url}/api/v1{path}"))
 
     def push(self, tag):
         layout = f"{STATE}/pause/layout"
@@ -60,7 +61,7 @@ def _site(values_file, tmp_path):
     yield site
     print(kubectl("-n", "pantera-agent", "logs", "deployment/pantera-agent", check=False))
     run("helm", "uninstall", "pantera-agent", "-n", "pantera-agent", check=False)
-    kubectl("delete", "namespace", NAMESPACE, "pantera-agent", "--wait=false", check=False)
+    kubectl("delete", "namespace", NAMESPACE, "pantera-agent", check=False)
     site.process.terminate()
     site.process.wait()
 
@@ -130,6 +131,7 @@ def test_retention_keeps_what_runs_and_a_block_finds_it(site):
     (found,) = json.loads(site.shell("pantera affected docker:app@1 --json"))["running"]["items"]
     place = [found[key] for key in ("cluster", "namespace", "kind", "workload", "running")]
     assert place == ["prod", NAMESPACE, "Deployment", "web", True]
+    site.shell("pantera block remove 1")  # The list of tags leaves out blocked ones.
 
     kubectl("-n", "pantera-agent", "scale", "deployment/pantera-agent", "--replicas=0")
     wait_until("the pause", lambda: site.get("/agents")["retention_paused"])
