@@ -138,4 +138,4 @@ def test_retention_keeps_what_runs_and_a_block_finds_it(site):
     site.push("5")
     assert "prod" in site.shell("pantera retention run || true")
     assert site.tags() == {"1", "2", "4", "5"}
-    assert "prod" in site.shell("pantera affected docker:app@1").split("Not checked")[1]
+    assert re.search("Not checked.*'prod' is offline", site.shell("pantera affected docker:app@1"))

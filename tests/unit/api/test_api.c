@@ -265,13 +265,13 @@ static void pages_are_forgiving(void **state)
         const char *query;
         int page, size, items;
     } asked[] = {
-        { "", 0, 20, 4 },
+        { "", 0, 20, 5 },
         { "?page=-1&size=1", 0, 1, 1 },
-        { "?page=x&size=0", 0, 20, 4 },
-        { "?size=100000", 0, 100, 4 },
+        { "?page=x&size=0", 0, 20, 5 },
+        { "?size=100000", 0, 100, 5 },
         { "?page=7", 7, 20, 0 },
-        { "?size=-5", 0, 20, 4 },
-        { "?page=99999999999999999999", 0, 20, 4 },
+        { "?size=-5", 0, 20, 5 },
+        { "?page=99999999999999999999", 0, 20, 5 },
         { "?q=READ", 0, 20, 1 },
     };
     for (size_t i = 0; i < sizeof asked / sizeof *asked; i++) {

@@ -247,8 +247,8 @@ static void values_must_fit_together(void **state)
     assert_refused("meta: {http_server: {proxy_protocol: true}}",
                    "pantera.yml:1: meta.http_server.proxy_protocol: needs "
                    "meta.http_server.trusted_proxies too");
-    assert_refused("meta: {storage: {type: gcs}}",
-                   "pantera.yml:1: meta.storage.type: expected fs or s3, got 'gcs'");
+    assert_refused("meta: {storage: {type: tape}}",
+                   "pantera.yml:1: meta.storage.type: expected fs, s3, azure or gcs, got 'tape'");
     assert_refused("meta: {storage: {type: s3}}",
                    "pantera.yml:1: meta.storage.type: needs meta.storage.bucket too");
     assert_refused("meta: {cluster: {listen: \"h:1\", cert: c, key: k, ca: a}}",

@@ -517,7 +517,7 @@ static void a_statement_that_does_not_fit_gives_no_rows(void **state)
 static void a_statement_in_use_gets_a_twin(void **state)
 {
     struct pair *p = *state;
-    static const char text[] = "SELECT name FROM role ORDER BY name";
+    static const char text[] = "SELECT name FROM role WHERE name IN ('a', 'b') ORDER BY name";
     size_t size;
     meta_batch_begin(p->leader.meta);
     assert_int_equal(run(p, "role.put", role("a", "read")), OK);
