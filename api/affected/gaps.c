@@ -183,7 +183,7 @@ static void content_gaps(struct affected *f)
         gap_add(f, "images", "%s with unknown contents; run `pantera scan`",
                 count_text(f, gaps->images, "image"));
     if (gaps->platforms)
-        gap_add(f, "platforms", "%s with a platform that has no list of its packages; run `pantera scan`",
+        gap_add(f, "platforms", "%s with a platform whose contents are unknown; run `pantera scan`",
                 count_text(f, gaps->platforms, "image"));
     if (gaps->images_without_base)
         gap_add(f, "bases", "%s whose SBOM lists no package of a base image; run `pantera scan`",

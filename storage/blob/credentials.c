@@ -655,6 +655,8 @@ static const struct kind {
 static const struct kind *kind_of(const json_t *storage)
 {
     const json_t *config = json_object_get(storage, "credentials");
+    if (!storage) /* Upstreams in AWS have no storage, and use the default chain. */
+        return &kinds[0];
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
         if (strcmp(kinds[i].store, json_get_text(storage, "type")) == 0 &&
             (!config || strcmp(kinds[i].name, json_get_text(config, "type")) == 0))

@@ -9,8 +9,9 @@ import {card, notice} from '../../ui/parts.js';
 const fixText = ({fixed}) => (fixed ? t('finding.fixed in', {version: fixed}) : t('finding.no fix'));
 
 /** The most common gap gets the next step instead of the server's words. @type {(text: string) => string} */
-const gapText = (text) =>
-    text.endsWith('(no SBOM is attached)') ? t('finding.not scanned') : t('finding.unchecked', {text});
+const gapText = (text) => text === 'the contents are unknown: no SBOM is attached' ?
+    t('finding.not scanned') :
+    t('finding.unchecked', {text});
 
 /** @type {(gaps: string[]) => Content} */
 export const gapList = (gaps) => gaps.map((text) => h('p', null, gapText(text)));

@@ -54,8 +54,7 @@ static enum err gaps_check(struct copy_gate *g, const struct contents_report *re
 
     if (!problem && !report->has_sbom && !report->unscannable) {
         problem = "it has no SBOM";
-        json_array_append_new(report->unchecked,
-                              json_string("Pantera cannot tell which packages it contains (it has no SBOM)"));
+        json_array_append_new(report->unchecked, json_string("the contents are unknown: it has no SBOM"));
     }
     if (!problem && contents_are_foreign(report->unscannable)) {
         problem = report->unscannable;

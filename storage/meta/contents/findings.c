@@ -463,8 +463,7 @@ static json_t *draft_gaps(const struct report_draft *d, json_t *uncovered)
     json_t *gaps = json_in(d->arena, json_array());
 
     if (d->report.problem)
-        json_array_append_new(
-            gaps, json_sprintf("Pantera cannot tell which packages it contains (%s)", d->report.problem));
+        json_array_append_new(gaps, json_sprintf("the contents are unknown: %s", d->report.problem));
     if (d->report.unscannable)
         json_array_append_new(gaps,
                               json_sprintf("no scanner can read the contents: %s", d->report.unscannable));

@@ -197,7 +197,7 @@ def test_a_target_refuses_findings_and_unknown_contents_until_they_are_waived(be
         assert admin.repo("GET", f"/v2/{target}/web/manifests/{tag}").status == 404
         admin.must("POST", "/waivers", {"advisory": waived, "repo": target, "reason": "accepted"})
         assert promote(tag).status == 200
-    assert "no SBOM is attached" in promote("bare").json()["warnings"][0]
+    assert "unknown" in promote("bare").json()["warnings"][0]
     admin.must("POST", "/blocks", {"format": "npm", "package": "gated", "reason": "stolen"})
     assert promote("1").status == 403
 
