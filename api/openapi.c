@@ -367,10 +367,10 @@ void openapi_inputs_init(void)
         check(input != NULL); /* every handler needs an entry in api/schemas */
         json_object_del(input, "answers");
         json_object_set_new(input, "query", query_schema(route, entry, all));
-        if (route->method == HTTP_M_GET || is_file || json_flag_at(entry, "form"))
-            json_object_del(input, "body");
-        else
-            json_object_set_new(input, "body", body ? schema_of(body) : json_pack("{s:{}}", "properties"));
+        json_object_del(input, "body");
+        if (route->method != HTTP_M_GET && !is_file)
+            json_object_set_new(input, json_flag_at(entry, "form") ? "own_body" : "body",
+                                body ? schema_of(body) : json_pack("{s:{}}", "properties"));
         references_resolve(input, json_object_get(all, "schemas"));
         json_object_set_new(inputs, route->name, input);
     }

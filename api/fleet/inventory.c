@@ -12,10 +12,11 @@
 #include "api/fleet/fleet.h"
 #include "api/internal.h"
 #include "pantera/base/buf.h"
+#include "pantera/base/schema.h"
 #include "pantera/base/work.h"
 #include "pantera/worker/task.h"
 
-enum { HASH_BYTES_MAX = 128, NAME_BYTES_MAX = 512, IMAGE_BYTES_MAX = 1024, CHANGES_AT_ONCE = 500 };
+enum { IMAGE_BYTES_MAX = 1024, CHANGES_AT_ONCE = 500 };
 
 struct change {
     struct inventory_entry entry;
@@ -28,8 +29,10 @@ struct inventory_upload {
     struct work work;
     bool is_on_pool;
     const char *agent_key, *data_dir;
+    const json_t *schema;
     enum err err;
     struct why why;
+    const char *wrong_field; /* or NULL */
 
     struct agent agent;
     const char *hash;
@@ -68,58 +71,54 @@ static const char *image_shorten(struct arena *a, const char *image)
 static enum err entry_read(struct arena *a, const json_t *item, size_t i, struct inventory_entry *ret,
                            struct why *why)
 {
-    static const char *const names[] = { "namespace", "kind", "name" };
-    const char **const places[] = { &ret->namespace, &ret->kind, &ret->name };
-    const json_t *running = json_object_get(item, "running");
-    const char *image = json_string_at(item, "image");
-    bool is_bad = false;
-    const char *digest = api_string(item, "digest", &is_bad);
+    const char *digest = json_get_text(item, "digest");
 
-    for (size_t k = 0; k < sizeof names / sizeof *names; k++) {
-        const char *text = json_string_at(item, names[k]);
-        if (!text || strlen(text) > NAME_BYTES_MAX)
-            return fail(why, ERR_BAD_REQUEST, "'workloads[%zu].%s' must be a string of at most %d bytes", i,
-                        names[k], NAME_BYTES_MAX);
-        *places[k] = arena_strdup(a, text);
-    }
-    if (!image)
-        return fail(why, ERR_BAD_REQUEST, "'workloads[%zu].image' must be a string", i);
-    if (!json_is_boolean(running))
-        return fail(why, ERR_BAD_REQUEST, "'workloads[%zu].running' must be true or false", i);
-    if (!digest)
-        digest = "";
-    if (is_bad || (*digest && !is_digest(digest, "sha256:", 64) && !is_digest(digest, "sha512:", 128)))
+    if (*digest && !is_digest(digest, "sha256:", 64) && !is_digest(digest, "sha512:", 128))
         return fail(why, ERR_BAD_REQUEST,
                     "'workloads[%zu].digest' must be \"sha256:\" and 64 hex digits; leave it out if it is "
                     "not known",
                     i);
-    ret->image = image_shorten(a, image);
-    ret->digest = arena_strdup(a, digest);
-    ret->is_running = json_is_true(running);
+    *ret = (struct inventory_entry){ .namespace = arena_strdup(a, json_get_text(item, "namespace")),
+                                     .kind = arena_strdup(a, json_get_text(item, "kind")),
+                                     .name = arena_strdup(a, json_get_text(item, "name")),
+                                     .image = image_shorten(a, json_get_text(item, "image")),
+                                     .digest = arena_strdup(a, digest),
+                                     .is_running = json_flag_at(item, "running") };
     return OK;
+}
+
+/* The dispatcher checks other bodies, but this one is too large for a loop. */
+static enum err report_check(struct inventory_upload *u, json_t *report, struct why *why)
+{
+    struct arena scratch;
+    struct schema_check check = { .arena = &scratch };
+
+    if (!json_is_object(report))
+        return fail(why, ERR_BAD_REQUEST, "expected a JSON object");
+    arena_init(&scratch);
+    enum err e = schema_check(&check, u->schema, report);
+    if (e != OK) {
+        u->wrong_field = arena_strdup(&u->task.arena, check.field);
+        fail(why, e, "%s", check.why.text);
+    }
+    arena_release(&scratch);
+    return e;
 }
 
 static enum err report_read(struct inventory_upload *u, const json_t *report, struct why *why)
 {
-    const json_t *workloads = json_object_get(report, "workloads"), *count = json_object_get(report, "count");
-    const char *hash = json_get_text(report, "hash");
+    const json_t *workloads = json_object_get(report, "workloads");
+    json_int_t count = json_integer_value(json_object_get(report, "count"));
     struct arena *a = &u->task.arena;
     size_t size = json_array_size(workloads);
     enum err e = OK;
 
-    if (!*hash || strlen(hash) > HASH_BYTES_MAX)
-        return fail(why, ERR_BAD_REQUEST, "'hash' must be a string of 1 to %d bytes", HASH_BYTES_MAX);
-    if (!json_is_array(workloads) || size > INVENTORY_ENTRIES_MAX)
-        return fail(why, ERR_BAD_REQUEST, "'workloads' must be an array of at most %d entries",
-                    INVENTORY_ENTRIES_MAX);
-    if (!json_is_integer(count))
-        return fail(why, ERR_BAD_REQUEST, "'count' must be the number of entries in 'workloads'");
-    if (json_integer_value(count) != (json_int_t)size)
+    if (count != (json_int_t)size)
         return fail(why, ERR_BAD_REQUEST,
                     "the report is partial: 'count' is %lld, but 'workloads' has %zu entries. The stored "
                     "inventory is unchanged",
-                    (long long)json_integer_value(count), size);
-    u->hash = arena_strdup(a, hash);
+                    (long long)count, size);
+    u->hash = arena_strdup(a, json_get_text(report, "hash"));
     u->reported = arena_alloc(a, (size + 1) * sizeof *u->reported);
     u->reported_count = (unsigned)size;
     for (size_t i = 0; e == OK && i < size; i++)
@@ -136,7 +135,9 @@ static enum err body_read(struct inventory_upload *u, struct why *why)
     if (!report)
         return fail(why, ERR_BAD_REQUEST, "malformed JSON in line %d, column %d: %s", error.line,
                     error.column, json_error_reason(&error));
-    enum err e = report_read(u, report, why);
+    enum err e = report_check(u, report, why);
+    if (e == OK)
+        e = report_read(u, report, why);
     json_decref(report);
     return e;
 }
@@ -278,15 +279,18 @@ static void step_propose(struct inventory_upload *u)
 static void on_compared(struct work *work)
 {
     struct inventory_upload *u = container_of(work, struct inventory_upload, work);
+    struct http_request *req = u->task.req;
     const struct why why = u->why; /* the end of the request frees the upload */
 
     u->is_on_pool = false;
-    if (!u->task.req)
+    if (!req) {
         upload_free(u);
-    else if (u->err != OK)
-        reply_refuse(u->task.req, u->err, &why);
-    else
+    } else if (u->err != OK) {
+        req->call->field = arena_strdup_or_null(&req->arena, u->wrong_field);
+        reply_refuse(req, u->err, &why);
+    } else {
         step_propose(u);
+    }
 }
 
 /* --- receiving it --- */
@@ -332,6 +336,7 @@ void agents_inventory_put(struct http_request *req)
     struct inventory_upload *u = req->context = task_begin(sizeof *u, req, on_request_end);
     u->agent_key = arena_strdup(&u->task.arena, agent.uuid);
     u->data_dir = arena_strdup(&u->task.arena, cluster_data_dir(w->cluster));
+    u->schema = json_object_get(req->call->description, "own_body");
     buf_init(&u->body, route->body_limit);
     http_body_read(req, (int64_t)route->body_limit, on_chunk, u);
 }

@@ -2,6 +2,7 @@
 /* Stores the workloads of agents: pantera/meta/fleet/inventory.h. */
 #include "pantera/meta/fleet/inventory.h"
 
+#include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/fleet/internal.h"
@@ -151,6 +152,8 @@ enum err op_agent_inventory(struct txn *t, const json_t *args, json_t **ret_resu
 
     if (e != OK)
         return e;
+    if (json_flag_at(args, "only_new") && agent.inventory_ms)
+        return fail(why, ERR_PRECONDITION, "the agent '%.100s' already has an inventory", agent.hostname);
     if (agent.revision != arg_int(args, "revision", -1))
         return fail(why, ERR_CONFLICT,
                     "another inventory of this agent is being stored. Try again, and check that no two "

@@ -16,7 +16,7 @@ __all__ = ["world"]
 STRICT = {"Prefer": "handling=strict"}
 VALUES = {"string": "text", "integer": 7, "number": 1.5, "boolean": True, "array": [[]], "object": {"a": {}}}
 # RFC 8693 demands that its form ignores unknown keys, an upload is not JSON, and a scan is CycloneDX.
-OWN_BODY = ("auth_exchange_post", "artifacts_put", "components_post", "scans_put", "agents_inventory_put")
+OWN_BODY = ("auth_exchange_post", "artifacts_put", "components_post", "scans_put")
 
 
 @pytest.fixture(scope="module")

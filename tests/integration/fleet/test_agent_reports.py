@@ -70,10 +70,13 @@ def test_a_bad_report_changes_nothing(admin):
         (whole | {"count": None}, "'count'"),
         (whole | {"hash": ""}, "'hash'"),
         (whole | {"workloads": None}, "'workloads'"),
-        (inventory([good, good | {"running": "yes"}]), "workloads[1].running"),
+        (inventory([good, good | {"running": "perhaps"}]), "workloads[1].running"),
         (inventory([good | {"digest": "sha256:12"}]), "workloads[0].digest"),
         (inventory([good | {"image": None}]), "workloads[0].image"),
-        (inventory(["web"]), "workloads[0].namespace"),
+        (inventory(["web"]), "'workloads[0]' must be an object"),
+        (inventory([good | {"imageID": DIGEST}]), "workloads[0].imageID"),
+        (whole | {"dryRun": True}, "'dryRun'"),
+        ([whole], "expected a JSON object"),
     ]:
         answer = agent.client.api("PUT", f"/agents/{agent.id}/inventory", body)
         assert answer.status == 400 and message in answer.json()["message"], answer

@@ -14,7 +14,7 @@
 
 #include "pantera/meta.h"
 
-enum { INVENTORY_ENTRIES_MAX = 50000, ACCOUNT_WORKLOADS_MAX = 1000000 };
+enum { ACCOUNT_WORKLOADS_MAX = 1000000 };
 
 struct inventory_entry {
     const char *namespace, *kind, *name, *image;
