@@ -30,8 +30,8 @@ panguard = Dialect("panguard", error, {
                               "`Last-Event-ID` continues on any node",
     "POST /api/agents/register": "works: an account that registers a hostname again gets the same agent; "
                                  "another account gets 409",
-    "POST /api/agents/:id/heartbeat": "works: also takes `inventoryHash` and `error`; `pendingPolicies` is "
-                                      "always 0, because the server applies the policy",
+    "POST /api/agents/:id/heartbeat": "works: also takes `inventoryHash`, `error` and `origin`; "
+                                      "`pendingPolicies` is always 0, because the server applies the policy",
     "GET /api/agents": "works: in pages of up to 5,000",
     "POST /api/agents/:id/events": "works: up to 100 at once; they never count as reports that can block",
     "GET /api/overview": "works: `topThreats` covers seven days",
@@ -347,6 +347,11 @@ def _(s):
     assert {"category": "counted", "count": 5} in trends["emergingThreats"]
     assert {"category": "counted", "direction": "increasing", "changePercent": None, "currentRate": 2.5,
             "previousRate": 0} in trends["trends"]
+    data(s, 201, "POST", "/api/threats", reports[1] | {"category": "disputed"}, as_=reporter(s))
+    for category, count in ("counted", 5), ("disputed", 1):  # a report keeps its own category
+        assert data(s, 200, "GET", f"/api/query/geo?category={category}")["totalReports"] == count
+        emerging = data(s, 200, "GET", "/api/query/trends")["emergingThreats"]
+        assert {"category": category, "count": count} in emerging
     for wrong in ("timeseries?granularity=year", "timeseries?period=366d", "geo?type=x", "geo?limit=0",
                   "mitre-heatmap?period=7", "trends?periodDays=366", "trends?minChange=x"):
         s.error(400, "GET", "/api/query/" + wrong)

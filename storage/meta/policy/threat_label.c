@@ -99,10 +99,13 @@ enum err threat_labels_read(struct arena *a, const json_t *report, json_t **ret,
  * and `mention` has a row for each report, indicator and block that names a campaign. */
 #define TABLES(labels, campaign, blocks)                                                                     \
     "WITH given AS (SELECT ?1 since_ms, ?5 now_ms, ?6 split_ms, ?7 least_risk), "                            \
-    "ioc AS NOT MATERIALIZED (SELECT *, " campaign " label FROM indicator WHERE status <> 'cleared' "        \
-    "AND (?2 IS NULL OR ?2 = " TYPE ") AND (?3 IS NULL OR ?3 = category)), "                                 \
-    "report AS NOT MATERIALIZED (SELECT kind, key, package, versions, category, r.risk, first_ms, "          \
-    "created_ms, " labels " labels FROM threat_report r JOIN ioc ON id = indicator WHERE created_ms >= ?1 "  \
+    "open AS NOT MATERIALIZED (SELECT *, " campaign " label FROM indicator WHERE status <> 'cleared' "       \
+    "AND (?2 IS NULL OR ?2 = " TYPE ")), "                                                                   \
+    "ioc AS NOT MATERIALIZED (SELECT * FROM open WHERE ?3 IS NULL OR ?3 = category), "                       \
+    "report AS NOT MATERIALIZED (SELECT kind, key, package, versions, r.risk, first_ms, created_ms, "        \
+    "ifnull(json_extract(" labels ", '$.category'), category) category, " labels " labels "                  \
+    "FROM threat_report r JOIN open ON id = indicator WHERE created_ms >= ?1 "                               \
+    "AND (?3 IS NULL OR ?3 = ifnull(json_extract(" labels ", '$.category'), open.category)) "                \
     "AND (?4 IS NULL OR ?4 = json_extract(" labels ", '$.campaign'))), "                                     \
     "mention AS (SELECT * FROM (SELECT json_extract(labels, '$.campaign') name, kind, key, package, "        \
     "versions, first_ms, created_ms last_ms, category, risk, labels FROM report "                            \
