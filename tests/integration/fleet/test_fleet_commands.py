@@ -2,11 +2,14 @@
 """The command line shows the fleet, and a restore does not trust old inventories."""
 import pytest
 
+from backup_site import Site
 from backups import wait_job
 from command_line import NOT_FOUND, Cli
-from fleet import Agent, FleetSite, workload
+from fleet import Agent, FleetSite, agent_account, data_of, workload
 from image_site import image_of
+from panguard import ask
 from pantera import wait_until
+from shipping import moment, wait_shipped
 
 
 def test_the_commands_show_what_is_running(make_node, tmp_path):
@@ -62,3 +65,38 @@ def test_a_restored_inventory_counts_as_outdated(make_node, tmp_path):
     assert site.agent.heartbeat()["inventoryHash"] == old_hash
     site.agent.report(workload("web", "app:2"))
     assert admin.must("GET", "/agents")["retention_paused"] is None
+
+
+@pytest.mark.long
+def test_going_back_in_time_keeps_campaigns_and_names_later_agents(make_node, tmp_path):
+    """`affected` would otherwise check only a part of a campaign, and say nothing of the rest."""
+    first = Site(make_node(), tmp_path / "backups")
+    admin = first.admin
+
+    def report(name, client):
+        threat = {"value": f"pkg:npm/{name}@1.0.0", "risk": 90, "campaign": "worm", "country": "DE"}
+        data_of(ask(client, "POST", "/threats", threat), 201)
+
+    account = agent_account(admin)
+    Agent(account, "early").report()
+    admin.put_role("scanners", {"api_threat_permissions": ["report"]})
+    admin.put_user("scanner", roles=["scanners"])
+    report("early", admin)
+    admin.must("PUT", "/settings/backup", {"period": "1h", "storage": "backups"})
+    wait_shipped(admin)
+    time = moment()
+    report("early", admin.login("scanner"))
+    report("reported", admin)
+    data_of(ask(admin, "POST", "/iocs", {"value": "pkg:npm/judged", "campaign": "worm"}), 201)
+    admin.must("POST", "/blocks", {"format": "npm", "package": "blocked", "reason": "r", "campaign": "worm"})
+    Agent(account, "late").report(workload("web", "app:1"))
+    campaign = data_of(ask(admin, "GET", "/campaigns/worm"))
+    assert (campaign["iocCount"], campaign["totalReports"]) == (4, 3)
+    wait_shipped(admin)
+
+    new = Site(make_node(), first.backups)
+    listed = new.cli()("backup", "restore", "backups", "--time", time, "--key-file",
+                       f"{first.node.data}/cluster.key")
+    new.sign_in()
+    assert data_of(ask(new.admin, "GET", "/campaigns/worm")) == campaign
+    assert "the agent 'late' was installed" in listed and "agent 'early'" not in listed
