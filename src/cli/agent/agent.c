@@ -138,6 +138,8 @@ static int round_run(struct agent *agent)
     enum err e = inventory_collect(agent, &inventory, &why);
     if (e == OK)
         e = inventory_write(&inventory, &report, &why);
+    if (e == OK && inventory.warning)
+        cli_say("warning: %s", inventory.warning);
     if (*inventory.origin)
         memcpy(agent->origin, inventory.origin, sizeof agent->origin);
     inventory_release(&inventory);

@@ -17,8 +17,9 @@ struct image_use {
 const char *image_id_digest(const char *image_id); /* "sha256:HEX", or NULL */
 
 struct inventory {
-    json_t *uses;    /* the beginning of an entry's JSON text → whether it runs */
-    char origin[64]; /* identifies the cluster or the machine; "" if that is unknown */
+    json_t *uses;        /* the beginning of an entry's JSON text → whether it runs */
+    char origin[64];     /* identifies the cluster or the machine; "" if that is unknown */
+    const char *warning; /* for the user; static, or NULL */
 };
 
 void inventory_init(struct inventory *inventory);

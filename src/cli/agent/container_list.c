@@ -16,7 +16,7 @@ enum { NO_COLUMN = -1, SHORT_ID_DIGITS = 12, ID_DIGITS = 64 };
 
 /* Where a table's columns begin, in characters. */
 struct columns {
-    int image, name, status;
+    int id, image, name, status;
 };
 
 static int column_find(const char *header, const char *title)
@@ -34,8 +34,10 @@ static int column_find(const char *header, const char *title)
 
 static struct columns columns_find(const char *header)
 {
-    struct columns columns = { column_find(header, "IMAGE"), column_find(header, "NAMES"),
-                               column_find(header, "STATUS") };
+    struct columns columns = { .id = column_find(header, "CONTAINER ID"),
+                               .image = column_find(header, "IMAGE"),
+                               .name = column_find(header, "NAMES"),
+                               .status = column_find(header, "STATUS") };
 
     if (columns.name == NO_COLUMN)
         columns.name = column_find(header, "NAME");
@@ -56,6 +58,14 @@ static const char *cell_word(struct arena *a, const char *row, int column)
     return arena_strndup(a, at, strcspn(at, BLANKS));
 }
 
+/* A table with short container ids also cuts the digests off its images. */
+static bool row_is_truncated(struct arena *a, const char *row, const struct columns *columns)
+{
+    const char *id = cell_word(a, row, columns->id);
+
+    return id && strlen(id) == SHORT_ID_DIGITS;
+}
+
 static enum err row_read(struct arena *a, const char *row, const struct columns *columns,
                          struct image_use *ret, struct why *why)
 {
@@ -66,12 +76,19 @@ static enum err row_read(struct arena *a, const char *row, const struct columns 
     ret->is_running = !status || (strcmp(status, "Exited") != 0 && strcmp(status, "Created") != 0);
     if (!ret->image)
         return fail(why, ERR_BAD_REQUEST, "there is no image below the title IMAGE");
-    /* A table with short container ids also cuts the digests off its images. */
-    bool is_short = strspn(row, "0123456789abcdef") == SHORT_ID_DIGITS && row[SHORT_ID_DIGITS] == ' ';
-    if (is_short && !strchr(path_file_name(ret->image), ':'))
+    if (row_is_truncated(a, row, columns) && !strchr(path_file_name(ret->image), ':'))
         return fail(why, ERR_BAD_REQUEST, "'%.80s' has no tag, and its digest may have been cut off",
                     ret->image);
     return OK;
+}
+
+/* A container's name has none of the separators in an image's reference. But `docker inspect` begins it with
+ * a slash, and `docker ps` can list the names of links, as in "db,web/db". */
+static bool are_swapped(const char *image, const char *name)
+{
+    if (*image == '/')
+        return true;
+    return name && !strpbrk(image, ":/@") && strpbrk(name, ":/@") && !strchr(name, ',');
 }
 
 static enum err words_read(char *line, struct image_use *ret, struct why *why)
@@ -82,9 +99,14 @@ static enum err words_read(char *line, struct image_use *ret, struct why *why)
     ret->name = strtok_r(NULL, BLANKS, &rest);
     ret->image_id = strtok_r(NULL, BLANKS, &rest);
     ret->is_running = true;
+    if (ret->name && ret->name[0] == '/')
+        ret->name++;
     bool has_bad_id = ret->image_id && !image_id_digest(ret->image_id);
     if (has_bad_id || strtok_r(NULL, BLANKS, &rest) || strpbrk(ret->image, "{[\","))
         return fail(why, ERR_BAD_REQUEST, "expected an image, then optionally a name and a whole image id");
+    if (are_swapped(ret->image, ret->name))
+        return fail(why, ERR_BAD_REQUEST,
+                    "'%.80s' seems to be a container's name, but the image must come first", ret->image);
     return OK;
 }
 
@@ -106,7 +128,7 @@ static enum err id_read(struct arena *a, struct image_use *use, struct why *why)
 
 enum err container_list_collect(struct arena *a, const char *text, struct inventory *ret, struct why *why)
 {
-    struct columns columns = { NO_COLUMN, NO_COLUMN, NO_COLUMN };
+    struct columns columns = { NO_COLUMN, NO_COLUMN, NO_COLUMN, NO_COLUMN };
     char *rest = arena_strdup(a, text), *line;
     struct why reason;
 
@@ -126,6 +148,9 @@ enum err container_list_collect(struct arena *a, const char *text, struct invent
                                                 : row_read(a, line, &columns, &use, &reason);
         if (e != OK || id_read(a, &use, &reason) != OK)
             return fail(why, ERR_BAD_REQUEST, "line %u of the list: %s; " ADVICE, number, reason.text);
+        if (row_is_truncated(a, line, &columns))
+            ret->warning = "this table shows NAME:TAG@DIGEST as NAME:TAG, so such an image may not be "
+                           "protected; " ADVICE;
         if (!use.name)
             use.name = use.image;
         inventory_add(ret, &use);

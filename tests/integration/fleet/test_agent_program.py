@@ -2,7 +2,9 @@
 """`pantera agent` reports to a real node, from lists and from a mock of Kubernetes."""
 
 import contextlib
+import pathlib
 import sqlite3
+import subprocess
 
 import pytest
 
@@ -10,7 +12,7 @@ from command_line import FAILED, SIGN_IN, USAGE, Cli
 from edges import shared_admin
 from fleet import agent_account
 from kubernetes_lists import KubernetesLists, kube_object, pod, template
-from pantera import figure, process_kib, wait_until
+from pantera import ROOT, figure, process_kib, wait_until
 
 ONE, TWO = "sha256:" + "1" * 64, "sha256:" + "2" * 64
 
@@ -122,6 +124,7 @@ def test_lists_of_other_hosts(admin, cli):
         ("b2", ONE, "sh", "Exited (0)", "", "old"),
     ]
     cli("agent", "--from", "-", "--name", "host", stdin=table(*rows))
+    assert "warning" not in cli.err
     expected = {("Container/web", "web:1", "", 1), ("Container/old", ONE, ONE, 0)}
     assert stored(admin, "host") == expected
     for text, message in [
@@ -130,6 +133,9 @@ def test_lists_of_other_hosts(admin, cli):
         (table(*rows)[:-2], "cut off"),
         (table(("c3", "4f6a1c2b9d0e", "sh", "Up", "", "moved")), "--no-trunc"),
         (table(*rows) + "Error: the daemon has gone away\n", "line 4"),
+        ("web host.example/prod/app:2\n", "the image must come first"),
+        ("web team/app\n", "the image must come first"),
+        (f"/web app {ONE}\n", "the image must come first"),
         ('{"Image":"web:1"}\n', "expected an image"),
         ("Cannot connect to the daemon\n", "expected an image"),
     ]:
@@ -139,6 +145,27 @@ def test_lists_of_other_hosts(admin, cli):
     assert stored(admin, "host") == {("Container/a:1", "a:1", "", 1), ("Container/second", "b:1", "", 1)}
     cli("agent", "--from", "-", "--name", "host", stdin=table())
     assert not stored(admin, "host")
+
+
+def test_a_truncated_table_gets_a_warning(admin, cli):
+    cli("agent", "--from", "-", "--name", "short", stdin=table(("0123456789ab", "a:1", "sh", "Up", "", "a")))
+    assert "warning: " in cli.err and "--no-trunc" in cli.err
+    assert stored(admin, "short") == {("Container/a", "a:1", "", 1)}
+
+
+def test_the_command_of_the_manual_reports_an_idle_host(admin, cli):
+    """Otherwise a host without containers would pause retention. A script stands in for docker."""
+    guide = pathlib.Path(ROOT, "docs/guide/running.md").read_text(encoding="utf-8")
+    command = guide.split("### Other hosts")[1].split("```")[1].removeprefix("sh").strip()
+    command = command.replace("https://registry.example", cli.url + " --name manual")
+    docker = pathlib.Path(cli.home, "docker")
+    docker.write_text(f'#!/bin/sh\n[ "$IDS" != down ] || exit 1\nif [ "$1" = ps ]; then echo $IDS; exit; fi\n'
+                      f'[ "$4" ] && echo nginx /web {ONE}\n', encoding="ascii")
+    docker.chmod(0o755)
+    web = {("Container/web", "nginx", ONE, 1)}
+    for ids, code, expected in ("0123456789ab", 0, web), ("down", 1, web), ("", 0, set()):
+        run = subprocess.run(["sh", "-c", command], env=cli.environment({"IDS": ids}), check=False)
+        assert (run.returncode, stored(admin, "manual")) == (code, expected)
 
 
 def test_mistakes_are_explained(cli, kubernetes):
