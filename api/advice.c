@@ -13,7 +13,9 @@
 #include "pantera/base/text.h"
 #include "pantera/format/pattern_warning.h"
 #include "pantera/meta/artifacts/retention.h"
+#include "pantera/meta/draft.h"
 #include "pantera/meta/policy/block.h"
+#include "pantera/registry/parts.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/policy/range.h"
 #include "pantera/meta/repositories/alias.h"
@@ -217,6 +219,20 @@ void advise_storage_change(struct http_request *req, const char *name, const cha
             "only new files go to the storage '%s'; the existing ones stay where they are until you run "
             "`pantera repo relocate %s %s`",
             storage, name, storage);
+}
+
+void advise_images_in_use(struct http_request *req, const char *name)
+{
+    struct meta_reader *reader = worker_of(req)->reader;
+    const struct meta_draft *draft = req->call ? req->call->draft : NULL;
+    struct repository_row row;
+
+    if (repository_get(reader, &req->arena, name, &row) != OK)
+        return;
+    struct image_need need = image_need_below(reader, &req->arena, row.id, "");
+    if (draft && meta_draft_is_preview(draft)) /* It runs with permissions that its caller may lack. */
+        need.detail = need.summary;
+    registry_warn_of_need(req, name, need);
 }
 
 void advise_repository_deletion(struct http_request *req, const char *name)

@@ -24,6 +24,8 @@ void advise_exemption(struct http_request *req, const char *repo);
 /* Warns if `op` changes an object that comes from a file. Dialects need this, because no schema names the
  * objects of their routes (config_objects.c). */
 void advise_dialect_change(struct http_request *req, const char *op, const json_t *args);
+/* Warns if workloads use images of the repository `name`, which is about to be deleted. */
+void advise_images_in_use(struct http_request *req, const char *name);
 
 /* The consequences of a change, for its dry run. */
 void advise_repository_deletion(struct http_request *req, const char *name);

@@ -4,8 +4,6 @@
 
 #include "api/artifacts/artifacts.h"
 #include "api/internal.h"
-#include "pantera/meta/artifacts/manifest.h"
-#include "pantera/registry/parts.h"
 
 static void on_copied(struct http_request *req, enum err e, const struct why *why,
                       const struct copy_result *result)
@@ -31,15 +29,6 @@ static bool path_read(struct http_request *req, const char **path)
     return !*path || (*path = artifacts_path(req, *path, PATH_ROOT_TOO));
 }
 
-/* A move deletes the image in its source, where workloads may still pull it. */
-static void moved_image_check(struct http_request *req, const struct copy_order *o)
-{
-    const struct repo *from = registry_repo(worker_of(req)->registry, o->from);
-
-    if (from && o->package && o->version)
-        registry_warn_if_needed(req, from, image_reference_path(&req->arena, o->package, o->version), false);
-}
-
 void copy_post(struct http_request *req)
 {
     json_t *body = req->call->body;
@@ -54,8 +43,6 @@ void copy_post(struct http_request *req)
     o.to_path = json_string_at(body, "to_path");
     o.move = json_flag_at(body, "move");
     o.dry_run = json_flag_at(body, "dry_run");
-    if (o.move)
-        moved_image_check(req, &o);
     if (path_read(req, &o.path) && path_read(req, &o.to_path))
         format_copy(req, &o, on_copied);
 }

@@ -22,7 +22,6 @@
 #include "api/internal.h"
 #include "api/repositories/remotes.h"
 #include "api/repositories/repositories.h"
-#include "pantera/registry/parts.h"
 #include "pantera/sign/verify.h"
 #include "pantera/worker/address.h"
 
@@ -337,12 +336,8 @@ void repositories_delete(struct http_request *req)
 {
     const struct principal *p = req->principal;
     json_t *args = json_pack("{s:s, s:s}", "name", req->params[0], "by", p->name);
-    /* The draft of a plan has neither a registry nor workloads. */
-    const struct repo *repo =
-        req->call->draft ? NULL : registry_repo(worker_of(req)->registry, req->params[0]);
 
-    if (repo)
-        registry_warn_if_needed(req, repo, "", true);
+    advise_images_in_use(req, req->params[0]);
     if (req->call->is_dry_run)
         advise_repository_deletion(req, req->params[0]);
     json_object_set(args, "if_empty", json_object_get(req->call->query, "if_empty"));

@@ -7,11 +7,14 @@
 #include <stdlib.h>
 
 #include "pantera/base/clock.h"
+#include "pantera/meta/fleet/agent.h"
 #include "storage/meta/internal.h"
 #include "storage/meta/ops.h"
 
 /* Changes of the configuration read these large tables but never write them, so they are not hidden. */
-#define SHARED_TABLES "'local_state', 'artifact', 'deleted_artifact', 'blob', 'garbage', 'upload_chunk'"
+#define SHARED_TABLES                                                                                        \
+    "'local_state', 'artifact', 'deleted_artifact', 'blob', 'garbage', 'upload_chunk', 'workload', "         \
+    "'workload_image'"
 
 #define COPY(table) "INSERT INTO temp." table " SELECT * FROM main." table
 
@@ -72,6 +75,8 @@ struct meta_draft *meta_draft_open(const char *dir, bool is_preview, struct why 
     tables_hide(reader);
     for (size_t i = 0; i < sizeof copies / sizeof *copies; i++)
         connection_exec(reader->connection.db, copies[i]);
+    if (agents_ready(reader)) /* for the warnings about images in use */
+        connection_exec(reader->connection.db, COPY("agent"));
     sql_snapshot_end(reader);
 
     struct meta_draft *draft = calloc(1, sizeof *draft);
@@ -92,6 +97,11 @@ void meta_draft_close(struct meta_draft *draft)
 struct meta_reader *meta_draft_reader(struct meta_draft *draft)
 {
     return draft->reader;
+}
+
+bool meta_draft_is_preview(const struct meta_draft *draft)
+{
+    return draft->is_preview;
 }
 
 void meta_draft_begin(struct meta_draft *draft)

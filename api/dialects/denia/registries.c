@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "api/advice.h"
 #include "api/dialects/denia/denia.h"
 #include "pantera/base/address.h"
 #include "pantera/base/endpoint.h"
@@ -241,7 +242,9 @@ void denia_registries_put(struct http_request *req)
 void denia_registries_delete(struct http_request *req)
 {
     struct repository_row row;
-    if (registry_find(req, PROJECT_OPERATOR, &row))
-        api_propose(req, "repo.delete",
-                    json_pack("{s:s, s:s}", "name", row.name, "by", principal_of(req)->name), denia_deleted);
+    if (!registry_find(req, PROJECT_OPERATOR, &row))
+        return;
+    advise_images_in_use(req, row.name);
+    api_propose(req, "repo.delete", json_pack("{s:s, s:s}", "name", row.name, "by", principal_of(req)->name),
+                denia_deleted);
 }

@@ -18,6 +18,7 @@ struct meta_draft;
 struct meta_draft *meta_draft_open(const char *dir, bool is_preview, struct why *why);
 void meta_draft_close(struct meta_draft *draft);                 /* NULL is allowed */
 struct meta_reader *meta_draft_reader(struct meta_draft *draft); /* sees the draft's changes */
+bool meta_draft_is_preview(const struct meta_draft *draft);
 
 /* Operations run between begin and end. After an error, end without keeping their changes. */
 void meta_draft_begin(struct meta_draft *draft);

@@ -8,6 +8,7 @@
 #ifndef PANTERA_REGISTRY_PARTS_H
 #define PANTERA_REGISTRY_PARTS_H
 
+#include "pantera/meta/fleet/need.h"
 #include "pantera/registry/stage.h"
 #include "pantera/worker/task.h"
 
@@ -19,6 +20,11 @@ void commit_release(struct commit *c, const struct repo *repo, const char *path)
 bool commit_delete_unneeded(struct commit *c, const char *path);
 /* For deletions that a user has asked for: warns the request if workloads need the file or the folder. */
 void registry_warn_if_needed(struct http_request *req, const struct repo *repo, const char *path, bool tree);
+/* The same for an image's tag or digest. Versions of other formats are never needed. */
+void registry_warn_if_version_needed(struct http_request *req, const struct repo *repo, const char *package,
+                                     const char *version);
+/* The warning itself, if there is a need: "SUBJECT is in use by ...". */
+void registry_warn_of_need(struct http_request *req, const char *subject, struct image_need need);
 /* Notes that one more unfinished push relies on this part, or one less. */
 enum claim_change { CLAIM_END = -1, CLAIM_ADD = 1 };
 void commit_claim(struct commit *c, const char *path, enum claim_change change);

@@ -7,6 +7,7 @@
 
 #include "pantera/format.h"
 #include "pantera/format/inventory.h"
+#include "pantera/registry/parts.h"
 
 static enum err repo_permitted(struct http_request *req, const char *name, enum repo_action action,
                                const struct repo **ret, struct why *why)
@@ -85,8 +86,12 @@ void format_copy(struct http_request *req, const struct copy_order *order, copy_
                        from->name, from->type, to->name, to->type);
     if (!e)
         e = order_check(order, format_find(from->format), &why);
-    if (e)
+    if (e) {
         done(req, e, &why, NULL);
-    else
-        package_copy(req, order, complete, done);
+        return;
+    }
+    /* A move deletes the image in its source, where workloads may still pull it. */
+    if (order->move && order->package)
+        registry_warn_if_version_needed(req, from, order->package, order->version);
+    package_copy(req, order, complete, done);
 }

@@ -16,7 +16,7 @@ static void on_deleted(struct http_request *req, enum err e, const struct why *w
     if (e)
         oci_fail_as(req, e, why, "BLOB_UNKNOWN");
     else
-        http_reply(req, 202, NULL, NULL, 0);
+        oci_answer_deleted(req);
 }
 
 bool oci_is_push_probe(const struct oci_call *c, const struct repo *repo)

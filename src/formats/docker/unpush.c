@@ -260,15 +260,19 @@ static void warning_set(struct http_request *req, const char *warning)
     http_set_header(req, "Warning", arena_printf(&req->arena, "299 - \"%s\"", text));
 }
 
-static void on_deleted(struct http_request *req, enum err e, const struct why *why)
+void oci_answer_deleted(struct http_request *req)
 {
-    if (e) {
-        oci_fail_as(req, e, why, "MANIFEST_UNKNOWN");
-        return;
-    }
     for (size_t i = 0; i < json_array_size(req->warnings); i++)
         warning_set(req, json_string_value(json_array_get(req->warnings, i)));
     http_reply(req, 202, NULL, NULL, 0);
+}
+
+static void on_deleted(struct http_request *req, enum err e, const struct why *why)
+{
+    if (e)
+        oci_fail_as(req, e, why, "MANIFEST_UNKNOWN");
+    else
+        oci_answer_deleted(req);
 }
 
 bool oci_answer_collected(struct oci_call *c, const struct repo *repo, const char *path)

@@ -2,10 +2,12 @@
 /* Passes orders to collect parts on to the collector (pantera/registry/parts.h). */
 #include "pantera/registry/parts.h"
 
+#include <string.h>
+
 #include "pantera/auth.h"
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/artifacts/retention.h"
-#include "pantera/meta/fleet/need.h"
+#include "pantera/meta/repositories/format.h"
 #include "pantera/reply.h"
 #include "pantera/worker.h"
 
@@ -23,18 +25,37 @@ bool registry_was_collected(struct http_request *req, const struct repo *repo, c
            part_was_collected(w->reader, repo->id, path);
 }
 
+void registry_warn_of_need(struct http_request *req, const char *subject, struct image_need need)
+{
+    if (!need.summary)
+        return;
+    bool sees_fleet = req->principal && may(req->principal, PERM_AGENT_READ);
+    reply_warn(req, "%s is %s, which may fail to start again", subject,
+               sees_fleet ? need.detail : need.summary);
+}
+
 void registry_warn_if_needed(struct http_request *req, const struct repo *repo, const char *path, bool tree)
 {
     struct meta_reader *reader = worker_of(req)->reader;
     struct arena *a = &req->arena;
-    struct image_need need = tree ? image_need_below(reader, a, repo->id, path)
-                                  : image_need_of(reader, a, repo->id, path, NEED_REPORTED);
+    const char *subject = *path ? image_path_to_name(a, path) : repo->name, *blob = strstr(path, "/_blobs/");
 
-    if (!need.summary)
-        return;
-    bool sees_fleet = req->principal && may(req->principal, PERM_AGENT_READ);
-    reply_warn(req, "%s is %s, which may fail to start again",
-               *path ? image_path_to_name(a, path) : repo->name, sees_fleet ? need.detail : need.summary);
+    if (tree) {
+        registry_warn_of_need(req, subject, image_need_below(reader, a, repo->id, path));
+    } else if (blob && !type_is_proxy(repo->type)) {
+        /* Only the manifests in the store tell which hosted images have a layer. */
+        const char *image = arena_strndup(a, path, (size_t)(blob - path));
+        registry_warn_of_need(req, arena_printf(a, "the blob may be a part of %s, and that image", image),
+                              image_need_below(reader, a, repo->id, arena_printf(a, "%s/_blobs", image)));
+    } else {
+        registry_warn_of_need(req, subject, image_need_of(reader, a, repo->id, path, NEED_REPORTED));
+    }
+}
+
+void registry_warn_if_version_needed(struct http_request *req, const struct repo *repo, const char *package,
+                                     const char *version)
+{
+    registry_warn_if_needed(req, repo, image_reference_path(&req->arena, package, version), false);
 }
 
 void parts_collector_set(parts_collector_fn *collector)

@@ -389,22 +389,34 @@ static bool folder_has_image(struct workload_search *s, int64_t repo_id, const c
     return found;
 }
 
+static bool is_group(struct workload_search *s, int64_t repo_id)
+{
+    struct sql *q = search_sql(s, "SELECT 1 FROM repository WHERE id = ? AND type GLOB '*-group'");
+
+    sql_bind(q, "i", repo_id);
+    bool found = sql_row(q);
+    sql_end(q);
+    return found;
+}
+
+/* A group has no files, but the workloads that pull through it need it too. */
 void workload_search_folder(struct workload_search *s, int64_t repo_id, const char *folder)
 {
-    const json_t *unused;
+    const json_t *is_named;
     const char *name;
     struct arena a;
 
     if (s->is_idle)
         return;
+    bool is_whole_group = !*folder && is_group(s, repo_id);
     const char *part = strstr(folder, "/_");
     const char *image = arena_strndup(s->arena, folder, part ? (size_t)(part - folder) : strlen(folder));
     struct sql *q = search_sql(s, "SELECT id, path FROM workload_image WHERE instr('library/' || path, ?)");
     sql_bind(q, "s", path_file_name(image));
     for (arena_init(&a); sql_row(q); arena_reset(&a)) {
         json_t *names = reference_names(&a, sql_str(q, 1, NULL), search_prefixes(s, repo_id));
-        json_object_foreach (names, name, unused)
-            if (folder_has_image(s, repo_id, folder, name))
+        json_object_foreach (names, name, is_named)
+            if (is_whole_group ? json_is_true(is_named) : folder_has_image(s, repo_id, folder, name))
                 match_add(s, sql_int(q, 0), true);
     }
     sql_end(q);

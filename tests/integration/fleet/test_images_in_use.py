@@ -5,6 +5,7 @@ import json
 
 import pytest
 
+from command_line import Cli
 from fake_clock import backdate, stopped_replica
 from fleet import Agent, FleetSite, events_of, workload
 from image_group import ImageGroup, referrer, signature
@@ -222,7 +223,7 @@ def test_a_proxy_keeps_the_attachments_of_an_image_in_use(make_node, cleanup):
 
 @pytest.mark.long
 def test_a_move_warns_like_a_deletion(make_node):
-    site = FleetSite(make_node())
+    site = FleetSite(make_node({"dialects": {"artifactory": {"enabled": True}}}))
     for tag in ("used", "idle"):
         site.push("dev/app", image_of(tag, tag.encode()), tag)
     site.agent.report(workload("web", "host.example/dev/app:used"))
@@ -234,3 +235,48 @@ def test_a_move_warns_like_a_deletion(make_node):
     assert warnings("used") == warnings("idle", move=True) == []
     expected = ["app:used is in use by Deployment shop/web in eu, which may fail to start again"]
     assert warnings("used", move=True, dry_run=True) == warnings("used", move=True) == expected
+
+    site.push("dev/app", image_of("used", b"used"), "used")
+    order = {"to": "prod", "package": "app", "version": "used", "move": True}
+    refused = site.reader().api("POST", "/repositories/dev/copy", order)
+    assert refused.status == 403 and "in use" not in f"{refused.body} {refused.headers}"
+    promotion = json.dumps({"targetRepo": "prod", "dockerRepository": "app", "tag": "used"})
+    promoted = site.client.repo("POST", "/artifactory/api/docker/dev/v2/promote", promotion)
+    assert promoted.json()["warnings"] == expected
+
+
+def test_deleting_a_blob_or_a_group_warns(make_node):
+    site = FleetSite(make_node())
+    for name in ("app", "app/idle"):
+        site.push(f"prod/{name}", image_of(name, b"layer"), "1")
+    site.agent.report(workload("web", "host.example/prod/app:1"))
+    assert "Warning" not in site.client.repo("DELETE", f"/v2/prod/app/idle/blobs/{sha(b'layer')}").headers
+    answer = site.client.repo("DELETE", f"/v2/prod/app/blobs/{sha(b'layer')}")
+    assert answer.status == 202 and "in use by Deployment shop/web in eu" in answer.headers["Warning"]
+
+    assert "in use" not in str(site.client.must("DELETE", "/repositories/all?dry_run=true"))
+    site.agent.report(workload("web", "host.example/all/app:1"))
+    assert "all is in use by Deployment" in site.client.must("DELETE", "/repositories/all")["warnings"][0]
+
+
+def test_a_plan_warns_before_it_prunes_a_repository(make_node, tmp_path):
+    site = FleetSite(make_node())
+    cli = Cli(tmp_path / "home", f"http://127.0.0.1:{site.nodes[0].api_port}").login()
+    config = tmp_path / "pantera.yml"
+    kept = "kept: {type: file, storage: default}"
+    config.write_text(f"source: git\nrepositories: {{{kept}, images: {{type: docker, storage: default}}}}")
+    cli("config", "apply", "-f", str(config))
+    site.push("images/app", image_of("app", b"app"), "1")
+    site.agent.report(workload("web", "host.example/images/app:1"))
+
+    site.client.put_role("reviewers", {"api_config_permissions": ["read"]})
+    site.client.put_user("reviewer", roles=["reviewers"])
+    plan = {"preview": True, "steps": [[{"method": "DELETE", "path": "/repositories/images"}]]}
+    preview = str(site.client.login("reviewer").must("POST", "/config/plan", plan))
+    assert "images is in use by 1 workload" in preview and "shop" not in preview
+
+    config.write_text(f"source: git\nrepositories: {{{kept}}}")
+    process = cli.start("config", "diff", "-f", str(config), "--prune", "--delete-files")
+    assert "images is in use by" in process.communicate()[1]
+    cli("config", "apply", "-f", str(config), "--prune", "--delete-files")
+    assert cli.err.count("images is in use by Deployment shop/web in eu") == 1
