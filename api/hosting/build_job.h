@@ -15,7 +15,7 @@ struct build_order {
     const char *image;           /* HOST/NAME:TAG, to push */
     bool registry_is_plain_http; /* applies only to the host of `image` */
     const char *context_url;     /* an uploaded tar.zst */
-    const char *repo_url;        /* a Git repository, over HTTPS or SSH */
+    const char *repo_url;        /* a Git repository, over HTTP(S) or SSH */
     const char *git_ref;         /* a branch, tag or commit; NULL: the default branch */
     const char *context_path;    /* a folder of the upload or repository; NULL: its root */
     const char *dockerfile_path; /* relative to context_path; NULL: "Dockerfile" */
