@@ -98,7 +98,7 @@ httpRoute:
 # Networks of the ingress or load balancer. Only their headers name the client.
 trustedProxies: []
 networkPolicy:
-  # Only nodes reach each other's port, and only `metricsFrom` the metrics.
+  # Only nodes reach each other's port, and only `metricsFrom` the metrics. With hosting, projects and builds reach neither each other nor the cloud's metadata service.
   enabled: true
   # Peers of a NetworkPolicy. The default is every pod of the cluster.
   metricsFrom: [{"namespaceSelector": {}}]
@@ -170,6 +170,32 @@ jobs:
 test:
   # `helm test` stores and finds a file, with the first administrator's password. `false`: it only asks for the cluster's status, with the jobs' credential.
   roundTrip: true
+hosting:
+  # Turns hosting on: the namespace of each project that may run services and jobs, for example `{shop: shop-apps}`. Pantera can read and change all secrets in these namespaces.
+  projects: {}
+  # The namespace for builds, deploy keys and the history of deployments. Required with `projects`.
+  buildNamespace: ""
+  # Create these namespaces, and keep them when the release is uninstalled. If you create them yourself, set the label `pod-security.kubernetes.io/enforce` to `restricted` for projects, and to `privileged` for builds.
+  createNamespaces: true
+  # The address at which kubelets, builds and the nodes reach the repositories. Kubelets cannot resolve the names of services. Default: that of the Ingress or HTTPRoute.
+  registryUrl: ""
+  # An image made from `packaging/builder.Containerfile`. Without it, only existing images can be deployed.
+  builderImage: ""
+  # The class of the Ingresses for users' domains. Default: the cluster's default class.
+  ingressClass: ""
+  # A ClusterIssuer of cert-manager, for services with `tls_enabled`.
+  certificateIssuer: ""
+  accessLog:
+    # The namespace of a Traefik that writes its access log as JSON. Pantera lists a service's requests from it, and can read the logs of all pods there.
+    namespace: ""
+    # The label selector of Traefik's pods.
+    selector: "app.kubernetes.io/name=traefik"
+  # Let a project's operators open a shell in its pods.
+  console: false
+  # The ResourceQuota of each project. `null`: no quota.
+  quota: {"pods": "50", "limits.cpu": "16", "limits.memory": "32Gi", "services.loadbalancers": "0", "services.nodeports": "0"}
+  # The ResourceQuota of the build namespace. A build uses up to 2 CPUs, 4 GiB of memory and 20 GiB of disk, and waits while the quota is used up. `null`: no quota.
+  buildQuota: {"pods": "8"}
 serviceAccount:
   # An existing service account; without it the chart makes one.
   name: ""

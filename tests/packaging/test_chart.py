@@ -273,7 +273,7 @@ def test_values_of_an_older_chart(render):
     newer = ["fullnameOverride", "affinity", "podSecurityContext", "securityContext", "jobs", "test",
              "image.digest", "httpRoute.timeouts", "httpRoute.backendAuthority", "clusterKey",
              "backup.period", "backup.continuousStorage", "followScale", "storage.client", "storage.account",
-             "storage.container", "storage.accountKey"]
+             "storage.container", "storage.accountKey", "hosting"]
     old, new = pods(render(*BACKUP, *(f"{key}=null" for key in newer))), pods(render(*BACKUP))
     assert old[0] == new[0] and secrets_in(old[1]) == secrets_in(new[1])
 

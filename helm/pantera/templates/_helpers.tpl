@@ -44,6 +44,33 @@ list even before --create-namespace. */ -}}
 {{ if ne (toString .Values.followScale) "false" }}true{{ end }}
 {{- end -}}
 
+{{- /* Not empty if hosting is on. --reuse-values leaves the value out. */ -}}
+{{- define "pantera.hosts" -}}
+{{ if (.Values.hosting).projects }}true{{ end }}
+{{- end -}}
+
+{{- /* meta.hosting of pantera.yml */ -}}
+{{- define "pantera.hosting" -}}
+{{- $h := .Values.hosting }}
+{{- if not (or $h.registryUrl .Values.ingress.host .Values.httpRoute.host .Values.settings.base_url) }}
+{{- fail "hosting.registryUrl: set the address at which kubelets pull images from Pantera, or set ingress.host" }}
+{{- end }}
+projects: [{{ range $project, $namespace := $h.projects }}{{ printf "%s=%s" $project $namespace | quote }}, {{ end }}]
+build_namespace: {{ required "hosting.buildNamespace: name a namespace for builds" $h.buildNamespace | quote }}
+api_url: {{ include "pantera.url" . | trimSuffix ":8086" }}:8088
+account_folder: /etc/pantera/kubernetes
+console: {{ $h.console | default false }}
+{{- $optional := dict "registry_url" $h.registryUrl "builder_image" $h.builderImage "ingress_class" $h.ingressClass "certificate_issuer" $h.certificateIssuer }}
+{{- with ($h.accessLog).namespace }}
+{{- $optional = merge $optional (dict "access_log_namespace" . "access_log_selector" $h.accessLog.selector) }}
+{{- end }}
+{{- range $key, $value := $optional }}
+{{- with $value }}
+{{ $key }}: {{ quote . }}
+{{- end }}
+{{- end }}
+{{- end -}}
+
 {{- define "pantera.certificateSecret" -}}
 {{- if eq .Values.certificates.source "existing" }}{{ required "certificates.existingSecret: name the secret, because certificates.source is 'existing'" .Values.certificates.existingSecret }}{{ else }}{{ include "pantera.name" . }}-nodes{{ end }}
 {{- end -}}
@@ -147,6 +174,10 @@ path: /var/lib/pantera/artifacts
 {{- with .Values.ingress.host | default .Values.httpRoute.host }}
 {{- $_ := set $meta "base_url" (printf "https://%s" .) }}
 {{- $_ := set $meta "console_url" (printf "https://%s/console/" .) }}
+{{- end }}
+{{- if include "pantera.hosts" . }}
+{{- $_ := set $meta "hosting" (include "pantera.hosting" . | fromYaml) }}
+{{- $_ := set $meta "dialects" (dict "denia" (dict "listen" "[::]:8088")) }}
 {{- end }}
 {{- mustMergeOverwrite $meta (deepCopy .Values.settings) | toYaml }}
 {{- end -}}

@@ -1,4 +1,8 @@
 {{- $name := include "pantera.name" . }}
+{{- $apiPaths := list "/api/v1" "/console" }}
+{{- if include "pantera.hosts" . }}
+{{- $apiPaths = append $apiPaths (printf "%s/v1" (((.Values.settings.dialects).denia).path | default "/denia")) }}
+{{- end }}
 {{- if .Values.networkPolicy.enabled }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -10,7 +14,7 @@ spec:
     matchLabels: {{- include "pantera.selector" . | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
-    - ports: [{port: repositories}, {port: api}]
+    - ports: [{port: repositories}, {port: api}{{ if include "pantera.hosts" . }}, {port: denia}{{ end }}]
     - ports: [{port: metrics}]
       from: {{ toJson .Values.networkPolicy.metricsFrom }}
     - ports: [{port: nodes}]
@@ -40,7 +44,7 @@ spec:
       http:
         paths:
           {{- if not $.Values.singlePort }}
-          {{- range list "/api/v1" "/console" }}
+          {{- range $apiPaths }}
           - {path: {{ . }}, pathType: Prefix, backend: {service: {name: {{ $name }}, port: {name: api}}}}
           {{- end }}
           {{- end }}
@@ -60,7 +64,7 @@ spec:
   hostnames: [{{ .host | quote }}]
   rules:
     {{- if not $.Values.singlePort }}
-    - matches: [{path: {type: PathPrefix, value: /api/v1}}, {path: {type: PathPrefix, value: /console}}]
+    - matches: [{{ range $apiPaths }}{path: {type: PathPrefix, value: {{ . }}}}, {{ end }}]
       backendRefs: [{name: {{ $name }}, port: 8086}]
       {{- with .timeouts }}
       timeouts: {{ toJson . }}

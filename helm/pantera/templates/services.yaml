@@ -13,6 +13,9 @@ spec:
   ports:
     - {name: repositories, port: 8080, targetPort: repositories{{ $protocol }}}
     - {name: api, port: 8086, targetPort: api{{ $protocol }}}
+    {{- if include "pantera.hosts" . }}
+    - {name: denia, port: 8088, targetPort: denia{{ $protocol }}}
+    {{- end }}
 ---
 # The nodes' own names. They must find each other before any of them is ready.
 apiVersion: v1

@@ -1,5 +1,6 @@
 {{- $name := include "pantera.name" . }}
 {{- $scheme := empty .Values.tls.existingSecret | ternary "HTTP" "HTTPS" }}
+{{- $usesKubernetes := or (include "pantera.followsScale" .) (include "pantera.hosts" .) }}
 {{- $clusterKey := (.Values.clusterKey).existingSecret }}
 {{- if and (or $clusterKey (.Values.backup).period) (not .Values.image.digest) (regexMatch "^v?0\\.[1-3]\\.0" (toString .Values.image.tag)) }}
 {{- fail "backup.period and clusterKey.existingSecret need Pantera 0.4.0: leave them out for this image.tag, or use `helm rollback`" }}
@@ -104,6 +105,9 @@ spec:
             - {name: api, containerPort: 8086}
             - {name: metrics, containerPort: 8087}
             - {name: nodes, containerPort: 7070}
+            {{- if include "pantera.hosts" . }}
+            - {name: denia, containerPort: 8088}
+            {{- end }}
           # Until every proxy knows that the pod is going, it answers new connections.
           lifecycle: {preStop: {sleep: {seconds: 5}}}
           startupProbe:
@@ -127,8 +131,8 @@ spec:
             - {name: configuration, mountPath: /etc/pantera/pantera.yml, subPath: pantera.yml}
             - {name: nodes, mountPath: /etc/pantera/nodes}
             - {name: tmp, mountPath: /tmp}
-            {{- if include "pantera.followsScale" . }}
-            - {name: scale-account, mountPath: /etc/pantera/kubernetes}
+            {{- if $usesKubernetes }}
+            - {name: kubernetes-account, mountPath: /etc/pantera/kubernetes}
             {{- end }}
             {{- if $clusterKey }}
             - {name: cluster-key, mountPath: /etc/pantera/keys} # without subPath, so that a new key arrives
@@ -147,8 +151,8 @@ spec:
           secret: {secretName: {{ include "pantera.certificateSecret" . }}, defaultMode: {{ include "pantera.secretMode" $ }}}
         - name: tmp
           emptyDir: {}
-        {{- if include "pantera.followsScale" . }}
-        - name: scale-account
+        {{- if $usesKubernetes }}
+        - name: kubernetes-account
           projected:
             sources: [{serviceAccountToken: {path: token}}, {configMap: {name: kube-root-ca.crt}}]
         {{- end }}
