@@ -112,7 +112,7 @@ folder(registry src/registry reply sign auth upstream cluster storage archive)
 folder(packages src/packages registry archive PkgConfig::zlib)
 folder(formats src/formats packages parse config)
 folder(jobs src/jobs formats registry)
-folder(api api formats jobs sign)
+folder(api api formats jobs kubernetes sign)
 folder(cli src/cli api formats kubernetes client archive config parse)
 
 # migrations/NNNN_*.sql and the like are embedded as byte strings.

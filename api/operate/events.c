@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "api/artifacts/artifacts.h"
+#include "api/hosting/hooks.h"
 #include "api/internal.h"
 #include "pantera/base/buf.h"
 #include "pantera/base/clock.h"
@@ -586,6 +587,7 @@ void events_start(struct worker *w)
 
 void api_worker_drain(struct worker *w)
 {
+    log_streams_drain();
     for (struct listener *l = mine->first, *next; l; l = next) {
         next = l->next;
         if (l->busy)

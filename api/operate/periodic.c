@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "api/fleet/fleet.h"
+#include "api/hosting/hooks.h"
 #include "api/internal.h"
 #include "api/webhooks/webhooks.h"
 #include "pantera/auth/admin_reset.h"

@@ -29,6 +29,21 @@ struct config_dialect {
     const char *user;   /* requests without credentials to that port have this user's rights; or NULL */
 };
 
+/* meta.hosting: Denia's services and jobs on Kubernetes (api/hosting/). Unset texts are NULL. */
+struct config_hosting {
+    const char **project_entries; /* PROJECT=NAMESPACE, from which `projects` is made */
+    struct config_project {
+        const char *name, *namespace;
+    } * projects;
+    unsigned project_count; /* 0: hosting is off */
+    const char *build_namespace, *builder_image;
+    const char *registry_url, *api_url;
+    const char *kubernetes_url, *account_folder;
+    const char *ingress_class, *certificate_issuer;
+    const char *access_log_namespace, *access_log_selector;
+    bool console;
+};
+
 struct config {
     const char *file;                 /* NULL: the embedded default */
     const char *home;                 /* PANTERA_HOME; default "./data" */
@@ -97,6 +112,7 @@ struct config {
     struct config_dialect packyard, denia, panguard;
     bool nexus, artifactory;       /* their addresses answer on the repository port */
     const char *registration_role; /* of users who register themselves; NULL: nobody can */
+    struct config_hosting hosting;
     /* meta.mail; NULL: not set */
     const char *mail_url, *mail_from, *mail_user, *mail_password;
     bool mail_tls;

@@ -27,12 +27,15 @@ struct kube_private;
 
 struct kube_request {
     /* in */
-    const char *method;  /* NULL: GET */
-    const char *path;    /* with its query, percent-encoded */
-    unsigned timeout_ms; /* 0: 30,000 */
+    const char *method;       /* NULL: GET */
+    const char *path;         /* with its query, percent-encoded */
+    const char *body;         /* or NULL */
+    const char *content_type; /* of the body; NULL: JSON */
+    bool wants_text;          /* the response is not JSON, so `result` is a string */
+    unsigned timeout_ms;      /* 0: 30,000 */
     void (*on_done)(struct kube_request *r);
     /* out */
-    enum err err; /* OK for a 2xx. Otherwise `why` has Kubernetes' own message, or says why there is none. */
+    enum err err; /* OK for a 2xx. Otherwise `why` has Kubernetes' message, or why the request failed. */
     struct why why;
     int status;     /* 0: there was no response */
     json_t *result; /* the response of a 2xx, which is yours; otherwise NULL */

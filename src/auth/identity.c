@@ -7,8 +7,10 @@
 #include "pantera/meta/accounts/link_state.h"
 #include "pantera/base/cache.h"
 #include "pantera/base/gen.h"
+#include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/accounts/mfa.h"
+#include "pantera/meta/accounts/project.h"
 #include "pantera/meta/accounts/role.h"
 #include "pantera/meta/accounts/token.h"
 #include "pantera/meta/accounts/trust.h"
@@ -50,6 +52,19 @@ static void anonymous_read(struct auth *a, struct arena *arena, struct identity 
     i->exists = i->enabled = !grants_empty(i->grants);
 }
 
+/* A project can push to its own repository and pull from its registries. Each token's scope narrows this. */
+static void project_read(struct auth *a, struct arena *arena, const char *project, struct identity *i)
+{
+    json_t *repositories = json_pack("{s:[s, s]}", project, "read", "write");
+    unsigned count;
+    const char **registries = project_repositories(a->o.reader, arena, project, &count);
+
+    for (unsigned n = 0; n < count; n++)
+        json_object_set_new(repositories, registries[n], json_pack("[s]", "read"));
+    grants_add(i->grants, json_text(arena, json_pack("{s:o}", "adapter_basic_permissions", repositories)));
+    i->exists = i->enabled = true;
+}
+
 static json_t *login_names_read(struct auth *a, struct arena *arena, const struct user *user)
 {
     char folded[LIMIT_NAME + 1];
@@ -80,6 +95,8 @@ static struct identity *identity_read(struct auth *a, const char *name)
         anonymous_read(a, &arena, i);
     } else if (strncmp(name, COMPONENT_OWNER, strlen(COMPONENT_OWNER)) == 0) {
         i->exists = i->enabled = component_grant(a->o.reader, name + strlen(COMPONENT_OWNER), i->grants);
+    } else if (strncmp(name, PROJECT_OWNER, strlen(PROJECT_OWNER)) == 0) {
+        project_read(a, &arena, name + strlen(PROJECT_OWNER), i);
     } else if (user_get(a->o.reader, &arena, name, &user, NULL) == OK) {
         struct role *roles = NULL;
         unsigned count = 0;

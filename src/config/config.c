@@ -255,6 +255,8 @@ static enum err check_together(struct build *b, struct why *why)
         e = check_dialects(b, why);
     if (!e)
         e = check_mail(b, why);
+    if (!e)
+        e = hosting_complete(b, why);
     return e ? e : check_cluster(b, why);
 }
 

@@ -42,7 +42,7 @@ struct key {
 };
 
 extern const struct key keys[];
-enum { KEY_COUNT_MAX = 128, PATH_MAX_BYTES = 128 };
+enum { KEY_COUNT_MAX = 160, PATH_MAX_BYTES = 128 };
 unsigned keys_count(void);
 
 const struct key *key_find(const char *path);          /* KEY and STORE rows */
@@ -82,6 +82,9 @@ void value_expected(const struct key *k, char *ret, size_t size);
 /* Replaces ${NAME} by the environment variable; "$${" stands for "${". */
 enum err value_expand(struct arena *a, const char *text, const char *where, const char **ret,
                       struct why *why);
+
+/* Checks meta.hosting, and completes it with its list of projects and its defaults. */
+enum err hosting_complete(struct build *b, struct why *why);
 
 enum err yaml_read(struct build *b, const char *name, const char *text, size_t size, struct why *why);
 

@@ -57,7 +57,10 @@ static void response_parse(struct work *work)
 {
     struct kube_private *p = container_of(work, struct kube_private, work);
 
-    p->parsed = json_read_foreign(p->response.data, p->response.length, 0, NULL);
+    if (p->request->wants_text && p->http.status / 100 == 2)
+        p->parsed = json_text_foreign(p->response.length ? p->response.data : "", p->response.length);
+    else
+        p->parsed = json_read_foreign(p->response.data, p->response.length, 0, NULL);
 }
 
 static void on_response_parsed(struct work *work)
@@ -71,7 +74,7 @@ static void on_response_parsed(struct work *work)
     if (r->status / 100 != 2)
         e = fail(&r->why, ERR_UPSTREAM, "Kubernetes answered %d%s%s", r->status, message ? ": " : "",
                  message ? message : "");
-    else if (!json_is_object(p->parsed))
+    else if (r->wants_text ? !p->parsed : !json_is_object(p->parsed))
         e = fail(&r->why, ERR_UPSTREAM, "the response of Kubernetes is incomplete, or is not JSON");
     request_end(p, e);
 }
@@ -121,9 +124,14 @@ static void on_token_read(struct work *work)
         return;
     }
     p->headers[0] = arena_printf(&p->arena, "Authorization: Bearer %s", p->token);
+    if (r->body)
+        p->headers[1] = arena_printf(&p->arena, "Content-Type: %s",
+                                     r->content_type ? r->content_type : "application/json");
     p->http = (struct client_request){ .method = r->method ? r->method : "GET",
                                        .url = arena_printf(&p->arena, "%s%s", p->api.url, r->path),
                                        .headers = p->headers,
+                                       .body = r->body,
+                                       .body_size = r->body ? strlen(r->body) : 0,
                                        .ca_file = arena_printf(&p->arena, "%s/ca.crt", p->api.account),
                                        .direct = true,
                                        .total_timeout_ms = r->timeout_ms ? r->timeout_ms : TIMEOUT_MS,

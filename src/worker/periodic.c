@@ -16,7 +16,7 @@
 #include "pantera/meta/periodic.h"
 
 enum {
-    ROWS_MAX = 32,
+    ROWS_MAX = 64,
     TICK_MAX_MS = 200,
     RETRY_MS = 1000,
     REPORT_EVERY_MS = 5 * 60 * 1000, /* if only the times of successes have changed */

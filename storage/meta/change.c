@@ -205,10 +205,11 @@ static void hold(struct meta *m, const struct watched *w, sqlite3_changeset_iter
 }
 
 /* A role concerns only its users. Those who have just got or lost it have a change in `user_role`. Some roles
- * have their users without such rows (role_list_of_user). */
+ * have their users without such rows (role_list_of_user). A project's roles concern PROJECT_OWNER too. */
 static void hold_users(struct meta *m, const char *role)
 {
-    if (strcmp(role, ROLE_ANONYMOUS) == 0 || strncmp(role, "default/", 8) == 0) {
+    if (strcmp(role, ROLE_ANONYMOUS) == 0 || strncmp(role, "default/", 8) == 0 ||
+        strncmp(role, "project/", 8) == 0) {
         gen_hold(&m->held, GEN_POLICY, 0);
         return;
     }

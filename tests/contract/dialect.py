@@ -66,7 +66,7 @@ class Dialect:
             route = f"{method} {path}"
             if permission != "PUBLIC":
                 yield route, "401", lambda s, m=method, p=path: s.error(401, m, p, as_=None)
-            if permission not in ("PUBLIC", "ANYONE"):
+            if permission not in ("PUBLIC", "ANYONE", "SCOPED"):
                 yield route, "403", lambda s, m=method, p=path: s.error(403, m, p, as_=s.nobody)
             if limit != "0":
                 yield route, "413", lambda s, m=method, p=path: s.too_large(m, p)

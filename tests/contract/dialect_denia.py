@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Denia: each route's answers, for success and every error."""
 
+import re
+
 from dialect import Dialect, basic
 from oci import EMPTY, expect, push_blob, push_image, sha
 from pantera import PASSWORD, USER, Client
@@ -16,16 +18,16 @@ denia = Dialect(
     {
         "POST /v1/auth/login": "a session lasts as long as our [access tokens](../guide/tokens.md); "
         "with a second factor, use an API token",
-        "GET /.well-known/denia-challenge/:token": "501: there are no services, so they have no domains",
         "GET /v1/me": "the id of a user is the name",
         "POST /v1/bootstrap": "needs `PANTERA_BOOTSTRAP_TOKEN`, which is good for nothing else",
         "POST /v1/users": "our [rules for passwords](../guide/settings.md) apply",
         "POST /v1/api-tokens": "the token expires unless the token policy allows permanent ones; only "
         "a session can make it",
-        "POST /v1/projects": "`shared_env` and `default_resource_limits` are for containers and must be "
-        "empty; `limits.storage_bytes` is a quota",
+        "POST /v1/projects": "`shared_env` and `default_resource_limits` must be empty, so set them on each "
+        "service; `limits.storage_bytes` is a quota",
         "PUT /v1/projects/:project": "changes `description` and `limits`",
-        "DELETE /v1/projects/:project": "also 409 while the project has registries",
+        "DELETE /v1/projects/:project": "also 409 while the project has registries, services, jobs or "
+        "deploy keys",
         "POST /v1/projects/:project/registries": "the members pull its images as `HOST/PROJECT-NAME/IMAGE`",
         "PUT /v1/projects/:project/registries/:registry": "a new endpoint needs the credentials again",
         "GET /v1/registry/repositories": "`size` is that of the manifest",
@@ -34,6 +36,21 @@ denia = Dialect(
         "than an hour, or `?min_age_secs=`",
         "GET /v1/oci/cache/status": "of the registries that the caller can read",
         "POST /v1/oci/cache/gc": "deletes what was fetched more than 7 days ago, or `?min_age_secs=`",
+        "POST /v1/services": "names are lowercase; no scaling to zero and no `public_port`; unknown fields "
+        "are rejected",
+        "GET /v1/services/:id/logs/stream": "new lines arrive within about a second; a stream ends after an "
+        "hour",
+        "POST /v1/services/:id/uploads": "an unused upload expires after a day",
+        "GET /v1/services/:id/uploads/:upload": "new: only the service's build can call it",
+        "GET /v1/services/:id/deployments": "lists the last 20",
+        "POST /v1/deployments": "images must be in the project or one of its registries; a service's "
+        "deployments run one after the other",
+        "GET /v1/deployments/:id": "`artifact` has only `image` and `digest`; `error` says why it failed",
+        "POST /v1/jobs": "the source must be an image; schedules have no seconds; there is no `next_run_at`",
+        "GET /v1/jobs/:id/runs": "lists the last 10 that succeeded and the last 10 that failed",
+        "POST /v1/projects/:project/credentials/git": "send the key itself in `private_key`, and optionally "
+        "`known_hosts`",
+        "DELETE /v1/projects/:project/credentials/git": "name the key with `?name=` or `?secret_ref=`",
     },
 )
 case = denia.case
@@ -387,6 +404,12 @@ def _(s):
     assert (done["scanned_entries"], done["deleted_entries"], done["deleted_bytes"]) == (0, 0, 0)
 
 
-@case("GET /.well-known/denia-challenge/:token", "501 without credentials")
+# tests/integration/hosting has these routes with a Kubernetes.
+HOSTING_ROW = re.compile(r'^ROUTE\((\w+),\s*"([^"]+)", \w+, hosting_(?!projects)', re.M)
+HOSTING = [f"{method} {path}" for method, path in HOSTING_ROW.findall(denia.routes())]
+
+
+@case(*HOSTING, "501 with the way to enable it")
 def _(s):
-    s.error(501, "GET", "/.well-known/denia-challenge/x", as_=None)
+    for route in HOSTING:
+        assert "meta.hosting.projects" in s.error(501, *route.split()).json()["error"]

@@ -729,7 +729,7 @@ EXAMPLES = {
 
 
 def parameter(scene, before, name):
-    if scene.route.handler == "dialect_not_here":
+    if re.match("dialect_not_here|hosting_(?!projects)", scene.route.handler):
         return "x"
     if scene.route.handler == "artifactory_promote" and name == ":format":
         return "docker"

@@ -22,6 +22,8 @@ bool denia_project(struct http_request *req, enum project_level need, struct rep
  * repository too, or NULL. */
 void denia_repo_put(struct http_request *req, const char *name, json_t *repo, const char *expect,
                     const char *project, void (*then)(struct http_request *req, json_t *result));
+/* Deletes an empty project. Its route passes through api/hosting/projects.c first. */
+void denia_projects_delete(struct http_request *req);
 /* "docker" and "docker-proxy" */
 const char *denia_type(struct http_request *req, bool proxy);
 /* A callback of api_propose: {"deleted": true}. */

@@ -121,11 +121,11 @@ static enum err project_read(const json_t *body, json_t *repo, struct why *why)
     const json_t *env = json_object_get(body, "shared_env");
     const json_t *resources = json_object_get(body, "default_resource_limits");
     if (env && !json_is_null(env) && (!json_is_array(env) || json_array_size(env)))
-        return fail(why, ERR_BAD_REQUEST, "'shared_env' must be empty: this server runs no containers");
+        return fail(why, ERR_BAD_REQUEST, "'shared_env' must be empty; set 'env' on each service or job");
     if (resources && !json_is_null(resources))
         return fail(why, ERR_BAD_REQUEST,
-                    "'default_resource_limits' are for containers, which this server does not "
-                    "run; it has {\"limits\": {\"storage_bytes\": number}}");
+                    "'default_resource_limits' is not supported; set 'resource_limits' on each "
+                    "service. A project has {\"limits\": {\"storage_bytes\": number}}");
     if ((description && !json_is_string(description) && !json_is_null(description)) ||
         (quota && !json_is_null(quota) && json_integer_value(quota) < 1))
         return fail(why, ERR_BAD_REQUEST,

@@ -102,6 +102,8 @@ CANNOT_SUCCEED = {
     "auth_redirect_get": 503,
     "auth_callback_post": 404,  # they need a provider: test_sso.py
 }
+# Hosting is off here. tests/integration/hosting calls these routes with each role.
+CANNOT_SUCCEED |= {r.handler: 501 for r in ROUTES if re.match("hosting_(?!projects)", r.handler)}
 HIDDEN = re.compile(r"hidden-[a-z]+|victim\d+|@private\.example|classified")
 BEYOND_THE_PATTERNS = re.compile(r"dir/f|lts-basic")
 

@@ -30,6 +30,8 @@ struct token {
 };
 /* Before the name of a component (component.h), in place of a user's name: the owner of its keys. */
 #define COMPONENT_OWNER ":component/"
+/* Before the name of a project (project.h): the owner of the tokens with which its pods pull and push. */
+#define PROJECT_OWNER ":project/"
 
 enum err token_get(struct meta_reader *r, struct arena *a, const char *user, const char *id,
                    struct token *ret, struct why *why);

@@ -1,0 +1,198 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A job is a CronJob, whose record has the settings, and a Secret with its environment. A job without a
+ * schedule is a suspended CronJob. Its runs are the Jobs of that CronJob (runs.c). */
+#include <string.h>
+
+#include "api/hosting/hosting.h"
+#include "pantera/base/text.h"
+
+#define UNUSED_SCHEDULE "0 0 1 1 *" /* a suspended CronJob needs one too */
+enum { RETRIES_MAX = 100, RUNS_KEPT = 10, SCHEDULE_FIELDS = 5 };
+
+/* --- the settings --- */
+
+/* Denia's schedules begin with the second, and number the days of the week from 1 for Sunday. Kubernetes
+ * checks the rest. */
+static const char *schedule_translate(struct flow *f, const char *schedule)
+{
+    const char *fields[SCHEDULE_FIELDS + 2];
+    char *rest = arena_strdup(&f->scratch, schedule), *field;
+    unsigned count = 0;
+
+    while (count < SCHEDULE_FIELDS + 2 && (field = strsep(&rest, " ")))
+        if (*field)
+            fields[count++] = field;
+    if (count == SCHEDULE_FIELDS || (count == 1 && *fields[0] == '@'))
+        return schedule;
+    if (count < SCHEDULE_FIELDS + 1 || strcmp(fields[0], "0") != 0 || (rest && *rest) ||
+        (count > SCHEDULE_FIELDS + 1 && strcmp(fields[SCHEDULE_FIELDS + 1], "*") != 0)) {
+        flow_error(
+            f, ERR_BAD_REQUEST,
+            "'schedule' must have five fields, such as \"30 2 * * *\"; Kubernetes has no seconds or years");
+        return "";
+    }
+    if (strpbrk(fields[SCHEDULE_FIELDS], "0123456789"))
+        flow_error(f, ERR_BAD_REQUEST, "in a 'schedule' with seconds, name the days of the week: Mon-Fri");
+    return flow_printf(f, "%s %s %s %s %s", fields[1], fields[2], fields[3], fields[4], fields[5]);
+}
+
+static json_t *command_read(struct flow *f)
+{
+    json_t *command = input_value(f, f->input, "command", JSON_ARRAY);
+
+    for (size_t i = 0; i < json_array_size(command); i++)
+        if (!json_is_string(json_array_get(command, i)))
+            flow_error(f, ERR_BAD_REQUEST, "'command' must be an array of strings");
+    return json_array_size(command) ? command : NULL;
+}
+
+static json_t *settings_read(struct flow *f)
+{
+    json_t *source = input_source(f, f->input);
+    const char *schedule = input_text(f, f->input, "schedule", "");
+
+    /* The last three are read-only, and allowed so that a client can send back what it has received. */
+    input_allow(
+        f, f->input,
+        "id project_id name source command env schedule max_retries image last_enqueued_at created_at");
+    input_check_identity(f);
+    if (strcmp(text_at(source, "type"), "external_image") != 0)
+        flow_error(f, ERR_BAD_REQUEST,
+                   "a job needs a 'source' of the type external_image; it can use an image that a service's "
+                   "deployment has built");
+    return flow_json(f, json_pack("{s:O?, s:O?, s:s?, s:I}", "source", source, "command", command_read(f),
+                                  "schedule", *schedule ? schedule : NULL, "max_retries",
+                                  (json_int_t)input_number(f, f->input, "max_retries", 0, 0, RETRIES_MAX)));
+}
+
+/* --- the CronJob --- */
+
+/* Kubernetes would replace $(NAME) by the value of that variable. */
+static json_t *command_escape(struct flow *f, const json_t *command)
+{
+    json_t *escaped = json_array();
+
+    for (size_t i = 0; i < json_array_size(command); i++) {
+        const char *word = json_string_value(json_array_get(command, i));
+        json_array_append_new(escaped, json_string(text_replace(&f->scratch, word, "$", "$$")));
+    }
+    return escaped;
+}
+
+static json_t *cron_job_object(struct flow *f, const json_t *settings)
+{
+    const char *schedule = json_string_at(settings, "schedule");
+    const char *translated = schedule ? schedule_translate(f, schedule) : UNUSED_SCHEDULE;
+    const char *image = image_pin(f, image_of_source(f, value_at(settings, "source")));
+
+    if (flow_is_stopped(f))
+        return NULL;
+    json_t *cron_job = object_new(f, CRON_JOBS, f->namespace, f->name, "job");
+    json_t *template = pod_template(f, cron_job, image, env_secret_name(f, "job"), NULL);
+    json_t *container = pod_container(template);
+
+    json_object_set_new(value_at(template, "spec"), "restartPolicy", json_string("Never"));
+    /* Pantera does not see scheduled runs begin, so it applies blocks to them when the kubelet pulls. */
+    json_object_set_new(container, "imagePullPolicy", json_string("Always"));
+    if (json_is_array(value_at(settings, "command")))
+        json_object_set_new(container, "command", command_escape(f, value_at(settings, "command")));
+    json_t *job = json_pack("{s:O, s:{s:O, s:O}}", "metadata", value_at(template, "metadata"), "spec",
+                            "backoffLimit", value_at(settings, "max_retries"), "template", template);
+    json_object_set_new(cron_job, "spec",
+                        json_pack("{s:s, s:s, s:b, s:s, s:i, s:i, s:o}", "schedule", translated, "timeZone",
+                                  "Etc/UTC", "suspend", !schedule, "concurrencyPolicy", "Forbid",
+                                  "successfulJobsHistoryLimit", RUNS_KEPT, "failedJobsHistoryLimit",
+                                  RUNS_KEPT, "jobTemplate", job));
+    record_set(f, cron_job, settings);
+    return cron_job;
+}
+
+json_t *cron_job_get(struct flow *f)
+{
+    json_t *cron_job = object_get(f, CRON_JOBS, f->namespace, f->name);
+
+    if (!object_is_ours(f, cron_job, "job"))
+        flow_error(f, ERR_NOT_FOUND, "there is no job '%s'", id_of(f));
+    return flow_is_stopped(f) ? NULL : cron_job;
+}
+
+const char *job_image(const json_t *cron_job)
+{
+    return text_at(pod_container(value_at(cron_job, "spec.jobTemplate.spec.template")), "image");
+}
+
+/* --- routes --- */
+
+static json_t *job_describe(struct flow *f, const json_t *cron_job, const json_t *secrets)
+{
+    json_t *description = json_pack("{s:s, s:s, s:s, s:s, s:O?, s:s}", "id", id_of(f), "project_id",
+                                    f->project, "name", f->name, "image", job_image(cron_job),
+                                    "last_enqueued_at", value_at(cron_job, "status.lastScheduleTime"),
+                                    "created_at", text_at(cron_job, "metadata.creationTimestamp"));
+
+    json_object_update(description, record_of(f, cron_job));
+    env_describe(f, description, secrets);
+    return description;
+}
+
+static void job_show(struct flow *f)
+{
+    const json_t *cron_job = cron_job_get(f);
+
+    flow_reply(f, 200, job_describe(f, cron_job, env_secrets(f, "job")));
+}
+
+static void jobs_show(struct flow *f)
+{
+    f->name = NULL;
+    const json_t *cron_jobs = objects_list(f, CRON_JOBS, f->namespace, selector_of(f, "job")), *cron_job;
+    const json_t *secrets = env_secrets(f, "job");
+    json_t *all = json_array();
+    size_t i;
+
+    json_array_foreach (cron_jobs, i, cron_job) {
+        f->name = text_at(cron_job, "metadata.name");
+        json_array_append_new(all, job_describe(f, cron_job, secrets));
+    }
+    flow_reply(f, 200, all);
+}
+
+/* The CronJob is written first, because Kubernetes may reject its schedule. */
+static void job_store(struct flow *f, int status)
+{
+    const json_t *settings = settings_read(f);
+    json_t *secret = env_secret_read(f, f->input, "job");
+    const json_t *object = cron_job_object(f, settings);
+
+    pull_secret_apply(f);
+    const json_t *cron_job = object_apply(f, object);
+    flow_reply(f, status, job_describe(f, cron_job, env_secret_store(f, secret, cron_job)));
+}
+
+static void job_create(struct flow *f)
+{
+    f->name = input_name(f, f->input);
+    if (object_get(f, CRON_JOBS, f->namespace, f->name))
+        flow_error(f, ERR_CONFLICT, "the job '%s' already exists; change it with PUT", id_of(f));
+    if (!flow_is_stopped(f))
+        job_store(f, 201);
+}
+
+static void job_update(struct flow *f)
+{
+    if (cron_job_get(f))
+        job_store(f, 200);
+}
+
+static void job_delete(struct flow *f)
+{
+    cron_job_get(f);
+    object_delete(f, CRON_JOBS, f->namespace, f->name);
+    flow_reply(f, 200, json_pack("{s:b}", "deleted", true));
+}
+
+HOSTING_ROUTE(hosting_jobs_list, jobs_show, PROJECT_VIEWER, SUBJECT_PROJECT, "project_id")
+HOSTING_ROUTE(hosting_jobs_get, job_show, PROJECT_VIEWER)
+HOSTING_ROUTE(hosting_jobs_post, job_create, PROJECT_OPERATOR, SUBJECT_PROJECT, "project_id", "job.put")
+HOSTING_ROUTE(hosting_jobs_put, job_update, PROJECT_OPERATOR, .action = "job.put")
+HOSTING_ROUTE(hosting_jobs_delete, job_delete, PROJECT_OPERATOR, .action = "job.delete")

@@ -1,0 +1,277 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Takes a deployment from one status to the next:
+ *
+ *   Pending ──> Building ──> Starting ──> Healthy ──> Inactive
+ *      └────────────────────────┘  └────> Failed, which every step can also lead to
+ *
+ * Each step can be repeated, and ends by storing the record on the condition that it has not changed. So a
+ * new leader continues where the old one stopped, and two leaders cannot both advance it. */
+#include <string.h>
+
+#include "api/hosting/hosting.h"
+#include "pantera/base/clock.h"
+
+enum {
+    HISTORY_MAX = 20,
+    LOG_LINES_MAX = 100,
+    LOG_LINE_BYTES_MAX = 500,
+    PATIENCE_MS = 5 * 60 * 1000, /* for a scan, or for an upstream to come back */
+};
+
+/* --- the record's log --- */
+
+/* Times always grow, because streams use them to find the new lines. */
+static void log_line_add(struct flow *f, json_t *record, const char *text, size_t length)
+{
+    json_t *log = value_at(record, "log");
+    int64_t last_ms = number_at(record, "logged_ms"), now_ms = f->now_ms > last_ms ? f->now_ms : last_ms + 1;
+    char time[32];
+    const char *line = flow_printf(f, "%s %.*s", clock_rfc3339_ms(now_ms, time),
+                                   (int)(length < LOG_LINE_BYTES_MAX ? length : LOG_LINE_BYTES_MAX), text);
+
+    json_array_append_new(log, json_text_foreign(line, strlen(line)));
+    if (json_array_size(log) > LOG_LINES_MAX)
+        json_array_remove(log, 0);
+    json_object_set_new(record, "logged_ms", json_integer(now_ms));
+}
+
+/* Steps run every second, so a text is not added twice in a row. */
+static void log_add(struct flow *f, json_t *record, const char *text)
+{
+    json_t *value = json_text_foreign(text, strnlen(text, LOG_LINE_BYTES_MAX));
+    bool is_repeated = json_equal(value, value_at(record, "last_logged"));
+
+    json_object_set_new(record, "last_logged", value);
+    for (const char *line = text; !is_repeated && *line; line += *line == '\n') {
+        size_t length = strcspn(line, "\n");
+        log_line_add(f, record, line, length);
+        line += length;
+    }
+}
+
+static void status_set(struct flow *f, json_t *record, const char *status, const char *log_text)
+{
+    json_object_set_new(record, "status", json_string(status));
+    json_object_del(record, "waiting_since_ms");
+    log_add(f, record, log_text);
+}
+
+/* Turns the error `e` into a wait, unless the record has waited long enough. */
+static void error_wait_out(struct flow *f, json_t *record, enum err e)
+{
+    const char *reason = flow_catch(f, e);
+
+    if (!reason)
+        return;
+    if (!value_at(record, "waiting_since_ms"))
+        json_object_set_new(record, "waiting_since_ms", json_integer(f->now_ms));
+    if (f->now_ms - number_at(record, "waiting_since_ms") > PATIENCE_MS)
+        flow_error(f, ERR_BAD_REQUEST, "%s", reason);
+    else
+        log_add(f, record, flow_printf(f, "Waiting: %s", reason));
+}
+
+/* --- Pending and Building --- */
+
+/* The deployment gets a copy of the environment, so that later changes cannot reach its pods. */
+static void rollout_prepare(struct flow *f, json_t *record, const char *image)
+{
+    const char *pinned = image_pin(f, image);
+    const json_t *service = service_get(f);
+    const json_t *env = object_get(f, SECRETS, f->namespace, env_secret_name(f, "service"));
+    json_t *copy = object_new(f, SECRETS, f->namespace, deployment_object_name(f, f->item), "deployment");
+
+    json_object_set(copy, "data", value_at(env, "data"));
+    object_set_owner(copy, service);
+    object_apply(f, copy);
+    pull_secret_apply(f);
+    if (flow_is_stopped(f))
+        return;
+    json_object_set(record, "settings", record_of(f, service));
+    json_object_set_new(record, "artifact",
+                        json_pack("{s:s, s:s}", "image", pinned, "digest", strchr(pinned, '@') + 1));
+    status_set(f, record, "Starting", flow_printf(f, "Starting %s", pinned));
+}
+
+static void pending_step(struct flow *f, json_t *record)
+{
+    if (!value_at(record, "build")) {
+        rollout_prepare(f, record, text_at(record, "image"));
+        return;
+    }
+    build_start(f, f->input, value_at(record, "build"));
+    if (!flow_is_stopped(f))
+        status_set(f, record, "Building", flow_printf(f, "Building %s", built_image(f)));
+}
+
+static void building_step(struct flow *f, json_t *record)
+{
+    const char *obstacle = NULL;
+
+    if (build_has_succeeded(f, &obstacle)) {
+        rollout_prepare(f, record, built_image(f));
+        error_wait_out(f, record, ERR_FORBIDDEN); /* A new image has no scan yet. */
+    } else if (obstacle) {
+        log_add(f, record, flow_printf(f, "Waiting: %s", obstacle));
+    }
+}
+
+/* --- Starting --- */
+
+static bool rollout_is_complete(const json_t *live)
+{
+    int64_t wanted = number_at(live, "spec.replicas");
+
+    return number_at(live, "status.updatedReplicas") == wanted &&
+           number_at(live, "status.replicas") == wanted &&
+           number_at(live, "status.availableReplicas") == wanted;
+}
+
+/* Kubernetes would restart the container until its deadline, but users want to know at once. The rollback
+ * deletes the pod, so the end of its log is copied. */
+static void pod_check(struct flow *f, json_t *record, const json_t *pod)
+{
+    const json_t *container = pod_container_status(pod), *ended = value_at(container, "state.terminated");
+    bool has_restarted = value_at(container, "state.running") != NULL;
+    const char *obstacle = pod_obstacle(pod);
+
+    if (!ended)
+        ended = value_at(container, "lastState.terminated");
+    if (!ended || value_at(pod, "metadata.deletionTimestamp")) {
+        if (obstacle)
+            log_add(f, record, flow_printf(f, "Waiting: %s", obstacle));
+        return;
+    }
+    const json_t *log = pod_log(f, f->namespace, text_at(pod, "metadata.name"),
+                                flow_printf(f, "container=" CONTAINER_NAME "&tailLines=40&limitBytes=20000%s",
+                                            has_restarted ? "&previous=true" : ""));
+    if (log)
+        log_add(f, record, json_string_value(log));
+    flow_error(f, ERR_BAD_REQUEST,
+               "the container exited with code %d (%.40s) or did not answer GET %.60s within %d seconds",
+               (int)number_at(ended, "exitCode"), text_at(ended, "reason"),
+               text_at(record, "settings.health_check.path"),
+               (int)number_at(record, "settings.health_check.timeout_seconds"));
+}
+
+static void rollout_watch(struct flow *f, json_t *record, const json_t *live)
+{
+    const json_t *progress = object_condition(live, "Progressing");
+    const json_t *refusal = object_condition(live, "ReplicaFailure");
+    const json_t *pods = objects_list(f, PODS, f->namespace, flow_printf(f, LABEL_DEPLOYMENT "=%s", f->item));
+
+    if (refusal) /* a quota, for example */
+        log_add(f, record, flow_printf(f, "Waiting: %s", text_at(refusal, "message")));
+    for (size_t i = 0; i < json_array_size(pods); i++)
+        pod_check(f, record, json_array_get(pods, i));
+    if (strcmp(text_at(progress, "reason"), "ProgressDeadlineExceeded") == 0)
+        flow_error(f, ERR_BAD_REQUEST, "the new pods did not become ready in time; see the deployment's log");
+}
+
+static void starting_step(struct flow *f, json_t *record)
+{
+    const json_t *live = object_get(f, DEPLOYMENTS, f->namespace, f->name);
+
+    if (strcmp(object_label(live, LABEL_DEPLOYMENT), f->item) != 0)
+        workload_apply(f, record);
+    else if (number_at(live, "status.observedGeneration") < number_at(live, "metadata.generation"))
+        return; /* The status still describes the previous rollout. */
+    else if (rollout_is_complete(live))
+        status_set(f, record, "Healthy", "Healthy");
+    else
+        rollout_watch(f, record, live);
+}
+
+/* --- Healthy and Failed: what is left to do before the service's next deployment can begin --- */
+
+static void record_store(struct flow *f, const json_t *deployment, const json_t *record, bool is_active)
+{
+    json_t *changed = flow_json(f, json_deep_copy(deployment));
+
+    record_set(f, changed, record);
+    if (!is_active)
+        json_object_del(value_at(changed, "metadata.labels"), LABEL_ACTIVE);
+    object_replace(f, changed);
+}
+
+static void failure_roll_back(struct flow *f)
+{
+    const json_t *live = object_get(f, DEPLOYMENTS, f->namespace, f->name);
+    const json_t *previous = deployment_serving(f, deployments_list(f));
+
+    if (strcmp(object_label(live, LABEL_DEPLOYMENT), f->item) != 0)
+        return;
+    if (previous)
+        workload_apply(f, previous);
+    else
+        workload_delete(f);
+}
+
+/* Marks the deployment that this one has replaced, and deletes the oldest ones. */
+static void history_update(struct flow *f, bool is_healthy)
+{
+    const json_t *deployments = deployments_list(f), *other;
+    size_t i;
+
+    json_array_foreach (deployments, i, other) {
+        json_t *record = record_of(f, other);
+        const char *name = text_at(other, "metadata.name");
+
+        if (*object_label(other, LABEL_ACTIVE))
+            continue;
+        if (status_is(record, "Healthy") && is_healthy) {
+            json_object_set_new(record, "status", json_string("Inactive"));
+            record_store(f, other, record, false);
+        } else if (!status_is(record, "Healthy") && i + HISTORY_MAX < json_array_size(deployments)) {
+            object_delete(f, SECRETS, f->namespace, name);
+            object_delete(f, CONFIG_MAPS, f->config->build_namespace, name);
+        }
+    }
+}
+
+static void deployment_finish(struct flow *f, const json_t *record)
+{
+    if (status_is(record, "Failed"))
+        failure_roll_back(f);
+    if (value_at(record, "build"))
+        build_clean_up(f, value_at(record, "build"));
+    history_update(f, status_is(record, "Healthy"));
+    record_store(f, f->input, record, false);
+}
+
+/* --- one step --- */
+
+/* Other errors may pass, so the next run tries again. */
+static void rejection_record(struct flow *f, json_t *record)
+{
+    static const enum err final[] = { ERR_BAD_REQUEST, ERR_FORBIDDEN, ERR_NOT_FOUND };
+
+    for (size_t i = 0; i < sizeof final / sizeof *final; i++) {
+        const char *reason = flow_catch(f, final[i]);
+        if (!reason)
+            continue;
+        json_object_set_new(record, "error", json_text_foreign(reason, strlen(reason)));
+        status_set(f, record, "Failed", flow_printf(f, "Failed: %s", reason));
+    }
+}
+
+void deployment_advance(struct flow *f)
+{
+    json_t *record = record_of(f, f->input);
+
+    if (status_is(record, "Pending")) {
+        pending_step(f, record);
+        error_wait_out(f, record, ERR_UPSTREAM);
+    } else if (status_is(record, "Building")) {
+        building_step(f, record);
+        error_wait_out(f, record, ERR_UPSTREAM);
+    } else if (status_is(record, "Starting")) {
+        starting_step(f, record);
+    } else {
+        deployment_finish(f, record);
+        return;
+    }
+    rejection_record(f, record);
+    if (!json_equal(record, record_of(f, f->input)))
+        record_store(f, f->input, record, true);
+}

@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The Kubernetes Deployment and the autoscaler that run a service. Both follow from the record of one of the
+ * service's deployments alone, so a rollback applies an older record. */
+#include <string.h>
+
+#include "api/hosting/hosting.h"
+
+enum {
+    PULL_SECONDS = 300, /* for scheduling and pulling, in addition to the health check's timeout */
+    READY_SECONDS = 2,  /* a pod that crashes right after its first probe does not count */
+    DRAIN_SECONDS = 5,  /* lets the ingress controller learn that a pod is going away */
+    PROBE_SECONDS = 5,
+};
+
+static const char *key_of(const json_t *record)
+{
+    const char *dot = strrchr(text_at(record, "id"), '.');
+
+    return dot ? dot + 1 : "";
+}
+
+static json_t *probe(const json_t *settings, int period_seconds, int64_t failures)
+{
+    return json_pack("{s:{s:s, s:s}, s:i, s:i, s:I}", "httpGet", "path",
+                     text_at(settings, "health_check.path"), "port", "http", "periodSeconds", period_seconds,
+                     "timeoutSeconds", PROBE_SECONDS, "failureThreshold", (json_int_t)failures);
+}
+
+static json_t *template_of(struct flow *f, const json_t *deployment, const json_t *record)
+{
+    const json_t *settings = value_at(record, "settings");
+    json_t *template =
+        pod_template(f, deployment, text_at(record, "artifact.image"),
+                     deployment_object_name(f, key_of(record)), value_at(settings, "resource_limits"));
+
+    json_object_update_new(pod_container(template),
+                           json_pack("{s:[{s:s, s:I}], s:o, s:o, s:{s:{s:{s:i}}}}", "ports", "name", "http",
+                                     "containerPort", (json_int_t)number_at(settings, "internal_port"),
+                                     "startupProbe",
+                                     probe(settings, 1, number_at(settings, "health_check.timeout_seconds")),
+                                     "readinessProbe", probe(settings, PROBE_SECONDS, 3), "lifecycle",
+                                     "preStop", "sleep", "seconds", DRAIN_SECONDS));
+    return template;
+}
+
+/* With maxUnavailable 0, an old pod is stopped only when a new one is ready. */
+static json_t *deployment_object(struct flow *f, const json_t *record)
+{
+    json_t *deployment = object_new(f, DEPLOYMENTS, f->namespace, f->name, "service");
+    json_int_t deadline = PULL_SECONDS + number_at(record, "settings.health_check.timeout_seconds");
+
+    object_set_label(deployment, LABEL_DEPLOYMENT, key_of(record));
+    json_t *spec =
+        json_pack("{s:{s:{s:s, s:s}}, s:O, s:{s:{s:i, s:i}}, s:i, s:I, s:i}", "selector", "matchLabels",
+                  LABEL_KIND, "service", LABEL_NAME, f->name, "template", template_of(f, deployment, record),
+                  "strategy", "rollingUpdate", "maxUnavailable", 0, "maxSurge", 1, "minReadySeconds",
+                  READY_SECONDS, "progressDeadlineSeconds", deadline, "revisionHistoryLimit", 1);
+    if (!json_is_object(value_at(record, "settings.autoscale")))
+        json_object_set_new(spec, "replicas", json_integer(1));
+    json_object_set_new(deployment, "spec", spec);
+    return deployment;
+}
+
+static json_t *utilization(const char *resource, const json_t *percent)
+{
+    if (!json_is_integer(percent))
+        return NULL;
+    return json_pack("{s:s, s:{s:s, s:{s:s, s:O}}}", "type", "Resource", "resource", "name", resource,
+                     "target", "type", "Utilization", "averageUtilization", percent);
+}
+
+static json_t *autoscaler_object(struct flow *f, const json_t *policy)
+{
+    json_t *autoscaler = object_new(f, AUTOSCALERS, f->namespace, f->name, "service");
+    const json_t *cooldown = value_at(policy, "scale_down_cooldown_s");
+    json_t *spec = json_pack(
+        "{s:{s:s, s:s, s:s}, s:O, s:O, s:[o*, o*]}", "scaleTargetRef", "apiVersion", "apps/v1", "kind",
+        "Deployment", "name", f->name, "minReplicas", value_at(policy, "min_replicas"), "maxReplicas",
+        value_at(policy, "max_replicas"), "metrics", utilization("cpu", value_at(policy, "target_cpu_pct")),
+        utilization("memory", value_at(policy, "target_mem_pct")));
+
+    if (json_is_integer(cooldown))
+        json_object_set_new(spec, "behavior",
+                            json_pack("{s:{s:O}}", "scaleDown", "stabilizationWindowSeconds", cooldown));
+    json_object_set_new(autoscaler, "spec", spec);
+    return autoscaler;
+}
+
+/* The Deployment is written last, because its label tells the caller that all of this has been done. */
+void workload_apply(struct flow *f, const json_t *record)
+{
+    const json_t *service = service_get(f), *policy = value_at(record, "settings.autoscale");
+    json_t *deployment = deployment_object(f, record);
+
+    if (json_is_object(policy)) {
+        json_t *autoscaler = autoscaler_object(f, policy);
+        object_set_owner(autoscaler, service);
+        object_apply(f, autoscaler);
+    } else {
+        object_delete(f, AUTOSCALERS, f->namespace, f->name);
+    }
+    object_set_owner(deployment, service);
+    object_apply(f, deployment);
+}
+
+void workload_delete(struct flow *f)
+{
+    object_delete(f, AUTOSCALERS, f->namespace, f->name);
+    object_delete(f, DEPLOYMENTS, f->namespace, f->name);
+}

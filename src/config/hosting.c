@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Checks the settings below meta.hosting. Namespaces are what keeps projects apart, so none may be shared. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "src/config/keys.h"
+
+#define LETTERS_AND_DIGITS "abcdefghijklmnopqrstuvwxyz0123456789"
+enum { LABEL_BYTES_MAX = 63 };
+
+/* Kubernetes' rule for namespaces and label values, with the `characters` that are allowed inside. */
+static bool is_label(const char *text, const char *characters)
+{
+    size_t length = strspn(text, characters);
+
+    return length && length <= LABEL_BYTES_MAX && !text[length] && strchr(LETTERS_AND_DIGITS, *text) &&
+           strchr(LETTERS_AND_DIGITS, text[length - 1]);
+}
+
+static bool is_namespace(const char *text)
+{
+    return is_label(text, LETTERS_AND_DIGITS "-");
+}
+
+static enum err project_add(struct build *b, const char *entry, struct why *why)
+{
+    struct config_hosting *h = &b->config.hosting;
+    size_t length = strcspn(entry, "=");
+    struct config_project project = { arena_strndup(&b->arena, entry, length),
+                                      entry[length] ? entry + length + 1 : "" };
+
+    if (!is_label(project.name, LETTERS_AND_DIGITS "-_.") || !is_namespace(project.namespace))
+        return fail(why, ERR_BAD_REQUEST,
+                    "meta.hosting.projects: expected PROJECT=NAMESPACE in lower case, not '%.100s'", entry);
+    bool is_repeated = strcmp(project.namespace, h->build_namespace) == 0;
+    for (unsigned i = 0; i < h->project_count; i++)
+        is_repeated = is_repeated || strcmp(h->projects[i].name, project.name) == 0 ||
+                      strcmp(h->projects[i].namespace, project.namespace) == 0;
+    if (is_repeated)
+        return fail(why, ERR_BAD_REQUEST,
+                    "meta.hosting.projects: '%s' repeats a project or a namespace; each project needs one "
+                    "namespace of its own, which cannot be the build namespace",
+                    entry);
+    h->projects = arena_grow(&b->arena, h->projects, h->project_count, sizeof *h->projects);
+    h->projects[h->project_count++] = project;
+    return OK;
+}
+
+enum err hosting_complete(struct build *b, struct why *why)
+{
+    struct config_hosting *h = &b->config.hosting;
+    enum err e = OK;
+
+    if (!h->project_entries || !*h->project_entries)
+        return OK;
+    if (!h->registry_url)
+        h->registry_url = b->config.base_url;
+    if (!h->build_namespace || !is_namespace(h->build_namespace))
+        return fail(why, ERR_BAD_REQUEST,
+                    "hosting needs the name of a namespace in meta.hosting.build_namespace");
+    if (h->access_log_namespace && !is_namespace(h->access_log_namespace))
+        return fail(why, ERR_BAD_REQUEST, "meta.hosting.access_log_namespace is not the name of a namespace");
+    if (!h->registry_url || strchr(strstr(h->registry_url, "://") + strlen("://"), '/'))
+        return fail(
+            why, ERR_BAD_REQUEST,
+            "hosting needs meta.hosting.registry_url: the address from which kubelets pull, without a "
+            "path");
+    if (h->builder_image && !h->api_url)
+        return fail(why, ERR_BAD_REQUEST, "meta.hosting.builder_image also needs meta.hosting.api_url");
+    if (!h->kubernetes_url && !getenv("KUBERNETES_SERVICE_HOST"))
+        return fail(why, ERR_BAD_REQUEST, "outside of a pod, hosting needs meta.hosting.kubernetes_url");
+    for (const char **entry = h->project_entries; *entry && e == OK; entry++)
+        e = project_add(b, *entry, why);
+    return e;
+}

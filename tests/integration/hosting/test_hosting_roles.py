@@ -1,0 +1,173 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Every hosting route with every role, as a member of another project, and while Kubernetes is down."""
+
+import re
+from pathlib import Path
+
+import pytest
+
+from hosting_site import CONTEXT, PRIVATE_KEY, hosting_site
+from pantera import ROOT
+
+TABLE = Path(ROOT, "api/dialects/denia/routes.def").read_text(encoding="utf-8")
+ROUTES = {
+    f"{method} {path.removeprefix('/v1')}"
+    for method, path in re.findall(r'^ROUTE\((\w+),\s*"([^"]+)", ANYONE, hosting_', TABLE, re.MULTILINE)
+}
+ROLES = ["viewer", "operator", "owner"]
+KEY = {"name": "ci", "private_key": PRIVATE_KEY}
+# The least role for each route, and the status of its success.
+NEEDS = {
+    "GET /services/:id": ("viewer", 200),
+    "POST /services": ("operator", 200),
+    "PUT /services/:id": ("operator", 200),
+    "DELETE /services/:id": ("operator", 200),
+    "GET /services/:id/logs": ("operator", 200),
+    "GET /services/:id/logs/stream": ("operator", 200),
+    "POST /services/:id/uploads": ("operator", 200),
+    "GET /services/:id/domains": ("viewer", 200),
+    "POST /services/:id/domains": ("operator", 201),
+    "GET /services/:id/domains/:domain": ("viewer", 200),
+    "POST /services/:id/domains/:domain/verify": ("operator", 200),
+    "DELETE /services/:id/domains/:domain": ("operator", 204),
+    "GET /services/:id/deployments": ("viewer", 200),
+    "POST /deployments": ("operator", 202),
+    "GET /deployments/:id": ("viewer", 200),
+    "GET /deployments/:id/logs": ("operator", 200),
+    "GET /deployments/:id/logs/stream": ("operator", 200),
+    "GET /jobs": ("viewer", 200),
+    "POST /jobs": ("operator", 201),
+    "GET /jobs/:id": ("viewer", 200),
+    "PUT /jobs/:id": ("operator", 200),
+    "DELETE /jobs/:id": ("operator", 200),
+    "POST /jobs/:id/run": ("operator", 202),
+    "GET /jobs/:id/runs": ("viewer", 200),
+    "POST /projects/:project/credentials/git": ("operator", 200),
+    "DELETE /projects/:project/credentials/git": ("operator", 200),
+    "DELETE /projects/:project": ("owner", 409),  # it has services
+}
+
+
+@pytest.fixture(name="site", scope="module")
+def _site(tmp_path_factory):
+    with hosting_site(tmp_path_factory.mktemp("roles")) as site:
+        site.running = site.service(env=[["PASSWORD", "classified"]])
+        site.deployment = site.deploy(site.running)
+        site.complete(site.deployment)
+        yield site
+
+
+def request_for(site, route):
+    """Makes what the request refers to, and returns (method, path, body)."""
+    method, path = route.split()
+    env, body = {"env": [["PASSWORD", "classified"]]}, None
+    subject = site.running if method == "GET" else site.service(**env)
+    if ":domain" in path:
+        domain = site.must("POST", f"/services/{subject['id']}/domains", {"hostname": f"{site.name()}.test"})
+        path = path.replace(":domain", domain["id"])
+    if path.startswith("/jobs"):
+        subject = site.must("POST", "/jobs", site.job_body(**env))
+        path += "?project_id=shop" if route == "GET /jobs" else ""
+    elif path.startswith("/deployments/"):
+        subject = site.deployment
+    elif route == "DELETE /projects/:project/credentials/git":
+        site.must("POST", "/projects/shop/credentials/git", KEY)
+        path += "?name=ci"
+    bodies = {
+        "POST /services": site.service_body(),
+        "POST /services/:id/uploads": CONTEXT[:100],
+        "POST /services/:id/domains": {"hostname": f"{site.name()}.test"},
+        "POST /deployments": {"source": "external_image", "service_id": subject["id"]},
+        "POST /jobs": site.job_body(),
+        "POST /projects/:project/credentials/git": KEY,
+    }
+    body = subject if method == "PUT" else bodies.get(route)
+    return method, path.replace(":id", subject["id"]).replace(":project", "shop"), body
+
+
+def send(site, request, user):
+    """Returns the status and the body, which is empty for a stream."""
+    client, arguments = site.open(*request, user=user)
+    response = client.open(*arguments)
+    body = b"" if response.headers["Content-Type"] == "text/event-stream" else response.read()
+    client.close()
+    return response.status, body
+
+
+def test_the_table_has_every_route():
+    assert set(NEEDS) | {"GET /services"} == ROUTES
+
+
+@pytest.mark.parametrize("route", NEEDS)
+def test_only_members_with_the_role_get_through(site, route):
+    need, success = NEEDS[route]
+    weaker = dict.fromkeys(ROLES[: ROLES.index(need)], 403)
+    request = request_for(site, route)
+    site.await_idle()
+    before = site.kubernetes.snapshot()
+    for user, refusal in ({None: 401, "outsider": 404, "reader": 404} | weaker).items():
+        assert send(site, request, user)[0] == refusal, user
+    assert site.kubernetes.snapshot() == before
+
+    for user in [*ROLES[ROLES.index(need) :], "admin"]:
+        request = request_for(site, route)
+        status, body = send(site, request, user)
+        assert status == success, (user, body)
+        assert b"not-a-real-key" not in body
+        assert user != "viewer" or b"classified" not in body
+        if route == "POST /deployments":
+            site.must("DELETE", f"/services/{request[2]['service_id']}")
+
+
+def test_the_list_of_services_has_only_the_callers_projects(site):
+    source = {"type": "upload"}
+    theirs = site.must("POST", "/services", site.service_body(project_id="other", source=source), "outsider")
+    seen = {user: site.must("GET", "/services", user=user) for user in site.users if user}
+    assert seen["outsider"] == [theirs]
+    assert seen["reader"] == []
+    assert theirs in seen["admin"]
+    assert site.running in seen["operator"] and theirs not in seen["operator"]
+    assert site.running | {"env": [["PASSWORD", "***redacted***"]]} in seen["viewer"]
+
+
+def test_an_id_cannot_lead_to_another_projects_objects(site):
+    name = site.running["name"]
+    site.must(
+        "POST",
+        "/services",
+        site.service_body(project_id="other", name=name, source={"type": "upload"}),
+        "outsider",
+    )
+    domain = site.must("POST", f"/services/shop.{name}/domains", {"hostname": "owned.test"})
+    upload = site.must("POST", f"/services/shop.{name}/uploads", CONTEXT)["upload_id"]
+    key = site.deployment["id"].rpartition(".")[2]
+    deployment = {"source": "upload", "service_id": f"other.{name}", "upload_id": upload}
+    for request in [
+        ("GET", f"/deployments/other.{name}.{key}"),
+        ("GET", f"/deployments/other.{name}.{key}/logs"),
+        ("GET", f"/services/other.{name}/domains/{domain['id']}"),
+        ("DELETE", f"/services/other.{name}/domains/{domain['id']}"),
+        ("POST", "/deployments", deployment),
+        ("GET", f"/services/other.{name},pantera%21"),
+        ("GET", "/jobs?project_id=other,pantera/kind"),
+    ]:
+        assert site.ask(*request, user="outsider").status == 404, request
+
+
+def test_a_project_without_a_namespace_is_told_so(site):
+    response = site.ask("POST", "/services", site.service_body(project_id="unlisted"), "admin")
+    assert response.status == 409 and b"meta.hosting.projects" in response.body
+
+
+def test_only_these_routes_fail_while_kubernetes_is_down(site):
+    requests = [request_for(site, route) for route in NEEDS]
+    site.kubernetes.outage = 500
+    try:
+        for request in requests:
+            status, body = send(site, request, "owner")
+            assert status == 502 and b"Kubernetes answered 500" in body, request
+        site.push("shop/app", "during-the-outage")
+        assert site.must("GET", "/projects/shop")["name"] == "shop"
+        assert site.nodes[0].is_ready()
+    finally:
+        site.kubernetes.outage = None
