@@ -57,6 +57,7 @@ foreach(lib libuv openssl raft sqlite3 libjwt jansson libcurl yaml-0.1 libargon2
   pkg_check_modules(${id} REQUIRED IMPORTED_TARGET ${lib})
 endforeach()
 find_package(Threads REQUIRED)
+find_library(WSLAY_LIBRARY wslay REQUIRED) # Debian's package has no file for pkg-config
 # cluster/guard/guard.c corrects two versions of libraft, and depends on their structures (docs/adr/0002).
 if(NOT raft_VERSION VERSION_EQUAL 0.15.0 AND NOT raft_VERSION VERSION_EQUAL 0.22.1)
   message(FATAL_ERROR "libraft ${raft_VERSION} can lose acknowledged writes. Install 0.15.0 or 0.22.1.")
@@ -100,7 +101,8 @@ folder(client src/client base PkgConfig::libcurl)
 if(PANTERA_LIBS3)
   include(cmake/libs3.cmake)
 endif()
-folder(kubernetes src/kubernetes client)
+folder(websocket src/websocket base ${WSLAY_LIBRARY})
+folder(kubernetes src/kubernetes client websocket)
 folder(storage storage base parse client PkgConfig::sqlite3)
 folder(cluster cluster storage http PkgConfig::raft)
 folder(upstream src/upstream storage client PkgConfig::zlib)

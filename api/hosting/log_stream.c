@@ -15,7 +15,8 @@
 enum {
     STREAMS_MAX = 64, /* of a node */
     POLL_MS = 1000,
-    POLLS_MAX = 3600, /* each poll leaves a little in the request's arena */
+    POLLS_PER_COMMENT = 15, /* Denia's client prints comments too */
+    POLLS_MAX = 3600,       /* each poll leaves a little in the request's arena */
 };
 
 static atomic_uint stream_count;
@@ -98,7 +99,8 @@ static void events_send(struct stream *s, const struct flow *f)
         event_add(&events, "error", why_text(&f->why, f->err));
     else if (s->is_done)
         event_add(&events, "done", "");
-    if (!events.length) /* A comment keeps proxies from closing the connection, and shows a lost client. */
+    /* A comment keeps proxies from closing the connection, and shows a lost client. */
+    if (!events.length && s->polls % POLLS_PER_COMMENT == 0)
         strbuf_puts(&events, ":\n\n");
     http_reply_write(s->req, events.text, events.length, on_sent, s);
 }

@@ -83,6 +83,7 @@ static void request_unlink(struct client_private *p)
 static void request_finish(struct client_private *p, CURLcode code)
 {
     struct client_request *r = p->request;
+    stream_end(p);
     if (p->added)
         curl_multi_remove_handle(p->client->multi, p->easy);
     resolve_end(p);
@@ -93,8 +94,18 @@ static void request_finish(struct client_private *p, CURLcode code)
     request_free(p);
 }
 
+static void stream_ran(struct client_private *p, CURLcode code)
+{
+    if (code != CURLE_AGAIN)
+        request_finish(p, code);
+}
+
 static void attempt_end(struct client_private *p, CURLcode code)
 {
+    if (p->wants_stream && code == CURLE_OK) {
+        stream_ran(p, stream_start(p));
+        return;
+    }
     if (p->name.state != NAME_WANTED) {
         request_finish(p, code);
         return;
@@ -207,6 +218,8 @@ static void serve(struct client *c, struct client_private *p)
         request_finish(p, CURLE_OK);
     } else if (!p->added) {
         attempt_start(c, p);
+    } else if (p->stream) {
+        stream_ran(p, stream_run(p));
     } else if (p->resume) {
         p->resume = p->paused_read = p->paused_write = false;
         p->moved_ms = clock_mono_ms();
@@ -249,8 +262,8 @@ static void on_sweep(uv_timer_t *timer)
         if (head_limit && !p->head_done && now - p->started_ms >= head_limit) {
             p->stalled = p->head_late = true;
             todo_add(p);
-        } else if (p->paused_read || p->paused_write)
-            p->moved_ms = now; /* we have paused it, so it does not stall */
+        } else if (p->paused_read || p->paused_write || p->stream)
+            p->moved_ms = now; /* silence is expected, so it is not a stall */
         else if (now - p->moved_ms >= limit) {
             p->stalled = true;
             todo_add(p);

@@ -60,6 +60,8 @@ struct client_private {
     char guarded_host[CLIENT_HOST_BYTES]; /* of the URL, for the allow-list; "" if it is too long */
     unsigned guarded_port;
     bool body_begun;
+    bool wants_stream;              /* client_stream_submit */
+    struct client_stream *stream;   /* once it has connected */
     bool is_libs3;                  /* this is a part of a struct libs3_call */
     bool guarded, refused, reached; /* refused, reached: the guard refused, allowed an address */
 };
@@ -78,6 +80,11 @@ void resolve_prepare(struct client_private *p);
 void resolve_start(struct client_private *p, CURLcode code); /* the attempt has ended with NAME_WANTED */
 CURLcode resolve_continue(struct client_private *p); /* OK: start the request. AGAIN: it still waits */
 void resolve_end(struct client_private *p);
+
+/* stream.c. CURLE_AGAIN: the stream continues. Any other code is the request's result. */
+CURLcode stream_start(struct client_private *p);
+CURLcode stream_run(struct client_private *p);
+void stream_end(struct client_private *p);
 
 /* authorities.c: `only_file` NULL: the system's authorities and those of client_trust. */
 void authorities_set(CURL *easy, const char *only_file);

@@ -61,7 +61,10 @@ bool body_tell(struct exchange *ex)
     bool broken = ex->conn->broken;
     if (!ex->reader || ex->body_told)
         return false;
-    if (!broken && (ex->paused || (!ex->body_done && !ex->body_err)))
+    if (ex->upgraded && ex->conn->server->draining) /* it would never end by itself */
+        ex->body_err = ERR_UNAVAILABLE;
+    bool waits = ex->paused && !ex->upgraded;
+    if (!broken && (waits || (!ex->body_done && !ex->body_err)))
         return false;
     enum err e = ex->body_err ? ex->body_err : ex->body_done ? OK : ERR_CLOSED;
     if (broken && e == OK)

@@ -250,6 +250,12 @@ static void parse_body(struct http_conn *c)
     enum err e = OK;
     const char *text = "";
     c->progress = true;
+    if (ex && ex->upgraded) {
+        const char *data = c->in;
+        c->in = c->in_end;
+        body_give(ex, data, (size_t)(c->in_end - data));
+        return;
+    }
     switch (parser_feed(&c->parser, ex, &c->in, c->in_end, &e, &text)) {
     case PARSE_BODY:
         c->moved += (uint32_t)c->parser.body_size;
@@ -441,7 +447,7 @@ static enum deadline deadline_of(const struct http_conn *c)
     case CONN_HANDSHAKE: return DEADLINE_HEAD;
     case CONN_HEAD: return c->ex ? DEADLINE_HEAD : DEADLINE_IDLE;
     case CONN_EXCHANGE:
-        if (!c->blocked && body_wanted(c->ex))
+        if (!c->blocked && body_wanted(c->ex) && !c->ex->upgraded)
             return c->ex->req.principal ? DEADLINE_BODY : DEADLINE_STRANGER;
         return c->blocked ? DEADLINE_BODY : DEADLINE_NONE;
     case CONN_DISCARD: /* mostly of a request that was refused */ return DEADLINE_STRANGER;

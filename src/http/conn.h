@@ -220,6 +220,7 @@ struct exchange {
     struct hook *hooks;
     /* request */
     bool http10, client_keeps, expects_continue, refused;
+    bool upgraded; /* http_upgrade: all further input is the body */
     /* body */
     bool body_done, body_told, limit_hit;
     enum err body_err;

@@ -86,7 +86,7 @@ static int on_headers_complete(llhttp_t *http)
         ex->text[ex->text_size++] = '\0';
     if (ex->field_count && !ex->headers[ex->field_count - 1].value)
         return HPE_INVALID_HEADER_TOKEN;
-    http->upgrade = 0; /* never: HTTP/1.1 goes on (RFC 9110 §7.8 lets us ignore Upgrade) */
+    http->upgrade = 0; /* HTTP/1.1 goes on (RFC 9110 §7.8), unless the handler calls http_upgrade */
     p->in_body = true;
     p->event = PARSE_HEAD;
     return HPE_PAUSED;

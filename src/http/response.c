@@ -8,6 +8,7 @@
 #include "conn.h"
 #include "pantera/base/log.h"
 #include "pantera/http/record.h"
+#include "pantera/http/upgrade.h"
 
 /* --- headers --- */
 static bool made_here(const char *name)
@@ -120,7 +121,9 @@ static char *put_common(struct exchange *ex, char *at, int64_t length)
         at = put(at, "Transfer-Encoding: chunked\r\n");
     else if (length >= 0 && req->status != 204 && req->status != 304)
         at = put(put_number(put(at, "Content-Length: "), (uint64_t)length), "\r\n");
-    if (ex->closes)
+    if (ex->upgraded)
+        at = put(at, "Connection: Upgrade\r\n");
+    else if (ex->closes)
         at = put(at, "Connection: close\r\n");
     else if (ex->http10)
         at = put(at, "Connection: keep-alive\r\n");
@@ -191,7 +194,7 @@ static bool begin(struct exchange *ex, int status, const void *body, int64_t len
         log_error("http", "request %s was answered twice; the second reply (%d) is dropped", req->id, status);
         return false;
     }
-    check(status >= 200 && status <= 599);
+    check(ex->upgraded || (status >= 200 && status <= 599));
     ex->begun = true;
     req->status = status;
     waiting_end(ex);
@@ -203,7 +206,7 @@ static bool begin(struct exchange *ex, int status, const void *body, int64_t len
     else if (length >= 0)
         ex->framing = FRAMING_LENGTH;
     else
-        ex->framing = ex->http10 ? FRAMING_CLOSE : FRAMING_CHUNKED;
+        ex->framing = ex->http10 || ex->upgraded ? FRAMING_CLOSE : FRAMING_CHUNKED;
     decide_closing(ex);
     return !ex->conn->broken;
 }
@@ -387,4 +390,23 @@ void http_reply_abort(struct http_request *req)
 bool http_reply_started(const struct http_request *req)
 {
     return exchange_of(req)->begun;
+}
+
+/* --- another protocol --- */
+bool http_wants_upgrade(const struct http_request *req, const char *protocol)
+{
+    const char *wanted = http_header(req, "upgrade");
+    if (req->method != HTTP_M_GET || req->has_body || exchange_of(req)->http10)
+        return false;
+    return wanted && strcasecmp(wanted, protocol) == 0;
+}
+
+void http_upgrade(struct http_request *req, const char *protocol, http_chunk_cb *on_input, void *arg)
+{
+    struct exchange *ex = exchange_of(req);
+    ex->upgraded = true;
+    ex->body_done = false;
+    http_set_header(req, "Upgrade", protocol);
+    http_reply_begin(req, 101, NULL, -1);
+    http_body_read(req, -1, on_input, arg);
 }

@@ -550,8 +550,8 @@ void http_server_drain(struct http_server *s, unsigned grace_ms, void (*on_drain
     close_listeners(s);
     for (struct link *l = s->connections.next; l != &s->connections; l = l->next) {
         struct http_conn *c = container_of(l, struct http_conn, all);
-        if (conn_is_idle(c))
-            conn_kick(c); /* conn_run closes it */
+        if (conn_is_idle(c) || (c->ex && c->ex->upgraded))
+            conn_kick(c); /* conn_run closes it, or tells its handler */
     }
     s->drain_deadline = uv_now(&s->loop->uv) + grace_ms;
     wake_by(s, s->drain_deadline);

@@ -2,7 +2,6 @@
 /* One request to the Kubernetes API:
  *
  *   read the token (pool) ──> send and collect the response (loop) ──> parse it (pool) ──> on_done */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,8 +9,9 @@
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/kubernetes.h"
+#include "token.h"
 
-enum { TOKEN_BYTES = 8192, TIMEOUT_MS = 30000 };
+enum { TIMEOUT_MS = 30000 };
 #define RESPONSE_BYTES MIB(32)
 
 struct kube_private {
@@ -21,7 +21,7 @@ struct kube_private {
     struct work work;
     struct client_request http;
     const char *headers[3];
-    char token[TOKEN_BYTES];
+    char token[KUBE_TOKEN_BYTES];
     struct buf response;
     json_t *parsed;
 };
@@ -101,17 +101,11 @@ static void on_http_done(struct client_request *http)
 
 /* --- the request --- */
 
-/* For every request, because Kubernetes replaces the token before it expires. */
 static void token_read(struct work *work)
 {
     struct kube_private *p = container_of(work, struct kube_private, work);
-    FILE *file = fopen(arena_printf(&p->arena, "%s/token", p->api.account), "re");
 
-    if (!file || !fgets(p->token, sizeof p->token, file))
-        *p->token = '\0';
-    p->token[strcspn(p->token, "\r\n")] = '\0';
-    if (file)
-        (void)fclose(file);
+    kube_token_read(p->api.account, p->token);
 }
 
 static void on_token_read(struct work *work)

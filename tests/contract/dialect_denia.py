@@ -42,6 +42,14 @@ denia = Dialect(
         "hour",
         "POST /v1/services/:id/uploads": "an unused upload expires after a day",
         "GET /v1/services/:id/uploads/:upload": "new: only the service's build can call it",
+        "GET /v1/services/:id/metrics": "Kubernetes measures a rate, so `cpu_usage_usec_per_second` "
+        "replaces `cpu_usage_usec`; the values are sums over `replicas` pods",
+        "GET /v1/services/:id/requests": "only requests that are still in the last 10,000 lines of "
+        "Traefik's log; ids in paths are not masked",
+        "GET /v1/services/:id/console/replicas": "off unless `meta.hosting.console` is set; an index can "
+        "change when pods are replaced",
+        "GET /v1/services/:id/console/ws": "a session ends with the user's role or token; errors are also "
+        "shown in the terminal",
         "GET /v1/services/:id/deployments": "lists the last 20",
         "POST /v1/deployments": "images must be in the project or one of its registries; a service's "
         "deployments run one after the other",

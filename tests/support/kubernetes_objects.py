@@ -8,10 +8,11 @@ import json
 import re
 import threading
 import time
-from urllib.parse import parse_qsl, unquote, urlsplit
+from urllib.parse import parse_qs, parse_qsl, unquote, urlsplit
 
 from cloud_mocks import Mock
 from slow_bucket import BucketHandler
+from terminals import serve_exec
 
 PATH = re.compile(r"/(?:api|apis/([\w.]+))/\w+/namespaces/([^/]+)/(\w+)(?:/([^/]+)(?:/(\w+))?)?")
 OBJECT_NAME = re.compile(r"[a-z0-9]([-a-z0-9.]*[a-z0-9])?")
@@ -33,6 +34,11 @@ class ObjectHandler(BucketHandler):
             status, result = self.server.outage, "the server is not available"
         elif self.headers["Authorization"] != "Bearer pantera" or namespace not in self.server.namespaces:
             status, result = 403, f"{resource} is forbidden in the namespace {namespace}"
+        elif resource == "podmetrics" and not self.server.has_metrics:
+            status, result = 404, "the server could not find the requested resource"
+        elif part == "exec" and (namespace, resource, name) in self.server.objects:
+            serve_exec(self, parse_qs(url.query)["command"])
+            return
         else:
             with self.server.lock:
                 request = (namespace, resource, name and unquote(name)), dict(parse_qsl(url.query))
@@ -54,6 +60,7 @@ class KubernetesObjects(Mock):
         self.namespaces, self.objects = namespaces, {}
         self.logs = {}  # (pod, container) → [(time, text)]
         self.outage = None  # a status for all requests
+        self.has_metrics = True
         (folder / "token").write_text("pantera\n")
         super().__init__(handler)
 
@@ -138,6 +145,13 @@ class KubernetesObjects(Mock):
             if owner["kind"] == "Job":
                 pod["metadata"]["labels"]["job-name"] = owner["metadata"]["name"]
             return self.store((owner["metadata"]["namespace"], "pods", name), pod)[1]
+
+    def add_traefik(self):
+        name = f"traefik-{next(self.versions)}"
+        metadata = {"name": name, "labels": {"app.kubernetes.io/name": "traefik"}}
+        pod = {"metadata": metadata, "spec": {"containers": [{"name": "traefik"}]}}
+        with self.lock:
+            return self.store(("traefik", "pods", name), pod)[1]
 
     def write_log(self, pod, *texts, container="app"):
         with self.lock:

@@ -25,6 +25,10 @@ NEEDS = {
     "GET /services/:id/logs": ("operator", 200),
     "GET /services/:id/logs/stream": ("operator", 200),
     "POST /services/:id/uploads": ("operator", 200),
+    "GET /services/:id/metrics": ("viewer", 200),
+    "GET /services/:id/requests": ("operator", 200),
+    "GET /services/:id/console/replicas": ("operator", 200),
+    "POST /services/:id/console/tickets": ("operator", 200),
     "GET /services/:id/domains": ("viewer", 200),
     "POST /services/:id/domains": ("operator", 201),
     "GET /services/:id/domains/:domain": ("viewer", 200),
@@ -50,7 +54,8 @@ NEEDS = {
 
 @pytest.fixture(name="site", scope="module")
 def _site(tmp_path_factory):
-    with hosting_site(tmp_path_factory.mktemp("roles")) as site:
+    with hosting_site(tmp_path_factory.mktemp("roles"), console=True, access_log_namespace="traefik") as site:
+        site.kubernetes.add_traefik()
         site.running = site.service(env=[["PASSWORD", "classified"]])
         site.deployment = site.deploy(site.running)
         site.complete(site.deployment)
@@ -61,7 +66,7 @@ def request_for(site, route):
     """Makes what the request refers to, and returns (method, path, body)."""
     method, path = route.split()
     env, body = {"env": [["PASSWORD", "classified"]]}, None
-    subject = site.running if method == "GET" else site.service(**env)
+    subject = site.running if method == "GET" or "/console/" in path else site.service(**env)
     if ":domain" in path:
         domain = site.must("POST", f"/services/{subject['id']}/domains", {"hostname": f"{site.name()}.test"})
         path = path.replace(":domain", domain["id"])
@@ -78,6 +83,7 @@ def request_for(site, route):
         "POST /services/:id/uploads": CONTEXT[:100],
         "POST /services/:id/domains": {"hostname": f"{site.name()}.test"},
         "POST /deployments": {"source": "external_image", "service_id": subject["id"]},
+        "POST /services/:id/console/tickets": {"replica_index": 0},
         "POST /jobs": site.job_body(),
         "POST /projects/:project/credentials/git": KEY,
     }
