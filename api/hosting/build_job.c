@@ -39,6 +39,7 @@ static const char clone_script[] =
     "    commit=FETCH_HEAD\n"
     "else\n"
     "    case $GIT_REF in *[!0-9a-f]*) exit 1 ;; esac\n"
+    "    echo \"Looking for $GIT_REF among all commits\"\n"
     "    git fetch --quiet --tags -- \"$REPO_URL\" '+refs/heads/*:refs/remotes/origin/*'\n"
     "    commit=$GIT_REF\n"
     "fi\n"
