@@ -206,7 +206,7 @@ static int64_t field_number(const json_t *download, enum download_field field)
 
 static bool user_is_deleted(struct txn *t, const char *user)
 {
-    if (!*user || strncmp(user, COMPONENT_OWNER, strlen(COMPONENT_OWNER)) == 0)
+    if (!*user || *user == ':') /* COMPONENT_OWNER and PROJECT_OWNER have no rows */
         return false;
     return !sql_exists(t, "SELECT 1 FROM user WHERE name = ?", "s", user, NULL);
 }
