@@ -52,9 +52,9 @@ static json_t *settings_read(struct flow *f)
     const char *schedule = input_text(f, f->input, "schedule", "");
 
     /* The last three are read-only, and allowed so that a client can send back what it has received. */
-    input_allow(
-        f, f->input,
-        "id project_id name source command env schedule max_retries image last_enqueued_at created_at");
+    input_allow(f, f->input,
+                "id project_id name source command env schedule max_retries pinned_image last_enqueued_at "
+                "created_at");
     input_check_identity(f);
     if (strcmp(text_at(source, "type"), "external_image") != 0)
         flow_error(f, ERR_BAD_REQUEST,
@@ -126,7 +126,7 @@ const char *job_image(const json_t *cron_job)
 static json_t *job_describe(struct flow *f, const json_t *cron_job, const json_t *secrets)
 {
     json_t *description = json_pack("{s:s, s:s, s:s, s:s, s:O?, s:s}", "id", id_of(f), "project_id",
-                                    f->project, "name", f->name, "image", job_image(cron_job),
+                                    f->project, "name", f->name, "pinned_image", job_image(cron_job),
                                     "last_enqueued_at", value_at(cron_job, "status.lastScheduleTime"),
                                     "created_at", text_at(cron_job, "metadata.creationTimestamp"));
 

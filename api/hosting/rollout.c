@@ -56,6 +56,14 @@ static void status_set(struct flow *f, json_t *record, const char *status, const
     log_add(f, record, log_text);
 }
 
+/* As flow_catch, for errors that would only repeat themselves. After any other, the next run tries again. */
+static const char *rejection_catch(struct flow *f)
+{
+    bool is_final = f->err == ERR_BAD_REQUEST || f->err == ERR_FORBIDDEN || f->err == ERR_NOT_FOUND;
+
+    return is_final ? flow_catch(f, f->err) : NULL;
+}
+
 /* Turns the error `e` into a wait, unless the record has waited long enough. */
 static void error_wait_out(struct flow *f, json_t *record, enum err e)
 {
@@ -194,17 +202,19 @@ static void record_store(struct flow *f, const json_t *deployment, const json_t 
     object_replace(f, changed);
 }
 
-static void failure_roll_back(struct flow *f)
+/* If Kubernetes rejects the rollback too, the service's next deployment must still be able to begin. */
+static void failure_roll_back(struct flow *f, json_t *record)
 {
     const json_t *live = object_get(f, DEPLOYMENTS, f->namespace, f->name);
     const json_t *previous = deployment_serving(f, deployments_list(f));
 
-    if (strcmp(object_label(live, LABEL_DEPLOYMENT), f->item) != 0)
-        return;
-    if (previous)
+    if (previous && value_at(record, "settings"))
         workload_apply(f, previous);
-    else
+    else if (strcmp(object_label(live, LABEL_DEPLOYMENT), f->item) == 0)
         workload_delete(f);
+    const char *reason = rejection_catch(f);
+    if (reason)
+        log_add(f, record, flow_printf(f, "The rollback failed: %s", reason));
 }
 
 /* Marks the deployment that this one has replaced, and deletes the oldest ones. */
@@ -229,10 +239,10 @@ static void history_update(struct flow *f, bool is_healthy)
     }
 }
 
-static void deployment_finish(struct flow *f, const json_t *record)
+static void deployment_finish(struct flow *f, json_t *record)
 {
     if (status_is(record, "Failed"))
-        failure_roll_back(f);
+        failure_roll_back(f, record);
     if (value_at(record, "build"))
         build_clean_up(f, value_at(record, "build"));
     history_update(f, status_is(record, "Healthy"));
@@ -241,18 +251,14 @@ static void deployment_finish(struct flow *f, const json_t *record)
 
 /* --- one step --- */
 
-/* Other errors may pass, so the next run tries again. */
 static void rejection_record(struct flow *f, json_t *record)
 {
-    static const enum err final[] = { ERR_BAD_REQUEST, ERR_FORBIDDEN, ERR_NOT_FOUND };
+    const char *reason = rejection_catch(f);
 
-    for (size_t i = 0; i < sizeof final / sizeof *final; i++) {
-        const char *reason = flow_catch(f, final[i]);
-        if (!reason)
-            continue;
-        json_object_set_new(record, "error", json_text_foreign(reason, strlen(reason)));
-        status_set(f, record, "Failed", flow_printf(f, "Failed: %s", reason));
-    }
+    if (!reason)
+        return;
+    json_object_set_new(record, "error", json_text_foreign(reason, strlen(reason)));
+    status_set(f, record, "Failed", flow_printf(f, "Failed: %s", reason));
 }
 
 void deployment_advance(struct flow *f)

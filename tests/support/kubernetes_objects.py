@@ -59,6 +59,7 @@ class KubernetesObjects(Mock):
         self.lock, self.versions = threading.RLock(), itertools.count(1)
         self.namespaces, self.objects = namespaces, {}
         self.logs = {}  # (pod, container) → [(time, text)]
+        self.rejected = set()  # resources that an admission policy rejects
         self.outage = None  # a status for all requests
         self.has_metrics = True
         (folder / "token").write_text("pantera\n")
@@ -104,6 +105,8 @@ class KubernetesObjects(Mock):
         return 200, b"".join((at.encode() + b" " if has_times else b"") + text + b"\n" for at, text in lines)
 
     def store(self, key, body):
+        if key[1] in self.rejected:
+            return 403, "denied by an admission policy"
         schedule = body.get("spec", {}).get("schedule", "@daily")
         if not OBJECT_NAME.fullmatch(key[2]) or not re.fullmatch(r"@\w+|([-\d*/,]+ ){4}\S+", schedule):
             return 422, f"{key[1]} {key[2]} is invalid"

@@ -123,6 +123,26 @@ def test_a_failed_deployment_leaves_the_old_version_and_the_next_one_replaces_it
     assert [item["status"] for item in history] == ["Healthy", "Failed", "Inactive"]
 
 
+def test_a_rejected_manifest_changes_nothing_and_holds_up_no_later_deployment(site):
+    service = site.service(autoscale={"min_replicas": 1, "max_replicas": 3, "target_cpu_pct": 70})
+    site.complete(site.deploy(service))
+    site.must("PUT", f"/services/{service['id']}", service | {"autoscale": None})
+    site.kubernetes.rejected.add("deployments")
+    try:
+        assert "admission policy" in site.await_status(site.deploy(service), "Failed")["error"]
+        site.await_idle()
+    finally:
+        site.kubernetes.rejected.clear()
+    assert (APPS, "horizontalpodautoscalers", service["name"]) in site.kubernetes.objects
+
+
+def test_pulls_are_recorded_in_the_name_of_the_project(site):
+    site.push("shop/recorded", "1")
+    site.must("POST", "/jobs", site.job_body(source={"type": "external_image", "image": "shop/recorded:1"}))
+    question = "/affected?q=docker:recorded@1"
+    wait_until("the record", lambda: ":project/shop" in json.dumps(site.admin.must("GET", question)))
+
+
 def test_blocks_apply_to_the_request_and_again_before_the_rollout(site):
     service, digest = site.service(), site.push("shop/app", "bad")
     first, queued = site.deploy(service), site.deploy(service, image="shop/app:bad")
@@ -155,7 +175,7 @@ def test_an_image_of_an_external_registry_is_pulled_through_pantera(site, make_n
     site.must("POST", "/projects/shop/registries", {"name": "hub", "endpoint": endpoint} | credentials)
     for source in ({"registry_id": "shop-hub", "image_ref": "far/app:1"}, {"image": f"{endpoint}/far/app:1"}):
         job = site.must("POST", "/jobs", site.job_body(source={"type": "external_image"} | source))
-        assert job["image"] == f"{site.registry}/shop-hub/far/app@{digest}"
+        assert job["pinned_image"] == f"{site.registry}/shop-hub/far/app@{digest}"
 
 
 def test_an_upload_is_built_with_tokens_for_one_image(site):
