@@ -21,7 +21,7 @@ struct bearer_source {
 };
 extern const struct bearer_source azure_identity, google_identity;
 
-/* Whoever receives a token can use it, so it goes only to the service, over TLS, or to this machine. */
+/* Anyone who has a token can use it, so the endpoint must be the provider's, with TLS, or this machine. */
 enum err bearer_endpoint_check(const struct bearer_source *source, const char *endpoint, struct why *why);
 
 #endif
