@@ -154,11 +154,13 @@ static void logs_fetch(struct flow *f, struct log_search *s)
     const json_t *pods = objects_list(f, PODS, namespace, selector), *pod = NULL;
     size_t count = json_array_size(pods), i = 0;
 
-    if (count == 0)
+    if (count == 0) {
         flow_error(f, ERR_UNAVAILABLE,
                    "no Traefik pod matches '%s' in the namespace '%s'; ask an administrator to check "
                    "meta.hosting.access_log_selector",
                    selector, namespace);
+        return;
+    }
     s->logs = arena_alloc(&f->scratch, (count + 1) * sizeof *s->logs);
     json_array_foreach (pods, i, pod) {
         const char *query =
