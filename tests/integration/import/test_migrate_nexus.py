@@ -277,7 +277,7 @@ def test_moving_in_from_a_nexus_in_use(old, make_node, tmp_path):
     old.must("POST", "/read-only/release")
     check_rights(old, node)
 
-    verify, export = guide("way back", old)
+    verify, export = guide("Rolling back", old)
     added = re.findall(r"releases/(\S+): only here", pantera(*verify, code=1))
     assert sorted(added) == ["org/example/app/2.0/app-2.0.jar", "org/example/app/2.0/app-2.0.pom"]
     pantera(*export)
