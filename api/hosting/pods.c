@@ -50,6 +50,16 @@ json_t *pod_container(const json_t *pod_or_template)
     return json_array_get(value_at(pod_or_template, "spec.containers"), 0);
 }
 
+/* The kubelet alternates between the error of a pull and "Back-off pulling image IMAGE: ErrImagePull: ERROR".
+ * Both become the same text, so that a deployment's log has it once. */
+static const char *without_back_off(const char *message)
+{
+    static const char marker[] = ": ErrImagePull: ";
+    const char *found = strstr(message, marker);
+
+    return found ? found + strlen(marker) : message;
+}
+
 const char *pod_obstacle(const json_t *pod)
 {
     static const char *const lists[] = { "status.initContainerStatuses", "status.containerStatuses" };
@@ -59,7 +69,7 @@ const char *pod_obstacle(const json_t *pod)
         size_t i;
         json_array_foreach (statuses, i, status)
             if (*text_at(status, "state.waiting.message"))
-                return text_at(status, "state.waiting.message");
+                return without_back_off(text_at(status, "state.waiting.message"));
     }
     return json_string_at(object_condition(pod, "PodScheduled"), "message");
 }

@@ -123,6 +123,18 @@ def test_a_failed_deployment_leaves_the_old_version_and_the_next_one_replaces_it
     assert [item["status"] for item in history] == ["Healthy", "Failed", "Inactive"]
 
 
+def test_a_failing_pull_is_logged_without_the_back_off_that_alternates_with_it(site):
+    deployment = site.deploy(site.service())
+    live = site.await_object(APPS, "deployments", deployment)
+    waiting = {"message": 'Back-off pulling image "shop/app": ErrImagePull: no route to host'}
+    site.kubernetes.add_pod(live, {"containerStatuses": [{"name": "app", "state": {"waiting": waiting}}]})
+    live["spec"]["replicas"] = 1
+    live["status"] = {"observedGeneration": live["metadata"]["generation"]}
+    wait_until("the log line", lambda: "no route" in str(site.await_object(BUILDS, "configmaps", deployment)))
+    site.complete(deployment)
+    assert "Waiting: no route to host" in log_of(site, deployment)
+
+
 def test_a_rejected_manifest_changes_nothing_and_holds_up_no_later_deployment(site):
     service = site.service(autoscale={"min_replicas": 1, "max_replicas": 3, "target_cpu_pct": 70})
     site.complete(site.deploy(service))
