@@ -14,10 +14,20 @@
 #define BUILDER_USER 10001 /* as in packaging/builder.Containerfile */
 #define TEXT_BYTES_MAX 65536
 
+/* Calls the script's function `attempt` until it succeeds. The retries of Buildah and Skopeo themselves do
+ * not cover all errors that a node's crash or an election causes. */
+#define RETRY_ATTEMPT                                                                                        \
+    "for pause in 2 5 10; do\n"                                                                              \
+    "    attempt && exit\n"                                                                                  \
+    "    echo \"Trying again in $pause seconds\"\n"                                                          \
+    "    sleep $pause\n"                                                                                     \
+    "done\n"                                                                                                 \
+    "attempt\n"
+
 /* Unpacks the upload into /build/source. The token stays out of curl's arguments. */
 static const char download_script[] =
     "printf 'Authorization: Bearer %s\\n' \"$(cat /keys/context-token)\" >/tmp/header\n"
-    "curl --fail --silent --show-error --retry 5 --retry-connrefused --header @/tmp/header \\\n"
+    "curl --fail --silent --show-error --retry 4 --retry-all-errors --header @/tmp/header \\\n"
     "    --output /tmp/context.tar.zst --url \"$CONTEXT_URL\"\n"
     "mkdir /build/source\n"
     "tar --zstd --extract --preserve-permissions --file /tmp/context.tar.zst --directory /build/source\n";
@@ -48,7 +58,7 @@ static const char clone_script[] =
 
 /* Builds /build/source into /build/image.tar. Overlay mounts in a user namespace need Linux 5.11; the driver
  * vfs works everywhere, but copies each layer. Docker's format keeps SHELL and HEALTHCHECK, which the OCI
- * format lacks. */
+ * format lacks. Only a failed pull of a base image is retried. */
 static const char build_script[] =
     "if [ \"$REGISTRY_TLS\" = false ]; then\n"
     "    mkdir -p /tmp/.config/containers/registries.conf.d\n"
@@ -61,12 +71,20 @@ static const char build_script[] =
     "buildah $storage images >/dev/null 2>&1 || storage='--runroot /tmp/run --root /tmp/vfs --storage-driver "
     "vfs'\n"
     "context=/build/source/$CONTEXT_PATH\n"
-    "exec buildah $storage build --isolation chroot --format docker --authfile /keys/pull.json \\\n"
-    "    --file \"$context/$DOCKERFILE_PATH\" --tag docker-archive:/build/image.tar \"$context\"\n";
+    "attempt() {\n"
+    "    { buildah $storage build --isolation chroot --format docker --authfile /keys/pull.json \\\n"
+    "        --file \"$context/$DOCKERFILE_PATH\" --tag docker-archive:/build/image.tar \"$context\" \\\n"
+    "        2>&1 && touch /tmp/built; } | tee /tmp/log\n"
+    "    [ -e /tmp/built ] && return\n"
+    "    grep -q '^Error: creating build container' /tmp/log || exit 1\n"
+    "    return 1\n"
+    "}\n" RETRY_ATTEMPT;
 
 static const char push_script[] =
-    "exec skopeo copy --retry-times 5 --tmpdir /tmp --dest-authfile /keys/push.json \\\n"
-    "    --dest-tls-verify=\"$REGISTRY_TLS\" docker-archive:/build/image.tar \"docker://$IMAGE\"\n";
+    "attempt() {\n"
+    "    skopeo copy --tmpdir /tmp --dest-authfile /keys/push.json --dest-tls-verify=\"$REGISTRY_TLS\" \\\n"
+    "        docker-archive:/build/image.tar \"docker://$IMAGE\"\n"
+    "}\n" RETRY_ATTEMPT;
 
 /* Kubernetes expands $(NAME) in commands and variables, and reads $$ as a single dollar sign. */
 static json_t *without_expansion(const char *text)
