@@ -6,8 +6,8 @@ import json
 import pytest
 import yaml
 
+from chart_rendering import S3, fixture_render, fixture_template, settings
 from helm_kit import sdk
-from test_chart import S3, fixture_render, fixture_template, settings
 
 __all__ = ["fixture_render", "fixture_template", "sdk"]
 
