@@ -191,4 +191,4 @@ static void requests_list(struct flow *f)
     flow_reply(f, 200, json_incref(flow_await(f, "search", search_start, &search)));
 }
 
-HOSTING_ROUTE(hosting_requests_list, requests_list, .need = PROJECT_OPERATOR)
+HOSTING_ROUTE(hosting_requests_list, requests_list, .need = PROJECT_VIEWER)

@@ -26,7 +26,7 @@ NEEDS = {
     "GET /services/:id/logs/stream": ("operator", 200),
     "POST /services/:id/uploads": ("operator", 200),
     "GET /services/:id/metrics": ("viewer", 200),
-    "GET /services/:id/requests": ("operator", 200),
+    "GET /services/:id/requests": ("viewer", 200),
     "GET /services/:id/console/replicas": ("operator", 200),
     "POST /services/:id/console/tickets": ("operator", 200),
     "GET /services/:id/domains": ("viewer", 200),
