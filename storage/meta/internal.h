@@ -57,6 +57,7 @@ struct meta {
     uint64_t next_batch_id;
     struct meta_history history;
     int schema;
+    bool is_new; /* this process has created the database, so its migrations are only debug messages */
     struct recorder *recorder;   /* of the open batch; NULL: there is none */
     const struct buf *changeset; /* the recorder's, once somebody has asked for it */
     struct write_budget budget;

@@ -431,9 +431,16 @@ void meta_apply_migration(struct meta *m, uint64_t index, int number)
     connection_exec(m->connection.db, "PRAGMA temp_store = FILE"); /* it may sort or rewrite a whole table */
     wal_begin(&m->connection);
     if (number > m->schema) {
+        if (m->schema == 0) {
+            m->is_new = true;
+            log_info("storage", "creating a new database");
+        }
         connection_migrate(&m->connection, migration);
         m->schema = number;
-        log_info("storage", "migrating to %s", migration->name);
+        if (m->is_new)
+            log_debug("storage", "migrating to %s", migration->name);
+        else
+            log_info("storage", "migrating to %s", migration->name);
     }
     commit_at(m, index, true);
     connection_exec(m->connection.db, "PRAGMA temp_store = MEMORY");

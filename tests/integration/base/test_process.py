@@ -69,13 +69,18 @@ def founding(node):
     return b"\npantera_cluster_current 1\n" in metrics
 
 
+def test_a_new_database_is_logged_in_one_line(make_node):
+    log = make_node().log()
+    assert log.count(b"creating a new database") == 1 and b"migrating to" not in log
+
+
 def test_stop_during_the_first_start(tmp_path):
     """SIGTERM at any moment of the first start ends the process in order, and the next start completes it."""
     def logged(text):
         return lambda node: text in open(node.log_path, "rb").read()
 
     for number, moment in enumerate([logged(b"0001_"), logged(b"0006_"), founding]):
-        node = Node(str(tmp_path / str(number)))
+        node = Node(str(tmp_path / str(number)), config={"log": {"level": "debug"}})
         node.start(wait=False)
         wait_until("the moment", lambda: moment(node), pause=0.001)  # pylint: disable=cell-var-from-loop
         assert node.stop() == 0, node.tail()
