@@ -11,15 +11,23 @@ int usage_print(FILE *to)
     (void)fputs(
         "usage: panterad [-f pantera.yml] [--recover [--replace-keys] | --print-cluster-key |\n"
         "                                  --reset-admin [NAME]]\n"
-        "  Runs one node in the foreground. Without -f: ./pantera.yml, else defaults and PANTERA_*.\n"
-        "  --allow-client-registries: allows this machine's package clients' registries as upstreams.\n"
-        "  --recover: the other members of the cluster are lost for good; this node, which may run,\n"
-        "  goes on alone (docs/operate/recovery.md). --replace-keys: with a new key for tokens.\n"
-        "  --print-cluster-key: prints the file cluster.key, which a restore needs; the node may run.\n"
-        "  --reset-admin: prints a new password for an administrator, and removes that user's second\n"
-        "  factor, sessions and tokens; the node may run.\n"
-        "  --new-cluster-key: prints a random key, as a line for meta.secrets.key_file.\n"
-        "  --manual PAGE: prints pantera.1, panterad.8 or pantera.yml.5 for man(1). --version, --help\n",
+        "\n"
+        "Runs one node in the foreground. Without -f, it reads ./pantera.yml if that exists.\n"
+        "PANTERA_* environment variables override the file.\n"
+        "\n"
+        "  --allow-client-registries  Allow the registries that this machine's package clients use\n"
+        "                             as upstreams.\n"
+        "  --recover                  Continue with this node alone after losing the others for good\n"
+        "                             (see docs/operate/recovery.md).\n"
+        "  --replace-keys             With --recover: also replace the key that signs tokens.\n"
+        "  --print-cluster-key        Print cluster.key, which you need to restore a backup.\n"
+        "  --reset-admin [NAME]       Print a new password for an administrator, and remove that\n"
+        "                             user's second factor, sessions and tokens.\n"
+        "  --new-cluster-key          Print a random key for meta.secrets.key_file.\n"
+        "  --manual PAGE              Print the man page pantera.1, panterad.8 or pantera.yml.5.\n"
+        "  --version, --help\n"
+        "\n"
+        "You can use --recover, --print-cluster-key and --reset-admin while the node is running.\n",
         to);
     return to == stderr ? 2 : 0;
 }
