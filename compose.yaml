@@ -33,8 +33,8 @@ x-cluster: &cluster
   PANTERA_STORAGE_ENDPOINT: http://s3:7070
   PANTERA_STORAGE_CREDENTIALS_TYPE: basic
   # Only the other containers can reach the S3 server.
-  PANTERA_STORAGE_CREDENTIALS_ACCESSKEYID: &s3-key pantera
-  PANTERA_STORAGE_CREDENTIALS_SECRETACCESSKEY: &s3-secret only-for-this-trial
+  PANTERA_STORAGE_CREDENTIALS_ACCESS_KEY_ID: &s3-key pantera
+  PANTERA_STORAGE_CREDENTIALS_SECRET_ACCESS_KEY: &s3-secret only-for-this-trial
 
 services:
   pantera:

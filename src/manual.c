@@ -143,8 +143,8 @@ static void panterad_print(void)
 
 static void setting(const struct key *k)
 {
-    char variable[PATH_MAX_BYTES], value[256];
-    item(k->path, k->meaning);
+    char path[PATH_MAX_BYTES], variable[PATH_MAX_BYTES], value[256];
+    item(key_snake_case(k, path), k->meaning);
     value_expected(k, value, sizeof value);
     fputs(".br\nValue: ", stdout);
     plain(value);

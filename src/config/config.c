@@ -153,8 +153,8 @@ static enum err check_storage(const struct build *b, struct why *why)
         { "azure", { "meta.storage.account", "meta.storage.container" } },
         { "gcs", { "meta.storage.bucket" } },
     };
-    static const char *const basic[] = { "meta.storage.credentials.accessKeyId",
-                                         "meta.storage.credentials.secretAccessKey", NULL };
+    static const char *const basic[] = { "meta.storage.credentials.access_key_id",
+                                         "meta.storage.credentials.secret_access_key", NULL };
     const json_t *o = b->config.storage;
     const char *where = where_of(b, "meta.storage.type");
     const char *type = json_string_value(json_object_get(o, "type"));
@@ -232,8 +232,8 @@ static enum err check_mail(const struct build *b, struct why *why)
 static enum err check_together(struct build *b, struct why *why)
 {
     static const char *const ssl[] = { "meta.ssl.cert", "meta.ssl.key", NULL };
-    static const char *const public_key[] = { "meta.jwt.public-key-path", NULL };
-    static const char *const private_key[] = { "meta.jwt.private-key-path", NULL };
+    static const char *const public_key[] = { "meta.jwt.public_key_path", NULL };
+    static const char *const private_key[] = { "meta.jwt.private_key_path", NULL };
     static const char *const proxies[] = { "meta.http_server.trusted_proxies", NULL };
     enum err e = check_ports(b, why);
     b->config.single_port_is_set = where_of(b, "meta.single_port") != NULL;
@@ -242,9 +242,9 @@ static enum err check_together(struct build *b, struct why *why)
     if (!e && b->config.ssl)
         e = require(b, "meta.ssl.enabled", ssl, why);
     if (!e && b->config.jwt_private_key_path)
-        e = require(b, "meta.jwt.private-key-path", public_key, why);
+        e = require(b, "meta.jwt.private_key_path", public_key, why);
     if (!e && b->config.jwt_public_key_path)
-        e = require(b, "meta.jwt.public-key-path", private_key, why);
+        e = require(b, "meta.jwt.public_key_path", private_key, why);
     if (!e && b->config.proxy_protocol)
         e = require(b, "meta.http_server.proxy_protocol", proxies, why);
     if (!e && b->config.api_proxy_protocol)

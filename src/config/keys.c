@@ -59,34 +59,60 @@ unsigned keys_count(void)
     return COUNT(keys);
 }
 
+const char *key_snake_case(const struct key *k, char ret[PATH_MAX_BYTES])
+{
+    size_t n = 0;
+
+    for (const char *c = k->path; *c && n + 2 < PATH_MAX_BYTES; c++) {
+        bool begins_word = k->place != PLACE_ENV && isupper((unsigned char)*c);
+        if (begins_word || *c == '-')
+            ret[n++] = '_';
+        if (*c != '-')
+            ret[n++] = begins_word ? (char)tolower((unsigned char)*c) : *c;
+    }
+    ret[n] = '\0';
+    return ret;
+}
+
 const struct key *key_find(const char *path)
 {
+    char snake_case[PATH_MAX_BYTES];
+
     for (unsigned i = 0; i < COUNT(keys); i++)
-        if (keys[i].place != PLACE_ENV && strcmp(keys[i].path, path) == 0)
+        if (keys[i].place != PLACE_ENV &&
+            (strcmp(keys[i].path, path) == 0 || strcmp(key_snake_case(&keys[i], snake_case), path) == 0))
             return &keys[i];
     return NULL;
 }
 
-void key_variable(const struct key *k, char ret[PATH_MAX_BYTES])
+/* `s` is one of the key's two spellings. */
+static void variable_spell(const struct key *k, const char *s, char ret[PATH_MAX_BYTES])
 {
-    const char *s = k->path;
     if (k->place == PLACE_ENV) {
         snprintf(ret, PATH_MAX_BYTES, "%s", s);
         return;
     }
     if (strncmp(s, "meta.", 5) == 0)
         s += 5;
-    snprintf(ret, PATH_MAX_BYTES, "PANTERA_%s", s);
+    snprintf(ret, PATH_MAX_BYTES, "PANTERA_%.119s", s);
     for (char *c = ret; *c; c++)
         *c = isalnum((unsigned char)*c) ? (char)toupper((unsigned char)*c) : '_';
+}
+
+void key_variable(const struct key *k, char ret[PATH_MAX_BYTES])
+{
+    char snake_case[PATH_MAX_BYTES];
+
+    variable_spell(k, key_snake_case(k, snake_case), ret);
 }
 
 const struct key *key_find_variable(const char *name)
 {
     for (unsigned i = 0; i < COUNT(keys); i++) {
-        char variable[PATH_MAX_BYTES];
+        char variable[PATH_MAX_BYTES], older[PATH_MAX_BYTES];
         key_variable(&keys[i], variable);
-        if (strcmp(variable, name) == 0)
+        variable_spell(&keys[i], keys[i].path, older);
+        if (strcmp(variable, name) == 0 || strcmp(older, name) == 0)
             return &keys[i];
     }
     return NULL;
@@ -144,10 +170,10 @@ void key_suggest(const char *section, const char *name, char ret[PATH_MAX_BYTES]
     size_t skip = *section ? strlen(section) + 1 : 0;
     ret[0] = '\0';
     for (unsigned i = 0; i < COUNT(keys); i++) {
-        char segment[PATH_MAX_BYTES];
+        char segment[PATH_MAX_BYTES], path[PATH_MAX_BYTES];
         if (keys[i].place == PLACE_ENV || (*section && !above(section, keys[i].path)))
             continue;
-        const char *s = keys[i].path + skip;
+        const char *s = key_snake_case(&keys[i], path) + skip;
         snprintf(segment, sizeof segment, "%.*s", (int)strcspn(s, "."), s);
         unsigned d = text_distance(name, segment);
         if (d < best) {
@@ -157,9 +183,10 @@ void key_suggest(const char *section, const char *name, char ret[PATH_MAX_BYTES]
     }
     /* Otherwise it may be the right name in the wrong section. */
     for (unsigned i = 0; !ret[0] && i < COUNT(keys); i++) {
-        const char *last = strrchr(keys[i].path, '.');
-        if (last && text_distance(last + 1, name) == 0)
-            snprintf(ret, PATH_MAX_BYTES, "%s", keys[i].path);
+        char path[PATH_MAX_BYTES];
+        const char *last = strrchr(key_snake_case(&keys[i], path), '.');
+        if (last && (text_distance(last + 1, name) == 0 || strcmp(strrchr(keys[i].path, '.') + 1, name) == 0))
+            snprintf(ret, PATH_MAX_BYTES, "%s", path);
     }
 }
 

@@ -45,6 +45,8 @@ extern const struct key keys[];
 enum { KEY_COUNT_MAX = 160, PATH_MAX_BYTES = 128 };
 unsigned keys_count(void);
 
+/* The documented spelling of a path, in `ret`. A row keeps the first spelling, as storages do. */
+const char *key_snake_case(const struct key *k, char ret[PATH_MAX_BYTES]);
 const struct key *key_find(const char *path);          /* KEY and STORE rows */
 const struct key *key_find_variable(const char *name); /* KEY, STORE and ENV rows */
 void key_variable(const struct key *k, char ret[PATH_MAX_BYTES]);

@@ -164,7 +164,7 @@ static enum err skip_value(struct reader *r)
 }
 
 /* Reads the value of a setting. The current event is the first of the value. */
-static enum err read_key(struct reader *r, const struct key *k)
+static enum err read_key(struct reader *r, const struct key *k, const char *path)
 {
     const char *text;
     bool list = k->kind == KIND_NAMES || k->kind == KIND_NETWORKS || k->kind == KIND_PORT_ROOTS ||
@@ -177,14 +177,14 @@ static enum err read_key(struct reader *r, const struct key *k)
     if (list || r->event.type != YAML_SCALAR_EVENT) {
         char expected[128];
         value_expected(k, expected, sizeof expected);
-        return fail(r->why, ERR_BAD_REQUEST, "%s: expected %s, got %s", where(r, k->path), expected,
+        return fail(r->why, ERR_BAD_REQUEST, "%s: expected %s, got %s", where(r, path), expected,
                     r->event.type == YAML_SEQUENCE_START_EVENT  ? "a list"
                     : r->event.type == YAML_MAPPING_START_EVENT ? "a section"
                     : r->event.type == YAML_ALIAS_EVENT         ? "an alias"
                                                                 : "a plain value");
     }
-    enum err e = value(r, k->path, &text);
-    return e ? e : value_set(r->build, k, text, where(r, k->path), r->why);
+    enum err e = value(r, path, &text);
+    return e ? e : value_set(r->build, k, text, where(r, path), r->why);
 }
 
 static enum err unknown(struct reader *r, const char *section, const char *name, const char *path)
@@ -221,7 +221,7 @@ static enum err read_pair(struct reader *r, const char *section)
         return refuse(r, path, "is there twice");
     if (k) {
         e = next(r);
-        return e ? e : read_key(r, k);
+        return e ? e : read_key(r, k, path);
     }
     for (unsigned i = 0; i < r->section_count; i++)
         if (strcmp(r->sections[i], path) == 0)

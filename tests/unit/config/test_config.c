@@ -243,7 +243,7 @@ static void values_must_fit_together(void **state)
     assert_refused("meta: {ssl: {enabled: true, cert: c}}",
                    "pantera.yml:1: meta.ssl.enabled: needs meta.ssl.key too");
     assert_refused("meta: {jwt: {private-key-path: k}}",
-                   "pantera.yml:1: meta.jwt.private-key-path: needs meta.jwt.public-key-path too");
+                   "pantera.yml:1: meta.jwt.private-key-path: needs meta.jwt.public_key_path too");
     assert_refused("meta: {http_server: {proxy_protocol: true}}",
                    "pantera.yml:1: meta.http_server.proxy_protocol: needs "
                    "meta.http_server.trusted_proxies too");
@@ -349,6 +349,31 @@ static void write_secret(const char *file, const char *text)
     fclose(f);
 }
 
+/* Storages keep the first spelling of a key, whichever one the file or the variable has. */
+static void keys_are_also_spelled_in_snake_case(void **state)
+{
+    static const char text[] = "meta: {storage: {type: s3, bucket: b, path_style: true, credentials: "
+                               "{access_key_id: id, secretAccessKey: secret}}}";
+    struct config *c = NULL;
+    struct why why = { "" };
+    char spelling[PATH_MAX_BYTES];
+
+    assert_int_equal(config_parse("pantera.yml", text, strlen(text), &c, &why), OK);
+    assert_true(json_is_true(json_object_get(c->storage, "path-style")));
+    assert_non_null(json_object_get(json_object_get(c->storage, "credentials"), "accessKeyId"));
+    config_free(c);
+    assert_refused("meta: {storage: {path-style: true, path_style: false}}",
+                   "pantera.yml:1: meta.storage.path_style: is there twice");
+    assert_ptr_equal(key_find_variable("PANTERA_STORAGE_CREDENTIALS_ACCESS_KEY_ID"),
+                     key_find("meta.storage.credentials.accessKeyId"));
+    for (const struct key *k = keys; k < keys + keys_count(); k++) {
+        if (k->place == PLACE_ENV)
+            continue;
+        assert_ptr_equal(key_find(key_snake_case(k, spelling)), k);
+        assert_int_equal(strspn(spelling, "abcdefghijklmnopqrstuvwxyz_."), strlen(spelling));
+    }
+}
+
 /* Every secret may be in a file of its own; nothing else may. */
 static void secrets_come_from_files(void **state)
 {
@@ -440,6 +465,7 @@ int main(void)
         cmocka_unit_test(dollar_names_are_replaced_in_values),
         cmocka_unit_test(secrets_are_not_shown),
         cmocka_unit_test(variables_override_the_file),
+        cmocka_unit_test(keys_are_also_spelled_in_snake_case),
         cmocka_unit_test(secrets_come_from_files),
         cmocka_unit_test(bad_variables_are_refused),
         cmocka_unit_test(missing_file_is_refused_only_if_asked_for),
