@@ -130,7 +130,7 @@ static void ingress_apply(struct flow *f, const json_t *service, const json_t *d
     const char *name = object_name(f, text_at(domain, "id")), *hostname = text_at(domain, "hostname");
     json_t *ingress = object_new(f, INGRESSES, f->namespace, name, "domain");
     json_t *path = json_pack("{s:s, s:s, s:{s:{s:s, s:{s:s}}}}", "path", "/", "pathType", "Prefix", "backend",
-                             "service", "name", f->name, "port", "name", "http");
+                             "service", "name", f->name, "port", "name", service_port_name(f));
     json_t *spec = json_pack("{s:s*, s:[{s:s, s:{s:[o]}}]}", "ingressClassName", f->config->ingress_class,
                              "rules", "host", hostname, "http", "paths", path);
 

@@ -119,6 +119,7 @@ json_t *fetch(struct flow *f, const char *url, const char *const *headers, const
 
 json_t *service_get(struct flow *f); /* the Service object of f->name. NOT_FOUND */
 json_t *service_pods(struct flow *f);
+const char *service_port_name(struct flow *f); /* of the Service's port 80 */
 
 /* --- domains.c --- */
 

@@ -38,7 +38,7 @@ struct entry {
     json_t *description;
 };
 
-/* Traefik's name is NAMESPACE-SERVICE-PORT, which is the same for a-b/c and a/b-c. The host tells those
+/* Traefik's name begins with NAMESPACE-SERVICE, which is the same for a-b/c and a/b-c. The host tells those
  * apart, but only since this service has claimed it. */
 static bool is_ours(const struct log_search *s, const json_t *line, int64_t time_ms)
 {

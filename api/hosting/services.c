@@ -5,9 +5,12 @@
 #include <string.h>
 
 #include "api/hosting/hosting.h"
+#include "pantera/base/digest.h"
 #include "pantera/base/limits.h"
+#include "pantera/base/text.h"
 
 enum { PORT_MAX = 65535, SERVICE_PORT = 80, ENDPOINTS_MAX = 16, REPLICAS_MAX = 100, HOUR_SECONDS = 3600 };
+enum { PORT_HASH_BYTES = 5 }; /* the name of a port has at most 15 characters */
 
 /* --- the settings --- */
 
@@ -104,11 +107,23 @@ static json_t *settings_read(struct flow *f)
 
 /* --- the Service --- */
 
+/* Traefik identifies a backend as NAMESPACE-SERVICE-PORT, and would send the requests for a-b/c and a/b-c to
+ * the same pods. A hash of the namespace in the port's name keeps projects apart. */
+const char *service_port_name(struct flow *f)
+{
+    unsigned char hash[32];
+    char digits[2 * PORT_HASH_BYTES + 1];
+
+    sha256(f->namespace, strlen(f->namespace), hash);
+    hex_encode(hash, PORT_HASH_BYTES, digits);
+    return flow_printf(f, "http-%s", digits);
+}
+
 /* Port 80 refers to the container's port by name, so old and new pods can listen on different ports. */
 static json_t *ports_of(struct flow *f, const json_t *settings)
 {
-    json_t *ports =
-        json_pack("[{s:s, s:i, s:s}]", "name", "http", "port", SERVICE_PORT, "targetPort", "http");
+    json_t *ports = json_pack("[{s:s, s:i, s:s}]", "name", service_port_name(f), "port", SERVICE_PORT,
+                              "targetPort", "http");
     json_t *taken = flow_json(f, json_pack("[s]", "tcp-80"));
     const json_t *endpoints = value_at(settings, "endpoints"), *endpoint;
     size_t i;

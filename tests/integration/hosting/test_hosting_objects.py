@@ -95,6 +95,27 @@ def test_a_domain_gets_its_ingress_after_the_challenge_and_has_one_owner(site):
     assert site.must("POST", their_domains, {"hostname": host}, "outsider")["status"] == "pending"
 
 
+def test_traefik_cannot_confuse_the_services_of_two_projects(tmp_path):
+    """It identifies a backend by joining the namespace, the Service and the port with dashes."""
+    backends = set()
+    with hosting_site(tmp_path, projects=["shop=shop-apps", "other=shop"]) as site:
+        site.kubernetes.namespaces.add("shop")
+        for project, namespace, name in [("shop", APPS, "web"), ("other", "shop", "apps-web")]:
+            body = site.service_body(project_id=project, name=name, source={"type": "upload"})
+            domains = f"/services/{site.must('POST', '/services', body, 'admin')['id']}/domains"
+            domain = site.must("POST", domains, {"hostname": f"{project}.test"}, "admin")
+            token = domain["challenge_token"]
+            site.web.pages[f"{project}.test/.well-known/denia-challenge/{token}"] = (200, token.encode())
+            site.must("POST", f"{domains}/{domain['id']}/verify", user="admin")
+
+            (ingress,) = site.kubernetes.all(namespace, "ingresses")
+            backend = ingress["spec"]["rules"][0]["http"]["paths"][0]["backend"]["service"]
+            (port,) = site.kubernetes.objects[namespace, "services", name]["spec"]["ports"]
+            assert backend["port"]["name"] == port["name"] and len(port["name"]) <= 15
+            backends.add(f"{namespace}-{backend['name']}-{port['name']}")
+    assert len(backends) == 2
+
+
 # --- bad input ---
 
 
