@@ -19,10 +19,14 @@ static const char *key_of(const json_t *record)
     return dot ? dot + 1 : "";
 }
 
+/* By default, the Host header has the pod's address. Applications with a list of allowed hosts reject that,
+ * and the kubelet would follow their redirect to HTTPS on that address, where nothing listens. */
 static json_t *probe(const json_t *settings, int period_seconds, int64_t failures)
 {
-    return json_pack("{s:{s:s, s:s}, s:i, s:i, s:I}", "httpGet", "path",
-                     text_at(settings, "health_check.path"), "port", "http", "periodSeconds", period_seconds,
+    json_t *request = json_pack("{s:s, s:s, s:[{s:s, s:s}]}", "path", text_at(settings, "health_check.path"),
+                                "port", "http", "httpHeaders", "name", "Host", "value", "localhost");
+
+    return json_pack("{s:o, s:i, s:i, s:I}", "httpGet", request, "periodSeconds", period_seconds,
                      "timeoutSeconds", PROBE_SECONDS, "failureThreshold", (json_int_t)failures);
 }
 

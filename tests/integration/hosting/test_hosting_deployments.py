@@ -69,6 +69,8 @@ def test_a_service_runs_restricted_and_pinned_until_it_is_deleted(site):
         "capabilities": {"drop": ["ALL"]},
     }
     assert pod["securityContext"]["runAsNonRoot"] and pod["automountServiceAccountToken"] is False
+    for probe in ("startupProbe", "readinessProbe"):
+        assert container[probe]["httpGet"]["httpHeaders"] == [{"name": "Host", "value": "localhost"}]
     assert live_env(site, service) == dict(env)
     assert (
         site.kubernetes.objects[APPS, "horizontalpodautoscalers", service["name"]]["spec"]["maxReplicas"] == 3
