@@ -8,6 +8,8 @@
 
 #define UNUSED_SCHEDULE "0 0 1 1 *" /* a suspended CronJob needs one too */
 enum { RETRIES_MAX = 100, RUNS_KEPT = 10, SCHEDULE_FIELDS = 5 };
+/* Without a limit, Kubernetes would catch up on the times that a new schedule has in the past. */
+enum { LATE_START_SECONDS = 300 };
 
 /* --- the settings --- */
 
@@ -99,10 +101,10 @@ static json_t *cron_job_object(struct flow *f, const json_t *settings)
     json_t *job = json_pack("{s:O, s:{s:O, s:O}}", "metadata", value_at(template, "metadata"), "spec",
                             "backoffLimit", value_at(settings, "max_retries"), "template", template);
     json_object_set_new(cron_job, "spec",
-                        json_pack("{s:s, s:s, s:b, s:s, s:i, s:i, s:o}", "schedule", translated, "timeZone",
-                                  "Etc/UTC", "suspend", !schedule, "concurrencyPolicy", "Forbid",
-                                  "successfulJobsHistoryLimit", RUNS_KEPT, "failedJobsHistoryLimit",
-                                  RUNS_KEPT, "jobTemplate", job));
+                        json_pack("{s:s, s:s, s:b, s:s, s:i, s:i, s:i, s:o}", "schedule", translated,
+                                  "timeZone", "Etc/UTC", "suspend", !schedule, "concurrencyPolicy", "Forbid",
+                                  "startingDeadlineSeconds", LATE_START_SECONDS, "successfulJobsHistoryLimit",
+                                  RUNS_KEPT, "failedJobsHistoryLimit", RUNS_KEPT, "jobTemplate", job));
     record_set(f, cron_job, settings);
     return cron_job;
 }

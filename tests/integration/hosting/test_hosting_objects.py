@@ -52,6 +52,7 @@ def test_a_job_runs_once_at_a_time_and_shows_its_exit_code(site):
     site.must("PUT", f"/jobs/{job['id']}", job | {"schedule": "0 30 2 * * Mon-Fri"})
     spec = site.kubernetes.objects[APPS, "cronjobs", job["name"]]["spec"]
     assert (spec["schedule"], spec["suspend"]) == ("30 2 * * Mon-Fri", False)
+    assert spec["startingDeadlineSeconds"] == 300
     site.must("DELETE", f"/jobs/{job['id']}")
     assert site.kubernetes.snapshot() == before
 
