@@ -173,6 +173,11 @@ void upload_discard(struct flow *f, const char *id);
 json_t *cron_job_get(struct flow *f); /* the CronJob of f->name. NOT_FOUND */
 const char *job_image(const json_t *cron_job);
 
+/* --- runs.c --- */
+
+/* Deletes the runs that cannot start and have another image than the CronJob has now. */
+void runs_cancel_stuck(struct flow *f, const json_t *cron_job);
+
 /* --- logs.c --- */
 
 void service_log_read(struct flow *f);

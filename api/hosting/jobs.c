@@ -168,7 +168,9 @@ static void job_store(struct flow *f, int status)
 
     pull_secret_apply(f);
     const json_t *cron_job = object_apply(f, object);
-    flow_reply(f, status, job_describe(f, cron_job, env_secret_store(f, secret, cron_job)));
+    const json_t *secrets = env_secret_store(f, secret, cron_job);
+    runs_cancel_stuck(f, cron_job);
+    flow_reply(f, status, job_describe(f, cron_job, secrets));
 }
 
 static void job_create(struct flow *f)

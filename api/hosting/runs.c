@@ -80,6 +80,24 @@ static void runs_show(struct flow *f)
     flow_reply(f, 200, newest_first);
 }
 
+/* --- canceling --- */
+
+/* A run whose image has been blocked or deleted waits forever, and no other run can begin meanwhile. */
+void runs_cancel_stuck(struct flow *f, const json_t *cron_job)
+{
+    const json_t *runs = runs_list(f), *run;
+    const json_t *pods = objects_list(f, PODS, f->namespace, selector_of(f, "job"));
+    size_t i;
+
+    json_array_foreach (runs, i, run) {
+        const json_t *pod = last_pod_of(run, pods);
+        bool is_outdated = strcmp(text_at(pod_container(pod), "image"), job_image(cron_job)) != 0;
+
+        if (!is_finished(run) && pod_obstacle(pod) && is_outdated)
+            object_delete(f, JOBS, f->namespace, text_at(run, "metadata.name"));
+    }
+}
+
 /* --- starting --- */
 
 /* Two requests at the same time choose the same number, so Kubernetes accepts only one of them. */

@@ -57,6 +57,24 @@ def test_a_job_runs_once_at_a_time_and_shows_its_exit_code(site):
     assert site.kubernetes.snapshot() == before
 
 
+@pytest.mark.parametrize(
+    ("state", "tag", "next_run"),
+    [
+        ({"waiting": {"message": "403 Forbidden"}}, "fixed", 202),
+        ({"waiting": {"message": "connection refused"}}, "1", 409),
+        ({"waiting": {"reason": "ContainerCreating"}}, "fixed", 409),
+        ({"running": {}}, "fixed", 409),
+    ],
+)
+def test_a_new_image_cancels_only_a_run_that_cannot_start(site, state, tag, next_run):
+    site.push("shop/app", "fixed")
+    job = site.must("POST", "/jobs", site.job_body())
+    run = site.kubernetes.objects[APPS, "jobs", site.must("POST", f"/jobs/{job['id']}/run")["id"]]
+    site.kubernetes.add_pod(run, {"containerStatuses": [{"name": "app", "state": state}]})
+    site.must("PUT", f"/jobs/{job['id']}", job | image(f"shop/app:{tag}"))
+    assert site.ask("POST", f"/jobs/{job['id']}/run").status == next_run
+
+
 # --- domains ---
 
 
