@@ -22,6 +22,7 @@ struct reading {
     struct flow *flow;
     json_t *sources; /* {name: its log} */
     int first_lines; /* to read from a source that has no cursor */
+    bool has_more;   /* a source has reached the limit of one poll */
 };
 
 static const char *source_cursor(const struct reading *r, const char *source)
@@ -41,6 +42,7 @@ static void container_read(struct reading *r, const json_t *pod, const char *con
                                     *cursor ? "&sinceTime=" : "", percent_encode(&f->scratch, cursor, false));
     json_t *log = pod_log(f, text_at(pod, "metadata.namespace"), name, query);
 
+    r->has_more |= json_string_length(log) >= POLL_BYTES_MAX;
     json_object_set(r->sources, source, log ? log : json_null());
 }
 
@@ -107,6 +109,8 @@ static void reading_reply(const struct reading *r, bool is_done)
         qsort(lines.items, lines.count, sizeof *lines.items, line_compare);
     for (size_t i = 0; i < lines.count; i++)
         json_array_append_new(texts, json_stringn(lines.items[i].text, lines.items[i].length));
+    if (r->has_more && lines.count) /* Without new lines, another poll would get no further. */
+        is_done = false;
     flow_reply(f, 200, json_pack("{s:o, s:o, s:b}", "lines", texts, "cursors", cursors, "done", is_done));
 }
 
@@ -115,7 +119,7 @@ static void reading_reply(const struct reading *r, bool is_done)
 void service_log_read(struct flow *f)
 {
     bool is_first = !value_at(f->input, "cursors");
-    struct reading r = { f, flow_json(f, json_object()), is_first ? RECENT_LINES : POLL_LINES_MAX };
+    struct reading r = { f, flow_json(f, json_object()), is_first ? RECENT_LINES : POLL_LINES_MAX, false };
     const json_t *pods = service_pods(f);
 
     for (size_t i = 0; i < json_array_size(pods) && i < PODS_MAX; i++)
@@ -126,7 +130,7 @@ void service_log_read(struct flow *f)
 /* The record is read first: if it says that the deployment has ended, the build's log is complete. */
 void deployment_log_read(struct flow *f)
 {
-    struct reading r = { f, flow_json(f, json_object()), POLL_LINES_MAX };
+    struct reading r = { f, flow_json(f, json_object()), POLL_LINES_MAX, false };
     const json_t *record = record_of(f, deployment_get(f)), *log = value_at(record, "log");
     const json_t *pod = value_at(record, "build") ? json_array_get(build_pods(f), 0) : NULL;
 

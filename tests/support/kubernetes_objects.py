@@ -102,7 +102,8 @@ class KubernetesObjects(Mock):
         lines = self.logs[key[2], query["container"]][-int(query.get("tailLines", 10**9)) :]
         lines = [line for line in lines if line[0][:19] >= query.get("sinceTime", "")[:19]]
         has_times = query.get("timestamps") == "true"
-        return 200, b"".join((at.encode() + b" " if has_times else b"") + text + b"\n" for at, text in lines)
+        log = b"".join((at.encode() + b" " if has_times else b"") + text + b"\n" for at, text in lines)
+        return 200, log[: int(query.get("limitBytes", len(log)))]
 
     def store(self, key, body):
         if key[1] in self.rejected:

@@ -245,6 +245,19 @@ def test_a_git_source_gets_its_deploy_key_and_a_failed_build_deploys_nothing(sit
     assert (APPS, "deployments", service["name"]) not in site.kubernetes.objects
 
 
+def test_a_long_build_log_is_sent_to_its_end(site):
+    deployment = site.deploy(site.service(source=GIT | {"credential": None}), "git")
+    job = site.await_object(BUILDS, "jobs", deployment)
+    pod = site.kubernetes.add_pod(job, {})
+    lines = [f"{i} {'x' * 30_000}" for i in range(50)]
+    site.kubernetes.logs[pod["metadata"]["name"], "build"] = [
+        (f"2020-01-01T00:00:{i:02}.000000000Z", line.encode()) for i, line in enumerate(lines)
+    ]
+    job["status"] = {"conditions": [{"type": "Failed", "status": "True"}]}
+    site.await_status(deployment, "Failed")
+    assert [line for line in log_of(site, deployment) if line.endswith("xx")] == lines
+
+
 def test_a_log_stream_follows_new_pods_and_ends_with_the_membership(site):
     service = site.service()
     old = site.complete(site.deploy(service))
