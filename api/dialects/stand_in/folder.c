@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Collects the contents of a folder. A group shows those of all its members. */
+/* Lists a folder for clients of Nexus and Artifactory, which browse a repository like a file system. A
+ * group shows the files of all its members.
+ *
+ * Folders normally exist only through their files, but Artifactory's clients create an empty folder first
+ * and then look for it. Such "made" folders (made_folder.h) are added to the listing. A shelf (catalog.h)
+ * is the part of a repository that the caller can read. */
 #include "api/dialects/stand_in/folder.h"
 
 #include <stdlib.h>

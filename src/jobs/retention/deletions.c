@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Commits deletions in the background. Each deletion is a commit of its own inside one artifact.commit, which
- * the leader ends between two of them when the budget of the write is spent. */
+/* Retention can delete thousands of versions, which must not delay users' writes. Each deletion is a small
+ * commit that succeeds or fails as a whole. An offer puts many of them into one artifact.commit; the
+ * leader applies as many as its write budget allows, and reports how many are left.
+ *
+ * A mark (RETENTION_MARKS) is a hidden copy of a manifest whose version was deleted. It lets later runs
+ * find the layers that nothing needs any more. */
 #include "pantera/base/json.h"
 #include "src/jobs/retention/run.h"
 

@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The part of a policy view that stored files contribute: their release dates, and blocks of their digests. A
- * download has these facts in its own row. With them, indexes, pages and `explain` reach the same verdict. */
+/* Indexes, pages and `explain` must reach the same verdict as a download. A download finds a file's
+ * release date and digest in its own row, so this file loads those facts from stored files into a policy
+ * view.
+ *
+ * A view covers either one package or, for an index of a whole repository, all of them. In that case its
+ * `package` and `key` are empty, and it loads every blocked digest instead of looking up each file's. */
 #include <stdlib.h>
 #include <string.h>
 

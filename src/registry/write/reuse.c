@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Notes that a client will rely on a stored file, by a commit that claims it (pantera/registry/reuse.h). */
+/* A client that finds a layer already stored skips its upload, and sends the manifest later. A clean-up
+ * must not delete the layer in between. So before the client gets its response, a commit claims the file.
+ * That commit changes no content, but the leader orders it with all deletions: either the claim comes
+ * first, or the client is told that the file is gone. See pantera/registry/reuse.h. */
 #include "pantera/registry/reuse.h"
 
 #include "pantera/meta/time.h"

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Stores the cluster's claims to its storages, and the order to take them over. */
+/* A restored or cloned cluster refers to the same objects as the original, so one of them could delete
+ * what the other still needs. To prevent that, a cluster claims each storage location by writing markers
+ * to it. This file stores the cluster's side of those claims.
+ *
+ * A rival is another cluster whose marker was found there. A takeover is the operator's order to claim all
+ * locations anyway. A claim is dormant if a copy has inherited the location but has no artifacts in it. */
 #include "pantera/meta/repositories/storage_claim.h"
 
 #include <stdio.h>

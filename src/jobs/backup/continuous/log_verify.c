@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Verifies the shipped log: from each base, the pieces must lead to the next one, and from the last one to
- * the end of the line. */
+/* Checks that the continuous backup could be restored to any point in time, before anybody needs to. A
+ * restore starts from a base (a backup of the metadata) and replays a line (a gapless run of log entries),
+ * which is stored in pieces; see log.h. So the pieces must lead from each base to the next one, and from
+ * the last base to the end of its line. */
 #include "pantera/base/clock.h"
 #include "src/jobs/backup/continuous/log.h"
 
