@@ -12,7 +12,7 @@
 
 bool faults_armed;
 
-enum { MOST_FAULTS = 16 };
+enum { MOST_FAULTS = 64 };
 static struct point {
     char name[48];
     int errno_value, nth, calls;
