@@ -186,8 +186,15 @@ void domains_update(struct flow *f, const json_t *service, const json_t *hostnam
 static const char *challenge_check(struct flow *f, const json_t *domain)
 {
     const char *token = text_at(domain, "challenge_token");
-    const char *url = flow_printf(f, "http://%s" CHALLENGE_PATH "%s", text_at(domain, "hostname"), token);
-    const json_t *response = fetch(f, url, NULL, client_guard_of(NEAR_NONE));
+    const char *place = flow_printf(f, "%s" CHALLENGE_PATH "%s", text_at(domain, "hostname"), token);
+    const char *url = flow_printf(f, "http://%s", place);
+    const json_t *response = fetch_challenge(f, url);
+
+    /* Many ingress controllers redirect everything to HTTPS. Other targets would prove nothing. */
+    if (number_at(response, "status") / 100 == 3) {
+        url = flow_printf(f, "https://%s", place);
+        response = fetch_challenge(f, url);
+    }
     const char *unreachable = flow_catch(f, ERR_UPSTREAM), *body = text_at(response, "body");
 
     if (unreachable)

@@ -58,7 +58,8 @@ static void fetch_start(struct flow_result *result, const void *arg)
                                            .url = arena_strdup(a, order->url),
                                            .headers = fetch->headers,
                                            .guard = order->guard,
-                                           .direct = !order->guard, /* that is Pantera itself */
+                                           .skips_verification = order->skips_verification,
+                                           .direct = order->direct,
                                            .connect_timeout_ms = CONNECT_TIMEOUT_MS,
                                            .total_timeout_ms = TIMEOUT_MS,
                                            .on_data = on_data,
@@ -68,9 +69,18 @@ static void fetch_start(struct flow_result *result, const void *arg)
         on_done(&fetch->http);
 }
 
-json_t *fetch(struct flow *f, const char *url, const char *const *headers, const struct client_guard *guard)
+json_t *fetch_from_registry(struct flow *f, const char *url, const char *const *headers)
 {
-    struct client_request order = { .url = url, .headers = headers, .guard = guard };
+    struct client_request order = { .url = url, .headers = headers, .direct = true };
+
+    return flow_await(f, url, fetch_start, &order);
+}
+
+json_t *fetch_challenge(struct flow *f, const char *url)
+{
+    struct client_request order = { .url = url,
+                                    .guard = client_guard_of(NEAR_NONE),
+                                    .skips_verification = true };
 
     return flow_await(f, url, fetch_start, &order);
 }

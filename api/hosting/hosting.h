@@ -111,9 +111,10 @@ void pull_secret_apply(struct flow *f);
 
 /* --- fetch.c --- */
 
-/* A GET request to something other than Kubernetes. Returns {status, body, digest}. `guard` may be NULL.
- * UPSTREAM: there was no response, or the guard has refused the address. */
-json_t *fetch(struct flow *f, const char *url, const char *const *headers, const struct client_guard *guard);
+/* GET requests that return {status, body, digest}. UPSTREAM: there was no response. */
+json_t *fetch_from_registry(struct flow *f, const char *url, const char *const *headers);
+/* Obeys the address guard. Accepts any certificate, because the domain has none of its own yet. */
+json_t *fetch_challenge(struct flow *f, const char *url);
 
 /* --- services.c --- */
 

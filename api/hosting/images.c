@@ -148,7 +148,7 @@ const char *image_pin(struct flow *f, const char *image)
 
     if (flow_is_stopped(f))
         return "";
-    const json_t *response = fetch(f, url, headers, NULL);
+    const json_t *response = fetch_from_registry(f, url, headers);
     const char *unreachable = flow_catch(f, ERR_UPSTREAM);
 
     if (unreachable)

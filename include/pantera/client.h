@@ -66,6 +66,7 @@ struct client_request {
     bool follow_redirects;
     bool direct;             /* ignores the proxies of the environment; not allowed together with `guard` */
     bool connect_only;       /* only connects, with TLS, and sends nothing */
+    bool skips_verification; /* of the certificate; only where plain HTTP would be trusted as well */
     const char *ca_file;     /* the only authorities; NULL: the system's and client_trust's */
     const char *unix_socket; /* or NULL */
     void (*on_head)(struct client_request *r); /* status and headers are complete; may be NULL */

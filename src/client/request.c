@@ -283,6 +283,8 @@ enum err request_prepare(struct client_private *p, struct why *why)
     p->started_ms = p->moved_ms = clock_mono_ms();
     set_transport(p);
     authorities_set(p->easy, r->ca_file);
+    curl_easy_setopt(p->easy, CURLOPT_SSL_VERIFYPEER, r->skips_verification ? 0L : 1L);
+    curl_easy_setopt(p->easy, CURLOPT_SSL_VERIFYHOST, r->skips_verification ? 0L : 2L);
     set_body(p);
     curl_easy_setopt(p->easy, CURLOPT_PRIVATE, p);
     curl_easy_setopt(p->easy, CURLOPT_ERRORBUFFER, p->error_text);

@@ -5,12 +5,14 @@ import base64
 import contextlib
 import itertools
 import json
+import ssl
 from urllib.parse import urlsplit
 
 from cloud_mocks import Mock
 from kubernetes_objects import KubernetesObjects
 from oci import push_image, sha
 from pantera import Client, Cluster, Node, wait_until
+from slapd import certificate
 from slow_bucket import BucketHandler
 
 NAMESPACES = {"shop": "shop-apps", "other": "other-apps"}
@@ -30,7 +32,18 @@ class WebHandler(BucketHandler):
 
     def do_GET(self):
         url = urlsplit(self.path)
-        self.answer(*self.server.pages.get(url.netloc + url.path, (404,)))
+        origin = url.netloc or f"https://{self.headers['Host']}"
+        self.answer(*self.server.pages.get(origin + url.path, (404,)))
+
+    def do_CONNECT(self):
+        """Serves the tunnel with a certificate that is neither trusted nor for that host."""
+        self.connection.sendall(b"HTTP/1.1 200 OK\r\n\r\n")
+        crt = certificate(self.server.folder, "web")
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(crt, crt.removesuffix("crt") + "key")
+        with tls.wrap_socket(self.connection.dup(), server_side=True) as connection:
+            WebHandler(connection, self.client_address, self.server)
+        self.close_connection = True
 
 
 def secret_values(secret):
@@ -130,7 +143,7 @@ class HostingSite:
 @contextlib.contextmanager
 def hosting_site(folder, count=1, **settings):
     kubernetes, web = KubernetesObjects(folder, {*NAMESPACES.values(), BUILDS, "traefik"}), Mock(WebHandler)
-    web.pages = {}
+    web.pages, web.folder = {}, folder
     cluster = Cluster(folder / "cluster") if count > 1 else None
     nodes = cluster.nodes if cluster else [Node(str(folder / "node"))]
     hosting = {
@@ -145,7 +158,8 @@ def hosting_site(folder, count=1, **settings):
     }
     for node in nodes:
         node.config |= {"hosting": hosting | settings, "http_server": {"trusted_proxies": ["127.0.0.1"]}}
-        node.env |= {"http_proxy": f"http://127.0.0.1:{web.port}", "no_proxy": "127.0.0.1"}
+        proxy = f"http://127.0.0.1:{web.port}"
+        node.env |= {"http_proxy": proxy, "https_proxy": proxy, "no_proxy": "127.0.0.1"}
     with contextlib.closing(kubernetes), contextlib.closing(web):
         servers = (cluster or nodes[0]).start()
         try:

@@ -114,6 +114,23 @@ def test_a_domain_gets_its_ingress_after_the_challenge_and_has_one_owner(site):
     assert site.must("POST", their_domains, {"hostname": host}, "outsider")["status"] == "pending"
 
 
+def test_the_challenge_follows_a_redirect_only_to_https_on_its_host(site):
+    service = site.service()
+    domains = f"/services/{service['id']}/domains"
+    domain = site.must("POST", domains, {"hostname": "secure.test"})
+    challenge = f"/.well-known/denia-challenge/{domain['challenge_token']}"
+    answer = (200, domain["challenge_token"].encode())
+
+    site.web.pages[f"secure.test{challenge}"] = (302, b"", {"Location": f"http://elsewhere.test{challenge}"})
+    site.web.pages[f"elsewhere.test{challenge}"] = answer
+    assert site.must("POST", f"{domains}/{domain['id']}/verify")["status"] == "failed"
+
+    site.web.pages[f"secure.test{challenge}"] = (308, b"", {"Location": f"https://secure.test{challenge}"})
+    site.web.pages[f"https://secure.test{challenge}"] = answer
+    assert site.must("POST", f"{domains}/{domain['id']}/verify")["status"] == "verified"
+    site.must("DELETE", f"/services/{service['id']}")
+
+
 def test_traefik_cannot_confuse_the_services_of_two_projects(tmp_path):
     """It identifies a backend by joining the namespace, the Service and the port with dashes."""
     backends = set()
