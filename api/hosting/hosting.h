@@ -60,6 +60,7 @@ int64_t input_number(struct flow *f, const json_t *object, const char *key, int6
 /* NULL: it is absent. `type` JSON_TRUE stands for both booleans. */
 json_t *input_value(struct flow *f, const json_t *object, const char *key, json_type type);
 const char *input_name(struct flow *f, const json_t *object);
+json_t *input_run_as_user(struct flow *f); /* NULL: the body has none */
 /* The body's `id`, `project_id` and `name`, where it has them, must be those of the flow. */
 void input_check_identity(struct flow *f);
 /* A path inside a build context. */
@@ -84,9 +85,9 @@ void env_describe(struct flow *f, json_t *description, const json_t *secrets);
 #define CONTAINER_NAME "app"
 #define PULL_SECRET "pantera-pull"
 /* A pod template with the labels of `owner`, whose one container meets the restricted Pod Security Standard.
- * `limits` are `resource_limits`, or NULL. It is in the scratch arena. */
+ * `settings` are those of the service or job. It is in the scratch arena. */
 json_t *pod_template(struct flow *f, const json_t *owner, const char *image, const char *env_secret,
-                     const json_t *limits);
+                     const json_t *settings);
 json_t *pod_container(const json_t *pod_or_template);
 const json_t *pod_container_status(const json_t *pod);
 /* Kubernetes' explanation of why the pod cannot start, or NULL. */

@@ -55,15 +55,16 @@ static json_t *settings_read(struct flow *f)
 
     /* The last three are read-only, and allowed so that a client can send back what it has received. */
     input_allow(f, f->input,
-                "id project_id name source command env schedule max_retries pinned_image last_enqueued_at "
-                "created_at");
+                "id project_id name source command env schedule max_retries run_as_user pinned_image "
+                "last_enqueued_at created_at");
     input_check_identity(f);
     if (strcmp(text_at(source, "type"), "external_image") != 0)
         flow_error(f, ERR_BAD_REQUEST,
                    "a job needs a 'source' of the type external_image; it can use an image that a service's "
                    "deployment has built");
-    return flow_json(f, json_pack("{s:O?, s:O?, s:s?, s:I}", "source", source, "command", command_read(f),
-                                  "schedule", *schedule ? schedule : NULL, "max_retries",
+    return flow_json(f, json_pack("{s:O?, s:O?, s:O?, s:s?, s:I}", "source", source, "run_as_user",
+                                  input_run_as_user(f), "command", command_read(f), "schedule",
+                                  *schedule ? schedule : NULL, "max_retries",
                                   (json_int_t)input_number(f, f->input, "max_retries", 0, 0, RETRIES_MAX)));
 }
 
@@ -90,7 +91,7 @@ static json_t *cron_job_object(struct flow *f, const json_t *settings)
     if (flow_is_stopped(f))
         return NULL;
     json_t *cron_job = object_new(f, CRON_JOBS, f->namespace, f->name, "job");
-    json_t *template = pod_template(f, cron_job, image, env_secret_name(f, "job"), NULL);
+    json_t *template = pod_template(f, cron_job, image, env_secret_name(f, "job"), settings);
     json_t *container = pod_container(template);
 
     json_object_set_new(value_at(template, "spec"), "restartPolicy", json_string("Never"));

@@ -10,7 +10,7 @@ enum {
     MEMORY_MIB_DEFAULT = 512,
     /* Most images name no user, or name one in words, which Kubernetes cannot check. This is the user of
      * distroless images, and group 0 can write where images are built for an arbitrary user. */
-    USER_ID = 65532,
+    USER_ID_DEFAULT = 65532,
     GROUP_ID = 0,
 };
 
@@ -26,17 +26,19 @@ static json_t *resources_of(struct flow *f, const json_t *limits)
 }
 
 json_t *pod_template(struct flow *f, const json_t *owner, const char *image, const char *env_secret,
-                     const json_t *limits)
+                     const json_t *settings)
 {
+    const json_t *limits = value_at(settings, "resource_limits");
+    json_int_t user = number_at(settings, "run_as_user");
     json_t *container =
         json_pack("{s:s, s:s, s:[{s:{s:s}}], s:o, s:{s:b, s:{s:[s]}}}", "name", CONTAINER_NAME, "image",
                   image, "envFrom", "secretRef", "name", env_secret, "resources", resources_of(f, limits),
                   "securityContext", "allowPrivilegeEscalation", false, "capabilities", "drop", "ALL");
     /* The sysctl lets an unprivileged user listen on port 80. */
     json_t *security =
-        json_pack("{s:b, s:i, s:i, s:{s:s}, s:[{s:s, s:s}]}", "runAsNonRoot", true, "runAsUser", USER_ID,
-                  "runAsGroup", GROUP_ID, "seccompProfile", "type", "RuntimeDefault", "sysctls", "name",
-                  "net.ipv4.ip_unprivileged_port_start", "value", "0");
+        json_pack("{s:b, s:I, s:i, s:{s:s}, s:[{s:s, s:s}]}", "runAsNonRoot", true, "runAsUser",
+                  user ? user : USER_ID_DEFAULT, "runAsGroup", GROUP_ID, "seccompProfile", "type",
+                  "RuntimeDefault", "sysctls", "name", "net.ipv4.ip_unprivileged_port_start", "value", "0");
     json_t *spec = json_pack("{s:[o], s:o, s:b, s:b, s:[{s:s}]}", "containers", container, "securityContext",
                              security, "automountServiceAccountToken", false, "enableServiceLinks", false,
                              "imagePullSecrets", "name", PULL_SECRET);

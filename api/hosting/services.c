@@ -88,7 +88,7 @@ static json_t *settings_read(struct flow *f)
     input_allow(
         f, f->input,
         "id project_id name domains source internal_port health_check resource_limits env tls_enabled "
-        "autoscale endpoints");
+        "autoscale endpoints run_as_user");
     input_check_identity(f);
     if (wants_tls && !f->config->certificate_issuer)
         flow_error(f, ERR_BAD_REQUEST,
@@ -99,9 +99,10 @@ static json_t *settings_read(struct flow *f)
     json_object_set_new(settings, "internal_port",
                         json_integer(input_number(f, f->input, "internal_port", REQUIRED, 1, PORT_MAX)));
     json_object_set_new(settings, "health_check", health_check_read(f));
-    json_object_update_new(settings, json_pack("{s:O?, s:O?, s:O, s:b}", "resource_limits", limits_read(f),
-                                               "autoscale", autoscale_read(f), "endpoints", endpoints_read(f),
-                                               "tls_enabled", wants_tls));
+    json_object_update_new(settings,
+                           json_pack("{s:O?, s:O?, s:O, s:b, s:O?}", "resource_limits", limits_read(f),
+                                     "autoscale", autoscale_read(f), "endpoints", endpoints_read(f),
+                                     "tls_enabled", wants_tls, "run_as_user", input_run_as_user(f)));
     return settings;
 }
 

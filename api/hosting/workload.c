@@ -33,9 +33,8 @@ static json_t *probe(const json_t *settings, int period_seconds, int64_t failure
 static json_t *template_of(struct flow *f, const json_t *deployment, const json_t *record)
 {
     const json_t *settings = value_at(record, "settings");
-    json_t *template =
-        pod_template(f, deployment, text_at(record, "artifact.image"),
-                     deployment_object_name(f, key_of(record)), value_at(settings, "resource_limits"));
+    json_t *template = pod_template(f, deployment, text_at(record, "artifact.image"),
+                                    deployment_object_name(f, key_of(record)), settings);
 
     json_object_update_new(pod_container(template),
                            json_pack("{s:[{s:s, s:I}], s:o, s:o, s:{s:{s:{s:i}}}}", "ports", "name", "http",

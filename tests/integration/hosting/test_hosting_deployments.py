@@ -97,6 +97,15 @@ def test_a_service_runs_restricted_and_pinned_until_it_is_deleted(site):
     wait_until("the audit log", lambda: audited() == actions)
 
 
+@pytest.mark.parametrize(("given", "expected"), [(None, 65532), (1000, 1000)])
+def test_services_and_jobs_can_run_as_the_user_of_their_image(site, given, expected):
+    live = site.await_object(APPS, "deployments", site.deploy(service := site.service(run_as_user=given)))
+    job = site.must("POST", "/jobs", site.job_body(run_as_user=given))
+    for owner in (live, site.kubernetes.objects[APPS, "cronjobs", job["name"]]["spec"]["jobTemplate"]):
+        assert owner["spec"]["template"]["spec"]["securityContext"]["runAsUser"] == expected
+    site.must("DELETE", f"/services/{service['id']}")
+
+
 def test_a_failed_deployment_leaves_the_old_version_and_the_next_one_replaces_it(site):
     service = site.service(env=[["VERSION", "old"]])
     first = site.deploy(service)

@@ -179,6 +179,7 @@ BAD_FOR_BOTH = [
         {"source": {"type": "external_image", "registry_id": "other", "image_ref": "app:1"}},
         "not in this project",
     ),
+    *(({"run_as_user": user}, "'run_as_user'") for user in (0, -1, 1 << 32, "node")),
     ({"env": {"A": "b"}}, "'env' must be an array"),
     ({"env": [["A", 1]]}, "pairs of strings"),
     ({"env": [["A=B", "c"]]}, "name of variable 1"),
