@@ -37,9 +37,9 @@ async function token() {
   await page.goto(`${home}/console/account`);
   await press('New token');
   await fill('Label', 'ci');
-  await page.getByLabel('Only chosen repositories').check();
+  await page.getByLabel('Only selected repositories').check();
   await press('Create');
-  await see('Choose at least one right');
+  await see('Select at least one permission');
   await page.getByLabel('crates: read').check();
   await inspect('token-scope');
   await press('Create');
@@ -64,7 +64,7 @@ async function visitor() {
   await press('Enable');
   await page.getByRole('button', { name: 'Disable' }).waitFor();
   await page.goto(`${home}/console/repositories/crates/access`);
-  await see('Everybody can read from this repository without signing in.');
+  await see('Anyone can read this repository without signing in.');
   await press('Sign out');
   await heading('Sign in'); // this tab needs a user
   await page.goto(`${home}/console/`);

@@ -46,7 +46,7 @@ await run(async () => {
   await press('Continue');
   await see('Keep these codes in a safe place.');
   await press('Close');
-  await see('It is on. Unused backup codes: 10.');
+  await see('Two-factor authentication is on. Unused backup codes: 10.');
   await see('this session');
   await inspect('account');
 

@@ -65,9 +65,9 @@ async function repositories() {
   // The form of a proxy tests the upstream, and what it saves can be changed.
   await page.goto(`${home}/console/new-repository?type=npm-proxy`);
   await fill('Name', 'mirror');
-  await fill('Address (URL)', order.upstream);
+  await fill('URL', order.upstream);
   await press('Test');
-  await see('It does not work.');
+  await see('The test failed.');
   await inspect('new-proxy');
   await unfold('Cooldown');
   await fill('Minimum age', '3d');
@@ -75,7 +75,7 @@ async function repositories() {
   await heading('mirror');
   await follow('Settings');
   assert.equal(await page.getByLabel('Minimum age').inputValue(), '3d');
-  assert.equal(await page.getByLabel('Address (URL)').inputValue(), order.upstream);
+  assert.equal(await page.getByLabel('URL').inputValue(), order.upstream);
   await press('Delete repository');
   await confirm('Delete repository');
   await heading('Repositories');
@@ -85,7 +85,7 @@ async function repositories() {
 // Two teams, each with its own packages and a public registry behind one address, and a role for them.
 async function teams() {
   for (const [team, format] of [['web', 'npm'], ['data', 'pypi']]) {
-    for (const [kind, label, value] of [['', 'Description', 'Ours'], ['-proxy', 'Address (URL)', order.upstream],
+    for (const [kind, label, value] of [['', 'Description', 'Ours'], ['-proxy', 'URL', order.upstream],
       ['-group', 'Description', 'One address']]) {
       await page.goto(`${home}/console/new-repository?type=${format}${kind}`);
       await fill('Name', team + kind);
@@ -153,7 +153,7 @@ async function policy() {
   await follow('Policy');
   await press('New block');
   await fill('Package, digest or upstream', 'left-pad');
-  await page.getByLabel('Format of the package').selectOption('npm');
+  await page.getByLabel('Package format').selectOption('npm');
   await fill('Reason', 'steals tokens');
   await press('Create');
   await see('steals tokens');
@@ -172,14 +172,14 @@ async function policy() {
   await confirm('Delete');
   await see('There are no exemptions.');
   await follow('Rules');
-  await page.getByLabel('Hold new versions back in all proxies').check();
+  await page.getByLabel('Enable the cooldown for all proxies').check();
   await fill('Minimum age', '5d');
   await press('Save');
   await see('Saved');
   await page.reload();
   await heading('Policy');
   assert.equal(await page.getByLabel('Minimum age').inputValue(), '5d');
-  assert.ok(await page.getByLabel('Hold new versions back in all proxies').isChecked());
+  assert.ok(await page.getByLabel('Enable the cooldown for all proxies').isChecked());
   await inspect('rules');
 }
 
@@ -188,17 +188,17 @@ async function system() {
   await see('of 3 nodes ready');
   assert.doesNotMatch(await page.locator('.topology').textContent(), /NaN|undefined/);
   await inspect('cluster');
-  await follow('Storages');
+  await follow('Storage locations');
   await follow('default');
   await inspect('storage');
   await page.goto(`${home}/console/system/jobs`);
   await press('Check files');
   await press('Start');
   await see('100%');
-  await see('Delete unused objects from the stores');
+  await see('Delete unused objects from storage');
   await inspect('jobs');
   await follow('Backups');
-  await see('This storage has no backups.');
+  await see('There are no backups in this storage location.');
   await press('Back up');
   await page.getByRole('dialog').getByRole('combobox').selectOption('default');
   await press('Start');
@@ -212,7 +212,7 @@ async function system() {
   await see('600 requests per minute on each node');
   await inspect('load');
   await press('Remove: admin');
-  await see('No account has a limit of its own.');
+  await see('No accounts have their own limit.');
   await follow('Server settings');
   await fill('Minimum length', '12');
   await press('Save: Passwords');
@@ -227,7 +227,7 @@ async function system() {
   await page.getByText('created the role').first().click();
   await page.getByRole('columnheader', { name: 'After' }).waitFor();
   await press('Verify the log');
-  await see(/Nobody has changed the log/);
+  await see(/The log is intact/);
   await inspect('audit');
 }
 

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { fill, follow, heading, home, inspect, order, page, press, run, see, signIn } from './browser.mjs';
 
-const PERIOD = 'Period, such as 7d (0s: off)';
+const PERIOD = 'Period, such as 7d (0s turns it off)';
 const count = (text) => page.getByText(text, { exact: true }).count();
 
 async function turnOn() {
@@ -25,7 +25,7 @@ async function turnOn() {
   await inspect('continuous-home');
   await follow('Backup lag');
   await page.getByRole('table').getByText('base', { exact: true }).waitFor();
-  await see('Earliest restorable time');
+  await see('Earliest restore point');
   await inspect('continuous-backups');
   await follow('Configure');
   assert.equal(await page.getByLabel(PERIOD).inputValue(), '7d');
@@ -40,7 +40,7 @@ async function turnOn() {
 async function foreignLog() {
   await see(order.problem);
   assert.equal(await count('First steps'), 0);
-  await follow('The continuous backup is not up to date');
+  await follow('The continuous backup is falling behind');
   await see('another cluster’s log');
   await page.evaluate(() => localStorage.setItem('language', 'de'));
   await page.reload();

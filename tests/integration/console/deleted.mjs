@@ -13,10 +13,10 @@ await run(async () => {
   await see('docs/b & c');
   await inspect('deleted');
   await press('Restore: docs/b & c');
-  await see('Restored files: 1');
+  await see('Files restored: 1');
   await press('Restore a folder');
   await page.getByRole('textbox', { name: 'Folder' }).fill('docs');
   await press('Restore');
-  await see('Restored files: 2');
+  await see('Files restored: 2');
   await see('There is nothing to restore.');
 });

@@ -10,28 +10,28 @@ await run(async () => {
   await follow('ldap');
   await fill('Servers', order.settings.url);
   await fill('Service account', order.settings['bind-dn']);
-  await fill('Password of the service account', order.settings['bind-password']);
-  await fill('Where the users are', 'people');
+  await fill('Service account password', order.settings['bind-password']);
+  await fill('User search base', 'people');
   await press('Test');
   await page.locator('.field:has([name=user-base]) .error', { hasText: 'must be a whole DN' }).waitFor();
-  await fill('Where the users are', order.settings['user-base']);
+  await fill('User search base', order.settings['user-base']);
   await press('Test');
   await see('TLS failed');
 
   await page.getByText('Encryption').click();
-  await fill('File with certificate authorities', order.settings['ca-file']);
-  await fill('Roles of groups (JSON)', JSON.stringify({ [order.group]: 'reader' }));
-  await fill('Name in the directory', 'ann');
-  await fill('Password in the directory', order.secret);
+  await fill('CA certificate file', order.settings['ca-file']);
+  await fill('Group-to-role mapping (JSON)', JSON.stringify({ [order.group]: 'reader' }));
+  await fill('Directory username', 'ann');
+  await fill('Directory password', order.secret);
   await press('Test');
-  await see('All steps have passed');
+  await see('All steps passed');
   await inspect('directory');
   await press('Save');
   await see('Saved');
 
   await follow('ldap'); // the form now has the masked password
   await press('Test');
-  await see('All steps have passed');
+  await see('All steps passed');
   await press('Sign out');
 
   await page.goto(`${home}/console/account`);

@@ -5,6 +5,6 @@ import { home, page, run, see, signIn } from './browser.mjs';
 await run(async () => {
   await page.goto(`${home}/console/`);
   await signIn();
-  await see('The comparison with the directory keeps failing');
+  await see('Directory sync keeps failing');
   await see('Connection refused');
 });

@@ -9,7 +9,7 @@ await run(async () => {
   await signIn();
   await heading('Policy');
   await page.getByLabel('Repository', {exact: true}).selectOption(order.proxy);
-  await page.getByLabel('Refuse from this severity on').selectOption('high');
+  await page.getByLabel('Reject at or above this severity').selectOption('high');
   await press('Preview');
   await see(`${order.package} 1.2.0`);
   await inspect('rule-preview');

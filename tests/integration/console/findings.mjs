@@ -5,7 +5,7 @@ import { fill, follow, home, inspect, order, page, press, run, see, signIn } fro
 
 async function waive(id) {
   await press(`Waive: ${id}`);
-  await page.getByLabel('Target of the promotion').selectOption('production');
+  await page.getByLabel('Repository to promote to').selectOption('production');
   await fill('Reason', 'accepted');
   await press('Create');
   await page.getByRole('dialog').waitFor({ state: 'hidden' });
@@ -21,7 +21,7 @@ await run(async () => {
   await download.saveAs(order.csv);
   await page.getByRole('link', { name: 'staging-web' }).first().click();
   for (const text of ['npm:shown 1.0.0', 'fixed in 2.0.0', 'Tool: grype 1 · Scanned', 'covers: apk']) await see(text);
-  await see('Pulls are refused. VULNERABLE');
+  await see('Pulls are rejected. VULNERABLE');
   await inspect('image-findings');
   await waive(order.advisory);
   await page.goto(`${home}/console/repositories/staging`);

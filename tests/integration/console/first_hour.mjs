@@ -22,7 +22,7 @@ async function quickstart() {
   await see('pypi-hosted');
   await page.getByRole('radio', { name: 'npm' }).check();
   await press('Create and set up a client');
-  await see('Please fill this in.');
+  await see('This field is required.');
   await page.keyboard.type(order.upstream); // the wrong field has the focus
   await page.getByText('Credentials', { exact: true }).click();
   await fill('Token', order.token);
@@ -49,7 +49,7 @@ async function quickstart() {
 
 async function repositories() {
   await follow('Members');
-  await see('takes uploads');
+  await see('receives uploads');
   assert.deepEqual(await page.locator('tbody a').allTextContents(), ['npm-hosted', 'npm-proxy']);
   await inspect('members');
   await page.goto(`${home}/console/repositories`);

@@ -18,7 +18,7 @@ await run(async () => {
   await inspect('agent');
 
   await page.goto(`${home}/console/repositories/prod/packages/app?version=1`);
-  await see('Running: 12. Only referenced: 1.');
+  await see('Running: 12. Referenced only: 1.');
   await inspect('where-it-runs');
   await press('Show more');
   await see('web-6');

@@ -19,7 +19,7 @@ const field = (name) => page.locator(`main [name="${name}"]`);
 
 async function open(path) {
   await page.goto(`${home}/console${path}`);
-  await see('This comes from the file “team a.yml”');
+  await see('This is managed by the file “team a.yml”');
   await page.locator('main details').evaluateAll((all) => all.forEach((fold) => {
     fold.open = true;
   }));
@@ -95,7 +95,7 @@ async function colleague() {
 
 async function fields() {
   await open('/repositories/npm-proxy/settings');
-  await see('Next run of the stored rules');
+  await see('Next run of the saved rules');
   await press('Add a rule');
   await field('older_than').nth(1).fill('soon');
   await save(/older_than/);
@@ -120,8 +120,8 @@ async function fields() {
 async function imageRules() {
   const {repo} = await api('/repositories/docker');
   await open('/repositories/docker/settings');
-  await page.getByLabel('Refuse pulls from this severity on').selectOption('high');
-  await page.getByLabel('Refuse pulls of unscanned images').check();
+  await page.getByLabel('Reject pulls at or above this severity').selectOption('high');
+  await page.getByLabel('Reject pulls of unscanned images').check();
   await page.getByLabel('Protect immutable tags from deletion').check();
   await save();
   const pulls = {...repo.pulls, refuse_from: 'high', refuse_unscanned: true};
@@ -133,7 +133,7 @@ async function role() {
   await open('/roles/legacy');
   assert.deepEqual(
       await page.locator('main input:checked').evaluateAll((all) => all.map((box) => box.ariaLabel).sort()), [
-        'Storages: read', 'docker / team/app: pull', 'docker / team/app: push', 'docker: list images',
+        'Storage locations: read', 'docker / team/app: pull', 'docker / team/app: push', 'docker: list images',
         'file: delete', 'file: read', 'file: write', 'libs: read', 'libs: write', 'npm/@acme/*: read'
       ]);
   await page.getByLabel('libs: write').uncheck();
@@ -154,7 +154,7 @@ async function role() {
   await see('libs: read, write, delete');
   assert.doesNotMatch(await page.locator('main').textContent(), /may\./);
   await see('there is no repository \'lisb\'');
-  await press('Close the warning');
+  await press('Dismiss warning');
   assert.equal(await page.locator('.warnings').textContent(), '');
 }
 
@@ -173,7 +173,7 @@ async function backup() {
   await see('pantera backup restore default --key-file');
   await press('Back up');
   await press('Start');
-  await see('Please fill this in.');
+  await see('This field is required.');
   await page.getByRole('dialog').getByRole('combobox').selectOption({
     label: 'default (holds the live files)'
   });
@@ -182,7 +182,7 @@ async function backup() {
   await see('100%');
   await inspect('live-backup');
   await page.goto(`${home}/console/`);
-  await see('The backup lies beside the live files');
+  await see('The backup shares its storage with the live files');
 }
 
 await run(async () => {

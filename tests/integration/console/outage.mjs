@@ -10,7 +10,7 @@ await run(async () => {
   await see('of mirror is failing');
   await inspect('failing-upstream');
   await page.goto(`${home}/console/`);
-  await page.getByText('The upstream of mirror fails').click();
+  await page.getByText('The upstream of mirror is failing').click();
   await follow('Settings');
   await page.getByLabel('Offline').check();
   await inspect('offline-settings');

@@ -6,8 +6,8 @@ import { home, inspect, order, page, run, signIn } from './browser.mjs';
 const TITLES = {
   en: {
     copy: 'This cluster is a copy',
-    disputed: 'Another cluster claims the storage default',
-    yielded: 'Another cluster has taken over the storage default',
+    disputed: 'Another cluster claims the storage location default',
+    yielded: 'Another cluster has taken over the storage location default',
   },
   de: {
     copy: 'Dieser Cluster ist eine Kopie',

@@ -21,7 +21,7 @@ async function search() {
   await follow('Search everywhere');
   await see('Packages found: 1');
   await page.goto(`${home}/console/repositories/crates?q=lock`);
-  await see('No package name here begins with “lock”.');
+  await see('No package names here start with “lock”.');
   await fill('Search packages and files', 'pad@1.9.0');
   await page.keyboard.press('Enter');
   await follow('pad');
@@ -41,7 +41,7 @@ async function versions() {
   await page.keyboard.press('Enter');
   await see('it crashes');
   await shown('1.10.0');
-  await press('Undo the yank');
+  await press('Unyank');
   await page.getByText('it crashes').waitFor({ state: 'detached' });
   await follow('1.9.0');
   await shown('1.9.0');

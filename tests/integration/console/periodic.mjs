@@ -6,11 +6,11 @@ import { follow, heading, home, inspect, page, run, see, signIn } from './browse
 await run(async () => {
   await page.goto(`${home}/console/`);
   await signIn();
-  await follow('Periodic work fails');
+  await follow('A periodic task is failing');
   await heading('Jobs');
   await see('a test has set the fault periodic.tokens');
-  const rows = page.getByRole('region', { name: 'Periodic work' }).locator('tbody tr');
-  assert.match(await rows.first().textContent(), /Remove ended tokens.*fails/);
-  assert.match(await rows.last().textContent(), /works/);
+  const rows = page.getByRole('region', { name: 'Periodic tasks' }).locator('tbody tr');
+  assert.match(await rows.first().textContent(), /Remove expired and revoked tokens.*failing/);
+  assert.match(await rows.last().textContent(), /healthy/);
   await inspect('periodic-work');
 });

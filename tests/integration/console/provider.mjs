@@ -10,7 +10,7 @@ await run(async () => {
   await fill('Issuer (URL)', order.issuer);
   await fill('Client ID', 'pantera');
   await fill('Client secret', order.secret);
-  await page.getByLabel('Role of everybody else').selectOption('reader');
+  await page.getByLabel('Default role').selectOption('reader');
   await inspect('provider');
   await press('Save');
   await see('Saved');

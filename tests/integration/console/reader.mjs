@@ -11,7 +11,7 @@ await run(async () => {
   assert.equal(new URL(page.url()).origin, home);
   await inspect('sign-in');
   await signIn('wrong');
-  await see('The name or the password is wrong.');
+  await see('Incorrect username or password.');
   await signIn();
   await heading('Home');
   const loaded = await page.evaluate(() => performance.getEntriesByType('resource')
@@ -91,8 +91,8 @@ await run(async () => {
   await inspect('blocked');
   await follow('Troubleshoot this install');
   await heading('Explain');
-  await see('refused');
-  await fill('URL, message or package', `npm ERR! 403 GET ${order.repositories}/proxy/other/-/other-0.1.0.tgz blocked`);
+  await see('rejected');
+  await fill('URL, error message or package', `npm ERR! 403 GET ${order.repositories}/proxy/other/-/other-0.1.0.tgz blocked`);
   await press('Explain');
   await page.getByRole('button', { name: 'Allow this version' }).waitFor();
   await inspect('explain');

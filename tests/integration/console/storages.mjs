@@ -13,14 +13,14 @@ async function stored(name) {
 
 async function begin(button, name, fields) {
   await follow(button);
-  await heading('New storage');
-  for (const [label, text] of Object.entries({Name: name, 'Server (URL)': endpoint, ...fields}))
+  await heading('New storage location');
+  for (const [label, text] of Object.entries({Name: name, 'Endpoint (URL)': endpoint, ...fields}))
     await fill(label, text);
 }
 
 async function save() {
   await press('Save');
-  await heading('Storages');
+  await heading('Storage locations');
 }
 
 async function azure() {
@@ -41,7 +41,7 @@ async function azure() {
   assert.deepEqual(await stored('blobs'), {...location, credentials});
 
   await follow('blobs');
-  await fill('Before every key', 'team');
+  await fill('Key prefix', 'team');
   await save();
   assert.deepEqual(await stored('blobs'), {...location, prefix: 'team', credentials});
 

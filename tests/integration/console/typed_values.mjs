@@ -7,7 +7,7 @@ const type = (name, text) => page.locator(`input[name=${name}]`).fill(text);
 await run(async () => {
   await page.goto(`${home}/console/`);
   await signIn();
-  await follow('A retention rule of files is suspended');
+  await follow('A retention rule in files is suspended');
   await see("rule 1 of repository 'files' is suspended");
   await inspect('suspended-rule');
 

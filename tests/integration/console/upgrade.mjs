@@ -10,18 +10,18 @@ async function waitForRewrites() {
 }
 
 async function finalize() {
-  await page.getByRole('link', { name: /^The upgrade to .* waits$/ }).click();
+  await page.getByRole('link', { name: /^The upgrade to .* is pending$/ }).click();
   await heading('Cluster');
-  await see('A hold keeps the way back open');
+  await see('The upgrade is on hold');
   assert.equal(await page.locator('.node').getByText(/^Version \d/).count(), 3);
   await inspect('upgrade-held');
   await press('Finalize');
-  await see(`No node can go back to ${order.previous}`);
+  await see(`You will no longer be able to roll back to ${order.previous}`);
   await page.getByRole('dialog').getByRole('button', { name: 'Finalize' }).click();
   await waitForRewrites();
   await press('Hold the next upgrade');
-  await see('The next upgrade waits');
-  await see('No upgrade is under way');
+  await see('The next upgrade will be held');
+  await see('No upgrade in progress');
 }
 
 // The rewrites of an empty registry end too soon to be seen, so the answer gets one here.
@@ -41,9 +41,9 @@ async function loseMajority() {
   for (const pid of order.others) process.kill(pid, 'SIGKILL');
   while ((await fetch(`${order.repositories}/.ready`)).ok) await page.waitForTimeout(100);
   await follow('Cluster');
-  await see('It reaches 1 of 3 members');
+  await see('It can reach 1 of 3 members');
   await page.reload();
-  await see('It reaches 1 of 3 members');
+  await see('It can reach 1 of 3 members');
   await inspect('no-majority');
 }
 

@@ -14,7 +14,7 @@ await run(async () => {
 
   await page.goto(`${home}/console/new-webhook`);
   await fill('Name', 'chat');
-  await fill('Receiver (URL)', order.receiver);
+  await fill('Payload URL', order.receiver);
   await page.getByLabel('block_added').check();
   await fill('Repositories', 'nowhere');
   await press('Create');
@@ -25,7 +25,7 @@ await run(async () => {
   await see('whsec_');
   await press('Close');
   await press('Send a test event');
-  await see('The receiver took the event.');
+  await see('The receiver accepted the event.');
   await press('Delete');
   await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).click();
   await heading('Webhooks');
