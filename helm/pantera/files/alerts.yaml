@@ -6,7 +6,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not answer Prometheus"
+          summary: "{{ $labels.instance }} is not responding to Prometheus scrapes"
       - alert: PanteraAllNodesDown
         expr: >-
           group by (job) (up{job=~".*pantera.*"} or last_over_time(pantera_build_info[1d]))
@@ -14,28 +14,28 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "no node of {{ $labels.job }} answers Prometheus"
+          summary: "no nodes in {{ $labels.job }} are responding to Prometheus scrapes"
       - alert: PanteraLoopStalls
         expr: pantera_loop_stall_seconds > 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: the loop {{ $labels.loop }} stalls for {{ $value | humanizeDuration }}"
-          description: "All requests of that loop wait. Look for a slow disk, swapping, or too little processor time."
+          summary: "{{ $labels.instance }}: event loop {{ $labels.loop }} is stalling for {{ $value | humanizeDuration }}"
+          description: "All requests on that loop are delayed. Check for a slow disk, swapping or CPU starvation."
       - alert: PanteraUpstreamFails
         expr: sum without (reason) (pantera_upstream_failing{reason!="credentials"}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: requests to an upstream{{ with $labels.repository }} of '{{ . }}'{{ end }} keep failing"
-          description: "`pantera cluster status` shows the upstream and the reason."
+          description: "Run `pantera cluster status` to see which upstream is failing and why."
       - alert: PanteraUpstreamRejectsCredentials
         expr: pantera_upstream_failing{reason="credentials"} > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: an upstream{{ with $labels.repository }} of '{{ . }}'{{ end }} rejects its credentials"
-          description: "Clients only get what is cached. `pantera cluster status` shows the upstream. Its password or token may have expired."
+          summary: "{{ $labels.instance }}: an upstream{{ with $labels.repository }} of '{{ . }}'{{ end }} is rejecting the configured credentials"
+          description: "Clients can only get cached content. The password or token may have expired. Run `pantera cluster status` to see which upstream is affected."
       - alert: PanteraDirectoryFails
         expr: sum by (job, instance) (rate(pantera_ldap_server_failures_total[10m])) > 0
         for: 15m
@@ -47,33 +47,33 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} webhooks do not take their events"
+          summary: "{{ $value }} webhooks are failing to deliver events"
       - alert: PanteraSandboxFails
         expr: sum by (job, instance, reason) (rate(pantera_sandbox_failures_total[10m])) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: readers of uploads or indexes keep failing: {{ $labels.reason }}"
+          summary: "{{ $labels.instance }}: sandboxed parsers for uploads or indexes keep failing: {{ $labels.reason }}"
       - alert: PanteraReplicaDamaged
         expr: pantera_replica_damaged == 1
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has a bad replica or log, and has not replaced it"
+          summary: "{{ $labels.instance }} has a damaged replica or log that has not been replaced"
           description: "See 'A bad disk' in docs/operate/recovery.md."
       - alert: PanteraReplicaReplaced
         expr: time() - (pantera_replica_replaced_timestamp_seconds > 0) < 86400
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has set a bad replica aside"
+          summary: "{{ $labels.instance }} has set aside a damaged replica"
           description: "Its disk may be failing. See 'A bad disk' in docs/operate/recovery.md."
       - alert: PanteraReplicasDiffer
         expr: max by (job) (pantera_replica_disputed) == 1
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "replicas differ, and no majority agrees"
-          description: "Nothing is discarded. See docs/operate/recovery.md."
+          summary: "the replicas have diverged, and there is no majority"
+          description: "No data has been discarded. See docs/operate/recovery.md."
       - alert: PanteraReplicasNotCompared
         expr: >-
           sum by (job) (rate(pantera_replica_compared_rows_total[15m])) == 0
@@ -81,44 +81,44 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "the members do not compare their replicas"
-          description: "Damage would stay unnoticed. See docs/operate/recovery.md."
+          summary: "cluster members are not comparing their replicas"
+          description: "Corruption could go unnoticed. See docs/operate/recovery.md."
       - alert: PanteraComparisonOld
         expr: >-
           time() - max by (job) (pantera_replica_compared_timestamp_seconds > 0) > 7 * 86400
           and max by (job) (pantera_cluster_members) > 1
         labels: {severity: warning}
         annotations:
-          summary: "the last comparison of all rows is {{ $value | humanizeDuration }} old"
+          summary: "the last full replica comparison was {{ $value | humanizeDuration }} ago"
           description: "Run `pantera check`. See docs/operate/recovery.md."
       - alert: PanteraNodeNotCurrent
         expr: pantera_cluster_current == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} answers 503"
-          description: "The node has no proof that its metadata is up to date. Too few members are reachable, or the node was removed."
+          summary: "{{ $labels.instance }} is returning 503"
+          description: "The node cannot confirm that its metadata is up to date. Either too few members are reachable, or the node was removed from the cluster."
       - alert: PanteraMemberUnreachable
         expr: pantera_cluster_reachable < pantera_cluster_members - 1
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not reach every member"
-          description: "While a member is missing, the loss of another one can stop the cluster."
+          summary: "{{ $labels.instance }} cannot reach all cluster members"
+          description: "While one member is unreachable, losing another can take the cluster down."
       - alert: PanteraWritesStalled
         expr: pantera_cluster_lag_seconds > 8
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has not finished a write for {{ $value | humanizeDuration }}"
+          summary: "{{ $labels.instance }} has had a write pending for {{ $value | humanizeDuration }}"
           description: "Its disk has stalled or is far too slow. In a cluster, the other nodes take over."
       - alert: PanteraMemberSlow
         expr: pantera_cluster_slow_members > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "a member delays every write"
-          description: "The member answers 503 until it keeps up. Look at its disk."
+          summary: "a slow cluster member is delaying every write"
+          description: "The member returns 503 until it catches up. Check its disk."
       - alert: PanteraRequestsFail
         expr: >-
           sum by (job, instance) (rate(pantera_http_requests_total{status_code=~"5.."}[5m]))
@@ -126,27 +126,27 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: {{ $value | humanize }} requests per second fail with 5xx, more than 1 %"
+          summary: "{{ $labels.instance }}: {{ $value | humanize }} requests per second are failing with 5xx (more than 1% of requests)"
       - alert: PanteraDiskNearlyFull
         expr: pantera_disk_free_bytes < pantera_disk_reserve_bytes + 0.1 * pantera_disk_size_bytes
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: the volume '{{ $labels.volume }}' has {{ $value | humanize1024 }}B left"
-          description: "Uploads get 507 when only the reserve is left."
+          description: "Uploads will fail with 507 once only the reserved space is left."
       - alert: PanteraStoreFails
         expr: sum without (reason) (pantera_store_failing) > 0
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }}: requests to the storage {{ with $labels.store }}'{{ . }}'{{ else }}of a repository{{ end }} keep failing"
-          description: "`pantera cluster status` shows the error, and whether the node has stopped taking traffic."
+          summary: "{{ $labels.instance }}: requests to the storage location {{ with $labels.store }}'{{ . }}'{{ else }}of a repository{{ end }} keep failing"
+          description: "Run `pantera cluster status` to see the error and whether the node has stopped serving traffic."
       - alert: PanteraObjectsMissing
         expr: increase(pantera_store_missing_objects_total[15m]) > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: artifacts are missing from the object store"
-          description: "Somebody or a lifecycle rule deleted objects. The log names them; uploading them again repairs them."
+          description: "Objects were deleted manually or by a lifecycle rule. The log lists them. Upload them again to repair them."
       - alert: PanteraCertificateExpires
         expr: pantera_certificate_expires_seconds - time() < 7 * 86400
         labels: {severity: critical}
@@ -158,48 +158,48 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "changes take {{ $value | humanizeDuration }}"
-          description: "The dashboard shows how long the disk of each member takes: one of them may be slow."
+          summary: "writes are taking {{ $value | humanizeDuration }}"
+          description: "One member may have a slow disk. The dashboard shows the disk latency of each member."
       - alert: PanteraFilesRunOut
         expr: process_open_fds / process_max_fds > 0.8 and on (instance, job) pantera_build_info
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors"
+          summary: "{{ $labels.instance }} is using {{ $value | humanizePercentage }} of its file descriptors"
       - alert: PanteraSignInsFail
         expr: sum by (job) (rate(pantera_sign_in_failures_total[5m])) > 1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value | humanize }} sign-ins per second fail"
-          description: "Somebody guesses passwords, or a client has an old one. `pantera audit --action login.failed` names them."
+          summary: "{{ $value | humanize }} sign-ins per second are failing"
+          description: "Someone may be guessing passwords, or a client may be using an old one. Run `pantera audit --action login.failed` to list the attempts."
       - alert: PanteraJobFailed
         expr: max by (job, kind) (pantera_job_last_failed) == 1
         labels: {severity: critical}
         annotations:
-          summary: "the last job of the kind '{{ $labels.kind }}' failed"
-          description: "`pantera job list` has its number, and `pantera job show` names what it lost or skipped."
+          summary: "the last '{{ $labels.kind }}' job failed"
+          description: "Find its ID with `pantera job list`, then run `pantera job show` to see what was lost or skipped."
       - alert: PanteraPeriodicWorkFails
         expr: max by (job, work) (pantera_periodic_failing) == 1
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "the periodic work '{{ $labels.work }}' keeps failing, or hangs"
-          description: "`pantera job periodic` shows its last error."
+          summary: "the periodic task '{{ $labels.work }}' keeps failing or is stuck"
+          description: "Run `pantera job periodic` to see its last error."
       - alert: PanteraAgentOffline
         expr: max by (job) (pantera_agents{status="offline"}) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} agents have stopped sending heartbeats"
-          description: "`pantera agent list` names them. Delete an agent whose cluster is gone."
+          description: "Run `pantera agent list` to see which ones. Delete an agent if its cluster no longer exists."
       - alert: PanteraInventoryOutdated
         expr: max by (job) (pantera_inventories_outdated) > 0
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "image retention is paused, because {{ $value }} agents have not confirmed what is running"
-          description: "`pantera agent list` names them and says why."
+          summary: "image retention is paused because {{ $value }} agents have not confirmed what is running"
+          description: "Run `pantera agent list` to see which ones and why."
       - alert: PanteraBackupOld
         expr: >-
           time() - max by (job) (pantera_job_last_success_timestamp_seconds{kind=~"backup|metadata_backup"} > 0)
@@ -215,51 +215,51 @@ groups:
         for: 2d
         labels: {severity: warning}
         annotations:
-          summary: "this cluster has never made a complete backup"
+          summary: "this cluster has never completed a backup"
       - alert: PanteraBackupLags
         expr: max by (job) (pantera_backup_lag_seconds) > 60
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "the continuous backup lacks the changes of the last {{ $value | humanizeDuration }}"
+          summary: "the continuous backup is {{ $value | humanizeDuration }} behind"
       - alert: PanteraBackupFails
         expr: max by (job) (pantera_backup_state{state="failing"}) == 1
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "the continuous backup fails"
-          description: "`pantera backup status` says why."
+          summary: "the continuous backup is failing"
+          description: "Run `pantera backup status` to see why."
       - alert: PanteraBackupForeignLog
         expr: max by (job) (pantera_backup_state{state="foreign_log"}) == 1
         labels: {severity: critical}
         annotations:
-          summary: "the storage has the continuous backup of another cluster, so this one is not backed up"
-          description: "If the volumes were lost, restore before anybody uses this cluster: `pantera backup status` says how."
+          summary: "this cluster is not being backed up, because the storage location holds another cluster's continuous backup"
+          description: "If the volumes were lost, restore before anyone uses this cluster. Run `pantera backup status` for instructions."
       - alert: PanteraStorageDisputed
         expr: max by (job) (pantera_storages_disputed) > 0
         labels: {severity: critical}
         annotations:
-          summary: "another cluster claims a storage, so this one deletes nothing there and ships no log"
-          description: "Run `pantera backup take-over` on the cluster that you keep."
+          summary: "another cluster claims a storage location, so this cluster has stopped deleting files there and writing its continuous backup"
+          description: "Run `pantera backup take-over` on the cluster that you want to keep."
       - alert: PanteraCopy
         expr: max by (job) (pantera_copy) == 1
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "this cluster is a copy, so it sends no webhooks or mail"
-          description: "If it replaces the first cluster, run `pantera backup take-over`."
+          summary: "this cluster is a copy, so it does not send webhooks or email"
+          description: "If it replaces the original cluster, run `pantera backup take-over`."
       - alert: PanteraKeyFileIncomplete
         expr: pantera_cluster_key_file_incomplete == 1
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }}: meta.secrets.key_file lacks a key that a restore needs"
-          description: "Add the lines of `panterad --print-cluster-key` to the file or secret, and to your copy of it."
+          summary: "{{ $labels.instance }}: meta.secrets.key_file is missing a key that is needed to restore backups"
+          description: "Add the output of `panterad --print-cluster-key` to the file or secret, and to your copy of it."
       - alert: PanteraCheckOld
         expr: time() - max by (job) (pantera_job_last_success_timestamp_seconds{kind="check"} > 0) > 35 * 86400
         labels: {severity: warning}
         annotations:
-          summary: "the last successful check of the stores is {{ $value | humanizeDuration }} old"
+          summary: "the last successful storage check was {{ $value | humanizeDuration }} ago"
       - alert: PanteraRetentionOld
         expr: >-
           time() - max by (job) (pantera_job_last_success_timestamp_seconds{kind="retention"}) > 3 * 86400
@@ -267,11 +267,11 @@ groups:
         for: 1d
         labels: {severity: warning}
         annotations:
-          summary: "repositories have retention rules, but no run has succeeded for days"
+          summary: "retention rules are configured, but retention has not run successfully for days"
       - alert: PanteraDeletionsHeld
         expr: max by (job) (pantera_deletions_held) == 1
         for: 1d
         labels: {severity: warning}
         annotations:
-          summary: "the restored cluster still deletes nothing, so its store grows"
+          summary: "deletions are still paused after a restore, so storage usage keeps growing"
           description: "Check the retention rules, then run `pantera backup allow-deletions`."
