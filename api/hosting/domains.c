@@ -6,9 +6,11 @@
 #include <strings.h>
 
 #include "api/hosting/hosting.h"
+#include "pantera/base/clock.h"
 #include "pantera/base/digest.h"
 #include "pantera/base/text.h"
 
+#define UNVERIFIED_CLAIM_MS (24LL * 3600 * 1000) /* after this, another service can claim the host */
 #define CHALLENGE_PATH "/.well-known/denia-challenge/"
 enum { DOMAINS_MAX = 50, HOST_BYTES_MAX = 253, LABEL_BYTES_MAX = 63, ID_BYTES = 12 };
 
@@ -48,15 +50,34 @@ static bool is_panteras_host(struct flow *f, const char *hostname)
            has_host(f->config->registry_url, hostname) || has_host(f->config->api_url, hostname);
 }
 
+/* The project to which meta.hosting.domains gives the host, or NULL. The longest domain decides. */
+static const char *project_of_host(struct flow *f, const char *hostname)
+{
+    const char *project = NULL, *dotted = flow_printf(f, "..%s", hostname);
+    size_t longest = 0;
+
+    for (const char **entry = f->config->domains; entry && *entry; entry++) {
+        const char *domain = strchr(*entry, '=') + 1;
+        if (strlen(domain) > longest && text_has_suffix(dotted, flow_printf(f, ".%s", domain))) {
+            longest = strlen(domain);
+            project = arena_strndup(&f->scratch, *entry, strcspn(*entry, "="));
+        }
+    }
+    return project;
+}
+
 static const char *hostname_read(struct flow *f, const json_t *value)
 {
     const char *hostname = text_lower(&f->scratch, json_is_string(value) ? json_string_value(value) : "");
+    const char *owner = project_of_host(f, hostname);
 
     if (!hostname_is_valid(hostname))
         flow_error(f, ERR_BAD_REQUEST,
                    "a domain must be a host name such as shop.example.com, without a port or a wildcard");
     else if (is_panteras_host(f, hostname))
         flow_error(f, ERR_CONFLICT, "%.200s is an address of Pantera itself", hostname);
+    else if (owner && strcmp(owner, f->project) != 0)
+        flow_error(f, ERR_CONFLICT, "%.200s is reserved for another project", hostname);
     return hostname;
 }
 
@@ -89,6 +110,15 @@ static bool is_of_this_service(struct flow *f, const json_t *claim)
     return strcmp(text_at(record_of(f, claim), "service_id"), id_of(f)) == 0;
 }
 
+/* Nobody has to prove anything to make a claim, so one that was never verified must not last. */
+static bool is_abandoned(struct flow *f, const json_t *claim)
+{
+    const json_t *domain = record_of(f, claim);
+
+    return claim && !status_is(domain, "verified") && !is_of_this_service(f, claim) &&
+           f->now_ms - rfc3339_ms(text_at(domain, "created_at")) > UNVERIFIED_CLAIM_MS;
+}
+
 json_t *domains_list(struct flow *f)
 {
     const json_t *claims = objects_list(f, CONFIG_MAPS, f->config->build_namespace, selector_of(f, "domain"));
@@ -115,9 +145,16 @@ static json_t *claim_create(struct flow *f, const char *hostname)
                                             "service_id", id_of(f), "hostname", hostname, "status", "pending",
                                             "challenge_token", f->random, "verified_at", "last_check_at",
                                             "last_error", "created_at", api_time(f->now_ms)));
+    const json_t *earlier = claim_get(f, id);
 
     record_set(f, claim, record);
-    object_create(f, claim);
+    if (is_abandoned(f, earlier)) {
+        json_object_set(value_at(claim, "metadata"), "resourceVersion",
+                        value_at(earlier, "metadata.resourceVersion"));
+        object_replace(f, claim);
+    } else {
+        object_create(f, claim);
+    }
     if (flow_catch(f, ERR_CONFLICT))
         flow_error(f, ERR_CONFLICT, "the domain %.200s is already in use", hostname);
     return record;
@@ -157,9 +194,10 @@ void domains_check(struct flow *f, const json_t *hostnames)
         const char *hostname = hostname_read(f, json_array_get(hostnames, i));
         const json_t *claim = claim_get(f, domain_id(f, hostname));
 
-        if (claim && !is_of_this_service(f, claim))
+        if (!claim || is_abandoned(f, claim))
+            new_count++;
+        else if (!is_of_this_service(f, claim))
             flow_error(f, ERR_CONFLICT, "the domain %.200s is already in use", hostname);
-        new_count += !claim;
     }
     room_check(f, new_count);
 }
@@ -171,7 +209,7 @@ void domains_update(struct flow *f, const json_t *service, const json_t *hostnam
 
     for (i = 0; i < json_array_size(hostnames) && !flow_is_stopped(f); i++) {
         const char *hostname = hostname_read(f, json_array_get(hostnames, i));
-        if (!claim_get(f, domain_id(f, hostname)))
+        if (!is_of_this_service(f, claim_get(f, domain_id(f, hostname))))
             claim_create(f, hostname);
     }
     json_array_foreach (domains, i, domain) /* `tls_enabled` may have changed. */
@@ -199,6 +237,11 @@ static const char *challenge_check(struct flow *f, const json_t *domain)
 
     if (unreachable)
         return flow_printf(f, "could not fetch %s: %s", url, unreachable);
+    if (number_at(response, "status") == 404 && !project_of_host(f, text_at(domain, "hostname")))
+        return flow_printf(f,
+                           "%s answered 404; serve the token there, or ask an administrator to add the "
+                           "domain to meta.hosting.domains",
+                           url);
     if (number_at(response, "status") != 200)
         return flow_printf(f, "%s answered %d", url, (int)number_at(response, "status"));
     if (strcspn(body, "\r\n") != strlen(token) || strncmp(body, token, strlen(token)) != 0)
@@ -206,11 +249,16 @@ static const char *challenge_check(struct flow *f, const json_t *domain)
     return NULL;
 }
 
+/* A request that arrives here shows only that the host leads to this cluster, which is also true of other
+ * teams' hosts. So Pantera answers only for the hosts that the operator has given to the project. */
 static void challenge_find(struct flow *f)
 {
-    const json_t *domain = record_of(f, claim_get(f, domain_id(f, text_at(f->input, "host"))));
+    const char *hostname = text_at(f->input, "host");
 
-    if (strcmp(text_at(domain, "challenge_token"), f->item) != 0)
+    f->project = project_of_host(f, hostname);
+    const json_t *claim = f->project ? claim_get(f, domain_id(f, hostname)) : NULL;
+    if (!claim || !object_is_ours(f, claim, "domain") ||
+        strcmp(text_at(record_of(f, claim), "challenge_token"), f->item) != 0)
         flow_error(f, ERR_NOT_FOUND, "there is no such challenge for this host");
 }
 

@@ -173,6 +173,8 @@ test:
 hosting:
   # Turns hosting on: the namespace of each project that may run services and jobs, for example `{shop: shop-apps}`. Pantera can read and change all secrets in these namespaces.
   projects: {}
+  # The domains that each project can use together with their subdomains, for example `{shop: [shop.example.com]}`. For any other host, users must serve the challenge token themselves.
+  domains: {}
   # The namespace for builds, deploy keys and the history of deployments. Required with `projects`.
   buildNamespace: ""
   # Create these namespaces, and keep them when the release is uninstalled. If you create them yourself, set the label `pod-security.kubernetes.io/enforce` to `restricted` for projects, and to `privileged` for builds.

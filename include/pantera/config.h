@@ -36,6 +36,7 @@ struct config_hosting {
         const char *name, *namespace;
     } * projects;
     unsigned project_count; /* 0: hosting is off */
+    const char **domains;   /* PROJECT=DOMAIN, or NULL */
     const char *build_namespace, *builder_image;
     const char *registry_url, *api_url;
     const char *kubernetes_url, *account_folder;

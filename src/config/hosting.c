@@ -46,6 +46,22 @@ static enum err project_add(struct build *b, const char *entry, struct why *why)
     return OK;
 }
 
+static enum err domain_check(const struct config_hosting *h, const char *entry, struct why *why)
+{
+    size_t length = strcspn(entry, "=");
+    const char *domain = entry[length] ? entry + length + 1 : "";
+    bool is_valid = strspn(domain, LETTERS_AND_DIGITS) && !domain[strspn(domain, LETTERS_AND_DIGITS "-.")];
+
+    for (unsigned i = 0; is_valid && i < h->project_count; i++)
+        if (strlen(h->projects[i].name) == length && strncmp(h->projects[i].name, entry, length) == 0)
+            return OK;
+    return fail(
+        why, ERR_BAD_REQUEST,
+        "meta.hosting.domains: expected PROJECT=DOMAIN with a project from meta.hosting.projects and a "
+        "lowercase domain without a wildcard, not '%.80s'",
+        entry);
+}
+
 enum err hosting_complete(struct build *b, struct why *why)
 {
     struct config_hosting *h = &b->config.hosting;
@@ -71,5 +87,7 @@ enum err hosting_complete(struct build *b, struct why *why)
         return fail(why, ERR_BAD_REQUEST, "outside of a pod, hosting needs meta.hosting.kubernetes_url");
     for (const char **entry = h->project_entries; *entry && e == OK; entry++)
         e = project_add(b, *entry, why);
+    for (const char **entry = h->domains; entry && *entry && e == OK; entry++)
+        e = domain_check(h, *entry, why);
     return e;
 }

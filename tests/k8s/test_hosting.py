@@ -29,6 +29,7 @@ SERVICE = {
 VALUES = {
     "hosting": {
         "projects": {"shop": APPS},
+        "domains": {"shop": ["svc.cluster.local"]},
         "buildNamespace": BUILDS,
         "registryUrl": f"http://{REGISTRY}",
         "builderImage": "localhost/builder:1",

@@ -37,6 +37,11 @@ def permissions(role):
     return {(resource, verb) for r in role["rules"] for resource in r["resources"] for verb in r["verbs"]}
 
 
+def test_each_domain_of_a_project_is_an_entry(render):
+    objects = render(*HOSTING, "hosting.domains.shop={a.example,b.example}")
+    assert settings(objects)["hosting"]["domains"] == ["shop=a.example", "shop=b.example"]
+
+
 def test_hosting_is_off_by_default(render):
     objects = render(*S3, "ingress.host=registry.example")
     assert "hosting" not in json.dumps(objects) and "denia" not in json.dumps(objects)

@@ -148,6 +148,7 @@ def hosting_site(folder, count=1, **settings):
     nodes = cluster.nodes if cluster else [Node(str(folder / "node"))]
     hosting = {
         "projects": [f"{project}={namespace}" for project, namespace in NAMESPACES.items()],
+        "domains": ["shop=example.com", "other=other.example.com"],
         "build_namespace": BUILDS,
         "builder_image": "builder:1",
         "registry_url": f"http://127.0.0.1:{nodes[0].port}",

@@ -56,6 +56,7 @@ list even before --create-namespace. */ -}}
 {{- fail "hosting.registryUrl: set the address at which kubelets pull images from Pantera, or set ingress.host" }}
 {{- end }}
 projects: [{{ range $project, $namespace := $h.projects }}{{ printf "%s=%s" $project $namespace | quote }}, {{ end }}]
+domains: [{{ range $project, $domains := $h.domains }}{{ range $domains }}{{ printf "%s=%s" $project . | quote }}, {{ end }}{{ end }}]
 build_namespace: {{ required "hosting.buildNamespace: name a namespace for builds" $h.buildNamespace | quote }}
 api_url: {{ include "pantera.url" . | trimSuffix ":8086" }}:8088
 account_folder: /etc/pantera/kubernetes

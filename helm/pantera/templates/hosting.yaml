@@ -117,7 +117,8 @@ spec:
 {{- include "pantera.hostingRole" (list $ "access-log" . (list $pods)) }}
 {{- end }}
 ---
-# The domain check. This rule comes last, so that nobody can claim a host that has rules of its own.
+# The domain check, which Pantera answers only for hosting.domains. This rule comes last, so that a host with rules
+# of its own cannot be claimed.
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:

@@ -79,16 +79,14 @@ def test_a_new_image_cancels_only_a_run_that_cannot_start(site, state, tag, next
 
 
 def test_a_domain_gets_its_ingress_after_the_challenge_and_has_one_owner(site):
-    service, host = site.service(), "www.example.com"
+    service, host = site.service(), "www.anybody.test"
     domains = f"/services/{service['id']}/domains"
-    domain = site.must("POST", domains, {"hostname": "WWW.example.com"})
+    domain = site.must("POST", domains, {"hostname": "WWW.anybody.test"})
     challenge = f"/.well-known/denia-challenge/{domain['challenge_token']}"
-    assert site.ask("GET", challenge, None, None, {"Host": f"{host}:80"}).body == challenge[-32:].encode()
-    assert site.ask("GET", challenge, None, None, {"Host": "other.example.com"}).status == 404
 
     theirs = site.service_body(project_id="other", source={"type": "upload"})
     assert (
-        site.ask("POST", "/services", theirs | {"domains": ["free.example.com", host]}, "outsider").status
+        site.ask("POST", "/services", theirs | {"domains": ["free.test", host]}, "outsider").status
         == 409
     )
     assert site.must("GET", "/services", user="outsider") == []
@@ -150,6 +148,32 @@ def test_traefik_cannot_confuse_the_services_of_two_projects(tmp_path):
             assert backend["port"]["name"] == port["name"] and len(port["name"]) <= 15
             backends.add(f"{namespace}-{backend['name']}-{port['name']}")
     assert len(backends) == 2
+
+
+def test_pantera_answers_the_challenge_only_for_the_projects_own_domains(site):
+    domains = f"/services/{site.service()['id']}/domains"
+    for host, status in [("example.com", 200), ("a.b.example.com", 200), ("notexample.com", 404)]:
+        domain = site.must("POST", domains, {"hostname": host})
+        challenge = f"/.well-known/denia-challenge/{domain['challenge_token']}"
+        response = site.ask("GET", challenge, None, None, {"Host": f"{host}:80"})
+        assert response.status == status and (status == 404 or response.body == challenge[-32:].encode())
+        assert site.ask("GET", challenge, None, None, {"Host": "www.example.com"}).status == 404
+    assert "meta.hosting.domains" in site.must("POST", f"{domains}/{domain['id']}/verify")["last_error"]
+    for host in ("other.example.com", "www.other.example.com"):
+        assert b"reserved for another project" in site.ask("POST", domains, {"hostname": host}).body
+
+
+@pytest.mark.parametrize(("status", "expected"), [("failed", 201), ("verified", 409)])
+def test_only_an_unverified_claim_expires(site, status, expected):
+    first, second = (f"/services/{site.service()['id']}/domains" for _ in range(2))
+    body = {"hostname": f"{status}.test"}
+    domain = site.must("POST", first, body)
+    assert site.ask("POST", second, body).status == 409
+    claim = site.kubernetes.objects["builds", "configmaps", f"domain-{domain['id']}"]
+    old = domain | {"status": status, "created_at": "2026-01-01T00:00:00Z"}
+    claim["metadata"]["annotations"]["pantera/record"] = json.dumps(old)
+    assert site.ask("POST", second, body).status == expected
+    assert len(site.must("GET", first)) == (expected == 409)
 
 
 # --- bad input ---
@@ -262,6 +286,8 @@ def test_objects_that_others_have_created_stay_untouched(site):
         ({"projects": ["a=apps", "b=apps"]}, "namespace of its own"),
         ({"projects": ["a=builds"]}, "namespace of its own"),
         ({"projects": ["a"]}, "PROJECT=NAMESPACE"),
+        ({"domains": ["b=b.example"]}, "PROJECT=DOMAIN"),
+        ({"domains": ["a=*.a.example"]}, "PROJECT=DOMAIN"),
         ({"build_namespace": "Builds"}, "meta.hosting.build_namespace"),
         ({"registry_url": "https://registry.example/path"}, "without a path"),
         ({"builder_image": "builder"}, "meta.hosting.api_url"),
