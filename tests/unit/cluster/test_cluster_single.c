@@ -469,6 +469,7 @@ static void a_stop_answers_everything(void **state)
         snprintf(name, sizeof name, "stop%d", round);
         if (round % 4) { /* else there is no leader yet, nor a schema the first time */
             struct loop home;
+            assert_true(fx_cluster_await_schema(f->dir));
             loop_up(&home);
             assert_int_equal(call(f->cluster, &home, "setting.put", setting_of("x", 1), NULL), OK);
             loop_down(&home);
