@@ -223,4 +223,23 @@ static void on_ticket_redeemed(struct flow *f)
 
 HOSTING_ROUTE(hosting_replicas_list, replicas_list, .need = PROJECT_OPERATOR)
 HOSTING_ROUTE(hosting_tickets_post, ticket_issue, .need = PROJECT_OPERATOR)
-HOSTING_ROUTE(hosting_console_open, ticket_redeem, .subject = SUBJECT_NONE, .on_end = on_ticket_redeemed)
+
+static void off_report(struct http_request *req, enum err e, const struct why *why, void *arg)
+{
+    if (e != OK)
+        reply_fail(req, e, why);
+    else
+        (void)hosting_is_on(req);
+}
+
+/* Without hosting there are no tickets, so the route needs a sign-in like the others, as it did in 0.5.0. */
+void hosting_console_open(struct http_request *req)
+{
+    static const struct hosting_route route = { ticket_redeem, .subject = SUBJECT_NONE,
+                                                .on_end = on_ticket_redeemed };
+
+    if (worker_of(req)->config->hosting.project_count)
+        hosting_serve(req, &route);
+    else
+        auth_guard(worker_of(req)->auth, req, PERM_ANYONE, NULL, off_report, NULL);
+}

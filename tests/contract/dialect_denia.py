@@ -36,8 +36,8 @@ denia = Dialect(
         "than an hour, or `?min_age_secs=`",
         "GET /v1/oci/cache/status": "of the registries that the caller can read",
         "POST /v1/oci/cache/gc": "deletes what was fetched more than 7 days ago, or `?min_age_secs=`",
-        "POST /v1/services": "names are lowercase; no scaling to zero and no `public_port`; unknown fields "
-        "are rejected",
+        "POST /v1/services": "names are lowercase; no scaling to zero and no `public_port`; `run_as_user` "
+        "is new; unknown fields are rejected",
         "GET /v1/services/:id/logs/stream": "new lines arrive within about a second; a stream ends after an "
         "hour",
         "POST /v1/services/:id/uploads": "an unused upload expires after a day",
