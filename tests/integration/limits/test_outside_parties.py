@@ -3,6 +3,7 @@
 
 import http.client
 import json
+import time
 
 import pytest
 
@@ -116,7 +117,13 @@ def test_a_node_answers_while_a_party_hangs(world, request, depend_on):
     def hanging():
         return set(world.names.asked()) | (world.party.connections - earlier)
 
-    calls = wait_until("a call that hangs", hanging)
+    def lasting():
+        """A connection from the set-up can appear late, and closes again at once."""
+        seen = hanging()
+        time.sleep(0.1)
+        return seen & hanging()
+
+    calls = wait_until("a call that hangs", lasting)
     Client(world.node).get("/.ready")
     Client(world.node).login("local")
     assert admin.repo("GET", "/near/file").body == b"cached"
