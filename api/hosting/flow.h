@@ -86,7 +86,7 @@ struct flow_result {
     struct why why;
     json_t *value; /* the flow releases it */
 };
-/* Returns the value that belongs to `key`. If there is none yet, calls `start`, which must lead to one call
+/* Returns the value that belongs to `key`. For a new key, it calls `start`, which must lead to one call
  * of flow_resume. `arg` is valid only during `start`. */
 json_t *flow_await(struct flow *f, const char *key, void (*start)(struct flow_result *r, const void *arg),
                    const void *arg);

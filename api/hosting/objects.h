@@ -41,7 +41,7 @@ const char *selector_of(struct flow *f, const char *label_kind);
  * is gone, or the container has not started. */
 json_t *pod_log(struct flow *f, const char *namespace, const char *pod, const char *query);
 
-/* A value at a path such as "status.phase". They return "", 0 and NULL if there is none. */
+/* These read the value at a path such as "status.phase". A missing value gives "", 0 or NULL. */
 const char *text_at(const json_t *object, const char *path);
 int64_t number_at(const json_t *object, const char *path);
 json_t *value_at(const json_t *object, const char *path);

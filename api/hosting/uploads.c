@@ -60,7 +60,7 @@ void upload_discard(struct flow *f, const char *id)
 
 struct transfer {
     struct request_task task;
-    struct stage *stage; /* NULL: there is none, or the session has taken it */
+    struct stage *stage; /* NULL before it exists, and after the session has taken it */
     char id[37];
     int fd;
 };
