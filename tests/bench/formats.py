@@ -41,6 +41,13 @@ def put_repo(node, name, **repo):
     node.admin().must("PUT", f"/repositories/{name}", {"repo": {"storage": "default", **repo}})
 
 
+def after_warm_up(rival, ours, theirs):
+    """The first run of each fills its caches, and gives Node.js time to compile."""
+    ours()
+    theirs()
+    return beside(rival, ours, theirs)
+
+
 def in_threads(count, work):
     """work(thread's number); seconds that all of them took."""
     failures = []
@@ -92,7 +99,10 @@ def pushes(port, image, headers):
 REGISTRY = """
 version: 0.1
 log: {{level: error, accesslog: {{disabled: true}}}}
-storage: {{filesystem: {{rootdirectory: "{dir}/registry"}}, delete: {{enabled: true}}}}
+storage:
+  filesystem: {{rootdirectory: "{dir}/registry"}}
+  cache: {{blobdescriptor: inmemory}}
+  delete: {{enabled: true}}
 http: {{addr: "127.0.0.1:{port}"}}
 """
 
@@ -120,19 +130,19 @@ def oci(node, auth):
                 continue
             say(f"OCI blob {name}, 32 connections")
             path = "blobs/sha256:" + hashlib.sha256(data).hexdigest()
-            out[f"oci_blob_{name}"] = beside(
+            out[f"oci_blob_{name}"] = after_warm_up(
                 "distribution", lambda q=path: wrk(node.port, 32, f"/v2/images/app/{q}", headers=ours),
                 lambda q=path: wrk(port, 32, f"/v2/app/{q}"))
         if wanted("oci_manifest"):
             say("OCI manifest by tag, 32 connections")
             accept = [f"Accept: {MANIFEST}"]
-            out["oci_manifest"] = beside(
+            out["oci_manifest"] = after_warm_up(
                 "distribution",
                 lambda: wrk(node.port, 32, "/v2/images/app/manifests/latest", headers=ours + accept),
                 lambda: wrk(port, 32, "/v2/app/manifests/latest", headers=accept))
         if wanted("oci_push"):
             say("OCI push, 8 clients")
-            out["oci_push"] = beside(
+            out["oci_push"] = after_warm_up(
                 "distribution",
                 lambda: with_cost([node.process.pid], lambda: pushes(node.port, "images", auth)),
                 lambda: pushes(port, "x", {}))
@@ -173,7 +183,7 @@ def publish(port, path, headers, version, tarball):
 
 def npm(node, auth):
     put_repo(node, "npmjs", type="npm")
-    verdaccio = Verdaccio(os.path.join(DIR, "verdaccio"))
+    verdaccio = Verdaccio(os.path.join(DIR, "verdaccio"), {"NODE_ENV": "production"})
     try:
         for i in range(20):
             tarball = package(f"1.{i}.0")
@@ -188,7 +198,7 @@ def npm(node, auth):
             if not wanted(label):
                 continue
             say(f"{label}, 16 connections")
-            out[label] = beside(
+            out[label] = after_warm_up(
                 "verdaccio", lambda q=path, a=accept: wrk(node.port, 16, f"/npmjs/{q}", headers=ours + a),
                 lambda q=path, a=accept: wrk(verdaccio.port, 16, f"/{q}", headers=a))
         return out

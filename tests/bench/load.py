@@ -86,6 +86,11 @@ def used(pids):
     return {"cpu_ms": cpu_ms, "written_kb": written / 1000}
 
 
+def resident_mib(pid):
+    with open(f"/proc/{pid}/status", encoding="ascii") as f:
+        return int(re.search(r"VmRSS:\s+(\d+)", f.read())[1]) // 1024
+
+
 def with_cost(pids, run):
     """The result of run(), and what each of its requests has cost these processes."""
     before = used(pids)
@@ -97,6 +102,11 @@ def with_cost(pids, run):
 def bearer(client):
     token = client.must("POST", "/auth/token/generate", {"label": "bench", "expiry_days": 1})["token"]
     return f"Authorization: Bearer {token}"
+
+
+def percentiles(waits_ms):
+    ordered = sorted(waits_ms)
+    return {"p50_ms": ordered[len(ordered) // 2], "p99_ms": ordered[len(ordered) * 99 // 100]}
 
 
 def median(runs):

@@ -16,7 +16,7 @@ import threading
 import time
 
 from cold import NGINX
-from load import DIR, bearer, beside, option, say, wanted, with_cost, wrk
+from load import DIR, bearer, beside, option, resident_mib, say, wanted, with_cost, wrk
 from many_origin import MANIFEST, Registry, content, digest
 from npm_kit import document, tgz
 from origin import origin
@@ -169,11 +169,6 @@ def writes_beside(admin):
         writer.result()
 
 
-def resident_mib(node):
-    status = pathlib.Path(f"/proc/{node.process.pid}/status").read_text(encoding="ascii")
-    return int(re.search(r"VmRSS:\s+(\d+)", status)[1]) // 1024
-
-
 def measure(workload, node, nginx, tokens, meanwhile):
     ours = workload.requests(node.port, f"/{workload.format}-all", tokens)
     theirs = workload.requests(nginx, "")
@@ -181,13 +176,16 @@ def measure(workload, node, nginx, tokens, meanwhile):
     def run():
         with meanwhile():
             result = with_cost([node.process.pid], lambda: read_randomly(node.port, ours, workload.status))
-        return {**result, "memory_mib": resident_mib(node)}
+        return {**result, "memory_mib": resident_mib(node.process.pid)}
 
     say(f"{len(ours)} {workload.name}, {len(tokens)} tokens")
     sizes = read_each(node.port, ours, workload.status), read_each(nginx, theirs, workload.status)
+    os.sync()
+    after_fill = run()["per_s"] / read_randomly(nginx, theirs, workload.status)["per_s"]
     read_each(node.port, ours, workload.status)  # the first download of a day is noted with a write
     os.sync()
     result = beside("nginx", run, lambda: read_randomly(nginx, theirs, workload.status))
+    result["pantera"]["ratio_after_fill"] = round(after_fill, 3)
     result["pantera"]["body_bytes"], result["nginx"]["body_bytes"] = sizes
     return result
 

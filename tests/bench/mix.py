@@ -1,13 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """A cluster as operators run it: three nodes, an S3 store, TLS and tokens, under a mix of requests."""
+import collections
 import http.client
+import json
 import os
+import pathlib
 import ssl
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
 from formats import put_repo
-from load import DIR, LUA, QUICK, alternate, bearer, say, with_cost, wrk
+from load import DIR, QUICK, RUNS, bearer, median, percentiles, resident_mib, say, with_cost, wrk
 from origin import FILE_BYTES, origin
 from pantera import PASSWORD, Client, figure_of, wait_until
 from s3 import S3
@@ -18,39 +21,57 @@ JARS, DOCUMENTS, TOKENS = (200, 20, 5) if QUICK else (20000, 2000, 200)
 JAR, NPM, PYPI = "/maven-all/org/example/a#/1.0/a#-1.0.jar", "/npm-all/p#", "/pypi-all/simple/p#/"
 PACKAGES = {JAR: JARS, NPM: DOCUMENTS, PYPI: DOCUMENTS}
 
-# Each of wrk's three threads speaks to one node. Of 50 requests, 1 is an upload, 4 are cold fetches, 4 read
-# a file that one of the nodes has fetched during the run, and 41 read a cached package through a group.
-REQUEST = """
-  local step, round = n % 50, math.floor(n / 50)
-  wrk.headers["Authorization"] = tokens[math.random(#tokens)]
-  if step == 0 then
-    return wrk.format("PUT", ("/files/{run}/%d-%d"):format(id, n), nil,
-                      ("{run}%8d%16d"):format(id, n) .. ("x"):rep({size} - 32))
-  elseif step % 12 == 1 and step < 48 then
-    return wrk.format("GET", ("/mirror/{run}/%d-%d"):format(id, n))
-  elseif step % 12 == 7 and round >= 4 then
-    local earlier = 50 * math.random(0, math.floor(round / 2)) + step - 6
-    return wrk.format("GET", ("/mirror/{run}/%d-%d"):format(math.random(3), earlier))
-  end
-  local path, count = unpack(reads[math.random(#reads)])
-  return wrk.format("GET", (path:gsub("#", math.random(count))))
-"""
-
 
 def s3_calls(nodes):
     return sum(figure_of(Client(n), "pantera_store_request_duration_seconds_count") for n in nodes)
 
 
-def mixed_requests(nodes, tokens):
-    request = REQUEST.format(run=os.urandom(4).hex(), size=FILE_BYTES)
-    reads = ", ".join(f'{{"{path}", {PACKAGES[path]}}}' for path in (JAR, JAR, NPM, PYPI))
-    script = f"local reads, tokens = {{{reads}}}, {{{', '.join(map(repr, tokens))}}}\n"
-    script += 'function init() math.randomseed(id); wrk.headers["Accept-Encoding"] = "gzip" end'
-    script += LUA % {"addresses": ", ".join(f'"{n.port}"' for n in nodes), "request": request}
+def lua(value):
+    if isinstance(value, list):
+        return "{" + ", ".join(map(lua, value)) + "}"
+    return json.dumps(value)
+
+
+def timed_requests(nodes, tokens, is_mixed):
+    """One run of mix.lua. Returns a row for all requests, and one for each kind of request."""
+    report = pathlib.Path(DIR, "waits.txt")
+    settings = {
+        "ports": [str(node.port) for node in nodes],
+        "tokens": tokens,
+        "packages": [[path, PACKAGES[path]] for path in (JAR, JAR, NPM, PYPI)],
+        "run": os.urandom(4).hex(),
+        "file_bytes": FILE_BYTES,
+        "is_mixed": is_mixed,
+        "report": str(report),
+    }
+    script = "".join(f"local {name} = {lua(value)}\n" for name, value in settings.items())
+    script += pathlib.Path(__file__).with_suffix(".lua").read_text(encoding="ascii")
     before = s3_calls(nodes)
-    r = with_cost([n.process.pid for n in nodes],
-                  lambda: wrk(nodes[0].port, CLIENTS, script=script, threads=3, scheme="https"))
-    return {**r, "s3_calls": (s3_calls(nodes) - before) / r["requests"]}
+    total = with_cost(
+        [node.process.pid for node in nodes],
+        lambda: wrk(nodes[0].port, CLIENTS, script=script, threads=CLIENTS, scheme="https"),
+    )
+    total["s3_calls"] = (s3_calls(nodes) - before) / total["requests"]
+    total["memory_mib"] = max(resident_mib(node.process.pid) for node in nodes)
+    waits = collections.defaultdict(list)
+    for kind, ms in map(str.split, report.read_text(encoding="ascii").splitlines()):
+        waits[kind].append(float(ms))
+        waits["all"].append(float(ms))
+    rows = {
+        kind: {"per_s": total["per_s"] * len(times) / total["requests"], **percentiles(times)}
+        for kind, times in waits.items()
+    }
+    return {**rows, "all": total | rows["all"]}
+
+
+def measure(nodes, tokens):
+    """Mixed requests and cached reads alone, in turn."""
+    runs = collections.defaultdict(list)
+    for _ in range(RUNS):
+        for kind, row in timed_requests(nodes, tokens, is_mixed=True).items():
+            runs[f"mix_{kind}"].append(row)
+        runs["mix_cached_alone"].append(timed_requests(nodes, tokens, is_mixed=False)["all"])
+    return {name: {"pantera": median(rows)} for name, rows in sorted(runs.items())}
 
 
 def make_repositories(node, upstream):
@@ -113,7 +134,7 @@ def mix():
                 say(f"node {node.id} reads {sum(PACKAGES.values())} packages")
                 read_all(node, tokens[0])
             say(f"three nodes with S3 and TLS, {CLIENTS} clients")
-            return {"mix": alternate({"pantera": lambda: mixed_requests(cluster.nodes, tokens)})}
+            return measure(cluster.nodes, tokens)
         finally:
             cluster.stop()
             s3.stop()

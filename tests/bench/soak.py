@@ -15,8 +15,8 @@ import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor, wait
 
-from load import DIR, bearer, option, say
-from many import HEADERS, WORKLOADS, make_groups, resident_mib
+from load import DIR, bearer, option, resident_mib, say
+from many import HEADERS, WORKLOADS, make_groups
 from many_origin import Registry, content
 from npm_kit import document, tgz
 from origin import origin
@@ -112,7 +112,7 @@ def tables_kib(node):
 
 
 def sample(nodes, s3):
-    return {"memory_mib": [resident_mib(node) for node in nodes],
+    return {"memory_mib": [resident_mib(node.process.pid) for node in nodes],
             "descriptors": [len(os.listdir(f"/proc/{node.process.pid}/fd")) for node in nodes],
             "disk_mib": [disk_mib(node.data) for node in nodes], "bucket_mib": disk_mib(s3.dir),
             "tables_kib": tables_kib(nodes[0])}

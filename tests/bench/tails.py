@@ -1,19 +1,22 @@
 # SPDX-License-Identifier: Apache-2.0
 """The waiting times of 400 writes a second on three nodes, beside etcd. One client program asks both, and a
-request's time counts from when it was due, so a stall counts for every write that it delays."""
+request's time counts from when it was due, so a stall counts for every write that it delays. One stall of
+the shared disk can decide the p99 of a long run, so the two take short turns."""
 
 import base64
 import contextlib
 import http.client
 import json
 import os
+import statistics
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from load import RUNS, say
+from load import QUICK, say
 from writes import Etcd, direct_cluster
 
-RATE, CLIENTS, SECONDS, KEYS = 400, 16, 15, 1000
+RATE, CLIENTS, SECONDS, KEYS = 400, 16, 5, 1000
+TURNS = 3 if QUICK else 11
 
 
 def p99_ms(port, request):
@@ -59,12 +62,16 @@ def tails():
             body = json.dumps({"permissions": {value: ["read"]}})
             return "PUT", f"/api/v1/roles/{key}", body.encode(), headers
 
-        runs = []
-        for _ in range(RUNS):
-            say(f"{RATE} writes a second")
-            os.sync()
-            ours = p99_ms(cluster.leader().api_port, role_put)
+        turns = {"pantera": [], "etcd": []}
+        say(f"{RATE} writes a second, {TURNS} turns")
+        os.sync()
+        for _ in range(TURNS):
+            turns["pantera"].append(p99_ms(cluster.leader().api_port, role_put))
             time.sleep(1)  # the last checkpoint must not count against etcd
-            theirs = p99_ms(etcd.leader(), etcd_put)
-            runs.append({"p99_ms": ours, "etcd_p99_ms": theirs, "multiple": round(ours / theirs, 2)})
-        return {"tails": runs}
+            turns["etcd"].append(p99_ms(etcd.leader(), etcd_put))
+        return {
+            "tails": {
+                f"{name}_p99_ms": {"median": statistics.median(p99s), "worst": max(p99s), "turns": p99s}
+                for name, p99s in turns.items()
+            }
+        }

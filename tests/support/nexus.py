@@ -103,13 +103,13 @@ class NexusClient:
 class Nexus(NexusClient):
     """Starts the server with its data in `folder`, and waits until it takes writes."""
 
-    def __init__(self, folder, port=None):
+    def __init__(self, folder, port=None, java_options=JAVA_OPTIONS):
         super().__init__(port or free_port())
         self.folder = Path(folder)
         for part in ("etc", "log", "tmp"):
             (self.folder / part).mkdir(parents=True, exist_ok=True)
         (self.folder / "etc/nexus.properties").write_text(PROPERTIES.format(port=self.port))
-        env = {"KARAF_DATA": str(self.folder), "JAVA_HOME": java_home(), "EXTRA_JAVA_OPTS": JAVA_OPTIONS}
+        env = {"KARAF_DATA": str(self.folder), "JAVA_HOME": java_home(), "EXTRA_JAVA_OPTS": java_options}
         with open(self.folder / "output.log", "wb") as log:
             self.process = subprocess.Popen(
                 ["bash", "bin/nexus", "server"],

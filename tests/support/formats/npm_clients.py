@@ -123,7 +123,7 @@ PUBLISH = {
 class Verdaccio:
     """Somebody else's registry: anybody may read, and publish."""
 
-    def __init__(self, folder):
+    def __init__(self, folder, env=None):
         self.port = free_port()
         self.url = f"http://127.0.0.1:{self.port}"
         os.makedirs(folder, exist_ok=True)
@@ -137,7 +137,8 @@ class Verdaccio:
         self.process = subprocess.Popen(
             ["node", os.path.join(installed("verdaccio"), "node_modules/.bin/verdaccio"), "-c", path, "-l",
              f"127.0.0.1:{self.port}"],
-            stdin=subprocess.DEVNULL, stdout=self.log, stderr=self.log, cwd=folder)
+            stdin=subprocess.DEVNULL, stdout=self.log, stderr=self.log, cwd=folder,
+            env={**os.environ, **(env or {})})
         wait_until("verdaccio", self.answers, 60)
 
     def answers(self):
