@@ -63,12 +63,13 @@ static void write_advise(struct http_request *req, const json_t *rights, const s
     const char *target = json_string_value(json_get_nested(config, "repo.upload_to"));
 
     if (!target && repo->type[type_format_length(repo->type)])
-        reply_warn(req, "'write' on '%s' lets nobody publish: only hosted repositories store uploads",
+        reply_warn(req, "'write' on '%s' does not allow publishing: only hosted repositories store uploads",
                    repo->name);
     else if (target && !rights_write(&req->arena, rights, target))
-        reply_warn(req,
-                   "'write' on the group '%s' lets nobody publish: uploads need 'write' on its member '%s'",
-                   repo->name, may_see(req->principal, target) ? target : "(hidden)");
+        reply_warn(
+            req,
+            "'write' on the group '%s' does not allow publishing: uploads require 'write' on its member '%s'",
+            repo->name, may_see(req->principal, target) ? target : "(hidden)");
 }
 
 /* `key` is "REPOSITORY" or "REPOSITORY/PATTERN". A right may be older than its repository, but usually the
@@ -82,7 +83,7 @@ static void right_advise(struct http_request *req, const json_t *rights, const c
     if (may_see(req->principal, name) && repository_get(worker_of(req)->reader, a, name, &row) == OK)
         repo = &row;
     if (!repo && strcmp(name, "*") != 0 && !call_assumes(req, "repository", name))
-        reply_warn(req, "there is no repository '%s'", name);
+        reply_warn(req, "repository '%s' does not exist", name);
     if (slash)
         pattern_advise(req, "permissions", repo ? repo->type : NULL, PATTERN_OF_ROLE,
                        arena_printf(a, "%s/", name), slash + 1);
@@ -98,8 +99,8 @@ void advise_role(struct http_request *req, const json_t *permissions)
 
     json_array_foreach (json_object_get(permissions, "*"), i, action)
         if (strcmp(json_string_value(action), "*") == 0)
-            reply_warn(req, "'*' on '*' makes administrators, as all_permission does; for the files of all "
-                            "repositories, grant read, write and delete on '*'");
+            reply_warn(req, "'*' on '*' grants administrator access, like all_permission; to grant access "
+                            "only to the files in all repositories, use read, write and delete on '*'");
     json_object_foreach ((json_t *)permissions, key, value) {
         json_object_foreach (value, inner, action)
             right_advise(req, value, inner);
@@ -118,8 +119,7 @@ void advise_scope(struct http_request *req, const json_t *repositories)
         right_advise(req, repositories, name);
         json_array_foreach (actions, i, action)
             if (!json_is_string(action) || !repo_actions_parse(json_string_value(action))) {
-                reply_warn(req,
-                           "action %zu on '%s' is unknown and grants nothing; write read, write or delete",
+                reply_warn(req, "action %zu on '%s' is unknown and grants nothing; use read, write or delete",
                            i + 1, name);
                 break;
             }
@@ -163,14 +163,14 @@ static void advisory_rule_advise(struct http_request *req, const json_t *repo)
         return;
     if (type_is_proxy(type) && !advisories_cover(r, type))
         reply_warn(req,
-                   "no source of advisories covers this format, so the rule lets vulnerable versions pass");
+                   "no advisory source covers this format, so the rule will not block vulnerable versions");
     struct findings sample = findings_of_family(r, &req->arena, type, "", SAMPLE_PACKAGES);
     for (unsigned i = 0; i < sample.count; i++)
         unrated += sample.items[i].severity == SEVERITY_UNKNOWN && !sample.items[i].is_informational;
     if (unrated && !rule.refuses_unknown)
         reply_warn(req,
-                   "%u of %u sampled findings have no severity, so advisories.refuse_from lets them pass; "
-                   "set advisories.refuse_unknown, or add a source that rates them",
+                   "%u of %u sampled findings have no severity, so advisories.refuse_from does not block "
+                   "them; set advisories.refuse_unknown, or add a source that rates them",
                    unrated, sample.count);
 }
 
@@ -198,12 +198,11 @@ void advise_repository(struct http_request *req, const json_t *repo)
     reply_warn_each(req, warnings);
     json_array_foreach (json_object_get(repo, "remotes"), i, remote)
         if (url_has_credentials(json_get_text(remote, "url")))
-            reply_warn(
-                req,
-                "the URL of remote %zu seems to contain a user and a password, but they are read as a host, "
-                "a port and a path. Give them as keys of their own. If the '@' is part of the path, write it "
-                "as %%40",
-                i + 1);
+            reply_warn(req,
+                       "the URL of remote %zu seems to contain a user name and password, but they are parsed "
+                       "as a host, port and path. Set the credentials in their own fields. If the '@' is "
+                       "part of the path, encode it as %%40",
+                       i + 1);
 }
 
 void advise_storage_change(struct http_request *req, const char *name, const char *storage)
@@ -214,11 +213,10 @@ void advise_storage_change(struct http_request *req, const char *name, const cha
     if (!storage || !may_see(req->principal, name) || repository_get(reader, &req->arena, name, &row) != OK)
         return;
     if (row.storage && strcmp(row.storage, storage) != 0 && repository_has_files(reader, row.id))
-        reply_warn(
-            req,
-            "only new files go to the storage '%s'; the existing ones stay where they are until you run "
-            "`pantera repo relocate %s %s`",
-            storage, name, storage);
+        reply_warn(req,
+                   "only new files are written to the storage '%s'; existing files stay where they are until "
+                   "you run `pantera repo relocate %s %s`",
+                   storage, name, storage);
 }
 
 void advise_images_in_use(struct http_request *req, const char *name)
@@ -243,8 +241,10 @@ void advise_repository_deletion(struct http_request *req, const char *name)
     if (repository_get(reader, &req->arena, name, &row) != OK || !repository_has_files(reader, row.id))
         return;
     struct store_usage usage = repository_usage_get(reader, row.id);
-    reply_warn(req, "this destroys %lld %s (%lld bytes), and any deleted ones that could still be restored",
-               (long long)usage.files, usage.files == 1 ? "file" : "files", (long long)usage.bytes);
+    reply_warn(
+        req,
+        "this permanently deletes %lld %s (%lld bytes), and any deleted files that could still be restored",
+        (long long)usage.files, usage.files == 1 ? "file" : "files", (long long)usage.bytes);
 }
 
 void advise_storage_location(struct http_request *req, int64_t repo_id, const char *name,
@@ -254,8 +254,8 @@ void advise_storage_location(struct http_request *req, int64_t repo_id, const ch
 
     if (alias_get(worker_of(req)->reader, &req->arena, repo_id, name, &row) == OK &&
         !blob_same_location(json_in(&req->arena, json_loads(row.config, 0, NULL)), config))
-        reply_warn(req,
-                   "this points the storage at another folder or bucket; no other server may use that one");
+        reply_warn(req, "this points the storage at a different folder or bucket; make sure that no other "
+                        "server uses it");
 }
 
 static void on_group(const char *name, const char *type, void *names)
@@ -275,7 +275,8 @@ static void exempt_group_advise(struct http_request *req, const char *name, cons
     struct group group = group_resolve(reader, a, row.type, json_in(a, json_loads(row.config, 0, NULL)));
     for (unsigned i = 0; i < group.member_count; i++)
         if (json_has_text(exempt, group.members[i].name)) {
-            reply_warn(req, "the group '%s' still serves what is blocked, because its member '%s' is exempt",
+            reply_warn(req,
+                       "the group '%s' still serves the blocked content, because its member '%s' is exempt",
                        name, group.members[i].name);
             return;
         }
@@ -304,8 +305,8 @@ void advise_block(struct http_request *req, const json_t *args)
     if (block_subject_read(&req->arena, args, &subject, NULL) == OK &&
         range_omits_epoch(format, subject.versions))
         reply_warn(req,
-                   "the range has no epoch, so its upper end leaves out all versions of '%s' that have one, "
-                   "as in 1:9.2",
+                   "the range has no epoch, so its upper bound excludes all versions of '%s' that have one, "
+                   "such as 1:9.2",
                    name);
     advise_block_exempt(req, json_object_get(args, "exempt"));
 }

@@ -44,7 +44,7 @@ static void body_collected(struct http_request *req, char *data, size_t size, en
         if (b->json || !size)
             reply_fail_text(req, ERR_BAD_REQUEST, "expected a JSON object");
         else
-            reply_fail_text(req, ERR_BAD_REQUEST, "malformed JSON in line %d, column %d", at.line, at.column);
+            reply_fail_text(req, ERR_BAD_REQUEST, "malformed JSON at line %d, column %d", at.line, at.column);
         return;
     }
     b->then(req, b->json);

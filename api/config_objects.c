@@ -105,7 +105,7 @@ bool config_object_enter(struct http_request *req)
         return true;
     }
     if (source && (!(source = header_text(a, source)) || !*source || strlen(source) > LIMIT_PATH)) {
-        reply_fail_text(req, ERR_BAD_REQUEST, "Pantera-Source must be a short percent-encoded text");
+        reply_fail_text(req, ERR_BAD_REQUEST, "Pantera-Source must be a short percent-encoded string");
         return false;
     }
     /* A leader of 0.3.0 ignores the condition, so this node answers for what it sees. */
@@ -148,8 +148,8 @@ static void owner_warn(struct http_request *req, const char *source)
     if (*source)
         owner = arena_printf(&req->arena, "the source '%.200s'", source);
     reply_warn(req,
-               "this object comes from %s; its next `pantera config apply` can undo this change, unless the "
-               "files have it too",
+               "this object is managed by %s; the next `pantera config apply` may undo this change unless "
+               "you also make it in the files",
                owner);
 }
 
@@ -201,7 +201,8 @@ void config_objects_list(struct http_request *req)
     if (meta_reader_schema(r) < V0_4) {
         reply_refuse(
             req, ERR_CONFLICT,
-            &(struct why){ "dry runs and marks need the cluster version 0.4.0; finish the upgrade first" });
+            &(struct why){
+                "dry runs and source tracking require cluster version 0.4.0; finish the upgrade first" });
         return;
     }
     json_t *marks = json_in(&req->arena, config_objects_marked(r, &req->arena)), *items = json_array();

@@ -125,7 +125,7 @@ bool console_serve(struct http_request *req)
     if (f)
         file_send(req, f);
     else
-        reply_fail_text(req, ERR_NOT_FOUND, "the console has no file '%.100s'", path + strlen(ASSETS));
+        reply_fail_text(req, ERR_NOT_FOUND, "console file '%.100s' not found", path + strlen(ASSETS));
     return true;
 }
 
@@ -144,8 +144,8 @@ static void redirect_to_other_port(struct http_request *req)
 
     if (management.source == ADDRESS_GUESSED && !atomic_exchange(&has_warned, true))
         log_warn("console",
-                 "a browser came to %.100s, which is not this node's port, so its redirect to %.100s may be "
-                 "wrong. Set meta.single_port, or meta.console_url and meta.base_url",
+                 "a browser requested %.100s, which is not this node's port, so the redirect to %.100s may "
+                 "be wrong. Set meta.single_port, or meta.console_url and meta.base_url",
                  req->host, management.url);
     redirect(req, arena_printf(&req->arena, "%s" CONSOLE_PATH "/", management.url));
 }

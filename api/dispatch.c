@@ -57,12 +57,13 @@ void api_guarded(struct http_request *req, enum err e, const struct why *why, vo
     }
     if (must_change_first(req)) {
         reply_fail_text(req, ERR_FORBIDDEN,
-                        "the password must be changed first: POST /api/v1/users/%.100s/password",
+                        "you must change your password first: POST /api/v1/users/%.100s/password",
                         principal_of(req)->name);
         return;
     }
     if (route->body_limit && req->content_length > (int64_t)route->body_limit) {
-        reply_fail_text(req, ERR_TOO_BIG, "the body may have %zu bytes", route->body_limit);
+        reply_fail_text(req, ERR_TOO_BIG, "the request body exceeds the limit of %zu bytes",
+                        route->body_limit);
         return;
     }
     const json_t *description = openapi_input(route->name);
@@ -98,9 +99,10 @@ static void entered(struct http_request *req)
     enum permission need = ((const struct api_route *)req->route)->permission;
     const char *user = need == PERM_PUBLIC ? NULL : dialect_user(req);
     if (need == PERM_RESCUE && !auth_bootstrapped(worker_of(req)->reader)) {
-        reply_fail_text(req, ERR_NOT_CURRENT,
-                        "this node has no usable data, so it cannot check credentials. Its log says what it "
-                        "waits for, and which nodes have data: ask one of those");
+        reply_fail_text(
+            req, ERR_NOT_CURRENT,
+            "this node has no usable data, so it cannot check credentials. Send the request to another node; "
+            "this node's log shows what it is waiting for and which nodes have data");
         return;
     }
     settings_apply(worker_of(req));
@@ -143,7 +145,7 @@ void api_on_request(struct http_request *req)
     if (e == ERR_NOT_FOUND && !*why.text)
         fail(&why, e, "no such endpoint");
     if (!e && !other && lacks_name(req))
-        e = fail(&why, ERR_BAD_REQUEST, "the path has an empty segment; a name is probably missing there");
+        e = fail(&why, ERR_BAD_REQUEST, "the path contains an empty segment; a name is probably missing");
     if (!e)
         e = query_check(&req->arena, req->query, &why);
     if (!e)

@@ -59,11 +59,10 @@ void auth_bootstrap(struct worker *w,
 
 static void first_password_warn(const char *name)
 {
-    log_warn(
-        "main",
-        "PANTERA_USER_PASS is ignored: it counts at the cluster's first start only, and is not the password "
-        "of a user '%s'. `panterad --reset-admin` replaces a lost password",
-        name);
+    log_warn("main",
+             "PANTERA_USER_PASS is ignored: it only applies when the cluster first starts, and it is not the "
+             "password of user '%s'. To reset a lost password, run `panterad --reset-admin`",
+             name);
 }
 
 static void first_password_compared(struct password_hash *h)

@@ -49,7 +49,8 @@ void markdown_post(struct http_request *req)
     if (atomic_fetch_add(&parser_count, 1) >= PARSERS_MAX) {
         atomic_fetch_sub(&parser_count, 1);
         http_set_header(req, "Retry-After", "1");
-        reply_fail_text(req, ERR_TOO_MANY, "this node parses %d texts already; try again", PARSERS_MAX);
+        reply_fail_text(req, ERR_TOO_MANY, "this node is already parsing %d documents; try again",
+                        PARSERS_MAX);
         return;
     }
     struct parsing *p = task_new(sizeof *p + json_string_length(text), req, NULL);

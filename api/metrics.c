@@ -172,7 +172,7 @@ static void one(struct buf *b, const char *name, const char *type, const char *h
 
 static void render_requests(struct buf *b)
 {
-    head(b, "pantera_http_requests_total", "counter", "Requests answered.");
+    head(b, "pantera_http_requests_total", "counter", "Total HTTP requests handled.");
     for (unsigned m = 0; m < METHODS; m++)
         for (unsigned s = 0; s < STATUSES; s++) {
             uint64_t n = sum(offsetof(struct counters, requests) + (m * STATUSES + s) * sizeof(uint64_t));
@@ -180,7 +180,7 @@ static void render_requests(struct buf *b)
                 buf_printf(b, "pantera_http_requests_total{method=\"%s\",status_code=\"%u\"} %llu\n",
                            http_method_name((enum http_method)(1u << m)), s, (unsigned long long)n);
         }
-    head(b, "pantera_api_requests_total", "counter", "Requests of the management API by endpoint.");
+    head(b, "pantera_api_requests_total", "counter", "Management API requests by endpoint.");
     for (unsigned r = 0; r < api_routes_count && r < ROUTES; r++) {
         uint64_t n = sum(offsetof(struct counters, routes) + r * sizeof(uint64_t));
         if (n)
@@ -194,7 +194,7 @@ static void render_durations(struct buf *b)
 {
     uint64_t below = 0;
     head(b, "pantera_http_request_duration_seconds", "histogram",
-         "From the first byte of a request to the last of its answer.");
+         "Time from the first byte of a request to the last byte of its response.");
     for (unsigned i = 0; i <= BOUNDS; i++) {
         below += sum(offsetof(struct counters, durations) + i * sizeof(uint64_t));
         buf_printf(b, "pantera_http_request_duration_seconds_bucket{le=\"%s\"} %llu\n",
@@ -210,51 +210,53 @@ static void render_cluster(struct buf *b, const struct cluster *cluster)
     cluster_figures(cluster, &f);
     one(b, "pantera_cluster_state", "gauge", "0 unavailable, 1 follower, 2 candidate, 3 leader.",
         (uint64_t)f.state);
-    one(b, "pantera_cluster_current", "gauge", "1: this node can prove that it is current.",
+    one(b, "pantera_cluster_current", "gauge", "1 if this node has confirmed that it is up to date.",
         cluster_current(cluster));
-    one(b, "pantera_cluster_leader_id", "gauge", "Id of the leader, 0 if unknown.",
+    one(b, "pantera_cluster_leader_id", "gauge", "ID of the leader, or 0 if unknown.",
         f.leader_id > 0 ? (uint64_t)f.leader_id : 0);
-    one(b, "pantera_cluster_term", "gauge", "Term of the log.", f.term);
-    one(b, "pantera_cluster_last_index", "gauge", "Last index of the log.", f.last_index);
-    one(b, "pantera_cluster_commit_index", "gauge", "Committed index of the log.", f.commit_index);
-    one(b, "pantera_cluster_applied_index", "gauge", "Index that the replica holds.", f.applied_index);
-    one(b, "pantera_cluster_members", "gauge", "Members of the cluster.", f.members);
-    one(b, "pantera_cluster_reachable", "gauge", "Members that this node reaches.", f.reachable);
+    one(b, "pantera_cluster_term", "gauge", "Current Raft term.", f.term);
+    one(b, "pantera_cluster_last_index", "gauge", "Index of the last Raft log entry.", f.last_index);
+    one(b, "pantera_cluster_commit_index", "gauge", "Index of the last committed Raft log entry.",
+        f.commit_index);
+    one(b, "pantera_cluster_applied_index", "gauge", "Index of the last entry applied to the replica.",
+        f.applied_index);
+    one(b, "pantera_cluster_members", "gauge", "Number of cluster members.", f.members);
+    one(b, "pantera_cluster_reachable", "gauge", "Members that this node can reach.", f.reachable);
     one(b, "pantera_cluster_slow_members", "gauge",
-        "Members that the leader gives no lease because writes had to wait for them.", f.slow);
+        "Members that get no lease from the leader because they slowed down writes.", f.slow);
     head(b, "pantera_cluster_lag_seconds", "gauge",
          "Age of the oldest write that this node has not applied.");
     buf_printf(b, "pantera_cluster_lag_seconds %.3f\n", (double)f.lag_us / 1e6);
     one(b, "pantera_cluster_key_file_incomplete", "gauge",
-        "1: meta.secrets.key_file is unreadable, or lacks a key that a restore needs.",
+        "1 if meta.secrets.key_file is unreadable or lacks a key needed for a restore.",
         f.key_file_incomplete);
-    one(b, "pantera_replica_damaged", "gauge", "1: the replica or the log of this node is known to be bad.",
+    one(b, "pantera_replica_damaged", "gauge", "1 if this node's replica or log is known to be damaged.",
         f.damaged);
-    one(b, "pantera_replica_disputed", "gauge", "1: replicas differ, and no majority agrees.", f.disputed);
-    one(b, "pantera_replica_compared_rows_total", "counter", "Rows that were compared with other members.",
+    one(b, "pantera_replica_disputed", "gauge", "1 if replicas differ and no majority agrees.", f.disputed);
+    one(b, "pantera_replica_compared_rows_total", "counter", "Rows compared with other members.",
         f.compared_rows);
     one(b, "pantera_replica_compared_timestamp_seconds", "gauge",
-        "When this node last led a comparison of all rows to its end.", past_seconds(f.compared_ms));
+        "When this node last completed a full replica comparison as the leader.",
+        past_seconds(f.compared_ms));
     one(b, "pantera_replica_replaced_timestamp_seconds", "gauge",
-        "When this node last set a bad replica aside.", (uint64_t)f.set_aside_ms / 1000);
+        "When this node last set aside a bad replica.", (uint64_t)f.set_aside_ms / 1000);
     one(b, "pantera_cluster_batches_total", "counter", "Batches committed.", f.batches);
-    one(b, "pantera_cluster_operations_total", "counter", "Operations run here.", f.ops);
+    one(b, "pantera_cluster_operations_total", "counter", "Operations run on this node.", f.ops);
     one(b, "pantera_cluster_snapshots_total", "counter", "Snapshots taken.", f.snapshots);
-    one(b, "pantera_cluster_elections_total", "counter", "Elections begun here.", f.elections);
-    one(b, "pantera_cluster_lease_waits_total", "counter", "Acknowledgements that waited for a lease to end.",
-        f.lease_waits);
+    one(b, "pantera_cluster_elections_total", "counter", "Elections started by this node.", f.elections);
+    one(b, "pantera_cluster_lease_waits_total", "counter",
+        "Acknowledgements that waited for a lease to expire.", f.lease_waits);
     head(b, "pantera_cluster_requests_waited_total", "counter",
-         "Requests that waited until this node was current, or in vain.");
+         "Requests that waited for this node to catch up, by outcome.");
     for (unsigned i = 0; i < 2; i++)
         buf_printf(b, "pantera_cluster_requests_waited_total{outcome=\"%s\"} %llu\n",
                    i ? "current" : "refused",
                    (unsigned long long)sum(offsetof(struct counters, waited) + i * sizeof(uint64_t)));
     one(b, "pantera_cluster_log_bytes", "gauge", "Size of the log on disk.", f.log_bytes);
     head(b, "pantera_cluster_commit_duration_seconds", "histogram",
-         "Until a majority had stored a batch, as the leader saw it.");
+         "Time for a majority to store a batch, as measured by the leader.");
     histogram_put(b, "pantera_cluster_commit_duration_seconds", "", f.commit_times);
-    head(b, "pantera_cluster_log_write_duration_seconds", "histogram",
-         "Until the disk had stored entries of the log.");
+    head(b, "pantera_cluster_log_write_duration_seconds", "histogram", "Time to write log entries to disk.");
     histogram_put(b, "pantera_cluster_log_write_duration_seconds", "", f.write_times);
 }
 
@@ -268,26 +270,26 @@ static void render_jobs(struct buf *b, struct meta_reader *r)
     for (unsigned i = 0; i < SERIES; i++)
         job_outcome(r, series[i], &last[i]);
     head(b, "pantera_job_last_end_timestamp_seconds", "gauge",
-         "When the last job of a kind ended; 0: never.");
+         "When the last job of each kind ended, or 0 if none has.");
     for (unsigned i = 0; i < SERIES; i++)
         buf_printf(b, "pantera_job_last_end_timestamp_seconds{kind=\"%s\"} %lld\n", series[i],
                    (long long)past_seconds(last[i].ended_ms));
     head(b, "pantera_job_last_success_timestamp_seconds", "gauge",
-         "When a job of a kind last succeeded; 0: never.");
+         "When a job of each kind last succeeded, or 0 if none has.");
     for (unsigned i = 0; i < SERIES; i++)
         buf_printf(b, "pantera_job_last_success_timestamp_seconds{kind=\"%s\"} %lld\n", series[i],
                    (long long)(last[i].succeeded_ms / 1000));
-    head(b, "pantera_job_last_failed", "gauge", "1: the last job of a kind failed.");
+    head(b, "pantera_job_last_failed", "gauge", "1 if the last job of this kind failed.");
     for (unsigned i = 0; i < SERIES; i++)
         buf_printf(b, "pantera_job_last_failed{kind=\"%s\"} %d\n", series[i], last[i].failed);
-    one(b, "pantera_retention_configured", "gauge", "1: a repository has retention rules.",
+    one(b, "pantera_retention_configured", "gauge", "1 if any repository has retention rules.",
         retention_wanted(r));
-    one(b, "pantera_deletions_held", "gauge", "1: the cluster was restored, and deletes nothing yet.",
-        deletions_held(r));
-    one(b, "pantera_copy", "gauge", "1: the cluster is a copy of another one, and sends no webhooks or mail.",
-        takeover_get(r).is_copy);
-    one(b, "pantera_storages_disputed", "gauge", "Storages that another cluster with the same origin claims.",
-        storages_disputed(r));
+    one(b, "pantera_deletions_held", "gauge",
+        "1 if the cluster was restored and deletions are still on hold.", deletions_held(r));
+    one(b, "pantera_copy", "gauge",
+        "1 if the cluster is a copy of another one and sends no webhooks or email.", takeover_get(r).is_copy);
+    one(b, "pantera_storages_disputed", "gauge",
+        "Storage locations claimed by another cluster with the same origin.", storages_disputed(r));
 }
 
 static void render_shipping(struct buf *b, struct cluster *c)
@@ -298,7 +300,7 @@ static void render_shipping(struct buf *b, struct cluster *c)
     head(b, "pantera_backup_lag_seconds", "gauge",
          "Age of the oldest change that the continuous backup cannot restore yet.");
     buf_printf(b, "pantera_backup_lag_seconds %.3f\n", shipping_lag_seconds(&now));
-    head(b, "pantera_backup_state", "gauge", "1: the continuous backup is in this state.");
+    head(b, "pantera_backup_state", "gauge", "1 if the continuous backup is in this state.");
     for (enum shipping_state state = 0; state < SHIPPING_STATES; state++)
         buf_printf(b, "pantera_backup_state{state=\"%s\"} %d\n", shipping_state_name(state),
                    state == now.state);
@@ -318,12 +320,12 @@ static void render_advisories(struct buf *b, struct meta_reader *r)
     }
     arena_release(&a);
     one(b, "pantera_advisory_records", "gauge", "Stored OSV records.", (uint64_t)records);
-    one(b, "pantera_advisory_newest_timestamp_seconds", "gauge", "The date of the newest record.",
+    one(b, "pantera_advisory_newest_timestamp_seconds", "gauge", "Date of the newest OSV record.",
         (uint64_t)newest_ms / 1000);
-    one(b, "pantera_advisory_sources_failing", "gauge", "Followed sources with a problem.",
+    one(b, "pantera_advisory_sources_failing", "gauge", "Advisory sources that have a problem.",
         (uint64_t)failing);
     one(b, "pantera_advisory_matches_total", "counter",
-        "Matches of new records and blocks, in the whole cluster.", (uint64_t)matches_total(r));
+        "Matches found for new advisories and blocks across the cluster.", (uint64_t)matches_total(r));
 }
 
 static void render_certificate(const char *use, const char *file, int64_t expires_ms, void *arg)
@@ -346,26 +348,27 @@ static void metrics_render(struct http_request *req, bool names)
     render_requests(&b);
     render_durations(&b);
     uint64_t finished = SUM(finished), began = SUM(began);
-    one(&b, "pantera_http_active_requests", "gauge", "Requests being answered.",
+    one(&b, "pantera_http_active_requests", "gauge", "Requests currently in progress.",
         began > finished ? began - finished : 0);
     one(&b, "pantera_http_connections", "gauge", "Open connections when the last request ended.",
         SUM(connections));
-    one(&b, "pantera_http_request_bytes_total", "counter", "Bytes of request bodies.", SUM(bytes_in));
-    one(&b, "pantera_http_response_bytes_total", "counter", "Bytes of responses.", SUM(bytes_out));
+    one(&b, "pantera_http_request_bytes_total", "counter", "Bytes received in request bodies.",
+        SUM(bytes_in));
+    one(&b, "pantera_http_response_bytes_total", "counter", "Bytes sent in responses.", SUM(bytes_out));
     one(&b, "pantera_log_lines_dropped_total", "counter",
         "Log lines that were dropped because standard output was not read in time.", log_dropped());
-    one(&b, "pantera_sign_in_failures_total", "counter", "Sign-ins that were refused.",
+    one(&b, "pantera_sign_in_failures_total", "counter", "Rejected sign-in attempts.",
         audit_failed_sign_ins());
     head(&b, "pantera_certificate_expires_seconds", "gauge", "When a certificate expires, in Unix time.");
     tls_each_certificate(render_certificate, &b);
     render_cluster(&b, worker_of(req)->cluster);
-    one(&b, "pantera_cluster_schema", "gauge", "Schema of the replica: the version of the cluster.",
+    one(&b, "pantera_cluster_schema", "gauge", "Schema version of the replica, which is the cluster version.",
         (uint64_t)meta_reader_schema(worker_of(req)->reader));
-    one(&b, "pantera_program_schema", "gauge", "Newest schema that this node's program knows.",
+    one(&b, "pantera_program_schema", "gauge", "Newest schema version that this node supports.",
         (uint64_t)meta_schema_known());
-    one(&b, "pantera_store_garbage_objects", "gauge", "Objects that wait to be deleted.",
+    one(&b, "pantera_store_garbage_objects", "gauge", "Objects waiting to be deleted.",
         garbage_count(worker_of(req)->reader));
-    one(&b, "pantera_replica_bytes", "gauge", "Size of the metadata on disk, with its write-ahead log.",
+    one(&b, "pantera_replica_bytes", "gauge", "Size of the metadata on disk, including its write-ahead log.",
         meta_bytes(worker_of(req)->reader) + meta_wal_bytes());
     render_jobs(&b, worker_of(req)->reader);
     periodic_metrics(&b, worker_of(req)->reader);
@@ -377,8 +380,8 @@ static void metrics_render(struct http_request *req, bool names)
     disk_metrics(&b, names);
     blob_metrics(&b, names);
     dependencies_metrics(&b, names);
-    one(&b, "pantera_upstream_failures_total", "counter", "Times that a remote failed or asked for a pause.",
-        upstream_failures());
+    one(&b, "pantera_upstream_failures_total", "counter",
+        "Number of times an upstream failed or asked Pantera to back off.", upstream_failures());
     if (names)
         upstream_metrics(&b);
     registry_metrics(&b, names);
@@ -389,7 +392,7 @@ static void metrics_render(struct http_request *req, bool names)
     work_metrics(&b);
     stall_metrics(&b);
     process_metrics(&b);
-    one(&b, "pantera_uptime_seconds", "gauge", "Since the process started.", clock_uptime_ms() / 1000);
+    one(&b, "pantera_uptime_seconds", "gauge", "Time since the process started.", clock_uptime_ms() / 1000);
     head(&b, "pantera_build_info", "gauge", "Version.");
     buf_printf(&b, "pantera_build_info{version=\"%s\"} 1\n", PANTERA_VERSION);
     if (buf_err(&b))
@@ -423,7 +426,7 @@ void api_on_metrics_request(struct http_request *req)
     if (strcmp(req->target, "/metrics") != 0 && (!other || strcmp(req->target, other) != 0)) {
         reply_fail(req, ERR_NOT_FOUND, NULL);
     } else if (!settings_number(w, "metrics", "enabled")) {
-        reply_fail_text(req, ERR_NOT_FOUND, "metrics are switched off");
+        reply_fail_text(req, ERR_NOT_FOUND, "metrics are disabled");
     } else if (!(req->method & (HTTP_M_GET | HTTP_M_HEAD))) {
         http_set_header(req, "Allow", "GET, HEAD");
         reply_fail(req, ERR_METHOD, NULL);

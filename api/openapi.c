@@ -153,23 +153,23 @@ static void describe_body(json_t *op, const struct api_route *route, const json_
 static const char *const reasons[][2] = {
     { "200", "done" },
     { "201", "created" },
-    { "202", "begun" },
+    { "202", "accepted" },
     { "204", "done" },
-    { "206", "a part" },
+    { "206", "partial content" },
     { "304", "not modified" },
-    { "400", "the request is wrong" },
+    { "400", "invalid request" },
     { "401", "not signed in" },
-    { "403", "not allowed" },
+    { "403", "permission denied" },
     { "404", "not found" },
-    { "405", "not this method" },
-    { "409", "in conflict with what is there" },
-    { "412", "a condition does not hold" },
-    { "413", "the body is too large" },
+    { "405", "method not allowed" },
+    { "409", "conflicts with the current state" },
+    { "412", "precondition failed" },
+    { "413", "the request body is too large" },
     { "414", "the path is too long" },
-    { "416", "no such range" },
-    { "429", "too many attempts: Retry-After" },
-    { "501", "not here" },
-    { "503", "this node can't answer now: Retry-After, or another node" },
+    { "416", "range not satisfiable" },
+    { "429", "too many requests; see Retry-After" },
+    { "501", "not implemented" },
+    { "503", "this node is temporarily unavailable; see Retry-After, or try another node" },
 };
 
 static const char *reason(const char *status)
@@ -177,7 +177,7 @@ static const char *reason(const char *status)
     for (size_t i = 0; i < sizeof reasons / sizeof *reasons; i++)
         if (strcmp(reasons[i][0], status) == 0)
             return reasons[i][1];
-    return "see the message";
+    return "see the error message";
 }
 
 static void answer_error(json_t *answers, const struct api_route *route, int status)
@@ -297,12 +297,13 @@ json_t *openapi_build(const char **ret_bad)
         describe_route(paths, &api_routes[i], all);
     json_t *security = json_pack("{s:{s:s, s:s, s:s}, s:{s:s, s:s}}", "bearer", "type", "http", "scheme",
                                  "bearer", "bearerFormat", "JWT", "basic", "type", "http", "scheme", "basic");
-    json_t *document = json_pack(
-        "{s:s, s:{s:s, s:s, s:s}, s:[{s:s}], s:o, s:{s:O, s:o}}", "openapi", "3.1.0", "info", "title",
-        "Pantera management API", "version", PANTERA_VERSION, "summary",
-        "Repositories, users, roles, tokens, settings; the repository port speaks each format's own API",
-        "servers", "url", "/", "paths", paths, "components", "schemas", json_object_get(all, "schemas"),
-        "securitySchemes", security);
+    json_t *document =
+        json_pack("{s:s, s:{s:s, s:s, s:s}, s:[{s:s}], s:o, s:{s:O, s:o}}", "openapi", "3.1.0", "info",
+                  "title", "Pantera management API", "version", PANTERA_VERSION, "summary",
+                  "Manage repositories, users, roles, tokens and settings. Each package format's own API is "
+                  "served on the repository port.",
+                  "servers", "url", "/", "paths", paths, "components", "schemas",
+                  json_object_get(all, "schemas"), "securitySchemes", security);
     json_decref(all);
     return document;
 }

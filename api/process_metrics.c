@@ -40,12 +40,12 @@ void process_metrics(struct buf *b)
         const char *name, *type, *help;
         double value;
     } rows[] = {
-        { "process_cpu_seconds_total", "counter", "Processor time.",
+        { "process_cpu_seconds_total", "counter", "Total CPU time used.",
           (double)(used.ru_utime.tv_sec + used.ru_stime.tv_sec) +
               (double)(used.ru_utime.tv_usec + used.ru_stime.tv_usec) / 1e6 },
         { "process_resident_memory_bytes", "gauge", "Resident memory.", resident_bytes() },
         { "process_open_fds", "gauge", "Open file descriptors.", open_files() },
-        { "process_max_fds", "gauge", "Limit of open file descriptors.", (double)files.rlim_cur },
+        { "process_max_fds", "gauge", "Maximum number of open file descriptors.", (double)files.rlim_cur },
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
         (void)buf_printf(b, "# HELP %s %s\n# TYPE %s %s\n%s %.15g\n", rows[i].name, rows[i].help,

@@ -202,7 +202,7 @@ void settings_section_get(struct http_request *req)
     if (values)
         reply_json(req, 200, values);
     else
-        reply_fail_text(req, ERR_NOT_FOUND, "'%.100s' is not a section of the settings", req->params[0]);
+        reply_fail_text(req, ERR_NOT_FOUND, "unknown settings section '%.100s'", req->params[0]);
 }
 
 void settings_get(struct http_request *req)
@@ -299,7 +299,7 @@ static enum err value_check(const struct worker *w, const struct row *row, json_
         bool same = json_equal(now, value);
         json_decref(now);
         return same ? OK
-                    : fail_input(why, row->key, "'%s.%s' can't be changed here: %s", row->section, row->key,
+                    : fail_input(why, row->key, "'%s.%s' cannot be changed here: %s", row->section, row->key,
                                  row->why);
     }
     if (row->kind == BOOL && typed_switch(text, &on) == TYPED_GOOD)
@@ -313,11 +313,11 @@ static enum err value_check(const struct worker *w, const struct row *row, json_
         e = fail_input(why, row->key, "'%s.%s' must be debug, info, warn or error", row->section, row->key);
     else if (row->kind == URLS && !urls_good(row, value))
         e = fail_input(why, row->key,
-                       "'%s.%s' must be a list like [\"https://mirror.example/osv/all.zip\"], "
-                       "of at most %lld URLs without credentials or a query",
+                       "'%s.%s' must be a list of at most %lld URLs without credentials or a query, like "
+                       "[\"https://mirror.example/osv/all.zip\"]",
                        row->section, row->key, (long long)row->most);
     else if (row->kind == STORAGE && !storage_good(w, text))
-        e = fail_input(why, row->key, "'%s.%s' must be the name of a storage that exists", row->section,
+        e = fail_input(why, row->key, "'%s.%s' must be the name of an existing storage", row->section,
                        row->key);
     else if (row->kind == PATH && !path_good(row, text))
         e = fail_input(why, row->key, "'%s.%s' must be a path like /metrics", row->section, row->key);
@@ -375,27 +375,28 @@ static enum err backup_section_check(const struct http_request *req, const json_
     json_int_t period_ms = json_integer_value(json_object_get(patch, "period"));
 
     if (json_object_size(patch) && !may(req->principal, PERM_ADMIN))
-        return fail(why, ERR_FORBIDDEN, "the section 'backup' needs api_admin_permissions:admin");
+        return fail(why, ERR_FORBIDDEN, "the section 'backup' requires api_admin_permissions:admin");
     if (period_ms > 0 && period_ms < 1000)
-        return fail_input(why, "backup.period", "'backup.period' needs a unit, like 7d; 0 turns it off");
+        return fail_input(why, "backup.period",
+                          "'backup.period' requires a unit, like 7d; use 0 to disable it");
     return OK;
 }
 
 static void section_unknown(struct http_request *req, const char *section)
 {
     static const char *const elsewhere[][2] = {
-        { "port", "the port is each node's: meta.port" },
-        { "version", "the version is the program's" },
-        { "credentials", "see PUT /api/v1/auth-providers/ID/config" },
+        { "port", "set meta.port on each node" },
+        { "version", "it is the version of the running program" },
+        { "credentials", "use PUT /api/v1/auth-providers/ID/config" },
         { "database", "there is no database to configure" },
         { "caches", "there are no caches to configure" },
     };
     for (size_t i = 0; i < sizeof elsewhere / sizeof *elsewhere; i++)
         if (strcmp(section, elsewhere[i][0]) == 0) {
-            reply_fail_input(req, section, "'%s' can't be changed here: %s", section, elsewhere[i][1]);
+            reply_fail_input(req, section, "'%s' cannot be changed here: %s", section, elsewhere[i][1]);
             return;
         }
-    reply_fail_text(req, ERR_BAD_REQUEST, "'%.100s' is not a section of the settings", section);
+    reply_fail_text(req, ERR_BAD_REQUEST, "unknown settings section '%.100s'", section);
 }
 
 void settings_section_put(struct http_request *req)
@@ -432,13 +433,13 @@ static enum err prefixes_check(const json_t *prefixes, struct why *why)
     json_array_foreach ((json_t *)prefixes, i, item) {
         const char *name = json_string_value(item);
         if (!name_valid(name))
-            return fail(why, ERR_BAD_REQUEST, "a prefix is one segment of a path, without / \\ %% ? # :");
+            return fail(why, ERR_BAD_REQUEST, "a prefix must be a single path segment without / \\ %% ? # :");
         /* "api" and names that begin with a dot already have a meaning in paths (repository_port.c). */
         if (*name == '.' || strcmp(name, "api") == 0)
-            return fail_input(why, name, "'%.100s' can't be a prefix", name);
+            return fail_input(why, name, "'%.100s' is reserved and cannot be used as a prefix", name);
         for (size_t k = 0; k < i; k++)
             if (strcmp(name, json_string_value(json_array_get(prefixes, k))) == 0)
-                return fail_input(why, name, "'%.100s' is there twice", name);
+                return fail_input(why, name, "duplicate prefix '%.100s'", name);
     }
     return OK;
 }

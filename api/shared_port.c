@@ -72,8 +72,8 @@ void api_on_shared_request(struct http_request *req)
         api_on_request(req);
     } else if (loads_code_into_our_origin(req)) {
         api_on_refused(req, ERR_FORBIDDEN,
-                       "pages of the console's origin cannot load stored files as scripts or styles; "
-                       "use another host name for these files");
+                       "pages on the console's origin cannot load stored files as scripts or styles; use a "
+                       "different host name for these files");
     } else {
         api_on_repository_request(req);
     }

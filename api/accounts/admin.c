@@ -63,11 +63,14 @@ static enum err alias_replace(struct arena *a, const struct policy_alias *alias,
     if (json_is_string(value) && !api_number(json_string_value(value), &seconds))
         return fail_input(why, alias->name, "'%s' must be a number of seconds", alias->name);
     if (alias->unit && seconds % alias->unit)
-        return fail_input(why, alias->name, "'%s' must be the seconds of whole days", alias->name);
+        return fail_input(why, alias->name, "'%s' must be a whole number of days, given in seconds",
+                          alias->name);
     if (alias->unit)
         value = json_in(a, json_integer(seconds / alias->unit));
     if (other && !json_equal(other, value))
-        return fail_input(why, alias->name, "'%s' and its other name disagree", alias->name);
+        return fail_input(why, alias->name,
+                          "'%s' conflicts with another name for the same setting; send only one of them",
+                          alias->name);
     json_object_set(body, alias->key, value);
     json_object_del(body, alias->name);
     return OK;

@@ -70,7 +70,7 @@ void account_prove(struct http_request *req, const char *password, const char *c
         reply_fail_text(req, ERR_BAD_REQUEST, "expected {\"password\": text}");
     else if (p->via == TOKEN_API)
         reply_fail_text(req, ERR_FORBIDDEN,
-                        "an API token can't change the account; sign in with the password");
+                        "an API token cannot change the account; sign in with your password");
     else
         auth_login(worker_of(req)->auth, req, arena_strdup(&req->arena, p->name), password, change_asked, c);
 }
@@ -125,7 +125,7 @@ void mfa_enrol(struct http_request *req, const char *password, json_t *hashes,
     struct enrolment n = { .hashes = hashes, .then = then, .context = req->context };
     req->context = arena_memdup(&req->arena, &n, sizeof n);
     if (mfa_required(worker_of(req)->reader, principal_of(req)->name))
-        reply_refuse(req, ERR_CONFLICT, &(struct why){ "a second factor is on already" });
+        reply_refuse(req, ERR_CONFLICT, &(struct why){ "two-factor authentication is already enabled" });
     else
         account_prove(req, password, NULL, enrol);
 }
@@ -186,13 +186,14 @@ void mfa_confirm(struct http_request *req, const char *code, json_t *hashes, ses
     const json_t *whose = json_in(&req->arena, json_pack("{s:s}", "user", name));
     enum err e = account_change_check(req, "mfa.confirm", whose, &why);
     if (!e && mfa_get(worker_of(req)->reader, &req->arena, name, &mfa))
-        e = fail(&why, ERR_NOT_FOUND, "nothing was enrolled: POST /api/v1/auth/mfa/enrol");
+        e = fail(&why, ERR_NOT_FOUND,
+                 "enrollment has not been started; call POST /api/v1/auth/mfa/enrol first");
     else if (!e && mfa.confirmed)
-        e = fail(&why, ERR_CONFLICT, "a second factor is on already");
+        e = fail(&why, ERR_CONFLICT, "two-factor authentication is already enabled");
     if (!e && !(e = auth_attempt(req, name, &why))) {
         e = totp_check(&req->arena, key_of(req), name, mfa.secret, code, &step, &why);
         if (e == ERR_UNAUTHORIZED) /* not a 401: the caller is signed in, only the code is wrong */
-            e = fail(&why, ERR_BAD_REQUEST, "mfa_code is wrong; is the device's clock right?");
+            e = fail(&why, ERR_BAD_REQUEST, "mfa_code is incorrect; check the clock on your device");
         else
             auth_attempt_right(req, name);
     }
@@ -248,7 +249,8 @@ void mfa_disable_post(struct http_request *req)
 void mfa_reset_delete(struct http_request *req)
 {
     if (strcmp(req->params[0], principal_of(req)->name) == 0)
-        reply_fail_text(req, ERR_FORBIDDEN, "one's own: POST /api/v1/auth/mfa/disable");
+        reply_fail_text(req, ERR_FORBIDDEN,
+                        "to disable your own two-factor authentication, use POST /api/v1/auth/mfa/disable");
     else
         api_propose(req, "mfa.remove", json_pack("{s:s}", "user", req->params[0]), api_done_204);
 }

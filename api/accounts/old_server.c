@@ -57,7 +57,7 @@ void old_server_put(struct http_request *req)
     int64_t period_ms;
 
     if (client_url(&req->arena, NULL, json_get_text(body, "url"), &url, &why))
-        reply_fail_input(req, "url", "'url' must be an http or https address without a user name");
+        reply_fail_input(req, "url", "'url' must be an http or https URL without a user name");
     else if (typed_duration_check("period", json_get_text(body, "period"), 1000, LIMIT_OLD_SERVER_MS,
                                   &period_ms, &why))
         reply_fail(req, ERR_BAD_REQUEST, &why);

@@ -61,7 +61,8 @@ static void on_saved_tested(struct http_request *req, bool ok, json_t *steps)
         else if (!problem)
             problem = json_get_text(step, "detail");
     }
-    saved_reply(req, req->context, usable ? "a base or one of the servers fails" : "nobody can sign in yet",
+    saved_reply(req, req->context,
+                usable ? "one of the search bases or servers failed the test" : "nobody can sign in yet",
                 problem);
 }
 
@@ -109,9 +110,9 @@ void providers_test(struct http_request *req)
     struct why why = { "" };
     enum err e;
     if (password && !name)
-        e = fail_input(&why, "password", "'password' needs the 'name' of its user");
+        e = fail_input(&why, "password", "'password' requires 'name', the user to test it for");
     else if (name && strcmp(type, PROVIDER_LDAP) != 0)
-        e = fail_input(&why, "name", "'name' and 'password' can be tested only with the type ldap");
+        e = fail_input(&why, "name", "'name' and 'password' can only be tested with an ldap provider");
     else if (!config && !(e = provider_type_covered(req, type, &why)))
         e = provider_read(req, type, &p, &why);
     else if (config && !(e = provider_config_covered(req, type, config, &why)))

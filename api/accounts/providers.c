@@ -86,8 +86,9 @@ enum err provider_type_covered(struct http_request *req, const char *type, struc
 {
     if (strcmp(type, PROVIDER_LDAP) != 0 || may_everything(req->principal))
         return OK;
-    return fail(why, ERR_FORBIDDEN,
-                "a directory can sign in every linked user, so its settings need all permissions");
+    return fail(
+        why, ERR_FORBIDDEN,
+        "changing a directory's settings requires all permissions, because it can sign in any linked user");
 }
 
 /* A provider gives roles to its users. The caller can only configure roles that grant no more than
@@ -156,7 +157,7 @@ void providers_put(struct http_request *req)
     if (!json_object_get(changes, "config"))
         json_object_set(changes, "config", json_object_get(shown, "config"));
     if (json_object_get(changes, "type"))
-        reply_fail_input(req, "type", "'type' cannot be changed; add another provider");
+        reply_fail_input(req, "type", "'type' cannot be changed; add a new provider instead");
     else if (!is_local_as_read)
         provider_change(req, &row, changes);
     else if (req->call->is_dry_run)
@@ -193,7 +194,7 @@ enum err provider_read(struct http_request *req, const char *type, struct provid
     struct provider_row row;
     enum err e = provider_get(w->reader, &req->arena, type, &row, why);
     if (!e && strcmp(row.type, PROVIDER_LOCAL) == 0)
-        e = fail(why, ERR_NOT_FOUND, "the provider 'local' knows passwords only");
+        e = fail(why, ERR_NOT_FOUND, "the provider 'local' only supports password sign-in");
     return e ? e : provider_open(&req->arena, cluster_seal_key(w->cluster), &row, ret, why);
 }
 
@@ -212,7 +213,7 @@ static enum err directory_id_check(const struct provider *p, const char *id, str
     if (fits)
         return OK;
     return fail_input(why, "subject",
-                      "'subject' must be the person's %.60s, which the test of the provider shows as the id",
+                      "'subject' must be the user's %.60s, which the provider test shows as the id",
                       attribute);
 }
 

@@ -82,7 +82,7 @@ static enum err enabled_read(struct http_request *req, const char *name, json_t 
     if (!old.enabled && json_is_true(enabled) && is_allowed && meta_reader_schema(r) >= V0_4)
         *ret = enabled;
     else if (!old.enabled && !json_is_false(enabled))
-        reply_warn(req, "the role '%s' is disabled, and grants nothing until you enable it", name);
+        reply_warn(req, "the role '%s' is disabled and grants no permissions until you enable it", name);
     return OK;
 }
 
@@ -93,7 +93,7 @@ void roles_put(struct http_request *req)
     struct role old;
     json_t *permissions = NULL, *enabled = NULL;
     enum err e = name_valid(req->params[0]) ? role_permissions_parse(req->call->body, &permissions, &why)
-                                            : fail(&why, ERR_BAD_REQUEST, "not a role name");
+                                            : fail(&why, ERR_BAD_REQUEST, "invalid role name");
     if (!e && strcmp(name, ROLE_ANONYMOUS) == 0)
         e = grants_check_reading(text_of(req, permissions), &why);
     if (!e)

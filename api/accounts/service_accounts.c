@@ -76,7 +76,7 @@ void service_accounts_put(struct http_request *req)
     bool may_update = may(p, PERM_USER_UPDATE) && (may_everything(p) || is_known);
 
     if (!name_valid(name))
-        reply_fail_text(req, ERR_BAD_REQUEST, "the name of a service account can't have / \\ %% ? # :");
+        reply_fail_text(req, ERR_BAD_REQUEST, "a service account name must not contain any of / \\ %% ? # :");
     else
         api_propose(req, "user.service",
                     api_with_body(req, json_pack("{s:s, s:b, s:b}", "name", name, "create",

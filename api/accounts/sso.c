@@ -54,9 +54,8 @@ static void redirect_started(struct http_request *req, enum err e, const struct 
                              const struct sso_start *start)
 {
     if (e) {
-        log_warn("auth", "request %s: the provider does not answer as it should: %s", req->id,
-                 why_text(why, e));
-        reply_fail_text(req, ERR_UNAVAILABLE, "the provider can't be used at the moment");
+        log_warn("auth", "request %s: unexpected response from the provider: %s", req->id, why_text(why, e));
+        reply_fail_text(req, ERR_UNAVAILABLE, "the provider is temporarily unavailable");
         return;
     }
     struct redirect *r = arena_alloc(&req->arena, sizeof *r);
@@ -173,11 +172,10 @@ static void taken(struct http_request *req, enum err e, const struct why *why, j
         return;
     }
     if (json_integer_value(json_object_get(result, "id")) != c->attempt.provider.id)
-        e = fail(&text, ERR_UNAUTHORIZED, "the sign-in was begun with another provider");
+        e = fail(&text, ERR_UNAUTHORIZED, "the sign-in was started with a different provider");
     else if (strcmp(url, c->url) != 0 || !provider_allows_callback(&c->attempt.provider, url))
         e = fail(&text, ERR_UNAUTHORIZED,
-                 "callback_url is not the one that the sign-in was begun with, or "
-                 "not allowed any more");
+                 "callback_url differs from the one that started the sign-in, or is no longer allowed");
     if (e) {
         sso_fail(req, e, &text);
         return;
@@ -207,7 +205,7 @@ void auth_callback_post(struct http_request *req)
     } else if (!p->enabled) {
         sso_fail(req, fail(&why, ERR_UNAUTHORIZED, "the provider is not enabled"), &why);
     } else if (!browser_began(req, c->state)) {
-        sso_fail(req, fail(&why, ERR_UNAUTHORIZED, "the sign-in was begun in another browser"), &why);
+        sso_fail(req, fail(&why, ERR_UNAUTHORIZED, "the sign-in was started in a different browser"), &why);
     } else {
         auth_propose(req, "sso.take", json_pack("{s:s}", "state", sso_state_hash(&req->arena, c->state)),
                      taken, NULL);

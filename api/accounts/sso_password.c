@@ -72,8 +72,8 @@ static void refuse(struct http_request *req)
     struct why why = { "" };
     sso_fail(req,
              fail(&why, ERR_UNAUTHORIZED,
-                  c->unreachable ? "a provider can't be asked at the moment"
-                                 : "no provider takes this name and password"),
+                  c->unreachable ? "a sign-in provider is temporarily unavailable"
+                                 : "no provider accepted this user name and password"),
              &why);
 }
 
@@ -90,8 +90,8 @@ static void answered(struct http_request *req, enum err e, const struct why *why
         sso_fail(req, e, why);
     } else {
         c->unreachable = c->unreachable || e != ERR_UNAUTHORIZED;
-        log_warn("auth", "request %s: %s does not sign '%s' in: %s", req->id, c->attempt.provider.type,
-                 c->given.name, why_text(why, e));
+        log_warn("auth", "request %s: provider %s did not sign in '%s': %s", req->id,
+                 c->attempt.provider.type, c->given.name, why_text(why, e));
         ask(req);
     }
 }

@@ -37,15 +37,16 @@ static enum err replaced_read(struct http_request *req, const json_t *body, cons
     struct token_use use = { 0 };
     struct token old;
     if (!asked->replaces)
-        return overlap ? fail_input(why, "overlap", "'overlap' needs 'replaces', the id of a token") : OK;
+        return overlap ? fail_input(why, "overlap",
+                                    "'overlap' requires 'replaces', the id of the token to replace")
+                       : OK;
     if (token_get(r, &req->arena, user, asked->replaces, &old, NULL) || old.revoked || old.family)
-        return fail_input(why, "replaces", "'replaces': there is no token '%.70s'", asked->replaces);
+        return fail_input(why, "replaces", "'replaces': token '%.70s' not found", asked->replaces);
     (void)token_use_get(r, &req->arena, user, old.id, &use);
     if (!use.scope)
-        return fail_input(
-            why, "replaces",
-            "'replaces': an earlier release made this token, so its repositories are not known; make "
-            "a new token and revoke the old one");
+        return fail_input(why, "replaces",
+                          "'replaces': this token was created by an earlier release, so its repositories are "
+                          "unknown; create a new token and revoke the old one");
     asked->label = old.label;
     asked->scope = *use.scope ? use.scope : NULL;
     asked->days = old.expires_ms ? (old.expires_ms - old.created_ms + DAY / 2) / DAY : DAYS_FOR_EVER;

@@ -61,7 +61,7 @@ void trust_rules_put(struct http_request *req)
     struct why why;
     enum err e = name_valid(name)
                      ? typed_name_check(name, &why)
-                     : fail(&why, ERR_BAD_REQUEST, "the name of a trust rule can't have / \\ %% ? # :");
+                     : fail(&why, ERR_BAD_REQUEST, "a trust rule name must not contain any of / \\ %% ? # :");
 
     if (e || (e = trust_rule_read(req, req->call->body, &args, warnings, &why))) {
         reply_refuse(req, e, &why);
@@ -131,7 +131,7 @@ static void exchange_body(struct http_request *req, char *data, size_t size, enu
     else if (!asked.token ||
              (type && strcmp(type, TOKEN_TYPE "id_token") != 0 && strcmp(type, TOKEN_TYPE "jwt") != 0))
         exchange_refuse(req, "invalid_request",
-                        "'subject_token' must be the job's token, of the type " TOKEN_TYPE "id_token");
+                        "'subject_token' must be the CI job's token, of type " TOKEN_TYPE "id_token");
     else
         trust_exchange(req, &asked, on_exchanged);
 }

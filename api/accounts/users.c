@@ -135,7 +135,7 @@ static enum err put_check(struct http_request *req, const char *name, const json
     const char *password = *ret_password = pass ? pass : json_string_at(body, "password");
     bool keeps_type = !type || (old && strcmp(type, old->provider) == 0);
     if (!name_valid(name))
-        return fail(why, ERR_BAD_REQUEST, "not a user name");
+        return fail(why, ERR_BAD_REQUEST, "invalid user name");
     if (!keeps_type && strcmp(type, "plain") != 0 && strcmp(type, "local") != 0)
         return fail_input(why, "type", "'type' must be \"plain\"");
     if (!password && !old && !json_flag_at(body, "password_at_old_server"))
@@ -270,7 +270,8 @@ void users_password(struct http_request *req)
     bool own = strcmp(req->params[0], principal_of(req)->name) == 0;
     const char *old = json_string_at(body, "old_pass"), *next = json_string_at(body, "new_pass");
     if (session && !own)
-        reply_fail_text(req, ERR_BAD_REQUEST, "\"session\" is for one's own password");
+        reply_fail_text(req, ERR_BAD_REQUEST,
+                        "\"session\" can only be used when you change your own password");
     else
         password_change(req, req->params[0], old, next, password_ready, session ? req : NULL);
 }

@@ -105,12 +105,11 @@ static void affected_answer(struct search_job *j)
     json_object_set_new(answer, "hasMore", json_boolean(has_more));
     /* Older clients do not know `unchecked`, but show warnings. */
     if (!f->sees_all_repos)
-        reply_warn(j->req,
-                   "this answer covers only the hosted repositories and proxies that your roles name; "
-                   "others can be affected too");
+        reply_warn(j->req, "this result covers only the hosted repositories and proxies listed in your "
+                           "roles; others may be affected too");
     else if (!f->problems && !f->has_campaign && json_object_size(f->gaps.unseen_names))
-        reply_warn(j->req, "this name was never seen here; write an image without its repository, and a "
-                           "module without its subfolders");
+        reply_warn(j->req, "this registry has never seen this name; specify an image without its repository, "
+                           "and a module without its subfolders");
     reply_json(j->req, 200, answer);
 }
 

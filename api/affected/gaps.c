@@ -48,17 +48,19 @@ static void name_gaps(struct affected *f)
                     !f->totals[LIST_RUNNING];
 
     if (json_array_size(f->problems))
-        gap_add(f, "questions", "%s could not be read",
+        gap_add(f, "questions", "%s could not be parsed",
                 count_text(f, (int64_t)json_array_size(f->problems), "question"));
     if (unseen)
         gap_add(f, "names", "%s %s, so check the spelling: %s", count_text(f, (int64_t)unseen, "name"),
-                f->sees_all_repos ? "never seen here" : "not stored in your repositories",
+                f->sees_all_repos ? "never seen by this registry" : "not stored in your repositories",
                 names_text(f, f->gaps.unseen_names));
     if (is_empty && !f->problems && json_object_size(f->named) && json_object_size(f->gaps.other_versions))
         gap_add(f, "versions", "only other versions were seen: %s", names_text(f, f->gaps.other_versions));
     if (json_object_size(f->gaps.odd_versions))
-        gap_add(f, "odd_versions", "versions that fit no range, so ask for all versions of the package: %s",
-                names_text(f, f->gaps.odd_versions));
+        gap_add(
+            f, "odd_versions",
+            "versions that cannot be compared with a range (query all versions of the package instead): %s",
+            names_text(f, f->gaps.odd_versions));
 }
 
 /* Related records can be about another flaw, so they are named and not merged. */
@@ -86,10 +88,11 @@ static void record_gaps(struct affected *f)
         json_object_set_new(related, text, json_null());
     }
     if (json_object_size(related))
-        gap_add(f, "related", "related records, so ask for each: %s",
+        gap_add(f, "related", "related advisories (query each one separately): %s",
                 json_keys_text(f->arena, related, RECORDS_SHOWN));
     else if (!advisory_relations_ready(f->reader))
-        gap_add(f, "related", "related records, which are kept when the cluster has finished its upgrade");
+        gap_add(f, "related",
+                "related advisories, which are only recorded once the cluster upgrade is finished");
     if (json_object_size(left_out))
         gap_add(f, "entries", "these parts of the advisory: %s", names_text(f, left_out));
 }
@@ -104,7 +107,7 @@ static void quiet_source_gaps(struct affected *f, const json_t *outdated)
         if (!advisory_source_is_quiet(&source) || json_has_text(outdated, source.name))
             continue;
         const char *name = f->sees_sources ? source.name : url_mask(f->arena, source.name);
-        gap_add(f, "sources", "the source %s has no record after %s, and may be a frozen mirror", name,
+        gap_add(f, "sources", "the source %s has no advisories newer than %s and may be a stale mirror", name,
                 date_text(f, source.newest_ms));
     }
 }
@@ -115,13 +118,14 @@ static void source_gaps(struct affected *f)
     size_t i;
 
     if (json_object_size(f->gaps.unchecked_families))
-        gap_add(f, "ecosystems", "no source of advisories and no scan covers these packages: %s",
+        gap_add(f, "ecosystems", "these packages are not covered by any advisory source or scan: %s",
                 json_keys_text(f->arena, f->gaps.unchecked_families, SIZE_MAX));
     if (json_object_size(f->gaps.scanned_families))
-        gap_add(f, "scans", "only scans cover the packages of %s, and the oldest knows no advisory after %s",
+        gap_add(f, "scans",
+                "%s packages are covered only by scans, and the oldest scan includes no advisories after %s",
                 names_text(f, f->gaps.scanned_families), date_text(f, f->gaps.oldest_scan_ms));
     if (json_object_size(f->gaps.ids_without_cve))
-        gap_add(f, "ids", "findings for which the scanner has named no CVE, so ask for each: %s",
+        gap_add(f, "ids", "scanner findings without a CVE id (query each one separately): %s",
                 names_text(f, f->gaps.ids_without_cve));
     const json_t *outdated = advisory_sources_outdated(f->reader, f->arena);
     json_array_foreach (outdated, i, url) {
@@ -133,8 +137,8 @@ static void source_gaps(struct affected *f)
     quiet_source_gaps(f, outdated);
     if (json_object_size(f->gaps.hosted_repos))
         gap_add(f, "hosted",
-                "hosted packages with the same name and version may be copies or your own (%s stored, %s, in "
-                "%s); ask for the package to see who has them",
+                "hosted packages with the same name and version, which may be copies or your own packages "
+                "(%s stored, %s, in %s); query the package to see who has them",
                 count_text(f, f->totals[LIST_HOSTED], "version"),
                 f->sees_downloads ? count_text(f, f->gaps.hosted_downloads, "download") : "downloads hidden",
                 names_text(f, f->gaps.hosted_repos));
@@ -167,10 +171,10 @@ static void archive_gaps(struct affected *f)
     bool lacks_deleted = f->sees_downloads && f->sees_all_repos && json_is_object(f->period) &&
                          contents_may_lack_downloaded(f->reader, FILES_COUNTED_MAX);
     if (json_object_size(counts))
-        gap_add(f, "archives", "code that is bundled in the packages without an SBOM in %s%s",
-                names_text(f, counts), lacks_deleted ? ", and in deleted versions" : "");
+        gap_add(f, "archives", "code bundled in packages without an SBOM in %s%s", names_text(f, counts),
+                lacks_deleted ? ", and in deleted versions" : "");
     else if (lacks_deleted)
-        gap_add(f, "archives", "code that was bundled in deleted versions that somebody has downloaded");
+        gap_add(f, "archives", "code bundled in versions that were downloaded and later deleted");
 }
 
 static void content_gaps(struct affected *f)
@@ -178,7 +182,7 @@ static void content_gaps(struct affected *f)
     const struct affected_gaps *gaps = &f->gaps;
 
     if (!f->are_contents_ready)
-        gap_add(f, "upgrade", "not all stored files have been read by this release yet");
+        gap_add(f, "upgrade", "some stored files have not been analyzed by this release yet");
     if (gaps->images)
         gap_add(f, "images", "%s with unknown contents; run `pantera scan`",
                 count_text(f, gaps->images, "image"));
@@ -186,18 +190,19 @@ static void content_gaps(struct affected *f)
         gap_add(f, "platforms", "%s with a platform whose contents are unknown; run `pantera scan`",
                 count_text(f, gaps->platforms, "image"));
     if (gaps->images_without_base)
-        gap_add(f, "bases", "%s whose SBOM lists no package of a base image; run `pantera scan`",
+        gap_add(f, "bases", "%s whose SBOM lists no base image packages; run `pantera scan`",
                 count_text(f, gaps->images_without_base, "image"));
     if (gaps->unscannable)
-        gap_add(f, "artifacts",
-                "%s that no scanner can read: charts, files, build caches or images with "
-                "layers on another server",
-                count_text(f, gaps->unscannable, "artifact"));
+        gap_add(
+            f, "artifacts",
+            "%s that cannot be scanned: charts, files, build caches or images with layers on another server",
+            count_text(f, gaps->unscannable, "artifact"));
     if (gaps->deleted_images)
-        gap_add(f, "deleted", "%s with unknown contents, pulled before the deletion",
+        gap_add(f, "deleted", "%s with unknown contents, pulled before deletion",
                 count_text(f, gaps->deleted_images, "deleted image"));
     if (gaps->files)
-        gap_add(f, "files", "%s of packages, unread or unreadable", count_text(f, gaps->files, "file"));
+        gap_add(f, "files", "%s in packages, not analyzed yet or unreadable",
+                count_text(f, gaps->files, "file"));
     if (gaps->dropped)
         gap_add(f, "components", "%s without a package URL, in the SBOMs of %s",
                 count_text(f, gaps->dropped, "component"), count_text(f, gaps->dropped_images, "version"));
@@ -210,11 +215,11 @@ static void download_gaps(struct affected *f)
     json_t *nodes = json_in(f->arena, json_object());
 
     if (!f->sees_downloads) {
-        gap_add(f, "downloads", "downloads, because you lack 'read' of api_download_permissions");
+        gap_add(f, "downloads", "downloads, because you lack 'read' in api_download_permissions");
         return;
     }
     if (!json_is_object(f->period)) {
-        gap_add(f, "downloads", "downloads, whose record begins when the cluster has finished its upgrade");
+        gap_add(f, "downloads", "downloads, which are only recorded once the cluster upgrade is finished");
         return;
     }
     gap_add(f, "period", "downloads before %s and after %s", json_get_text(f->period, "from"),
@@ -235,7 +240,7 @@ static void fleet_gaps(struct affected *f)
     size_t count = json_array_size(f->inventory_problems);
 
     if (f->inventories && !f->sees_fleet) {
-        gap_add(f, "agents", "what is running, because you lack 'read' of api_agent_permissions");
+        gap_add(f, "agents", "running workloads, because you lack 'read' in api_agent_permissions");
         return;
     }
     const char *by_tag = f->inventories ? agent_without_digests(f->reader, f->arena) : NULL;
@@ -245,10 +250,11 @@ static void fleet_gaps(struct affected *f)
                 "no digests",
                 by_tag);
     for (size_t i = 0; i < count && i < AGENTS_SHOWN; i++)
-        gap_add(f, "agents", "what is running now, because %s",
+        gap_add(f, "agents", "currently running workloads, because %s",
                 json_string_value(json_array_get(f->inventory_problems, i)));
     if (count > AGENTS_SHOWN)
-        gap_add(f, "agents", "what is running now at %s with an outdated inventory; see `pantera agent list`",
+        gap_add(f, "agents",
+                "currently running workloads on %s with an outdated inventory; see `pantera agent list`",
                 count_text(f, (int64_t)(count - AGENTS_SHOWN), "more agent"));
 }
 
@@ -264,10 +270,10 @@ void affected_gaps_describe(struct affected *f)
     download_gaps(f);
     fleet_gaps(f);
     if (!f->sees_all_repos)
-        gap_add(f, "rights", "the hosted repositories and proxies that your roles do not name");
+        gap_add(f, "rights", "hosted repositories and proxies that are not listed in your roles");
     if (json_object_size(f->closed_groups))
-        gap_add(f, "access", "packages that you get through %s, because you lack 'read' on the members",
+        gap_add(f, "access", "packages served through %s, because you lack 'read' on the members",
                 names_text(f, f->closed_groups));
     else if (!f->sees_all_repos && !f->job->repo_count)
-        gap_add(f, "access", "all packages, because you may read no repository");
+        gap_add(f, "access", "all packages, because you have no read access to any repository");
 }

@@ -40,8 +40,8 @@ static enum err advisory_read(struct affected *f, const char *id, struct why *wh
     advisory_left_out(f->reader, id, mentions);
     if (!found.count && !is_in_scans && !json_object_size(mentions))
         return fail(why, ERR_NOT_FOUND,
-                    "there is no advisory '%.60s' in the imported data or in a scan; name a package with its "
-                    "format, as in FORMAT:PACKAGE@VERSION",
+                    "advisory '%.60s' not found in the imported data or in any scan; to query a package, use "
+                    "FORMAT:PACKAGE@VERSION",
                     id);
     json_array_append_new(f->advisories, json_string(id));
     for (unsigned i = 0; found.count && i < found.items->id_count; i++)
@@ -69,15 +69,16 @@ static enum err campaign_read(struct affected *f, const char *name, const char *
     const json_t *member;
 
     if (versions)
-        return fail_input(why, "versions", "a campaign has its own versions; leave out 'versions'");
+        return fail_input(why, "versions",
+                          "'versions' cannot be used with a campaign, which defines its own versions");
     enum err e = campaign_name_read(f->arena, typed_trim(f->arena, name), &filter.campaign, why);
     if (e != OK)
         return e;
     if (!f->sees_sources)
-        return fail(why, ERR_NOT_FOUND, "campaigns are visible only with api_cooldown_permissions: read");
+        return fail(why, ERR_NOT_FOUND, "viewing campaigns requires api_cooldown_permissions: read");
     const json_t *members = threat_count(f->reader, f->arena, CAMPAIGN_MEMBERS, &filter);
     if (!json_array_size(members))
-        return fail(why, ERR_NOT_FOUND, "no report, indicator or block names the campaign '%s'",
+        return fail(why, ERR_NOT_FOUND, "no report, indicator or block refers to the campaign '%s'",
                     filter.campaign);
     f->has_campaign = true;
     json_array_foreach (members, i, member) {
@@ -112,9 +113,9 @@ static enum err question_read(struct affected *f, const char *question, const ch
     if (strncasecmp(question, CAMPAIGN_PREFIX, strlen(CAMPAIGN_PREFIX)) == 0)
         return campaign_read(f, question + strlen(CAMPAIGN_PREFIX), versions, why);
     if (strncasecmp(question, "sha256:", strlen("sha256:")) == 0)
-        return fail(why, ERR_BAD_REQUEST, "a digest needs its image, written as FORMAT:IMAGE@DIGEST");
+        return fail(why, ERR_BAD_REQUEST, "a digest requires an image name; use FORMAT:IMAGE@DIGEST");
     if (!names_format && versions)
-        return fail_input(why, "versions", "'versions' needs a package, written as FORMAT:PACKAGE");
+        return fail_input(why, "versions", "'versions' requires a package; use FORMAT:PACKAGE");
     if (!names_format)
         return advisory_read(f, typed_trim(f->arena, question), why);
     enum err e = component_question_read(f->arena, question, versions, &asked, why);

@@ -53,8 +53,8 @@ static const char *part_due_reason(const struct due_search *s, const struct cont
     if (contents_part_lacks_base(h, part))
         return CONTENTS_NO_BASE;
     if (pull_rules_need_scans(&s->pull_rules, h->repo_id))
-        return "pulls are refused until it is scanned";
-    return s->wants_vulnerabilities ? "no scanner has looked for vulnerabilities" : NULL;
+        return "pulls are rejected until it is scanned";
+    return s->wants_vulnerabilities ? "it has not been scanned for vulnerabilities" : NULL;
 }
 
 static void on_image(const struct contents_holder *h, void *arg)
@@ -129,7 +129,7 @@ void scans_due_get(struct http_request *req)
 
     if (repo && !has_images(req, repo)) {
         reply_fail_text(req, ERR_NOT_FOUND,
-                        "'%.100s' is no hosted repository or proxy of images that you may read", repo);
+                        "'%.100s' is not a hosted or proxy image repository that you can read", repo);
         return;
     }
     struct search_job *j = search_job_within_reach(req);
@@ -251,7 +251,8 @@ static void on_chunk(struct http_request *req, const void *data, size_t size, en
         e = ERR_UNAVAILABLE;
     upload->size += size;
     if (e != OK)
-        reply_fail_text(req, e, "the report has not arrived whole; it may have %zu bytes", route->body_limit);
+        reply_fail_text(req, e, "the report was not received completely; the size limit is %zu bytes",
+                        route->body_limit);
     if (e != OK || size)
         return;
     struct scan_reading *s = task_new(sizeof *s, req, NULL);
@@ -286,7 +287,7 @@ void scans_put(struct http_request *req)
     if (!may_everywhere(req)) /* the report holds for every copy of the image */
         return;
     if (!is_digest(req->params[0], "sha256:", 64) && !is_digest(req->params[0], "sha512:", 128)) {
-        reply_fail_text(req, ERR_NOT_FOUND, "expected the digest of a manifest: sha256: and 64 hex digits");
+        reply_fail_text(req, ERR_NOT_FOUND, "expected a manifest digest: sha256: followed by 64 hex digits");
         return;
     }
     struct scan_upload *upload = req->context = arena_alloc(&req->arena, sizeof *upload);

@@ -79,7 +79,7 @@ const char *artifacts_path(struct http_request *req, const char *text, enum arti
             n = 0;
     }
     if ((kind != PATH_ROOT_TOO && !path[1]) || !n) {
-        reply_fail_input(req, "path", "'path' must name %s", kind == PATH_FILE ? "a file" : "a folder");
+        reply_fail_input(req, "path", "'path' must refer to %s", kind == PATH_FILE ? "a file" : "a folder");
         return NULL;
     }
     return path + 1;
@@ -149,7 +149,7 @@ static const char *marker_read(struct http_request *req, bool *ret_given)
     name = base64_decode(&req->arena, text, strlen(text), &n);
     slash = name ? strchr(name, '/') : NULL;
     if (!name || !n || n != strlen(name) || !utf8_valid(name, n) || slash == name || (slash && slash[1])) {
-        reply_fail_input(req, "marker", "'marker' is not one of this API's");
+        reply_fail_input(req, "marker", "invalid 'marker'; use the value from the previous page");
         return NULL;
     }
     return name;
@@ -411,8 +411,8 @@ static enum err internal_check(struct http_request *req, const struct repo *repo
     if (*path == '.') /* no list shows the server's own folders */
         return fail(why, ERR_NOT_FOUND, "'%.200s' not found", path);
     return fail(why, ERR_CONFLICT,
-                "'%.100s' is internal, and packages would break without it: delete the version instead, or "
-                "send \"force\": true",
+                "'%.100s' is an internal file, and deleting it would break packages; delete the version "
+                "instead, or send \"force\": true",
                 path);
 }
 
@@ -435,8 +435,8 @@ static void delete_unless_part(struct http_request *req, enum err e, const char 
     else if (whole)
         reply_refuse(req,
                      fail(&why, ERR_CONFLICT,
-                          "%.100s lists this file and would break without it: delete that first, or send "
-                          "\"force\": true",
+                          "%.100s references this file and would break without it; delete that first, or "
+                          "send \"force\": true",
                           whole),
                      &why);
     else
@@ -470,7 +470,9 @@ static void delete_body(struct http_request *req, json_t *body, bool tree)
         return;
     if (json_flag_at(body, "force") && write_policy_protects_tags(json_object_get(repo->config, "repo")))
         reply_fail_text(req, ERR_FORBIDDEN,
-                        "'force' could break an image, and '%.100s' has protect_immutable_tags", repo->name);
+                        "'force' is not allowed, because it could break an image and '%.100s' has "
+                        "protect_immutable_tags enabled",
+                        repo->name);
     else if (json_flag_at(body, "force"))
         format_remove(req, repo, path, tree, reply_changed);
     else

@@ -97,11 +97,12 @@ void artifacts_download_direct(struct http_request *req)
     enum err e = auth_signed(worker_of(req)->auth, req, token ? token : "", &why);
 
     if (!e && !may_part(principal_of(req), name, REPO_READ))
-        e = fail(&why, ERR_FORBIDDEN, "who made the download token may not read this repository any more");
+        e = fail(&why, ERR_FORBIDDEN,
+                 "the creator of this download token no longer has read access to the repository");
     if (!e &&
         (!(repo = registry_repo(worker_of(req)->registry, name)) ||
          repo->id != principal_of(req)->only->repo_id || !(principal_of(req)->only->methods & req->method)))
-        e = fail(&why, ERR_UNAUTHORIZED, "the download token is for another request");
+        e = fail(&why, ERR_UNAUTHORIZED, "the download token was issued for a different request");
     if (e)
         reply_refuse(req, e, &why);
     else if (artifacts_part(req, REPO_READ))

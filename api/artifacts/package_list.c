@@ -194,8 +194,7 @@ static enum err page_in_order_read(struct package_listing *l, struct why *why)
         struct member_row m = { .member_id = l->members[i] };
         while (package_next(l->reader, l->arena, m.member_id, l->prefix, &m.row)) {
             if (++read > SORTED_MAX)
-                return fail_input(why, "sort",
-                                  "More than %d packages cannot be sorted. Filter them by a prefix.",
+                return fail_input(why, "sort", "Cannot sort more than %d packages. Filter them by a prefix.",
                                   SORTED_MAX);
             if (row_is_shown(l, &m))
                 ranking_add(l, &all, &m);

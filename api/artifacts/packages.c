@@ -22,8 +22,9 @@ static const struct format *format_asked(struct http_request *req, enum repo_act
     if (able && repository_kind(repo) == REPO_LOCAL && strcmp(format->name, req->params[0]) == 0)
         return format;
     reply_refuse(req,
-                 fail_input(&why, repo->name, "'%.100s' is of type '%.40s', which can't do this", repo->name,
-                            repo->type),
+                 fail_input(&why, repo->name,
+                            "repository '%.100s' is of type '%.40s', which does not support this operation",
+                            repo->name, repo->type),
                  &why);
     return NULL;
 }

@@ -51,12 +51,12 @@ static enum err marker_read(struct search_job *j, const char *marker)
     if (!marker || !*marker)
         return OK;
     if (q->sort == SEARCH_BY_RELEVANCE)
-        return fail_input(&j->why, "marker", "'marker' needs sort=name, version or created_at");
+        return fail_input(&j->why, "marker", "'marker' requires sort=name, version or created_at");
     text = base64_decode(&j->arena, marker, strlen(marker), &size);
     if (text && size > 2 && text[0] == '0' + (int)q->sort && text[1] == '.')
         q->after.doc = strtoll(text + 2, &key, 10);
     if (q->after.doc <= 0 || *key != '.')
-        return fail_input(&j->why, "marker", "'marker' must come from an answer with the same 'sort'");
+        return fail_input(&j->why, "marker", "'marker' must come from a response with the same 'sort'");
     q->after.key = q->sort == SEARCH_BY_CREATED ? "" : key + 1;
     return OK;
 }
@@ -282,9 +282,10 @@ void search_get(struct http_request *req)
         return;
     }
     if (page.page * page.size > SEARCH_OFFSET) {
-        reply_fail_text(req, ERR_BAD_REQUEST,
-                        "page * size is more than %d: narrow the query, or sort it and follow 'marker'",
-                        SEARCH_OFFSET);
+        reply_fail_text(
+            req, ERR_BAD_REQUEST,
+            "page * size exceeds %d; narrow the query, or sort the results and page with 'marker'",
+            SEARCH_OFFSET);
         return;
     }
     if (!(j = search_job_within_reach(req)))

@@ -89,14 +89,13 @@ static const char *why_no_uploads(struct http_request *req, const struct repo *r
                                   const struct repo *target)
 {
     if (repository_kind(repo) == REPO_PROXY)
-        return "A proxy takes no uploads. Publish to a hosted repository; a group serves both at one "
-               "address.";
+        return "A proxy does not accept uploads. Publish to a hosted repository; a group can serve both at "
+               "one URL.";
     if (repository_kind(target) == REPO_GROUP)
-        return "This group takes no uploads. Publish to one of its hosted members, or ask an administrator "
-               "to "
-               "name that member in the group's setting upload_to.";
+        return "This group does not accept uploads. Publish to one of its hosted members, or ask an "
+               "administrator to set the group's upload_to to that member.";
     if (target != repo && !may_part(principal_of(req), target->name, REPO_WRITE))
-        return "You are not allowed to write to the hosted member that takes this group's uploads.";
+        return "You do not have write access to the hosted member that receives this group's uploads.";
     return NULL;
 }
 
@@ -208,7 +207,7 @@ void artifacts_setup(struct http_request *req)
     struct pull_place place = place_of(req, repo);
     place.own = about.hosted != NULL;
     if (format_setup(&req->arena, &place, &about, &clients, &why)) {
-        reply_fail_text(req, ERR_INTERNAL, "the table of set-up texts cannot be read");
+        reply_fail_text(req, ERR_INTERNAL, "cannot read the client configuration snippets");
         return;
     }
     reply_json(req, 200,

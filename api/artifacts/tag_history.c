@@ -59,7 +59,7 @@ void tag_history_get(struct http_request *req)
         return;
     if (!*type_versions(repo->type)) {
         reply_fail_text(req, ERR_NOT_FOUND,
-                        "only the tags of images have a history, and '%.100s' is of type %s", repo->name,
+                        "tag history is only available for images, and '%.100s' is of type %s", repo->name,
                         repo->type);
         return;
     }

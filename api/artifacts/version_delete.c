@@ -141,11 +141,10 @@ static void tag_deletion_explain(struct http_request *req, const struct repo *re
         artifact_get(worker_of(req)->reader, &req->arena, repo->id, path, &tag) != OK)
         return;
     hex_encode(tag.digests.sha256, sizeof tag.digests.sha256, hex);
-    reply_warn(
-        req,
-        "deleting a tag keeps its image, which can still be pulled by digest and counts for the quota. "
-        "To delete the image with all its tags, run: pantera package delete %s %s sha256:%s",
-        repo->name, tag.name, hex);
+    reply_warn(req,
+               "deleting a tag keeps its image, which can still be pulled by digest and counts toward the "
+               "quota. To delete the image with all its tags, run: pantera package delete %s %s sha256:%s",
+               repo->name, tag.name, hex);
 }
 
 static void remove_unless_part(struct http_request *req, enum err e, const char *whole)
@@ -154,7 +153,7 @@ static void remove_unless_part(struct http_request *req, enum err e, const char 
 
     if (!e && whole)
         e = fail(&why, ERR_CONFLICT,
-                 "%.100s lists this version and would break without it: delete that first", whole);
+                 "%.100s references this version and would break without it; delete that first", whole);
     on_removed(req, e, &why);
 }
 

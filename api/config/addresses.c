@@ -52,10 +52,10 @@ enum err addresses_unmask(struct arena *a, json_t *items, const json_t *stored, 
             continue;
         json_t *candidates = mask_candidates(a, url, items, stored);
         if (json_array_size(candidates) != address_count(items, url))
-            return fail_input(why, "url",
-                              "'url' is masked, and this server cannot tell which address %.100s stands for: "
-                              "give the whole address",
-                              url);
+            return fail_input(
+                why, "url",
+                "'url' is masked, and the server cannot tell which URL %.100s stands for; send the full URL",
+                url);
         json_object_set(item, "url", json_array_get(candidates, 0));
     }
     return OK;

@@ -120,7 +120,7 @@ void config_plan_post(struct http_request *req)
 
     if (meta_reader_schema(worker->reader) < V0_5) { /* an older leader has other rules than this node */
         reply_refuse(
-            req, fail(&why, ERR_CONFLICT, "plans need the cluster version 0.5.0; finish the upgrade first"),
+            req, fail(&why, ERR_CONFLICT, "plans require cluster version 0.5.0; finish the upgrade first"),
             &why);
         return;
     }
@@ -130,7 +130,8 @@ void config_plan_post(struct http_request *req)
     }
     if (!is_preview && !may_change_objects(req->principal)) {
         fail(&why, ERR_FORBIDDEN,
-             "no permission: you can change no object; a preview needs 'read' in 'api_config_permissions'");
+             "no permission: you cannot change any object, and a preview requires 'read' in "
+             "'api_config_permissions'");
         reply_refuse(req, ERR_FORBIDDEN, &why);
         return;
     }

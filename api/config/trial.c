@@ -59,19 +59,19 @@ static enum err trial_dispatch(struct http_request *req, struct meta_draft *draf
                                json_t *body, struct why *why)
 {
     if (api_route_find(req, why) != OK || query_check(&req->arena, req->query, why) != OK)
-        return fail(why, ERR_BAD_REQUEST, "no endpoint has this method and path");
+        return fail(why, ERR_BAD_REQUEST, "no endpoint matches this method and path");
     const struct api_route *route = req->route;
     const json_t *description = openapi_input(route->name);
     const char *object = json_string_at(description, "object");
 
     if (!object)
-        return fail(why, ERR_BAD_REQUEST, "a plan can only change objects of the configuration");
+        return fail(why, ERR_BAD_REQUEST, "a plan can only change configuration objects");
     if (is_preview && preview_enter(req, object, why) != OK)
         return ERR_FORBIDDEN;
     if (!may(req->principal, route->permission))
         return refusal(req->principal, route->permission, why);
     if (body && json_dumpb(body, NULL, 0, JSON_COMPACT) > route->body_limit)
-        return fail(why, ERR_TOO_BIG, "the body may have %zu bytes", route->body_limit);
+        return fail(why, ERR_TOO_BIG, "the request body exceeds the limit of %zu bytes", route->body_limit);
     input_dispatch_trial(req, description, body, draft);
     return OK;
 }

@@ -74,10 +74,10 @@ static enum err entry_read(struct arena *a, const json_t *item, size_t i, struct
     const char *digest = json_get_text(item, "digest");
 
     if (*digest && !is_digest(digest, "sha256:", 64) && !is_digest(digest, "sha512:", 128))
-        return fail(why, ERR_BAD_REQUEST,
-                    "'workloads[%zu].digest' must be \"sha256:\" and 64 hex digits; leave it out if it is "
-                    "not known",
-                    i);
+        return fail(
+            why, ERR_BAD_REQUEST,
+            "'workloads[%zu].digest' must be \"sha256:\" followed by 64 hex digits; omit it if it is unknown",
+            i);
     *ret = (struct inventory_entry){ .namespace = arena_strdup(a, json_get_text(item, "namespace")),
                                      .kind = arena_strdup(a, json_get_text(item, "kind")),
                                      .name = arena_strdup(a, json_get_text(item, "name")),
@@ -115,7 +115,7 @@ static enum err report_read(struct inventory_upload *u, const json_t *report, st
 
     if (count != (json_int_t)size)
         return fail(why, ERR_BAD_REQUEST,
-                    "the report is partial: 'count' is %lld, but 'workloads' has %zu entries. The stored "
+                    "the report is incomplete: 'count' is %lld, but 'workloads' has %zu entries. The stored "
                     "inventory is unchanged",
                     (long long)count, size);
     u->hash = arena_strdup(a, json_get_text(report, "hash"));
@@ -133,7 +133,7 @@ static enum err body_read(struct inventory_upload *u, struct why *why)
 
     buf_free(&u->body);
     if (!report)
-        return fail(why, ERR_BAD_REQUEST, "malformed JSON in line %d, column %d: %s", error.line,
+        return fail(why, ERR_BAD_REQUEST, "malformed JSON at line %d, column %d: %s", error.line,
                     error.column, json_error_reason(&error));
     enum err e = report_check(u, report, why);
     if (e == OK)
@@ -302,7 +302,8 @@ static void on_chunk(struct http_request *req, const void *data, size_t size, en
     if (e == OK && size)
         e = buf_add(&u->body, data, size);
     if (e != OK) {
-        reply_fail_text(req, e, "the inventory has not arrived whole; it may have %zu bytes", u->body.limit);
+        reply_fail_text(req, e, "the inventory was not received completely; the size limit is %zu bytes",
+                        u->body.limit);
     } else if (size == 0) {
         u->is_on_pool = true;
         work_submit_upload((struct work_input){ .parsed = u->body.length }, &u->work, &worker_of(req)->loop,
@@ -328,7 +329,7 @@ void agents_inventory_put(struct http_request *req)
 
     if (e == OK && (agent_get(w->reader, &req->arena, req->params[0], &agent, NULL) != OK ||
                     strcmp(agent.account, principal_of(req)->name) != 0))
-        e = fail(&why, ERR_NOT_FOUND, "this account has no agent with this id; register the agent again");
+        e = fail(&why, ERR_NOT_FOUND, "agent not found in this account; register the agent again");
     if (e != OK) {
         reply_refuse(req, e, &why);
         return;

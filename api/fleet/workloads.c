@@ -127,16 +127,16 @@ void image_workloads_get(struct http_request *req)
     if (!repo)
         return;
     if (!*package) {
-        reply_fail_missing(req, "package", "'package' must name an image");
+        reply_fail_missing(req, "package", "'package' must be an image name");
         return;
     }
     if (!*type_versions(repo->type) || repository_kind(repo) == REPO_GROUP) {
-        reply_fail_text(req, ERR_BAD_REQUEST, "'%.100s' is not a hosted repository or a proxy of images",
+        reply_fail_text(req, ERR_BAD_REQUEST, "'%.100s' is not a hosted or proxy image repository",
                         repo->name);
         return;
     }
     if (!artifacts_reach_has_name(&req->arena, req->reach, repo, package)) {
-        reply_fail_text(req, ERR_NOT_FOUND, "the repository has no image '%.100s'", package);
+        reply_fail_text(req, ERR_NOT_FOUND, "image '%.100s' not found in the repository", package);
         return;
     }
     listing_start(req,

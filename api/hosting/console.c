@@ -28,9 +28,9 @@ static void console_require(struct flow *f)
 {
     if (!f->config->console)
         flow_error(f, ERR_NOT_IMPLEMENTED,
-                   "the console is switched off; to allow shells in services, set meta.hosting.console");
+                   "the console is disabled; set meta.hosting.console to allow shells in services");
     if (!f->req)
-        flow_error(f, ERR_CLOSED, "the client is gone");
+        flow_error(f, ERR_CLOSED, "the client disconnected");
 }
 
 /* --- replicas --- */
@@ -136,7 +136,7 @@ static void ticket_issue(struct flow *f)
     char expires_at[32];
 
     if (!pod)
-        flow_error(f, ERR_CONFLICT, "replica %d is not running; console/replicas lists those that are",
+        flow_error(f, ERR_CONFLICT, "replica %d is not running; see console/replicas for the running ones",
                    index);
     tickets_prune(f);
     if (flow_is_stopped(f))
@@ -176,7 +176,7 @@ enum err console_authorize(struct http_request *req, const json_t *ticket, struc
     if (!request_current(req))
         return fail(why, ERR_NOT_CURRENT, "%s", err_text(ERR_NOT_CURRENT));
     if (!only || only->repo_id != NO_REPOSITORY || strcmp(only->path, text_at(ticket, "service_id")) != 0)
-        return fail(why, ERR_UNAUTHORIZED, "your sign-in has expired or was revoked");
+        return fail(why, ERR_UNAUTHORIZED, "your session has expired or was revoked");
     if (level < PROJECT_OPERATOR)
         return fail(why, ERR_FORBIDDEN, "you no longer have the role 'operator' in the project");
     return OK;
@@ -199,7 +199,8 @@ static void ticket_redeem(struct flow *f)
         return;
     if (!handshake_accept(f->req))
         flow_error(f, ERR_BAD_REQUEST,
-                   "this route needs a WebSocket (version 13); a proxy must pass the Upgrade header on");
+                   "this endpoint requires a WebSocket (version 13); make sure that any proxy forwards the "
+                   "Upgrade header");
 
     const char *name = ticket_object_name(f, input_text(f, f->input, "ticket", ""));
     json_t *ticket = record_of(f, object_get(f, CONFIG_MAPS, f->config->build_namespace, name));

@@ -26,7 +26,7 @@ json_t *deploy_key_get(struct flow *f, const char *reference)
     json_t *secret = object_get(f, SECRETS, f->config->build_namespace, secret_name(f, reference));
 
     if (!secret)
-        flow_error(f, ERR_NOT_FOUND, "the project has no deploy key '%.100s'", reference);
+        flow_error(f, ERR_NOT_FOUND, "deploy key '%.100s' not found in the project", reference);
     return secret;
 }
 
@@ -60,7 +60,8 @@ static void deploy_key_store(struct flow *f)
 
     const json_t *keys = objects_list(f, SECRETS, f->config->build_namespace, selector_of(f, "deploy-key"));
     if (json_array_size(keys) >= KEYS_MAX)
-        flow_error(f, ERR_CONFLICT, "the project has %d deploy keys; delete one first", KEYS_MAX);
+        flow_error(f, ERR_CONFLICT, "the project has reached the limit of %d deploy keys; delete one first",
+                   KEYS_MAX);
     object_apply(f, secret);
     flow_reply(f, 200,
                json_pack("{s:s, s:s, s:s, s:s}", "id", reference, "name", name, "kind", "SshDeployKey",

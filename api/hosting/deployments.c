@@ -33,7 +33,7 @@ json_t *deployment_get(struct flow *f)
         object_get(f, CONFIG_MAPS, f->config->build_namespace, deployment_object_name(f, f->item));
 
     if (strcmp(text_at(record_of(f, deployment), "service_id"), id_of(f)) != 0)
-        flow_error(f, ERR_NOT_FOUND, "there is no deployment '%s.%s'", id_of(f), f->item);
+        flow_error(f, ERR_NOT_FOUND, "deployment '%s.%s' not found", id_of(f), f->item);
     return flow_is_stopped(f) ? NULL : deployment;
 }
 
@@ -107,7 +107,7 @@ static json_t *from_last_image(struct flow *f, const json_t *source)
         strchr(text_at(deployment_serving(f, deployments_list(f)), "artifact.image"), '/');
 
     if (!after_host)
-        flow_error(f, ERR_CONFLICT, "the service has no healthy deployment to repeat");
+        flow_error(f, ERR_CONFLICT, "the service has no healthy deployment to redeploy");
     return json_pack("{s:s}", "image", after_host ? image_pin(f, after_host + 1) : "");
 }
 

@@ -75,7 +75,7 @@ static const char *hostname_read(struct flow *f, const json_t *value)
         flow_error(f, ERR_BAD_REQUEST,
                    "a domain must be a host name such as shop.example.com, without a port or a wildcard");
     else if (is_panteras_host(f, hostname))
-        flow_error(f, ERR_CONFLICT, "%.200s is an address of Pantera itself", hostname);
+        flow_error(f, ERR_CONFLICT, "%.200s is one of Pantera's own addresses", hostname);
     else if (owner && strcmp(owner, f->project) != 0)
         flow_error(f, ERR_CONFLICT, "%.200s is reserved for another project", hostname);
     return hostname;
@@ -239,11 +239,11 @@ static const char *challenge_check(struct flow *f, const json_t *domain)
         return flow_printf(f, "could not fetch %s: %s", url, unreachable);
     if (number_at(response, "status") == 404 && !project_of_host(f, text_at(domain, "hostname")))
         return flow_printf(f,
-                           "%s answered 404; serve the token there, or ask an administrator to add the "
+                           "%s returned 404; serve the token there, or ask an administrator to add the "
                            "domain to meta.hosting.domains",
                            url);
     if (number_at(response, "status") != 200)
-        return flow_printf(f, "%s answered %d", url, (int)number_at(response, "status"));
+        return flow_printf(f, "%s returned %d", url, (int)number_at(response, "status"));
     if (strcspn(body, "\r\n") != strlen(token) || strncmp(body, token, strlen(token)) != 0)
         return flow_printf(f, "%s did not return the challenge token", url);
     return NULL;
@@ -259,7 +259,7 @@ static void challenge_find(struct flow *f)
     const json_t *claim = f->project ? claim_get(f, domain_id(f, hostname)) : NULL;
     if (!claim || !object_is_ours(f, claim, "domain") ||
         strcmp(text_at(record_of(f, claim), "challenge_token"), f->item) != 0)
-        flow_error(f, ERR_NOT_FOUND, "there is no such challenge for this host");
+        flow_error(f, ERR_NOT_FOUND, "challenge not found for this host");
 }
 
 static void challenge_respond(struct flow *f)

@@ -134,7 +134,7 @@ static void refusal_report(struct flow *f, const char *image, const json_t *resp
     else if (status == 403)
         flow_error(f, ERR_FORBIDDEN, "the image is not allowed: %s", message);
     else
-        flow_error(f, ERR_UPSTREAM, "the image could not be checked: %s answered %d %s", registry_url(f),
+        flow_error(f, ERR_UPSTREAM, "the image could not be checked: %s returned %d %s", registry_url(f),
                    status, message);
 }
 

@@ -23,8 +23,8 @@ void input_allow(struct flow *f, const json_t *object, const char *known_fields)
 json_t *input_value(struct flow *f, const json_t *object, const char *key, json_type type)
 {
     static const char *const descriptions[] = {
-        [JSON_OBJECT] = "an object",       [JSON_ARRAY] = "an array",     [JSON_STRING] = "a string",
-        [JSON_INTEGER] = "a whole number", [JSON_TRUE] = "true or false",
+        [JSON_OBJECT] = "an object",   [JSON_ARRAY] = "an array",     [JSON_STRING] = "a string",
+        [JSON_INTEGER] = "an integer", [JSON_TRUE] = "true or false",
     };
     json_t *value = json_object_get(object, key);
 
@@ -161,10 +161,11 @@ static json_t *image_source_read(struct flow *f, const json_t *source)
 
     input_allow(f, source, "type image registry_id image_ref credential");
     if (input_value(f, source, "credential", JSON_STRING))
-        flow_error(f, ERR_BAD_REQUEST,
-                   "an image has no 'credential'; add a registry to the project and set 'registry_id'");
+        flow_error(
+            f, ERR_BAD_REQUEST,
+            "'credential' is not supported for images; add a registry to the project and set 'registry_id'");
     if (*image ? *registry || *reference : !*registry || !*reference)
-        flow_error(f, ERR_BAD_REQUEST, "'source' needs either 'image', or 'registry_id' and 'image_ref'");
+        flow_error(f, ERR_BAD_REQUEST, "'source' requires either 'image', or 'registry_id' and 'image_ref'");
     return json_pack("{s:s, s:s, s:n, s:s?, s:s?}", "type", "external_image", "image", image, "credential",
                      "registry_id", *registry ? registry : NULL, "image_ref", *reference ? reference : NULL);
 }
@@ -182,7 +183,7 @@ json_t *input_source(struct flow *f, const json_t *object)
         return read;
     }
     if (strcmp(type, "upload") != 0)
-        flow_error(f, ERR_BAD_REQUEST, "'source' needs a 'type': external_image, git or upload");
+        flow_error(f, ERR_BAD_REQUEST, "'source' requires a 'type': external_image, git or upload");
     input_allow(f, source, "type");
     return flow_json(f, json_pack("{s:s}", "type", "upload"));
 }

@@ -28,13 +28,14 @@ static const char *schedule_translate(struct flow *f, const char *schedule)
         return schedule;
     if (count < SCHEDULE_FIELDS + 1 || strcmp(fields[0], "0") != 0 || (rest && *rest) ||
         (count > SCHEDULE_FIELDS + 1 && strcmp(fields[SCHEDULE_FIELDS + 1], "*") != 0)) {
-        flow_error(
-            f, ERR_BAD_REQUEST,
-            "'schedule' must have five fields, such as \"30 2 * * *\"; Kubernetes has no seconds or years");
+        flow_error(f, ERR_BAD_REQUEST,
+                   "'schedule' must have five fields, such as \"30 2 * * *\"; Kubernetes does not support "
+                   "seconds or years");
         return "";
     }
     if (strpbrk(fields[SCHEDULE_FIELDS], "0123456789"))
-        flow_error(f, ERR_BAD_REQUEST, "in a 'schedule' with seconds, name the days of the week: Mon-Fri");
+        flow_error(f, ERR_BAD_REQUEST,
+                   "in a 'schedule' with seconds, use names for the days of the week, such as Mon-Fri");
     return flow_printf(f, "%s %s %s %s %s", fields[1], fields[2], fields[3], fields[4], fields[5]);
 }
 
@@ -60,8 +61,8 @@ static json_t *settings_read(struct flow *f)
     input_check_identity(f);
     if (strcmp(text_at(source, "type"), "external_image") != 0)
         flow_error(f, ERR_BAD_REQUEST,
-                   "a job needs a 'source' of the type external_image; it can use an image that a service's "
-                   "deployment has built");
+                   "a job requires a 'source' of type external_image; it can use an image built by a "
+                   "service's deployment");
     return flow_json(f, json_pack("{s:O?, s:O?, s:O?, s:s?, s:I}", "source", source, "run_as_user",
                                   input_run_as_user(f), "command", command_read(f), "schedule",
                                   *schedule ? schedule : NULL, "max_retries",
@@ -115,7 +116,7 @@ json_t *cron_job_get(struct flow *f)
     json_t *cron_job = object_get(f, CRON_JOBS, f->namespace, f->name);
 
     if (!object_is_ours(f, cron_job, "job"))
-        flow_error(f, ERR_NOT_FOUND, "there is no job '%s'", id_of(f));
+        flow_error(f, ERR_NOT_FOUND, "job '%s' not found", id_of(f));
     return flow_is_stopped(f) ? NULL : cron_job;
 }
 

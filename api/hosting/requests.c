@@ -144,7 +144,7 @@ static void reader_enter(struct flow_result *result, const void *unused)
     arena_on_release(&result->flow->arena, reader_leave, NULL);
     if (atomic_fetch_add(&readers, 1) >= READERS_MAX)
         result->err =
-            fail(&result->why, ERR_TOO_MANY, "too many callers are reading access logs; retry soon");
+            fail(&result->why, ERR_TOO_MANY, "too many clients are reading access logs; retry shortly");
     flow_resume(result);
 }
 
@@ -181,7 +181,7 @@ static void requests_list(struct flow *f)
     service_get(f);
     if (!f->config->access_log_namespace)
         flow_error(f, ERR_NOT_IMPLEMENTED,
-                   "requests come from Traefik's access log; ask an administrator to set "
+                   "listing requests requires Traefik's access log; ask an administrator to set "
                    "meta.hosting.access_log_namespace");
     search.domains = domains_list(f);
     flow_await(f, "reader", reader_enter, NULL);

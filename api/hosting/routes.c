@@ -62,7 +62,7 @@ void subject_read(struct flow *f, enum subject subject, const char *id)
     char *project = arena_strdup(&f->arena, id);
 
     if (subject == SUBJECT_DEPLOYMENT && !key_is_valid(f->item = last_part(project)))
-        flow_error(f, ERR_NOT_FOUND, "there is no deployment '%.100s'", id);
+        flow_error(f, ERR_NOT_FOUND, "deployment '%.100s' not found", id);
     if (subject != SUBJECT_PROJECT && !name_is_valid(f->name = last_part(project)))
         flow_error(f, ERR_NOT_FOUND, "'%.100s' was not found; an id has the form PROJECT.NAME", id);
     f->project = project;
@@ -99,9 +99,10 @@ void subject_authorize(struct flow *f, enum project_level need)
     if (!request_current(f->req))
         flow_error(f, ERR_NOT_CURRENT, "%s", err_text(ERR_NOT_CURRENT));
     else if (f->level == PROJECT_NOBODY)
-        flow_error(f, ERR_NOT_FOUND, "there is no project '%.100s'", f->project);
+        flow_error(f, ERR_NOT_FOUND, "project '%.100s' not found", f->project);
     else if (f->level < need)
-        flow_error(f, ERR_FORBIDDEN, "this needs the role '%s' in the project", project_levels[need]);
+        flow_error(f, ERR_FORBIDDEN, "this action requires the role '%s' in the project",
+                   project_levels[need]);
     else if (!f->namespace)
         flow_error(f, ERR_CONFLICT,
                    "the project '%.64s' has no Kubernetes namespace; ask an administrator to add it to "

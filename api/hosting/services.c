@@ -92,7 +92,7 @@ static json_t *settings_read(struct flow *f)
     input_check_identity(f);
     if (wants_tls && !f->config->certificate_issuer)
         flow_error(f, ERR_BAD_REQUEST,
-                   "'tls_enabled' needs certificates; ask an administrator to set "
+                   "'tls_enabled' requires certificates; ask an administrator to set "
                    "meta.hosting.certificate_issuer");
     json_t *settings = flow_json(f, json_object());
     json_object_set(settings, "source", input_source(f, f->input));
@@ -136,7 +136,7 @@ static json_t *ports_of(struct flow *f, const json_t *settings)
 
         if (!is_udp && port == SERVICE_PORT && number_at(settings, "internal_port") != SERVICE_PORT)
             flow_error(f, ERR_BAD_REQUEST,
-                       "an endpoint cannot use TCP port 80, which leads to 'internal_port'");
+                       "an endpoint cannot use TCP port 80, which is forwarded to 'internal_port'");
         if (json_has_text(taken, name))
             continue;
         json_array_append_new(taken, json_string(name));
@@ -162,7 +162,7 @@ json_t *service_get(struct flow *f)
     json_t *service = object_get(f, SERVICES, f->namespace, f->name);
 
     if (!object_is_ours(f, service, "service"))
-        flow_error(f, ERR_NOT_FOUND, "there is no service '%s'", id_of(f));
+        flow_error(f, ERR_NOT_FOUND, "service '%s' not found", id_of(f));
     return flow_is_stopped(f) ? NULL : service;
 }
 

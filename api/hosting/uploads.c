@@ -32,7 +32,7 @@ void upload_check(struct flow *f, const char *id)
     if (!repo || session_find(f->worker->registry, &f->scratch, repo, id, &session) != OK ||
         strcmp(session.scope, scope_of(&f->scratch, f->name)) != 0)
         flow_error(f, ERR_NOT_FOUND,
-                   "the service has no such upload; it may have expired or been used, so upload it again");
+                   "upload not found; it may have expired or already been used, so upload it again");
 }
 
 static void on_discarded(enum err e, const struct why *why, void *result)
@@ -139,7 +139,8 @@ static void on_received(struct http_request *req, struct stage *stage, enum err 
         reply_fail(req, e, why);
     } else if (!repo || r->checked_bytes < sizeof zstd_magic) {
         stage_drop(stage);
-        reply_fail_text(req, repo ? ERR_BAD_REQUEST : ERR_NOT_FOUND, repo ? NOT_ZSTD : "the project is gone");
+        reply_fail_text(req, repo ? ERR_BAD_REQUEST : ERR_NOT_FOUND,
+                        repo ? NOT_ZSTD : "the project no longer exists");
     } else {
         struct transfer *t = transfer_begin(req, repo);
         t->stage = stage;
@@ -154,7 +155,7 @@ static void upload_admit(struct flow *f)
     service_get(f);
     builds_check_enabled(f);
     if (!registry_repo(f->worker->registry, f->project))
-        flow_error(f, ERR_NOT_FOUND, "the project is gone");
+        flow_error(f, ERR_NOT_FOUND, "the project no longer exists");
 }
 
 static void on_admitted(struct flow *f)

@@ -40,7 +40,7 @@ static bool admits_old_server(struct http_request *req)
 {
     if (may_everything(req->principal))
         return true;
-    reply_fail_text(req, ERR_FORBIDDEN, "no permission: naming the old server needs 'all_permission'");
+    reply_fail_text(req, ERR_FORBIDDEN, "no permission: setting the old server requires 'all_permission'");
     return false;
 }
 

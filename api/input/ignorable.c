@@ -108,7 +108,7 @@ static bool unknown_matters(struct input_check *c, const struct schema_member *u
     if (resembles_needed_key(&req->arena, unknown))
         return true;
     if (resembles_needed_key(&req->arena, &elsewhere)) {
-        fail(&c->check.why, ERR_BAD_REQUEST, "'%.60s' is not a key of the %s; send '%s' in the %s", key,
+        fail(&c->check.why, ERR_BAD_REQUEST, "'%.60s' is not valid in the %s; send '%s' in the %s", key,
              c->is_query ? "query" : "body", schema_key_meant(&req->arena, &elsewhere), other_part);
         return true;
     }
@@ -126,6 +126,6 @@ bool input_may_ignore(struct schema_check *check, const struct schema_member *me
         fail(&check->why, ERR_BAD_REQUEST, "'%.60s' is given more than once", member->key);
     if ((!is_known && !only_reads && unknown_matters(c, member)) || is_strict(c->req))
         return false;
-    reply_warn(c->req, "%s: %s", is_repeated ? "only the first value counts" : "ignored", check->why.text);
+    reply_warn(c->req, "%s: %s", is_repeated ? "only the first value is used" : "ignored", check->why.text);
     return true;
 }

@@ -105,8 +105,7 @@ void audit_get(struct http_request *req)
     api_page(req, 20, &page);
     if (!time_arg(req, "from", &query.from_ms) || !time_arg(req, "to", &query.to_ms)) {
         reply_fail_text(req, ERR_BAD_REQUEST,
-                        "from and to are milliseconds since 1970 or times like "
-                        "2026-01-31T12:00:00Z");
+                        "'from' and 'to' must be milliseconds since 1970 or times like 2026-01-31T12:00:00Z");
         return;
     }
     if (query.token_id && meta_reader_schema(worker_of(req)->reader) < V0_6)
@@ -178,7 +177,7 @@ void audit_verify_get(struct http_request *req)
 {
     if (atomic_exchange(&verifying, true)) {
         http_set_header(req, "Retry-After", "5");
-        reply_fail_text(req, ERR_TOO_MANY, "the log is being verified already; try again later");
+        reply_fail_text(req, ERR_TOO_MANY, "the audit log is already being verified; try again later");
         return;
     }
     struct verify *v = tether_new(sizeof *v);

@@ -149,7 +149,7 @@ void rate_limits_put(struct http_request *req)
     struct why why;
 
     if (user_get(worker_of(req)->reader, &req->arena, account, &user, NULL) != OK)
-        reply_refuse(req, fail(&why, ERR_NOT_FOUND, "there is no user or service account '%.100s'", account),
+        reply_refuse(req, fail(&why, ERR_NOT_FOUND, "user or service account '%.100s' not found", account),
                      &why);
     else
         settings_merge(req, ACCOUNT_LIMITS,
@@ -164,5 +164,5 @@ void rate_limits_delete(struct http_request *req)
     if (json_object_get(setting_now(worker_of(req)->reader, ACCOUNT_LIMITS), account))
         settings_merge(req, ACCOUNT_LIMITS, json_pack("{s:n}", account));
     else
-        reply_refuse(req, fail(&why, ERR_NOT_FOUND, "'%.100s' has no rate limit of its own", account), &why);
+        reply_refuse(req, fail(&why, ERR_NOT_FOUND, "'%.100s' has no custom rate limit", account), &why);
 }

@@ -72,14 +72,14 @@ void cluster_members_post(struct http_request *req)
         api_propose(req, "cluster.add", json_copy(req->call->body), answered);
     else
         reply_fail_input(req, "address",
-                         "'address' must be host:port; an IPv6 address in brackets: [fd00::1]:7070");
+                         "'address' must be host:port; put an IPv6 address in brackets, like [fd00::1]:7070");
 }
 
 void cluster_members_delete(struct http_request *req)
 {
     json_int_t id = api_id(req->params[0]);
     if (id < 1 || id > 1000000)
-        reply_fail_text(req, ERR_BAD_REQUEST, "a member's id is a number");
+        reply_fail_text(req, ERR_BAD_REQUEST, "the member id must be a number");
     else
         api_propose(req, "cluster.remove", json_pack("{s:I}", "id", id), answered);
 }

@@ -52,7 +52,7 @@ static int64_t job_of(struct http_request *req)
 
     if (id > 0)
         return id;
-    reply_fail_text(req, ERR_BAD_REQUEST, "a job's id is a number");
+    reply_fail_text(req, ERR_BAD_REQUEST, "the job id must be a number");
     return 0;
 }
 
@@ -65,7 +65,7 @@ void jobs_get(struct http_request *req)
     if (!id)
         return;
     if (job_get(worker_of(req)->reader, &req->arena, id, &row)) {
-        reply_refuse(req, fail(&why, ERR_NOT_FOUND, "there is no job %lld", (long long)id), &why);
+        reply_refuse(req, fail(&why, ERR_NOT_FOUND, "job %lld not found", (long long)id), &why);
         return;
     }
     json_t *job = job_json(req, &row);
@@ -105,7 +105,7 @@ static bool storage_exists(struct http_request *req, const char *name)
 
     if (alias_get(worker_of(req)->reader, &req->arena, 0, name, &row) == OK)
         return true;
-    reply_refuse(req, fail(&why, ERR_NOT_FOUND, "there is no storage '%.100s'", name), &why);
+    reply_refuse(req, fail(&why, ERR_NOT_FOUND, "storage '%.100s' not found", name), &why);
     return false;
 }
 
@@ -169,13 +169,14 @@ void restore_post(struct http_request *req)
 
     if (time && (!clock_parse_rfc3339(time, &time_ms) || !rfc3339_ms(time) || time_ms > clock_wall_ms()))
         reply_fail_input(req, "time",
-                         "'time' must be in the past, like 2026-03-22T10:00:00Z; mind the time zone");
+                         "'time' must be in the past, like 2026-03-22T10:00:00Z; check the time zone");
     else if (time && json_flag_at(body, "without_secrets"))
-        reply_fail_input(req, "time", "'time' needs the file cluster.key, because the log is sealed");
+        reply_fail_input(req, "time",
+                         "'time' requires the cluster.key file, because the backup log is encrypted");
     else if (!has_key && !json_flag_at(body, "without_secrets"))
-        reply_fail_missing(req, "secret_key",
-                           "'secret_key' is required: the content of the file cluster.key. Or send "
-                           "\"without_secrets\": true");
+        reply_fail_missing(
+            req, "secret_key",
+            "'secret_key' is required: send the contents of cluster.key, or set \"without_secrets\": true");
     else if (!is_dry_run && meta_unused(worker_of(req)->reader, &why))
         reply_refuse(req, ERR_CONFLICT, &why);
     else if (storage_exists(req, json_get_text(body, "storage")))
@@ -264,7 +265,7 @@ void backups_list(struct http_request *req)
     enum err e;
 
     if (!storage)
-        reply_fail_missing(req, "storage", "'storage' is required: the name of a storage");
+        reply_fail_missing(req, "storage", "'storage' is required: the name of the target storage");
     if (!storage || !storage_exists(req, storage))
         return;
     e = registry_store_open(worker_of(req), storage, &store, &why);

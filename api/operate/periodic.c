@@ -79,9 +79,9 @@ void periodic_list(struct http_request *req)
 
 void periodic_metrics(struct buf *b, struct meta_reader *r)
 {
-    (void)buf_puts(b,
-                   "# HELP pantera_periodic_failing 1: the last run of this periodic work failed, or hangs.\n"
-                   "# TYPE pantera_periodic_failing gauge\n");
+    (void)buf_puts(
+        b, "# HELP pantera_periodic_failing 1 if the last run of this periodic task failed or is stuck.\n"
+           "# TYPE pantera_periodic_failing gauge\n");
     for (unsigned i = 0; i < ROWS; i++) {
         struct periodic_state state;
         (void)periodic_state_get(r, rows[i].name, &state);

@@ -39,7 +39,7 @@ static enum err package_findings(struct http_request *req, const char *text, jso
     bool is_whole = strcmp(s.versions, "*") == 0;
     const char *version = is_whole ? NULL : version_single(a, package_rules(a, s.kind, s.key), s.versions);
     if (!is_whole && !version)
-        return fail_input(why, "package", "'package' takes one version or none, but not a range");
+        return fail_input(why, "package", "'package' can include a single version, but not a range");
     struct findings all = is_whole ? findings_of_package(r, a, s.kind, s.key)
                                    : findings_of_version(r, a, s.kind, s.key, version);
     *ret = json_pack("{s:o, s:b}", "items", findings_list(a, all, version), "has_data",

@@ -120,7 +120,8 @@ void advisory_preview_get(struct http_request *req)
         return;
     const struct repo *repo = registry_repo(worker_of(req)->registry, req->params[0]);
     if (repo && repository_kind(repo) == REPO_GROUP) {
-        reply_fail_text(req, ERR_BAD_REQUEST, "a group has no rule of its own; name one of its proxies");
+        reply_fail_text(req, ERR_BAD_REQUEST,
+                        "a group has no advisory rule of its own; specify one of its proxies");
         return;
     }
     struct search_job *j = search_job_new(req, (const char *const[]){ NULL });

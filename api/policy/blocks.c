@@ -91,8 +91,8 @@ static enum err epoch_check(const struct matching *m, struct why *why)
     if (!m->missed || m->has_plain_version)
         return OK;
     return fail_input(why, "versions",
-                      "'%.60s' has no epoch, so it misses the stored version %.60s; write %.*s: before each "
-                      "version in the range",
+                      "'%.60s' has no epoch, so it does not match the stored version %.60s; put %.*s: before "
+                      "each version in the range",
                       m->block->versions, m->missed, (int)strcspn(m->missed, ":"), m->missed);
 }
 
@@ -205,7 +205,7 @@ void blocks_get_one(struct http_request *req)
     if (block)
         reply_json(req, 200, block);
     else
-        reply_refuse(req, fail(&why, ERR_NOT_FOUND, "there is no block '%.40s'", req->params[0]), &why);
+        reply_refuse(req, fail(&why, ERR_NOT_FOUND, "block '%.40s' not found", req->params[0]), &why);
 }
 
 /* --- changes --- */
@@ -258,7 +258,7 @@ static bool package_resolve(struct http_request *req, json_t *args)
         return true;
     enum err e = format_written_subject(a, format, package, &subject, &why);
     if (!e && json_object_get(subject, "versions") && json_object_get(args, "versions"))
-        e = fail(&why, ERR_BAD_REQUEST, "the package URL already names a version; give it only once");
+        e = fail(&why, ERR_BAD_REQUEST, "the package URL already includes a version; specify it only once");
     if (!e)
         e = subject_check(req, subject, strncasecmp(package + strspn(package, " \t"), "pkg:", 4) == 0, &why);
     if (e)
@@ -329,8 +329,8 @@ static bool effect_check(struct http_request *req, const json_t *args)
     }
     if (m.namesake && !json_object_size(m.versions))
         reply_warn(req,
-                   "no stored file has the path '%s', so this block matches nothing yet; a block names a "
-                   "file by its whole path, such as '%s'",
+                   "no stored file has the path '%s', so this block matches nothing yet; use the file's full "
+                   "path, such as '%s'",
                    s.package, m.namesake);
     req->call->preview = json_in(&req->arena, json_pack("{s:s, s:s, s:s, s:I}", "format", s.kind, "package",
                                                         s.package, "versions", s.versions, "matches",
@@ -359,7 +359,7 @@ void blocks_put(struct http_request *req)
 
     for (const char *const *key = subject; shown && *key; key++)
         if (json_object_get(changes, *key)) {
-            reply_fail_input(req, *key, "'%s' cannot be changed; add another block", *key);
+            reply_fail_input(req, *key, "'%s' cannot be changed; add a new block instead", *key);
             return;
         }
     json_object_set_new(changes, "id", json_integer(id));

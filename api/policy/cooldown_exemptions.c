@@ -52,8 +52,7 @@ bool may_everywhere(struct http_request *req)
     if (may_repo_any(req->principal, REPO_READ))
         return true;
     fail(&why, ERR_FORBIDDEN,
-         "no permission: a change for all repositories takes 'read' on '*', which your "
-         "roles don't grant");
+         "no permission: a change for all repositories requires 'read' on '*', which your roles don't grant");
     reply_refuse(req, ERR_FORBIDDEN, &why);
     return false;
 }
@@ -96,10 +95,10 @@ static bool understood(struct http_request *req, const struct cooldown_exemption
         t.usable = !exemption_usable(&req->arena, type, e, &why);
     } else {
         format_each_type(type_try, &t);
-        fail_input(&why, e->package,
-                   "no format understands '%.60s' with the versions '%.60s'; write 1.2.3, "
-                   "1.* or >=1.2 <1.4.7",
-                   e->package, e->version);
+        fail_input(
+            &why, e->package,
+            "'%.60s' with the versions '%.60s' is not valid in any format; use 1.2.3, 1.* or >=1.2 <1.4.7",
+            e->package, e->version);
     }
     if (!t.usable)
         reply_refuse(req, ERR_BAD_REQUEST, &why);
@@ -148,7 +147,7 @@ void cooldown_exemptions_delete(struct http_request *req)
     if (!request_current(req))
         reply_fail(req, ERR_NOT_CURRENT, NULL);
     else if (i == count || !concerns(req->principal, &list[i]))
-        reply_fail_text(req, ERR_NOT_FOUND, "there is no exemption '%.40s'", text);
+        reply_fail_text(req, ERR_NOT_FOUND, "exemption '%.40s' not found", text);
     else if (repo_granted(req, list[i].repo))
         api_propose(req, "cooldown.unexempt",
                     json_pack("{s:I, s:s}", "id", id, "by", principal_of(req)->name), api_done_204);

@@ -106,7 +106,7 @@ static enum err malware_refuse(struct http_request *req, const struct repository
     if (s.reason)
         return fail_because(
             why, ERR_CONFLICT, CAUSE_MALWARE,
-            "this version is blocked as malware (%.100s), so its release needs a confirmation", s.reason);
+            "this version is blocked as malware (%.100s), so unblocking it requires confirmation", s.reason);
     return OK;
 }
 
@@ -213,10 +213,11 @@ void waivers_post(struct http_request *req)
     json_object_set_new(body, "advisory", json_string(advisory));
     struct findings found = findings_of_advisory(worker_of(req)->reader, &req->arena, advisory);
     if (repo && !type_is_proxy(row.type) && !has_rule(req, repo))
-        reply_fail_input(req, "repo", "'repo' must be a proxy, or have a rule for advisories or pulls");
+        reply_fail_input(req, "repo",
+                         "'repo' must be a proxy, or a repository with an advisory or pull rule");
     else if (found.count && found.items->is_malware)
         reply_fail_text(req, ERR_BAD_REQUEST,
-                        "a waiver does not lift the block of malware; release the version");
+                        "a waiver cannot lift a malware block; unblock the version instead");
     else
         api_propose(req, "waiver.add",
                     json_pack("{s:s, s:s*, s:s, s:I, s:s}", "advisory", advisory, "repo", repo, "reason",
@@ -235,7 +236,7 @@ void waivers_delete(struct http_request *req)
     for (; count && w->id != id; count--)
         w++;
     if (!count || (w->repo && !may_repo(principal_of(req), w->repo, REPO_READ)))
-        reply_refuse(req, fail(&why, ERR_NOT_FOUND, "there is no waiver '%.40s'", req->params[0]), &why);
+        reply_refuse(req, fail(&why, ERR_NOT_FOUND, "waiver '%.40s' not found", req->params[0]), &why);
     else if (w->repo || may_everywhere(req))
         api_propose(req, "waiver.remove",
                     json_pack("{s:I, s:s, s:s*}", "id", id, "advisory", w->advisory, "repo", w->repo),

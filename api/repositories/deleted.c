@@ -70,7 +70,7 @@ void deleted_get(struct http_request *req)
     if (!path)
         return;
     if (!marker_read(a, query_get(a, req->query, "marker"), &after)) {
-        reply_fail_input(req, "marker", "'marker' is not one of this API's");
+        reply_fail_input(req, "marker", "invalid 'marker'; use the value from the previous page");
         return;
     }
     unsigned count = deleted_copies(worker_of(req)->reader, a, repo->id, path, &after, ROWS, rows);
@@ -94,11 +94,13 @@ static enum err copy_choose(struct http_request *req, const struct repo *repo, c
 
     if (deleted_find(reader, a, repo->id, id, &copy) != OK ||
         (strcmp(copy.path, path) != 0 && strncmp(copy.path, folder, strlen(folder)) != 0))
-        return fail(why, ERR_NOT_FOUND, "no copy with the id %lld is kept at '%.150s'", (long long)id, path);
+        return fail(why, ERR_NOT_FOUND, "no deleted copy with id %lld found at '%.150s'", (long long)id,
+                    path);
     if (artifact_get(reader, a, repo->id, copy.path, &present) == OK &&
         memcmp(present.digests.sha256, copy.digests.sha256, sizeof copy.digests.sha256) != 0)
         return fail(why, ERR_CONFLICT,
-                    "'%.150s' exists with other content. Delete it, then restore this copy", copy.path);
+                    "'%.150s' already exists with different content. Delete it, then restore this copy",
+                    copy.path);
     bool is_default = strcmp(copy.path, path) == 0 &&
                       deleted_before(reader, a, repo->id, path, INT64_MAX, &newest) == OK && newest.id == id;
     if (!is_default) /* only an older copy has to wait for the end of an upgrade */

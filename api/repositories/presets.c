@@ -23,7 +23,7 @@ void presets_get(struct http_request *req)
     if (preset)
         reply_json(req, 200, preset);
     else
-        reply_refuse(req, fail(&why, ERR_NOT_FOUND, "there is no preset '%.100s'", req->params[0]), &why);
+        reply_refuse(req, fail(&why, ERR_NOT_FOUND, "preset '%.100s' not found", req->params[0]), &why);
 }
 
 void presets_put(struct http_request *req)
@@ -37,7 +37,7 @@ void presets_put(struct http_request *req)
     enum err e;
 
     if (!name_valid(req->params[0])) {
-        reply_fail_text(req, ERR_BAD_REQUEST, "the name of a preset must not contain any of / \\ %% ? # :");
+        reply_fail_text(req, ERR_BAD_REQUEST, "a preset name must not contain any of / \\ %% ? # :");
     } else if ((e = api_format_of(a, body, &format, &why))) {
         reply_fail(req, e, &why);
     } else if (remotes_understand(a, remotes, &why)) {

@@ -73,9 +73,9 @@ static enum err preset_read(struct http_request *req, struct quickstart *q, cons
     const json_t *preset = json_in(&req->arena, preset_get(worker_of(req)->reader, name));
 
     if (q->remotes)
-        return fail_input(why, "remotes", "give 'remotes' or 'preset', not both");
+        return fail_input(why, "remotes", "specify either 'remotes' or 'preset', not both");
     if (!preset)
-        return fail_input(why, name, "there is no preset '%.100s'", name);
+        return fail_input(why, name, "preset '%.100s' not found", name);
     if (strcmp(json_get_text(preset, "format"), q->format->name) != 0)
         return fail_input(why, name, "the preset '%.100s' is for %s, not for %s", name,
                           json_get_text(preset, "format"), q->format->name);
@@ -94,7 +94,7 @@ static enum err loops_check(struct http_request *req, const struct quickstart *q
     json_array_foreach (q->remotes, i, remote)
         if (strncmp(arena_printf(&req->arena, "%s/", json_get_text(remote, "url")), own, strlen(own)) == 0)
             return fail_input(why, "remotes",
-                              "%.100s is the address of the new group itself: name another upstream",
+                              "%.100s is the URL of the new group itself; specify a different upstream",
                               json_get_text(remote, "url"));
     return OK;
 }
@@ -120,7 +120,7 @@ static enum err quickstart_read(struct http_request *req, json_t *body, struct q
     if (q->remotes)
         return (e = remotes_understand(a, q->remotes, why)) ? e : loops_check(req, q, why);
     if (repository_get(worker_of(req)->reader, a, q->proxy, &proxy))
-        return fail_input(why, "remotes", "a new proxy needs an upstream: give 'remotes' or 'preset'");
+        return fail_input(why, "remotes", "a new proxy requires an upstream; specify 'remotes' or 'preset'");
     return OK;
 }
 

@@ -82,7 +82,7 @@ static void on_result(const struct trial_result *result, void *arg)
     bool corrected = strcmp(result->url, one->remote.url) != 0;
     const char *status = !result->problem ? "ok" : result->uncertain ? "unverified" : "failed";
     const char *message = corrected && !result->problem
-                              ? arena_printf(a, "the address of %s is %s", one->remote.url, result->url)
+                              ? arena_printf(a, "the correct URL for %s is %s", one->remote.url, result->url)
                               : result->message;
 
     one->result =
@@ -200,7 +200,7 @@ void remotes_test_post(struct http_request *req)
 
     type = type ? text_lower(&req->arena, type) : NULL;
     if (type && !format_of_type(type, NULL))
-        e = fail_input(&why, "type", "'type' must be a format, or a format with -proxy");
+        e = fail_input(&why, "type", "'type' must be a format name, optionally followed by -proxy");
     else if (name && !may(req->principal, PERM_REPO_UPDATE)) /* the test uses the repository's secrets */
         e = refusal(req->principal, PERM_REPO_UPDATE, &why);
     if (e)
@@ -230,8 +230,8 @@ static void missing_ends_warn(struct arena *a, const json_t *repo, json_t *warni
         const char *path = strchrnul(strstr(url, "://") + strlen("://"), '/');
         if (layout->expects_end && !strstr(path, layout->usual_end + 1))
             json_array_append_new(warnings,
-                                  json_sprintf("%s may be incomplete; such addresses usually end in %s", url,
-                                               layout->usual_end));
+                                  json_sprintf("%s may be incomplete; URLs for this format usually end in %s",
+                                               url, layout->usual_end));
     }
 }
 

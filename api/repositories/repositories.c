@@ -165,10 +165,10 @@ enum err repository_body_check(struct arena *a, const json_t *body, const char *
         return fail_missing(why, "type", "'type' is required and must be a string");
     format = format_of_type(type, NULL);
     if (!format)
-        return fail_input(why, type,
-                          "repository type '%.40s' is not supported: use one of %s, or one "
-                          "of them with -proxy or -group",
-                          type, format_types(a));
+        return fail_input(
+            why, type,
+            "repository type '%.40s' is not supported: use one of %s, optionally with -proxy or -group", type,
+            format_types(a));
     *ret_type = type;
     repository_understand(a, repo, format->fields);
     e = repository_check(repo, format->fields, why);
@@ -357,7 +357,7 @@ static enum err rename_check(struct http_request *req, const char *name, const c
     if (may_repo(req->principal, new_name, REPO_WRITE) || repository_get(r, &req->arena, name, &row) != OK)
         return OK;
     if (repository_get(r, &req->arena, new_name, &row) == OK)
-        return fail(why, ERR_CONFLICT, "Repository '%.100s' exists already", new_name);
+        return fail(why, ERR_CONFLICT, "Repository '%.100s' already exists", new_name);
     if (name_was_given_up(r, new_name))
         return fail(why, ERR_FORBIDDEN, "clients may still use the name '%.100s', so you need 'write' on it",
                     new_name);
@@ -369,13 +369,14 @@ static void name_uses_warn(struct http_request *req, const char *name, const cha
     struct name_uses uses = name_uses_count(worker_of(req)->reader, name, clock_wall_ms());
 
     if (uses.roles || uses.trust_rules || uses.tokens)
-        reply_warn(req, "rights on '%s' %s (roles: %u, trust rules: %u, limited tokens: %u)", name,
+        reply_warn(req, "permissions on '%s' %s (roles: %u, trust rules: %u, limited tokens: %u)", name,
                    consequence, uses.roles, uses.trust_rules, uses.tokens);
 }
 
 static void renamed(struct http_request *req, json_t *result)
 {
-    name_uses_warn(req, req->params[0], "stay with that name, and will apply to its next repository");
+    name_uses_warn(req, req->params[0],
+                   "stay with that name, and will apply to the next repository that uses it");
     name_uses_warn(req, json_string_at(req->call->body, "new_name"), "now apply to this repository");
     api_done_200(req, result);
 }

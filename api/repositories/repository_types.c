@@ -85,5 +85,5 @@ void repository_types_get(struct http_request *req)
     if (described)
         reply_json(req, 200, described);
     else
-        reply_fail_text(req, ERR_NOT_FOUND, "there is no repository type '%.60s'", req->params[0]);
+        reply_fail_text(req, ERR_NOT_FOUND, "unknown repository type '%.60s'", req->params[0]);
 }

@@ -24,8 +24,8 @@ static void on_preview(struct http_request *req, enum err e, const struct why *w
     if (meta_reader_schema(worker_of(req)->reader) < since)
         json_array_append_new(
             page->warnings,
-            json_sprintf("this preview holds from cluster version %s on. Until then, an older "
-                         "leader deletes by its own rules, also versions that are shown as kept",
+            json_sprintf("this preview is only accurate from cluster version %s. Until then, an older leader "
+                         "applies its own rules and may delete versions that are shown as kept",
                          release_for_schema(since)));
     const char *marker = page->last ? base64url_encode(&req->arena, page->last, strlen(page->last)) : NULL;
     int64_t next_ms =
@@ -55,9 +55,10 @@ void retention_get(struct http_request *req)
         return;
     marker = marker ? base64_decode(&req->arena, marker, strlen(marker), &size) : "";
     if (!marker)
-        reply_fail_input(req, "marker", "'marker' is not one of this API's");
+        reply_fail_input(req, "marker", "invalid 'marker'; use the value from the previous page");
     else if (rules && !may(req->principal, PERM_REPO_UPDATE))
-        reply_fail_text(req, ERR_FORBIDDEN, "trying other rules needs the permission to change repositories");
+        reply_fail_text(req, ERR_FORBIDDEN,
+                        "previewing other rules requires permission to change repositories");
     else if (rules && retention_check(draft ? draft : json_null(), &why))
         reply_fail(req, ERR_BAD_REQUEST, &why);
     else

@@ -67,7 +67,7 @@ static void sign_again(struct changing *c)
     if (repo)
         suite_sign_again(c->worker, repo, on_signed, c);
     else
-        on_signed(ERR_NOT_FOUND, &(struct why){ "the repository does not exist any more" }, c);
+        on_signed(ERR_NOT_FOUND, &(struct why){ "the repository no longer exists" }, c);
 }
 
 static struct changing *changing_new(struct http_request *req, const char *repo)
@@ -102,7 +102,7 @@ void signing_keys_post(struct http_request *req)
     if (passphrase && !imported) {
         reply_fail_input(
             req, "passphrase",
-            "'passphrase' needs a 'private_key': PEM, or the output of gpg --export-secret-keys --armor");
+            "'passphrase' requires a 'private_key': PEM, or the output of gpg --export-secret-keys --armor");
         return;
     }
     if (!api_repository(req, req->params[0], &row))

@@ -48,8 +48,7 @@ static void attempt_fail(const char *reason)
     if (rotation.change)
         log_warn("storage",
                  "the access key '%s' in meta.storage is not in use yet: %s. The storage 'default' keeps its "
-                 "present "
-                 "key, and this node will try again",
+                 "current key, and this node will try again",
                  new_key_id(), reason);
     attempt_end();
     rotation.is_due = true;
@@ -98,11 +97,11 @@ static void on_offered(struct proposal *p)
         storage_trial_start(&rotation.trial, rotation.worker, DEFAULT_STORAGE,
                             json_object_get(rotation.change, "config"), on_tested);
     } else {
-        log_warn("storage",
-                 "the access key '%s' in meta.storage is ignored, because the storage 'default' has had a "
-                 "newer key "
-                 "since. Update meta.storage, or return to this key with `pantera storage put default`",
-                 new_key_id());
+        log_warn(
+            "storage",
+            "the access key '%s' in meta.storage is ignored, because the storage 'default' now has a newer "
+            "key. Update meta.storage, or switch back to this key with `pantera storage put default`",
+            new_key_id());
         attempt_end();
     }
 }
@@ -165,10 +164,8 @@ void storage_settings_check(struct worker *w)
         storage_settings_tick(w);
     }
     if (!json_equal(stored, settings))
-        log_warn(
-            "main",
-            "meta.storage differs from the storage 'default'. After the first start, only a new access key "
-            "is taken from there. Change the storage with `pantera storage put default`, or set "
-            "meta.storage to its values");
+        log_warn("main", "meta.storage differs from the storage 'default'. After the first start, only "
+                         "access key changes in meta.storage are applied. Change the storage with `pantera "
+                         "storage put default`, or update meta.storage to match it");
     json_decref(stored);
 }

@@ -75,7 +75,7 @@ void storages_get(struct http_request *req)
     if (alias_get(worker_of(req)->reader, &req->arena, repo.id, name, &row) == OK)
         reply_json(req, 200, config_json(req, repo.id, &row));
     else
-        reply_refuse(req, fail(&why, ERR_NOT_FOUND, "there is no storage '%.100s'", name), &why);
+        reply_refuse(req, fail(&why, ERR_NOT_FOUND, "storage '%.100s' not found", name), &why);
 }
 
 void repo_storages_get(struct http_request *req)
@@ -114,11 +114,10 @@ static void on_tested(struct storage_trial *trial)
 
     if (t->req && trial->is_unsafe && !json_flag_at(t->req->call->query, "force")) {
         struct why why;
-        enum err e =
-            fail_because(&why, ERR_CONFLICT, CAUSE_TEST_FAILED,
-                         "the storage was not changed, because the new settings fail the test: %.130s. "
-                         "Use --force or ?force=true to save them anyway",
-                         trial->test.warnings[0]);
+        enum err e = fail_because(&why, ERR_CONFLICT, CAUSE_TEST_FAILED,
+                                  "the storage was not changed, because the new settings failed the test: "
+                                  "%.130s. Use --force or ?force=true to save anyway",
+                                  trial->test.warnings[0]);
         reply_fail(t->req, e, &why);
     } else if (t->req) {
         for (unsigned i = 0; i < trial->test.count; i++)
@@ -165,7 +164,7 @@ static enum err members_check(struct http_request *req, const char *store, struc
         return OK;
     return fail(why, ERR_CONFLICT,
                 "node %d was built without libs3, or is not running. Start it with a build that includes "
-                "libs3, or use the client builtin",
+                "libs3, or set the client to builtin",
                 member);
 }
 
@@ -175,7 +174,7 @@ static void put(struct http_request *req, int64_t repo_id, const char *name)
     json_t *body = req->call->body;
     struct why why = { "" };
     enum err e = name_valid(name) ? blob_store_check(body, !cluster_alone(worker_of(req)->cluster), &why)
-                                  : fail(&why, ERR_BAD_REQUEST, "not a valid alias name");
+                                  : fail(&why, ERR_BAD_REQUEST, "invalid alias name");
 
     if (e == OK)
         e = members_check(req, store, &why);

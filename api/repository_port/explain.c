@@ -207,7 +207,7 @@ static void explained(struct http_request *req, int status, const void *body, si
         policy_steps_add(req, asked, steps);
     const char *summary = readable(&req->arena, explain_summary(req, status, text, &asked->policy));
     if (asked->missing_right)
-        summary = arena_printf(&req->arena, "The request gets 404, and %s.", asked->missing_right);
+        summary = arena_printf(&req->arena, "The request returns 404, and %s.", asked->missing_right);
     req->explanation = NULL;
     reach_lift(req);
     req->error_form = NULL;
@@ -285,7 +285,7 @@ static enum err token_assume(struct http_request *req, struct asked *asked, stru
     struct token token;
 
     if (token_get(r, a, asked->user, asked->token, &token, why) != OK)
-        return fail(why, ERR_UNAUTHORIZED, "the user has no token with this id");
+        return fail(why, ERR_UNAUTHORIZED, "token not found for this user");
     if (token.revoked || (token.expires_ms && token.expires_ms <= clock_wall_ms()))
         return fail(why, ERR_UNAUTHORIZED, "the token %s", token.revoked ? "is revoked" : "has expired");
     token_use_get(r, a, asked->user, asked->token, &use);
@@ -343,9 +343,10 @@ void explain_get(struct http_request *req)
         user = principal_of(req)->name;
     bool is_other_user = user && strcmp(user, principal_of(req)->name) != 0;
     if (user && principal_of(req)->scope)
-        e = fail(&why, ERR_FORBIDDEN, "no permission: a limited token can ask only about itself");
+        e = fail(&why, ERR_FORBIDDEN, "no permission: a limited token can only explain its own requests");
     else if (is_other_user && !may_everything(principal_of(req)))
-        e = fail(&why, ERR_FORBIDDEN, "no permission: only an administrator can ask for another user");
+        e = fail(&why, ERR_FORBIDDEN,
+                 "no permission: only an administrator can explain another user's requests");
     if (e != OK) {
         reply_refuse(req, e, &why);
         return;
@@ -356,7 +357,7 @@ void explain_get(struct http_request *req)
     if (by_name)
         url = index_url(req, repository, package);
     if (!url || !*url || strlen(url) > LIMIT_PATH * 3) {
-        reply_fail_text(req, ERR_BAD_REQUEST, "'url' is required, or 'repository' and 'package'");
+        reply_fail_text(req, ERR_BAD_REQUEST, "either 'url', or 'repository' and 'package', is required");
         return;
     }
     asked = arena_alloc(&req->arena, sizeof *asked);

@@ -164,11 +164,12 @@ static void version_explain(struct inquiry *q)
     } else if (q->req->explanation->held_is_whole) {
         q->outcome->may_be_fetched = true;
         explain(q->req, "policy", q->member->name, EXPLAIN_PASSED,
-                "%s %s is not blocked: if the index lacks it, upstream does not list it", q->name, version);
+                "%s %s is not blocked; if it is missing from the index, the upstream does not list it",
+                q->name, version);
     } else {
         q->outcome->has_unknown_age = true;
         explain(q->req, "policy", q->member->name, EXPLAIN_SKIPPED,
-                "no block names %s %s, but the cooldown may hold it back: explain the URL of its file",
+                "no block matches %s %s, but it may be in cooldown; explain the URL of its file to check",
                 q->name, version);
     }
 }
@@ -185,8 +186,8 @@ static void on_block(const struct block *b, void *arg)
     if (stem.name && strcmp(stem.name, b->key) == 0 &&
         !range_blocks(package_rules(a, b->kind, b->key), b->versions, stem.versions))
         return;
-    explain(q->req, "policy", q->member->name, EXPLAIN_REFUSED, "block %lld holds back %s%s of %s: %s",
-            (long long)b->id, strcmp(b->versions, "*") == 0 ? "all versions" : "the versions ",
+    explain(q->req, "policy", q->member->name, EXPLAIN_REFUSED, "block %lld applies to %s%s of %s: %s",
+            (long long)b->id, strcmp(b->versions, "*") == 0 ? "all versions" : "versions ",
             strcmp(b->versions, "*") == 0 ? "" : b->versions, b->package, b->reason);
 }
 
@@ -205,8 +206,8 @@ static void package_explain(struct inquiry *q, const char *key)
     for (unsigned i = 0; i < refusals.count && i < STEPS_MAX; i++) {
         const struct advisory_refusal *f = &refusals.items[i];
         explain(q->req, "policy", q->member->name, EXPLAIN_REFUSED,
-                "the rule for advisories holds back the versions %s%s%s: %s", f->versions,
-                f->spared ? ", except " : "", f->spared ? f->spared : "", f->reason);
+                "the advisory rule blocks versions %s%s%s: %s", f->versions, f->spared ? ", except " : "",
+                f->spared ? f->spared : "", f->reason);
     }
     for (unsigned i = 0; i < q->held_count; i++)
         refusal_add(q, q->held[i].version, q->held[i].released_ms);

@@ -109,14 +109,15 @@ enum err explain_question_read(struct arena *a, struct explain_question *q, stru
         q->package = package;
         q->url = NULL;
     } else if (package) {
-        return fail(why, ERR_BAD_REQUEST, "this message is about '%.100s'; name the repository too", package);
+        return fail(why, ERR_BAD_REQUEST, "this message is about '%.100s'; specify the repository too",
+                    package);
     } else if (url) {
         q->url = word_read(a, url);
         if (!q->method)
             q->method = message_method(text, url);
     } else if (is_sentence(text)) {
         return fail(why, ERR_BAD_REQUEST,
-                    "found no URL and no package in this message; give the package's name");
+                    "no URL or package found in this message; specify the package name");
     }
     return OK;
 }
@@ -155,7 +156,7 @@ static enum err permission_explain(struct http_request *req, const struct repo *
     }
     if (!may_see(p, repo->name))
         return fail(why, ERR_FORBIDDEN,
-                    "no permission: it takes 'write' on the member that takes the group's uploads");
+                    "no permission: this requires 'write' on the member that receives the group's uploads");
     if (!may_part(p, repo->name, action))
         return refusal_repo(p, repo->name, true, action, why);
     for (const char **name = may_patterns(&req->arena, p, repo->name, action); *name; name++)
@@ -186,13 +187,13 @@ enum err explain_change(struct http_request *req, bool deletes, struct why *why)
     if (e != OK)
         return e;
     if (!deletes && repository_kind(repo) != REPO_LOCAL)
-        return fail(why, ERR_METHOD, "only hosted repositories and groups with 'upload_to' take uploads");
+        return fail(why, ERR_METHOD, "only hosted repositories and groups with 'upload_to' accept uploads");
     const char *policy = json_get_text(json_object_get(repo->config, "repo"), "write_policy");
     if (!deletes && strcmp(policy, "never") == 0)
         return fail(why, ERR_FORBIDDEN, "the repository has the write policy 'never'");
     explain(req, "storage", repo->name, EXPLAIN_SKIPPED,
-            "the change was not tried: its content, an existing version, a quota or read-only mode can still "
-            "stop it");
+            "the change was not attempted; it can still fail because of its content, an existing version, a "
+            "quota or read-only mode");
     return OK;
 }
 
@@ -215,7 +216,7 @@ const char *explain_missing_right(struct http_request *req, struct principal *ca
     struct principal unlimited = *subject;
     unlimited.scope = NULL;
     if (!may_see(&unlimited, repo))
-        return arena_printf(a, "the roles of '%s' grant no right on '%s'", subject->name, repo);
+        return arena_printf(a, "the roles of '%s' grant no permissions on '%s'", subject->name, repo);
     if (!may_see(subject, repo))
         return arena_printf(a, "the token's limits do not include '%s'", repo);
     if (may_repo(subject, repo, REPO_READ) || !may_part(subject, repo, REPO_READ))

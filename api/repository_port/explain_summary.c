@@ -21,11 +21,11 @@ static const char *contact_of(struct http_request *req)
 static const char *reason_text(const char *reason)
 {
     if (strcmp(reason, "TOO_YOUNG") == 0)
-        return "it is too young for the cooldown";
+        return "it is still in cooldown";
     if (strcmp(reason, "UNKNOWN_AGE") == 0)
-        return "the cooldown does not know its age";
+        return "its release date is unknown to the cooldown";
     if (strcmp(reason, "FROZEN") == 0)
-        return "it is newer than the freeze";
+        return "it was published after the freeze date";
     return reason;
 }
 
@@ -36,21 +36,21 @@ static const char *version_summary(struct http_request *req, const struct policy
     char date[32];
 
     if (o->is_stored && o->blocked_files)
-        return arena_printf(a, "%s is here, but %u of its files %s blocked; ask %s.", subject,
+        return arena_printf(a, "%s is stored here, but %u of its files %s blocked; contact %s.", subject,
                             o->blocked_files, o->blocked_files == 1 ? "is" : "are", contact_of(req));
     if (o->is_stored)
-        return arena_printf(a, "%s is here, and policy allows it.", subject);
+        return arena_printf(a, "%s is stored here, and policy allows it.", subject);
     if (o->refusals)
-        return arena_printf(a, "%s is blocked until %s (%s)%s; ask %s.", subject,
-                            o->until_ms ? clock_rfc3339(o->until_ms, date) : "somebody releases it",
+        return arena_printf(a, "%s is blocked until %s (%s)%s; contact %s.", subject,
+                            o->until_ms ? clock_rfc3339(o->until_ms, date) : "someone unblocks it",
                             reason_text(o->reason),
                             o->may_be_fetched ? ", unless another upstream has it" : "", contact_of(req));
     if (o->has_unknown_age)
-        return arena_printf(a, "The cooldown may hold %s back; explain the URL of its file, or ask %s.",
-                            subject, contact_of(req));
+        return arena_printf(a, "%s may be in cooldown; explain the URL of its file, or contact %s.", subject,
+                            contact_of(req));
     if (o->may_be_fetched)
-        return arena_printf(a, "Policy allows %s, so you get it if upstream has it.", subject);
-    return arena_printf(a, "%s is not published here; ask its publisher.", subject);
+        return arena_printf(a, "Policy allows %s, so it is available if the upstream has it.", subject);
+    return arena_printf(a, "%s has not been published here; contact its publisher.", subject);
 }
 
 static bool has_step(const struct explanation *e, const char *name, enum explain_verdict verdict)
@@ -66,14 +66,13 @@ static const char *error_summary(struct http_request *req, int status, const cha
     struct arena *a = &req->arena;
 
     if (status == 403 && has_step(req->explanation, "policy", EXPLAIN_REFUSED))
-        return arena_printf(a, "The request is refused: %s.", error); /* it has the end and the contact */
+        return arena_printf(a, "The request is rejected: %s.", error); /* it has the end and the contact */
     if (status == 404)
-        return arena_printf(a, "Nothing is found there (%s); check the name, or ask an administrator.",
-                            error);
+        return arena_printf(a, "Nothing was found (%s); check the name, or ask an administrator.", error);
     if (status == 429 || status >= 500)
-        return arena_printf(a, "The request fails at the moment (%s); try again, or ask an administrator.",
+        return arena_printf(a, "The request is currently failing (%s); try again, or ask an administrator.",
                             error);
-    return arena_printf(a, "The request is refused (%s); ask an administrator.", error);
+    return arena_printf(a, "The request is rejected (%s); ask an administrator.", error);
 }
 
 const char *explain_summary(struct http_request *req, int status, const char *error,
@@ -86,12 +85,13 @@ const char *explain_summary(struct http_request *req, int status, const char *er
     if (status >= 400)
         return error_summary(req, status, error);
     if (is_blocked)
-        return arena_printf(&req->arena,
-                            "Policy holds back versions of %s; name one to learn until when, or ask %s.",
-                            policy->asked.name, contact_of(req));
+        return arena_printf(
+            &req->arena,
+            "Policy blocks some versions of %s; specify a version to see for how long, or contact %s.",
+            policy->asked.name, contact_of(req));
     if (status)
         return "The request succeeds.";
     if (has_step(req->explanation, "permission", EXPLAIN_SKIPPED))
-        return "The roles allow this change only for some names, and the URL does not tell the name.";
-    return "The permissions allow this change, so the answer depends on what is sent.";
+        return "The roles allow this change only for some names, and the URL does not include the name.";
+    return "The permissions allow this change, so the result depends on the request's content.";
 }

@@ -155,7 +155,7 @@ static enum err number_header(const struct http_request *req, const char *name, 
     errno = 0;
     long long n = strtoll(text, &end, 10);
     if (*text < '0' || *text > '9' || *end || errno || n > 1ll << 53)
-        return fail(why, ERR_BAD_REQUEST, "%s is not a number", shown);
+        return fail(why, ERR_BAD_REQUEST, "%s must be a number", shown);
     *ret = n;
     return OK;
 }
@@ -167,7 +167,7 @@ static enum err digest_header(const struct http_request *req, const char *name, 
     if (!text || !*text)
         return OK;
     if (strlen(text) != 2 * size || !hex_decode(text, 2 * size, ret))
-        return fail(why, ERR_BAD_REQUEST, "%s is not %zu hexadecimal digits", name, 2 * size);
+        return fail(why, ERR_BAD_REQUEST, "%s must be %zu hexadecimal digits", name, 2 * size);
     *kinds |= kind;
     return OK;
 }
@@ -183,7 +183,7 @@ static enum err mode_header(const struct http_request *req, enum mode *ret, stru
             *ret = modes[i].mode;
             return OK;
         }
-    return fail(why, ERR_BAD_REQUEST, "X-Pantera-Checksum-Mode is VERIFY, STORE or NONE");
+    return fail(why, ERR_BAD_REQUEST, "X-Pantera-Checksum-Mode must be VERIFY, STORE or NONE");
 }
 
 static enum err flag_header(const struct http_request *req, const char *name, const char *shown, bool *ret,
@@ -193,7 +193,7 @@ static enum err flag_header(const struct http_request *req, const char *name, co
     *ret = text && strcasecmp(text, "true") == 0;
     if (*ret || !text || !*text || strcasecmp(text, "false") == 0)
         return OK;
-    return fail(why, ERR_BAD_REQUEST, "%s is true or false", shown);
+    return fail(why, ERR_BAD_REQUEST, "%s must be true or false", shown);
 }
 
 static enum err headers_read(struct http_request *req, struct import *i, struct why *why)
@@ -256,13 +256,13 @@ static enum err target_check(const struct repo *repo, const struct import *i, st
     enum format_caps cap;
     size_t n = strlen(i->path);
     if (!format_of_type(repo->type, &cap) || cap != FORMAT_LOCAL)
-        return fail(why, ERR_BAD_REQUEST, "'%.200s' is a %s: only hosted repositories can be imported to",
-                    repo->name, repo->type);
+        return fail(why, ERR_BAD_REQUEST, "'%.200s' is a %s; imports require a hosted repository", repo->name,
+                    repo->type);
     if (strcasecmp(i->type, repo->type) != 0 && (!named || strcmp(named->name, repo->format) != 0))
-        return fail(why, ERR_BAD_REQUEST, "'%.200s' is of type %s, not of X-Pantera-Repo-Type '%.60s'",
+        return fail(why, ERR_BAD_REQUEST, "'%.200s' is of type %s, but X-Pantera-Repo-Type is '%.60s'",
                     repo->name, repo->type, i->type);
     if (n == 0 || i->path[n - 1] == '/')
-        return fail(why, ERR_BAD_REQUEST, "an artifact's path can't be empty or end in '/'");
+        return fail(why, ERR_BAD_REQUEST, "the artifact path must not be empty or end in '/'");
     return format_find(repo->format)->importable ? format_find(repo->format)->importable(repo, i->path, why)
                                                  : OK;
 }
@@ -364,7 +364,7 @@ static void recorded(struct http_request *req, enum err e, const struct why *why
     int64_t size = i->size < 0 ? 0 : i->size;
     if (json_is_true(json_object_get(result, "other_file")))
         http_set_header(req, "Warning",
-                        "299 - \"the path has a file with other bytes, which gets no label\"");
+                        "299 - \"no label was set, because the file at this path has different content\"");
     if (e)
         import_fail(req, e, why, NULL);
     else if (json_is_true(json_object_get(result, "already")))
@@ -396,14 +396,14 @@ static enum err known_check(const struct import *i, struct why *why)
     const struct digest_values *a = &i->given, *b = &k->digests;
     unsigned both = i->mode == NONE ? 0 : a->kinds & b->kinds;
     if (strcmp(k->path, i->path) != 0 || k->metadata_only != i->metadata_only)
-        return fail(why, ERR_CONFLICT, "the idempotency key was used for another import");
+        return fail(why, ERR_CONFLICT, "the idempotency key was already used for a different import");
     if (k->replaced)
         return fail(why, ERR_CONFLICT,
                     "the artifact has been replaced since it was imported under this "
                     "idempotency key");
     if ((i->size >= 0 && i->size != k->size) || differs(both, DIGEST_SHA256, a->sha256, b->sha256, 32) ||
         differs(both, DIGEST_SHA1, a->sha1, b->sha1, 20) || differs(both, DIGEST_MD5, a->md5, b->md5, 16))
-        return fail(why, ERR_CONFLICT, "the idempotency key was used for other bytes");
+        return fail(why, ERR_CONFLICT, "the idempotency key was already used for different content");
     return OK;
 }
 
@@ -424,13 +424,13 @@ static void on_replay(struct http_request *req, const void *data, size_t size, e
         return;
     }
     if (e == ERR_TOO_BIG)
-        e = fail(&why, ERR_CONFLICT, "the idempotency key was used for other bytes");
+        e = fail(&why, ERR_CONFLICT, "the idempotency key was already used for different content");
     else if (e == ERR_CLOSED)
-        e = fail(&why, ERR_BAD_REQUEST, "the body ended early");
+        e = fail(&why, ERR_BAD_REQUEST, "the request body is incomplete");
     if (!e) {
         digester_final(i->digester, &d);
         if (i->seen != i->known.size || memcmp(d.sha256, i->known.digests.sha256, 32) != 0)
-            e = fail(&why, ERR_CONFLICT, "the idempotency key was used for other bytes");
+            e = fail(&why, ERR_CONFLICT, "the idempotency key was already used for different content");
     }
     if (e)
         import_fail(req, e, &why, NULL);
@@ -563,7 +563,8 @@ void import_handle(struct http_request *req, const char *whole)
         return;
     }
     if ((i->name || i->version || i->metadata_only) && !import_labels_are_kept(worker_of(req)->reader))
-        http_set_header(req, "Warning", "299 - \"labels are kept only after the upgrade to 0.5.0 is final\"");
+        http_set_header(req, "Warning",
+                        "299 - \"labels are only stored once the upgrade to 0.5.0 is finalized\"");
     i->repo_id = repo->id;
     if (slot_take(req))
         import_begin(req, repo, i);
@@ -609,5 +610,5 @@ void artifacts_put(struct http_request *req)
     else if (slot_take(req))
         put_begin(req, repo, i, uploaded);
     else
-        reply_fail_text(req, ERR_UNAVAILABLE, "too many uploads at the same time");
+        reply_fail_text(req, ERR_UNAVAILABLE, "too many concurrent uploads");
 }

@@ -212,7 +212,8 @@ static void to_repository(struct http_request *req, const char *whole)
     const struct format *format = format_find(repo->format);
     req->base = base_of(req, path);
     if (!format) {
-        reply_fail_text(req, ERR_NOT_IMPLEMENTED, "no format '%.60s' here", repo->format);
+        reply_fail_text(req, ERR_NOT_IMPLEMENTED, "the format '%.60s' is not supported by this node",
+                        repo->format);
         return;
     }
     req->error_form = format->error;
@@ -236,7 +237,7 @@ static void guarded(struct http_request *req, enum err e, const struct why *why,
         return;
     }
     if (must_change_first(req)) {
-        reply_fail_text(req, ERR_FORBIDDEN, "the password must be changed first");
+        reply_fail_text(req, ERR_FORBIDDEN, "you must change your password first");
         return;
     }
     if (!rate_limit_admit(req))
@@ -248,7 +249,7 @@ static void guarded(struct http_request *req, enum err e, const struct why *why,
         if (!slash_refused(req, PTRDIFF_MAX))
             format_serve_root(req, format, base, path);
     } else if (principal_of(req)->scope && !scope_names_repositories(principal_of(req))) {
-        reply_fail_text(req, ERR_UNAUTHORIZED, "this token is for images only");
+        reply_fail_text(req, ERR_UNAUTHORIZED, "this token is only valid for images");
     } else if (strncmp(whole, ".import/", 8) == 0) {
         if (!slash_refused(req, PTRDIFF_MAX))
             import_handle(req, whole + 8);
@@ -375,7 +376,7 @@ void api_repository_rehearse(struct http_request *req)
     char *path;
     enum err e = path_decode(&req->arena, req->target, strlen(req->target), &path, &why);
     if (!e && path[1] == '.')
-        e = fail(&why, ERR_NOT_FOUND, "'%.200s' is no path of a repository", path);
+        e = fail(&why, ERR_NOT_FOUND, "'%.200s' is not a repository path", path);
     if (e)
         reply_fail(req, e, &why);
     else

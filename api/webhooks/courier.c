@@ -184,7 +184,7 @@ static bool attempt_note(struct courier *c)
 {
     const struct letter *l = &c->letters[c->sent++];
     const struct post *p = &c->post;
-    const char *message = l->event ? p->message : "the audit log no longer has this event";
+    const char *message = l->event ? p->message : "this event is no longer in the audit log";
 
     json_array_append_new(c->attempts,
                           json_pack("{s:I, s:s, s:i, s:o, s:I, s:b}", "event", (json_int_t)l->seq, "type",
@@ -193,7 +193,7 @@ static bool attempt_note(struct courier *c)
                                     (json_int_t)(l->event ? p->wait_ms : 0), "lost", !l->event));
     atomic_fetch_add(*message ? &failed : &delivered, 1);
     if (*message && office.worker)
-        log_warn("webhooks", "webhook '%s' did not take event %lld: %s", c->hook->name, (long long)l->seq,
+        log_warn("webhooks", "webhook '%s' did not accept event %lld: %s", c->hook->name, (long long)l->seq,
                  message);
     return !*message;
 }
@@ -290,7 +290,7 @@ static enum err courier_problem(const struct courier *c, const struct webhook *h
     if (hook->failures)
         return fail(why, ERR_UPSTREAM, "webhook '%s': %s", hook->name, hook->problem);
     if (c->report_err)
-        return fail(why, c->report_err, "webhook '%s': the deliveries cannot be recorded: %s", hook->name,
+        return fail(why, c->report_err, "webhook '%s': cannot record the deliveries: %s", hook->name,
                     why_text(NULL, c->report_err));
     return OK;
 }

@@ -34,11 +34,10 @@ static enum err events_check(struct arena *a, json_t *events, struct why *why)
     json_array_foreach (events, i, item) {
         json_string_set(item, typed_word(a, json_string_value(item)));
         if (!json_has_text(types, json_string_value(item)))
-            return fail_input(
-                why, CULPRIT("events[%zu]", i),
-                "'events': '%.40s' is not a type of events, like artifact_published or block_added; "
-                "GET /api/v1/webhooks lists them all",
-                json_string_value(item));
+            return fail_input(why, CULPRIT("events[%zu]", i),
+                              "'events': unknown event type '%.40s'; use a type like artifact_published or "
+                              "block_added (GET /api/v1/webhooks lists them all)",
+                              json_string_value(item));
     }
     return OK;
 }
@@ -59,9 +58,9 @@ static enum err repositories_check(struct http_request *req, const json_t *repos
             return fail_input(why, CULPRIT("repositories[%zu]", i),
                               "'repositories': repository '%.100s' not found", name);
         if (text_has_suffix(type, "-group"))
-            return fail_input(why, CULPRIT("repositories[%zu]", i),
-                              "'repositories': '%.100s' is a group, which holds no files; name its members",
-                              name);
+            return fail_input(
+                why, CULPRIT("repositories[%zu]", i),
+                "'repositories': '%.100s' is a group, which stores no files; list its members instead", name);
     }
     return OK;
 }
@@ -73,7 +72,7 @@ static enum err url_read(struct arena *a, const json_t *body, const char **ret, 
 
     *ret = typed_trim(a, json_get_text(body, "url"));
     if (client_url(a, NULL, *ret, &url, &cause))
-        return fail_input(why, "url", "'url' must be like https://host/path: %.200s", cause.text);
+        return fail_input(why, "url", "'url' must look like https://host/path: %.200s", cause.text);
     return OK;
 }
 
@@ -86,7 +85,7 @@ static enum err secret_read(struct arena *a, const json_t *body, const char **re
     if (*ret && !webhook_secret_key(a, *ret, &size))
         return fail_input(
             why, "secret",
-            "'secret' must be whsec_ and 24 to 64 bytes in base64; leave it out to get a new one");
+            "'secret' must be whsec_ followed by 24 to 64 bytes in base64; omit it to generate one");
     return OK;
 }
 
@@ -99,7 +98,8 @@ enum err webhook_order_read(struct http_request *req, const json_t *body, json_t
 
     if (strlen(name) > NAME_BYTES_MAX || name[strspn(name, NAME_BYTES)] || *name == '.')
         return fail(why, ERR_BAD_REQUEST,
-                    "the name of a webhook has up to %d letters, digits, '.', '_' and '-'", NAME_BYTES_MAX);
+                    "a webhook name must consist of up to %d letters, digits, '.', '_' and '-'",
+                    NAME_BYTES_MAX);
     enum err e = url_read(a, body, &url, why);
     e = e ? e : secret_read(a, body, &secret, why);
     e = e ? e : events_check(a, events, why);

@@ -73,7 +73,7 @@ static void failure_note(struct post *p, enum err e, const struct why *why)
         (void)snprintf(p->message, sizeof p->message, "the receiver is blocked: %s",
                        client_refusal(&p->request, &(struct why){ "" }));
     else
-        (void)snprintf(p->message, sizeof p->message, "the receiver can't be reached: %.300s",
+        (void)snprintf(p->message, sizeof p->message, "the receiver is unreachable: %.300s",
                        why_text(why, e));
 }
 
@@ -84,8 +84,8 @@ static void refusal_note(struct post *p)
     if (p->status == 410)
         advice = ", which disables the webhook";
     else if (p->status / 100 == 3)
-        advice = "; redirects are not followed, so give the final address";
-    (void)snprintf(p->message, sizeof p->message, "the receiver answered %d%s%s%s", p->status, advice,
+        advice = "; redirects are not followed, so use the final URL";
+    (void)snprintf(p->message, sizeof p->message, "the receiver returned %d%s%s%s", p->status, advice,
                    *p->reason ? ": " : "", p->reason);
 }
 
@@ -146,7 +146,7 @@ bool post_event(struct worker *w, struct post *p, const struct webhook *hook, co
         now_ms < hook->old_secret_until_ms ? signature_of(w, a, hook, hook->old_secret, content) : NULL;
     if (!signature) {
         (void)snprintf(p->message, sizeof p->message,
-                       "the secret was sealed with another cluster key; replace it");
+                       "the secret was encrypted with a different cluster key; replace it");
         arena_release(a);
         return false;
     }

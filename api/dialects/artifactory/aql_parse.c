@@ -97,7 +97,7 @@ static const char *string_read(struct parser *p)
     size_t length = 1;
 
     if (peek(p) != '"') {
-        refuse(p, "expected a text in double quotes");
+        refuse(p, "expected a string in double quotes");
         return "";
     }
     while (p->at[length] && p->at[length] != '"')
@@ -105,7 +105,7 @@ static const char *string_read(struct parser *p)
     json_t *value =
         p->at[length] ? json_in(p->arena, json_read(p->at, length + 1, JSON_DECODE_ANY, NULL)) : NULL;
     if (!value) {
-        refuse(p, "this text is not a string of JSON");
+        refuse(p, "invalid JSON string");
         return "";
     }
     p->at += length + 1;
@@ -128,7 +128,7 @@ static int64_t number_of(struct parser *p, const char *text)
     size_t digits = strspn(text, "0123456789");
 
     if (!digits || digits > 18 || text[digits])
-        refuse(p, "expected a whole number that is not negative, not '%.40s'", text);
+        refuse(p, "expected a non-negative integer, not '%.40s'", text);
     return p->failed ? 0 : strtoll(text, NULL, 10);
 }
 
@@ -138,9 +138,8 @@ static enum aql_field field_of(struct parser *p, const char *name)
         if (strcmp(name, fields[field].name) == 0)
             return field;
     refuse(p,
-           "there is no field '%.40s' here, only repo, path, name, type, size, depth, created, modified, "
-           "updated, "
-           "their users, checksums and @property",
+           "unknown field '%.40s'; use repo, path, name, type, size, depth, created, modified, updated, "
+           "their user fields, a checksum or @property",
            name);
     return AQL_NAME;
 }
@@ -201,7 +200,7 @@ static void words_apply(struct parser *p, struct aql_node *n)
         p->asks_any_type |= is_any;
         p->query->has_folders |= !is_any;
         if (n->op != AQL_EQ || (!is_any && strcmp(n->text, "file") != 0 && strcmp(n->text, "folder") != 0))
-            refuse(p, "'type' is equal to file, folder or any");
+            refuse(p, "'type' must equal file, folder or any");
     }
     if (is_any && n->op == AQL_EQ && (n->field == AQL_TYPE || n->field == AQL_PROPERTY)) {
         n->op = AQL_MATCH;
@@ -225,10 +224,10 @@ static void comparison_read(struct parser *p, struct aql_node *parent, const cha
     while (i < sizeof operators / sizeof *operators && strcmp(name, operators[i].name) != 0)
         i++;
     if (i == sizeof operators / sizeof *operators) {
-        refuse(p,
-               "there is no operator '%.40s', only $eq, $ne, $match, $nmatch, $gt, $gte, $lt, $lte, $before "
-               "and $last",
-               name);
+        refuse(
+            p,
+            "unknown operator '%.40s'; use $eq, $ne, $match, $nmatch, $gt, $gte, $lt, $lte, $before or $last",
+            name);
         return;
     }
     struct aql_node *n = child_add(p, parent, operators[i].op);
@@ -272,7 +271,7 @@ static void condition_read(struct parser *p, struct aql_node *parent, const char
 static void object_read(struct parser *p, struct aql_node *parent, unsigned depth)
 {
     if (depth > DEPTH_MAX)
-        refuse(p, "$and and $or are nested more than %d deep", DEPTH_MAX);
+        refuse(p, "$and and $or are nested more than %d levels deep", DEPTH_MAX);
     expect(p, "{");
     for (bool is_first = true; more(p, "}", &is_first);) {
         const char *key = string_read(p);
@@ -327,7 +326,7 @@ static void sort_read(struct parser *p)
     expect(p, "[");
     for (bool is_first = true; more(p, "]", &is_first);) {
         if (q->sort_count == AQL_FIELD_COUNT)
-            refuse(p, "sort names a field twice");
+            refuse(p, "duplicate field in sort");
         else
             q->sort[q->sort_count++] = field_of(p, string_read(p));
     }
@@ -352,7 +351,7 @@ enum err aql_parse(struct arena *a, const char *text, int64_t now_ms, struct aql
                                .limit = -1 };
     ret->criteria->op = AQL_ALL;
     if (!take(p, "items.find("))
-        refuse(p, "a query begins with items.find(; there are no other domains here");
+        refuse(p, "a query must start with items.find(; other domains are not supported");
     if (peek(p) != ')')
         object_read(p, ret->criteria, 0);
     expect(p, ")");
@@ -365,7 +364,7 @@ enum err aql_parse(struct arena *a, const char *text, int64_t now_ms, struct aql
     if (take(p, ".limit("))
         ret->limit = count_read(p);
     if (peek(p))
-        refuse(p, "only .include(), .sort(), .offset() and .limit() can follow, in this order");
+        refuse(p, "only .include(), .sort(), .offset() and .limit() can follow, in that order");
     /* jf deletes or moves a folder that it finds as a whole, with the files that the query has excluded. */
     ret->has_folders |= p->asks_any_type && !p->excludes_files;
     return p->failed ? ERR_BAD_REQUEST : OK;

@@ -66,7 +66,7 @@ static void on_properties(struct http_request *req, enum err e, const struct why
                           void *arg)
 {
     if (e)
-        reply_fail_text(req, e, "the file is stored, but without its properties: %.190s",
+        reply_fail_text(req, e, "the file was stored, but its properties were not: %.190s",
                         why ? why->text : "");
     else
         answer(arg);
@@ -92,7 +92,7 @@ static void properties_set(struct deploy *d)
                      on_properties, d);
     } else {
         http_set_header(req, "Warning",
-                        "299 - \"no file has this path now, so the properties were not set\"");
+                        "299 - \"the properties were not set, because there is no file at this path\"");
         answer(d);
     }
 }
@@ -128,8 +128,8 @@ static void format_upload(struct deploy *d, const struct repo *repo)
         const char *const *names = foreign->upload_parameters[i];
         const json_t *values = json_object_get(d->properties, names[0]);
         if (json_array_size(values) > 1) {
-            reply_fail_text(req, ERR_BAD_REQUEST, "'%s' can have one value: upload the file once for each",
-                            names[0]);
+            reply_fail_text(req, ERR_BAD_REQUEST,
+                            "'%s' accepts only one value; upload the file once for each value", names[0]);
             return;
         }
         if (values)
@@ -205,8 +205,9 @@ static void refuse_link(struct http_request *req)
 {
     struct why why;
 
-    reply_refuse(req, fail(&why, ERR_NOT_FOUND, "no file that you may read has this checksum: send the file"),
-                 &why);
+    reply_refuse(
+        req, fail(&why, ERR_NOT_FOUND, "no file that you can read has this checksum; upload the file itself"),
+        &why);
 }
 
 static void on_linked(enum err e, const struct why *why, void *arg)
@@ -357,7 +358,8 @@ void artifactory_deploy(struct http_request *req, const struct repo *repo, const
     if (matrix_read(&req->arena, matrix ? matrix : "", &d->properties, &why))
         reply_fail(req, ERR_BAD_REQUEST, &why);
     else if (is_set(req, "x-explode-archive") || is_set(req, "x-explode-archive-atomic"))
-        reply_fail_text(req, ERR_NOT_IMPLEMENTED, "Pantera does not unpack archives: upload their files");
+        reply_fail_text(req, ERR_NOT_IMPLEMENTED,
+                        "Pantera does not unpack archives; upload the files individually");
     else if (!*path_file_name(path) && !req->has_body)
         folder_make(d);
     else if (is_set(req, "x-checksum-deploy") && !req->has_body && takes_any_bytes(repo))

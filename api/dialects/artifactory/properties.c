@@ -32,7 +32,7 @@ enum err matrix_read(struct arena *a, const char *text, json_t **ret, struct why
         do {
             const char *value = values ? decoded(a, strsep(&values, ",")) : "";
             if (!key || !value)
-                return fail(why, ERR_BAD_REQUEST, "a matrix parameter is not percent-encoded UTF-8");
+                return fail(why, ERR_BAD_REQUEST, "a matrix parameter is not valid percent-encoded UTF-8");
             value_add(*ret, key, value);
         } while (values);
     }
@@ -95,7 +95,7 @@ static void properties_change(struct http_request *req, json_t *change)
                 !(recursive && (strcmp(recursive, "0") == 0 || strcmp(recursive, "false") == 0));
     if (!deep && layout_has_folder(req, repo, path) && !req->reach) {
         reply_fail_text(req, ERR_BAD_REQUEST,
-                        "only files have properties: change those in this folder with recursive=1");
+                        "only files have properties; use recursive=1 to change the files in this folder");
         return;
     }
     json_object_update_new(change, json_pack("{s:I, s:s, s:b}", "repo_id", (json_int_t)repo->id, "path", path,

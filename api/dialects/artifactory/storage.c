@@ -158,7 +158,7 @@ static bool parameters_check(struct http_request *req)
     for (size_t i = 0; i < sizeof missing / sizeof *missing; i++)
         if (query_get(&req->arena, req->query, missing[i])) {
             reply_fail_text(req, ERR_NOT_IMPLEMENTED,
-                            "api/storage has ?properties and ?list&deep=1 here, but not ?%s", missing[i]);
+                            "api/storage supports ?properties and ?list&deep=1, but not ?%s", missing[i]);
             return false;
         }
     return true;

@@ -84,7 +84,7 @@ void denia_bootstrap(struct http_request *req)
     if (is_bootstrap_token(req))
         api_body(req, bootstrap);
     else if (http_header(req, "authorization"))
-        reply_fail_text(req, ERR_FORBIDDEN, "this needs the token in PANTERA_BOOTSTRAP_TOKEN");
+        reply_fail_text(req, ERR_FORBIDDEN, "this request requires the token from PANTERA_BOOTSTRAP_TOKEN");
     else
         reply_fail(req, ERR_UNAUTHORIZED, NULL);
 }

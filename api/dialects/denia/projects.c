@@ -33,10 +33,11 @@ bool denia_project(struct http_request *req, enum project_level need, struct rep
     struct why why;
     if (!name_valid(name) || repository_get(worker_of(req)->reader, &req->arena, name, ret) ||
         strcmp(ret->type, denia_type(req, false)) != 0 || !may_repo(req->principal, name, REPO_READ))
-        reply_refuse(req, fail(&why, ERR_NOT_FOUND, "there is no project '%.100s'", name), &why);
+        reply_refuse(req, fail(&why, ERR_NOT_FOUND, "project '%.100s' not found", name), &why);
     else if (level_of(req, name) < need)
         reply_refuse(req,
-                     fail(&why, ERR_FORBIDDEN, "only for the role '%s' in the project", project_levels[need]),
+                     fail(&why, ERR_FORBIDDEN, "this action requires the role '%s' in the project",
+                          project_levels[need]),
                      &why);
     else
         return true;
@@ -124,8 +125,8 @@ static enum err project_read(const json_t *body, json_t *repo, struct why *why)
         return fail(why, ERR_BAD_REQUEST, "'shared_env' must be empty; set 'env' on each service or job");
     if (resources && !json_is_null(resources))
         return fail(why, ERR_BAD_REQUEST,
-                    "'default_resource_limits' is not supported; set 'resource_limits' on each "
-                    "service. A project has {\"limits\": {\"storage_bytes\": number}}");
+                    "'default_resource_limits' is not supported; set 'resource_limits' on each service. A "
+                    "project only accepts {\"limits\": {\"storage_bytes\": number}}");
     if ((description && !json_is_string(description) && !json_is_null(description)) ||
         (quota && !json_is_null(quota) && json_integer_value(quota) < 1))
         return fail(why, ERR_BAD_REQUEST,
@@ -183,7 +184,7 @@ static void update(struct http_request *req, json_t *body)
     const char *name = json_string_value(json_object_get(body, "name"));
     enum err e = name && strcmp(name, row.name) != 0
                      ? fail(&why, ERR_BAD_REQUEST,
-                            "a project can't be renamed here: POST /api/v1/repositories/NAME/move")
+                            "this endpoint cannot rename a project; use POST /api/v1/repositories/NAME/move")
                      : project_read(body, repo, &why);
     json_decref(config);
     req->context = (void *)(uintptr_t)row.name;
@@ -209,7 +210,8 @@ void denia_projects_delete(struct http_request *req)
         return;
     project_repositories(worker_of(req)->reader, &req->arena, row.name, &registries);
     if (registries)
-        reply_refuse(req, fail(&why, ERR_CONFLICT, "the project still has registries"), &why);
+        reply_refuse(req, fail(&why, ERR_CONFLICT, "the project still has registries; delete them first"),
+                     &why);
     else
         api_propose(
             req, "repo.delete",

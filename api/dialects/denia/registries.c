@@ -73,7 +73,7 @@ static bool registry_find(struct http_request *req, enum project_level need, str
         if (strcmp(names[i], req->params[1]) == 0 &&
             !repository_get(worker_of(req)->reader, &req->arena, names[i], ret))
             return true;
-    reply_refuse(req, fail(&why, ERR_NOT_FOUND, "there is no such registry"), &why);
+    reply_refuse(req, fail(&why, ERR_NOT_FOUND, "registry not found"), &why);
     return false;
 }
 
@@ -129,9 +129,9 @@ static enum err credentials_read(const json_t *body, unsigned kind, json_t *remo
     for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
         json_object_del(remote, keys[i]);
     if (kind == ANONYMOUS_KIND)
-        return given ? fail(why, ERR_BAD_REQUEST, "'anonymous' has no credentials") : OK;
+        return given ? fail(why, ERR_BAD_REQUEST, "'anonymous' does not accept credentials") : OK;
     if (bad || (kind == BASIC_KIND ? !user || !password || token : !token || user || password))
-        return fail(why, ERR_BAD_REQUEST, "'%s' needs %s", kinds[kind].name,
+        return fail(why, ERR_BAD_REQUEST, "'%s' requires %s", kinds[kind].name,
                     kind == BASIC_KIND ? "a 'username' and a 'password'" : "a 'token'");
     if (kind == TOKEN_KIND) {
         json_object_set_new(remote, "token", json_string(token));
@@ -157,7 +157,7 @@ static enum err registry_read(struct http_request *req, const json_t *body, json
         return fail(why, ERR_BAD_REQUEST,
                     "'auth_kind' must be anonymous, basic, token, ecr_token or gar_token");
     if (!remote)
-        return fail(why, ERR_CONFLICT, "this repository is no proxy any more; ask an administrator");
+        return fail(why, ERR_CONFLICT, "this repository is no longer a proxy; contact an administrator");
     const char *endpoint = api_string(body, "endpoint", &bad);
     if (!endpoint || !*endpoint || strcmp(endpoint, endpoint_of(remote)) != 0) {
         if ((e = endpoint_read(req, endpoint, &url, why)))
@@ -194,7 +194,7 @@ static void add(struct http_request *req, json_t *body)
     json_t *repo = json_in(&req->arena, json_pack("{s:s, s:s, s:[{}]}", "type", denia_type(req, true),
                                                   "storage", "default", "remotes"));
     enum err e = name && *name ? registry_read(req, body, repo, &why)
-                               : fail(&why, ERR_BAD_REQUEST, "'name' must be a text");
+                               : fail(&why, ERR_BAD_REQUEST, "'name' must be a string");
     if (e) {
         reply_fail(req, e, &why);
         return;
@@ -225,7 +225,7 @@ static void change(struct http_request *req, json_t *body)
     secrets_mask(&req->arena, cluster_seal_key(worker_of(req)->cluster), repository_aad(&req->arena, row.id),
                  config);
     enum err e = name && strcmp(name, row.name + strlen(req->params[0]) + 1) != 0
-                     ? fail(&why, ERR_BAD_REQUEST, "a registry can't be renamed")
+                     ? fail(&why, ERR_BAD_REQUEST, "a registry cannot be renamed")
                      : registry_read(req, body, repo, &why);
     req->context = (void *)(uintptr_t)row.name;
     if (e)

@@ -38,7 +38,7 @@ static void login(struct http_request *req, json_t *body)
 void denia_login(struct http_request *req)
 {
     if (http_header(req, "authorization"))
-        reply_fail_text(req, ERR_BAD_REQUEST, "sign in without the header Authorization");
+        reply_fail_text(req, ERR_BAD_REQUEST, "remove the Authorization header to sign in");
     else
         api_body(req, login);
 }
@@ -107,7 +107,7 @@ static void create(struct http_request *req, json_t *body)
             req, ERR_BAD_REQUEST,
             "expected {\"username\": text, \"password\": text, \"is_super_admin\"?: true or false}");
     } else if (user_get(worker_of(req)->reader, &req->arena, name, &old, NULL) == OK) {
-        reply_refuse(req, fail(&why, ERR_CONFLICT, "there is a user '%.100s' already", name), &why);
+        reply_refuse(req, fail(&why, ERR_CONFLICT, "user '%.100s' already exists", name), &why);
     } else {
         json_t *user = json_pack("{s:O*, s:o}", "password", json_object_get(body, "password"), "roles",
                                  json_is_true(super) ? json_pack("[s]", "admin") : json_array());

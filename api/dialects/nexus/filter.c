@@ -113,11 +113,10 @@ static enum err condition_add(struct arena *a, struct nexus_filter *f, const cha
         if (strcmp(name, others[i]) == 0)
             return OK;
     if (!condition_find(name, &c))
-        return fail(
-            why, ERR_BAD_REQUEST,
-            "searches do not have the parameter '%.60s': use repository, format, group, name, version, q, "
-            "or a checksum such as sha1",
-            name);
+        return fail(why, ERR_BAD_REQUEST,
+                    "unknown search parameter '%.60s'; use repository, format, group, name, version, q, or a "
+                    "checksum such as sha1",
+                    name);
     if (!*value &&
         !(c.comparison == BY_NAME && c.member == FOREIGN_NAME(classifier))) /* there it means "without" */
         return OK;
@@ -155,7 +154,7 @@ enum err nexus_filter_read(struct arena *a, const char *query, struct nexus_filt
     for (char *rest = arena_strdup(a, query), *name; !e && (name = strsep(&rest, "&"));) {
         name[strcspn(name, "=")] = '\0';
         if (*name && rest && query_get(a, rest, name))
-            e = fail(why, ERR_BAD_REQUEST, "the parameter '%.60s' is given twice", name);
+            e = fail(why, ERR_BAD_REQUEST, "duplicate parameter '%.60s'", name);
         else if (*name)
             e = condition_add(a, ret, name, value_of(a, query, name) ? value_of(a, query, name) : "", why);
     }

@@ -23,12 +23,12 @@ static enum err on_part(const struct multipart_part *part, void *arg, struct why
     const struct repo *repo = repo_ref_get(worker_of(f->req)->registry, &f->repo);
 
     if (!repo)
-        return fail(why, ERR_NOT_FOUND, "the repository does not exist any more");
+        return fail(why, ERR_NOT_FOUND, "the repository no longer exists");
     const char *rest = after_start(part->name, nexus_format(repo->format));
     const char *field = arena_strdup(a, rest && *rest == '.' ? rest + 1 : part->name);
     if (f->file_count == FORM_FILES - 1 || json_object_size(f->texts) == FORM_TEXTS)
-        return fail(why, ERR_BAD_REQUEST, "a form can have %d files and %d other fields", FORM_FILES - 2,
-                    FORM_TEXTS);
+        return fail(why, ERR_BAD_REQUEST, "a form can contain at most %d files and %d other fields",
+                    FORM_FILES - 2, FORM_TEXTS);
     f->field = is_file_field(field) ? NULL : field;
     buf_clear(&f->text);
     if (!f->field)
@@ -55,10 +55,10 @@ static enum err on_part_data(const void *data, size_t size, void *arg, struct wh
     struct form *f = arg;
 
     if (f->field && buf_add(&f->text, data, size))
-        return fail(
-            why, ERR_BAD_REQUEST,
-            "the field '%.100s' is too long for a text; a file is named FORMAT.asset or FORMAT.asset1",
-            f->field);
+        return fail(why, ERR_BAD_REQUEST,
+                    "the text field '%.100s' is too long; to send a file, name the field FORMAT.asset or "
+                    "FORMAT.asset1",
+                    f->field);
     if (!f->field && !stage_write(f->files[f->file_count - 1].stage, data, size, on_room, f) && !f->paused) {
         f->paused = true;
         http_body_pause(f->req);
@@ -73,7 +73,7 @@ static enum err on_part_end(void *arg, struct why *why)
 
     if (f->field &&
         (strlen(text) != f->text.length || json_object_set_new(f->texts, f->field, json_string(text))))
-        return fail(why, ERR_BAD_REQUEST, "the field '%.100s' is not a text in UTF-8", f->field);
+        return fail(why, ERR_BAD_REQUEST, "the field '%.100s' is not valid UTF-8", f->field);
     return OK;
 }
 
@@ -144,7 +144,7 @@ const struct repo *form_repo(struct form *f)
     const struct repo *repo = repo_ref_get(worker_of(f->req)->registry, &f->repo);
 
     if (!repo)
-        reply_fail_text(f->req, ERR_NOT_FOUND, "the repository does not exist any more");
+        reply_fail_text(f->req, ERR_NOT_FOUND, "the repository no longer exists");
     return repo;
 }
 

@@ -203,7 +203,7 @@ static enum err search_run_all(struct catalog *c, struct why *why)
         return fail(why, ERR_NOT_FOUND, "no file matches this search");
     else if (s->count > 1 && !s->filter.sort_key)
         return fail(why, ERR_BAD_REQUEST,
-                    "several files match: add conditions, or sort=version for the newest");
+                    "more than one file matches; narrow the search, or add sort=version to get the newest");
     return OK;
 }
 
@@ -234,7 +234,7 @@ static enum err token_read(struct search *s, const char *query, struct why *why)
         return OK;
     }
     if (!is_number || s->filter.sort_key || *rest++ != ':' || !strchr(rest, ':'))
-        return fail(why, ERR_BAD_REQUEST, "'continuationToken' must be that of the previous page");
+        return fail(why, ERR_BAD_REQUEST, "'continuationToken' must come from the previous page");
     s->from_shelf = strsep(&rest, ":");
     s->from = (struct catalog_range){ .member = (unsigned)number, .after = rest };
     return OK;

@@ -63,7 +63,8 @@ static bool path_set(struct form *f, struct form_file *file, const char *path)
         return false;
     for (const struct form_file *other = f->files; other < file; other++)
         if (strcmp(other->path, file->path) == 0) {
-            reply_fail_text(f->req, ERR_BAD_REQUEST, "two files of the form have the path '%.150s'", path);
+            reply_fail_text(f->req, ERR_BAD_REQUEST, "two files in the form have the same path '%.150s'",
+                            path);
             return false;
         }
     return true;
@@ -190,11 +191,11 @@ static void on_form(struct form *f)
     if (!repo)
         return;
     if (!f->file_count)
-        reply_fail_text(f->req, ERR_BAD_REQUEST, "the form has no file: send it as %s.asset or %s.asset1",
-                        format, format);
+        reply_fail_text(f->req, ERR_BAD_REQUEST,
+                        "the form contains no file; send it as %s.asset or %s.asset1", format, format);
     else if (*json_get_text(f->texts, "tag"))
-        reply_fail_text(f->req, ERR_NOT_IMPLEMENTED, "components have no tags here: upload without %s.tag",
-                        format);
+        reply_fail_text(f->req, ERR_NOT_IMPLEMENTED,
+                        "component tags are not supported; upload without %s.tag", format);
     else if (format_clients(repo->format)->form)
         coordinates_begin(f, format_clients(repo->format)->form);
     else
@@ -206,7 +207,7 @@ static void form_upload(struct http_request *req, const char *name)
     const struct repo *repo = name ? upload_repo(req, name) : NULL;
 
     if (repo && !upload_is_possible(repo))
-        reply_fail_text(req, ERR_BAD_REQUEST, "%s repositories take uploads only from their own clients",
+        reply_fail_text(req, ERR_BAD_REQUEST, "%s repositories only accept uploads from their native clients",
                         repo->format);
     else if (repo)
         form_receive(req, repo, on_form);

@@ -39,7 +39,8 @@ static enum err repo_check(struct http_request *req, const char *kind, const jso
     if (format && format->component && strcmp(format->component, kind) == 0)
         return OK;
     return fail(why, ERR_BAD_REQUEST,
-                "'%.60s' must be \"visibility\", or the kind of a repository whose name follows", kind);
+                "'%.60s' must be \"visibility\", or a repository kind followed by the repository's name",
+                kind);
 }
 
 static enum err component_check(struct http_request *req, const json_t *body, struct why *why)
@@ -118,7 +119,7 @@ void packyard_components_delete(struct http_request *req)
     struct arena *a = &req->arena;
     const char *name = req->params[0];
     if (!packyard_component(req, name)) {
-        packyard_refuse(req, 404, "COMPONENT_NOT_FOUND", NULL, "there is no component '%.100s'", name);
+        packyard_refuse(req, 404, "COMPONENT_NOT_FOUND", NULL, "component '%.100s' not found", name);
         return;
     }
     struct deletion *d = arena_alloc(a, sizeof *d);

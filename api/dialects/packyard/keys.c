@@ -53,13 +53,13 @@ static bool key_find(struct http_request *req, struct token *ret)
     if (!token_find(worker_of(req)->reader, &req->arena, id, ret, NULL) &&
         strncmp(ret->user, COMPONENT_OWNER, strlen(COMPONENT_OWNER)) == 0)
         return true;
-    packyard_refuse(req, 404, "KEY_NOT_FOUND", NULL, "there is no such key");
+    packyard_refuse(req, 404, "KEY_NOT_FOUND", NULL, "key not found");
     return false;
 }
 
 static void component_unknown(struct http_request *req, const char *name)
 {
-    packyard_refuse(req, 400, "INVALID_COMPONENT", NULL, "there is no component '%.100s'", name);
+    packyard_refuse(req, 400, "INVALID_COMPONENT", NULL, "component '%.100s' not found", name);
 }
 
 /* --- create --- */
@@ -90,7 +90,7 @@ static void create(struct http_request *req, json_t *body)
     }
     if (expires && (!clock_parse_rfc3339(expires, &expires_ms) || expires_ms <= clock_wall_ms())) {
         reply_fail_text(req, ERR_BAD_REQUEST,
-                        "'expires_at' must be a time to come, like 2030-01-31T00:00:00Z");
+                        "'expires_at' must be a time in the future, like 2030-01-31T00:00:00Z");
         return;
     }
     if (!packyard_component(req, component)) {
@@ -163,12 +163,12 @@ void packyard_keys_check(struct http_request *req)
         return;
     if (!text || path_normalise(&req->arena, text, strlen(text), &clean, &why) ||
         !component_path_parse(worker_of(req)->reader, &req->arena, clean, &path))
-        reply_fail_text(req, ERR_BAD_REQUEST, "'path' must be a path of a component");
+        reply_fail_text(req, ERR_BAD_REQUEST, "'path' must be a path within a component");
     else if (!path.open && strcmp(path.owner ? path.owner : "", token.user) != 0)
         packyard_refuse(
             req, 403, "KEY_SCOPE_MISMATCH",
             json_pack("{s:s, s:s}", "component_requested", path.name, "key_scope", component_of(&token)),
-            "the key is scoped to '%s', but the path is of '%.100s'", component_of(&token), path.name);
+            "the key is scoped to '%s', but the path belongs to '%.100s'", component_of(&token), path.name);
     else
         reply_json(req, 200, described(req, &token));
 }

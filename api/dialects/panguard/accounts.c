@@ -97,7 +97,7 @@ void panguard_login(struct http_request *req)
 
 static void signed_out(struct http_request *req, json_t *result)
 {
-    reply_message(req, "The session has ended.");
+    reply_message(req, "You have been signed out.");
 }
 
 void panguard_logout(struct http_request *req)
@@ -111,7 +111,7 @@ void panguard_logout(struct http_request *req)
                     signed_out);
     else
         reply_fail_text(req, ERR_BAD_REQUEST,
-                        "this request has no session: send the token of /api/auth/login");
+                        "this request has no session; send the token returned by /api/auth/login");
 }
 
 /* --- registration: the user's name is the address --- */
@@ -120,7 +120,7 @@ static void registered(struct http_request *req, enum err e, const struct why *w
                        void *body)
 {
     if (e == ERR_CONFLICT)
-        reply_message(req, "If this address has an account already, sign in or reset the password.");
+        reply_message(req, "If this address already has an account, sign in or reset the password.");
     else if (e)
         reply_fail(req, e, why);
     else
@@ -149,8 +149,8 @@ static enum err register_check(struct http_request *req, const json_t *body, str
 
     if (!worker_of(req)->config->registration_role)
         return fail(why, ERR_FORBIDDEN,
-                    "registration is off (meta.dialects.panguard.registration_role); ask an administrator "
-                    "for an account");
+                    "registration is disabled (meta.dialects.panguard.registration_role); ask an "
+                    "administrator for an account");
     if (!email || !email_valid(email) || !name || !*name || strlen(name) > FULL_NAME_MOST || !password)
         return fail(why, ERR_BAD_REQUEST,
                     "expected {\"email\": an address, \"name\": 1 to 100 characters, \"password\": text}");
@@ -187,9 +187,9 @@ static void forgot_body(struct http_request *req, json_t *body)
     if (e)
         reply_fail(req, e, &why);
     else
-        reply_json(
-            req, 200,
-            panguard_ok(json_pack("{s:s}", "message", "If this address has an account, it gets a mail.")));
+        reply_json(req, 200,
+                   panguard_ok(json_pack("{s:s}", "message",
+                                         "If this address has an account, an email will be sent to it.")));
 }
 
 void panguard_forgot(struct http_request *req)
@@ -202,7 +202,7 @@ static void was_reset(struct http_request *req, enum err e, const struct why *wh
     if (e)
         reply_fail(req, e, why);
     else
-        reply_message(req, "The password was changed, and all sessions have ended.");
+        reply_message(req, "The password was changed, and all sessions were signed out.");
 }
 
 static void reset_body(struct http_request *req, json_t *body)
@@ -273,7 +273,7 @@ static void prove(struct http_request *req, const json_t *body, void (*then)(str
     const char *code = either(body, "totpCode", "backupCode");
 
     if (!code && mfa_required(worker_of(req)->reader, principal_of(req)->name))
-        reply_refuse(req, ERR_UNAUTHORIZED, &(struct why){ "'totpCode' or 'backupCode' is required too" });
+        reply_refuse(req, ERR_UNAUTHORIZED, &(struct why){ "'totpCode' or 'backupCode' is also required" });
     else
         account_prove(req, panguard_text(body, "password"), code, then);
 }

@@ -145,7 +145,7 @@ static enum err heartbeat_read(struct arena *a, const json_t *body, json_t *args
         if (!value || json_is_null(value))
             continue;
         if (!json_is_number(value) || json_number_value(value) < 0)
-            return fail(why, ERR_BAD_REQUEST, "'%s' must be a number that is not negative", figures[i]);
+            return fail(why, ERR_BAD_REQUEST, "'%s' must be a non-negative number", figures[i]);
         json_object_set(load, figures[i], value);
     }
     const char *hash = api_string(body, "inventoryHash", &is_bad);
@@ -254,7 +254,8 @@ void panguard_agents_get(struct http_request *req)
 
 static void on_deleted(struct http_request *req, json_t *result)
 {
-    reply_done(req, 200, panguard_ok(json_pack("{s:s}", "message", "the agent is deleted; its events stay")));
+    reply_done(req, 200,
+               panguard_ok(json_pack("{s:s}", "message", "the agent was deleted; its events are kept")));
 }
 
 void panguard_agents_delete(struct http_request *req)

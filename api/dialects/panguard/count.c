@@ -48,7 +48,7 @@ static void count_run(struct search_job *j, struct meta_reader *r)
     c->body = json_in(c->arena, c->answer(c));
     sql_snapshot_end(r);
     if (!c->body)
-        j->err = fail(&j->why, ERR_NOT_FOUND, "no report, indicator or block names this campaign");
+        j->err = fail(&j->why, ERR_NOT_FOUND, "no report, indicator or block refers to this campaign");
 }
 
 static void on_counted(struct search_job *j)

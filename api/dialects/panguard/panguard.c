@@ -71,8 +71,7 @@ bool panguard_number(struct http_request *req, const char *name, int64_t least, 
     *value = strtoll(text, &end, 10);
     if (*text && !*end && *value >= least && *value <= INT32_MAX)
         return true;
-    reply_fail_text(req, ERR_BAD_REQUEST, "'%s' must be a whole number of at least %lld", name,
-                    (long long)least);
+    reply_fail_text(req, ERR_BAD_REQUEST, "'%s' must be an integer of at least %lld", name, (long long)least);
     return false;
 }
 

@@ -39,7 +39,7 @@ static const struct setting {
     bool (*is_valid)(const json_t *value);
 } settings[] = {
     { RULE_ALERT_THRESHOLD, "minSeverity", SEVERITIES, is_severity },
-    { RULE_ALERT_THRESHOLD, "minConfidence", "a number that is not negative", is_confidence },
+    { RULE_ALERT_THRESHOLD, "minConfidence", "a non-negative number", is_confidence },
     { RULE_CUSTOM, "runningImageSeverity", SEVERITIES, is_severity },
 };
 
@@ -63,8 +63,8 @@ static enum err config_check(const char *type, json_t *config, struct why *why)
     json_object_foreach (config, key, value) {
         const struct setting *setting = setting_find(type, key);
         if (!setting)
-            return fail(why, ERR_BAD_REQUEST, "Pantera cannot enforce '%.60s'; a rule of this type takes %s",
-                        key, known);
+            return fail(why, ERR_BAD_REQUEST,
+                        "Pantera cannot enforce '%.60s'; a rule of this type accepts %s", key, known);
         if (!setting->is_valid(value))
             return fail(why, ERR_BAD_REQUEST, "'%s' must be %s", key, setting->expected);
     }
@@ -79,11 +79,11 @@ static enum err rule_copy(const json_t *rule, json_t *rules, struct why *why)
 
     if (strcmp(type, "block_ip") == 0)
         return fail(why, ERR_BAD_REQUEST,
-                    "Pantera cannot enforce block_ip, because its agents change no firewall");
+                    "Pantera cannot enforce block_ip, because its agents do not change firewalls");
     if (strcmp(type, "auto_respond") == 0)
         return fail(
             why, ERR_BAD_REQUEST,
-            "Pantera cannot enforce auto_respond, because its agents only read; let a webhook respond");
+            "Pantera cannot enforce auto_respond, because its agents are read-only; use a webhook instead");
     if (strcmp(type, RULE_ALERT_THRESHOLD) != 0 && strcmp(type, RULE_CUSTOM) != 0)
         return fail(why, ERR_BAD_REQUEST, "'type' must be " RULE_ALERT_THRESHOLD " or " RULE_CUSTOM);
     if (enabled && !json_is_boolean(enabled))
@@ -170,7 +170,7 @@ void panguard_policy_of_agent(struct http_request *req)
 
     if (agent_get(r, &req->arena, req->params[0], &agent, NULL) != OK ||
         (strcmp(agent.account, principal_of(req)->name) != 0 && !may(principal_of(req), PERM_AGENT_READ))) {
-        reply_refuse(req, ERR_NOT_FOUND, &(struct why){ "this account has no agent with this id" });
+        reply_refuse(req, ERR_NOT_FOUND, &(struct why){ "agent not found in this account" });
         return;
     }
     int64_t applied_ms = 0;

@@ -27,7 +27,8 @@ static bool filter_read(struct http_request *req, struct threat_filter *ret)
         unit_ms = strcmp(unit, "h") == 0 ? HOUR_MS : DAY_MS;
         bool has_unit = unit_ms == HOUR_MS || strcmp(unit, "d") == 0;
         if (!has_unit || count < 1 || count > PERIOD_DAYS_MAX * DAY_MS / unit_ms) {
-            reply_fail_text(req, ERR_BAD_REQUEST, "'period' must be hours or days from 1h to %dd, such as 7d",
+            reply_fail_text(req, ERR_BAD_REQUEST,
+                            "'period' must be a number of hours or days from 1h to %dd, such as 7d",
                             PERIOD_DAYS_MAX);
             return false;
         }
@@ -191,7 +192,7 @@ static json_t *blocklist_answer(const struct count *c)
     struct strbuf text = strbuf_in(c->arena);
     size_t i;
 
-    strbuf_printf(&text, "# IP addresses that an administrator has judged malicious: %zu\n",
+    strbuf_printf(&text, "# IP addresses that an administrator has marked as malicious: %zu\n",
                   json_array_size(rows));
     json_array_foreach (rows, i, row)
         strbuf_printf(&text, "%s\n", json_get_text(row, "address"));
@@ -206,7 +207,7 @@ void panguard_feed_addresses(struct http_request *req)
     if (!panguard_number(req, "minReputation", 0, &c.filter.least_risk))
         return;
     if (c.filter.least_risk > 100)
-        reply_fail_text(req, ERR_BAD_REQUEST, "'minReputation' must be a risk from 0 to 100");
+        reply_fail_text(req, ERR_BAD_REQUEST, "'minReputation' must be a risk score from 0 to 100");
     else
         count_start(req, &c);
 }

@@ -57,7 +57,7 @@ static enum err version_check(struct http_request *req, const json_t *args, stru
         return OK;
     if (json_object_get(args, THREAT_IP))
         return fail(why, ERR_BAD_REQUEST,
-                    "IP addresses can be indicators once the cluster is upgraded to 0.6.0");
+                    "IP addresses can only be used as indicators once the cluster is upgraded to 0.6.0");
     if (json_object_get(args, "campaign") || json_object_get(args, "country") ||
         json_object_get(args, "mitreIds"))
         reply_warn(req, "campaign, country and mitreIds are ignored until the cluster is upgraded to 0.6.0");
@@ -221,7 +221,7 @@ static bool indicator_find(struct http_request *req, struct indicator *ret)
         found = !subject_of(a, req->rest, &args, NULL) && !indicator_subject_read(a, args, &subject, NULL) &&
                 !indicator_get(r, a, &subject, 0, ret);
     if (!found)
-        reply_refuse(req, ERR_NOT_FOUND, &(struct why){ "no indicator has this id or value" });
+        reply_refuse(req, ERR_NOT_FOUND, &(struct why){ "no indicator matches this id or value" });
     return found;
 }
 

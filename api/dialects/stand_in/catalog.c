@@ -85,7 +85,7 @@ static void job_run(struct search_job *j, struct meta_reader *reader)
     j->err = budget_end(c->run(c, &j->why), "the search", &j->why);
     if (j->err == ERR_TOO_BIG || buf_err(&c->answer))
         j->err = fail(&j->why, ERR_BAD_REQUEST,
-                      "this search reads or finds too many files: name a repository and a folder in it");
+                      "this search covers too many files; limit it to a repository and a folder");
 }
 
 static void job_done(struct search_job *j)

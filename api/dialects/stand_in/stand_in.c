@@ -82,8 +82,8 @@ static void warn_if_hidden(struct http_request *req, const struct stand_in *s, c
 
     if (!*once && registry_repo(worker_of(req)->registry, name) && !atomic_exchange(once, true))
         log_warn("dialects",
-                 "meta.dialects.%s.enabled takes paths below /%s/ from the repository '%s': "
-                 "use its address /api/%s/, or rename it",
+                 "meta.dialects.%s.enabled reserves the paths under /%s/, which hides the repository '%s'; "
+                 "use /api/%s/ to reach it, or rename it",
                  s->name, name, name, name);
 }
 

@@ -16,13 +16,13 @@ const struct repo *upload_repo(struct http_request *req, const char *name)
     enum err e = OK;
 
     if (target != asked && !may_see(req->principal, target->name))
-        e = fail(&why, ERR_FORBIDDEN, "no permission to write to the member of '%.100s' that takes uploads",
-                 name);
+        e = fail(&why, ERR_FORBIDDEN,
+                 "no permission to write to the member of '%.100s' that receives uploads", name);
     else if (!artifacts_part_named(req, target ? target->name : name, REPO_WRITE))
         return NULL;
     else if (target && repository_kind(target) != REPO_LOCAL)
-        e = fail(&why, ERR_BAD_REQUEST, "'%.100s' is a %s: upload to a hosted repository", name,
-                 target->type);
+        e = fail(&why, ERR_BAD_REQUEST, "'%.100s' is a %s repository; upload to a hosted repository instead",
+                 name, target->type);
     else if (target != asked)
         e = registry_group_writable(registry, asked, &why);
     if (e)
