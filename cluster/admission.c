@@ -99,7 +99,7 @@ static void shut_out(struct cluster *c)
             continue;
         bool excluded = !admission_member(c, p->id) && admission_excludes(c, p->id);
         if (excluded && !p->excluded)
-            log_info("cluster", "node %d was removed from the cluster: its connections are closed", p->id);
+            log_info("cluster", "node %d was removed from the cluster; closing its connections", p->id);
         p->excluded = excluded;
         if (excluded)
             link_close_peer(c, p);
@@ -136,8 +136,8 @@ bool admission_may_join(struct cluster *c, struct peer *p, const char *address)
     bool excluded = admission_excludes(c, p->id);
     uint64_t now = clock_mono_us();
     if (now >= p->warned_us)
-        log_warn("cluster", "node %d (%s) wants to join%s: 'pantera cluster add %d %s' would let it", p->id,
-                 address, excluded ? ", but was removed" : "", p->id, address);
+        log_warn("cluster", "node %d (%s) wants to join%s; to admit it, run 'pantera cluster add %d %s'",
+                 p->id, address, excluded ? ", but was removed" : "", p->id, address);
     p->warned_us = now + WARN_EVERY_S * 1000000u;
     return false;
 }

@@ -185,7 +185,7 @@ static bool propose(struct cluster *c, struct batch *b, enum entry_kind kind, co
     c->in_flight = NULL;
     raft_free(buf.base);
     if (status != RAFT_NOTLEADER)
-        node_fatal(c, "raft_apply refused an entry");
+        node_fatal(c, "raft_apply rejected an entry");
     return false;
 }
 
@@ -282,7 +282,7 @@ void batch_abandon(struct cluster *c)
     b->is_abandoned = true;
     /* The operation that hangs here could do the same to each further leader. */
     unsigned hanging = progress_is_stalled(c) ? atomic_load(&b->executed) : b->count;
-    fail(&why, ERR_UNAVAILABLE, "the write took too long, and was not stored");
+    fail(&why, ERR_UNAVAILABLE, "the write took too long and was not stored");
     for (unsigned i = b->count; i-- > 0;) {
         if (i == hanging)
             proposal_finish(c, b->outcomes[i].proposal, ERR_UNAVAILABLE, &why, NULL, 0);
@@ -303,7 +303,7 @@ static bool admit(struct cluster *c, struct proposal *p)
     }
     /* A member with a full disk cannot store the entry: its process would end, and again at every start. */
     if (lease_worst_disk(c, &full_node) == DISK_FULL && !(p->flags & OP_FREES_SPACE))
-        e = fail(&why, ERR_NO_SPACE, "the disk of node %d is full; only deletions are possible", full_node);
+        e = fail(&why, ERR_NO_SPACE, "the disk on node %d is full; only deletions are allowed", full_node);
     else
         e = upgrade_refuses(c, p->op, p->args, &why);
     if (e)

@@ -262,7 +262,7 @@ static bool outvote(struct cluster *c, const struct peer *p, const char *where)
         return true;
     if (!sound_voter_but(c, p->id))
         return false;
-    log_error("cluster", "the replica of node %d is wrong (%s)", p->id, where);
+    log_error("cluster", "the replica of node %d is corrupt (%s)", p->id, where);
     verdict_give(c, p->id, VERDICT_OUTVOTED);
     health_of(c, p->id)->outvoted = true; /* until its next HELLO says so */
     return true;
@@ -324,13 +324,13 @@ static void ballots_evaluate(struct cluster *c, struct round *round)
                      c->options->id, p->id, table);
         else if (majority && ballot->digest != majority->digest && !witnesses_outvote(&witnesses, c, p->id))
             snprintf(round->dispute, DISPUTE_BYTES,
-                     "the replica of node %d differs from the others in the table '%s', but they are copies "
-                     "of each other",
+                     "the replica of node %d differs from the others in the table '%s', but the others are "
+                     "copies of each other",
                      p->id, table);
         else if (majority && ballot->digest != majority->digest && !outvote(c, p, table))
             snprintf(round->dispute, DISPUTE_BYTES,
-                     "the replica of node %d is wrong in the table '%s', and no other one is sound", p->id,
-                     table);
+                     "the replica of node %d is corrupt in the table '%s', and no other replica is healthy",
+                     p->id, table);
     }
 }
 
@@ -390,7 +390,7 @@ static void round_end(struct cluster *c, struct round *round)
     int id = cmp->hurries ? repairable_member(c) : 0;
     cmp->hurries = false;
     if (id) {
-        log_warn("cluster", "node %d fetches a new copy of the replica", id);
+        log_warn("cluster", "node %d is fetching a new copy of the replica", id);
         verdict_give(c, id, VERDICT_FETCH_COPY);
         cmp->repair_at_us = clock_mono_us() + RESTART_WITHIN_US;
     }

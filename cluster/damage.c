@@ -42,7 +42,7 @@ void damage_retry_log(struct cluster *c)
 {
     if (c->log_is_damaged && !c->stopping && !members_peer_leads(c) &&
         clock_mono_us() - c->started_us > RETRY_US)
-        node_restart("to try the log again");
+        node_restart("to retry reading the log");
 }
 
 /* libraft crashes on some damaged files, such as an open segment that ends within an entry. */
@@ -75,7 +75,7 @@ void damage_begin(struct cluster *c)
     folder_drop(c->options, LOG_MARKER);
     if (c->log_is_damaged)
         log_warn("cluster",
-                 "the log of this node is damaged; the node joins again when the others have a leader");
+                 "this node's log is damaged; the node will rejoin once the other members have a leader");
     if (has_peers(c))
         meta_on_damage(suspect_on_failure);
     if (folder_stat(c, ASIDE_FILE, &file))
@@ -160,7 +160,7 @@ static void verdict_obey(struct cluster *c, unsigned verdict, uint64_t chain)
         witness_confirmed(c);
     } else if (verdict == VERDICT_OUTVOTED && !c->health.outvoted) {
         log_error("cluster",
-                  "the replica of this node is wrong; it serves no requests until it has a new copy");
+                  "this node's replica is corrupt; it will not serve requests until it has a new copy");
         c->health.outvoted = true;
         atomic_store(&c->current_until_us, 0);
     } else if (verdict == VERDICT_FETCH_COPY && c->health.outvoted) {
@@ -168,7 +168,7 @@ static void verdict_obey(struct cluster *c, unsigned verdict, uint64_t chain)
     } else if (verdict == VERDICT_FETCH_COPY) {
         link_greet_all(c); /* VERDICT_OUTVOTED was lost; a HELLO makes the leader judge again */
     } else if (verdict == VERDICT_REJOIN && !c->diverged && chain == own.chain) {
-        history_diverged(c, "the majority has applied other changes");
+        history_diverged(c, "the majority has applied different changes");
     }
     health_tell(c);
 }

@@ -132,10 +132,12 @@ static void traffic_decide(struct cluster *c)
     const char *lost = lost_storage_find(c);
 
     if (lost && !c->dependencies.has_lost_storage)
-        log_warn("cluster", "this node stops taking traffic: it has lost storage '%s', and a majority has it",
+        log_warn("cluster",
+                 "this node has stopped serving traffic: it cannot reach storage '%s', but a majority of the "
+                 "members can",
                  lost);
     if (!lost && c->dependencies.has_lost_storage)
-        log_info("cluster", "this node takes traffic again");
+        log_info("cluster", "this node is serving traffic again");
     c->dependencies.has_lost_storage = lost != NULL;
     if (lost)
         json_object_set_new(c->dependencies.own.json, "lost_storage", json_string(lost));

@@ -25,7 +25,7 @@ bool folder_has(const struct cluster_options *o, const char *name)
     if (access(path, F_OK) == 0)
         return true;
     if (errno == EIO) /* a failing volume must not look like an empty one */
-        log_fatal("cluster", "cannot look for '%s': %s", path, strerror(errno));
+        log_fatal("cluster", "cannot check for '%s': %s", path, strerror(errno));
     return false;
 }
 

@@ -37,7 +37,7 @@ static void on_transferred(struct raft_transfer *request)
     struct why why;
 
     if (node_leader(c) == c->options->id)
-        handover_end(c, fail(&why, ERR_CONFLICT, "leadership was not taken over"), &why);
+        handover_end(c, fail(&why, ERR_CONFLICT, "the leadership transfer did not complete"), &why);
     else
         handover_end(c, OK, NULL);
 }
@@ -55,7 +55,7 @@ static void transfer_begin(struct cluster *c)
     int status = guard_transfer(&c->guard, (raft_id)successor, on_transferred);
     if (status == 0)
         return;
-    fail(&why, ERR_CONFLICT, "cannot hand leadership to %d: %s", successor, raft_strerror(status));
+    fail(&why, ERR_CONFLICT, "cannot transfer leadership to node %d: %s", successor, raft_strerror(status));
     handover_end(c, ERR_CONFLICT, &why);
 }
 
@@ -77,7 +77,7 @@ void handover_step(struct cluster *c)
     } else if (!batch_is_under_way(c)) {
         transfer_begin(c);
     } else if (is_overdue) {
-        handover_end(c, fail(&why, ERR_CONFLICT, "a write is under way and does not end"), &why);
+        handover_end(c, fail(&why, ERR_CONFLICT, "a write in progress did not finish in time"), &why);
     }
 }
 
@@ -100,19 +100,20 @@ static enum err successor_check(struct cluster *c, int id, struct why *why)
     const struct peer *p = peer_find(c, id);
 
     if (voters_count(c) < 2)
-        return fail(why, ERR_CONFLICT, "this node is the only member: there is nobody to hand leadership to");
+        return fail(why, ERR_CONFLICT, "cannot transfer leadership: this node is the only member");
     if (id == 0)
         return OK;
     if (id == c->options->id)
-        return fail(why, ERR_CONFLICT, "node %d leads already", id);
+        return fail(why, ERR_CONFLICT, "node %d is already the leader", id);
     if (!p || !peer_is_voter(c, p))
-        return fail(why, ERR_CONFLICT, "node %d is not a member that could lead", id);
+        return fail(why, ERR_CONFLICT, "node %d is not a member that can become the leader", id);
     if (!p->up || member_stands_aside(c, id) || member_has_lost_storage(c, id))
-        return fail(why, ERR_CONFLICT, "node %d cannot lead now: see `pantera cluster status`", id);
+        return fail(why, ERR_CONFLICT, "node %d cannot become the leader now; see `pantera cluster status`",
+                    id);
     if (lag_is_behind(p->progress.lag_us))
         return fail(why, ERR_CONFLICT,
-                    "node %d cannot lead now, because it is %llu s behind with its writes. Try again later, "
-                    "or choose another node",
+                    "node %d cannot become the leader now, because it is %llu s behind on writes. Try again "
+                    "later, or choose another node",
                     id, (unsigned long long)p->progress.lag_us / 1000000);
     return OK;
 }

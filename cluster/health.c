@@ -213,23 +213,23 @@ bool member_takes_no_log(struct cluster *c, int id)
 static const char *unfitness_reason(struct cluster *c, const struct peer *successor)
 {
     if (c->health.outvoted)
-        return "the replica of this node is wrong";
+        return "this node's replica is corrupt";
     if (member_stands_aside(c, c->options->id))
-        return "the disk of this node is nearly full";
+        return "this node's disk is nearly full";
     if (!peer_keeps_up(successor))
         return NULL;
     if (progress_leader_is_stuck(c, &successor->progress))
         return "writes on this node are stalled";
     if (member_has_lost_storage(c, c->options->id))
-        return "this node has lost a storage";
+        return "this node cannot reach a storage backend";
     if (progress_is_outpaced(c, &successor->progress))
-        return "the disk of this node is much slower";
+        return "this node's disk is much slower";
     return NULL;
 }
 
 static void hand_over_if_unfit(struct cluster *c)
 {
-    const char *reason = "most members have taken other changes than this node";
+    const char *reason = "most members have applied different changes than this node";
 
     if (handover_is_under_way(c) || clock_mono_us() < c->hand_over_at_us)
         return;
@@ -240,7 +240,7 @@ static void hand_over_if_unfit(struct cluster *c)
     }
     if (!reason)
         return;
-    log_warn("cluster", "node %d shall lead, because %s", successor, reason);
+    log_warn("cluster", "transferring leadership to node %d, because %s", successor, reason);
     c->hand_over_at_us = clock_mono_us() + (uint64_t)HAND_OVER_EVERY_MS * 1000;
     handover_begin(c, successor);
 }
@@ -254,18 +254,18 @@ static void dispute_note(struct cluster *c)
 
     if (opponent)
         snprintf(text, sizeof text,
-                 "the replicas of nodes %d and %d have taken different changes; writes wait for a majority "
-                 "that agrees",
+                 "the replicas of nodes %d and %d have applied different changes; writes are paused until a "
+                 "majority agrees",
                  c->options->id, opponent);
     else if (dissenter)
         snprintf(text, sizeof text,
-                 "the replicas of nodes %d and %d have taken different changes, and an unconfirmed copy "
-                 "cannot decide",
+                 "the replicas of nodes %d and %d have applied different changes, and an unconfirmed copy "
+                 "cannot break the tie",
                  c->options->id, dissenter);
     else if (c->leader)
         snprintf(text, sizeof text, "%s", compare_dispute(c));
     if (*text && strcmp(text, c->health.dispute) != 0)
-        log_error("cluster", "%s. Nothing is discarded: see docs/operate/recovery.md", text);
+        log_error("cluster", "%s. No data is discarded; see docs/operate/recovery.md", text);
     memcpy(c->health.dispute, text, sizeof text);
 }
 

@@ -41,7 +41,9 @@ void history_diverged(struct cluster *c, const char *reason)
 {
     log_error("cluster", "this node's data does not belong to the cluster's history: %s", reason);
     if (c->alone)
-        log_fatal("cluster", "'%s' holds a replica and a log of different times; restore one backup whole",
+        log_fatal("cluster",
+                  "'%s' contains a replica and a log from different points in time; restore both from the "
+                  "same backup",
                   c->options->data_dir);
     folder_must_mark(c->options, META_DIVERGED);
     node_restart("to fetch a copy from the cluster");
@@ -97,8 +99,9 @@ void history_begin(struct cluster *c)
         folder_drop(c->options, META_DIVERGED);
         folder_drop(c->options, "rejoin");
         log_warn("cluster",
-                 "the old replica is kept as '%s/" ASIDE_FILE "': it may hold changes that the "
-                 "cluster does not have; delete it when nobody misses any",
+                 "the old replica is kept as '%s/" ASIDE_FILE
+                 "', because it may contain changes that the cluster lacks; delete it once you are sure that "
+                 "nothing is missing",
                  c->options->data_dir);
     }
     if (history_has_left(c->options))
@@ -117,7 +120,8 @@ void history_repeated(struct cluster *c, uint64_t index, uint64_t batch_id)
     char text[160];
     if (!batch_is_ours(c, batch_id) && (index != own.index || batch_id == own.batch_id))
         return;
-    snprintf(text, sizeof text, "the replica's last change is entry %llu, but the log has another entry %llu",
+    snprintf(text, sizeof text,
+             "the replica's last change is entry %llu, but the log has a different entry %llu",
              (unsigned long long)own.index, (unsigned long long)index);
     history_diverged(c, text);
 }
@@ -181,12 +185,14 @@ void history_greeted(struct cluster *c, const struct hello *h)
     if (c->diverged || strcmp(h->cluster_id, c->cluster_id) != 0 || !hello_names(h, c->options->id))
         return;
     if (has_outgrown_us(c, h)) {
-        log_error("cluster", "this node's data is from before the cluster grew: node %d leads it", h->id);
+        log_error("cluster", "this node's data predates the cluster's expansion; node %d is the leader",
+                  h->id);
         history_leave(c);
     }
     if (!h->in_charge || h->claim.applied >= c->applied_at_start)
         return;
-    snprintf(text, sizeof text, "the replica holds entry %llu, but node %d leads and has only applied %llu",
+    snprintf(text, sizeof text,
+             "the replica contains entry %llu, but the leader, node %d, has only applied %llu",
              (unsigned long long)c->applied_at_start, h->id, (unsigned long long)h->claim.applied);
     history_diverged(c, text);
 }
@@ -260,8 +266,8 @@ bool history_may_vote(struct cluster *c, const struct raft_request_vote *rv)
             continue;
         if (clock_mono_us() >= c->vote_warned_us)
             log_warn("cluster",
-                     "no vote for node %llu: its log ends at entry %llu, and node %d has applied "
-                     "entry %llu; acknowledged writes would be lost",
+                     "not voting for node %llu: its log ends at entry %llu, but node %d has applied entry "
+                     "%llu, so acknowledged writes would be lost",
                      (unsigned long long)rv->candidate_id, (unsigned long long)rv->last_log_index, p->id,
                      (unsigned long long)p->hello.claim.applied);
         c->vote_warned_us = clock_mono_us() + VOTE_WARN_EVERY_S * 1000000u;

@@ -113,7 +113,7 @@ void identity_read_keys(struct cluster *c, const char *name)
     while (f && l.count < MOST_KEYS && fgets(line, sizeof line, f) && seal_key_read(line, &l.keys[l.count]))
         l.count++;
     if (!l.count)
-        log_fatal("cluster", "'%s' is missing or not a cluster key" SEE_RECOVERY, path);
+        log_fatal("cluster", "'%s' is missing or is not a valid cluster key" SEE_RECOVERY, path);
     fclose(f);
     keys_use(c, &l);
 }
@@ -128,9 +128,9 @@ bool identity_load(struct cluster *c)
     const char *cluster_id = json_string_value(json_object_get(node, "cluster_id"));
     int id = (int)json_integer_value(json_object_get(node, "id"));
     if (!cluster_id || strlen(cluster_id) >= sizeof c->cluster_id)
-        log_fatal("cluster", "'%s' is not a node's identity" SEE_RECOVERY, path);
+        log_fatal("cluster", "'%s' is not a valid node identity file" SEE_RECOVERY, path);
     if (id != c->options->id)
-        log_fatal("cluster", "'%s' belongs to node %d, this is node %d", c->options->data_dir, id,
+        log_fatal("cluster", "'%s' belongs to node %d, but this is node %d", c->options->data_dir, id,
                   c->options->id);
     snprintf(c->cluster_id, sizeof c->cluster_id, "%s", cluster_id);
     c->recoveries = (unsigned)json_integer_value(json_object_get(node, "recoveries"));

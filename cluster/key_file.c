@@ -51,11 +51,11 @@ static const char *key_line_add(struct key_list *list, const char *line)
         return NULL;
     if (strspn(line, "0123456789abcdef") != sizeof key.id - 1 || !seal_key_read(line, &key) ||
         sscanf(line, "%*8s %*64s %c", &extra) == 1)
-        return "expected 8 hex digits, a space and 64 hex digits, as `panterad --new-cluster-key` prints";
+        return "expected 8 hex digits, a space and 64 hex digits, as printed by `panterad --new-cluster-key`";
     if (key_is_in(list, &key))
         return NULL;
     if (key_find(list, key.id))
-        return "an earlier line has another key with this id";
+        return "an earlier line has a different key with this id";
     if (list->count == MOST_KEYS)
         return "the file has too many keys";
     list->keys[list->count++] = key;
@@ -83,7 +83,8 @@ static enum err key_file_read(const char *path, struct key_list *ret, struct why
     if (mistake)
         return fail(why, ERR_BAD_REQUEST, SETTING ": line %u: %s", number, mistake);
     if (!ret->count)
-        return fail(why, ERR_BAD_REQUEST, SETTING " is empty: `panterad --new-cluster-key` prints a key");
+        return fail(why, ERR_BAD_REQUEST,
+                    SETTING " is empty; generate a key with `panterad --new-cluster-key`");
     return OK;
 }
 
@@ -119,8 +120,8 @@ static enum err key_file_compare(const struct cluster *c, struct why *why)
     for (const struct seal_key *key = cluster_seal_key(c); key; key = key->next)
         if (!key_is_in(&file->keys, key))
             return fail(why, ERR_CONFLICT,
-                        SETTING " lacks key %s, which a restore needs: add the lines that "
-                                "`panterad --print-cluster-key` prints on node %d",
+                        SETTING " lacks key %s, which is needed for a restore; add the lines that `panterad "
+                                "--print-cluster-key` prints on node %d",
                         key->id, c->options->id);
     return OK;
 }
@@ -147,7 +148,7 @@ static void key_file_read_done(struct work *work)
     if (incomplete)
         log_warn("cluster", "%s", warning.text);
     else
-        log_info("cluster", SETTING " has all keys now");
+        log_info("cluster", SETTING " now contains all keys");
 }
 
 void key_file_step(struct cluster *c)
@@ -184,8 +185,8 @@ enum err key_file_new_key(const struct cluster *c, struct seal_key *ret, struct 
         return ERR_CONFLICT;
     if (strcmp(first->id, cluster_seal_key(c)->id) == 0)
         return fail(why, ERR_CONFLICT,
-                    SETTING " of node %d begins with the present key: put a line from "
-                            "`panterad --new-cluster-key` at its top, on every node, and try again",
+                    SETTING " on node %d starts with the current key; on every node, add a line from "
+                            "`panterad --new-cluster-key` at the top, and try again",
                     c->options->id);
     *ret = *first;
     return OK;

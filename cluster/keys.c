@@ -240,8 +240,8 @@ static enum err room_for_key(struct cluster *c, struct why *why)
     const struct raft_configuration *conf = &c->raft.configuration;
     if (c->key_list->count == MOST_KEYS)
         return fail(why, ERR_CONFLICT,
-                    "the cluster has %d keys: save cluster.key, stop all nodes, and delete "
-                    "the last lines of that file on each",
+                    "the cluster has reached the limit of %d keys; back up cluster.key, stop all nodes, and "
+                    "delete the last lines of that file on each",
                     MOST_KEYS);
     for (unsigned i = 0; c->key_list->count >= FEW_KEYS && i < conf->n; i++) {
         const struct peer *p = peer_find(c, (int)conf->servers[i].id);
@@ -254,7 +254,7 @@ static enum err room_for_key(struct cluster *c, struct why *why)
 static enum err choose_key(struct cluster *c, struct seal_key *ret, struct why *why)
 {
     if (key_file_is_pending(c))
-        return fail(why, ERR_CONFLICT, "reading meta.secrets.key_file hangs on node %d", c->options->id);
+        return fail(why, ERR_CONFLICT, "reading meta.secrets.key_file is stuck on node %d", c->options->id);
     if (c->key_file)
         return key_file_new_key(c, ret, why);
     seal_key_new(ret);
@@ -289,9 +289,9 @@ static void rotate_on(struct cluster *c, int missing)
     if (!c->leader || c->stopping || (missing && clock_mono_us() >= r->until_us)) {
         c->rotation = NULL;
         if (missing)
-            fail(&why, ERR_CONFLICT, "member %d does not confirm the new key: start or remove it", missing);
+            fail(&why, ERR_CONFLICT, "member %d has not confirmed the new key; start or remove it", missing);
         else
-            fail(&why, ERR_CONFLICT, "leadership has moved: try again");
+            fail(&why, ERR_CONFLICT, "the leader has changed; try again");
         end(r, ERR_CONFLICT, &why);
     } else if (!missing && !r->added) {
         add_key(c, r);
@@ -304,7 +304,7 @@ static void rotate_on(struct cluster *c, int missing)
         c->keys_told_us = 0;
     } else if (!missing) {
         c->rotation = NULL;
-        log_info("cluster", "sealing all secrets with the new key %s", r->key.id);
+        log_info("cluster", "re-encrypting all secrets with the new key %s", r->key.id);
         reseal_step(r, json_object());
     }
 }

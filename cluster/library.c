@@ -22,8 +22,8 @@ static enum err library_functions_check(struct why *why)
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (!dlsym(RTLD_DEFAULT, names[i]))
             return fail(why, ERR_UNAVAILABLE,
-                        "this program needs libraft 0.22.1, but another one is installed, which could lose "
-                        "writes. Install that version, or use the portable archive");
+                        "this program requires libraft 0.22.1, but a different version is installed, which "
+                        "could lose writes. Install the required version, or use the portable archive");
     return OK;
 }
 
@@ -35,12 +35,11 @@ enum err cluster_check_library(struct why *why)
 
     if (found == RAFT_VERSION_NUMBER)
         return OK;
-    return fail(
-        why, ERR_UNAVAILABLE,
-        "this program needs libraft %d.%d.%d, but %d.%d.%d is installed, which could lose writes. Install "
-        "that version, or use the portable archive",
-        RAFT_VERSION_MAJOR, RAFT_VERSION_MINOR, RAFT_VERSION_RELEASE, found / 10000, found / 100 % 100,
-        found % 100);
+    return fail(why, ERR_UNAVAILABLE,
+                "this program requires libraft %d.%d.%d, but %d.%d.%d is installed, which could lose writes. "
+                "Install the required version, or use the portable archive",
+                RAFT_VERSION_MAJOR, RAFT_VERSION_MINOR, RAFT_VERSION_RELEASE, found / 10000,
+                found / 100 % 100, found % 100);
 }
 
 #else
@@ -68,11 +67,10 @@ enum err cluster_check_library(struct why *why)
 
     if (!found)
         return OK;
-    return fail(
-        why, ERR_UNAVAILABLE,
-        "this program needs libraft 0.15.0, but %s one is installed, which could lose writes. Install "
-        "that version, or use the portable archive",
-        found);
+    return fail(why, ERR_UNAVAILABLE,
+                "this program requires libraft 0.15.0, but %s version is installed, which could lose writes. "
+                "Install the required version, or use the portable archive",
+                found);
 }
 
 #endif

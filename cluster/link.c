@@ -210,7 +210,7 @@ bool peer_send(struct cluster *c, int id, enum frame_type type, const void *data
         return false;
     struct link *l = p->out;
     if (l->out.length - l->out_sent + size > LINK_QUEUE_BYTES) {
-        link_close(l, "the peer does not read");
+        link_close(l, "the peer is not reading");
         return false;
     }
     add_frame(l, type, data, size);
@@ -291,7 +291,7 @@ static bool stream_received(struct link *l, struct cursor frame)
     buf_init(&l->in, 0);
     l->fd = -1;
     l->tls = NULL;
-    link_close(l, "it has become a stream");
+    link_close(l, "converted to a stream");
     stream_accepted(l->cluster, fd, tls, frame);
     buf_free(&in);
     return true;

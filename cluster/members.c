@@ -91,11 +91,10 @@ enum err members_refuse_removal(struct cluster *c, int id, struct why *why)
     struct remaining r = remaining_without(c, id);
     if (2 * r.writing > r.all)
         return OK;
-    return fail(
-        why, ERR_CONFLICT,
-        "without node %d, only %u of %u members would answer, and the cluster would stop: first start or "
-        "remove the members that `pantera cluster status` shows as unreachable or stalled",
-        id, r.writing, r.all);
+    return fail(why, ERR_CONFLICT,
+                "without node %d, only %u of %u members would respond, and the cluster would stop. First "
+                "start or remove the members that `pantera cluster status` shows as unreachable or stalled",
+                id, r.writing, r.all);
 }
 
 bool members_keep_up_without(struct cluster *c, int id)
@@ -284,7 +283,7 @@ void members_seek(struct cluster *c)
         identity_new(c);
         c->seeking = false;
         c->joined = true;
-        log_info("cluster", "founding cluster %s", c->cluster_id);
+        log_info("cluster", "creating cluster %s", c->cluster_id);
         node_start_raft(c);
     }
 }
@@ -401,14 +400,14 @@ void members_command(struct cluster *c, struct proposal *p)
     } else if (!guard_own_applied(&c->guard)) {
         batch_enqueue(c, p); /* until this new leader is ready */
     } else if (!members_may_change(c) || c->removal.command) {
-        fail(&why, ERR_CONFLICT, "another membership change is under way");
+        fail(&why, ERR_CONFLICT, "another membership change is in progress");
         proposal_finish(c, p, ERR_CONFLICT, &why, NULL, 0);
     } else if (strcmp(command, "add") == 0 && id > 0 && address && endpoint_parse(address, &endpoint) &&
                strlen(address) < sizeof c->address) {
         admission_record(c, true, id, address, p);
     } else if (strcmp(command, "remove") == 0 && id > 0) {
         if (id == c->options->id) {
-            fail(&why, ERR_CONFLICT, "node %d leads: transfer leadership first", id);
+            fail(&why, ERR_CONFLICT, "node %d is the leader; transfer leadership first", id);
             proposal_finish(c, p, ERR_CONFLICT, &why, NULL, 0);
         } else if (!upgrade_counts_node(c, id)) {
             change_remove(c, id, p); /* fails with NOT_FOUND */
@@ -422,7 +421,7 @@ void members_command(struct cluster *c, struct proposal *p)
     } else if (is_transfer) {
         handover_command(c, id, p);
     } else {
-        fail(&why, ERR_BAD_REQUEST, "%s: not a command, or its arguments are off", command);
+        fail(&why, ERR_BAD_REQUEST, "%s: unknown command or invalid arguments", command);
         proposal_finish(c, p, ERR_BAD_REQUEST, &why, NULL, 0);
     }
 }

@@ -49,5 +49,6 @@ void new_log_if_asked(struct cluster *c)
     identity_load(c);
     c->recoveries++; /* once more than recover.c, because this node may have missed a recovery */
     identity_found(c);
-    log_warn("cluster", "a new log begins on the replica of this node; changes that it lacks are lost");
+    log_warn("cluster",
+             "starting a new log from this node's replica; any changes missing from the replica are lost");
 }

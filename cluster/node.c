@@ -41,7 +41,7 @@ static uint32_t manifest_checksum(const struct manifest *m)
 void node_fatal(void *arg, const char *what)
 {
     struct cluster *c = arg;
-    log_fatal("cluster", "%s; raft says '%s', its disk '%s'", what, raft_errmsg(&c->raft), c->io.errmsg);
+    log_fatal("cluster", "%s; raft error: '%s', disk error: '%s'", what, raft_errmsg(&c->raft), c->io.errmsg);
 }
 
 /* --- the state machine --- */
@@ -68,7 +68,7 @@ static int fsm_apply(struct raft_fsm *fsm, const struct raft_buffer *buf, void *
     if (c->diverged)
         return 0;
     if (!entry_decode(buf->base, buf->len, &e))
-        log_fatal("cluster", "log entry %llu is not one of ours", (unsigned long long)index);
+        log_fatal("cluster", "log entry %llu is not a valid Pantera entry", (unsigned long long)index);
     if (index <= c->replica.applied) {
         history_repeated(c, index, e.batch_id);
         outbox_applied(c, index, &e);
@@ -130,12 +130,12 @@ static int fsm_restore(struct raft_fsm *fsm, struct raft_buffer *buf)
     if (buf->len == sizeof m)
         memcpy(&m, buf->base, sizeof m);
     if (m.magic != MANIFEST_MAGIC || (m.checksum && m.checksum != manifest_checksum(&m)))
-        damage_in_log(c, "the snapshot is not one of ours");
+        damage_in_log(c, "the snapshot is not a valid Pantera snapshot");
     if (strncmp(m.cluster_id, c->cluster_id, sizeof c->cluster_id) != 0)
-        damage_in_log(c, "the snapshot is of another cluster");
+        damage_in_log(c, "the snapshot belongs to another cluster");
     if (m.applied > c->replica.applied && !c->diverged) {
         resync_mark(c, m.applied);
-        node_restart("the log no longer reaches back to our replica; a copy is needed");
+        node_restart("to fetch a copy, because the log no longer reaches back to this node's replica");
     }
     raft_free(buf->base);
     return 0;
@@ -426,7 +426,7 @@ void node_start_raft(struct cluster *c)
     char dir[4096];
     snprintf(dir, sizeof dir, "%s/raft", o->data_dir);
     if (mkdir(dir, 0700) && errno != EEXIST)
-        log_fatal("cluster", "cannot make '%s': %s", dir, strerror(errno));
+        log_fatal("cluster", "cannot create '%s': %s", dir, strerror(errno));
     c->transport = (struct raft_uv_transport){ .data = NULL,
                                                .init = transport_init,
                                                .listen = transport_listen,
@@ -506,8 +506,7 @@ static void setup(struct loop *loop, void *arg)
     } else {
         c->seeking = true;
         if (!c->suspect.is_kept)
-            recover_cancel(c,
-                           "the replica or the log of this node is not usable; see docs/operate/recovery.md");
+            recover_cancel(c, "this node's replica or log is unusable; see docs/operate/recovery.md");
     }
     uv_timer_start(&c->tick, on_tick, STEP_MS, STEP_MS);
     uv_check_start(&c->check, on_check);
@@ -536,7 +535,7 @@ static enum err open_tls(struct cluster *c, struct why *why)
 {
     const struct cluster_options *o = c->options;
     if (!o->cert_file || !o->key_file || !o->ca_file)
-        return fail(why, ERR_BAD_REQUEST, "cluster.cert, cluster.key and cluster.ca are all needed");
+        return fail(why, ERR_BAD_REQUEST, "cluster.cert, cluster.key and cluster.ca are all required");
     char name[32];
     node_name(o->id, name);
     enum err e = tls_context_new(true, o->cert_file, o->key_file, o->ca_file, &c->tls_server, why);

@@ -153,8 +153,8 @@ bool hello_names(const struct hello *h, int id)
 bool hello_accept(struct cluster *c, struct peer *p, const struct hello *h)
 {
     if (c->running && h->member && strcmp(h->cluster_id, c->cluster_id) != 0) {
-        log_error("cluster", "node %d belongs to another cluster (%s, ours is %s): refused", h->id,
-                  h->cluster_id, c->cluster_id);
+        log_error("cluster", "rejected node %d, which belongs to another cluster (%s; this cluster is %s)",
+                  h->id, h->cluster_id, c->cluster_id);
         return false;
     }
     if (c->running && !c->diverged && h->recoveries > c->recoveries && node_is_member(c, h->id, NULL))

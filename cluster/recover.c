@@ -24,15 +24,15 @@ static enum err others_are_lost(const struct cluster_options *o, struct why *why
     struct tls_context *context;
 
     if (!o->cert_file || !o->key_file || !o->ca_file)
-        return fail(why, ERR_BAD_REQUEST, "cluster.cert, cluster.key and cluster.ca are all needed");
+        return fail(why, ERR_BAD_REQUEST, "cluster.cert, cluster.key and cluster.ca are all required");
     enum err e = tls_context_new(false, o->cert_file, o->key_file, o->ca_file, &context, why);
     if (e)
         return e;
     for (unsigned i = 0; i < o->peer_count && e == OK; i++)
         if (o->peers[i].id != o->id && probe_peer(context, &o->peers[i]) == PROBE_MAY_HAVE_DATA)
             e = fail(why, ERR_CONFLICT,
-                     "node %d answers at %s and may have data: let the nodes find each other, or stop that "
-                     "one first",
+                     "node %d is responding at %s and may have data; let the nodes reconnect, or stop that "
+                     "node first",
                      o->peers[i].id, o->peers[i].address);
     tls_context_free(context);
     return e;
@@ -41,12 +41,13 @@ static enum err others_are_lost(const struct cluster_options *o, struct why *why
 enum err cluster_recover(const struct cluster_options *o, bool replace_keys, struct why *why)
 {
     if (!o->listen)
-        return fail(why, ERR_BAD_REQUEST, "--recover is for members of a cluster (meta.cluster.listen)");
+        return fail(why, ERR_BAD_REQUEST, "--recover only applies to cluster members (meta.cluster.listen)");
     bool has_log = folder_has(o, "node.json") && folder_has(o, "raft") &&
                    (folder_has(o, META_FILE) || folder_has(o, "resync"));
     if (!has_log && !new_log_is_needed(o))
         return fail(why, ERR_NOT_FOUND,
-                    "'%s' holds no member's data: recover on a node that has kept its folder", o->data_dir);
+                    "'%s' contains no member data; run the recovery on a node that still has its data folder",
+                    o->data_dir);
     enum err e = others_are_lost(o, why);
     if (e == OK && folder_has(o, "resync") && !new_log_is_needed(o))
         e = suspect_check_for_recovery(o, why);
@@ -75,20 +76,21 @@ void recover_if_asked(struct cluster *c)
         log_fatal("cluster", "cannot recover: %s (%s)", raft_strerror(status), c->io.errmsg);
     if (folder_has(c->options, "replace-keys")) {
         meta_drop_signing_keys(c->writer.meta);
-        log_warn("cluster", "the keys that signed tokens are deleted: everybody has to sign in again");
+        log_warn("cluster", "the token signing keys were deleted; all users must sign in again");
     }
     c->recoveries++;
     identity_save(c);
     folder_drop(c->options, "replace-keys");
     folder_drop(c->options, "recover"); /* last: after a crash all of this runs again */
-    log_warn("cluster", "recovered: this node is the only member now; start the others with empty folders");
+    log_warn("cluster",
+             "recovered: this node is now the only member; start the others with empty data folders");
 }
 
 void recover_cancel(struct cluster *c, const char *reason)
 {
     if (!folder_has(c->options, "recover"))
         return;
-    log_error("cluster", "the recovery is canceled: %s", reason);
+    log_error("cluster", "the recovery was canceled: %s", reason);
     folder_drop(c->options, "recover");
     folder_drop(c->options, "replace-keys");
 }
@@ -104,7 +106,7 @@ void recover_step(struct cluster *c)
     if (node_leader(c) && members_peer_with_data(c))
         recover_cancel(c, "the cluster has a leader");
     else if (!c->suspect.is_kept) /* otherwise suspect.c does that after an inspection */
-        node_restart("to go on without the lost members");
+        node_restart("to continue without the lost members");
 }
 
 /* --- "cluster.recover" --- */

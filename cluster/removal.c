@@ -64,7 +64,7 @@ static void readmit(struct cluster *c, int id, const struct why *refusal)
     struct readmission *r = calloc(1, sizeof *r);
 
     check(r != NULL);
-    log_warn("cluster", "node %d stays a member: %s", id, refusal->text);
+    log_warn("cluster", "node %d remains a member: %s", id, refusal->text);
     *r = (struct readmission){ .cluster = c, .command = command_take(c, id), .refusal = *refusal };
     json_t *args = r->command ? json_incref(r->command->args) : json_pack("{s:i}", "id", id);
     r->proposal =
@@ -88,7 +88,7 @@ static void removal_complete(struct cluster *c, int id)
     } else if (successor_choose(c)) {
         handover_begin(c, 0);
     } else {
-        fail(&refusal, ERR_CONFLICT, "no other member can lead");
+        fail(&refusal, ERR_CONFLICT, "no other member can become the leader");
         readmit(c, id, &refusal);
     }
 }

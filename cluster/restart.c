@@ -37,10 +37,10 @@ static void execute_again(void)
 void node_restart(const char *reason)
 {
     restart_on_crash(NULL);
-    log_info("cluster", "starting over: %s", reason);
+    log_info("cluster", "restarting %s", reason);
     log_flush(1000);
     execute_again();
-    log_fatal("cluster", "cannot start over: %s", strerror(errno));
+    log_fatal("cluster", "cannot restart: %s", strerror(errno));
 }
 
 /* --- after a crash --- */

@@ -24,7 +24,7 @@ static void on_replace(struct task *task)
 {
     struct replacement *r = container_of(task, struct replacement, task);
     identity_write(r->cluster, MARKER, r->keys);
-    node_restart("with restored metadata");
+    node_restart("with the restored metadata");
 }
 
 void cluster_replace(struct cluster *c, const struct seal_key *key)
@@ -48,12 +48,12 @@ void restore_if_asked(struct cluster *c)
         folder_drop(c->options, META_FILE "-wal");
         folder_drop(c->options, META_FILE "-shm");
         if (rename(from, to))
-            log_fatal("cluster", "cannot put '%s' in place: %s", to, strerror(errno));
+            log_fatal("cluster", "cannot move '%s' into place: %s", to, strerror(errno));
     }
     history_drop_log(c);
     c->recoveries++;
     identity_found(c);
     folder_drop(c->options, MARKER);
     folder_sync(c->options);
-    log_warn("cluster", "the metadata was replaced by a backup; the other members fetch a copy of it");
+    log_warn("cluster", "the metadata was restored from a backup; the other members will fetch a copy of it");
 }

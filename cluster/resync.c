@@ -81,7 +81,7 @@ static bool has_room(struct cluster *c)
 
 static void refuse(struct cluster *c, int to, const char *reason)
 {
-    log_warn("cluster", "no copy of the replica for node %d: %s", to, reason);
+    log_warn("cluster", "cannot send a copy of the replica to node %d: %s", to, reason);
     peer_send(c, to, FRAME_FETCH_REFUSED, NULL, 0);
 }
 
@@ -104,7 +104,7 @@ bool resync_fetch(struct cluster *c, int from, const void *data, size_t size)
         return true;
     }
     if (c->health.outvoted || agreement_opponent(c) || (c->skipped_last_entry && !cluster_current(c))) {
-        refuse(c, from, "the replica of this node may be wrong");
+        refuse(c, from, "this node's replica may be corrupt");
         return true;
     }
     if (!has_room(c)) {
@@ -265,7 +265,7 @@ bool resync_refused(struct cluster *c, int from)
 {
     if (!c->resync || c->resync->from != from)
         return true;
-    log_info("cluster", "node %d has no copy of the replica for us now", from);
+    log_info("cluster", "node %d cannot provide a copy of the replica right now", from);
     if (c->failed_copies) {
         c->resync->deadline_us = clock_mono_us() + REFUSED_MS * 1000;
         return true;
@@ -284,7 +284,7 @@ bool resync_data(struct cluster *c, int from, const void *data, size_t size)
     while (size) {
         ssize_t n = write(r->fd, at, size);
         if (n <= 0)
-            log_fatal("cluster", "cannot write the replica's copy: %s", strerror(errno));
+            log_fatal("cluster", "cannot write the copy of the replica: %s", strerror(errno));
         at += n;
         size -= (size_t)n;
         r->bytes += (uint64_t)n;
@@ -300,7 +300,7 @@ static void old_replica_keep(struct cluster *c)
 {
     folder_move_replica(c->options, META_FILE, ASIDE_FILE);
     log_warn("cluster",
-             "no second member confirms the copy, so the old replica is kept as '%s/" ASIDE_FILE
+             "no second member has confirmed the copy, so the old replica is kept as '%s/" ASIDE_FILE
              "'; see docs/operate/recovery.md",
              c->options->data_dir);
 }
@@ -321,10 +321,10 @@ bool resync_end(struct cluster *c, int from, const void *data, size_t size)
         return true;
     }
     if (fsync(r->fd))
-        log_fatal("cluster", "cannot sync the replica's copy: %s", strerror(errno));
+        log_fatal("cluster", "cannot sync the copy of the replica: %s", strerror(errno));
     c->copied.index = applied;
     c->copied.term = term;
-    recover_cancel(c, "another member has given a copy");
+    recover_cancel(c, "another member has provided a copy");
     witness_copied(c, peer_find(c, from));
     identity_save(c);
     if (old_replica_is_needed(c))
@@ -334,10 +334,10 @@ bool resync_end(struct cluster *c, int from, const void *data, size_t size)
     folder_path(c->options, META_FILE ".new", fresh);
     folder_path(c->options, META_FILE, path);
     if (rename(fresh, path))
-        log_fatal("cluster", "cannot put '%s' in place: %s", path, strerror(errno));
+        log_fatal("cluster", "cannot move '%s' into place: %s", path, strerror(errno));
     folder_drop(c->options, "resync");
     folder_sync(c->options);
-    log_info("cluster", "have a copy of the replica at %llu, %llu bytes", (unsigned long long)applied,
+    log_info("cluster", "received a copy of the replica at %llu, %llu bytes", (unsigned long long)applied,
              (unsigned long long)r->bytes);
-    node_restart("on the copy");
+    node_restart("with the new copy");
 }

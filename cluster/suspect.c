@@ -41,11 +41,11 @@ void suspect_on_failure(const char *dir)
 
     if (folder_has(&o, SUSPECT_FILE))
         log_fatal("cluster",
-                  "even new files in '%s' cannot be read: repair the volume. The replica is kept, and the "
-                  "next start tries it again",
+                  "even new files in '%s' cannot be read; repair the volume. The replica is kept and will be "
+                  "retried at the next start",
                   dir);
     folder_must_mark(&o, FAILED_MARKER);
-    node_restart("to inspect the replica, or to fetch a copy");
+    node_restart("to check the replica or fetch a copy");
 }
 
 void suspect_outvoted(struct cluster *c)
@@ -76,7 +76,7 @@ static void suspect_move_in(struct cluster *c, const char *name)
 
     folder_path(c->options, SUSPECT_FOLDER, path);
     if (mkdir(path, 0700) != 0 && errno != EEXIST)
-        log_fatal("cluster", "cannot make '%s': %s", path, strerror(errno));
+        log_fatal("cluster", "cannot create '%s': %s", path, strerror(errno));
     if (!folder_has(c->options, SUSPECT_FILE))
         folder_move_replica(c->options, name, SUSPECT_FILE);
 }
@@ -170,8 +170,8 @@ enum err suspect_check_for_recovery(const struct cluster_options *o, struct why 
         return suspect_inspect(o, &canceled, why);
     if (was_set_aside_early(o)) /* the next start inspects it */
         return OK;
-    return fail(why, ERR_CONFLICT, "the replica in '%s' is incomplete: this node was fetching another",
-                o->data_dir);
+    return fail(why, ERR_CONFLICT,
+                "the replica in '%s' is incomplete, because this node was fetching a new copy", o->data_dir);
 }
 
 static void inspection_run(struct work *work)
@@ -193,7 +193,7 @@ static void inspection_done(struct work *work)
     if (c->inspection.err == OK) {
         folder_write_number(c->options, RETURNS_FILE, s->returns + 1);
         folder_must_mark(c->options, PASSED_MARKER);
-        node_restart("on the node's own replica, which has passed an inspection");
+        node_restart("with this node's own replica, which passed the integrity check");
     }
     recover_cancel(c, c->inspection.why.text);
     s->inspect_at_us = now + PAUSE_MIN_US + PAUSE_IN_INSPECTIONS * (now - c->inspection.began_us);

@@ -113,18 +113,21 @@ static const char *obstacle_text(struct cluster *c, const struct obstacle *o, ch
         break;
     case OBSTACLE_AWAY:
         if (node_leader(c))
-            snprintf(ret, REASON_BYTES, "node %d is away: start it, or run `pantera cluster remove %d`",
-                     o->node, o->node);
+            snprintf(ret, REASON_BYTES,
+                     "node %d is unreachable: start it, or run `pantera cluster remove %d`", o->node,
+                     o->node);
         else /* a removal needs a majority */
-            snprintf(ret, REASON_BYTES, "node %d is away: start it", o->node);
+            snprintf(ret, REASON_BYTES, "node %d is unreachable: start it", o->node);
         break;
     case OBSTACLE_NODE_HOLD:
         snprintf(ret, REASON_BYTES,
-                 "node %d has a hold (PANTERA_NODE_UPGRADE_HOLD): `pantera cluster upgrade finalize` ends it",
+                 "node %d has set a hold (PANTERA_NODE_UPGRADE_HOLD): run `pantera cluster upgrade finalize` "
+                 "to lift it",
                  o->node);
         break;
     case OBSTACLE_HOLD:
-        snprintf(ret, REASON_BYTES, "an operator has set a hold: `pantera cluster upgrade finalize` ends it");
+        snprintf(ret, REASON_BYTES,
+                 "an operator has set a hold: run `pantera cluster upgrade finalize` to lift it");
         break;
     }
     return ret;

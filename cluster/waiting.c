@@ -9,36 +9,37 @@ enum { FIRST_AFTER_US = 10000000, REPEAT_US = 60000000 };
 static const char *waiting_reason(struct cluster *c)
 {
     if (c->log_is_damaged)
-        return "the log of this node is damaged, and only a leader can let the node join again";
+        return "this node's log is damaged, and it needs a leader to rejoin the cluster";
     if (c->suspect.is_outvoted)
-        return "the replica of this node was outvoted, and no member has given a copy";
+        return "this node's replica differs from that of the majority, and no member has provided a copy";
     if (c->suspect.has_failed_again)
-        return "the replica of this node still fails its inspections, and no member has given a copy";
+        return "this node's replica still fails its integrity checks, and no member has provided a copy";
     if (c->suspect.is_kept)
-        return "this node inspects its replica after an error";
+        return "this node is checking its replica after an error";
     if (!c->running && (resync_marked(c) || history_has_left(c->options)))
-        return "this node needs a copy of the replica, and no member has given one";
+        return "this node needs a copy of the replica, and no member has provided one";
     if (!c->running)
-        return "this node has no data, and waits for a leader that lets it join";
+        return "this node has no data and is waiting for a leader to admit it";
     return "no leader: too few members are reachable, or this node was removed from the cluster";
 }
 
 static const char *waiting_advice(struct cluster *c)
 {
     if (c->running)
-        return "Start the other members. If their data is lost for good, run `panterad --recover` here";
+        return "Start the other members. If their data is permanently lost, run `panterad --recover` on this "
+               "node";
     if (c->suspect.has_failed_again)
         return "Repair the volume, or start a member with a good replica. If there is none, restore a backup";
     if (c->suspect.is_kept && !c->suspect.is_outvoted)
         return "Wait for the result";
     if (members_peer_leads(c))
-        return "The logs of the other nodes have the reason";
+        return "Check the logs of the other nodes for the reason";
     if (c->log_is_damaged)
         return "Start the other members. If none has a usable log, recover without the log";
     if (members_peer_with_data(c) || *c->cluster_id)
-        return "Start the other members. If most are lost for good, run `panterad --recover` on one with "
-               "data";
-    return "Start all configured nodes: they found a cluster if none of them has data";
+        return "Start the other members. If most are permanently lost, run `panterad --recover` on one that "
+               "has data";
+    return "Start all configured nodes; if none of them has data, they will form a new cluster";
 }
 
 static const char *peer_condition(const struct peer *p)
@@ -46,10 +47,10 @@ static const char *peer_condition(const struct peer *p)
     if (!p->up || !p->greeted)
         return "is unreachable";
     if (p->hello.leads)
-        return "leads";
+        return "is the leader";
     if (p->hello.member)
         return "has data";
-    return *p->hello.cluster_id ? "waits too" : "is empty";
+    return *p->hello.cluster_id ? "is also waiting" : "is empty";
 }
 
 void waiting_step(struct cluster *c)

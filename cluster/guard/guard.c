@@ -70,7 +70,7 @@ static void begin_own_term(struct guard *g)
     if (voters != 1 || !rule(g, GUARD_RULE_TERM))
         return;
     if (r->io->set_term(r->io, r->current_term + 1) || r->io->set_vote(r->io, r->id)) {
-        fatal(g, "the term of the only voter can't be stored");
+        fatal(g, "cannot store the term of the only voter");
         return;
     }
     r->current_term++;
@@ -102,7 +102,7 @@ static void open_term(struct guard *g)
     if (rv == RAFT_NOTLEADER)
         return; /* a transfer of an earlier term has not expired yet: try again at the next tick */
     if (rv != 0) {
-        fatal_status(g, "the entry that opens a term can't be appended", rv);
+        fatal_status(g, "cannot append the first entry of a term", rv);
         return;
     }
     g->led = current_term(g);
@@ -539,7 +539,7 @@ static void interpose_disk(struct guard *g, struct raft_io *io)
     bool known = false;
     dl_iterate_phdr(look_for_libraft, &known);
     if (!known)
-        fatal(g, "the libraft loaded is not libraft.so.2, which this program was built for");
+        fatal(g, "the loaded libraft is not libraft.so.2, which this program was built for");
     io->load = guarded_load;
     io->truncate = guarded_truncate;
     io->snapshot_put = guarded_put;
