@@ -71,7 +71,7 @@ static const struct bucket_protocol azure_protocol = {
     .role = "Storage Blob Data Contributor",
     .parts = &azure_blocks,
     .object_bytes_max = S3_OBJECT_MOST,
-    .too_big = "an object in Azure Blob Storage can have at most 625 GiB",
+    .too_big = "objects in Azure Blob Storage are limited to 625 GiB",
     .listing = &azure_listing,
 };
 

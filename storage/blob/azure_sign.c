@@ -143,11 +143,10 @@ static void on_delegation(struct s3_call *c, enum err e, const struct why *why)
         if (d->expires_ms - DELEGATION_RENEW_MS > d->fetch_at_ms)
             d->fetch_at_ms = d->expires_ms - DELEGATION_RENEW_MS;
     } else if (e != ERR_CANCELED) {
-        log_warn(
-            "storage",
-            "downloads from the container '%s' are not redirected, because Azure gave no key for links: %s. "
-            "The identity needs the role Storage Blob Delegator for the account",
-            c->store->bucket, e == OK ? "its response is not readable" : why->text);
+        log_warn("storage",
+                 "downloads from the container '%s' are not redirected, because Azure did not issue a key "
+                 "for signing links: %s. The identity needs the Storage Blob Delegator role on the account",
+                 c->store->bucket, e == OK ? "its response is invalid" : why->text);
     }
     arena_release(&a);
 }

@@ -92,7 +92,7 @@ enum err bearer_endpoint_check(const struct bearer_source *source, const char *e
     arena_release(&a);
     return is_allowed ? OK
                       : fail_input(why, "endpoint",
-                                   "storage: endpoint: the token of a workload identity is sent only to "
+                                   "storage: endpoint: a workload identity token can only be sent to "
                                    "https://*%s or to this machine",
                                    source->domains[0]);
 }

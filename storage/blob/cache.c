@@ -488,7 +488,7 @@ static void comparison_end(struct cache_comparison *x, const char *damage)
     pthread_mutex_unlock(&c->lock);
     if (!e || !damage)
         return;
-    log_warn("store", "the cached copy %s/%s%s is dropped and read from the store again: %s", c->folder,
+    log_warn("store", "discarding the cached copy %s/%s%s and reading it from storage again: %s", c->folder,
              e->name, e->suffix, damage);
     remove_victims(c, e);
 }
@@ -514,7 +514,7 @@ bool cache_comparison_step(struct cache_comparison *x)
     } else if (n == 0) {
         digester_final(x->digester, &got);
         bool same = memcmp(got.sha256, x->sha256, sizeof x->sha256) == 0;
-        comparison_end(x, same ? NULL : "its bytes have another digest");
+        comparison_end(x, same ? NULL : "its content does not match its digest");
     }
     return !x->ended;
 }
@@ -660,7 +660,7 @@ void cache_fill_commit(struct cache_fill *f)
 void cache_fill_reject(struct cache_fill *f)
 {
     damaged_copies++;
-    log_warn("store", "%s is not cached: the store has sent bytes with another digest", f->name);
+    log_warn("store", "%s was not cached: the content from storage does not match its digest", f->name);
     fill_end(f, false);
 }
 

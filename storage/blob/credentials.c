@@ -122,7 +122,7 @@ static void finish_keys(struct credentials *c, const char *access, const char *s
                         int64_t expires_ms)
 {
     if (!access || !*access || !secret || !*secret) {
-        finish_failed(c, ERR_STORE_DOWN, "the source gave no keys");
+        finish_failed(c, ERR_STORE_DOWN, "the credential source returned no keys");
         return;
     }
     keys_free(c);
@@ -160,9 +160,9 @@ static void on_done(struct client_request *r)
     else if (r->err != OK)
         finish_failed(c, c->source_exists ? ERR_AGAIN : ERR_STORE_DOWN, r->why.text);
     else if (r->status == 429 || (r->status >= 500 && r->status != 501))
-        finish_failed(c, ERR_AGAIN, arena_printf(&c->arena, "their source answers %d", r->status));
+        finish_failed(c, ERR_AGAIN, arena_printf(&c->arena, "the credential source returned %d", r->status));
     else if (buf_err(&c->answer) != OK)
-        finish_failed(c, ERR_STORE_DOWN, "the answer is too large");
+        finish_failed(c, ERR_STORE_DOWN, "the response is too large");
     else
         c->on_answer(c, r->status);
 }
@@ -222,10 +222,11 @@ static void on_json_keys(struct credentials *c, int status)
 {
     json_t *o = status == 200 ? json_loadb(c->answer.data, c->answer.length, 0, NULL) : NULL;
     if (!o) {
-        finish_failed(c, ERR_STORE_DOWN,
-                      arena_printf(&c->arena, "%s answers %d and gives no keys",
-                                   c->source_exists ? "the container's agent" : "the metadata service",
-                                   status));
+        finish_failed(
+            c, ERR_STORE_DOWN,
+            arena_printf(&c->arena, "%s returned %d and no keys",
+                         c->source_exists ? "the container credentials agent" : "the metadata service",
+                         status));
         return;
     }
     finish_keys(c, json_string_value(json_object_get(o, "AccessKeyId")),
@@ -240,7 +241,7 @@ static void on_imds_role(struct credentials *c, int status)
     char *role = arena_strndup(&c->arena, c->answer.data ? c->answer.data : "", c->answer.length);
     role[strcspn(role, "\r\n")] = 0;
     if (status != 200 || !name_valid(role)) {
-        finish_failed(c, ERR_STORE_DOWN, "the metadata service names no role");
+        finish_failed(c, ERR_STORE_DOWN, "the metadata service returned no role");
         return;
     }
     ask(c, "GET", imds_url(c, arena_printf(&c->arena, "/latest/meta-data/iam/security-credentials/%s", role)),
@@ -250,7 +251,7 @@ static void on_imds_role(struct credentials *c, int status)
 static void on_imds_token(struct credentials *c, int status)
 {
     if (status != 200 || c->answer.length == 0 || memchr(c->answer.data, '\n', c->answer.length)) {
-        finish_failed(c, ERR_STORE_DOWN, "the metadata service gives no session token");
+        finish_failed(c, ERR_STORE_DOWN, "the metadata service returned no session token");
         return;
     }
     c->imds_token =
@@ -263,7 +264,8 @@ static void start_imds(struct credentials *c)
 {
     const char *off = environment("AWS_EC2_METADATA_DISABLED");
     if (off && strcasecmp(off, "true") == 0)
-        finish_failed(c, ERR_STORE_DOWN, "none found in the alias, the environment or the shared file");
+        finish_failed(c, ERR_STORE_DOWN,
+                      "none found in the alias, the environment or the shared credentials file");
     else
         ask(c, "PUT", imds_url(c, "/latest/api/token"), "X-aws-ec2-metadata-token-ttl-seconds: 21600", NULL,
             on_imds_token);
@@ -278,7 +280,7 @@ static void on_sts(struct credentials *c, int status)
         char *code = answer_text(&c->arena, xml, "Code");
         bool passing = code && (strcmp(code, "IDPCommunicationError") == 0 || strstr(code, "Throttl"));
         finish_failed(c, passing ? ERR_AGAIN : ERR_STORE_DOWN,
-                      arena_printf(&c->arena, "STS answers %d %.80s", status, code ? code : ""));
+                      arena_printf(&c->arena, "STS returned %d %.80s", status, code ? code : ""));
         return;
     }
     finish_keys(c, answer_text(&c->arena, xml, "AccessKeyId"), answer_text(&c->arena, xml, "SecretAccessKey"),
@@ -349,7 +351,8 @@ static void ask_container(struct credentials *c, const char *token)
     c->source_exists = true;
     if (!container_url_allowed(c, url))
         finish_failed(c, ERR_STORE_DOWN,
-                      "AWS_CONTAINER_CREDENTIALS_FULL_URI must use https, or name this machine or its agent");
+                      "AWS_CONTAINER_CREDENTIALS_FULL_URI must use https, or point to this machine or the "
+                      "container agent");
     else
         ask(c, "GET", url,
             token ? arena_printf(&c->arena, "Authorization: %.*s", (int)strcspn(token, "\r\n"), token) : NULL,
@@ -372,7 +375,7 @@ static void on_container_token(struct work *work)
     else if (token)
         ask_container(c, token);
     else
-        finish_failed(c, ERR_STORE_DOWN, "the file AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE can't be read");
+        finish_failed(c, ERR_STORE_DOWN, "cannot read the file in AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
     free(token);
 }
 
@@ -452,12 +455,12 @@ static void on_files(struct work *work)
         if (c->file_text)
             ask_sts(c);
         else
-            finish_failed(c, ERR_STORE_DOWN, "the web identity token file can't be read");
+            finish_failed(c, ERR_STORE_DOWN, "cannot read the web identity token file");
     } else if (c->file_text &&
                parse_shared(c->file_text, profile ? profile : "default", &access, &secret, &token)) {
         finish_keys(c, access, secret, token, clock_wall_ms() + FILE_GOOD_MS);
     } else if (c->source == SOURCE_PROFILE) {
-        finish_failed(c, ERR_STORE_DOWN, "the shared file has no such profile");
+        finish_failed(c, ERR_STORE_DOWN, "the profile was not found in the shared credentials file");
     } else {
         start_container(c);
     }
@@ -508,7 +511,7 @@ static void on_bearer(struct credentials *c, int status)
     if (status != 200 || !*token || strpbrk(token, " \r\n") || seconds <= 0) {
         const char *reason = json_get_text(o, "error_description");
         finish_failed(c, ERR_STORE_DOWN,
-                      arena_printf(&c->arena, "the token service answers %d and gives no token%s%.*s", status,
+                      arena_printf(&c->arena, "the token service returned %d and no token%s%.*s", status,
                                    *reason ? ": " : "", (int)strcspn(reason, "\r\n"), reason));
         return;
     }
@@ -708,7 +711,7 @@ void credentials_needs(const json_t *storage, struct version_need *need)
     const struct kind *kind = kind_of(storage);
     if (!kind)
         return;
-    version_need_note(need, kind->since, "the type '%s' of credentials", kind->name);
+    version_need_note(need, kind->since, "the credentials type '%s'", kind->name);
     blob_config_needs(json_object_get(storage, "credentials"), kind->keys, need);
 }
 

@@ -93,7 +93,7 @@ void blob_metrics(struct buf *b, bool names)
         "# TYPE pantera_store_damaged_copies_total counter\n"
         "pantera_store_damaged_copies_total %llu\n",
         (unsigned long long)blob_cache_damaged());
-    (void)buf_puts(b, "# HELP pantera_store_request_duration_seconds How long blob stores took to answer.\n"
+    (void)buf_puts(b, "# HELP pantera_store_request_duration_seconds Response time of blob stores.\n"
                       "# TYPE pantera_store_request_duration_seconds histogram\n");
     for (const struct blob_figures *f = all; f; f = f->next)
         for (unsigned op = 0; op < BLOB_OPS && shown(f, names); op++)

@@ -34,8 +34,8 @@ static enum err fs_check(const json_t *config, bool clustered, struct why *why)
         return fail_input(why, "path", "storage: path: too long");
     if (clustered && !json_is_true(json_object_get(config, "shared")))
         return fail_input(why, "type fs in a cluster needs a folder that every node mounts, and \"shared\"",
-                          "storage: type fs in a cluster needs a folder that every node mounts, and "
-                          "\"shared\": true to say so");
+                          "storage: in a cluster, type fs requires a folder that every node mounts; confirm "
+                          "that with \"shared\": true");
     return OK;
 }
 
@@ -53,7 +53,7 @@ static enum err fs_open(const struct blob_store_options *o, const json_t *config
     if (!s || !root) {
         free(s);
         free(root);
-        return fail(why, ERR_UNAVAILABLE, "out of memory for a store");
+        return fail(why, ERR_UNAVAILABLE, "out of memory while opening a storage backend");
     }
     for (size_t n = strlen(root); n > 1 && root[n - 1] == '/'; n--)
         root[n - 1] = 0;
@@ -135,7 +135,7 @@ static enum err read_fail(struct fs_store *s, int errno_value, const char *key, 
     enum err e = fs_fail(&why, errno_value, "read", key);
     snprintf(path, sizeof path, "%s/%.*s", s->root, (int)strcspn(key, "/"), key);
     if (e == ERR_NOT_FOUND && access(path, F_OK) < 0)
-        e = fail(&why, ERR_STORE_DOWN, "the store's folder '%.150s' is not there; is it mounted?", path);
+        e = fail(&why, ERR_STORE_DOWN, "the storage folder '%.150s' does not exist; is it mounted?", path);
     if (e != ERR_NOT_FOUND)
         blob_failed(&s->base, BLOB_READ, e, why.text);
     return fail(ret, e, "%s", why.text);
@@ -190,7 +190,7 @@ static enum err fs_get_open(struct blob_store *s, struct blob_get *g, const char
     struct fs_get *f = right ? calloc(1, sizeof *f) : NULL;
     if (!f) {
         close(fd);
-        return right ? fail(why, ERR_UNAVAILABLE, "out of memory for a download")
+        return right ? fail(why, ERR_UNAVAILABLE, "out of memory during a download")
                      : size_fail(key, st.st_size, size, why);
     }
     blob_health_worked(s->health, BLOB_READ);

@@ -317,7 +317,7 @@ static void take_pending(struct fs_put *f)
     if (!f->pending_size)
         return;
     if (!reserve(f, f->pending_size)) {
-        f->err = fail(&f->why, ERR_UNAVAILABLE, "out of memory for an upload");
+        f->err = fail(&f->why, ERR_UNAVAILABLE, "out of memory during an upload");
         return;
     }
     size_t room = f->fill_capacity - f->fill_size;
@@ -355,7 +355,7 @@ enum err fs_put_begin(struct blob_store *s, struct blob_put *p, const char *key,
     struct fs_put *f = calloc(1, sizeof *f);
     if (!f || !(f->path = fs_path(store, key))) {
         free(f);
-        return fail(why, ERR_UNAVAILABLE, "out of memory for an upload");
+        return fail(why, ERR_UNAVAILABLE, "out of memory during an upload");
     }
     snprintf(f->key, sizeof f->key, "%s", key);
     f->store = store;

@@ -25,7 +25,7 @@ static const struct bucket_protocol gcs_protocol = {
     .role = "roles/storage.objectAdmin",
     .parts = &s3_parts,
     .object_bytes_max = S3_OBJECT_MOST,
-    .too_big = "an object in Google Cloud Storage can have at most 625 GiB",
+    .too_big = "objects in Google Cloud Storage are limited to 625 GiB",
     .listing = &s3_listing,
 };
 
@@ -44,9 +44,8 @@ static const struct blob_config_key gcs_keys[] = {
 static enum err gcs_judge(const json_t *config, bool clustered, struct why *why)
 {
     if (json_object_get(config, "redirect"))
-        return fail_input(
-            why, "redirect",
-            "storage: redirect: the type gcs cannot sign links; use the type s3 with an HMAC key");
+        return fail_input(why, "redirect",
+                          "storage: redirect: type gcs cannot sign links; use type s3 with an HMAC key");
     enum err e = blob_config_check(config, "", gcs_keys, why);
     if (e == OK)
         e = s3_location_check(config, why);

@@ -69,13 +69,13 @@ struct blob_health *blob_health_of(const char *name)
 static void activity_failed(struct blob_health *h, const struct failure *failure)
 {
     if (dependency_failed(h->dependency, failure))
-        log_warn("store", "storage '%s' fails: %s", h->dependency.name, failure->message);
+        log_warn("store", "storage '%s' is failing: %s", h->dependency.name, failure->message);
 }
 
 static void activity_worked(struct blob_health *h, unsigned activity)
 {
     if (dependency_worked(h->dependency, activity))
-        log_info("store", "storage '%s' works again", h->dependency.name);
+        log_info("store", "storage '%s' is working again", h->dependency.name);
 }
 
 /* --- requests --- */

@@ -69,8 +69,7 @@ static enum err check_prefix(const json_t *config, struct why *why)
     if (!made_of(prefix, MIXED "/") || strlen(prefix) > 512 || prefix[0] == '/' ||
         prefix[strlen(prefix) - 1] == '/' || strstr(prefix, "..") || strstr(prefix, "//"))
         return fail_input(why, "prefix",
-                          "storage: prefix: expected a path such as a/b, without "
-                          "'/' at its ends");
+                          "storage: prefix: expected a path such as a/b, without a leading or trailing '/'");
     return OK;
 }
 
@@ -128,7 +127,7 @@ static enum err check_encryption(const json_t *encryption, struct why *why)
                           "storage: encryption.type: expected AES256, aws:kms or aws:kms:dsse");
     if (!kms && json_object_size(encryption) > 1)
         return fail_input(why, "encryption",
-                          "storage: encryption: kms-key-id and bucket-key need the type aws:kms");
+                          "storage: encryption: kms-key-id and bucket-key require type aws:kms");
     if (key && (!made_of(key, MIXED ":/") || strlen(key) > 2048))
         return fail_input(why, "encryption.kms-key-id",
                           "storage: encryption.kms-key-id: expected the id or the ARN of a key");
@@ -162,7 +161,7 @@ static enum err check_client(const json_t *config, struct why *why)
     if (blob_wants_libs3(config) && !libs3_is_built_in())
         return fail_input(why, "client",
                           "storage: client: this program was built without libs3, which is licensed under "
-                          "GPL-3. Use the client builtin, or build Pantera from source");
+                          "GPL-3. Set the client to builtin, or build Pantera from source");
     return OK;
 }
 
@@ -303,7 +302,7 @@ enum err bucket_open(const struct blob_store_options *o, const json_t *config,
     struct s3_store *s = calloc(1, sizeof *s);
     check(o->client != NULL);
     if (!s)
-        return fail(why, ERR_UNAVAILABLE, "out of memory for a store");
+        return fail(why, ERR_UNAVAILABLE, "out of memory while opening a storage backend");
     s->base.ops = place->ops;
     s->protocol = place->protocol;
     s->base.loop = o->loop;

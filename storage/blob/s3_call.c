@@ -266,9 +266,9 @@ static void on_inquired(struct s3_call *c, bool missing)
     if (c->canceled)
         call_fail(c, ERR_CANCELED, "canceled");
     else if (missing)
-        refusal_end(c, ERR_NOT_FOUND, "the server answers 403 for a missing object; allow s3:ListBucket");
+        refusal_end(c, ERR_NOT_FOUND, "the server returned 403 for a missing object; allow s3:ListBucket");
     else
-        refusal_end(c, ERR_STORE_DOWN, "the server answers 403 AccessDenied; allow s3:GetObject");
+        refusal_end(c, ERR_STORE_DOWN, "the server returned 403 AccessDenied; allow s3:GetObject");
 }
 
 /* Gives the call S3's status for the service's error, and returns S3's code. */
@@ -291,7 +291,7 @@ static void judge_refusal(struct s3_call *c)
         message[strcspn(message, "\r\n")] = 0; /* Azure adds lines with a request id and the time. */
     }
     const char *otherwise = c->status / 100 == 2 ? "without a result" : "";
-    const char *text = arena_printf(&c->arena, "the server answers %d %.60s%s%.100s", c->status,
+    const char *text = arena_printf(&c->arena, "the server returned %d %.60s%s%.100s", c->status,
                                     code ? code : otherwise, message ? ": " : "", message ? message : "");
     code = error_translate(c, code);
     c->denied = c->status == 403 && code_is(code, "AccessDenied");
@@ -349,7 +349,7 @@ static void on_answered(struct client_request *r)
     else if (c->status / 100 != 2 || lacks_result(c))
         judge_refusal(c);
     else if (c->on_data && c->received != c->attempt_end)
-        call_again(c, ERR_STORE_DOWN, "the answer ended early");
+        call_again(c, ERR_STORE_DOWN, "the response ended early");
     else if (c->on_data && c->received != c->length)
         call_try(c); /* for the next range */
     else {
@@ -389,12 +389,13 @@ static void on_head(struct client_request *r)
     const char *range = client_header(r, "content-range");
     if (r->status != (partial ? 206 : 200) || (r->length >= 0 && r->length != expected)) {
         c->wrong_head = true;
-        fail(&c->head_why, ERR_IO, "asked for %lld bytes, the server offers %lld with status %d",
+        fail(&c->head_why, ERR_IO, "requested %lld bytes, but the server returned %lld with status %d",
              (long long)expected, (long long)r->length, r->status);
         client_cancel(r);
     } else if (partial && range && !content_range_fits(c, range)) {
         c->wrong_head = true;
-        fail(&c->head_why, ERR_IO, "the server offers '%.80s': another range, or an object of another size",
+        fail(&c->head_why, ERR_IO,
+             "the server returned '%.80s', which does not match the requested range or the object's size",
              range);
         client_cancel(r);
     }
@@ -411,7 +412,7 @@ static bool on_data(struct client_request *r, const void *data, size_t size)
         return true;
     if ((int64_t)size > c->attempt_end - c->received) {
         c->wrong_head = true;
-        fail(&c->head_why, ERR_IO, "the server sends more than was asked for");
+        fail(&c->head_why, ERR_IO, "the server sent more data than requested");
         client_cancel(r);
         return true;
     }

@@ -112,7 +112,7 @@ enum err s3_delete(struct blob_store *s, struct blob_delete *d, struct why *why)
 {
     struct s3_delete *x = calloc(1, sizeof *x);
     if (!x)
-        return fail(why, ERR_UNAVAILABLE, "out of memory for a delete");
+        return fail(why, ERR_UNAVAILABLE, "out of memory during a deletion");
     arena_init(&x->arena);
     x->store = s3_of(s);
     s3_ref(x->store);

@@ -200,7 +200,7 @@ static void pump(struct s3_get *g)
     } else {
         g->ended = true;
         if (g->is_damaged)
-            g->err = fail(&g->why, ERR_DIGEST_MISMATCH, "its bytes have another digest");
+            g->err = fail(&g->why, ERR_DIGEST_MISMATCH, "its content does not match its digest");
         g->sink->on_end(g->get, g->err, &g->why, g->arg);
     }
 }
@@ -344,7 +344,7 @@ enum err s3_get_open(struct blob_store *s, struct blob_get *get, const char *key
 {
     struct s3_get *g = calloc(1, sizeof *g);
     if (!g)
-        return fail(why, ERR_UNAVAILABLE, "out of memory for a download");
+        return fail(why, ERR_UNAVAILABLE, "out of memory during a download");
     g->store = s3_of(s);
     s3_ref(g->store);
     g->get = get;

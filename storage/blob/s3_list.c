@@ -103,7 +103,7 @@ static void on_page(struct s3_call *c, enum err e, const struct why *why)
     x->next_marker = "";
     x->first_key = NULL;
     if (e == OK && !answer_read(&x->arena, &c->answer, on_element, x))
-        e = fail(&text, ERR_IO, "the server's list of objects is not readable");
+        e = fail(&text, ERR_IO, "the server returned an invalid object list");
     if (ignores_after)
         l->more = *x->next_marker != 0;
     if (e == OK && ignores_after && x->first_key && *x->page.marker)
@@ -113,7 +113,7 @@ static void on_page(struct s3_call *c, enum err e, const struct why *why)
             page_ask(x, x->next_marker);
             return;
         }
-        e = fail(&text, ERR_IO, "the server says that its list of objects goes on, but not where");
+        e = fail(&text, ERR_IO, "the server returned a truncated object list without a continuation token");
     }
     arena_release(&x->arena);
     free(x);

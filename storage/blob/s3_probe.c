@@ -44,7 +44,7 @@ static void on_inquired(struct s3_call *c, bool is_missing)
     struct s3_probe *p = container_of(c, struct s3_probe, call);
 
     p->hides_missing = is_missing;
-    probe_end(p, is_missing ? OK : ERR_STORE_DOWN, "S3 GET: the server answers 403 AccessDenied");
+    probe_end(p, is_missing ? OK : ERR_STORE_DOWN, "S3 GET: the server returned 403 AccessDenied");
 }
 
 static void on_answered(struct s3_call *c, enum err e, const struct why *why)
@@ -65,7 +65,7 @@ static void on_deadline(struct s3_delay *timer)
     struct s3_probe *p = container_of(timer, struct s3_probe, timer);
     struct why why;
 
-    fail(&why, ERR_STORE_DOWN, "%s GET: no answer within %d ms", p->store->protocol->name, S3_BRIEF_MS);
+    fail(&why, ERR_STORE_DOWN, "%s GET: no response within %d ms", p->store->protocol->name, S3_BRIEF_MS);
     p->due_ms = blob_probe_failed(p->store->base.health, p->began_ms, FAILURE_TIMEOUT, why.text);
     p->began_ms = clock_mono_ms();
     p->has_timed_out = true;

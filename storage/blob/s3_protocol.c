@@ -129,7 +129,7 @@ const struct bucket_protocol s3_protocol = {
     .presign = s3_presign,
     .parts = &s3_parts,
     .object_bytes_max = S3_OBJECT_MOST,
-    .too_big = "an object of the s3 store is at most 625 GiB",
+    .too_big = "objects in S3 storage are limited to 625 GiB",
     .listing = &s3_listing,
 };
 

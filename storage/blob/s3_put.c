@@ -277,9 +277,9 @@ static void spooling_end(struct s3_put *u)
     u->spooling = false;
     u->calls--;
     if (u->spool_err != OK)
-        put_fail_text(u, ERR_UNAVAILABLE,
-                      "other uploads use this node's memory, and its cache folder is "
-                      "full or fails; try again");
+        put_fail_text(
+            u, ERR_UNAVAILABLE,
+            "this node's upload memory is in use, and its cache folder is full or failing; try again");
     put_step(u);
 }
 
@@ -431,7 +431,7 @@ static void on_created(struct s3_call *c, enum err e, const struct why *why)
     if (e != OK) {
         put_fail(u, e, why);
     } else if (!id || !*id) {
-        put_fail_text(u, ERR_IO, "the server gave no upload id");
+        put_fail_text(u, ERR_IO, "the server returned no upload id");
     } else {
         check(asprintf(&u->upload_query, "uploadId=%s", percent_encode(&a, id, false)) >= 0);
     }
@@ -460,7 +460,7 @@ static void on_part_sent(struct s3_call *c, enum err e, const struct why *why)
     else if (c->etag && *c->etag)
         json_array_set_new(u->etags, p->number - 1, json_string_nocheck(c->etag));
     else if (u->upload_query)
-        put_fail_text(u, ERR_IO, "a part got no ETag");
+        put_fail_text(u, ERR_IO, "the server returned no ETag for a part");
     put_step(u);
 }
 
@@ -490,7 +490,7 @@ static void on_part_staged(void *arg, enum err e)
     if (e != OK)
         put_fail_text(
             u, ERR_UNAVAILABLE,
-            "libs3 needs room for the whole file in this node's cache folder, which is full or fails");
+            "libs3 needs room for the whole file in this node's cache folder, which is full or failing");
     put_step(u);
 }
 
@@ -519,7 +519,7 @@ static void on_verified(struct s3_call *c, enum err e, const struct why *why)
     if (e != OK)
         put_fail(u, e == ERR_NOT_FOUND ? ERR_IO : e, why);
     else if (c->answer_length != u->total)
-        put_fail_text(u, ERR_CONFLICT, "the key holds another object");
+        put_fail_text(u, ERR_CONFLICT, "a different object already exists at this key");
     put_step(u);
 }
 
@@ -736,7 +736,7 @@ enum err s3_put_begin(struct blob_store *store, struct blob_put *p, const char *
         return fail(why, ERR_TOO_BIG, "%s", s3_of(store)->protocol->too_big);
     struct s3_put *u = calloc(1, sizeof *u);
     if (!u)
-        return fail(why, ERR_UNAVAILABLE, "out of memory for an upload");
+        return fail(why, ERR_UNAVAILABLE, "out of memory during an upload");
     u->store = s3_of(store);
     s3_ref(u->store);
     u->put = p;

@@ -98,7 +98,7 @@ static void test_continue(struct s3_test *t)
         t->step++;
     if (t->step == STEPS) {
         if (*t->full.text) /* This comes last, because the first warning explains a rejection. */
-            blob_test_warn(test, "%s fails: %s", steps[PUT].purpose, t->full.text);
+            blob_test_warn(test, "%s failed: %s", steps[PUT].purpose, t->full.text);
         arena_release(&t->arena);
         free(t);
         test->on_done(test);
@@ -122,7 +122,7 @@ static const char *other_cause(const struct s3_test *t)
     bool kms = encryption && strstr(encryption, "aws:kms");
 
     if (t->step == PUT && !encryption)
-        return ", or the setting encryption if the bucket's policy demands it";
+        return ", or the encryption setting if the bucket policy requires it";
     if (t->step == PUT && kms)
         return ", and kms:GenerateDataKey for the key";
     return t->step == GET && kms ? ", and kms:Decrypt for the key" : "";
@@ -152,7 +152,7 @@ static void on_step_done(struct s3_call *c, enum err e, const struct why *why)
         blob_test_warn(t->test, "%s needs the permission %s for the bucket '%s'%s", purpose,
                        steps[t->step].permission, t->store->bucket, other_cause(t));
     else if (!has_passed)
-        blob_test_warn(t->test, "%s fails: %s", purpose, why->text);
+        blob_test_warn(t->test, "%s failed: %s", purpose, why->text);
     if (!has_passed && !c->denied && t->step != DELETE)
         t->step = t->stored ? DELETE : STEPS;
     else

@@ -30,8 +30,8 @@ static bool type_fits(const json_t *value, json_type type)
 static const char *type_name(json_type type)
 {
     switch (type) {
-    case JSON_STRING: return "a text";
-    case JSON_INTEGER: return "a whole number";
+    case JSON_STRING: return "a string";
+    case JSON_INTEGER: return "an integer";
     case JSON_OBJECT: return "an object";
     case JSON_TRUE: return "true or false";
     default: return "another type";
@@ -82,7 +82,7 @@ static bool key_valid(const char *key)
 
 static enum err key_refused(struct why *why)
 {
-    return fail(why, ERR_BAD_REQUEST, "not a blob key");
+    return fail(why, ERR_BAD_REQUEST, "invalid blob key");
 }
 
 enum err blob_store_check(const json_t *config, bool clustered, struct why *why)
@@ -97,7 +97,7 @@ void blob_config_needs(const json_t *config, const struct blob_config_key *keys,
 {
     for (const struct blob_config_key *key = keys; key->name; key++)
         if (json_object_get(config, key->name))
-            version_need_note(need, key->since, "the key '%s' of a storage", key->name);
+            version_need_note(need, key->since, "the storage setting '%s'", key->name);
 }
 
 void blob_store_needs(const json_t *config, struct version_need *need)
@@ -211,7 +211,7 @@ enum err blob_get_by_digest(struct blob_store *s, struct blob_get *g, const char
     if (!key_valid(key))
         return key_refused(why);
     if (size < 0 || offset < 0 || length < 0 || offset > size || length > size - offset)
-        return fail(why, ERR_RANGE, "the part asked for is not within the object");
+        return fail(why, ERR_RANGE, "the requested range is outside the object");
     enum err e = parked_get_open(g, key, sink, arg, why);
     return e == ERR_NOT_FOUND ? s->ops->get_open(s, g, key, size, offset, length, sink, arg, why) : e;
 }

@@ -268,8 +268,8 @@ enum err meta_unused(struct meta_reader *r, struct why *why)
 
     sql_end(q);
     return used ? fail(why, ERR_CONFLICT,
-                       "this cluster is in use: a backup can only be restored into a new one, without "
-                       "artifacts and repositories")
+                       "this cluster is in use: a backup can only be restored into a new cluster with no "
+                       "artifacts or repositories")
                 : OK;
 }
 
@@ -288,11 +288,13 @@ enum err meta_restore(const char *path, const struct restore_order *order, struc
     arena_init(&t.arena);
     schema = connection_schema(c.db);
     if (schema > meta_schema_known() || schema < JOB_SCHEMA)
-        e = fail(why, ERR_NOT_IMPLEMENTED, "the backup has schema %d; this version restores %d to %d", schema,
+        e = fail(why, ERR_NOT_IMPLEMENTED,
+                 "the backup has schema %d, but this version can only restore schemas %d to %d", schema,
                  JOB_SCHEMA, meta_schema_known());
     else if (schema > order->cluster_schema)
-        e = fail(why, ERR_CONFLICT, "the backup has schema %d, and this cluster %d: finish its upgrade first",
-                 schema, order->cluster_schema);
+        e = fail(why, ERR_CONFLICT,
+                 "the backup has schema %d, but this cluster has schema %d; finish its upgrade first", schema,
+                 order->cluster_schema);
     if (!e) {
         connection_exec(c.db, "BEGIN IMMEDIATE");
         skip_event_ids(&t, order);

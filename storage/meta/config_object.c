@@ -195,7 +195,7 @@ enum err op_object_mark(struct txn *t, const json_t *args, json_t **ret_result, 
     if (kind_find(kind)->name)
         object = object_read(t, &t->arena, kind, json_get_text(args, "name"));
     if (!object.tag)
-        return fail(why, ERR_NOT_FOUND, "there is no such object");
+        return fail(why, ERR_NOT_FOUND, "object not found");
     mark_write(t, &object, json_get_text(args, "source"), object.was_made || json_flag_at(args, "made"));
     return OK;
 }
@@ -204,7 +204,8 @@ enum err op_object_unmark(struct txn *t, const json_t *args, json_t **ret_result
 {
     check(sql_do(t, "DELETE FROM object_mark WHERE kind = ? AND name = ?", "ss", arg_text(args, "kind"),
                  arg_text(args, "name")) == OK);
-    return sql_changes(t) ? OK : fail(why, ERR_NOT_FOUND, "this object does not come from a file");
+    return sql_changes(t) ? OK
+                          : fail(why, ERR_NOT_FOUND, "this object is not managed by a configuration file");
 }
 
 static void assumed_insert(struct txn *t, json_t *assumed)

@@ -131,7 +131,7 @@ static int checkpoint(sqlite3 *db, int mode, int *ret_pages, int *ret_done)
     if (failed && sqlite3_extended_errcode(db) == SQLITE_IOERR_FSYNC)
         log_fatal("storage", "cannot sync the replica: %s", sqlite3_errmsg(db));
     if (!atomic_exchange(&failing, failed) && failed)
-        log_error("storage", "cannot move the WAL into the replica: %s", sqlite3_errmsg(db));
+        log_error("storage", "cannot checkpoint the WAL into the replica: %s", sqlite3_errmsg(db));
     return status;
 }
 

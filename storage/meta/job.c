@@ -131,8 +131,8 @@ static enum err hold_refuses(struct txn *t, const char *kind, struct why *why)
     if (!held || strcmp(kind, "retention") != 0)
         return OK;
     return fail(why, ERR_CONFLICT,
-                "this cluster was restored and deletes nothing: check its retention rules, "
-                "then run `pantera backup allow-deletions`");
+                "deletions are on hold because this cluster was restored; check its retention rules, then "
+                "run `pantera backup allow-deletions`");
 }
 
 /* The newest row of each series and state stays, because job_outcome needs it. */
@@ -161,7 +161,7 @@ enum err op_job_start(struct txn *t, const json_t *args, json_t **ret_result, st
     id = sql_row(q) ? sql_int(q, 0) : 0;
     sql_end(q);
     if (id)
-        return fail(why, ERR_CONFLICT, "a %s is not finished yet: job %lld", kind, (long long)id);
+        return fail(why, ERR_CONFLICT, "another %s job has not finished yet: job %lld", kind, (long long)id);
     sealed = json_deep_copy(json_object_get(args, "args"));
     check(sealed != NULL);
     e = secrets_seal(txn_arena(t), txn_seal_key(t), JOB_AAD, sealed, NULL, why);
@@ -190,7 +190,7 @@ enum err op_job_run(struct txn *t, const json_t *args, json_t **ret_result, stru
                   "UPDATE job SET state = 'running', run = ?, updated_ms = ? "
                   "WHERE id = ? AND " ACTIVE,
                   "sii", run, txn_now(t), id));
-    return sql_changes(t) ? OK : fail(why, ERR_CONFLICT, "job %lld has ended", (long long)id);
+    return sql_changes(t) ? OK : fail(why, ERR_CONFLICT, "job %lld has already ended", (long long)id);
 }
 
 /* Changes a job on behalf of its current attempt. */
@@ -201,7 +201,7 @@ static enum err report(struct txn *t, const json_t *args, const char *state, str
     int64_t id = arg_int(args, "id", 0);
 
     if (!run || !json_is_object(progress))
-        return fail(why, ERR_BAD_REQUEST, "a job's report needs run and progress");
+        return fail(why, ERR_BAD_REQUEST, "a job report requires run and progress");
     check(!sql_do(t,
                   "UPDATE job SET state = ?, progress = ?, message = ?, updated_ms = ? "
                   "WHERE id = ? AND run = ? AND state = 'running'",
@@ -237,8 +237,8 @@ enum err op_job_cancel(struct txn *t, const json_t *args, json_t **ret_result, s
     active = found && sql_int(q, 0);
     sql_end(q);
     if (!found)
-        return fail(why, ERR_NOT_FOUND, "there is no job %lld", (long long)id);
+        return fail(why, ERR_NOT_FOUND, "job %lld not found", (long long)id);
     if (!active)
-        return fail(why, ERR_CONFLICT, "job %lld has ended", (long long)id);
+        return fail(why, ERR_CONFLICT, "job %lld has already ended", (long long)id);
     return sql_do(t, "UPDATE job SET state = 'canceled', updated_ms = ? WHERE id = ?", "ii", txn_now(t), id);
 }

@@ -141,7 +141,7 @@ struct meta *meta_open(const char *dir)
     m->budget = write_budget_default;
     m->dir = strdup(dir);
     if (mkdir(dir, 0700) && access(dir, W_OK))
-        log_fatal("storage", "cannot make the data folder '%s'", dir);
+        log_fatal("storage", "cannot create the data folder '%s'", dir);
     if (asprintf(&m->path, "%s/" META_FILE, dir) < 0)
         log_fatal("storage", "out of memory");
     m->connection.db = open_db(m->path, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE);
@@ -158,11 +158,10 @@ struct meta *meta_open(const char *dir)
     m->applied = m->stored_applied = (uint64_t)read_state(db, "applied");
     m->schema = connection_schema(db);
     if (m->schema > meta_schema_known()) /* our statements could damage it */
-        log_fatal(
-            "storage",
-            "the replica '%s' has schema %d, made by a newer panterad; this one (version " PANTERA_VERSION
-            ") knows schemas up to %d: start the newer version",
-            m->path, m->schema, meta_schema_known());
+        log_fatal("storage",
+                  "the replica '%s' has schema %d, made by a newer panterad; this version (" PANTERA_VERSION
+                  ") supports schemas up to %d. Start the newer version",
+                  m->path, m->schema, meta_schema_known());
     read_history(&m->connection, &m->history);
     connection_expect_fit(false);
     sqlite3_busy_timeout(db, INT_MAX); /* a long wait is a hanging write, which the cluster handles */
@@ -268,7 +267,7 @@ enum err meta_batch_run(struct meta *m, const char *op, json_t *args, int64_t no
     check(m->recorder != NULL);
     if (!run) {
         json_decref(args);
-        return fail(why, ERR_NOT_IMPLEMENTED, "operation '%s' is not known to this version", op);
+        return fail(why, ERR_NOT_IMPLEMENTED, "operation '%s' is not supported by this version", op);
     }
     arena_init(&t.arena);
     struct audit_trace trace = { .op = op };
@@ -369,7 +368,7 @@ void meta_apply_changeset(struct meta *m, uint64_t index, const void *data, size
         close(fd);
     log_fatal(
         "storage",
-        "the replica does not fit the log; a member of a cluster fetches a copy when it is started again");
+        "the replica does not match the log; a cluster member will fetch a new copy when it is restarted");
 }
 
 bool meta_apply_chained(struct meta *m, uint64_t index, uint64_t chain, const void *data, size_t size)
@@ -427,7 +426,7 @@ void meta_apply_migration(struct meta *m, uint64_t index, int number)
         return;
     const struct migration *migration = migration_find(number);
     if (!migration)
-        log_fatal("storage", "migration %d is not known to this version: upgrade this node", number);
+        log_fatal("storage", "migration %d is not supported by this version; upgrade this node", number);
     connection_exec(m->connection.db, "PRAGMA temp_store = FILE"); /* it may sort or rewrite a whole table */
     wal_begin(&m->connection);
     if (number > m->schema) {

@@ -77,8 +77,8 @@ static enum err replay_migration(struct connection *c, int number, struct why *w
     const struct migration *migration = migration_find(number);
 
     if (!migration)
-        return fail(why, ERR_NOT_IMPLEMENTED, "the log leads to schema %d: restore it with a newer version",
-                    number);
+        return fail(why, ERR_NOT_IMPLEMENTED,
+                    "the log contains a migration to schema %d; restore it with a newer version", number);
     if (number > connection_schema(c->db))
         connection_migrate(c, migration);
     return OK;
@@ -96,7 +96,7 @@ enum err replay_entry(struct replay *r, const struct log_entry *entry, struct wh
     bool fits = apply_changeset(c, entry->changeset, entry->size, "ROLLBACK TO entry");
     connection_exec(c->db, "RELEASE entry");
     if (!fits)
-        return fail(why, ERR_DIGEST_MISMATCH, "entry %llu of the log does not fit the base",
+        return fail(why, ERR_DIGEST_MISMATCH, "log entry %llu cannot be applied to the base backup",
                     (unsigned long long)entry->index);
     search_add_group(c);
     return OK;

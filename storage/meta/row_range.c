@@ -38,7 +38,7 @@ enum err row_range_next(struct txn *t, const char *table, const char *after, int
     }
     sql_end(q);
     if (!columns.length)
-        return fail(why, ERR_NOT_FOUND, "there is no table '%.60s' with a primary key", table);
+        return fail(why, ERR_NOT_FOUND, "no table '%.60s' with a primary key exists", table);
 
     ret->where = after ? arena_printf(a, "(%s) > (%s)", columns.text, after) : "true";
     const char *query = arena_printf(a, "SELECT %s FROM \"%s\" WHERE %s ORDER BY %s LIMIT 1 OFFSET %d",

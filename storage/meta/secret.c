@@ -185,15 +185,14 @@ static enum err secret_keep(const struct walk *w, const char *name, const char *
 
     if (!sealed || open_one(w->arena, w->key, w->aad, sealed, &clear, NULL) ||
         strcmp(secret_mask(w->arena, clear), mask) != 0)
-        return fail_input(
-            w->why, name,
-            "'%s' is masked and there is no such secret to keep for this address: give it again", name);
+        return fail_input(w->why, name,
+                          "'%s' is masked, but no secret is stored for this address; enter the secret again",
+                          name);
     if (old.moved)
-        return fail_input(
-            w->why, old.moved,
-            "'%.60s' has changed, and a stored secret goes only to the address for which it was "
-            "stored: give '%.60s' again",
-            old.moved, name);
+        return fail_input(w->why, old.moved,
+                          "'%.60s' has changed, and a stored secret is only sent to its original address; "
+                          "send '%.60s' again",
+                          old.moved, name);
     *ret = arena_strdup(w->arena, sealed);
     return OK;
 }

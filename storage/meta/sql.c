@@ -49,7 +49,7 @@ static struct sql *prepare(struct connection *c, const char *text)
     if (status == SQLITE_ERROR && connection_schema(c->db) < meta_schema_known())
         log_debug("storage", "not in this schema yet: %s", text);
     else if (status == SQLITE_ERROR)
-        log_error("storage", "statement does not fit the schema: %s: %s", sqlite3_errmsg(c->db), text);
+        log_error("storage", "statement does not match the schema: %s: %s", sqlite3_errmsg(c->db), text);
     else if (status != SQLITE_OK)
         connection_die(c->db, text);
     return q;
@@ -164,7 +164,7 @@ void sql_bind_values(struct sql *q, const char *kinds, const struct sql_value *v
         return;
 #ifndef NDEBUG
     if (!sql_values_fit(kinds, values) || (int)strlen(kinds) != sqlite3_bind_parameter_count(q->stmt))
-        log_fatal("storage", "the kinds \"%s\" do not fit the values or the statement: %s", kinds, q->text);
+        log_fatal("storage", "the types \"%s\" do not match the values or the statement: %s", kinds, q->text);
 #endif
     for (int position = 1; *kinds; position++, values += values_taken(*kinds++))
         if (value_bind(q->stmt, position, *kinds, values) != SQLITE_OK)

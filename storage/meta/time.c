@@ -69,7 +69,7 @@ enum err op_time_settle(struct txn *t, const json_t *args, json_t **ret_result, 
 
     (void)ret_result;
     if (elapsed < 0 || elapsed > TIME_SETTLE_MS)
-        return fail(why, ERR_BAD_REQUEST, "time.settle: elapsed_ms is 0 to %d", TIME_SETTLE_MS);
+        return fail(why, ERR_BAD_REQUEST, "time.settle: elapsed_ms must be from 0 to %d", TIME_SETTLE_MS);
     date_floor_update(t, elapsed);
     ahead = settled && now - settled > DAY_MS ? ahead + elapsed : 0;
     /* Going back is always safe, because it only delays deletions. */

@@ -32,6 +32,6 @@ enum err write_budget_check_entry(struct meta *m, struct why *why)
     if (recorder_totals(m->recorder).bytes <= size_max || recorder_changeset(m->recorder)->length <= size_max)
         return OK;
     return fail(why, ERR_TOO_BIG,
-                "this change touches more than %zu MiB of metadata; divide it into smaller ones",
+                "this change affects more than %zu MiB of metadata; split it into smaller changes",
                 LIMIT_ENTRY / MIB(1));
 }

@@ -122,7 +122,7 @@ void account_recovery_finish(struct http_request *req, const char *token, const 
 enum err password_check(struct http_request *req, const char *user, const char *password, struct why *why);
 /* Hashes a password, or compares it with `encoded` unless that is NULL. If hash->err is set, too many
  * others wait. */
-#define PASSWORDS_WAIT "too many passwords to hash at the moment"
+#define PASSWORDS_WAIT "the server is busy checking other passwords; try again"
 typedef void password_hashed_cb(struct http_request *req, const struct password_hash *hash, void *arg);
 void password_hash_for(struct http_request *req, const char *password, const char *encoded,
                        password_hashed_cb *done, void *arg);

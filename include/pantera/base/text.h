@@ -50,7 +50,7 @@ enum err path_normalise(struct arena *a, const char *raw, size_t length, char **
  * needs it: path_has_encoded_slash, which also finds backslashes. */
 enum err path_decode(struct arena *a, const char *raw, size_t length, char **ret_path, struct why *why);
 bool path_has_encoded_slash(const char *raw, size_t length);
-#define PATH_ENCODED_SLASH "path has an encoded slash"
+#define PATH_ENCODED_SLASH "the path contains an encoded slash"
 /* Returns the last segment of a path: "c" for "a/b/c" and for "c". The result points into `path`. */
 const char *path_file_name(const char *path);
 /* The decoded value of `name` in a query string; NULL if it is absent or cannot be decoded. The

@@ -139,10 +139,10 @@ bool registry_fails_incomplete_audits(const struct repo *repo);
     {                                                                                                        \
         "incomplete_audits", FIELD_WORD, IN_PROXY | IN_GROUP,                                                \
             .since = V0_6, .standard = "warn", .words = "warn fail",                                         \
-            .help = "What an audit gets if some advisories are unavailable; many clients do not show the "   \
-                    "warning"                                                                                \
+            .help = "What an audit returns if some advisories are unavailable; many clients do not show "    \
+                    "the warning"                                                                            \
     }
-#define AUDIT_INCOMPLETE "not all upstreams have answered"
+#define AUDIT_INCOMPLETE "some upstreams did not respond"
 
 /* The resolved group (meta/repositories/group.h), valid as long as `repo`. */
 const struct group *registry_group(const struct repo *repo);
@@ -450,8 +450,8 @@ enum file_change {
     {                                                                                                        \
         "revalidation", FIELD_WORD, IN_PROXY,                                                                \
             .since = V0_6, .words = "http never",                                                            \
-            .help = "Whether files without a digest follow upstream's caching headers; default: http, but "  \
-                    "never in proxies from before 0.6.0"                                                     \
+            .help = "Whether files without a digest follow the upstream's caching headers; default: http "   \
+                    "(never for proxies created before 0.6.0)"                                               \
     }
 
 struct file_want {

@@ -50,7 +50,8 @@ bool reach_has_indexes(const struct reach *reach);
 enum err reach_list(const struct reach *reach, struct worker *w, struct arena *a, const struct repo *repo,
                     const char *folder, const char *after, unsigned limit, struct registry_entry **ret,
                     unsigned *ret_count, bool *ret_more);
-#define REACH_LIST_TOO_BIG "this folder has too many other names to filter them: ask for one of its folders"
+#define REACH_LIST_TOO_BIG                                                                                   \
+    "this folder has too many entries to filter by your permissions; list one of its subfolders instead"
 /* True if lists show this folder, because it leads to files within the reach. */
 bool reach_shows_folder(const struct reach *reach, struct worker *w, const struct repo *repo,
                         const char *folder);

@@ -31,7 +31,7 @@ enum err op_device_begin(struct txn *t, const json_t *args, json_t **ret_result,
     bool full = sql_row(q) && sql_int(q, 0) >= DEVICES_MOST;
     sql_end(q);
     if (full)
-        return fail(why, ERR_UNAVAILABLE, "too many devices wait for an answer");
+        return fail(why, ERR_UNAVAILABLE, "too many devices are waiting for approval");
     return e ? e
              : sql_do(t, "INSERT INTO device_login (code, device, client, expires_ms) VALUES (?, ?, ?, ?)",
                       "sssi", code, device, client, txn_now(t) + LIFE_MS);
@@ -48,7 +48,7 @@ enum err op_device_answer(struct txn *t, const json_t *args, json_t **ret_result
                " allowed = CASE WHEN ?2 THEN (SELECT epoch_ms + 1 FROM user WHERE name = ?1) ELSE 0 END"
                " WHERE code = ?3 AND user IS NULL AND expires_ms > ?4",
                "sisi", user, (int64_t)json_is_true(json_object_get(args, "allow")), code, txn_now(t));
-    return e || sql_changes(t) ? e : fail(why, ERR_NOT_FOUND, "no device waits with this code");
+    return e || sql_changes(t) ? e : fail(why, ERR_NOT_FOUND, "no device is waiting with this code");
 }
 
 /* The permission ends with the person's tokens: when they are revoked, the user gets a new epoch. */
@@ -65,5 +65,5 @@ enum err op_device_take(struct txn *t, const json_t *args, json_t **ret_result, 
         *ret_result = json_pack("{s:s, s:b}", "user", sql_str(q, 0, NULL), "allowed", (int)sql_int(q, 1));
     sql_end(q);
     return *ret_result ? sql_do(t, "DELETE FROM device_login WHERE device = ?", "s", device)
-                       : fail(why, ERR_NOT_FOUND, "nobody has answered");
+                       : fail(why, ERR_NOT_FOUND, "the sign-in has not been approved or denied yet");
 }

@@ -76,7 +76,8 @@ static enum err step_take(struct txn *t, const json_t *args, const char *user, c
 {
     int64_t step = arg_int(args, "step", 0);
     if (!e->found || e->created_ms != arg_int(args, "created_ms", -1) || step <= e->last_step)
-        return fail_because(why, ERR_UNAUTHORIZED, CAUSE_SECOND_FACTOR, "mfa_code is wrong or was used");
+        return fail_because(why, ERR_UNAUTHORIZED, CAUSE_SECOND_FACTOR,
+                            "mfa_code is incorrect or was already used");
     return sql_do(t, "UPDATE user_mfa SET last_step = ? WHERE user = ?", "is", step, user);
 }
 
@@ -108,7 +109,7 @@ enum err op_mfa_enrol(struct txn *t, const json_t *args, json_t **ret_result, st
     if (!secret)
         return fail(why, ERR_BAD_REQUEST, "secret is missing");
     if (old.confirmed)
-        return fail(why, ERR_CONFLICT, "a second factor is on already");
+        return fail(why, ERR_CONFLICT, "two-factor authentication is already enabled");
     struct sql *q = sql_txn(t, "SELECT 1 FROM user WHERE name = ?");
     sql_bind(q, "s", user);
     bool exists = sql_row(q);
@@ -130,7 +131,7 @@ enum err op_mfa_confirm(struct txn *t, const json_t *args, json_t **ret_result, 
     const char *user;
     enum err e = enrolment_read(t, args, &user, &old, why);
     if (!e && old.confirmed)
-        e = fail(why, ERR_CONFLICT, "a second factor is on already");
+        e = fail(why, ERR_CONFLICT, "two-factor authentication is already enabled");
     if (!e)
         e = step_take(t, args, user, &old, why);
     if (!e)
@@ -155,7 +156,8 @@ enum err op_mfa_backup(struct txn *t, const json_t *args, json_t **ret_result, s
         return fail(why, ERR_BAD_REQUEST, "user or hash is missing");
     enum err e = sql_do(t, "DELETE FROM user_mfa_code WHERE user = ? AND hash = ?", "ss", user, hash);
     if (!e && sql_changes(t) == 0)
-        e = fail_because(why, ERR_UNAUTHORIZED, CAUSE_SECOND_FACTOR, "mfa_code is wrong or was used");
+        e = fail_because(why, ERR_UNAUTHORIZED, CAUSE_SECOND_FACTOR,
+                         "mfa_code is incorrect or was already used");
     return e;
 }
 
@@ -165,7 +167,7 @@ enum err op_mfa_codes(struct txn *t, const json_t *args, json_t **ret_result, st
     const char *user;
     enum err e = enrolment_read(t, args, &user, &old, why);
     if (!e && !old.confirmed)
-        e = fail(why, ERR_NOT_FOUND, "no second factor is on for this user");
+        e = fail(why, ERR_NOT_FOUND, "two-factor authentication is not enabled for this user");
     return e ? e : codes_replace(t, args, user, why);
 }
 
@@ -175,7 +177,7 @@ enum err op_mfa_remove(struct txn *t, const json_t *args, json_t **ret_result, s
     const char *user;
     enum err e = enrolment_read(t, args, &user, &old, why);
     if (!e && !old.found)
-        e = fail(why, ERR_NOT_FOUND, "no second factor is on for this user");
+        e = fail(why, ERR_NOT_FOUND, "two-factor authentication is not enabled for this user");
     if (!e)
         e = sql_do(t, "DELETE FROM user_mfa WHERE user = ?", "s", user);
     if (!e)

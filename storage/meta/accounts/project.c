@@ -144,7 +144,7 @@ static enum err repo_add(struct txn *t, const char *project, const char *repo)
 enum err project_repo_add(struct txn *t, const char *project, const char *repo, struct why *why)
 {
     if (!sql_exists(t, "SELECT 1 FROM repository WHERE name = ?", "s", project, NULL))
-        return fail(why, ERR_NOT_FOUND, "there is no project '%.100s'", project);
+        return fail(why, ERR_NOT_FOUND, "project '%.100s' not found", project);
     return repo_add(t, project, repo);
 }
 

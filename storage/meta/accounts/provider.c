@@ -183,7 +183,7 @@ static enum err row_read(struct txn *t, const json_t *args, struct provider_row 
     sql_bind(q, "i", arg_int(args, "id", 0));
     enum err e = found_one(q, txn_arena(t), ret, why);
     if (!e && strcmp(ret->type, PROVIDER_LOCAL) == 0)
-        e = fail_input(why, "local", "the provider 'local' is always there, and has no configuration");
+        e = fail_input(why, "local", "the provider 'local' is built in and has no configuration");
     return e;
 }
 
@@ -218,12 +218,12 @@ enum err op_provider_create(struct txn *t, const json_t *args, json_t **ret_resu
     bool full = sql_row(q) && sql_int(q, 0) >= PROVIDERS;
     sql_end(q);
     if (full)
-        return fail(why, ERR_CONFLICT, "there are %d providers already", PROVIDERS);
+        return fail(why, ERR_CONFLICT, "the limit of %d providers has been reached", PROVIDERS);
     if (sql_do(t,
                "INSERT INTO auth_provider (type, priority, config, enabled, created_ms, updated_ms)"
                " VALUES (?, ?, '{}', ?, ?, ?)",
                "siiii", type, arg_int(args, "priority", 100), (int64_t)!json_is_false(enabled), now, now))
-        return fail(why, ERR_CONFLICT, "Auth provider '%s' exists already", type);
+        return fail(why, ERR_CONFLICT, "Auth provider '%s' already exists", type);
     int64_t id = sql_last_id(t);
     enum err e = config_write(t, id, json_object_get(args, "config"), NULL, why);
     if (!e)
@@ -302,7 +302,7 @@ enum err op_sso_begin(struct txn *t, const json_t *args, json_t **ret_result, st
         e = sso_expire(t, now);
     bool full = sso_full(t);
     if (full)
-        return fail(why, ERR_UNAVAILABLE, "too many sign-ins are under way");
+        return fail(why, ERR_UNAVAILABLE, "too many sign-ins are in progress");
     return e ? e
              : sql_do(t,
                       "INSERT INTO sso_state (state, provider, callback, nonce, verifier, expires_ms)"
@@ -328,7 +328,7 @@ enum err op_sso_take(struct txn *t, const json_t *args, json_t **ret_result, str
                            "verifier", sql_str(q, 4, a));
     sql_end(q);
     if (!result)
-        return fail(why, ERR_NOT_FOUND, "no sign-in with this state is under way");
+        return fail(why, ERR_NOT_FOUND, "no sign-in with this state is in progress");
     *ret_result = result;
     return sql_do(t, "DELETE FROM sso_state WHERE state = ?", "s", state);
 }
@@ -372,8 +372,8 @@ static enum err provision(struct txn *t, const json_t *args, const char *issuer,
     const char *provider = arg_text(args, "provider");
     if (user_exists(t, name, &enabled))
         return fail(why, ERR_CONFLICT,
-                    "there is a user '%.100s' who is not linked to this identity; "
-                    "an administrator can link them",
+                    "the user '%.100s' already exists and is not linked to this identity; an administrator "
+                    "can link them",
                     name);
     enum err e = sql_do(t,
                         "INSERT INTO user (name, password, email, enabled, provider, must_change,"
@@ -414,9 +414,7 @@ static void roles_follow(struct txn *t, const char *name, const json_t *roles, j
     sql_end(q);
     roles_set(t, name, roles, skipped);
     if (had_admin && !admin_remains(t)) {
-        log_warn("storage",
-                 "'%s' is the last enabled administrator: the provider's groups are not "
-                 "followed",
+        log_warn("storage", "ignoring the provider's groups for '%s', who is the last enabled administrator",
                  name);
         roles_set(t, name, old, NULL);
     }
@@ -485,7 +483,7 @@ enum err op_sso_sign_in(struct txn *t, const json_t *args, json_t **ret_result, 
     if (!issuer || !subject || !arg_text(args, "provider"))
         return fail(why, ERR_BAD_REQUEST, "sso.sign_in: bad arguments");
     if (!provider_enabled(t, arg_text(args, "provider")))
-        return fail(why, ERR_FORBIDDEN, "the provider is not enabled any more");
+        return fail(why, ERR_FORBIDDEN, "the provider is no longer enabled");
     const char *name = linked_user(t, issuer, subject);
     bool known = name != NULL;
     enum err e = OK;
@@ -494,7 +492,7 @@ enum err op_sso_sign_in(struct txn *t, const json_t *args, json_t **ret_result, 
     if (!known) {
         name = wanted;
         if (!name || !name_valid(name))
-            return fail(why, ERR_BAD_REQUEST, "the provider gives no name that a user can have");
+            return fail(why, ERR_BAD_REQUEST, "the provider did not return a valid user name");
         e = provision(t, args, issuer, subject, name, why);
     } else if (email) {
         e = sql_do(t, "UPDATE user SET email = ?1, updated_ms = ?2 WHERE name = ?3 AND email IS NOT ?1",
@@ -524,8 +522,9 @@ enum err op_sso_link(struct txn *t, const json_t *args, json_t **ret_result, str
         return fail(why, ERR_NOT_FOUND, "User '%s' not found", name);
     const char *other = linked_user(t, issuer, subject);
     if (other)
-        return strcmp(other, name) == 0 ? OK
-                                        : fail(why, ERR_CONFLICT, "that identity is '%.100s' here", other);
+        return strcmp(other, name) == 0
+                   ? OK
+                   : fail(why, ERR_CONFLICT, "that identity is already linked to the user '%.100s'", other);
     enum err e = sql_do(t, "DELETE FROM user_link WHERE user = ? AND provider = ?", "ss", name, provider);
     return e ? e : link_add(t, issuer, subject, name, provider);
 }
@@ -537,6 +536,6 @@ enum err op_sso_unlink(struct txn *t, const json_t *args, json_t **ret_result, s
         return fail(why, ERR_BAD_REQUEST, "sso.unlink: bad arguments");
     enum err e = sql_do(t, "DELETE FROM user_link WHERE user = ? AND provider = ?", "ss", name, provider);
     if (!e && sql_changes(t) == 0)
-        e = fail(why, ERR_NOT_FOUND, "no identity of '%.100s' is linked to '%.100s'", provider, name);
+        e = fail(why, ERR_NOT_FOUND, "no identity from '%.100s' is linked to '%.100s'", provider, name);
     return e ? e : user_touch(t, name);
 }

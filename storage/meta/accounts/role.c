@@ -160,14 +160,14 @@ static enum err name_arg(const json_t *args, const char **ret, struct why *why)
     if (!name)
         return fail(why, ERR_BAD_REQUEST, "name is missing");
     if (!name_valid(strncmp(name, "default/", 8) == 0 ? name + 8 : name))
-        return fail(why, ERR_BAD_REQUEST, "not a role name");
+        return fail(why, ERR_BAD_REQUEST, "invalid role name");
     return OK;
 }
 
 static enum err admin_kept(struct txn *t, bool had_admin, struct why *why)
 {
     if (had_admin && !admin_remains(t))
-        return fail(why, ERR_CONFLICT, "no enabled administrator would remain");
+        return fail(why, ERR_CONFLICT, "this change would leave no enabled administrator");
     return OK;
 }
 

@@ -57,7 +57,9 @@ enum err op_signing_key_replace(struct txn *t, const json_t *args, json_t **ret_
     if (json_is_true(json_object_get(args, "end_tokens")))
         check(!sql_do(t, "DELETE FROM signing_key", ""));
     else if (count >= KEYS)
-        return fail(why, ERR_CONFLICT, "there are %d keys: end the tokens of the old ones first", KEYS);
+        return fail(why, ERR_CONFLICT,
+                    "the limit of %d signing keys has been reached; revoke the tokens of the old keys first",
+                    KEYS);
     else
         check(!sql_do(t, "UPDATE signing_key SET active = 0", ""));
     return signing_key_add(t, json_object_get(args, "signing_key"), why);

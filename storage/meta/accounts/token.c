@@ -161,7 +161,7 @@ static enum err component_stands(struct txn *t, const char *name, struct why *wh
     json_t *all = setting_of(t, COMPONENTS_SETTING);
     bool stands = json_object_get(all, name) != NULL;
     json_decref(all);
-    return stands ? OK : fail(why, ERR_NOT_FOUND, "there is no component '%.100s'", name);
+    return stands ? OK : fail(why, ERR_NOT_FOUND, "component '%.100s' not found", name);
 }
 
 /* Another node signed the token. If the user was deleted, disabled or given a new epoch since then,
@@ -175,7 +175,7 @@ static enum err user_stands(struct txn *t, const json_t *args, const char *user,
     sql_bind(q, "si", user, arg_int(args, "epoch_ms", -1));
     bool stands = sql_row(q);
     sql_end(q);
-    return stands ? OK : fail(why, ERR_UNAUTHORIZED, "the user was changed meanwhile; sign in again");
+    return stands ? OK : fail(why, ERR_UNAUTHORIZED, "the user was changed in the meantime; sign in again");
 }
 
 static bool token_exists(struct txn *t, const char *user, const char *id)
@@ -227,7 +227,8 @@ static enum err room_for(struct txn *t, const char *user, bool api, struct why *
     int64_t count = tokens_count_valid(t, user, api ? "api" : "refresh");
     int64_t most = strncmp(user, COMPONENT_OWNER, strlen(COMPONENT_OWNER)) ? API_TOKENS : COMPONENT_KEYS;
     if (api && count >= most)
-        return fail(why, ERR_CONFLICT, "there are %lld API tokens already; revoke some", (long long)most);
+        return fail(why, ERR_CONFLICT, "the limit of %lld API tokens has been reached; revoke some first",
+                    (long long)most);
     return !api && count >= SESSIONS ? oldest_session_delete(t, user) : OK;
 }
 
@@ -242,7 +243,7 @@ static enum err token_shorten(struct txn *t, const char *user, const char *id, i
                               struct why *why)
 {
     if (!token_is_unrevoked(t, user, id, "api"))
-        return fail_input(why, "replaces", "'replaces': there is no token '%.70s'", id);
+        return fail_input(why, "replaces", "'replaces': token '%.70s' not found", id);
     return sql_do(t,
                   "UPDATE token SET expires_ms = min(ifnull(expires_ms, ?3), ?3) WHERE user = ?1 AND id = ?2",
                   "ssi", user, id, txn_now(t) + left_ms);
@@ -256,7 +257,7 @@ enum err op_token_add(struct txn *t, const json_t *args, json_t **ret_result, st
         return e;
     bool api = type && strcmp(type, "api") == 0;
     if (!api && (!type || strcmp(type, "refresh") != 0))
-        return fail(why, ERR_BAD_REQUEST, "only refresh and API tokens have rows");
+        return fail(why, ERR_BAD_REQUEST, "only refresh tokens and API tokens can be stored");
     if ((e = user_stands(t, args, user, why)))
         return e;
     if (token_exists(t, user, id))
@@ -460,7 +461,7 @@ enum err sessions_replace(struct txn *t, const char *user, const json_t *args, j
         return fail(why, ERR_BAD_REQUEST, "the session has no id");
     enum err e = epoch_get(t, user, &old, why);
     if (!e && epoch_ms <= old)
-        e = fail(why, ERR_AGAIN, "the user was changed meanwhile: try again");
+        e = fail(why, ERR_AGAIN, "the user was changed in the meantime; try again");
     if (!e)
         e = epoch_set(t, user, epoch_ms);
     if (!e)

@@ -113,14 +113,15 @@ enum err op_trust_put(struct txn *t, const json_t *args, json_t **ret_result, st
     if (!name || !account || !json_is_object(config))
         return fail(why, ERR_BAD_REQUEST, "trust.put: bad arguments");
     if (!is_service_account(t, account))
-        return fail_input(why, "service_account", "'service_account': there is no service account '%.100s'",
+        return fail_input(why, "service_account", "'service_account': service account '%.100s' not found",
                           account);
     const char *text = json_text(txn_arena(t), json_incref(config));
     struct sql *q = sql_txn(t, "SELECT 1 + (account = ? AND config = ?) FROM trust_rule WHERE name = ?");
     sql_bind(q, "sss", account, text, name);
     enum { NEW, CHANGED, SAME } state = number_of(q);
     if (state == NEW && number_of(sql_txn(t, "SELECT count(*) FROM trust_rule")) >= RULES_MAX)
-        return fail(why, ERR_BAD_REQUEST, "there are %d trust rules already; delete one first", RULES_MAX);
+        return fail(why, ERR_BAD_REQUEST, "the limit of %d trust rules has been reached; delete one first",
+                    RULES_MAX);
     *ret_result = json_pack("{s:b}", "created", state == NEW);
     if (state == SAME)
         return OK;
@@ -179,7 +180,8 @@ enum err op_trust_exchange(struct txn *t, const json_t *args, json_t **ret_resul
         return fail(why, ERR_UNAUTHORIZED,
                     "the token was revoked, or its trust rule or service account has changed");
     if (tokens_count_valid(t, user, family) >= JOB_TOKENS_MAX)
-        return fail(why, ERR_TOO_MANY, "jobs hold %d tokens of this trust rule already", JOB_TOKENS_MAX);
+        return fail(why, ERR_TOO_MANY, "this trust rule has reached the limit of %d active job tokens",
+                    JOB_TOKENS_MAX);
     enum err e = sql_do(
         t,
         "INSERT OR IGNORE INTO token (user, id, type, label, family, created_ms, expires_ms, scope, origin) "
@@ -198,8 +200,7 @@ enum err op_trust_end(struct txn *t, const json_t *args, json_t **ret_result, st
                "UPDATE token SET revoked_ms = ifnull(revoked_ms, ?) WHERE user = ? AND id = ? AND origin "
                "IS NOT NULL",
                "iss", txn_now(t), json_get_text(args, "user"), json_get_text(args, "id"));
-    return e || sql_changes(t) ? e
-                               : fail(why, ERR_FORBIDDEN, "only the token of a job can be given back here");
+    return e || sql_changes(t) ? e : fail(why, ERR_FORBIDDEN, "only a CI job's token can be revoked here");
 }
 
 /* --- the audit log --- */

@@ -167,7 +167,7 @@ static enum err name_arg(const json_t *args, const char **ret, struct why *why)
 {
     *ret = arg_text(args, "name");
     if (!*ret || !name_valid(*ret))
-        return fail(why, ERR_BAD_REQUEST, "not a user name");
+        return fail(why, ERR_BAD_REQUEST, "invalid user name");
     return OK;
 }
 
@@ -232,16 +232,16 @@ static enum err user_update(struct txn *t, const json_t *args, const char *name)
 static enum err password_prepare(struct txn *t, const char *old_hash, const char *name, struct why *why)
 {
     if (is_service_account(t, name))
-        return fail_input(why, name, "'%.100s' is a service account, which has tokens and no password", name);
+        return fail_input(
+            why, name, "'%.100s' is a service account, which uses tokens and cannot have a password", name);
     if (sql_exists(t,
                    "SELECT 1 FROM user WHERE name = ?1 AND provider <> 'local' "
                    "AND (?2 IS NOT NULL OR name IN (SELECT user FROM user_link))",
                    "ss", name, old_hash))
-        return fail_input(
-            why, name,
-            "'%.100s' signs in with a provider, and has no password here. To make the user local, "
-            "unlink the identity, then set the password",
-            name);
+        return fail_input(why, name,
+                          "'%.100s' signs in through a provider and has no local password. To make the user "
+                          "local, unlink the identity, then set a password",
+                          name);
     return sql_do(t, "UPDATE user SET provider = 'local' WHERE name = ? AND provider <> 'local'", "s", name);
 }
 
@@ -266,7 +266,7 @@ enum err op_user_put(struct txn *t, const json_t *args, json_t **ret_result, str
         sql_exists(t, "SELECT 1 FROM user WHERE name = ? AND provider <> ? AND NOT must_change", "ss", name,
                    "local"))
         return fail_input(why, "must_change_password",
-                          "'must_change_password' would lock '%.100s' out, who has no password here", name);
+                          "'must_change_password' would lock out '%.100s', who has no local password", name);
     bool had_admin = admin_remains(t);
     e = old.found ? user_update(t, args, name) : user_insert(t, args, name);
     if (!e && old.found && arg_text(args, "password"))
@@ -293,7 +293,8 @@ enum err op_user_service(struct txn *t, const json_t *args, json_t **ret_result,
         return e;
     current_read(t, name, &old);
     if (old.found && !is_service_account(t, name))
-        return fail(why, ERR_CONFLICT, "'%.100s' is the name of a person; choose another one", name);
+        return fail(why, ERR_CONFLICT, "'%.100s' is already the name of a user; choose a different name",
+                    name);
     json_object_set_new(put, "provider", json_string(PROVIDER_SERVICE));
     e = op_user_put(t, put, ret_result, why);
     if (!e && description)
@@ -309,7 +310,7 @@ enum err op_user_register(struct txn *t, const json_t *args, json_t **ret_result
         return e;
     if (sql_exists(t, "SELECT 1 FROM user WHERE name = ? OR email = ? COLLATE NOCASE", "ss", name,
                    arg_text(args, "email")))
-        return fail(why, ERR_CONFLICT, "a user has this address already");
+        return fail(why, ERR_CONFLICT, "a user with this email address already exists");
     check(!user_insert(t, args, name));
     check(
         !sql_do(t, "UPDATE user SET full_name = ? WHERE name = ?", "ss", arg_text(args, "full_name"), name));

@@ -152,12 +152,12 @@ static enum err conditions_check(const struct put *p, const struct current *c, s
     unsigned char wanted[32];
 
     if (p->if_absent && c->exists)
-        return fail(why, no, "'%.200s' exists already", p->path);
+        return fail(why, no, "'%.200s' already exists", p->path);
     if (!p->if_sha256)
         return OK;
     if (!c->exists || strlen(p->if_sha256) != 64 || !hex_decode(p->if_sha256, 64, wanted) ||
         memcmp(wanted, c->revision, 32) != 0)
-        return fail(why, no, "'%.200s' is not what you expected", p->path);
+        return fail(why, no, "'%.200s' does not have the expected content", p->path);
     return OK;
 }
 
@@ -217,12 +217,12 @@ static enum err put_check(struct txn *t, struct put *p, const struct current *c,
 {
     *ret_done = false;
     if (!repository_exists(t, p->repo_id))
-        return fail(why, ERR_NOT_FOUND, "the repository does not exist any more");
+        return fail(why, ERR_NOT_FOUND, "the repository no longer exists");
     if (!sql_exists(t, "SELECT 1 FROM upload WHERE key = ? AND store = ?", "ss", p->key, p->store) &&
         !(p->restored = !c->exists && deleted_holds(t, p->key, p->store))) {
         /* The first try stored this key, or found the same bytes there. */
         *ret_done = c->exists && (c->same_key || c->same_bytes);
-        return *ret_done ? OK : fail(why, ERR_UNAVAILABLE, "the upload was given up; try again");
+        return *ret_done ? OK : fail(why, ERR_UNAVAILABLE, "the upload was abandoned; try again");
     }
     return conditions_check(p, c, why);
 }
@@ -287,7 +287,7 @@ static enum err path_set(struct txn *t, struct put *p, const struct current *c, 
     bool is_protected = c->exists && !p->hidden && origin_protects(t, p->repo_id, p->path, p->origin);
     if (is_protected && file.replaces)
         return fail(why, ERR_CONFLICT,
-                    "it was published here with other content; an import replaces it only with --overwrite");
+                    "it was already published here with different content; use --overwrite to replace it");
     bool has_its_properties = p->restored && deleted_last_is(t, p->repo_id, p->path, blob);
     if (file.replaces || (!c->exists && !has_its_properties))
         properties_drop(t, p->repo_id, p->path);
@@ -445,7 +445,7 @@ enum err op_artifact_delete(struct txn *t, const json_t *args, json_t **ret_resu
     if (key) {
         current_get(t, &p, &c);
         if (c.exists && !c.same_key)
-            return fail(why, ERR_PRECONDITION, "'%.200s' has other bytes by now", path);
+            return fail(why, ERR_PRECONDITION, "'%.200s' has changed in the meantime", path);
     }
     enum err e = protected_image_refuses(t, p.repo_id, path, why);
     return e ? e : path_delete(t, p.repo_id, path, why);
@@ -475,7 +475,7 @@ static enum err item_link(struct txn *t, const json_t *item, struct put *p, stru
     }
     sql_end(q);
     if (!blob)
-        return fail(why, ERR_PRECONDITION, "'%.200s' is not there, or not what you expected", from);
+        return fail(why, ERR_PRECONDITION, "'%.200s' is missing or has unexpected content", from);
     memcpy(p->digests.sha256, sha256, 32);
     current_get(t, p, &c);
     if ((e = conditions_check(p, &c, why)) || (!c.exists && (e = place_check(t, p, why))))
@@ -516,7 +516,7 @@ static enum err item_restore(struct txn *t, struct put *p, int64_t deleted_id, s
     }
     sql_end(q);
     if (!blob)
-        return fail(why, ERR_NOT_FOUND, "'%.200s' is not kept any more", p->path);
+        return fail(why, ERR_NOT_FOUND, "'%.200s' is no longer stored", p->path);
     if ((e = place_check(t, p, why)))
         return e;
     check(!sql_do(t, "UPDATE blob SET refs = refs + 1 WHERE id = ?", "i", blob));
@@ -579,7 +579,7 @@ static enum err item_expect(struct txn *t, const json_t *item, const struct put 
 
     current_get(t, p, &c);
     if (exists != c.exists)
-        return fail(why, ERR_PRECONDITION, "'%.200s' %s", p->path, exists ? "is not there" : "exists");
+        return fail(why, ERR_PRECONDITION, "'%.200s' %s", p->path, exists ? "does not exist" : "exists");
     if (!exists)
         return OK;
     file_use_note(t, p->repo_id, p->path);
@@ -766,7 +766,7 @@ enum err op_artifact_commit(struct txn *t, const json_t *args, json_t **ret_resu
     if (!e && done)
         return commit_already(t, items, ret_result, why);
     if (!e && !repository_exists(t, arg_int(args, "repo_id", 0)))
-        e = fail(why, ERR_NOT_FOUND, "the repository does not exist any more");
+        e = fail(why, ERR_NOT_FOUND, "the repository no longer exists");
     if (!e && session)
         e = session_begin_end(t, session, why);
     if (!e)

@@ -146,7 +146,8 @@ enum err op_cache_evict(struct txn *t, const json_t *args, json_t **ret_result, 
     size_t i;
 
     if (!json_is_array(copies) || json_array_size(copies) > EVICTION_BATCH)
-        return fail(why, ERR_BAD_REQUEST, "cache.evict: 'copies' must list at most %d", EVICTION_BATCH);
+        return fail(why, ERR_BAD_REQUEST, "cache.evict: 'copies' must have at most %d entries",
+                    EVICTION_BATCH);
     json_t *done = json_array();
     json_array_foreach (copies, i, copy) {
         bool changed = json_object_get(copy, "keep_ms") ? copy_keep(t, copy) : copy_evict(t, copy);

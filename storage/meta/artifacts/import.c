@@ -158,17 +158,19 @@ static enum err known(const struct import_session *s, const json_t *args, bool m
     const char *path = arg_text(args, "path");
     struct digest_column sha256;
     if (!path || strcmp(s->path, path) != 0 || s->metadata_only != metadata_only)
-        return fail(why, ERR_CONFLICT, "the idempotency key was used for another import");
+        return fail(why, ERR_CONFLICT, "the idempotency key was already used for a different import");
     if (metadata_only) {
         *ret_again = told_same(s, args);
-        return *ret_again ? OK : fail(why, ERR_CONFLICT, "the idempotency key was used for other bytes");
+        return *ret_again
+                   ? OK
+                   : fail(why, ERR_CONFLICT, "the idempotency key was already used for different content");
     }
     if (s->replaced)
         return fail(why, ERR_CONFLICT,
                     "the artifact has been replaced since it was imported under "
                     "this idempotency key");
     if (!digest_arg(args, "sha256", 32, &sha256) || memcmp(sha256.bytes, s->digests.sha256, 32) != 0)
-        return fail(why, ERR_CONFLICT, "the idempotency key was used for other bytes");
+        return fail(why, ERR_CONFLICT, "the idempotency key was already used for different content");
     *ret_again = s->present;
     return OK;
 }
@@ -228,7 +230,7 @@ static enum err metadata_put(struct txn *t, const json_t *args, json_t **ret_res
     bool has_repository = sql_row(q);
     sql_end(q);
     if (!has_repository)
-        return fail(why, ERR_NOT_FOUND, "the repository does not exist any more");
+        return fail(why, ERR_NOT_FOUND, "the repository no longer exists");
     label.size = arg_int(args, "size", 0);
     if (digest_copy(session, "sha256", d->sha256, sizeof d->sha256))
         d->kinds |= DIGEST_SHA256;

@@ -247,7 +247,7 @@ enum err package_files_unambiguous(struct arena *a, const char *type, const char
     for (unsigned i = 1; i < count; i++) {
         const char *other = package_title(a, type, first, files[i].path);
         if (strcmp(other, first) != 0)
-            return fail(why, ERR_BAD_REQUEST, "two packages have this name: write %.100s or %.100s", first,
+            return fail(why, ERR_BAD_REQUEST, "the package name is ambiguous; use %.100s or %.100s", first,
                         other);
     }
     return OK;

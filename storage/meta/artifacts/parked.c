@@ -105,12 +105,12 @@ enum err op_object_park(struct txn *t, const json_t *args, json_t **ret_result, 
     if (!key || !data)
         return fail(why, ERR_BAD_REQUEST, "object.park: bad arguments");
     if (!sql_exists(t, "SELECT 1 FROM upload WHERE key = ?", "s", key, NULL))
-        return fail(why, ERR_UNAVAILABLE, "the upload was given up; try again");
+        return fail(why, ERR_UNAVAILABLE, "the upload was abandoned; try again");
     if (!has_room(t, size))
         return fail(why, ERR_NO_SPACE,
-                    "the bucket is full, and the database cannot keep any more changed indexes for it. Try "
-                    "again when the objects of earlier deletions have been collected (meta.gc.grace, and the "
-                    "period of a continuous backup), or raise the bucket's quota");
+                    "the bucket is full, and the database has no room for more index changes. Raise the "
+                    "bucket's quota, or try again once deleted objects have been collected (after "
+                    "meta.gc.grace and the continuous backup period)");
     return sql_do(t, "INSERT OR IGNORE INTO parked_piece (key, position, size, data) VALUES (?, ?, ?, ?)",
                   "siib", key, arg_int(args, "position", 0), (int64_t)size, data, size);
 }

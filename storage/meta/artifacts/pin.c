@@ -245,13 +245,13 @@ static enum err pin_refusal(struct arena *a, const struct pin_policy *policy, co
 {
     if (!*pin->version || !file_identify(a, policy->type, pin->path).package)
         return fail_because(why, ERR_CONFLICT, CAUSE_PINNED,
-                            "this path had other content. Use a new path, or ask an administrator to run: "
-                            "pantera file free %s %s",
+                            "this path had different content. Use a new path, or ask an administrator to "
+                            "run: pantera file free %s %s",
                             policy->repo, shell_quote(a, pin->path));
     const char *package = package_title(a, policy->type, pin->package, pin->path);
     return fail_because(why, ERR_CONFLICT, CAUSE_PINNED,
-                        "this version had other content. Use a new version, or ask an administrator to run: "
-                        "pantera package free %s %s %s",
+                        "this version had different content. Use a new version, or ask an administrator to "
+                        "run: pantera package free %s %s %s",
                         policy->repo, shell_quote(a, package), shell_quote(a, pin->version));
 }
 
@@ -273,7 +273,7 @@ enum err pin_refuses(struct txn *t, const struct written_file *file, struct why 
         return OK;
     if (holder.path)
         return fail_because(why, ERR_CONFLICT, CAUSE_FILE_FINAL,
-                            "'%.150s' already exists with other content, and differs only in spelling. "
+                            "'%.150s' already exists with different content, and only its spelling differs. "
                             "Use a new version",
                             path_file_name(holder.path));
     holder = pin_find(t, &policy, file, pattern);
@@ -353,7 +353,7 @@ enum err op_pin_free(struct txn *t, const json_t *args, json_t **ret_result, str
     struct pin_policy policy;
 
     if (!policy_read(t, repo_id, &policy))
-        return fail(why, ERR_NOT_FOUND, "there is no such hosted repository");
+        return fail(why, ERR_NOT_FOUND, "hosted repository not found");
     struct sql *q = named_pins(t, &policy, args);
     if (!q)
         return fail(why, ERR_BAD_REQUEST, "send either 'package' and 'version', or 'path'");

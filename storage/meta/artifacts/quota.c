@@ -57,7 +57,7 @@ enum err quota_refuses(struct txn *t, int64_t repo_id, const json_t *args, int64
     sql_bind(q, "i", repo_id);
     if (sql_row(q) && (quota = sql_int(q, 0)) > 0 && used > quota)
         e = fail_because(why, ERR_NO_SPACE, CAUSE_QUOTA,
-                         "repository '%.100s' has a quota of %lld bytes, and %lld are used",
+                         "repository '%.100s' would exceed its quota of %lld bytes (%lld in use)",
                          sql_str(q, 1, NULL), (long long)quota, (long long)before);
     sql_end(q);
     return e;

@@ -54,7 +54,7 @@ void retention_needs(const json_t *rules, struct version_need *need)
     json_array_foreach (rules, i, rule)
         for (const struct rule_key *key = rule_keys; key->name; key++)
             if (json_object_get(rule, key->name))
-                version_need_note(need, key->since, "the key '%s' of a retention rule", key->name);
+                version_need_note(need, key->since, "the retention rule key '%s'", key->name);
 }
 
 static enum err duration_read(const json_t *rule, const char *key, int64_t most_ms, const char **ret_text,
@@ -98,9 +98,9 @@ static enum err rule_read(const json_t *rule, struct retention_rule *ret, struct
     for (const struct rule_key *key = rule_keys; key->name; key++)
         known += json_object_get(rule, key->name) != NULL;
     if (known != json_object_size(rule) || known == selectors)
-        return fail(
-            why, ERR_BAD_REQUEST,
-            "a rule has older_than, unused_for or keep_versions, and perhaps match, except and prerelease");
+        return fail(why, ERR_BAD_REQUEST,
+                    "a rule requires older_than, unused_for or keep_versions; the only other keys are match, "
+                    "except and prerelease");
     if (prerelease && !json_is_boolean(prerelease))
         return fail_input(why, "prerelease", "prerelease must be true or false");
     if (prerelease)
@@ -110,7 +110,7 @@ static enum err rule_read(const json_t *rule, struct retention_rule *ret, struct
         return fail_input(why, "match", "match must be a pattern like \"*-SNAPSHOT/*\"");
     ret->keep_versions = json_integer_value(keep);
     if (keep && (ret->keep_versions < 1 || ret->keep_versions > INT32_MAX))
-        return fail_input(why, "keep_versions", "keep_versions must be a number from 1");
+        return fail_input(why, "keep_versions", "keep_versions must be a number of at least 1");
     if ((e = except_read(rule, ret, why)))
         return e;
     e = duration_read(rule, "older_than", 36500 * DAY_MS, &ret->older_than, &ret->older_ms, why);

@@ -142,19 +142,18 @@ static const char *tag_pattern_problem(struct arena *a, const char *repo, const 
     const char *colon = colon_find(pattern), *tag = colon ? colon + 1 : pattern;
 
     if (strchr(pattern, '@') || strncmp(pattern, "sha256:", strlen("sha256:")) == 0)
-        return "can match nothing, because rules match tags and not digests";
+        return "can never match, because rules match tags, not digests";
     if (!*tag || colon == pattern)
-        return "can match nothing. Write NAME:TAG, with * for any name or any tag";
+        return "can never match. Use NAME:TAG, with * for any name or any tag";
     if (stray_byte(tag, tag + strlen(tag), TAG_BYTES))
-        return "can match nothing, because a tag has only letters, digits, '.', '_' and '-'. The wildcards "
-               "are "
-               "*, ? and [a-z]; regular expressions do not work";
+        return "can never match, because tags contain only letters, digits, '.', '_' and '-'. The wildcards "
+               "are *, ? and [a-z]; regular expressions are not supported";
     if (colon && stray_byte(pattern, colon, NAME_BYTES))
-        return "can match nothing, because an image's name has only lowercase letters, digits, '.', '_', '-' "
+        return "can never match, because image names contain only lowercase letters, digits, '.', '_', '-' "
                "and '/'";
     const char *prefix = arena_printf(a, "%s/", repo);
     if (strncmp(pattern, prefix, strlen(prefix)) == 0)
-        return "begins with the repository's name, which is not a part of an image's name";
+        return "starts with the repository name, which is not part of the image name";
     return NULL;
 }
 
@@ -181,11 +180,11 @@ static const char *pattern_problem(const struct pattern_check *c, const char *pa
     if (names_folder(pattern))
         return NULL;
     if (!is_tag_pattern(pattern))
-        return strpbrk(pattern, "*?[") ? NULL : "can match nothing. For all tags of an image, write NAME:*";
+        return strpbrk(pattern, "*?[") ? NULL : "can never match. To match all tags of an image, use NAME:*";
     if (!type_is_proxy(c->type))
         return tag_pattern_problem(c->arena, c->repo, pattern);
     if (colon_find(pattern) || !strchr(pattern, '*'))
-        return "can match nothing, because the rules of a proxy delete layers and not tags";
+        return "can never match, because a proxy's rules delete layers, not tags";
     return NULL;
 }
 
@@ -196,9 +195,8 @@ static const char *old_pattern_problem(const struct pattern_check *c, const char
         return NULL;
     if (!colon_find(pattern) && (*pattern == '*' || has_path_for(c->reader, c->arena, c->repo_id, pattern)))
         return NULL;
-    return "matches nothing, because patterns from before the upgrade to 0.6.0 are compared only with paths. "
-           "To "
-           "let it match tags, remove the rule when the upgrade is finished, save, and add it again";
+    return "matches nothing, because patterns saved before the upgrade to 0.6.0 only match paths. To make it "
+           "match tags, finish the upgrade, remove the rule, save, and add the rule again";
 }
 
 static void warning_add(json_t *warnings, size_t rule, const char *pattern, const char *problem)

@@ -109,8 +109,7 @@ static enum err owner_check(struct txn *t, int64_t repo_id, const char *owner, s
         return OK;
     if (txn_date(t) - touched_ms < SESSION_IDLE_MS)
         return fail(why, ERR_TOO_MANY,
-                    "%d of your uploads into this repository are open: finish or cancel "
-                    "some",
+                    "you have %d unfinished uploads to this repository; finish or cancel some first",
                     SESSIONS_OF_OWNER);
     session_drop(t, oldest);
     return OK;
@@ -126,15 +125,17 @@ enum err op_session_open(struct txn *t, const json_t *args, json_t **ret_result,
     if (!id || !*id || !scope)
         return fail(why, ERR_BAD_REQUEST, "session.open: bad arguments");
     if (!repository_has(t, "SELECT 1 FROM repository WHERE id = ?", repo_id))
-        return fail(why, ERR_NOT_FOUND, "the repository does not exist any more");
+        return fail(why, ERR_NOT_FOUND, "the repository no longer exists");
     if (sql_exists(t, "SELECT 1 FROM upload_session WHERE id = ? AND scope = ?", "ss", id, scope))
         return OK; /* a retry, or the same claim once more */
     if (sql_exists(t, "SELECT 1 FROM upload_session WHERE id = ?", "s", id, NULL))
-        return fail(why, ERR_CONFLICT, "another client has just begun this with other values; try again");
+        return fail(why, ERR_CONFLICT,
+                    "another client has just started this upload with different values; try again");
     if ((e = owner_check(t, repo_id, arg_text(args, "owner"), why)))
         return e;
     if (repository_has(t, "SELECT 1 FROM upload_session WHERE repo_id = ? LIMIT 1 OFFSET 9999", repo_id))
-        return fail(why, ERR_TOO_MANY, "%d uploads into this repository are open", SESSIONS_OF_REPOSITORY);
+        return fail(why, ERR_TOO_MANY, "this repository has reached the limit of %d unfinished uploads",
+                    SESSIONS_OF_REPOSITORY);
     check(!sql_do(t,
                   "INSERT INTO upload_session (id, repo_id, scope, owner, size, chunks, created_ms, "
                   "touched_ms) VALUES (?, ?, ?, ?, 0, 0, ?, ?)",
@@ -180,17 +181,18 @@ static enum err append_check(struct txn *t, const struct append *p, bool *ret_do
     sql_end(q);
     *ret_done = false;
     if (size < 0)
-        return fail(why, ERR_NOT_FOUND, "there is no such upload");
+        return fail(why, ERR_NOT_FOUND, "upload not found");
     if (sql_exists(t, "SELECT 1 FROM upload_chunk WHERE session = ? AND key = ?", "ss", p->id, p->key)) {
         *ret_done = true; /* a retry */
         return OK;
     }
     if (size != p->offset)
-        return fail(why, ERR_RANGE, "the upload has %lld bytes", (long long)size);
+        return fail(why, ERR_RANGE, "wrong offset: the upload has received %lld bytes so far",
+                    (long long)size);
     if (chunks >= SESSION_CHUNKS)
-        return fail(why, ERR_TOO_BIG, "an upload has at most %d chunks", SESSION_CHUNKS);
+        return fail(why, ERR_TOO_BIG, "an upload can have at most %d chunks", SESSION_CHUNKS);
     if (!sql_exists(t, "SELECT 1 FROM upload WHERE key = ? AND store = ?", "ss", p->key, p->store))
-        return fail(why, ERR_UNAVAILABLE, "the chunk was given up; try again");
+        return fail(why, ERR_UNAVAILABLE, "the chunk was abandoned; try again");
     return OK;
 }
 
@@ -300,7 +302,7 @@ enum err op_session_cancel(struct txn *t, const json_t *args, json_t **ret_resul
     found = sql_row(q);
     sql_end(q);
     if (!found)
-        return fail(why, ERR_NOT_FOUND, "there is no such upload");
+        return fail(why, ERR_NOT_FOUND, "upload not found");
     session_drop(t, id);
     return OK;
 }

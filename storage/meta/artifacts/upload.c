@@ -19,7 +19,7 @@ static enum err reserve_one(struct txn *t, const char *key, const char *store, i
                "INSERT INTO upload (key, store, node, incarnation, created_ms) "
                "VALUES (?, ?, ?, ?, ?)",
                "ssisi", key, store, node, incarnation, txn_now(t)))
-        return fail(why, ERR_CONFLICT, "key %s was given before", key);
+        return fail(why, ERR_CONFLICT, "key %s has already been reserved", key);
     return OK;
 }
 
@@ -41,7 +41,7 @@ enum err op_upload_reserve(struct txn *t, const json_t *args, json_t **ret_resul
     current = sql_row(q) && sql_int(q, 0);
     sql_end(q);
     if (!current)
-        return fail(why, ERR_CONFLICT, "node %lld has been started anew", (long long)node);
+        return fail(why, ERR_CONFLICT, "node %lld has restarted", (long long)node);
     if (!sql_exists(t,
                     "SELECT 1 FROM storage_alias WHERE deleted_ms IS NULL AND "
                     "CASE repo WHEN '' THEN name ELSE repo || '/' || name END = ?",

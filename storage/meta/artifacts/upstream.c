@@ -210,7 +210,7 @@ enum err op_upstream_seen(struct txn *t, const json_t *args, json_t **ret_result
     claim_end(t, args);
     if (!sql_exists(t, "SELECT 1 FROM repository WHERE id = ?", "s",
                     arena_printf(txn_arena(t), "%lld", (long long)arg_int(args, "repo_id", 0)), NULL))
-        return fail(why, ERR_NOT_FOUND, "the repository does not exist any more");
+        return fail(why, ERR_NOT_FOUND, "the repository no longer exists");
     if (arg_text(args, "name") && arg_text(args, "version"))
         check(!sql_do(t, "UPDATE artifact SET name = ?, version = ? WHERE repo_id = ? AND path = ?", "ssis",
                       arg_text(args, "name"), arg_text(args, "version"), arg_int(args, "repo_id", 0),

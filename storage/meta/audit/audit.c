@@ -276,16 +276,16 @@ static void row_check(struct audit_check *c, const struct audit_row *row, const 
         return;
     }
     if (prev_size != 32 || memcmp(prev, c->hash, 32) != 0) {
-        bad(c, row->seq, "the row does not follow the one before it");
+        bad(c, row->seq, "the row is not linked to the previous one");
         return;
     }
     audit_hash(row, c->hash, hash);
     if (memcmp(hash, row->hash, 32) != 0) {
-        bad(c, row->seq, "the row is not what was written");
+        bad(c, row->seq, "the row was modified after it was written");
         return;
     }
     if (row->time_ms < c->time_ms) {
-        bad(c, row->seq, "its time is before that of the row before");
+        bad(c, row->seq, "its timestamp is earlier than that of the previous row");
         return;
     }
     memcpy(c->hash, row->hash, 32);

@@ -81,7 +81,8 @@ static enum err row_add(struct txn *t, const char *name, int64_t *ret_id, struct
 
     sql_end(q);
     if (full)
-        return fail(why, ERR_BAD_REQUEST, "there are %d webhooks already; delete one first", WEBHOOKS_MAX);
+        return fail(why, ERR_BAD_REQUEST, "the limit of %d webhooks has been reached; delete one first",
+                    WEBHOOKS_MAX);
     *ret_id = counter_next(t, "webhook");
     return sql_do(t,
                   "INSERT INTO webhook (id, name, url, events, repositories, enabled, secret, position, "
@@ -171,7 +172,7 @@ enum err op_webhook_retry(struct txn *t, const json_t *args, json_t **ret_result
                   "WHERE webhook_id = ? AND event = ?",
                   "iii", txn_now(t), id, event));
     if (!sql_changes(t))
-        return fail(why, ERR_NOT_FOUND, "event %lld is not among the last deliveries", (long long)event);
+        return fail(why, ERR_NOT_FOUND, "event %lld is not among the recent deliveries", (long long)event);
     return sql_do(t, "UPDATE webhook SET resume_ms = 0 WHERE id = ?", "i", id);
 }
 

@@ -468,7 +468,7 @@ static json_t *draft_gaps(const struct report_draft *d, json_t *uncovered)
         json_array_append_new(gaps,
                               json_sprintf("no scanner can read the contents: %s", d->report.unscannable));
     if (json_object_size(uncovered))
-        json_array_append_new(gaps, json_sprintf("no source of advisories and no scan covers: %s",
+        json_array_append_new(gaps, json_sprintf("not covered by any advisory source or scan: %s",
                                                  json_keys_text(d->arena, uncovered, SIZE_MAX)));
     if ((d->report.has_sbom || d->report.tool) && has_outdated_source(d->cache))
         json_array_append_new(gaps, json_string("a source of advisories is not up to date"));

@@ -163,7 +163,7 @@ static const char *part_problem(const struct contents_part *part)
             return NULL;
     if (part->problem || part->unscannable || part_has_sbom(part))
         return part->problem;
-    return part->documents ? "the scan has found no package" : "no SBOM is attached";
+    return part->documents ? "the scan found no packages" : "no SBOM is attached";
 }
 
 /* --- the walk --- */

@@ -168,7 +168,7 @@ static const char *unscanned_refusal(struct arena *a, const struct contents_part
     const char *advice = "Try again after the next run of `pantera scan`, or ask an administrator to scan or";
 
     if (part->unscannable)
-        advice = "This one has layers on another server, so ask an administrator to";
+        advice = "This image has layers on another server, so ask an administrator to";
     return arena_printf(a, "UNSCANNED: only scanned images can be pulled here. %s waive %.80s", advice,
                         part->digest);
 }

@@ -65,7 +65,7 @@ enum err agent_get(struct meta_reader *r, struct arena *a, const char *key, stru
     struct sql *q = sql_read(r, SELECT_AGENTS "AND (uuid = ?1 OR hostname = ?1) ORDER BY uuid <> ?1");
 
     sql_bind(q, "s", key);
-    return agent_take(q, a, ret) ? OK : fail(why, ERR_NOT_FOUND, "there is no agent '%.100s'", key);
+    return agent_take(q, a, ret) ? OK : fail(why, ERR_NOT_FOUND, "agent '%.100s' not found", key);
 }
 
 struct agent *agent_list(struct meta_reader *r, struct arena *a, unsigned *ret_count)
@@ -125,7 +125,7 @@ enum err agent_of_report(struct txn *t, const json_t *args, struct agent *ret, s
     sql_bind(q, "ss", arg_text(args, "uuid"), arg_text(args, "account"));
     if (agent_take(q, txn_arena(t), ret))
         return OK;
-    fail(why, ERR_NOT_FOUND, "this account has no agent with this id; register the agent again");
+    fail(why, ERR_NOT_FOUND, "agent not found in this account; register the agent again");
     return ERR_NOT_FOUND;
 }
 
@@ -223,8 +223,8 @@ static enum err origin_claim(struct txn *t, const struct agent *agent, const cha
     sql_end(q);
     if (is_taken)
         return fail(why, ERR_CONFLICT,
-                    "another cluster or host already reports as '%.60s'. Choose another name. If that one is "
-                    "gone, run `pantera agent delete`",
+                    "another cluster or host already reports as '%.60s'. Choose another name, or run "
+                    "`pantera agent delete` if it no longer exists",
                     agent->hostname);
     return sql_do(t, "UPDATE agent SET origin = ? WHERE id = ? AND origin IS NULL", "si", origin, agent->id);
 }
@@ -265,7 +265,7 @@ enum err op_agent_delete(struct txn *t, const json_t *args, json_t **ret_result,
 
     sql_bind(q, "s", arg_text(args, "uuid"));
     if (!agent_take(q, txn_arena(t), &agent))
-        return fail(why, ERR_NOT_FOUND, "the agent does not exist any more");
+        return fail(why, ERR_NOT_FOUND, "the agent no longer exists");
     agent_audit(t, "agent.delete", &agent, NULL);
     return sql_do(t, "UPDATE agent SET uuid = NULL, hostname = NULL, account = '' WHERE id = ?", "i",
                   agent.id);

@@ -156,7 +156,7 @@ enum err op_agent_inventory(struct txn *t, const json_t *args, json_t **ret_resu
         return fail(why, ERR_PRECONDITION, "the agent '%.100s' already has an inventory", agent.hostname);
     if (agent.revision != arg_int(args, "revision", -1))
         return fail(why, ERR_CONFLICT,
-                    "another inventory of this agent is being stored. Try again, and check that no two "
+                    "another inventory from this agent is being stored. Try again, and check that no two "
                     "agents have the same name");
     int64_t count_before = agent.workload_count;
     while (done < json_array_size(changes) && (done == 0 || !txn_spent(t)))
@@ -169,10 +169,10 @@ enum err op_agent_inventory(struct txn *t, const json_t *args, json_t **ret_resu
                  "inventory_hash = ?3, inventory_ms = iif(?3 IS NULL, inventory_ms, ?4) WHERE id = ?1",
                  "iisi", agent.id, agent.workload_count, hash, txn_now(t)) == OK);
     if (agent.workload_count > count_before && account_is_full(t, agent.account))
-        return fail(why, ERR_CONFLICT,
-                    "the agents of one account can have %d workloads in total; give this agent its own "
-                    "account",
-                    ACCOUNT_WORKLOADS_MAX);
+        return fail(
+            why, ERR_CONFLICT,
+            "an account's agents are limited to %d workloads in total; give this agent its own account",
+            ACCOUNT_WORKLOADS_MAX);
     agent_touch(t, &agent, args);
     if (hash)
         agent_confirm_inventory(t, &agent, args);

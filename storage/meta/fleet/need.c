@@ -155,5 +155,5 @@ enum err needed_image_refuses(struct txn *t, int64_t repo_id, const char *path, 
         return OK;
     struct image_need need =
         need_find(&(struct workload_search){ .txn = t, .arena = txn_arena(t) }, repo_id, path, scope);
-    return need.summary ? fail(why, ERR_PRECONDITION, "'%.200s' stays: %s", path, need.summary) : OK;
+    return need.summary ? fail(why, ERR_PRECONDITION, "'%.200s' is kept: %s", path, need.summary) : OK;
 }

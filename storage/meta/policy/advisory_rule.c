@@ -229,7 +229,8 @@ enum err op_waiver_add(struct txn *t, const json_t *args, json_t **ret_result, s
     if (repo && !repo_id)
         return fail(why, ERR_NOT_FOUND, "Repository '%.200s' not found", repo);
     if (count >= WAIVERS_MAX)
-        return fail(why, ERR_BAD_REQUEST, "there are %d waivers already; remove some", WAIVERS_MAX);
+        return fail(why, ERR_BAD_REQUEST, "the limit of %d waivers has been reached; remove some first",
+                    WAIVERS_MAX);
     int64_t id = counter_next(t, "waiver");
     check(sql_do(t, "DELETE FROM waiver WHERE advisory = ? AND repo_id = ?", "si", advisory, repo_id) == OK);
     check(sql_do(t,
@@ -246,5 +247,5 @@ enum err op_waiver_remove(struct txn *t, const json_t *args, json_t **ret_result
     int64_t id = arg_int(args, "id", 0);
 
     check(sql_do(t, "DELETE FROM waiver WHERE id = ?", "i", id) == OK);
-    return sql_changes(t) ? OK : fail(why, ERR_NOT_FOUND, "there is no waiver %lld", (long long)id);
+    return sql_changes(t) ? OK : fail(why, ERR_NOT_FOUND, "waiver %lld not found", (long long)id);
 }

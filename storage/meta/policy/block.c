@@ -55,7 +55,7 @@ enum err block_check(struct arena *a, const struct block *b, struct why *why)
     enum err e = package_read(a, b->kind, b->package, NULL, &w, why);
 
     if (!e && strcmp(package_key(a, b->kind, w.name), package_key(a, b->kind, b->key)) != 0)
-        e = fail_input(why, b->package, "no package has the name '%.100s'", b->package);
+        e = fail_input(why, b->package, "'%.100s' is not a valid package name", b->package);
     return e ? e : range_check(a, package_rules(a, b->kind, b->key), b->versions, why);
 }
 
@@ -196,9 +196,8 @@ static enum err upstream_read(const char *url, struct block_subject *ret, struct
 
     if (!host || (strncmp(url, "http://", 7) != 0 && strncmp(url, "https://", 8) != 0) || !host[3] ||
         strlen(url) > LIMIT_PATH || strpbrk(url, " \t\r\n"))
-        return fail_input(
-            why, "upstream",
-            "'upstream' must be the beginning of the URLs to block, as in \"https://evil.example/\"");
+        return fail_input(why, "upstream",
+                          "'upstream' must be the URL prefix to block, such as \"https://evil.example/\"");
     ret->key = ret->package = url;
     return OK;
 }
@@ -206,8 +205,7 @@ static enum err upstream_read(const char *url, struct block_subject *ret, struct
 static enum err format_check(const char *format, struct why *why)
 {
     if (!format || !type_exists(format) || format[type_format_length(format)])
-        return fail_input(why, format ? format : "", "'%.40s' is not a format of packages",
-                          format ? format : "");
+        return fail_input(why, format ? format : "", "unknown package format '%.40s'", format ? format : "");
     return OK;
 }
 
@@ -254,12 +252,12 @@ static const char *misread_part(struct arena *a, const char *format, struct writ
     if (strcmp(literal.name, w.name) != 0 || strcmp(literal.versions, w.versions) != 0)
         return "in this notation";
     if (rules != package_rules(a, format, w.name))
-        return "of several packages";
+        return "on several packages";
     if (rules->package_key_since && !strstr(w.name, package_key(a, format, w.name)))
-        return "with capitals";
+        return "with uppercase letters";
     bool has_revisions = rules->notation && rules->notation->detail_mark == '-';
     if (has_revisions && strcmp(w.versions, "*") != 0 && !strchr(w.versions, '-'))
-        return "of versions without their revision";
+        return "on versions without a revision";
     return NULL;
 }
 
@@ -378,7 +376,7 @@ enum err op_block_change(struct txn *t, const json_t *args, json_t **ret_result,
                   "UPDATE block SET reason = ifnull(?, reason), exempt = ifnull(?, exempt), "
                   "until_ms = iif(?3, ?3, until_ms) WHERE id = ?4",
                   "ssii", reason, exempt, until, id));
-    return sql_changes(t) ? OK : fail(why, ERR_NOT_FOUND, "there is no block %lld", (long long)id);
+    return sql_changes(t) ? OK : fail(why, ERR_NOT_FOUND, "block %lld not found", (long long)id);
 }
 
 enum err op_block_remove(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
@@ -387,7 +385,7 @@ enum err op_block_remove(struct txn *t, const json_t *args, json_t **ret_result,
 
     threat_block_removed(t, id);
     check(!sql_do(t, "DELETE FROM block WHERE id = ?", "i", id));
-    return sql_changes(t) ? OK : fail(why, ERR_NOT_FOUND, "there is no block %lld", (long long)id);
+    return sql_changes(t) ? OK : fail(why, ERR_NOT_FOUND, "block %lld not found", (long long)id);
 }
 
 /* --- blocks that follow an indicator or a feed --- */

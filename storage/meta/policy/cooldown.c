@@ -377,7 +377,7 @@ enum err op_cooldown_block(struct txn *t, const json_t *args, json_t **ret_resul
         type = sql_str(q, 0, txn_arena(t));
     sql_end(q);
     if (!type)
-        return fail(why, ERR_NOT_FOUND, "the repository does not exist any more");
+        return fail(why, ERR_NOT_FOUND, "the repository no longer exists");
     key = package_key_to_store(t, type, package);
     q = sql_txn(t, txn_has(t, "waiver") ? "SELECT until_ms" ONE_DECISION : "SELECT NULL" ONE_DECISION);
     sql_bind(q, "iss", repo_id, key, version);
@@ -454,19 +454,19 @@ static enum err decided_read(struct arena *a, const char *type, const json_t *ar
     struct written w = package_split(a, type, package ? package : "");
 
     if (version && w.versions)
-        return fail_input(why, package, "'%.80s' already names a version; give it only once", package);
+        return fail_input(why, package, "'%.80s' already includes a version; specify it only once", package);
     w.versions = version ? version : w.versions;
     enum err e = names_check(w.name, w.versions, why);
     if (e)
         return e;
     const struct meta_format *rules = package_rules(a, type, w.name);
     if (type_rules(type) && rules != type_rules(type))
-        return fail_input(why, package, "'%.80s' stands for several packages; name one as in %s", package,
-                          type_rules(type)->notation->name_example);
+        return fail_input(why, package, "'%.80s' matches several packages; specify a single one, such as %s",
+                          package, type_rules(type)->notation->name_example);
     const char *single = version_single(a, rules, w.versions);
     if (!single && !range_read(a, rules, w.versions, &plain, NULL))
         return fail_input(why, w.versions,
-                          "'%.80s' stands for several versions; unblock one, or add an exemption",
+                          "'%.80s' matches several versions; unblock a single version, or add an exemption",
                           w.versions);
     *ret = (struct written){ w.name, single ? single : w.versions };
     return OK;
@@ -534,7 +534,7 @@ enum err op_cooldown_unrelease(struct txn *t, const json_t *args, json_t **ret_r
     sql_end(q);
     for (size_t i = 0; i < count; i++)
         check(!sql_do(t, "DELETE" ONE_DECISION, "iss", id, key, found[i]));
-    return count ? OK : fail(why, ERR_NOT_FOUND, "%.100s %.60s is not released", w.name, w.versions);
+    return count ? OK : fail(why, ERR_NOT_FOUND, "%.100s %.60s has not been unblocked", w.name, w.versions);
 }
 
 enum err op_cooldown_unblock_all(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)

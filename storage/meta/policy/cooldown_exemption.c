@@ -67,7 +67,7 @@ enum err exemption_usable(struct arena *a, const char *type, const struct cooldo
     const char *range;
 
     if (rules->notation && strpbrk(w.name, " ,=<>"))
-        return fail_input(why, e->package, "'%.80s' is not a name or a pattern of names", e->package);
+        return fail_input(why, e->package, "'%.80s' is not a valid name or name pattern", e->package);
     if (strpbrk(w.versions, "*?") && !strpbrk(w.versions, " ,|<>=^"))
         return OK;
     return range_read(a, rules, w.versions, &range, why);
@@ -197,7 +197,7 @@ static enum err exemption_check(const json_t *args, struct why *why)
     if (!pattern_good(arg_text(args, "version"), VERSION_MOST))
         return fail_input(why, "version", "'version' must be a version, or a pattern with * and ?");
     if (!reason || !*reason || strlen(reason) > REASON_MOST)
-        return fail_missing(why, "reason", "'reason' is required: why this may pass, at most %d bytes",
+        return fail_missing(why, "reason", "'reason' is required: why this is exempt, in at most %d bytes",
                             REASON_MOST);
     return OK;
 }
@@ -234,7 +234,7 @@ enum err op_cooldown_exempt(struct txn *t, const json_t *args, json_t **ret_resu
     check(!sql_do(t, "DELETE FROM cooldown_exemption WHERE until_ms > 0 AND until_ms <= ?", "i",
                   txn_settled(t) - 30ll * 24 * 3600 * 1000));
     if (count_of(t) >= COOLDOWN_EXEMPTIONS)
-        return fail(why, ERR_CONFLICT, "there are %d exemptions already", COOLDOWN_EXEMPTIONS);
+        return fail(why, ERR_CONFLICT, "the limit of %d exemptions has been reached", COOLDOWN_EXEMPTIONS);
     id = counter_next(t, "cooldown_exemption");
     check(!sql_do(t,
                   "INSERT INTO cooldown_exemption (id, repo_id, package, version, reason, until_ms, "
@@ -251,7 +251,7 @@ enum err op_cooldown_unexempt(struct txn *t, const json_t *args, json_t **ret_re
 
     (void)ret_result;
     check(!sql_do(t, "DELETE FROM cooldown_exemption WHERE id = ?", "i", id));
-    return sql_changes(t) ? OK : fail(why, ERR_NOT_FOUND, "there is no exemption %lld", (long long)id);
+    return sql_changes(t) ? OK : fail(why, ERR_NOT_FOUND, "exemption %lld not found", (long long)id);
 }
 
 enum err op_cooldown_seen(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
@@ -271,7 +271,7 @@ enum err op_cooldown_seen(struct txn *t, const json_t *args, json_t **ret_result
         type = sql_str(q, 0, txn_arena(t));
     sql_end(q);
     if (!type)
-        return fail(why, ERR_NOT_FOUND, "the repository does not exist any more");
+        return fail(why, ERR_NOT_FOUND, "the repository no longer exists");
     key = package_key_to_store(t, type, package);
     json_array_foreach ((json_t *)versions, i, version) {
         const char *text = json_string_value(version);

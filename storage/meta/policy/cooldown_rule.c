@@ -32,7 +32,7 @@ static enum err age_check(const char *where, const char *key, const char *text, 
     snprintf(name, sizeof name, "%s%s", where, key);
     enum err e = typed_duration_check(name, text, MINUTE_MS, COOLDOWN_AGE_MOST_MS, &ms, why);
     if (!e && ms % MINUTE_MS)
-        return fail_input(why, name, "'%s' must be a duration of whole minutes", name);
+        return fail_input(why, name, "'%s' must be a duration in whole minutes", name);
     return e;
 }
 

@@ -87,11 +87,11 @@ enum err package_read(struct arena *a, const char *type, const char *text, const
     if (!*w.name)
         return fail_missing(why, "package", "'package' is required: the name of a package");
     if (n && !is_name(a, type, w.name))
-        return fail_input(why, text, "'%.80s' is not the name of one package; write it as in %s", text,
+        return fail_input(why, text, "'%.80s' is not a valid package name; use a name like %s", text,
                           n->name_example);
     if (w.versions && versions)
-        return fail_input(why, text,
-                          "'%.80s' already names versions; give them either there or in 'versions'", text);
+        return fail_input(
+            why, text, "'%.80s' already includes versions; specify them either there or in 'versions'", text);
     const char *range = w.versions ? w.versions : versions ? trimmed(a, versions) : "*";
     enum err e = range_read(a, package_rules(a, type, w.name), range, &w.versions, why);
     if (!e)

@@ -257,7 +257,7 @@ static bool intersect(struct reader *r, struct set *set, const struct interval *
             struct interval both = { tighter(r, set->list[i].low, with[k].low, 1),
                                      tighter(r, set->list[i].high, with[k].high, -1) };
             if (result.count == INTERVALS_MAX)
-                return refuse(r, "so many exceptions");
+                return refuse(r, "too many exceptions");
             if (!is_empty(r, &both))
                 result.list[result.count++] = both;
         }
@@ -436,14 +436,15 @@ enum err range_read(struct arena *a, const struct meta_format *rules, const char
     }
     if (!alternatives_read(&r, text)) {
         if (r.needs_order)
-            return fail(why, ERR_BAD_REQUEST, "these versions have no order: name them one by one, as in %s",
-                        example);
-        return fail_input(why, text, "'%.80s' is not a version or a range of this format%s%.30s%s; write %s",
-                          text, *r.bad ? " (at '" : "", r.bad, *r.bad ? "')" : "", example);
+            return fail(why, ERR_BAD_REQUEST,
+                        "these versions cannot be ordered; list them individually, such as %s", example);
+        return fail_input(why, text,
+                          "'%.80s' is not a valid version or range for this format%s%.30s%s; use %s", text,
+                          *r.bad ? " (at '" : "", r.bad, *r.bad ? "')" : "", example);
     }
     if (!r.plain.length)
         return fail_input(why, text,
-                          "no version can satisfy all conditions of '%.80s'; write || between alternatives",
+                          "no version can satisfy all conditions of '%.80s'; separate alternatives with ||",
                           text);
     *ret = strchr(r.plain.text, '*') ? "*" : r.plain.text;
     return OK;

@@ -237,7 +237,7 @@ static enum err indicator_open(struct txn *t, const json_t *args, struct indicat
     if (!value || strlen(value) > VALUE_MOST || strpbrk(value, "\r\n"))
         return fail_input(why, "value", "'value' must be one line of at most %d bytes", VALUE_MOST);
     if (category && !category_valid(category))
-        return fail_input(why, "category", "'category' must be a word in lower case, such as \"typosquat\"");
+        return fail_input(why, "category", "'category' must be a lowercase word, such as \"typosquat\"");
     block_subject_to_store(t, &s);
     if (find(sql_txn(t, BY_SUBJECT), txn_arena(t), &s, 0, ret))
         return OK;
@@ -257,9 +257,9 @@ static enum err report_add(struct txn *t, const char *reporter, const json_t *re
     int64_t risk = arg_int(report, "risk", -1);
 
     if (risk < 0 || risk > 100)
-        return fail_input(why, "risk", "'risk' must be a whole number from 0 to 100");
+        return fail_input(why, "risk", "'risk' must be an integer from 0 to 100");
     if (details && strlen(details) > DETAILS_MOST)
-        return fail_input(why, "details", "'details' may have %d bytes", DETAILS_MOST);
+        return fail_input(why, "details", "'details' must be at most %d bytes", DETAILS_MOST);
     json_t *labels;
     enum err e;
     if ((e = threat_labels_read(txn_arena(t), report, &labels, why)) ||
@@ -333,7 +333,7 @@ enum err op_threat_remove(struct txn *t, const json_t *args, json_t **ret_result
     struct indicator i;
 
     if (!find(sql_txn(t, BY_ID), txn_arena(t), NULL, arg_int(args, "id", 0), &i))
-        return fail(why, ERR_NOT_FOUND, "there is no such indicator");
+        return fail(why, ERR_NOT_FOUND, "indicator not found");
     block_set(t, &i, NULL);
     rows_delete(t, i.id);
     return OK;

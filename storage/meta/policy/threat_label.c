@@ -28,7 +28,7 @@ enum err campaign_name_read(struct arena *a, const char *text, const char **ret,
                           "beginning with a letter or a digit",
                           CAMPAIGN_BYTES_MAX);
     if (strcmp(name, "stats") == 0)
-        return fail_input(why, "campaign", "'stats' is the name of a route; give the campaign another name");
+        return fail_input(why, "campaign", "'stats' is reserved; choose a different campaign name");
     *ret = name;
     return OK;
 }
@@ -64,10 +64,10 @@ static enum err mitre_ids_read(struct arena *a, const json_t *given, json_t *lab
             json_array_append_new(ids, json_string(id));
     }
     if (!is_valid)
-        return fail_input(why, "mitreIds",
-                          "'mitreIds' must be an array of up to %d ids of MITRE ATT&CK, such as "
-                          "[\"T1195.002\", \"TA0001\"]",
-                          MITRE_IDS_MAX);
+        return fail_input(
+            why, "mitreIds",
+            "'mitreIds' must be an array of up to %d MITRE ATT&CK ids, such as [\"T1195.002\", \"TA0001\"]",
+            MITRE_IDS_MAX);
     if (json_array_size(ids))
         json_object_set(labels, "mitreIds", ids);
     return OK;
@@ -84,7 +84,7 @@ enum err threat_labels_read(struct arena *a, const json_t *report, json_t **ret,
     if (country) {
         country = upper_case(a, country);
         if (strlen(country) != 2 || strspn(country, upper_case(a, LETTERS)) != 2)
-            return fail_input(why, "country", "'country' must be a code of two letters, such as \"DE\"");
+            return fail_input(why, "country", "'country' must be a two-letter code, such as \"DE\"");
     }
     *ret = json_in(a, json_pack("{s:s*, s:s*, s:s*}", "campaign", campaign, "category",
                                 json_string_at(report, "category"), "country", country));

@@ -154,7 +154,7 @@ enum err range_check(struct arena *a, const struct meta_format *rules, const cha
         bool consistent = true;
         for (; (piece = piece_next(&at, &c)) == PIECE_CONDITION; previous = c) {
             if (!version_read(a, rules, c.version))
-                return fail_input(why, c.version, "'%.80s' is not a version", c.version);
+                return fail_input(why, c.version, "'%.80s' is not a valid version", c.version);
             consistent = consistent && !(*previous.version && conflict(rules, &previous, &c));
         }
         possible = possible || (consistent && *previous.version);

@@ -165,9 +165,7 @@ static enum err relocate(struct txn *t, const char *store, struct why *why)
         return fail(why, ERR_CONFLICT, "Cannot move alias '%s': artifacts are stored in it", store);
     if (session_in_store(t, store))
         return fail(why, ERR_CONFLICT,
-                    "Cannot move alias '%s': uploads into it are under way; try again "
-                    "later",
-                    store);
+                    "Cannot move alias '%s': uploads to it are in progress; try again later", store);
     if (sql_exists(t, "SELECT 1 FROM garbage WHERE store = ? LIMIT 1", "s", store, NULL))
         return fail(why, ERR_CONFLICT,
                     "Cannot move alias '%s': deleted artifacts in it are still "

@@ -53,7 +53,8 @@ enum err op_preset_put(struct txn *t, const json_t *args, json_t **ret_result, s
     if (!name || !json_is_object(preset))
         return fail(why, ERR_BAD_REQUEST, "preset.put: bad arguments");
     if (!json_object_get(all, name) && json_object_size(all) >= PRESETS_MAX)
-        return fail(why, ERR_BAD_REQUEST, "there may be at most %d presets; delete one first", PRESETS_MAX);
+        return fail(why, ERR_BAD_REQUEST, "the limit of %d presets has been reached; delete one first",
+                    PRESETS_MAX);
     return preset_write(t, args, preset, why);
 }
 

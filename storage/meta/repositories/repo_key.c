@@ -67,21 +67,22 @@ enum err op_repo_key_add(struct txn *t, const json_t *args, json_t **ret_result,
     bool exists = sql_row(q);
     sql_end(q);
     if (!exists)
-        return fail(why, ERR_NOT_FOUND, "the repository does not exist any more");
+        return fail(why, ERR_NOT_FOUND, "the repository no longer exists");
     int64_t count = keys_count(t, repo_id, &newest, &newest_ms);
     if (count && json_is_true(json_object_get(args, "first"))) {
         *ret_result = json_pack("{s:s}", "id", newest);
         return OK;
     }
     if (count >= REPO_KEYS)
-        return fail(why, ERR_CONFLICT, "the repository has %d signing keys; delete an old one first",
+        return fail(why, ERR_CONFLICT,
+                    "the repository has reached the limit of %d signing keys; delete an old one first",
                     REPO_KEYS);
     if (sql_do(t,
                "INSERT INTO repo_key (repo_id, id, issuer, private, certificate, created_ms, created_by) "
                "VALUES (?, ?, ?, ?, ?, ?, ?)",
                "issssis", repo_id, id, issuer, private, certificate, now > newest_ms ? now : newest_ms + 1,
                arg_text(args, "by")))
-        return fail(why, ERR_CONFLICT, "the repository has the signing key %s already", id);
+        return fail(why, ERR_CONFLICT, "the repository already has the signing key %s", id);
     *ret_result = json_pack("{s:s}", "id", id);
     return OK;
 }
@@ -97,6 +98,6 @@ enum err op_repo_key_delete(struct txn *t, const json_t *args, json_t **ret_resu
         !sql_changes(t))
         return fail(why, ERR_NOT_FOUND, "the repository has no signing key '%.60s'", id ? id : "");
     if (count == 1) /* the operation's savepoint takes the deletion back */
-        return fail(why, ERR_CONFLICT, "this is the only signing key; make a new one first");
+        return fail(why, ERR_CONFLICT, "this is the only signing key; create a new one first");
     return OK;
 }

@@ -111,7 +111,7 @@ static enum err members_hidden(struct txn *t, const json_t *args, const char *ty
         if (put && name && caller_hidden(t, args, &name, 1))
             return fail(why, ERR_BAD_REQUEST, NO_MEMBER, name);
     }
-    return fail(why, ERR_FORBIDDEN, "this group has members that you may not read");
+    return fail(why, ERR_FORBIDDEN, "this group has members that you do not have permission to read");
 }
 
 /* To change a repository, the caller must be able to read it and all its members. */
@@ -148,7 +148,7 @@ static enum err members_check(struct txn *t, const char *self, const char *type,
         if (!current_get(t, name, &row))
             return fail(why, ERR_BAD_REQUEST, NO_MEMBER, name);
         if (!types_fit(type, row.type))
-            return fail_input(why, name, "member '%.100s' is of type %s, which a %s can't hold", name,
+            return fail_input(why, name, "member '%.100s' is of type %s, which a %s cannot contain", name,
                               row.type, type);
     }
     return OK;
@@ -174,15 +174,13 @@ static enum err upload_to_check(struct txn *t, const char *self, const char *typ
     json_array_foreach (members_of(config), i, member)
         is_member = is_member || strcmp(json_string_value(member), name) == 0;
     if (!is_member || !current_get(t, name, &row))
-        return fail_input(
-            why, "upload_to",
-            "'upload_to' is '%.100s', which is not in 'members': add it there, or name another hosted "
-            "member, or remove 'upload_to'",
-            name);
-    if (row.type[type_format_length(row.type)])
         return fail_input(why, "upload_to",
-                          "'upload_to' must name a hosted member, but '%.100s' is of type %s", name,
-                          row.type);
+                          "'upload_to' is '%.100s', which is not in 'members'; add it there, choose another "
+                          "hosted member, or remove 'upload_to'",
+                          name);
+    if (row.type[type_format_length(row.type)])
+        return fail_input(why, "upload_to", "'upload_to' must be a hosted member, but '%.100s' is of type %s",
+                          name, row.type);
     return OK;
 }
 
@@ -246,11 +244,11 @@ static enum err expect_check(struct txn *t, const json_t *args, const struct cur
     if (expect && strcmp(expect, "update") == 0 && !exists)
         return fail(why, ERR_NOT_FOUND, "Repository '%s' not found", name);
     if (exists && arg_text(args, "based_on") && strcmp(arg_text(args, "based_on"), row->config) != 0)
-        return fail(why, ERR_CONFLICT, "Repository '%s' was changed at the same time; try again", name);
+        return fail(why, ERR_CONFLICT, "Repository '%s' was changed by another request; try again", name);
     if (!exists && prefix_taken(t, name))
-        return fail(why, ERR_CONFLICT, "'%s' is a global prefix", name);
+        return fail(why, ERR_CONFLICT, "'%s' is already in use as a global prefix", name);
     if (exists && strcmp(row->type, arg_text(args, "type")) != 0 && has_artifacts(t, row->id))
-        return fail(why, ERR_CONFLICT, "Cannot change the type of '%s': it holds artifacts", name);
+        return fail(why, ERR_CONFLICT, "Cannot change the type of '%s': it contains artifacts", name);
     return OK;
 }
 
@@ -428,7 +426,7 @@ enum err op_repo_move(struct txn *t, const json_t *args, json_t **ret_result, st
     if (current_get(t, new_name, &other))
         return fail(why, ERR_CONFLICT, "Repository '%s' already exists", new_name);
     if (prefix_taken(t, new_name))
-        return fail(why, ERR_CONFLICT, "'%s' is a global prefix", new_name);
+        return fail(why, ERR_CONFLICT, "'%s' is already in use as a global prefix", new_name);
     check(!sql_do(t, "UPDATE repository SET name = ?, updated_ms = ?, updated_by = ? WHERE id = ?", "sisi",
                   new_name, txn_now(t), arg_text(args, "by"), row.id));
     members_rename(t, name, new_name);

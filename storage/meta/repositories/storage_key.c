@@ -102,7 +102,7 @@ enum err op_storage_offer_key(struct txn *t, const json_t *args, json_t **ret_re
 
     if (!sql_row(q)) {
         sql_end(q);
-        return fail(why, ERR_NOT_FOUND, "there is no storage '" DEFAULT_STORAGE "'");
+        return fail(why, ERR_NOT_FOUND, "storage '" DEFAULT_STORAGE "' not found");
     }
     const char *in_use = config_digest(t, json_in(a, json_loads(sql_str(q, 0, NULL), 0, NULL)));
     bool was_edited = sql_int(q, 1) != 0;

@@ -84,11 +84,11 @@ static enum err restriction_carry(struct rule_run *run, json_t *undone, struct w
     const char *sentence = (const char *)sqlite3_column_text(run->found, 0), *remark = "";
 
     if (e == ERR_CONFLICT)
-        remark = "; this cannot be applied again, because no administrator could sign in";
+        remark = "; this cannot be reapplied, because no administrator would be able to sign in";
     else if (e != OK)
         return e;
     else if (!rule->apply[0] && !rule->operation)
-        remark = "; this cannot be applied again: repeat it if you still want it";
+        remark = "; this cannot be reapplied automatically, so repeat it if you still want it";
     if (sentence)
         json_array_append_new(undone, json_sprintf("%s%s", sentence, remark));
     return OK;

@@ -128,7 +128,7 @@ static enum err key_check(const char *key, struct why *why)
     if (key && *key && strlen(key) <= PROPERTY_KEY_BYTES && !has_control_bytes(key) && !strpbrk(key, "=\" "))
         return OK;
     return fail(why, ERR_BAD_REQUEST,
-                "the key of a property is a text of 1 to %d bytes without blanks, quotes and '='",
+                "a property key must be 1 to %d bytes long, without spaces, quotes or '='",
                 PROPERTY_KEY_BYTES);
 }
 
@@ -144,7 +144,7 @@ static enum err values_check(const char *key, json_t *values, struct why *why)
     return good ? OK
                 : fail_input(
                       why, key,
-                      "property '%.100s' needs 1 to %d values, each one line of text with at most %d bytes",
+                      "property '%.100s' must have 1 to %d values, each a single line of at most %d bytes",
                       key, PROPERTY_VALUES, PROPERTY_VALUE_BYTES);
 }
 
@@ -214,7 +214,7 @@ static enum err file_change(struct change *c, const char *path, struct why *why)
     if (too_many)
         return fail_input(why, path, "'%.150s' would have more than %d values", path, PROPERTY_VALUES);
     if (c->bytes > PROPERTY_CHANGE_BYTES)
-        return fail(why, ERR_BAD_REQUEST, "too many files for one change: name smaller folders");
+        return fail(why, ERR_BAD_REQUEST, "too many files for one change; choose smaller folders");
     return OK;
 }
 
@@ -245,14 +245,14 @@ enum err op_property_change(struct txn *t, const json_t *args, json_t **ret_resu
     if ((e = change_check(c.set, c.remove, why)))
         return e;
     if (!path || !retired_type(t, c.repo_id))
-        return fail(why, ERR_BAD_REQUEST, "only files of hosted repositories have properties");
+        return fail(why, ERR_BAD_REQUEST, "only files in hosted repositories have properties");
     struct sql *q = files_open(t, c.repo_id, path, recursive);
     for (; !e && sql_row(q); files++)
         e = file_change(&c, sql_str(q, 0, NULL), why);
     sql_end(q);
     if (!e && !files)
-        e = fail(why, ERR_NOT_FOUND, "there is no file '%.150s'%s", path,
-                 recursive ? "" : "; a folder needs 'recursive'");
+        e = fail(why, ERR_NOT_FOUND, "file '%.150s' not found%s", path,
+                 recursive ? "" : "; for a folder, set 'recursive'");
     if (!e)
         *ret_result = json_pack("{s:I}", "files", files);
     return e;

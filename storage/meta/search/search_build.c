@@ -212,7 +212,7 @@ static void step(struct txn *t, const struct state *s)
     if (strcmp(s->phase, "build") == 0) {
         if (build_step(t, s)) {
             phase_set(t, "drop");
-            log_info("storage", "the search index is built, generation %lld", (long long)s->generation);
+            log_info("storage", "built the search index, generation %lld", (long long)s->generation);
         }
     } else if (strcmp(s->phase, "clear") == 0) {
         if (empty_step(t, s))

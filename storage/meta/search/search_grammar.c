@@ -51,7 +51,7 @@ static const char *quoted(struct parser *p)
     const char *end = strchr(p->at, '"'), *text;
 
     if (!end) {
-        p->err = fail(p->why, ERR_BAD_REQUEST, "a quote is not closed");
+        p->err = fail(p->why, ERR_BAD_REQUEST, "missing closing quote");
         return "";
     }
     text = arena_strndup(p->arena, p->at, (size_t)(end - p->at));
@@ -100,9 +100,10 @@ static void term(struct parser *p)
         t->text++;
     if (!*t->text && !p->err)
         p->err = fail(p->why, ERR_BAD_REQUEST,
-                      t->field == SEARCH_ANY ? "an empty phrase" : "a field without a value");
+                      t->field == SEARCH_ANY ? "the query contains an empty phrase"
+                                             : "the query contains a field without a value");
     if (++p->terms > SEARCH_TERMS && !p->err)
-        p->err = fail(p->why, ERR_BAD_REQUEST, "more than %d terms", SEARCH_TERMS);
+        p->err = fail(p->why, ERR_BAD_REQUEST, "the query has more than %d terms", SEARCH_TERMS);
 }
 
 static bool operator_is(struct parser *p, const char *name)
@@ -165,7 +166,7 @@ static const struct search_node *parse_group(struct parser *p)
     if (p->err)
         return NULL;
     if (p->token.kind != T_CLOSE)
-        return parse_error(p, "a parenthesis is not closed");
+        return parse_error(p, "missing closing parenthesis");
     advance(p);
     return inner;
 }
@@ -175,7 +176,7 @@ static const struct search_node *parse_not(struct parser *p)
     const struct search_node *inner = NULL;
 
     if (++p->depth > SEARCH_DEPTH)
-        return parse_error(p, "nested too deeply");
+        return parse_error(p, "the query is nested too deeply");
     if (p->token.kind == T_NOT) {
         advance(p);
         inner = parse_not(p);
@@ -189,8 +190,8 @@ static const struct search_node *parse_not(struct parser *p)
         inner = leaf;
         advance(p);
     } else {
-        parse_error(p, p->token.kind == T_CLOSE ? "a parenthesis too many, or an empty pair"
-                                                : "an operator without something to search for");
+        parse_error(p, p->token.kind == T_CLOSE ? "unmatched or empty parentheses"
+                                                : "an operator is missing its search term");
     }
     p->depth--;
     return inner;
@@ -244,6 +245,6 @@ enum err search_parse(struct arena *a, const char *query, const struct search_no
         return fail_input(why, "q", "Missing 'q' parameter");
     *ret = parse_or(&p);
     if (!p.err && p.token.kind != T_END)
-        parse_error(&p, "a parenthesis too many");
+        parse_error(&p, "unmatched closing parenthesis");
     return p.err;
 }

@@ -263,7 +263,7 @@ static enum err find_sorted(struct run *r, struct why *why)
     if (names_won)
         r->best = in_order;
     else if (r->scan.rows)
-        return fail(why, ERR_BAD_REQUEST, "too many results to sort them in %d s: narrow the query",
+        return fail(why, ERR_BAD_REQUEST, "too many results to sort within %d s; narrow the query",
                     GIVE_UP_S);
     return OK;
 }

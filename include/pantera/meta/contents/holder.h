@@ -67,7 +67,7 @@ const char *const *contents_tags(struct meta_reader *r, const struct contents_ho
  * and only SBOMs without a package of a distribution. */
 bool contents_lack_base(const struct contents_holder *h);
 bool contents_part_lacks_base(const struct contents_holder *h, const struct contents_part *part);
-#define CONTENTS_NO_BASE "the SBOM lists no package of a base image"
+#define CONTENTS_NO_BASE "the SBOM lists no base image packages"
 
 /* Lists all images that are stored or were pulled. An index stands for its platforms, unless they have
  * tags. */
