@@ -90,7 +90,7 @@ def test_a_hold_under_an_old_leader_lasts_until_all_nodes_are_new_and_present(ma
     last.stop()
     wait_state(admin, "waiting")
     cli("cluster", "upgrade", "finalize", code=FAILED)
-    assert "node 3 is away" in cli.err
+    assert "node 3 is unreachable" in cli.err
     last.start()
     wait_state(admin, "held")
     assert settled_schema(admin) == PREVIOUS.schema, "a refused finalize has taken effect later"

@@ -342,7 +342,7 @@ def test_an_invalid_pattern_is_refused(site, key, reason):
 def test_a_pattern_without_its_repository_gets_a_warning(site):
     permissions = {"@team/*": ["read"], f"{site.repository(KINDS['file'])}/a*": ["read"], "*/a": ["read"]}
     saved = site.admin.must("PUT", "/roles/warned", {"permissions": permissions})
-    assert saved["warnings"] == ["there is no repository '@team'"]
+    assert saved["warnings"] == ["repository '@team' does not exist"]
 
 
 @pytest.mark.parametrize(

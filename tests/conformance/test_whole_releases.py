@@ -96,7 +96,7 @@ def test_one_conflict_stops_the_release_before_any_change(place, cli, maven_buil
     staging, target = maven_build
     deploy(place, target, "com.acme:app:1.4", content="another build")
     cli("package", "move", staging, "com.acme:*", "1.4", target, code=FAILED)
-    assert "other content" in cli.err
+    assert "different content" in cli.err
     assert [item["title"] for item in cli.json("package", "list", target)] == ["com.acme:app"]
 
 

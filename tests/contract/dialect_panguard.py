@@ -523,7 +523,7 @@ def _(s):
     policy = data(s, 201, "POST", "/api/policy", {"name": "second", "rules": [rule]})
     assert (policy["version"], policy["rules"]) == ("v2", [rule | {"enabled": True}])
     assert policy["broadcastedTo"] == data(s, 200, "GET", "/api/overview")["totalAgents"]
-    for wrong, reason in [({"type": "block_ip"}, "firewall"), ({"type": "auto_respond"}, "only read"),
+    for wrong, reason in [({"type": "block_ip"}, "firewall"), ({"type": "auto_respond"}, "read-only"),
                           ({"type": "custom"}, "cannot enforce"), ({"config": {"minSeverity": "bad"}}, "low"),
                           ({"config": {}}, "minSeverity"), ({"type": None}, "'type'"),
                           ({"enabled": 1}, "true")]:

@@ -30,8 +30,8 @@ def warned(admin, *request):
     [
         ({"all": ["publish"]}, "member 'own'"),
         ({"all": ["write"], "own": ["write"]}, ""),
-        ({"closed": ["write"]}, "nobody publish"),
-        ({"onw": ["read"]}, "no repository 'onw'"),
+        ({"closed": ["write"]}, "does not allow publishing"),
+        ({"onw": ["read"]}, "repository 'onw' does not exist"),
     ],
 )
 def test_rights_of_roles_and_tokens(admin, rights, text):
@@ -43,7 +43,7 @@ def test_rights_of_roles_and_tokens(admin, rights, text):
 
 
 def test_a_role_that_makes_administrators(admin):
-    assert "administrators" in warned(admin, "PUT", "/roles/wide", {"permissions": {"*": ["*"]}})
+    assert "administrator access" in warned(admin, "PUT", "/roles/wide", {"permissions": {"*": ["*"]}})
     assert not warned(admin, "PUT", "/roles/wide", {"permissions": {"*": ["read", "write", "delete"]}})
 
 

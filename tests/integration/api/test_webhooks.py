@@ -112,7 +112,7 @@ def test_a_test_shows_the_reason_of_the_receiver(admin):
     with contextlib.closing(Upstream()) as chat:
         chat.every = lambda h: h.answer(400, b"no_text")
         hook = Hook(admin, "reasons", chat.url)
-        assert admin.must("POST", f"{hook.path}/test")["message"] == "the receiver answered 400: no_text"
+        assert admin.must("POST", f"{hook.path}/test")["message"] == "the receiver returned 400: no_text"
 
 
 def test_a_refused_event_holds_up_no_other_and_comes_again(admin, receiver):
@@ -121,7 +121,7 @@ def test_a_refused_event_holds_up_no_other_and_comes_again(admin, receiver):
     hook.publish("bad", "good")
     receiver.wait("good")
     (waiting,) = hook.deliveries("waiting")
-    assert (waiting["status"], waiting["message"]) == (500, "the receiver answered 500")
+    assert (waiting["status"], waiting["message"]) == (500, "the receiver returned 500")
     receiver.answer = lambda event: 200
     receiver.wait("bad")
     assert len({r["headers"]["webhook-id"] for r in receiver.requests if '"bad"' in r["body"]}) == 1
@@ -133,7 +133,7 @@ def test_a_refused_event_holds_up_no_other_and_comes_again(admin, receiver):
 def test_a_receiver_that_starts_late_misses_nothing(admin):
     port = free_port()
     hook = Hook(admin, "late", f"http://127.0.0.1:{port}/")
-    assert "can't be reached" in hook.made["warnings"][0]
+    assert "is unreachable" in hook.made["warnings"][0]
     hook.publish("a", "b", "c")
     wait_until("a failure", lambda: hook.show()["failures"])
     assert figure_of(admin, "pantera_webhooks_failing") >= 1

@@ -87,7 +87,7 @@ def test_no_replay(admin, nodes):
     assert sorted(answers) == [200] + [401] * 8, answers
     for node in nodes:
         r = bob.sign_in(node, code)
-        assert (r.status, r.json()["message"]) == (401, "mfa_code is wrong or was used")
+        assert (r.status, r.json()["message"]) == (401, "mfa_code is incorrect or was already used")
     assert bob.sign_in(nodes[0], bob.code()).status == 200, "the next one does"
     assert bob.sign_in(nodes[1], code).status == 401, "and an older one never again"
 

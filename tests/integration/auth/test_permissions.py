@@ -64,7 +64,7 @@ def test_no_right_on_repositories_gives_read_access(admin):
                                ("PUT", "inner/move", {"new_name": "mine"}), ("PUT", "inner", group("open")),
                                ("PUT", "outer/move", {"new_name": "mine"})):
         r = eve.api(method, f"/repositories/{path}", body)
-        assert r.status == 403 and "may not read" in r.json()["message"], (path, r)
+        assert r.status == 403 and "permission to read" in r.json()["message"], (path, r)
         assert b"secret" not in r.body
     assert eve.api("PUT", "/repositories/secret", hosted()).status == 409  # names are unique
     assert admin.must("GET", "/repositories/inner") == config
@@ -327,7 +327,7 @@ def test_misspelled_names_are_told(admin):
                         {"adapter_basic_permissions": {"flies": ["read"], "*": ["read"]}},
                         {"docker_repository_permissions": {"flies": {"app": ["pull"]}}, "files": ["read"]}):
         assert admin.must("PUT", "/roles/r", {"permissions": permissions}) == {
-            "warnings": ["there is no repository 'flies'"]}
+            "warnings": ["repository 'flies' does not exist"]}
     for permissions in ({"files": ["read"], "*": ["read"]}, {"all_permission": {}},
                         {"api_user_permissions": ["*"]}):
         assert admin.must("PUT", "/roles/r", {"permissions": permissions}) is None

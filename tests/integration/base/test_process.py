@@ -161,7 +161,7 @@ def test_a_newer_replica_is_left_alone(make_node):
         before = f.read()
     node.start(wait=False)
     assert node.process.wait(20) == 70
-    assert re.search(f"has schema {known + 1}, .*up to {known}: start the newer version", node.tail())
+    assert re.search(f"has schema {known + 1}, .*up to {known}. Start the newer version", node.tail())
     with open(replica, "rb") as f:
         assert f.read() == before
 

@@ -270,7 +270,7 @@ def test_users(server, cli, new):
     cli("user", "create", "cli-must", "--must-change", "--role", "admin", env={"PANTERA_NEW_PASS": PASSWORD})
     fresh = new().login("cli-must")
     fresh("repo", "list", code=FAILED)
-    assert "password must be changed" in fresh.err
+    assert "must change your password" in fresh.err
     fresh("user", "passwd", "--pass-stdin", stdin=f"{PASSWORD}\n{OTHER}\n")
 
 

@@ -43,10 +43,10 @@ def test_a_mask_keeps_its_address_and_is_never_stored(site, new_site, urls):
         text = json.dumps({section: masked[section]})
         site.apply(text, "--keep-secrets")
         assert site.export()[section] == before[section]
-        assert "give the whole address" in other.refused(text, **secrets)
+        assert "send the full URL" in other.refused(text, **secrets)
 
     del masked["repositories"]["vendor"]["remotes"][0]
-    assert "give the whole address" in site.refused(json.dumps({"repositories": masked["repositories"]}))
+    assert "send the full URL" in site.refused(json.dumps({"repositories": masked["repositories"]}))
 
 
 def test_a_preview_lists_an_address_only_if_it_changes(site, urls):

@@ -147,7 +147,7 @@ def test_each_mistake_has_its_line(full):
         ("x-a: &a {}\nroles:\n  a: {<<: *a, <<: *a}", "a.yaml:3: a mapping can have only one '<<'; write"),
         ("source: a\nroles: {}\n---\nsource: b\n", "a.yaml:4: another document has the source 'a'"),
         ("repositories: {inner: {type: npm-group, members: [all]}}", "inner -> all -> inner"),
-        ("repositories: {p: {type: npm}}\nsettings: {prefixes: [p]}", "is a global prefix"),
+        ("repositories: {p: {type: npm}}\nsettings: {prefixes: [p]}", "in use as a global prefix"),
         ("users: {u: {initial_password: '${SECRET}'}}\nsettings: {password: {min_length: 60}}", "fewer"),
         ("roles: {a: {permissions: {own: ['${SECRET}']}}}", "unknown action '***'"),
         ("repositories: {a: {type: npm, storage: '${SECRET}'}}", "the storage *** is neither"),

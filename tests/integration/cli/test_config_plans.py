@@ -69,7 +69,7 @@ def test_the_plan_names_its_server_and_its_consequences(site):
     text = "source: s\nstorages: {b: {type: fs, path: '${FOLDER}/2'}}\nwebhooks: {w: {url: '${HOOK}'}}"
     out = site.diff(text, "--prune", "--delete-files", code=DIFFERS, HOOK=f"{site.between.url}/{SECRET}")
     assert f"{site.env['FOLDER']}/2" in out and f"{site.between.url}/***" in out
-    for expected in (site.cli.url, "destroys 1 file (5 bytes)", "another folder or bucket"):
+    for expected in (site.cli.url, "deletes 1 file (5 bytes)", "a different folder or bucket"):
         assert expected in site.err
 
 

@@ -36,7 +36,7 @@ def test_explain_names_the_right_that_another_user_lacks(site):
     site.apply("repositories: {parts: {type: file}, own: {type: npm}, images: {type: docker}}")
     dora = act_as_user(site, {"parts/a/**": ["read"]})
     for url in ("/own/x", "/own/x&method=PUT", "/v2/images/x/manifests/1"):
-        assert "grant no right on" in summary(site.admin, f"{url}&user=dora")
+        assert "grant no permissions on" in summary(site.admin, f"{url}&user=dora")
         assert "grant" not in summary(dora, f"{url}&user=dora")
     assert "only for: a/**" in summary(site.admin, "/parts/b/x&user=dora")
     for url in ("/parts/a/x", "/missing/x"):

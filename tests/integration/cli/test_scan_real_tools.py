@@ -126,7 +126,7 @@ def test_a_cve_finds_an_image_whatever_id_the_scanner_used(scanner):
 def test_listed_conda_packages_are_not_checked(bench, tmp_path):
     package = json.dumps({"name": "xz", "version": "5.6.1", "build": "0", "license": "0BSD"})
     files = VULNERABLE | {"opt/conda/envs/app/conda-meta/xz-5.6.1-0.json": package}
-    assert gaps(Scanner(bench, tmp_path, "trivy").scan(files)).endswith("no scan covers: conda")
+    assert gaps(Scanner(bench, tmp_path, "trivy").scan(files)).endswith("source or scan: conda")
 
 
 def test_a_clean_alpine_image_is_complete(scanner):
@@ -138,7 +138,7 @@ def test_a_clean_alpine_image_is_complete(scanner):
 def test_a_distribution_past_its_end_of_life_is_not_checked(scanner):
     image = scanner.scan(JUPYTER | debian(10, tar="1.30-6"))
     assert fixes(image).keys() == {"tar", "jupyter-server-proxy"}
-    assert "no scan covers: deb " in gaps(image)
+    assert "source or scan: deb " in gaps(image)
     assert "end of life" in gaps(image)
 
 

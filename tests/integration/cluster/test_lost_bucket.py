@@ -14,7 +14,7 @@ from sick_parts import NodeBucket, failures, give_own_key, has_lost_storage
 
 REASONS = {"unreachable": "unavailable", "hanging": "timeout", "slow": "timeout", "wrong key": "credentials",
            "locked out": "credentials"}
-STOPS = b"stops taking traffic"
+STOPS = b"has stopped serving traffic"
 
 
 @pytest.fixture
@@ -64,7 +64,7 @@ def test_a_leader_without_the_bucket_hands_over_and_says_why(cluster, bucket, tm
         shown = cli.login()("cluster", "status")
         assert f"node {sick.id}: takes no traffic until it can use storage 'default' again" in shown
         assert f"node {sick.id}: storage 'default' has been failing since 2" in shown
-        assert "(credentials): S3 GET: the server answers 403 InvalidAccessKeyId" in shown
+        assert "(credentials): S3 GET: the server returned 403 InvalidAccessKeyId" in shown
 
 
 @pytest.mark.long
@@ -145,7 +145,7 @@ def test_the_node_stays_away_while_one_other_can_take_over(cluster, bucket, othe
         wait_until("the node stops taking traffic", lambda: has_lost_storage(sick))
         second.stop()
         second.start()
-        assert "takes traffic again" not in sick.log().decode()
+        assert "is serving traffic again" not in sick.log().decode()
         with other_bucket.fault("unreachable", first, second):
             sick.wait_ready()
         wait_until("the node stops taking traffic again", lambda: has_lost_storage(sick))
@@ -162,7 +162,7 @@ def test_a_bucket_that_comes_and_goes_does_not_make_the_node_flap(cluster, bucke
             wait_until("the node stops taking traffic", lambda: has_lost_storage(sick))
             wait_for_probes(bucket, [sick], 2)
         wait_for_probes(bucket, [sick], 5)  # These were enough to end the first failure.
-    assert sick.log().count(b"takes traffic again") == 1
+    assert sick.log().count(b"is serving traffic again") == 1
 
 
 @pytest.mark.long

@@ -20,5 +20,5 @@ def test_another_libraft_is_refused_before_data_is_touched(source, tmp_path):
            "PANTERA_HOST": "127.0.0.1", "PANTERA_API_PORT": "0", "PANTERA_METRICS_PORT": "0"}
     done = subprocess.run([binary()], env=env, cwd=tmp_path, capture_output=True, text=True, timeout=30,
                           check=False)
-    assert done.returncode == 1 and "this program needs libraft 0." in done.stderr
+    assert done.returncode == 1 and "this program requires libraft 0." in done.stderr
     assert os.listdir(tmp_path) == ["other.so"]

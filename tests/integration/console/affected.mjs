@@ -10,7 +10,7 @@ await run(async () => {
   await see('Downloaded: 1');
   await fill('Package or advisory', 'CVE-1999-0');
   await press('Look up');
-  await see('there is no advisory');
+  await see('not found in the imported data');
   await fill('Package or advisory', 'npm:debug@4.4.2');
   await press('Look up');
   await see(order.label);

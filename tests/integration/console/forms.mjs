@@ -153,7 +153,7 @@ async function role() {
   await follow('Roles');
   await see('libs: read, write, delete');
   assert.doesNotMatch(await page.locator('main').textContent(), /may\./);
-  await see('there is no repository \'lisb\'');
+  await see('repository \'lisb\' does not exist');
   await press('Dismiss warning');
   assert.equal(await page.locator('.warnings').textContent(), '');
 }

@@ -66,7 +66,7 @@ def test_a_bad_report_changes_nothing(admin):
     agent.report(good)
     whole = inventory([workload("other", "app:2")])
     for body, message in [
-        (whole | {"count": 2}, "partial"),
+        (whole | {"count": 2}, "incomplete"),
         (whole | {"count": None}, "'count'"),
         (whole | {"hash": ""}, "'hash'"),
         (whole | {"workloads": None}, "'workloads'"),

@@ -32,7 +32,8 @@ def test_the_commands_show_what_is_running(make_node, tmp_path):
 
     Agent(site.agent.client, "blind").heartbeat(error="no access")
     assert "Image retention is paused: agent 'blind' cannot read" in cli("agent", "list")
-    assert "Not checked: what is running now, because agent 'blind'" in cli("affected", "docker:app@1")
+    report = cli("affected", "docker:app@1")
+    assert "Not checked: currently running workloads, because agent 'blind'" in report
     cli("retention", "show", "prod")
     assert "image retention is paused" in cli.err
     cli("package", "delete", "prod", "app", "1")

@@ -242,7 +242,7 @@ def test_a_git_source_gets_its_deploy_key_and_a_failed_build_deploys_nothing(sit
     site.must(
         "POST", "/projects/other/credentials/git", {"name": "ci", "private_key": PRIVATE_KEY}, "outsider"
     )
-    assert b"no deploy key 'ci'" in site.ask("POST", "/deployments", request).body
+    assert b"deploy key 'ci' not found" in site.ask("POST", "/deployments", request).body
     site.must("POST", "/projects/shop/credentials/git", {"name": "ci", "private_key": PRIVATE_KEY})
     deployment = site.deploy(service, "git", git_ref="v1.0")
     job = site.await_object(BUILDS, "jobs", deployment)

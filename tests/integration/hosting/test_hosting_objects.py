@@ -192,7 +192,7 @@ BAD_FOR_BOTH = [
     ({"project_id": None}, "'project_id' is required"),
     ({"id": "other.web"}, "must match"),
     ({"hostNetwork": True}, "unknown field 'hostNetwork'"),
-    ({"source": None}, "'source' needs a 'type'"),
+    ({"source": None}, "'source' requires a 'type'"),
     (image("other/app:1"), "not in this project"),
     (image("nginx"), "not in this project"),
     *(
@@ -207,7 +207,7 @@ BAD_FOR_BOTH = [
     ({"env": {"A": "b"}}, "'env' must be an array"),
     ({"env": [["A", 1]]}, "pairs of strings"),
     ({"env": [["A=B", "c"]]}, "name of variable 1"),
-    ({"env": [["A", "b"], ["A", "c"]]}, "twice"),
+    ({"env": [["A", "b"], ["A", "c"]]}, "more than once"),
     ({"env": [["A", "***redacted***"]]}, "placeholder"),
 ]
 BAD_SERVICES = [
@@ -235,8 +235,8 @@ BAD_SERVICES = [
 BAD_JOBS = [
     ({"command": "ls"}, "'command' must be an array"),
     ({"command": [1]}, "array of strings"),
-    ({"schedule": "*/5 * * * * *"}, "no seconds"),
-    ({"schedule": "0 0 0 * * 1"}, "name the days"),
+    ({"schedule": "*/5 * * * * *"}, "not support seconds"),
+    ({"schedule": "0 0 0 * * 1"}, "names for the days"),
     ({"schedule": "every day at two please"}, "is invalid"),
     ({"max_retries": -1}, "'max_retries'"),
     (git(), "external_image"),
@@ -250,11 +250,11 @@ def test_bad_input_is_explained_and_changes_nothing(site):
     cases = [
         *(("/services", site.service_body() | bad, text) for bad, text in BAD_FOR_BOTH + BAD_SERVICES),
         *(("/jobs", site.job_body() | bad, text) for bad, text in BAD_FOR_BOTH + BAD_JOBS),
-        ("/services", site.service_body(domains=["pantera.example.com"]), "Pantera itself"),
+        ("/services", site.service_body(domains=["pantera.example.com"]), "Pantera's own addresses"),
         ("/deployments", deployment | {"source": "zip"}, "'source' must be"),
         ("/deployments", deployment | {"image": "shop/app:none"}, "does not exist"),
         ("/deployments", deployment | {"source": "git"}, "'repo_url' is required"),
-        ("/deployments", deployment | {"source": "upload", "upload_id": "x"}, "no such upload"),
+        ("/deployments", deployment | {"source": "upload", "upload_id": "x"}, "upload not found"),
         ("/deployments", deployment | {"source": "redeploy"}, "no healthy deployment"),
         (f"/services/{service['id']}/uploads", b"\x1f\x8b a gzip file", "zstd"),
         (f"/services/{service['id']}/uploads", b"", "zstd"),

@@ -269,7 +269,7 @@ def test_refused(make_node, tmp_path):
         refused(send(admin, repo, path, other, "three" + repo), 409, "")
         assert admin.get(f"/{repo}/{path}").body == data
         assert send(admin, repo, path, data, "one" + repo)[0] == 200
-        refused(send(admin, repo, path, other, "one" + repo), 409, "other bytes")
+        refused(send(admin, repo, path, other, "one" + repo), 409, "different content")
         assert send(admin, repo, path, data, "four" + repo, Checksum_Sha256="0" * 64)[0] == 409
 
 

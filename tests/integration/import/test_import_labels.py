@@ -97,7 +97,7 @@ def test_a_label_follows_its_bytes(admin):
     for path, data in ("kept/same", DATA), ("kept/other", b"other"):
         send(admin, path)
         admin.put("/" + path, data)
-    assert "other bytes" in send(admin, "kept/other", name="firmware2").headers["Warning"]
+    assert "different content" in send(admin, "kept/other", name="firmware2").headers["Warning"]
     assert found(admin) == ["kept/same"] and "metadata_only" not in search(admin)["items"][0]
     admin.must("DELETE", "/repositories/kept/artifacts", {"path": "same"})
     assert found(admin) == [] and admin.api("GET", "/repositories/kept/artifact?path=same").status == 404

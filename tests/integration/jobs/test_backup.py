@@ -112,9 +112,9 @@ def test_metadata_only_and_the_command_line(cluster, tmp_path):
     number = str(cli.json("job", "list")[0]["id"])
     assert "done" in cli("job", "show", number) and "done" in cli("job", "wait", number)
     cli("job", "cancel", number, code=1)
-    assert "has ended" in cli.err
+    assert "has already ended" in cli.err
     cli("backup", "create", "elsewhere", code=4)
-    assert "no storage 'elsewhere'" in cli.err
+    assert "storage 'elsewhere' not found" in cli.err
 
 
 def test_lost_object_is_named(cluster, tmp_path):

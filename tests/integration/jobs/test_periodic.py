@@ -266,7 +266,7 @@ def test_a_failing_webhook_is_visible_and_no_wrong_clock_pauses_it(make_node, tm
         receiver.answer = lambda event: 500
         client.put("/files/a", b"1")
         row = wait_row(client, "webhooks", "failing")
-        assert row["last_error"] == "webhook 'chat': the receiver answered 500"
+        assert row["last_error"] == "webhook 'chat': the receiver returned 500"
         clock.set("+0")
         receiver.answer = lambda event: 200
         wait_row(client, "webhooks", "ok")

@@ -100,7 +100,7 @@ def test_only_a_recovery_brings_an_outvoted_replica_back(cluster):
     for marker in ("outvoted-replica", "damaged-replica"):
         pathlib.Path(node.data, marker).touch()
     node.start(wait=False)
-    wait_until("the advice", lambda: "was outvoted, and no member" in node.tail(5), 60)
+    wait_until("the advice", lambda: "of the majority, and no member" in node.tail(5), 60)
     assert recover(node).returncode == 0
     check_serves(admin, [node])
 
@@ -129,7 +129,7 @@ def test_a_copy_is_no_second_witness(cluster):
     wrong.stop()
     lost.stop()
     assert recover(good).returncode == 0
-    wait_until("the recovery", lambda: "this node is the only member now" in good.tail(50))
+    wait_until("the recovery", lambda: "this node is now the only member" in good.tail(50))
     wrong.start()
     lost.start()
     check_serves(admin, cluster.nodes)

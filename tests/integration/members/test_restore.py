@@ -125,12 +125,12 @@ def test_the_log_waits_for_a_copy(make_cluster, cut_before):
         write(1800)
         put_roles(leader, "last")
         assert "last" in roles(away.start())
-        assert "a copy is needed" in away.tail(1000)
+        assert "the log no longer reaches back" in away.tail(1000)
     away.stop()
     with open(f"{away.data}/resync", "w", encoding="ascii") as f:
         print(1 << 60, file=f)
     away.start(wait=False)
-    wait_until("it asks", lambda: "no copy of the replica" in leader.tail(50))
+    wait_until("it asks", lambda: "cannot send a copy of the replica" in leader.tail(50))
     before = figure_of(admin, "pantera_cluster_snapshots_total")
     write(700)
     assert figure_of(admin, "pantera_cluster_snapshots_total") == before
@@ -190,11 +190,11 @@ def test_recover_by_command(cluster):
     assert "has a leader" in command().stderr
     lost[0].kill()
     lost[1].pause()
-    wait_until("the loss is noticed", lambda: "answers at" in command().stderr)
+    wait_until("the loss is noticed", lambda: "responding at" in command().stderr)
     lost[1].kill()
     assert "(401)" in command("wrong").stderr
     # A relay that is slow to close the connection looks like a node that answers.
-    done = wait_until("nobody answers", lambda: "answers at" not in (r := command()).stderr and r, 120)
+    done = wait_until("nobody answers", lambda: "responding at" not in (r := command()).stderr and r, 120)
     assert done.returncode == 0, done.stderr
     assert "kept" in roles(survivor)
     put_roles(survivor, "alone")
@@ -225,7 +225,7 @@ def test_recovery_beside_empty_nodes(make_cluster, tmp_path, way):
         node.start(wait=False)
     wait_until("both run", lambda: command(survivor, "status").count("needs a copy") == 2)
     assert "no usable data" in command(lost[0], "status") and "no usable data" in command(lost[0], "recover")
-    assert "holds no member's data" in recover(lost[0]).stderr
+    assert "contains no member data" in recover(lost[0]).stderr
     if way == "api":
         assert "goes on alone" in command(survivor, "recover")
     elif way == "running":

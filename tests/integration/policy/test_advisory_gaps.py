@@ -185,7 +185,7 @@ def test_yaml_without_a_severity_is_imported_and_a_rule_warns(bench, tmp_path):
     cli = Cli(tmp_path / "home", f"http://127.0.0.1:{bench.node.api_port}").login()
     cli("advisory", "import", str(tmp_path / "a.zip"))
     assert ranges(bench.admin, "pypi:lib") == ["1.10"]
-    for kind, warning in ("pypi", "no severity"), ("cargo", "no source"):
+    for kind, warning in ("pypi", "no severity"), ("cargo", "no advisory source"):
         repo = {"type": f"{kind}-proxy", "storage": "default", "remotes": [{"url": bench.up.url}]}
         repo["advisories"] = {"refuse_from": "low"}
         answer = bench.admin.api("PUT", f"/repositories/{kind}", {"repo": repo})

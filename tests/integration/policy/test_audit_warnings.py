@@ -41,11 +41,11 @@ def test_composer_and_affected_warn_of_a_frozen_mirror(bench, tmp_path):
     composer.install(**{"real/lib": "1.0.0"})
     composer.run("clear-cache")
     assert WARNING in composer.run("audit")
-    assert "no record after 2024-01-01" in str(affected(bench.admin, "OLD-1")["unchecked"])
+    assert "no advisories newer than 2024-01-01" in str(affected(bench.admin, "OLD-1")["unchecked"])
     assert "warning" not in bench.admin.get(f"/{hosted}/packages.json").json()
     follow(bench, "NEW-1", "Packagist", modified=time.strftime("%Y-%m-%dT00:00:00Z", time.gmtime()))
     assert "warning" not in bench.admin.get(f"/{group}/packages.json").json()
-    assert "no record after" not in str(affected(bench.admin, "OLD-1")["unchecked"])
+    assert "no advisories newer than" not in str(affected(bench.admin, "OLD-1")["unchecked"])
 
 
 def dotnet_project(bench, folder, dotnet, sections=("packageSources",)):
@@ -122,7 +122,7 @@ def test_composer_learns_that_a_source_stands_in_for_upstream(bench, path, offer
     for repo, absences in (bench.proxy("php"), [404]), (bench.group("php")[0], [403, 404]):
         answer = bench.admin.repo("POST", f"/{repo}/security-advisories.json", b"packages[]=some/lib")
         is_absent = status in absences and "metadata" in offer
-        assert ("answered" in answer.json().get("warning", "")) != is_absent, (repo, answer)
+        assert ("did not respond" in answer.json().get("warning", "")) != is_absent, (repo, answer)
 
 
 def test_dotnet_learns_that_its_audit_source_has_no_data(new_bench, tmp_path):

@@ -92,7 +92,7 @@ def test_npm_gives_the_reason_for_the_document_of_one_version(place):
 @pytest.mark.parametrize("package", ["npm:@team", "npm:@team@1.0.0"])
 def test_a_scope_alone_is_refused(admin, package):
     refused = admin.api("POST", "/blocks", {"package": package, "reason": "taken over"})
-    assert refused.status == 400 and "not the name of one package" in refused.json()["message"]
+    assert refused.status == 400 and "not a valid package name" in refused.json()["message"]
 
 
 @pytest.mark.parametrize("place", ["helm"], indirect=True)

@@ -64,8 +64,8 @@ def test_the_answer_says_how_a_block_was_understood(client, body, understood):
         ("/blocks", {"package": "pad"}, "npm:left-pad"),
         ("/blocks", {"package": "yarn:pad"}, "npm, nuget"),
         ("/blocks", {"package": "npm:pad@latest"}, "^1.2.0"),
-        ("/blocks", {"package": "npm:pad@1.3.0", "versions": "1.2.0"}, "already names"),
-        ("/blocks", {"package": "pkg:npm/pad@1.3.0", "versions": "1.2.0"}, "already names"),
+        ("/blocks", {"package": "npm:pad@1.3.0", "versions": "1.2.0"}, "already includes"),
+        ("/blocks", {"package": "pkg:npm/pad@1.3.0", "versions": "1.2.0"}, "already includes"),
         ("/blocks", {"format": "pypi", "package": "pkg:npm/pad"}, "not pypi"),
         ("/cooldown/exemptions", {"repo": "libs", "package": "pad", "version": "[1.0,2.0)"}, "^1.2.0"),
         ("/cooldown/exemptions", {"package": "pad", "version": "=> 1"}, "1.2.3"),
@@ -84,7 +84,7 @@ FOREIGN_NAMES = {kind.name: kind.examples.foreign_names for kind in FORMATS if k
 def test_file_names_and_foreign_notations_are_refused_with_an_example(client, name):
     for text in FOREIGN_NAMES[name].split():
         refused = client.api("POST", "/blocks", {"reason": "bad", "package": f"{name}:{text}"})
-        assert refused.status == 400 and "write it as in" in refused.json()["message"], (text, refused)
+        assert refused.status == 400 and "use a name like" in refused.json()["message"], (text, refused)
 
 
 def test_every_format_with_a_notation_has_foreign_names():
@@ -112,7 +112,7 @@ def test_the_command_says_how_a_block_was_understood(server, client, tmp_path):
     said = cli("block", "add", "npm:pad@~1.2 ", "--reason", "bad")
     assert "npm package pad, versions >=1.2.0 <1.3.0-0. It matches 2 stored versions." in said
     assert "1 stored version." in cli("block", "add", "pkg:maven/com.acme/lib@1.0", "--reason", "bad")
-    assert "holds back the versions >=1.2.0 <1.3.0-0" in cli("explain", "libs", "pad")
+    assert "applies to versions >=1.2.0 <1.3.0-0" in cli("explain", "libs", "pad")
 
 
 def record(ecosystem, name, **affected):
@@ -156,7 +156,7 @@ def test_a_feed_keeps_its_own_meaning_and_counts_what_it_drops(server, client, t
     cli = signed_in(server, tmp_path)
     cli("block", "import", str(file))
     problems = {b["package"]: b["problem"] for b in client.must("GET", "/blocks")["items"] if "problem" in b}
-    assert problems == {"garbled": "'^1.2.0' is not a version"}
+    assert problems == {"garbled": "'^1.2.0' is not a valid version"}
     cli("block", "list")
     assert "does not work as written" in cli.err
 

@@ -30,7 +30,8 @@ def test_a_limited_token_learns_the_verdict_and_nothing_else(bench, tmp_path):
     job.authorization = f"Bearer {build['token']}"
 
     answer = explain(job, repository="all", package="lib@2.0.0").json()
-    assert re.fullmatch(r"lib 2.0.0 is blocked until 2\d+-.*cooldown.*; ask #security\.", answer["summary"])
+    expected = r"lib 2.0.0 is blocked until 2\d+-.*cooldown.*; contact #security\."
+    assert re.fullmatch(expected, answer["summary"])
     assert {step.get("repository") for step in answer["steps"]} <= {None, "all"}
     assert not any("fix" in step for step in answer["steps"])
     printed = cli("explain", "all", "lib@2.0.0")

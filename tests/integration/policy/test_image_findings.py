@@ -105,7 +105,7 @@ def test_each_image_that_follows_its_advisory_shows_it_and_gives_a_match(bench):
     assert [(f["id"], f["contained_version"], f["fixed"]) for f in shown["findings"]] == [
         (advisory, "1.0.0", "2.0.0")
     ]
-    assert shown["contents"]["unchecked"] == ["no source of advisories and no scan covers: apk"]
+    assert shown["contents"]["unchecked"] == ["not covered by any advisory source or scan: apk"]
     assert admin.must("GET", f"/repositories/{repo}/packages")["items"][0]["severity"] == "critical"
     assert "apk" in gaps(admin, advisory)["ecosystems"]
 
@@ -294,7 +294,7 @@ def test_a_scan_covers_only_the_types_that_it_lists(bench):
     scan(admin, described, "pkg:rpm/rare/a@1-1", "pkg:pub/b@1.0.0")
     admin.must("PUT", f"/scans/{described['digest']}?vulnerabilities=true", cyclonedx("pkg:pub/b@1.0.0"))
     [gap] = version(admin, repo)["contents"]["unchecked"]
-    assert gap == "no source of advisories and no scan covers: rpm"
+    assert gap == "not covered by any advisory source or scan: rpm"
 
 
 @pytest.mark.long
@@ -320,7 +320,7 @@ def test_a_deleted_jar_that_was_downloaded_leaves_a_gap(make_node):
     wait_until("the download", lambda: pullers(admin, question))
     assert "archives" not in gaps(admin, question)
     admin.must("DELETE", "/repositories/jars")
-    wait_until("the gap", lambda: "deleted versions" in gaps(admin, question).get("archives", ""))
+    wait_until("the gap", lambda: "later deleted" in gaps(admin, question).get("archives", ""))
 
 
 @pytest.mark.long

@@ -135,7 +135,7 @@ def test_a_library_in_a_fat_jar_on_one_platform(company, news):
         assert "0, incomplete" in company.findings("images", "shop", "1") and "maven" in company.cli.err
         company.advise("OSV, Maven", record)
     hits = {"contained": ["shop"], "pulls": ["graviton"]}
-    assert "these packages: npm\n" in company.expect(question, "Affected.", ["ecosystems"], **hits)
+    assert "source or scan: npm\n" in company.expect(question, "Affected.", ["ecosystems"], **hits)
     company.advise("OSV, npm", osv_record("GHSA-other", "other"))
     printed = company.expect(question, "Affected.", [], **hits)
     assert "linux/arm64" in printed and "linux/amd64" not in printed
@@ -186,7 +186,7 @@ def test_a_package_of_a_distribution_in_a_proxied_image(company, make_node, news
     report["components"][0]["bom-ref"] = "lzma"
     report["vulnerabilities"] = [{"id": "CVE-2099-2", "affects": [{"ref": "lzma"}]}]
     company.admin.must("PUT", f"/scans/{bad['digest']}", report)
-    assert "these packages: deb\n" in company.expect(
+    assert "source or scan: deb\n" in company.expect(
         ["CVE-2099-2"], "Affected.", ["ecosystems", "scans"], **hits
     )
 

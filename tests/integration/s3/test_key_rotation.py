@@ -133,7 +133,7 @@ def test_the_commands_fail_unless_forced(make_node, keyed, tmp_path):
     document.write_text(json.dumps({"storages": {"default": keyed.with_key("mistyped")}}))
     apply = ("config", "apply", "-f", str(document))
     process = cli.start(*apply)
-    assert "fail the test" in process.communicate(timeout=60)[1] and process.returncode == FAILED
+    assert "failed the test" in process.communicate(timeout=60)[1] and process.returncode == FAILED
     assert " old " in cli("storage", "list")
     cli(*apply, "--force")
     assert " mistyped " in cli("storage", "list")

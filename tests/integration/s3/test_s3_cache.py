@@ -96,7 +96,7 @@ def test_a_copy_that_changes_under_an_open_descriptor_is_replaced(make_node, sto
         assert admin.repo("GET", "/files/a", headers={"Range": "bytes=-5"}).body == data[-5:]
         assert admin.repo("GET", "/files/a").body == data
         assert figure_of(admin, DAMAGED) == count
-    assert b"is dropped and read from the store again" in admin.node.log()
+    assert b"and reading it from storage again" in admin.node.log()
 
 
 def test_after_a_restart_only_good_copies_stand_in_for_the_store(make_node, store):

@@ -529,7 +529,7 @@ def silent():
 def test_the_next_server_takes_over(world, silent):
     urls = [f"ldap://127.0.0.1:{free_port()}", f"ldaps://127.0.0.1:{silent}", world.slapd.tls_url]
     syncs = figure_of(world.admin, SYNCS)
-    assert "one of the servers fails" in world.configure(url=urls, timeout_seconds=2)["warning"]
+    assert "or servers failed the test" in world.configure(url=urls, timeout_seconds=2)["warning"]
     assert world.basic("stays").status == 200
     wait_until("the first comparison, which tries them too", lambda: figure_of(world.admin, SYNCS) > syncs)
     failures = figure_of(world.admin, "pantera_ldap_server_failures_total")
@@ -680,7 +680,7 @@ def test_only_a_full_administrator_chooses_the_servers(world):
         manager.api("PUT", f"/auth-providers/{number}/config", world.slapd.config()),
         manager.api("POST", "/auth-providers/test", {"type": "ldap"}),
     ):
-        assert r.status == 403 and b"every linked user" in r.body, r
+        assert r.status == 403 and b"any linked user" in r.body, r
 
 
 def test_the_command_line(world, tmp_path):

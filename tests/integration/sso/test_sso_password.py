@@ -169,7 +169,7 @@ def test_unreachable(make_node):
         r = Client(node).api("POST", "/auth/token", {"name": name, "pass": "right"})
         said.add((r.status, r.body, tuple(k for k, _ in r.headers.items())))
     assert len(said) == 1 and said.pop()[0] == 401
-    wait_until("the reason in the log", lambda: "can't be asked at the moment" in node.tail(60))
+    wait_until("the reason in the log", lambda: "is temporarily unavailable" in node.tail(60))
     node.admin()
 
 

@@ -89,7 +89,7 @@ def test_a_bucket_that_lost_objects_or_refuses(make_node, s3, s3_prefix):
         **storage, "credentials": {**storage["credentials"], "secretAccessKey": "wrong"}})
     assert admin.repo("PUT", "/files/c", data).status == both(admin, "/files/a").status == 503
     assert figure_of(admin, 'pantera_store_errors_total{store="default"') > 0
-    wait_until("the log says so", lambda: "storage 'default' fails" in node.tail(100))
+    wait_until("the log says so", lambda: "storage 'default' is failing" in node.tail(100))
     # What the file says does not count any more.
     node.stop()
     node.config["storage"] = storage | {"region": "another"}

@@ -118,15 +118,15 @@ static void modifiers_shape_the_results(void **state)
 static void a_refusal_has_its_reason(void **state)
 {
     static const char *const cases[][3] = {
-        { "'colour': 'red'", "", "no field 'colour'" },
-        { "'name': {'$like': 'a'}", "", "no operator '$like'" },
+        { "'colour': 'red'", "", "unknown field 'colour'" },
+        { "'name': {'$like': 'a'}", "", "unknown operator '$like'" },
         { "'name': {}", "", "has no comparison" },
-        { "'name': null", "", "at byte 20: expected a text" },
-        { "'name': 'a\\u0000b'", "", "not a string of JSON" },
+        { "'name': null", "", "at byte 20: expected a string" },
+        { "'name': 'a\\u0000b'", "", "invalid JSON string" },
         { "'name': 'a' 'size': 1", "", "expected a comma" },
         { "'$or': [{}]", "", "$or has no condition" },
-        { "'size': -1", "", "whole number" },
-        { "'size': 9999999999999999999", "", "whole number" },
+        { "'size': -1", "", "non-negative integer" },
+        { "'size': 9999999999999999999", "", "non-negative integer" },
         { "'size': {'$match': '1*'}", "", "does not apply to size" },
         { "'@age': {'$last': '1d'}", "", "does not apply to a property" },
         { "'created': {'$before': '3m'}", "", "expected a period" },
@@ -134,13 +134,13 @@ static void a_refusal_has_its_reason(void **state)
         { "'created': '2026-13'", "", "expected a time" },
         { "'created': '2026-02-30'", "", "expected a time" },
         { "'type': 'link'", "", "file, folder or any" },
-        { "", ".limit(1).offset(1)", "in this order" },
+        { "", ".limit(1).offset(1)", "in that order" },
         { "", ".sort({'$up': ['name']})", "$asc" },
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
         assert_refused(query_text(cases[i][0], cases[i][1]), cases[i][2]);
-    assert_refused("builds.find()", "no other domains");
+    assert_refused("builds.find()", "other domains are not supported");
 }
 
 /* The beginning of a query would find more than the whole query. */
@@ -161,7 +161,7 @@ static void nesting_has_a_limit(void **state)
         assert_non_null(query_parse(query_text(criteria, "")).criteria->first);
         criteria = arena_printf(&arena, "'$and': [{%s}]", criteria);
     }
-    assert_refused(query_text(criteria, ""), "nested more than 32 deep");
+    assert_refused(query_text(criteria, ""), "nested more than 32 levels deep");
 }
 
 int main(void)

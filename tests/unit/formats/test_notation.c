@@ -121,7 +121,7 @@ static void other_text_is_refused_with_an_example(void **state)
         { "gem", "rack ^1.2", "~> 1.2" },
         { "deb", "libc6:amd64", "<<" },
         { "conan", "zlib/1.3@@acme", "zlib/1.3" },
-        { "docker", "app:<1.0", "no order" },
+        { "docker", "app:<1.0", "cannot be ordered" },
         { "docker", "app:1.*", "latest" },
     };
 

@@ -110,7 +110,7 @@ static void all_or_none(void **state)
     with_condition = true;
     on_loop_and_wait(stage_both);
     assert_int_equal(last, ERR_PRECONDITION);
-    assert_string_equal(why_was, "'nowhere' is not there");
+    assert_string_equal(why_was, "'nowhere' does not exist");
     expect_body("one.txt", 404, NULL);
     assert_int_equal(fx_int(&fx, "SELECT count(*) FROM artifact"), 0);
 

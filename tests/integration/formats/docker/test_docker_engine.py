@@ -154,7 +154,7 @@ def test_docker_prints_why_a_push_is_refused(make_node, engine, tmp_path):
     load_image(engine, tmp_path, name)
     refused = engine.docker("push", name, check=False)
     assert refused.returncode != 0
-    assert f"denied: repository 'images' has a quota of {LAYER_BYTES}" in refused.stderr
+    assert f"denied: repository 'images' would exceed its quota of {LAYER_BYTES}" in refused.stderr
     assert "Retrying" not in refused.stdout
 
 

@@ -125,7 +125,7 @@ def test_every_way_to_exceed_the_quota_is_denied_with_the_reason(admin):
         call(admin, "PUT", f"/v2/{repo}/app/manifests/1", large, {"Content-Type": made(large, []).kind}),
     ):
         assert refused.status == 403 and code_of(refused) == "DENIED", refused
-        assert b"has a quota of 1000 bytes" in refused.body
+        assert b"would exceed its quota of 1000 bytes" in refused.body
 
 
 def test_small_blobs_cannot_exceed_the_quota(admin):
@@ -133,7 +133,7 @@ def test_small_blobs_cannot_exceed_the_quota(admin):
     blobs = [bytes([number]) * 40 for number in range(3)]
     answers = [call(admin, "POST", f"/v2/{repo}/app/blobs/uploads/?digest={sha(b)}", b) for b in blobs]
     assert [answer.status for answer in answers] == [201, 201, 403]
-    assert b"has a quota of 100 bytes, and 80 are used" in answers[-1].body
+    assert b"would exceed its quota of 100 bytes (80 in use)" in answers[-1].body
     push_blob(admin, f"{repo}/other", blobs[0])  # A shared layer takes no more space.
 
 

@@ -76,7 +76,7 @@ def test_a_group_asks_the_api_of_each_upstream(bench):
 
     assert found() == (["A-1", "C-1"], None)
     del bench.up.files["c/api"]
-    assert found() == (["A-1"], "not all upstreams have answered")
+    assert found() == (["A-1"], "some upstreams did not respond")
     bench.offer("a/api", {"status": "error", "message": "no"})
     assert audit(bench, group, NAME).status == 502
 
@@ -98,7 +98,7 @@ def test_an_audit_says_that_it_has_left_out_an_upstream(bench, first, second, is
     answer = bench.admin.repo("POST", f"/{group}/security-advisories.json", form, FORM)
     assert answer.status == 200, answer
     warning = answer.json().get("warning", "")
-    assert ("not all upstreams have answered" in warning) == is_partial
+    assert ("some upstreams did not respond" in warning) == is_partial
     assert ("this API ends soon" in warning) == (first == "api")
 
 
