@@ -68,7 +68,7 @@ static enum err role_covered(struct http_request *req, const char *name, struct 
         return e;
     return level_covered(req, name)
                ? OK
-               : fail(why, ERR_FORBIDDEN, "you can't grant what you don't hold: '%.100s'", name);
+               : fail(why, ERR_FORBIDDEN, "you cannot grant permissions that you don't have: '%.100s'", name);
 }
 
 enum err roles_covered(struct http_request *req, const json_t *roles, struct why *why)
@@ -105,7 +105,7 @@ static enum err user_covered(const struct change *c, struct why *why)
     const char **roles = user_roles(c->reader, &c->req->arena, c->user, &count);
     for (unsigned i = 0; i <= count; i++)
         if (role_exceeds(c, i < count ? roles[i] : provider_role(c, user.provider)))
-            return fail(why, ERR_FORBIDDEN, "'%.100s' may do what you may not", c->user);
+            return fail(why, ERR_FORBIDDEN, "'%.100s' has permissions that you don't have", c->user);
     return OK;
 }
 
@@ -130,8 +130,9 @@ static enum err judge(const struct change *c, const struct rule *r, struct why *
     if (proof >= r->own_permitted)
         return permitted(c, r->permission, why);
     return fail(why, ERR_FORBIDDEN, "%s",
-                proof == PROOF_API_TOKEN ? "an API token can't change the account; sign in with the password"
-                                         : "this change of one's own account needs the password");
+                proof == PROOF_API_TOKEN
+                    ? "an API token cannot change the account; sign in with your password"
+                    : "this change to your own account requires your password");
 }
 
 static bool email_changes(const struct change *c, const struct user *old)
@@ -148,7 +149,8 @@ static enum err judge_put(const struct change *c, const struct rule *r, struct w
     enum err e;
     if (user_get(c->reader, &c->req->arena, c->user, &old, NULL)) {
         if (!(e = permitted(c, PERM_USER_CREATE, why)) && role_exceeds(c, provider_role(c, PROVIDER_LOCAL)))
-            e = fail(why, ERR_FORBIDDEN, "the role 'default/local' gives a new user what you don't hold");
+            e = fail(why, ERR_FORBIDDEN,
+                     "the role 'default/local' would give the new user permissions that you don't have");
     } else {
         if (password || email_changes(c, &old)) /* the address can reset the password */
             update.own_permitted = PROOF_SESSION;
@@ -184,15 +186,17 @@ static enum err judge_link(const struct change *c, const struct rule *r, struct 
     size_t i;
     enum err e = judge(c, r, why);
     if (!e && is_service(c))
-        return fail_input(why, c->user, "'%.100s' is a service account; nobody signs in as it", c->user);
+        return fail_input(why, c->user, "'%.100s' is a service account and cannot be used to sign in",
+                          c->user);
     if (e || !type || provider_get(c->reader, &c->req->arena, type, &row, NULL))
         return e;
     const json_t *config = json_in(&c->req->arena, json_loads(row.config, 0, NULL));
     const json_t *roles = json_in(&c->req->arena, provider_config_roles(config));
     json_array_foreach (roles, i, role)
         if (role_exceeds(c, json_string_value(role)))
-            return fail(why, ERR_FORBIDDEN, "'%.60s' can give the role '%.100s', which you don't hold", type,
-                        json_string_value(role));
+            return fail(why, ERR_FORBIDDEN,
+                        "'%.60s' can assign the role '%.100s', which has permissions that you don't have",
+                        type, json_string_value(role));
     return OK;
 }
 
@@ -201,7 +205,7 @@ static enum err judge_service_token(const struct change *c, struct why *why)
 {
     enum err e = permitted(c, PERM_USER_UPDATE, why);
     if (!e && principal_proof(c->caller) < PROOF_SESSION)
-        e = fail(why, ERR_FORBIDDEN, "an API token can't make tokens; sign in with the password");
+        e = fail(why, ERR_FORBIDDEN, "an API token cannot create tokens; sign in with your password");
     return e ? e : user_covered(c, why);
 }
 
@@ -212,7 +216,8 @@ static enum err judge_service(const struct change *c, const struct rule *r, stru
     bool is_new = user_get(c->reader, &c->req->arena, c->user, &old, NULL) != OK;
     enum err e = is_new ? permitted(c, PERM_USER_CREATE, why) : judge(c, r, why);
     if (!e && is_new && role_exceeds(c, provider_role(c, PROVIDER_SERVICE)))
-        e = fail(why, ERR_FORBIDDEN, "the role 'default/service' gives a new account what you don't hold");
+        e = fail(why, ERR_FORBIDDEN,
+                 "the role 'default/service' would give the new account permissions that you don't have");
     if (!e && enabled && json_is_true(enabled) != old.enabled)
         e = permitted(c, PERM_USER_ENABLE, why);
     return e ? e : roles_covered(c->req, json_object_get(c->args, "roles"), why);
@@ -287,11 +292,11 @@ enum err account_change_check(struct http_request *req, const char *op, const js
     const struct principal *p = req->principal;
     const char *user = r ? text_of(args, r->user_key) : NULL;
     if (!user)
-        return fail(why, ERR_INTERNAL, "no rule says who may propose %s", op);
+        return fail(why, ERR_INTERNAL, "no permission rule is defined for the operation %s", op);
     if (!p || p->anonymous)
         return refusal(p, PERM_ANYONE, why);
     if (principal_proof(p) == PROOF_LIMITED)
-        return fail(why, ERR_FORBIDDEN, "no permission: a limited token or a key can't change an account");
+        return fail(why, ERR_FORBIDDEN, "no permission: a limited token or a key cannot change an account");
     struct change c = { req, worker_of(req)->reader, p, args, user, strcmp(user, p->name) == 0 };
     enum err e = r->judge(&c, r, why);
     /* The roles of another user came from the replica, which counts only while this node is current. */

@@ -19,8 +19,8 @@ enum err component_name_check(const char *name, struct why *why)
     size_t n = strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-");
     if (!n || n > NAME_MOST || name[n] || *name == '-' || name[n - 1] == '-')
         return fail(why, ERR_BAD_REQUEST,
-                    "'%.100s' can't be the name of a component: up to %d lower case letters, digits, and '-' "
-                    "between them",
+                    "'%.100s' is not a valid component name; use up to %d lowercase letters and digits, with "
+                    "'-' between them",
                     name, NAME_MOST);
     return OK;
 }
@@ -63,8 +63,9 @@ enum err component_covered(const struct principal *p, const char *name, const js
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
         const char *repo = json_string_value(json_object_get(component, kinds[i]));
         if (repo && !may_repo(p, repo, REPO_READ))
-            return fail(why, ERR_FORBIDDEN, "the component '%.100s' opens a repository that you may not read",
-                        name);
+            return fail(
+                why, ERR_FORBIDDEN,
+                "the component '%.100s' gives access to a repository that you are not allowed to read", name);
     }
     return OK;
 }
@@ -170,9 +171,10 @@ static void identified(struct http_request *req, enum err e, const struct why *w
     const struct principal *p = req->principal;
     struct why refused = { "" };
     if (!e && !path->known && !p->anonymous)
-        e = fail(&refused, ERR_NOT_FOUND, "there is no such component");
+        e = fail(&refused, ERR_NOT_FOUND, "component not found");
     else if (!e && !may_enter(p, path))
-        e = fail(&refused, ERR_UNAUTHORIZED, "these credentials are not for component '%s'", path->name);
+        e = fail(&refused, ERR_UNAUTHORIZED, "these credentials are not valid for component '%s'",
+                 path->name);
     if (e)
         v->done(req, e, *refused.text ? &refused : why, (void *)(uintptr_t)path);
     else

@@ -97,7 +97,7 @@ enum err credentials_of(struct http_request *req, bool keys, struct credentials 
     else if (!(keys && key_find(req, ret)) && value)
         return fail(
             why, ERR_UNAUTHORIZED,
-            "Authorization has neither Basic nor Bearer credentials, nor an API token that is valid here");
+            "the Authorization header must contain Basic credentials, a Bearer token or a valid API token");
     return OK;
 }
 

@@ -161,7 +161,7 @@ void grants_add(struct grants *g, const char *text)
     const char *key;
     json_t *value, *role = json_loads(text, 0, NULL);
     if (!json_is_object(role))
-        log_warn("auth", "a role's permissions are not a JSON object; it grants nothing");
+        log_warn("auth", "a role's permissions are not a JSON object, so the role grants nothing");
     json_object_foreach (role, key, value) {
         const char *domain = permission_domain(key);
         if (strcmp(key, "all_permission") == 0)
@@ -212,8 +212,8 @@ enum err grants_check_reading(const char *text, struct why *why)
         if (all->list[i].actions & ~reading[all->list[i].kind])
             more = all->list[i].repo;
     enum err e = more ? fail(why, ERR_BAD_REQUEST,
-                             "the role '" ROLE_ANONYMOUS "' can only grant 'read' on "
-                             "repositories and 'pull' on images; '%.100s' has more",
+                             "the role '" ROLE_ANONYMOUS "' can only grant 'read' on repositories and 'pull' "
+                                                         "on images; '%.100s' is granted more than that",
                              more)
                       : OK;
     grants_unref(all);
@@ -588,7 +588,7 @@ enum err grants_cover(const struct principal *p, const char *text, struct why *w
     grants_seal(want);
     const char *pattern = "", *what = lacking(p->grants, want, &pattern);
     if (what)
-        e = fail(why, ERR_FORBIDDEN, "you can't grant what you don't hold: '%.100s%s%.100s'", what,
+        e = fail(why, ERR_FORBIDDEN, "you cannot grant permissions you lack: '%.100s%s%.100s'", what,
                  *pattern ? "/" : "", pattern);
     grants_unref(want);
     return e;
@@ -606,7 +606,7 @@ enum err grants_cover_rename(const struct principal *p, const char *name, const 
         bool only_reads = !(one->actions & ~reading[one->kind]);
         if (one->kind != REGISTRY || !repo_granted(g, name, only_reads ? REPO_READ : REPO_WRITE))
             return fail(why, ERR_FORBIDDEN,
-                        "your roles allow more on '%.100s' than on '%.100s': choose another name", new_name,
+                        "your roles grant more on '%.100s' than on '%.100s'; choose another name", new_name,
                         name);
     }
     return OK;

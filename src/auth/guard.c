@@ -111,7 +111,7 @@ enum err credential_renew(struct auth *a, struct credential *c, struct why *why)
     }
     if (!i->enabled && user_awaits_erasure(a->o.reader, p->name))
         return fail_because(why, ERR_UNAUTHORIZED, CAUSE_USER_ERASED,
-                            "The account of this token was deleted at its user's request");
+                            "The account that owns this token was deleted at the user's request");
     if (c->secret) /* a new epoch revokes the row of such a token */
         p->epoch_ms = i->epoch_ms;
     keyring_refresh(&a->keyring, a->o.reader, cluster_seal_key(a->o.cluster));
@@ -138,7 +138,8 @@ void guard_finish(struct auth *a, struct http_request *req, enum permission need
     /* Users with a second factor cannot use their password alone. Only auth_login passes
      * PERM_PUBLIC, and its caller checks the second factor. */
     if (!e && need != PERM_PUBLIC && c->principal.via == TOKEN_NONE && c->principal.second_factor) {
-        e = fail(&denied, ERR_UNAUTHORIZED, "a second factor is on for this user: use a token");
+        e = fail(&denied, ERR_UNAUTHORIZED,
+                 "this user has two-factor authentication enabled; use a token instead of the password");
         why = &denied;
     }
     if (!e && !may(&c->principal, need)) {
@@ -283,7 +284,8 @@ enum err signed_token_check(struct auth *a, struct http_request *req, const char
         return fail(why, ERR_UNAUTHORIZED, "Invalid credentials");
     if (refresh != (c->principal.via == TOKEN_REFRESH))
         return fail(why, ERR_UNAUTHORIZED,
-                    refresh ? "not a refresh token" : "a refresh token only refreshes");
+                    refresh ? "not a refresh token"
+                            : "a refresh token can only be used to get a new access token");
     return token_current(a, req, c, ret, why);
 }
 

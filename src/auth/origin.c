@@ -45,7 +45,7 @@ bool auth_own_page(const struct auth *a, const struct http_request *req)
 }
 
 #define REFUSED                                                                                              \
-    "with credentials that browsers remember, only this server's own pages may change anything; use a "      \
+    "credentials stored by a browser can only make changes from this server's own pages; use a "             \
     "Bearer token"
 
 enum err origin_check(const struct http_request *req, const char *base_url, struct why *why)

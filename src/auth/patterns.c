@@ -24,21 +24,22 @@ const char *pattern_mistake(const char *pattern)
     size_t length = strlen(pattern);
 
     if (!length)
-        return "the pattern is empty; for the whole repository, leave out the slash";
+        return "the pattern is empty; to match the whole repository, omit the slash";
     if (length > PATTERN_BYTES)
-        return "a pattern has at most 255 bytes";
+        return "a pattern cannot be longer than 255 bytes";
     if (!utf8_valid(pattern, length) || fnmatch("*[\1-\37\177]*", pattern, 0) == 0)
-        return "a pattern is UTF-8 without control characters";
+        return "a pattern must be valid UTF-8 without control characters";
     if (*pattern == ' ' || pattern[length - 1] == ' ')
-        return "a pattern can't begin or end with a blank";
+        return "a pattern cannot start or end with a space";
     if (*pattern == '!')
-        return "a pattern can't exclude names; list those that are allowed";
+        return "a pattern cannot exclude names; list the allowed names instead";
     if (strpbrk(pattern, "?[]{}\\|^$,") || strstr(pattern, "***"))
-        return "the only wildcards are * (no slash) and ** (any text); give each pattern its own entry";
+        return "the only wildcards are * (any text except a slash) and ** (any text); put each pattern in "
+               "its own entry";
     if (pattern[length - 1] == '/')
-        return "a pattern can't end with a slash; write FOLDER/** for everything in a folder";
+        return "a pattern cannot end with a slash; use FOLDER/** to match everything in a folder";
     if (*pattern == '/' || strstr(pattern, "//") || has_dot_segment(pattern))
-        return "a pattern has no empty segment, and none that is '.' or '..'";
+        return "a pattern cannot contain an empty, '.' or '..' segment";
     return NULL;
 }
 

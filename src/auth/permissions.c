@@ -131,7 +131,7 @@ static enum err words_copy(const char *type, const char *place, const json_t *in
         return fail_input(why, place, "'%.100s': expected an array of actions", place);
     json_array_foreach (in, i, item) {
         if (!json_is_string(item))
-            return fail_input(why, place, "'%.100s': actions are strings", place);
+            return fail_input(why, place, "'%.100s': actions must be strings", place);
         word_read(json_string_value(item), word, sizeof word);
         if (!known(type, word))
             return fail_input(why, CULPRIT("%s[%zu]", place, i), "unknown action '%.40s' in '%.100s'", word,
@@ -182,7 +182,7 @@ static enum err part_check(const char *key, struct why *why)
 
     (void)snprintf(repo, sizeof repo, "%.*s", (int)length, key);
     if (!key_valid(repo, false))
-        mistake = "write REPOSITORY/PATTERN, with the name of a repository or * before the first slash";
+        mistake = "use REPOSITORY/PATTERN, with a repository name or * before the first slash";
     return mistake ? fail_input(why, key, "'%.100s': %s", key, mistake) : OK;
 }
 
@@ -200,11 +200,11 @@ static enum err map_copy(const char *type, const json_t *in, bool deeper, bool i
             return ERR_BAD_REQUEST;
         if (image && strchr(key, '*') && key[1])
             return fail_input(why, key,
-                              "'%.60s': '%.60s' is not the name of an image; write a pattern as "
+                              "'%.60s': '%.60s' is not a valid image name; write a pattern as "
                               "\"REPOSITORY/PATTERN\": [\"read\"]",
                               type, key);
         if (!part && !key_valid(key, image))
-            return fail_input(why, key, "'%.60s': '%.100s' is not a name", type, key);
+            return fail_input(why, key, "'%.60s': '%.100s' is not a valid name", type, key);
         json_t *copy = deeper ? json_object() : json_array();
         json_object_set_new(ret, key, copy);
         enum err e = deeper ? map_copy(type, value, false, true, known, copy, why)
@@ -285,7 +285,7 @@ static void parts_need(const json_t *repositories, struct version_need *need)
     json_t *actions;
     json_object_foreach ((json_t *)repositories, key, actions)
         if (strchr(key, '/'))
-            version_need_note(need, V0_3, "a right on a part of a repository");
+            version_need_note(need, V0_3, "a permission on part of a repository");
 }
 
 /* "*" means what each node knows, so it needs no version. */

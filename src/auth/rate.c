@@ -51,7 +51,8 @@ enum err auth_rate(struct http_request *req, const struct rate *rate, const char
     if (!wait_ms)
         return OK;
     set_number(req, "Retry-After", (unsigned)((wait_ms + 999) / 1000));
-    return fail(why, ERR_TOO_MANY, "at most %u requests in %u seconds", rate->requests, rate->seconds);
+    return fail(why, ERR_TOO_MANY, "rate limit exceeded: at most %u requests in %u seconds", rate->requests,
+                rate->seconds);
 }
 
 const char *auth_caller_name(const struct http_request *req, char buffer[CALLER_NAME_BYTES])

@@ -19,13 +19,15 @@ enum err refusal(const struct principal *p, enum permission need, struct why *wh
         return unknown(why);
     if (scope_names_repositories(p))
         return fail(why, ERR_FORBIDDEN,
-                    "no permission: this token is only for files of certain repositories");
+                    "no permission: this token is limited to the files of specific repositories");
     if (p->scope)
-        return fail(why, ERR_FORBIDDEN, "no permission: this token is for container images only");
+        return fail(why, ERR_FORBIDDEN, "no permission: this token is limited to container images");
     if (*p->name == ':')
-        return fail(why, ERR_FORBIDDEN, "no permission: a subscription key only downloads its component");
+        return fail(why, ERR_FORBIDDEN,
+                    "no permission: a subscription key can only download its own component");
     if (p->only)
-        return fail(why, ERR_FORBIDDEN, "no permission: a signed URL only allows its own request");
+        return fail(why, ERR_FORBIDDEN,
+                    "no permission: a signed URL is only valid for the request that it was created for");
     if (need == PERM_READER || need == PERM_MEMBER)
         return fail(why, ERR_FORBIDDEN, "no permission: your roles don't grant 'read' on any repository");
     return fail(why, ERR_FORBIDDEN, "no permission: your roles don't grant '%s' in '%s'",

@@ -72,9 +72,10 @@ static void entrance_issue(struct http_request *req)
     enum err e = token_policy_now(req, &policy, &why);
     int64_t days = s->asked.days;
     if (!e && days > policy.api_max_days)
-        e = fail(&why, ERR_BAD_REQUEST, "a token may live at most %lld days", (long long)policy.api_max_days);
+        e = fail(&why, ERR_BAD_REQUEST, "a token's lifetime cannot exceed %lld days",
+                 (long long)policy.api_max_days);
     if (!e && days == DAYS_FOR_EVER && !policy.permanent)
-        e = fail(&why, ERR_BAD_REQUEST, "permanent tokens are not allowed here");
+        e = fail(&why, ERR_BAD_REQUEST, "tokens without an expiry date are not allowed on this server");
     if (e) {
         entrance_end(req, e, &why);
         return;
@@ -131,9 +132,10 @@ static void entrance_asked(struct http_request *req, enum err e, const struct wh
 {
     struct why text;
     if (e == ERR_UNAUTHORIZED)
-        entrance_end(
-            req, fail_because(&text, e, CAUSE_SECOND_FACTOR, "the one-time password is wrong, or was used"),
-            &text);
+        entrance_end(req,
+                     fail_because(&text, e, CAUSE_SECOND_FACTOR,
+                                  "the one-time password is incorrect or has already been used"),
+                     &text);
     else if (e)
         entrance_end(req, e, why);
     else
@@ -148,10 +150,11 @@ static void entered(struct http_request *req, enum err e, const struct why *why,
     if (e)
         entrance_end(req, e, why);
     else if (principal_of(req)->must_change_password)
-        entrance_end(req, fail(&text, ERR_FORBIDDEN, "the password must be changed first"), &text);
+        entrance_end(req, fail(&text, ERR_FORBIDDEN, "you must change your password first"), &text);
     else if (principal_of(req)->second_factor && !s->asked.code)
         entrance_end(
-            req, fail_because(&text, ERR_UNAUTHORIZED, CAUSE_SECOND_FACTOR, "a one-time password is needed"),
+            req,
+            fail_because(&text, ERR_UNAUTHORIZED, CAUSE_SECOND_FACTOR, "a one-time password is required"),
             &text);
     else if (principal_of(req)->second_factor)
         account_second_factor(req, s->asked.code, entrance_asked);

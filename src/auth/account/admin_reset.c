@@ -90,7 +90,7 @@ static void reset_end(struct periodic_run *run, enum err e)
         return;
     }
     r->answer = e == OK ? ADMIN_RESET_DONE : why_text(&run->proposal.why, e);
-    log_warn("auth", "the owner of the data folder has ordered a reset of '%s': %s",
+    log_warn("auth", "a reset of '%s' was requested from the data folder: %s",
              json_get_text(r->order, "name"), r->answer);
     work_submit(&r->work, &run->worker->loop, answer_write, on_answered);
 }
@@ -167,7 +167,7 @@ static void on_order_read(struct work *work)
         periodic_skip(r->run);
     else if (order_is_outdated(r))
         reset_end(r->run, fail(&r->run->proposal.why, ERR_CONFLICT,
-                               "ignored, because the user has a newer password"));
+                               "ignored, because the user's password was changed after the request"));
     else if (json_flag_at(r->order, "creates")) /* The role `admin` may be gone, or may grant less. */
         step_propose(r->run, "role.put",
                      json_pack("{s:s, s:{s:[s]}, s:b, s:b, s:b}", "name", CREATED_ROLE, "permissions", "*",

@@ -103,7 +103,7 @@ void account_device_ask(struct http_request *req, enum device_grant grant, const
     a->done = done;
     enum err e = device_get(worker_of(req)->reader, &req->arena, NULL, device, &row);
     if (e || row.expires_ms <= clock_wall_ms())
-        e = fail(&why, ERR_NOT_FOUND, "the code is unknown or has expired");
+        e = fail(&why, ERR_NOT_FOUND, "the code is invalid or has expired");
     if (!request_current(req))
         e = ERR_NOT_CURRENT;
     if (e || !row.user)
@@ -121,7 +121,7 @@ enum err account_device_client(struct http_request *req, enum device_grant most,
     if (device_get(worker_of(req)->reader, &req->arena, code, NULL, &row) || row.user ||
         row.expires_ms <= clock_wall_ms() ||
         (most == DEVICE_TOKEN && strncmp(row.device, FOR_TOKEN, strlen(FOR_TOKEN)) != 0))
-        return fail(why, ERR_NOT_FOUND, "no device waits with this code");
+        return fail(why, ERR_NOT_FOUND, "no pending device sign-in matches this code");
     *ret = row.client;
     return OK;
 }

@@ -115,7 +115,7 @@ static enum err change_check(struct http_request *req, const char *name, const c
     if (!e)
         e = password_check(req, ret->name, next, why);
     if (!e && old && strcmp(old, next) == 0)
-        e = fail(why, ERR_BAD_REQUEST, "the new password is the old one");
+        e = fail(why, ERR_BAD_REQUEST, "the new password must differ from the old one");
     if (!request_current(req)) /* after reading */
         return fail(why, ERR_NOT_CURRENT, "%s", err_text(ERR_NOT_CURRENT));
     return e || !old ? e : auth_attempt(req, ret->name, why); /* a stolen token must not allow guessing */

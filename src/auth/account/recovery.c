@@ -57,7 +57,7 @@ static void letter_send(struct work *work)
     struct letter *l = container_of(work, struct letter, work);
     struct why why;
     if (client_mail_send(&l->mail, &why))
-        log_warn("auth", "the mail about a forgotten password was not sent (meta.mail.url): %s", why.text);
+        log_warn("auth", "the password reset email was not sent (meta.mail.url): %s", why.text);
 }
 
 static void letter_sent(struct work *work)
@@ -77,10 +77,16 @@ static void letter_post(struct worker *w, const char *to, const char *token)
     random_uuid(id);
     const char *message =
         arena_printf(&l->arena,
-                     "From: %s\r\nTo: %s\r\nDate: %s\r\nMessage-ID: <%s@pantera>\r\n"
-                     "Subject: Your password for Pantera\r\n\r\n"
-                     "Somebody has asked to reset your password. If it was not you, ignore this mail.\r\n"
-                     "This token sets a new password. It works once, within an hour:\r\n\r\n%s\r\n",
+                     "From: %s\r\n"
+                     "To: %s\r\n"
+                     "Date: %s\r\n"
+                     "Message-ID: <%s@pantera>\r\n"
+                     "Subject: Reset your Pantera password\r\n"
+                     "\r\n"
+                     "Someone requested a reset of your password. If it was not you, ignore this email.\r\n"
+                     "Use this token to set a new password. It works once and expires in one hour:\r\n"
+                     "\r\n"
+                     "%s\r\n",
                      c->mail_from, to, clock_http_date(clock_wall_ms(), date), id, token);
     l->mail = (struct client_mail){ .url = c->mail_url,
                                     .plain = !c->mail_tls,
@@ -90,7 +96,7 @@ static void letter_post(struct worker *w, const char *to, const char *token)
                                     .to = arena_strdup(&l->arena, to),
                                     .message = message };
     if (!work_try_submit(WORK_MAIL, &l->work, &w->loop, letter_send, letter_sent)) {
-        log_warn("auth", "the mail about a forgotten password was not sent: too many mails wait");
+        log_warn("auth", "the password reset email was not sent: the mail queue is full");
         letter_sent(&l->work);
     }
 }
@@ -102,13 +108,14 @@ enum err account_recovery_begin(struct http_request *req, const char *email, str
     struct user user;
     if (!w->config->mail_url)
         return fail(why, ERR_FORBIDDEN,
-                    "this server sends no mail (meta.mail.url); ask an administrator for a new password");
+                    "email is not configured on this server (meta.mail.url); ask an administrator for a new "
+                    "password");
     if (takeover_get(w->reader).is_copy)
         return fail(why, ERR_FORBIDDEN,
-                    "this server is a copy of another one, and sends no mail; ask an administrator for a new "
-                    "password");
+                    "this server is a copy of another server and does not send email; ask an administrator "
+                    "for a new password");
     if (work_queue_full(WORK_MAIL))
-        return fail(why, ERR_UNAVAILABLE, "too many mails wait for the mail server");
+        return fail(why, ERR_UNAVAILABLE, "the mail queue is full; try again later");
     enum err e = auth_rate(req, &to_one_address, text_lower(&req->arena, email), why);
     if (e)
         return e;
@@ -128,7 +135,8 @@ struct recovery {
 
 static enum err token_refuse(struct why *why)
 {
-    return fail(why, ERR_BAD_REQUEST, "the token is wrong, was used or has expired; ask for a new one");
+    return fail(why, ERR_BAD_REQUEST,
+                "the token is invalid, has expired or has already been used; request a new one");
 }
 
 static enum err token_check(struct http_request *req, const char *token, struct user *ret, struct why *why)

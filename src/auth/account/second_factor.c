@@ -48,7 +48,8 @@ static void ask_totp(struct http_request *req, const char *name, const struct mf
     enum err e = totp_check(&req->arena, cluster_seal_key(worker_of(req)->cluster), name, mfa->secret, code,
                             &step, &why);
     if (!e && step <= mfa->last_step)
-        e = fail_because(&why, ERR_UNAUTHORIZED, CAUSE_SECOND_FACTOR, "mfa_code is wrong or was used");
+        e = fail_because(&why, ERR_UNAUTHORIZED, CAUSE_SECOND_FACTOR,
+                         "mfa_code is incorrect or has already been used");
     if (e)
         ask_refuse(req, e, &why);
     else
@@ -72,7 +73,7 @@ void account_second_factor(struct http_request *req, const char *code, account_d
                      ? auth_attempt(req, name, &why)
                      : fail_because(&why, ERR_UNAUTHORIZED, CAUSE_SECOND_FACTOR, "mfa_code required");
     if (!e && (mfa_get(worker_of(req)->reader, &req->arena, name, &mfa) || !mfa.confirmed))
-        e = fail(&why, ERR_UNAUTHORIZED, "the second factor was taken away: sign in again");
+        e = fail(&why, ERR_UNAUTHORIZED, "your second factor was removed; sign in again");
     if (e)
         ask_refuse(req, e, &why);
     else if (backup_code_shaped(code))

@@ -79,11 +79,12 @@ enum err totp_check(struct arena *a, const struct seal_key *key, const char *use
     size_t size;
     enum err e = unseal(a, key, mfa_aad(a, user), sealed, &secret, &size, why);
     if (e)
-        return fail(why, ERR_INTERNAL, "the second factor of '%.100s' can't be opened", user);
+        return fail(why, ERR_INTERNAL, "cannot decrypt the second factor of '%.100s'", user);
     int64_t step = totp_step(secret, size, code, clock_wall_ms());
     explicit_bzero(secret, size);
     if (!step)
-        return fail_because(why, ERR_UNAUTHORIZED, CAUSE_SECOND_FACTOR, "mfa_code is wrong or was used");
+        return fail_because(why, ERR_UNAUTHORIZED, CAUSE_SECOND_FACTOR,
+                            "mfa_code is incorrect or has already been used");
     *ret_step = step;
     return OK;
 }

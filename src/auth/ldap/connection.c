@@ -167,15 +167,16 @@ static enum err tls_start(struct connection *c, struct why *why)
     ldap_set_option(c->handle, LDAP_OPT_X_TLS_CERTFILE, d->cert_file);
     ldap_set_option(c->handle, LDAP_OPT_X_TLS_KEYFILE, d->key_file);
     if (ldap_set_option(c->handle, LDAP_OPT_X_TLS_NEWCTX, &(int){ 0 }))
-        return fail(why, ERR_UNAVAILABLE, "ca-file, client-cert-file or client-key-file is not usable PEM");
+        return fail(why, ERR_UNAVAILABLE,
+                    "ca-file, client-cert-file or client-key-file is not a valid PEM file");
     int code = tls_handshake(c);
     if (code == LDAP_SUCCESS)
         return OK;
     /* GnuTLS gives libldap no usable text for a certificate that it does not trust. */
-    const char *doing = code > 0 ? "the server refuses StartTLS"
+    const char *doing = code > 0 ? "the server rejected StartTLS"
                         : code == LDAP_TIMEOUT
-                            ? "no TLS handshake"
-                            : "TLS failed; check ca-file, and that the certificate names the host in url";
+                            ? "the TLS handshake did not complete"
+                            : "TLS failed; check ca-file, and that the certificate matches the host in url";
     (void)err_from_ldap(c, code, doing, why);
     return ERR_UNAVAILABLE; /* the next server may do better; plain text is never tried */
 }
@@ -239,7 +240,8 @@ static enum err server_visit(struct connection *c, directory_talk *talk, void *a
     c->base_problem = (struct why){ "" };
     enum err e = step_note(c, "connect", tcp_open(c, why), why, c->server->url);
     if (!e && (c->server->ldaps || d->start_tls))
-        e = step_note(c, "tls", tls_start(c, why), why, "the certificate is trusted and names the host");
+        e = step_note(c, "tls", tls_start(c, why), why,
+                      "the certificate is trusted and matches the host name");
     if (!e)
         e = step_note(c, "bind", connection_bind_service(c, why), why, d->bind_dn ? d->bind_dn : "anonymous");
     if (!e)
@@ -255,7 +257,7 @@ enum err directory_visit(struct connection *c, directory_talk *talk, void *arg, 
     const struct directory *d = c->directory;
     const struct directory_server *order[DIRECTORY_LIST] = { NULL };
     unsigned front = 0, back = d->server_count;
-    enum err e = fail(why, ERR_UNAVAILABLE, "'url' names no server");
+    enum err e = fail(why, ERR_UNAVAILABLE, "'url' does not contain a server");
     for (unsigned i = 0; i < d->server_count; i++)
         order[!c->steps && clock_mono_ms() < *shunned_of(&d->servers[i]) ? --back : front++] = &d->servers[i];
     for (unsigned i = 0; i < DIRECTORY_LIST && order[i] && e == ERR_UNAVAILABLE; i++) {
@@ -266,7 +268,7 @@ enum err directory_visit(struct connection *c, directory_talk *talk, void *arg, 
         *shunned_of(c->server) = e == ERR_UNAVAILABLE ? clock_mono_ms() + SHUN_MS : 0;
         if (e == ERR_UNAVAILABLE) {
             directory_count(DIRECTORY_SERVER_FAILED);
-            log_warn("auth", "the directory server %s cannot be used: %s", c->server->url, why->text);
+            log_warn("auth", "the directory server %s is unavailable: %s", c->server->url, why->text);
         }
     }
     return e;

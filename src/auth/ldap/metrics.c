@@ -8,16 +8,16 @@ static const struct {
     const char *name, *labels, *help; /* help NULL: the row continues the metric above it */
 } series[DIRECTORY_EVENTS] = {
     [DIRECTORY_ACCEPTED] = { "pantera_ldap_checks_total", "{result=\"accepted\"}",
-                             "Passwords that the directory was asked to check." },
+                             "Password checks sent to the directory." },
     [DIRECTORY_REFUSED] = { "pantera_ldap_checks_total", "{result=\"refused\"}", NULL },
     [DIRECTORY_UNAVAILABLE] = { "pantera_ldap_checks_total", "{result=\"unavailable\"}", NULL },
     [DIRECTORY_SERVER_FAILED] = { "pantera_ldap_server_failures_total", "",
-                                  "Times that a directory server could not be used." },
+                                  "Times that a directory server was unavailable." },
     [DIRECTORY_SYNCED] = { "pantera_ldap_syncs_total", "{result=\"done\"}",
-                           "Comparisons of all linked users with the directory." },
+                           "Synchronizations of all linked users with the directory." },
     [DIRECTORY_SYNC_FAILED] = { "pantera_ldap_syncs_total", "{result=\"failed\"}", NULL },
     [DIRECTORY_DISABLED] = { "pantera_ldap_users_disabled_total", "",
-                             "Users who were disabled because they have left the directory." },
+                             "Users who were disabled because they are no longer in the directory." },
 };
 
 void directory_count(enum directory_event event)

@@ -42,7 +42,8 @@ static enum err on_member(struct connection *c, const struct entry *entry, void 
     unsigned count = entry_values(entry, attribute, &values);
     enum err e = OK;
     if (entry_is_cut(entry, attribute))
-        return fail(why, ERR_UPSTREAM, "the server sends only a part of %.60s; use 'group-base'", attribute);
+        return fail(why, ERR_UPSTREAM, "the server returned only part of %.60s; use 'group-base' instead",
+                    attribute);
     for (unsigned i = 0; i < count && !e; i++)
         e = group_add(c, groups, values[i].bytes, why);
     return e;
@@ -267,7 +268,7 @@ enum err person_by_name(struct connection *c, const char *typed, struct person *
     enum err e = person_find(c, any.text, NAMESAKES, &f, why);
     /* Servers also match look-alikes such as full-width letters. Each would get its own failed attempts. */
     if (!e && !f.spelled)
-        e = fail(why, ERR_NOT_FOUND, "%.150s spells the name differently", f.person.dn);
+        e = fail(why, ERR_NOT_FOUND, "the name does not exactly match the one in %.150s", f.person.dn);
     *ret = f.person;
     return e;
 }

@@ -81,13 +81,13 @@ static const char *text_mistake(struct arena *a, enum syntax syntax, const char 
     case URL:
         return server_parse(a, text, &server) ? NULL
                                               : "ldaps://HOST[:PORT] or ldap://HOST[:PORT], without a DN";
-    case DN: return dn_normalise(a, text) ? NULL : "a whole DN, such as ou=people,dc=example,dc=org";
-    case ATTRIBUTE: return attribute_valid(text) ? NULL : "the name of an attribute, such as uid";
+    case DN: return dn_normalise(a, text) ? NULL : "a full DN, such as ou=people,dc=example,dc=org";
+    case ATTRIBUTE: return attribute_valid(text) ? NULL : "an attribute name, such as uid";
     case FILE_PATH: return *text == '/' ? NULL : "an absolute path";
     case FILTER: break;
     }
     if (strstr(text, "{0}") || strstr(text, "%s"))
-        return "a filter without a placeholder; Pantera adds the comparison with the name";
+        return "a filter without a placeholder (Pantera adds the user name condition itself)";
     return filter_valid(text) ? NULL : "a filter in parentheses, such as (objectClass=person)";
 }
 
@@ -112,7 +112,7 @@ static enum err numbers_check(const json_t *config, struct why *why)
     for (const struct number *const *n = numbers; *n; n++) {
         const json_t *value = json_object_get(config, (*n)->name);
         if (value && (json_integer_value(value) < (*n)->least || json_integer_value(value) > (*n)->most))
-            return fail_input(why, (*n)->name, "'%s' must be from %u to %u", (*n)->name, (*n)->least,
+            return fail_input(why, (*n)->name, "'%s' must be between %u and %u", (*n)->name, (*n)->least,
                               (*n)->most);
     }
     return OK;
@@ -139,15 +139,15 @@ static enum err combinations_check(const json_t *config, struct why *why)
     const char *value = text_or(config, "member-value", "dn");
     for (size_t i = 0; i < sizeof needs / sizeof *needs; i++)
         if (json_object_get(config, needs[i][0]) && !json_object_get(config, needs[i][1]))
-            return fail_input(why, needs[i][0], "'%s' needs '%s'", needs[i][0], needs[i][1]);
+            return fail_input(why, needs[i][0], "'%s' requires '%s'", needs[i][0], needs[i][1]);
     if (json_object_get(config, "groups-attribute") && json_object_get(config, "group-base"))
         return fail_input(why, "groups-attribute",
-                          "'groups-attribute' and 'group-base' are two ways to find groups: "
-                          "give only one");
+                          "'groups-attribute' and 'group-base' are mutually exclusive; set only one of them");
     if (strcmp(value, "dn") != 0 && strcmp(value, "name") != 0)
         return fail_input(why, "member-value", "'member-value' must be dn or name");
     if (member_is_name(config) && json_is_true(json_object_get(config, "nested-groups")))
-        return fail_input(why, "nested-groups", "'nested-groups' needs groups that list their members by DN");
+        return fail_input(why, "nested-groups",
+                          "'nested-groups' requires groups that list their members by DN");
     return schema_of(config) ? OK
                              : fail_input(why, "schema", "'schema' must be openldap or active-directory");
 }
@@ -182,11 +182,10 @@ static enum err groups_check(struct arena *a, const json_t *config, struct why *
         const char *bad = NULL;
         json_decref(groups_normalise(a, json_object_get(config, *name), &bad));
         if (bad)
-            return fail_input(
-                why, *name,
-                "'%s' must name each group by its whole DN, because two groups can have the same "
-                "cn; '%.80s' is not a DN",
-                *name, bad);
+            return fail_input(why, *name,
+                              "'%s' must list each group by its full DN, because two groups can have the "
+                              "same cn; '%.80s' is not a DN",
+                              *name, bad);
     }
     return OK;
 }

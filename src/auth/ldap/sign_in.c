@@ -59,7 +59,8 @@ static enum err talk(struct connection *c, void *arg, struct why *why)
     enum err e =
         t->id ? person_by_id(c, t->id, NULL, &t->person, why) : person_by_name(c, t->name, &t->person, why);
     if (e == ERR_NOT_FOUND && t->id)
-        return fail(why, e, "the user with this name is linked to the entry %.100s, which is gone", t->id);
+        return fail(why, e, "this user is linked to the directory entry %.100s, which no longer exists",
+                    t->id);
     if (e || (e = connection_bind(c, t->person.dn, t->password, why)) ||
         !provider_uses_groups(&t->directory.provider))
         return e;
@@ -73,7 +74,8 @@ static void attempt_run(struct work *work)
     struct connection c = { .arena = &t->arena, .directory = &t->directory };
     /* While the servers hang, the queue must not add up their timeouts. */
     if (clock_mono_ms() - t->began_ms > t->directory.timeout_s * 1000ULL)
-        t->err = fail(&t->why, ERR_UNAVAILABLE, "earlier sign-ins still wait for the directory");
+        t->err = fail(&t->why, ERR_UNAVAILABLE,
+                      "timed out behind earlier sign-ins that are still waiting for the directory");
     else
         t->err = directory_visit(&c, talk, t, &t->why);
 }
@@ -125,11 +127,11 @@ static void ask(struct auth *a, struct remote_question *q, const char *name, con
     t->password = arena_strdup(&t->arena, password);
     enum err e = directory_read(a, &t->arena, &t->directory, &t->why);
     if (!e && !utf8_valid(name, strlen(name)))
-        e = fail(&t->why, ERR_BAD_REQUEST, "the name is not UTF-8");
+        e = fail(&t->why, ERR_BAD_REQUEST, "the name is not valid UTF-8");
     if (!e && user_meant(a, &t->arena, name, &user))
         t->id = provider_subject_of(a->o.reader, &t->arena, t->directory.provider.issuer, user.name);
     if (!e && !work_try_submit(WORK_DIRECTORY, &t->work, a->o.loop, attempt_run, on_ran))
-        e = fail(&t->why, ERR_UNAVAILABLE, "too many sign-ins wait for the directory");
+        e = fail(&t->why, ERR_UNAVAILABLE, "too many sign-ins are waiting for the directory");
     if (e)
         attempt_end(t, e, &t->why, NULL);
 }

@@ -99,7 +99,7 @@ static void pass_end(struct pass *p, enum err e, const struct why *why)
     struct periodic_run *run = p->run;
     uint64_t interval_ms = p->directory.sync_s * 1000ULL;
     if (e)
-        problem_note(p, "users were not compared with the directory: %s", why_text(why, e));
+        problem_note(p, "cannot synchronize users with the directory: %s", why_text(why, e));
     directory_count(*p->problem.text ? DIRECTORY_SYNC_FAILED : DIRECTORY_SYNCED);
     if (!*p->problem.text) {
         last_success.term = run->term;
@@ -144,15 +144,16 @@ static void on_proposed(struct periodic_run *run)
     struct pass *p = run->state;
     const char *user = p->links[p->applied - 1].user;
     if (proposal->err == ERR_CONFLICT) { /* the last administrator stays enabled, but loses the tokens */
-        problem_note(p, "'%s' has left the directory, but is the last administrator", user);
+        problem_note(p, "'%s' is no longer in the directory, but stays enabled as the last administrator",
+                     user);
         propose(p, "user.revoke");
         return;
     }
     if (proposal->err) {
-        problem_note(p, "'%s' has left the directory, but is not disabled yet: %s", user,
+        problem_note(p, "'%s' is no longer in the directory, but could not be disabled yet: %s", user,
                      why_text(&proposal->why, proposal->err));
     } else if (strcmp(proposal->op, "user.enable") == 0) {
-        log_info("auth", "'%s' has left the directory and is disabled", user);
+        log_info("auth", "'%s' is no longer in the directory and has been disabled", user);
         directory_count(DIRECTORY_DISABLED);
     }
     apply_next(p->run);
@@ -208,8 +209,8 @@ static void apply_begin(struct pass *p)
         missing += is_missing(&p->lookups[i]);
     if (missing > FEW && missing > p->count / 2) {
         problem_note(p,
-                     "%u of %u users are missing or expired in the directory, so they stay enabled: "
-                     "check the settings, or disable those who have left",
+                     "%u of %u users are missing or expired in the directory. That is unusually many, so "
+                     "they were not disabled; check the settings, or disable those who have left",
                      missing, p->count);
         p->spare_missing = true;
     }
@@ -256,7 +257,7 @@ static enum err talk(struct connection *c, void *arg, struct why *why)
     struct pass *p = arg;
     enum err e = people_visible(c, why);
     if (!e && *c->base_problem.text)
-        problem_note(p, "a 'user-base' cannot be read: %s", c->base_problem.text);
+        problem_note(p, "cannot read one of the 'user-base' entries: %s", c->base_problem.text);
     for (unsigned n = 0; !e && n < BATCH && p->looked < p->count; n++) {
         struct lookup *l = &p->lookups[p->looked];
         l->err = person_look_up(c, p, p->links[p->looked].subject, l, why);
@@ -264,7 +265,7 @@ static enum err talk(struct connection *c, void *arg, struct why *why)
         if (p->is_stuck)
             return l->err;
         if (l->err && !is_missing(l) && !is_disabled(l)) /* one bad entry must not protect the others */
-            problem_note(p, "'%s' cannot be read in the directory: %s", p->links[p->looked].user, why->text);
+            problem_note(p, "cannot read '%s' from the directory: %s", p->links[p->looked].user, why->text);
         p->looked++;
     }
     return e;
@@ -279,7 +280,7 @@ static void batch_run(struct work *work)
     p->is_stuck = false;
     p->err = directory_visit(&c, talk, p, &p->why);
     if (p->err && p->is_stuck && p->unanswered++ < UNANSWERED_MAX) {
-        problem_note(p, "the search for '%s' gets no answer: %s", p->links[p->looked++].user, p->why.text);
+        problem_note(p, "the search for '%s' got no response: %s", p->links[p->looked++].user, p->why.text);
         p->err = OK;
     }
     arena_release(&scratch);
@@ -312,7 +313,8 @@ static void batch_next(struct periodic_run *run)
     else if (p->looked == p->count)
         apply_begin(p);
     else if (!work_try_submit(WORK_DIRECTORY, &p->work, p->auth->o.loop, batch_run, on_batch_done))
-        pass_end(p, fail(&p->why, ERR_UNAVAILABLE, "too many sign-ins wait for the directory"), &p->why);
+        pass_end(p, fail(&p->why, ERR_UNAVAILABLE, "too many sign-ins are waiting for the directory"),
+                 &p->why);
 }
 
 static void pass_begin(struct periodic_run *run, uint64_t stamp)

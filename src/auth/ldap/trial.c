@@ -36,7 +36,7 @@ static enum err roles_try(struct connection *c, const struct person *person, str
     struct sso_identity who = person_identity(c->arena, c->directory, person);
     json_t *roles = NULL;
     enum err e = sso_admit(&c->directory->provider, &who, &roles, why);
-    const char *none = who.groups ? "no role" : "administrators give the roles";
+    const char *none = who.groups ? "no role" : "roles are assigned by administrators";
     return step_note(c, "roles", e, why, list_text(c->arena, json_in(c->arena, roles), none));
 }
 
@@ -94,8 +94,8 @@ static enum err user_check(struct trial *t, struct why *why)
         return OK;
     if (!is_linked)
         return fail(why, ERR_CONFLICT,
-                    "the user '%.100s' exists and is not linked to this entry: link them if they are the "
-                    "same person, or delete that user",
+                    "the user '%.100s' already exists and is not linked to this entry; link them if they are "
+                    "the same person, or delete that user",
                     user.name);
     return user.enabled ? OK
                         : fail(why, ERR_FORBIDDEN, "the user '%.100s' is disabled in Pantera", user.name);
@@ -126,6 +126,6 @@ void directory_test(struct http_request *req, const struct provider *p, const ch
     if (work_try_submit(WORK_DIRECTORY, &t->work, &worker_of(req)->loop, trial_run, trial_end))
         return;
     step_note(&(struct connection){ .steps = t->steps }, "connect", ERR_UNAVAILABLE,
-              &(struct why){ "too many sign-ins wait for the directory" }, NULL);
+              &(struct why){ "too many sign-ins are waiting for the directory" }, NULL);
     trial_end(&t->work);
 }

@@ -69,7 +69,7 @@ void flow_token(struct flow *f, json_t *body)
     struct why why = { "" };
     const char *token = json_string_value(json_object_get(body, "id_token"));
     if (!token) {
-        fail(&why, ERR_UPSTREAM, "the token endpoint gave no id_token");
+        fail(&why, ERR_UPSTREAM, "the token endpoint did not return an id_token");
         flow_fail(f, ERR_UPSTREAM, &why);
         return;
     }
@@ -175,9 +175,10 @@ void sso_exchange(struct auth *a, struct client *c, struct http_request *req, co
     const char *nonce = json_string_value(json_object_get(taken, "nonce"));
     const char *callback = json_string_value(json_object_get(taken, "callback"));
     const char *state = json_string_value(json_object_get(taken, "state"));
-    enum err e = sealed && nonce && callback && state ? unseal(&req->arena, cluster_seal_key(a->o.cluster),
-                                                               state, sealed, &verifier, &size, &why)
-                                                      : fail(&why, ERR_INTERNAL, "sso.take gave too little");
+    enum err e =
+        sealed && nonce && callback && state
+            ? unseal(&req->arena, cluster_seal_key(a->o.cluster), state, sealed, &verifier, &size, &why)
+            : fail(&why, ERR_INTERNAL, "sso.take returned an incomplete result");
     if (e) {
         done(req, e, &why, NULL);
         return;

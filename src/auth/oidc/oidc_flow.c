@@ -62,8 +62,7 @@ static bool on_data(struct client_request *r, const void *data, size_t size)
 static enum err not_allowed(const char *url, struct why *why)
 {
     return fail(why, ERR_UPSTREAM,
-                "%.150s: its address is in a network that "
-                "meta.http_client.allow_upstreams does not list",
+                "%.150s: the address is in a network that is not listed in meta.http_client.allow_upstreams",
                 url);
 }
 
@@ -83,7 +82,7 @@ static void on_done(struct client_request *r)
     if (e == ERR_FORBIDDEN)
         e = not_allowed(r->url, &why);
     if (buf_err(&f->answer)) {
-        e = fail(&why, ERR_UPSTREAM, "%.150s: too large an answer", r->url);
+        e = fail(&why, ERR_UPSTREAM, "%.150s: the response is too large", r->url);
     } else if (e == ERR_CANCELED) { /* the client has gone, or the server stops */
         flow_free(f);
         return;

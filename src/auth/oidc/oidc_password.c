@@ -30,7 +30,9 @@ static void on_grant(struct flow *f, json_t *body)
     struct why why = { "" };
     const char *said = json_string_value(json_object_get(body, "error"));
     if (body && (f->call.status == 400 || f->call.status == 401))
-        flow_fail(f, fail(&why, ERR_UNAUTHORIZED, "the provider refused: %.80s", said ? said : ""), &why);
+        flow_fail(f,
+                  fail(&why, ERR_UNAUTHORIZED, "the provider rejected the sign-in: %.80s", said ? said : ""),
+                  &why);
     else
         flow_token(f, body);
 }
@@ -78,7 +80,7 @@ static void session_take(struct flow *f, const json_t *body)
 {
     const char *session = json_string_value(json_object_get(body, "sessionToken"));
     if (!session) {
-        refuse(f, ERR_UPSTREAM, "authn: success without a sessionToken");
+        refuse(f, ERR_UPSTREAM, "authn: the provider reported success but returned no sessionToken");
         return;
     }
     f->session = arena_strdup(&f->arena, session);
@@ -93,13 +95,13 @@ static void on_verify(struct flow *f, json_t *body)
     if (refused(f) && f->factor_at < f->factor_count)
         verify_next(f);
     else if (refused(f))
-        refuse(f, ERR_UNAUTHORIZED, "authn: the second factor's code is wrong");
+        refuse(f, ERR_UNAUTHORIZED, "authn: the second-factor code is incorrect");
     else if (!flow_good(f, body))
         return;
     else if (answer_is(body, "SUCCESS"))
         session_take(f, body);
     else
-        refuse(f, ERR_FORBIDDEN, "the provider wants more than a code: sign in with it in a browser");
+        refuse(f, ERR_FORBIDDEN, "the provider requires more than a one-time code; sign in with a browser");
 }
 
 static void verify_next(struct flow *f)
@@ -129,9 +131,10 @@ static void factors_take(struct flow *f, const json_t *body)
     }
     f->state_token = state ? arena_strdup(&f->arena, state) : NULL;
     if (!state)
-        refuse(f, ERR_UPSTREAM, "authn: a factor is wanted, without a stateToken");
+        refuse(f, ERR_UPSTREAM, "authn: the provider requires a second factor but returned no stateToken");
     else if (!f->factor_count)
-        refuse(f, ERR_FORBIDDEN, "the provider wants a factor that is no code: sign in with it in a browser");
+        refuse(f, ERR_FORBIDDEN,
+               "the provider requires a second factor other than a one-time code; sign in with a browser");
     else if (!f->given.mfa_code)
         refuse(f, ERR_FORBIDDEN, "mfa_code required");
     else
@@ -141,7 +144,7 @@ static void factors_take(struct flow *f, const json_t *body)
 static void on_authn(struct flow *f, json_t *body)
 {
     if (refused(f))
-        refuse(f, ERR_UNAUTHORIZED, "authn: wrong name or password");
+        refuse(f, ERR_UNAUTHORIZED, "authn: incorrect user name or password");
     else if (!flow_good(f, body))
         return;
     else if (answer_is(body, "SUCCESS"))
@@ -149,7 +152,7 @@ static void on_authn(struct flow *f, json_t *body)
     else if (answer_is(body, "MFA_REQUIRED"))
         factors_take(f, body);
     else /* LOCKED_OUT, PASSWORD_EXPIRED, MFA_ENROLL, … */
-        refuse(f, ERR_FORBIDDEN, "the provider wants more than a password: sign in with it in a browser");
+        refuse(f, ERR_FORBIDDEN, "the provider requires more than a password; sign in with a browser");
 }
 
 static void authn(struct flow *f)

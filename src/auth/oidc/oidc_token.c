@@ -153,7 +153,7 @@ enum err jwks_parse(const char *text, size_t size, struct jwks *ret, struct why 
     memset(ret, 0, sizeof *ret);
     arena_init(&a);
     if (!json_is_array(keys))
-        e = fail(why, ERR_BAD_REQUEST, "the provider's key set is not one");
+        e = fail(why, ERR_BAD_REQUEST, "the provider's key set is invalid");
     json_array_foreach (keys, i, jwk) {
         if (ret->count < JWKS_KEYS)
             jwks_add(ret, &a, jwk);
@@ -270,21 +270,21 @@ static enum err claims_check(const json_t *claims, const struct id_token_rules *
     int64_t exp, iat, nbf = 0;
     const char *nonce = claim(claims, "nonce"), *sub = claim(claims, "sub");
     if (!claim_is(claims, "iss", r->issuer))
-        return fail(why, ERR_UNAUTHORIZED, "id_token: the issuer is not the provider's");
+        return fail(why, ERR_UNAUTHORIZED, "id_token: the issuer does not match the provider");
     if (r->client_id && !audience_good(claims, r->client_id))
-        return fail(why, ERR_UNAUTHORIZED, "id_token: it was made for somebody else");
+        return fail(why, ERR_UNAUTHORIZED, "id_token: the audience does not match the client ID");
     if (!claim_time(claims, "exp", &exp) || !claim_time(claims, "iat", &iat) ||
         (json_object_get(claims, "nbf") && !claim_time(claims, "nbf", &nbf)))
-        return fail(why, ERR_UNAUTHORIZED, "id_token: exp, iat or nbf is not a time");
+        return fail(why, ERR_UNAUTHORIZED, "id_token: exp, iat or nbf is not a valid timestamp");
     if (exp <= r->now_s - OIDC_SKEW_S)
         return fail(why, ERR_UNAUTHORIZED, "id_token: expired");
     if (nbf > r->now_s + OIDC_SKEW_S || iat > r->now_s + OIDC_SKEW_S)
         return fail(why, ERR_UNAUTHORIZED, "id_token: not valid yet");
     if (r->nonce &&
         (!nonce || strlen(nonce) != strlen(r->nonce) || !equal_constant_time(nonce, r->nonce, strlen(nonce))))
-        return fail(why, ERR_UNAUTHORIZED, "id_token: the nonce is not this sign-in's");
+        return fail(why, ERR_UNAUTHORIZED, "id_token: the nonce does not match this sign-in");
     if (!sub || !*sub || strlen(sub) > 255)
-        return fail(why, ERR_UNAUTHORIZED, "id_token: no subject");
+        return fail(why, ERR_UNAUTHORIZED, "id_token: the subject is missing");
     return OK;
 }
 
@@ -304,12 +304,11 @@ static enum err header_check(const json_t *header, const struct jws_algorithm *a
             why, ERR_UNAUTHORIZED,
             "id_token: the algorithm is not supported; use RS, PS or ES with 256, 384 or 512, or EdDSA");
     if (json_object_get(header, "crit") || (kid && !json_is_string(kid)))
-        return fail(why, ERR_UNAUTHORIZED, "id_token: a header that is not understood");
+        return fail(why, ERR_UNAUTHORIZED, "id_token: unsupported header parameter");
     *ret = key_find(keys, alg, json_string_value(kid));
     return *ret ? OK
                 : fail(why, ERR_NOT_FOUND,
-                       "id_token: signed with a key that the provider does not "
-                       "list");
+                       "id_token: signed with a key that is not in the provider's key set");
 }
 
 enum err id_token_verify(const struct jwks *keys, const char *text, const struct id_token_rules *rules,
@@ -330,7 +329,7 @@ enum err id_token_verify(const struct jwks *keys, const char *text, const struct
         goto out;
     const unsigned char *signature = base64_decode(&a, last + 1, strlen(last + 1), &size);
     if (!signature || !signature_good(key, alg, text, (size_t)(last - text), signature, size)) {
-        e = fail(why, ERR_UNAUTHORIZED, "id_token: the signature is wrong");
+        e = fail(why, ERR_UNAUTHORIZED, "id_token: invalid signature");
         goto out;
     }
     claims = part_json(&a, dot + 1, (size_t)(last - dot - 1));

@@ -16,8 +16,9 @@ static void finish(struct flow *f, const json_t *userinfo)
     if (provider_uses_groups(&f->provider) && !json_array_size(who.groups) &&
         claims_groups_withheld(&f->provider, f->claims))
         log_warn("auth",
-                 "provider %s left the groups of '%.100s' out of the id_token (group overage), so the user "
-                 "counts as in no group; let the provider send only the groups of this application",
+                 "provider %s omitted the groups of '%.100s' from the id_token (group overage), so the user "
+                 "is treated as having no groups; configure the provider to send only the groups assigned to "
+                 "this application",
                  f->provider.type, who.name);
     f->exchanged(f->req, OK, NULL, &who);
     flow_free(f);

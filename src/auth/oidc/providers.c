@@ -102,11 +102,11 @@ void provider_needs(const char *type, const json_t *config, struct version_need 
     const char *key;
     json_t *value;
     if (type)
-        version_need_note(need, type_find(type)->since, "the type '%s' of sign-in providers", type);
+        version_need_note(need, type_find(type)->since, "the sign-in provider type '%s'", type);
     json_object_foreach ((json_t *)config, key, value)
         for (size_t i = 0; i < sizeof members / sizeof *members; i++)
             if (strcmp(members[i].name, key) == 0) {
-                version_need_note(need, members[i].since, "the key '%s' of a sign-in provider", key);
+                version_need_note(need, members[i].since, "the sign-in provider key '%s'", key);
                 break; /* a later row with this name belongs to a newer type */
             }
     claim_needs(config, "username-claim", need);
@@ -123,7 +123,7 @@ static enum err member_check(const char *name, unsigned type, struct why *why)
     for (size_t i = 0; i < sizeof members / sizeof *members; i++)
         if (strcmp(members[i].name, name) == 0 && (members[i].types & type))
             return OK;
-    return fail_input(why, name, "'%.100s' is not a setting of this provider", name);
+    return fail_input(why, name, "unknown setting '%.100s' for this provider", name);
 }
 
 /* Plain HTTP is allowed only on this machine or with "allow-http" (`plain`), because anybody on the
@@ -163,8 +163,8 @@ enum err provider_config_check(const char *type, const json_t *config, struct wh
     if (!address_good(base, plain) || strpbrk(base, "?# ") ||
         (authn && (!address_good(authn, plain) || strpbrk(authn, "?# "))))
         return fail(why, ERR_BAD_REQUEST,
-                    "the provider's address must begin with https:// (or "
-                    "\"allow-http\" be true) and have no query");
+                    "the provider's URL must start with https:// (unless \"allow-http\" is true) and must "
+                    "not have a query string");
     return OK;
 }
 
@@ -243,13 +243,15 @@ static enum err admission_check(const struct provider *p, const struct sso_ident
     bool member = !json_array_size(allowed);
     size_t i;
     if (!provider_takes_name(p, who->name))
-        return fail(why, ERR_FORBIDDEN, "'%.100s' is of none of user-domains", who->name);
+        return fail(why, ERR_FORBIDDEN, "'%.100s' is not in any of the domains in user-domains", who->name);
     if (who->name_unverified)
         return fail(why, ERR_FORBIDDEN, "the provider has not verified the address '%.100s' (email_verified)",
                     who->name);
     json_array_foreach (who->groups, i, group)
         member = member || contains(allowed, json_string_value(group));
-    return member ? OK : fail(why, ERR_FORBIDDEN, "'%.100s' is in none of allowed-groups", who->name);
+    return member ? OK
+                  : fail(why, ERR_FORBIDDEN, "'%.100s' is not in any of the groups in allowed-groups",
+                         who->name);
 }
 
 enum err sso_admit(const struct provider *p, const struct sso_identity *who, json_t **ret_roles,
@@ -299,7 +301,7 @@ void sso_skipped_warn(const char *type, const json_t *result)
     const json_t *role;
     size_t i;
     json_array_foreach (json_object_get(result, "skipped"), i, role)
-        log_warn("auth", "provider %s gives '%s' the role '%s', which does not exist", type,
+        log_warn("auth", "provider %s assigns '%s' the role '%s', which does not exist", type,
                  json_get_text(result, "name"), json_string_value(role));
 }
 
@@ -332,7 +334,7 @@ enum err provider_open(struct arena *a, const struct seal_key *key, const struct
 {
     json_t *config = json_loads(row->config, 0, NULL);
     if (!config)
-        return fail(why, ERR_INTERNAL, "provider '%s': its configuration is not JSON", row->type);
+        return fail(why, ERR_INTERNAL, "provider '%s': the configuration is not valid JSON", row->type);
     json_in(a, config);
     enum err e = secrets_unseal(a, key, provider_aad(a, row->id), config, why);
     if (e)

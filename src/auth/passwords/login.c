@@ -105,7 +105,7 @@ static bool waiter_add(struct login *l, struct http_request *req, enum permissio
 
 /* --- audit log --- */
 
-#define SECOND_FACTOR "a second factor is on: the password alone does not do"
+#define SECOND_FACTOR "two-factor authentication is enabled, so the password alone is not enough"
 
 static void record(struct auth *a, const char *name, const char *address,
                    const struct password_source *source, const char *refused)
@@ -167,7 +167,7 @@ static enum err login_refuse(const struct login *l, struct why *why)
     bool same = now && then ? strcmp(now, then) == 0 : !now && !then;
     identity_unref(i);
     return same ? fail(why, ERR_UNAUTHORIZED, "Invalid credentials")
-                : fail(why, ERR_AGAIN, "the user was changed while the password was checked: try again");
+                : fail(why, ERR_AGAIN, "the user was modified during the password check; try again");
 }
 
 /* For the audit log. A new colleague may have the name of somebody who has left. */
@@ -178,7 +178,7 @@ static const char *refusal_reason(const struct login *l)
     struct identity *i = identity_get(l->auth, folded);
     bool has_left = !l->encoded && i->login_names && !i->enabled;
     identity_unref(i);
-    return has_left ? "the name belongs to a disabled user of the directory" : NULL;
+    return has_left ? "the name belongs to a disabled directory user" : NULL;
 }
 
 /* Answers all waiters and frees the login. `reason`: for the audit log, if `why` tells the client less. */
@@ -235,10 +235,9 @@ static void on_remote(struct remote_check *check)
     } else if (v->err && l->encoded) { /* the attempt counts, because it was a guess at the local password */
         login_end(l, fail(&why, ERR_UNAUTHORIZED, "Invalid credentials"), &why, v->why.text);
     } else if (v->err) {
-        log_warn("auth", "the password of '%s' cannot be checked: %s", l->name, v->why.text);
+        log_warn("auth", "cannot check the password of '%s': %s", l->name, v->why.text);
         login_end(
-            l,
-            fail(&why, ERR_UNAVAILABLE, "the server that checks this password cannot be used at the moment"),
+            l, fail(&why, ERR_UNAVAILABLE, "the server that checks this password is temporarily unavailable"),
             &why, v->why.text);
     } else if (v->proof.source->stores_hash && !l->encoded) {
         l->remote.verdict = (struct remote_verdict){ .err = OK };
@@ -255,7 +254,7 @@ static bool remote_start(struct login *l)
     struct why why = { "" };
     if (l->auth->login_count <= LOGINS / 2 || l->encoded || !remote_password_applies(l->auth, l->name))
         return remote_password_start(l->auth, &l->remote, l->name, l->password);
-    login_end(l, fail(&why, ERR_UNAVAILABLE, "too many sign-ins at the moment"), &why, NULL);
+    login_end(l, fail(&why, ERR_UNAVAILABLE, "too many sign-ins are in progress; try again"), &why, NULL);
     return true;
 }
 
@@ -269,7 +268,7 @@ static void on_hashed(struct password_hash *h)
     else if (v->err) /* another server has refused the password; the hash only took time */
         login_end(l, fail(&why, ERR_UNAUTHORIZED, "Invalid credentials"), &why, v->why.text);
     else if (h->err)
-        login_end(l, fail(&why, ERR_UNAVAILABLE, "too many sign-ins at the moment"), &why, NULL);
+        login_end(l, fail(&why, ERR_UNAVAILABLE, "too many sign-ins are in progress; try again"), &why, NULL);
     else if (h->matches && l->provider)
         login_end(l, OK, &why, NULL);
     else if (!l->encoded || !remote_start(l))
@@ -340,7 +339,7 @@ void login_start(struct auth *a, struct http_request *req, const char *name, con
     }
     if (a->login_count >= LOGINS) {
         throttle_give_back(throttle_shared(), name, req->peer ? req->peer : "");
-        e = fail(&why, ERR_UNAVAILABLE, "too many sign-ins at the moment");
+        e = fail(&why, ERR_UNAVAILABLE, "too many sign-ins are in progress; try again");
         goto now;
     }
     l = login_new(a, req, name, password, key);

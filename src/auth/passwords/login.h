@@ -18,7 +18,7 @@ bool token_row_good(struct auth *a, struct credential *c);
  * gets the new one. The result lives as long as `arena` and `i`. */
 const char *identity_context(struct auth *a, struct arena *arena, const struct identity *i);
 /* --- signed.c --- */
-#define INVALID_SIGNATURE "the signature of this URL is not valid, or has expired"
+#define INVALID_SIGNATURE "the signature of this URL is invalid or has expired"
 /* OK: *ret lives as long as the request. UNAUTHORIZED. */
 enum err signature_check(struct auth *a, struct http_request *req, const char *text, struct credential **ret,
                          struct why *why);

@@ -87,7 +87,7 @@ static void on_hashed(struct password_hash *h)
     struct attempt *t = container_of(h, struct attempt, hash);
 
     if (h->err) {
-        attempt_end(t, fail(&t->why, ERR_UNAVAILABLE, "too many sign-ins at the moment"));
+        attempt_end(t, fail(&t->why, ERR_UNAVAILABLE, "too many sign-ins are in progress; try again"));
         return;
     }
     t->proposal = (struct proposal){
@@ -136,7 +136,7 @@ static void on_asked(struct client_request *r)
     else
         attempt_end(t,
                     fail(&t->why, r->status == 401 || r->status == 403 ? ERR_UNAUTHORIZED : ERR_UNAVAILABLE,
-                         "the old server answered %d", r->status));
+                         "the old server responded with %d", r->status));
 }
 
 static void on_probed(struct client_request *r)
@@ -147,8 +147,8 @@ static void on_probed(struct client_request *r)
         attempt_end(t, fail(&t->why, ERR_UNAVAILABLE, "the old server: %s", why_text(&r->why, r->err)));
     else if (r->status != 401)
         attempt_end(t, fail(&t->why, ERR_UNAVAILABLE,
-                            "the old server answered %d instead of 401 to an invented user, so it cannot "
-                            "confirm passwords",
+                            "the old server responded with %d instead of 401 for a nonexistent user, so it "
+                            "cannot be used to verify passwords",
                             r->status));
     else
         request_send(t, t->name, t->hash.password, on_asked);
@@ -181,7 +181,8 @@ static void ask(struct auth *a, struct remote_question *q, const char *name, con
     (void)snprintf(t->hash.password, sizeof t->hash.password, "%s", password);
     random_uuid(invented);
     if (is_foreign_token(password))
-        attempt_end(t, fail(&t->why, ERR_UNAUTHORIZED, "a token of the old server is not a password"));
+        attempt_end(
+            t, fail(&t->why, ERR_UNAUTHORIZED, "a token from the old server cannot be used as a password"));
     else
         request_send(t, invented, invented, on_probed);
 }

@@ -105,8 +105,8 @@ enum err password_policy(const char *user, const char *password, unsigned least,
     if (!*fewer && !named && !known && !repeats)
         return OK;
     enum err e = fail(why, ERR_BAD_REQUEST, "choose another password:%s%s%s%s", fewer,
-                      named ? " it is the user name;" : "", known ? " it is a well-known one;" : "",
-                      repeats ? " it repeats or counts;" : "");
+                      named ? " it matches the user name;" : "", known ? " it is too common;" : "",
+                      repeats ? " it is a repetition or a simple sequence;" : "");
     if (why)
         why->text[strlen(why->text) - 1] = '\0'; /* the last semicolon */
     return e;

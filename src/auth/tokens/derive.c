@@ -42,11 +42,12 @@ static enum err copy_derive(struct arena *a, const struct principal *parent, str
                             struct why *why)
 {
     if (parent->only || parent->via == TOKEN_REFRESH)
-        return fail(why, ERR_FORBIDDEN, "a signed URL or a refresh token can't be exchanged for this token");
+        return fail(why, ERR_FORBIDDEN, "a signed URL or a refresh token cannot be exchanged for this token");
     if (!o->scope)
         o->scope = parent->scope;
     else if (parent->scope && !scope_within(a, o->scope, parent->scope))
-        return fail(why, ERR_FORBIDDEN, "a token can't make one that allows more than itself");
+        return fail(why, ERR_FORBIDDEN,
+                    "a token cannot create another token with more permissions than its own");
     if (parent->token_id) {
         o->type = parent->via;
         snprintf(o->id, sizeof o->id, "%s", parent->token_id);
@@ -62,7 +63,7 @@ static enum err person_check(const struct principal *parent, struct why *why)
     if (proof >= PROOF_SESSION)
         return OK;
     return fail(why, parent->anonymous ? ERR_UNAUTHORIZED : ERR_FORBIDDEN,
-                "%s can't make tokens; sign in with the password",
+                "%s cannot create tokens; sign in with your password",
                 proof == PROOF_API_TOKEN ? "an API token" : "a limited credential");
 }
 

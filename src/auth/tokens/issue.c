@@ -53,7 +53,7 @@ static void issue_done(struct work *work)
         struct token_order *orders = arena_memdup(&i->req->arena, i->orders, i->count * sizeof *orders);
         for (unsigned n = 0; n < i->count && !i->err; n++)
             orders[n].token = arena_strdup(&i->req->arena, i->tokens[n]);
-        enum err e = i->err ? fail(&why, i->err, "a token could not be signed") : OK;
+        enum err e = i->err ? fail(&why, i->err, "cannot sign the token") : OK;
         i->done(i->req, e, &why, orders, i->arg);
     }
     for (unsigned n = 0; n < i->count; n++) {
@@ -93,7 +93,7 @@ void auth_issue(struct auth *a, struct http_request *req, const struct principal
     if (!e && derived->prefix)
         secret_make(&req->arena, derived);
     else if (!e && !a->keyring.private_pem)
-        e = fail(&why, ERR_UNAVAILABLE, "there is no key to sign tokens with yet");
+        e = fail(&why, ERR_UNAVAILABLE, "no token signing key is available yet");
     if (e || derived->prefix) {
         done(req, e, &why, e ? NULL : derived, arg);
         return;

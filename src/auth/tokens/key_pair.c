@@ -33,7 +33,8 @@ static enum err pair_of(struct key_pair *ret, EVP_PKEY *key, struct why *why)
     BIO_free(private);
     BIO_free(public);
     random_uuid(ret->kid);
-    return ret->private_pem && ret->public_pem ? OK : fail(why, ERR_INTERNAL, "no RSA key pair");
+    return ret->private_pem && ret->public_pem ? OK
+                                               : fail(why, ERR_INTERNAL, "cannot create an RSA key pair");
 }
 
 enum err key_pair_read(struct key_pair *ret, const char *private_path, const char *public_path,
@@ -45,7 +46,7 @@ enum err key_pair_read(struct key_pair *ret, const char *private_path, const cha
     if (f)
         fclose(f);
     if (!key || EVP_PKEY_base_id(key) != EVP_PKEY_RSA || EVP_PKEY_bits(key) < RSA_BITS)
-        e = fail(why, ERR_BAD_REQUEST, "%.150s: not a PEM file of an RSA private key of %d bits",
+        e = fail(why, ERR_BAD_REQUEST, "%.150s: expected a %d-bit RSA private key in PEM format",
                  private_path, RSA_BITS);
     if (!e && public_path) {
         f = fopen(public_path, "re");
@@ -53,7 +54,8 @@ enum err key_pair_read(struct key_pair *ret, const char *private_path, const cha
         if (f)
             fclose(f);
         if (!public || EVP_PKEY_eq(key, public) != 1)
-            e = fail(why, ERR_BAD_REQUEST, "%.150s: not the public half of the private key", public_path);
+            e = fail(why, ERR_BAD_REQUEST, "%.150s: the public key does not match the private key",
+                     public_path);
     }
     if (!e)
         e = pair_of(ret, key, why);
@@ -65,7 +67,7 @@ enum err key_pair_read(struct key_pair *ret, const char *private_path, const cha
 enum err key_pair_make(struct key_pair *ret, struct why *why)
 {
     EVP_PKEY *key = EVP_RSA_gen(RSA_BITS);
-    enum err e = key ? pair_of(ret, key, why) : fail(why, ERR_INTERNAL, "no RSA key pair");
+    enum err e = key ? pair_of(ret, key, why) : fail(why, ERR_INTERNAL, "cannot create an RSA key pair");
     EVP_PKEY_free(key);
     return e;
 }

@@ -39,13 +39,13 @@ EVP_PKEY *keyring_find(const struct keyring *k, const char *kid)
 enum err keyring_add(struct keyring *k, const char *kid, const char *public_pem, struct why *why)
 {
     if (k->count == KEYRING_KEYS || strlen(kid) >= sizeof k->keys[0].kid)
-        return fail(why, ERR_BAD_REQUEST, "too many signing keys, or too long a kid");
+        return fail(why, ERR_BAD_REQUEST, "too many signing keys, or a key ID (kid) is too long");
     BIO *bio = BIO_new_mem_buf(public_pem, -1);
     EVP_PKEY *key = bio ? PEM_read_bio_PUBKEY(bio, NULL, NULL, NULL) : NULL;
     BIO_free(bio);
     if (!key || EVP_PKEY_base_id(key) != EVP_PKEY_RSA) {
         EVP_PKEY_free(key);
-        return fail(why, ERR_BAD_REQUEST, "not an RSA public key in PEM");
+        return fail(why, ERR_BAD_REQUEST, "not an RSA public key in PEM format");
     }
     struct keyring_key *slot = &k->keys[k->count++];
     snprintf(slot->kid, sizeof slot->kid, "%s", kid);

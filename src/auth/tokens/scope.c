@@ -116,18 +116,22 @@ enum err token_scope_read(struct arena *a, const json_t *repositories, const cha
             if (repo_actions_of(actions) & repo_actions_parse(words[i]))
                 strbuf_printf(&list, "%s%s", list.length ? "," : "", words[i]);
         if (strcmp(name, "*") == 0)
-            return fail_input(why, "repositories", "'repositories' has no wildcard: name each repository");
+            return fail_input(why, "repositories",
+                              "'repositories' does not support wildcards; list each repository by name");
         if (strchr(name, '/'))
-            return fail_input(why, name,
-                              "'repositories' names whole repositories; put the pattern '%.100s' into a role",
-                              name);
+            return fail_input(
+                why, name,
+                "'repositories' only accepts whole repositories; put the pattern '%.100s' in a role instead",
+                name);
         if (!list.length || !name_valid(name) || strchr(name, ' '))
             return fail_input(why, "repositories",
-                              "'repositories' maps names without blanks to lists of read, write and delete");
+                              "'repositories' must map repository names (without spaces) to lists of read, "
+                              "write and delete");
         strbuf_printf(&scope, "%sartifacts:%s:%s", scope.length ? " " : "", name, list.text);
     }
     *ret = scope.text;
     return scope.length && scope.length <= SCOPE_MOST
                ? OK
-               : fail_input(why, "repositories", "'repositories' names none, or too many for a token");
+               : fail_input(why, "repositories",
+                            "'repositories' is empty, or lists too many repositories for one token");
 }

@@ -20,7 +20,7 @@
 #include "src/auth/passwords/login.h"
 #include "src/auth/trust/trust.h"
 
-#define NO_RULE "no trust rule accepts this token; the audit log tells which condition has failed"
+#define NO_RULE "no trust rule accepts this token; the audit log shows which condition failed"
 
 struct exchange { /* the request's memory */
     struct trust_asked asked;
@@ -42,13 +42,12 @@ static _Atomic uint64_t accepted, refused;
 
 void trust_metrics(struct buf *b)
 {
-    (void)buf_printf(
-        b,
-        "# HELP pantera_trust_exchanges_total Tokens of jobs that were compared with trust rules.\n"
-        "# TYPE pantera_trust_exchanges_total counter\n"
-        "pantera_trust_exchanges_total{outcome=\"accepted\"} %llu\n"
-        "pantera_trust_exchanges_total{outcome=\"refused\"} %llu\n",
-        (unsigned long long)atomic_load(&accepted), (unsigned long long)atomic_load(&refused));
+    (void)buf_printf(b,
+                     "# HELP pantera_trust_exchanges_total CI job tokens checked against trust rules.\n"
+                     "# TYPE pantera_trust_exchanges_total counter\n"
+                     "pantera_trust_exchanges_total{outcome=\"accepted\"} %llu\n"
+                     "pantera_trust_exchanges_total{outcome=\"refused\"} %llu\n",
+                     (unsigned long long)atomic_load(&accepted), (unsigned long long)atomic_load(&refused));
 }
 
 /* --- the end --- */
@@ -218,7 +217,7 @@ static unsigned failing_of(struct arena *a, const struct exchange *x, const stru
     unsigned failing = conditions_failing(a, json_object_get(rule->config, "claims"), x->claims, why);
 
     if (!key_fits(x, json_object_get(rule->config, "keys")) && !failing++)
-        fail(why, ERR_UNAUTHORIZED, "its 'keys' lack the key '%.60s'", x->kid);
+        fail(why, ERR_UNAUTHORIZED, "the key '%.60s' is not in the rule's 'keys'", x->kid);
     if (audience_fits(a, x, wanted))
         return failing;
     fail(why, ERR_UNAUTHORIZED, "the audience is %.80s, but must be %.80s",
@@ -282,7 +281,7 @@ static enum err verify(struct http_request *req, struct exchange *x, struct why 
     }
     const struct jwks *keys = issuer_keys(a, issuer, &may_fetch, &old);
     enum err e = keys ? verify_with(keys, x, why)
-                      : fail(why, ERR_UPSTREAM, "the keys of %.80s can't be fetched: %.140s", issuer,
+                      : fail(why, ERR_UPSTREAM, "cannot fetch the keys of %.80s: %.140s", issuer,
                              issuer_problem(a, issuer));
     if (x->has_fetched || !may_fetch || (!old && e != ERR_NOT_FOUND))
         return e;
@@ -302,7 +301,8 @@ static void judge(struct http_request *req, void *arg)
     unsigned count = trust_rule_list(worker_of(req)->reader, &req->arena, x->asked.rule, issuer, &rules);
 
     if (!count) {
-        refuse(req, x, NO_RULE, arena_printf(&req->arena, "no trust rule has the issuer '%.200s'", issuer));
+        refuse(req, x, NO_RULE,
+               arena_printf(&req->arena, "no trust rule matches the issuer '%.200s'", issuer));
         return;
     }
     unsigned failing = rule_choose(req, x, rules, count, &condition);
@@ -362,7 +362,7 @@ void trust_exchange(struct http_request *req, const struct trust_asked *asked, a
     if (!x) {
         done(req,
              fail(&why, ERR_UNAUTHORIZED,
-                  "expected the OpenID Connect token of a job: a JWT with an issuer, of at most 32 KiB"),
+                  "expected a CI job's OpenID Connect token: a JWT of at most 32 KiB with an issuer"),
              &why, NULL);
         return;
     }

@@ -147,9 +147,9 @@ static enum err discovery_read(struct issuer *i, struct arena *a)
     size_t length = strlen(i->url);
 
     if (strncmp(issuer, i->url, length) != 0 || issuer[length + strspn(issuer + length, "/")])
-        return fail(&i->problem, ERR_UPSTREAM, "its discovery document is that of '%.100s'", issuer);
+        return fail(&i->problem, ERR_UPSTREAM, "its discovery document is for the issuer '%.100s'", issuer);
     if (!issuer_address_good(a, keys))
-        return fail(&i->problem, ERR_UPSTREAM, "its discovery document has no jwks_uri with https");
+        return fail(&i->problem, ERR_UPSTREAM, "its discovery document has no https jwks_uri");
     check((i->keys_url = strdup(keys)) != NULL);
     return OK;
 }
@@ -180,7 +180,7 @@ static void on_answer(struct client_request *r)
     if (r->err || i->abandoned)
         fail(&i->problem, ERR_UPSTREAM, "%s", why_text(&r->why, r->err));
     else if (r->status != 200)
-        fail(&i->problem, ERR_UPSTREAM, "it answered %d", r->status);
+        fail(&i->problem, ERR_UPSTREAM, "it responded with %d", r->status);
     else if (i->keys_url)
         keys_read(i);
     else

@@ -55,13 +55,13 @@ static enum err keys_read(const struct reading *r)
     if (!good)
         return fail_input(
             r->why, "keys",
-            "'keys' must be a key set like {\"keys\": [...]}, with a public key for signatures");
+            "'keys' must be a key set like {\"keys\": [...]} that contains a public signing key");
     json_object_set_new(r->config, "keys", json_loads(text, 0, NULL));
     json_t *key;
     size_t i;
     json_array_foreach (json_object_get(json_object_get(r->config, "keys"), "keys"), i, key)
         if (json_object_get(key, "d") || json_object_get(key, "k"))
-            return fail_input(r->why, "keys", "'keys' has a private key; give only the public ones");
+            return fail_input(r->why, "keys", "'keys' contains a private key; provide only public keys");
     return OK;
 }
 
@@ -77,12 +77,13 @@ static enum err issuer_read(const struct reading *r)
     json_object_set_new(r->config, "audience", audience);
     if (!*issuer || strlen(issuer) > ISSUER_MAX || strpbrk(issuer, "?# ") ||
         (!json_object_get(r->config, "keys") && !issuer_address_good(r->arena, issuer)))
-        return fail_input(r->why, "issuer",
-                          "'issuer' must be the claim iss of the platform's tokens: an https address");
-    if (!audience || strchr(json_text(r->arena, json_incref(audience)), '*'))
         return fail_input(
-            r->why, "audience",
-            "'audience' must be a text without '*', such as this server's host name, or a list of them");
+            r->why, "issuer",
+            "'issuer' must be an https URL that matches the iss claim of the platform's tokens");
+    if (!audience || strchr(json_text(r->arena, json_incref(audience)), '*'))
+        return fail_input(r->why, "audience",
+                          "'audience' must be a string without '*', such as this server's host name, or a "
+                          "list of such strings");
     return OK;
 }
 
@@ -95,13 +96,13 @@ static enum err claims_copy(const struct reading *r, const json_t *given, const 
     json_object_foreach ((json_t *)given, key, value) {
         const char *name = arena_printf(r->arena, "%s%s%s", above, *above ? "." : "", key);
         if (strlen(name) > TEXT_MAX || json_object_size(to) >= TEXTS_MAX)
-            return fail_input(r->why, "claims", "'claims' may have %d names of %d bytes", TEXTS_MAX,
-                              TEXT_MAX);
+            return fail_input(r->why, "claims", "'claims' is limited to %d names of up to %d bytes each",
+                              TEXTS_MAX, TEXT_MAX);
         if (json_object_size(value) && claims_copy(r, value, name, to))
             return ERR_BAD_REQUEST;
         if (!json_object_size(value) && json_object_set_new(to, name, texts_of(r->arena, value)) != 0)
             return fail_input(r->why, CULPRIT("claims.%s", name),
-                              "'claims': '%.60s' must be a text or a list of texts", name);
+                              "'claims': '%.60s' must be a string or a list of strings", name);
     }
     return OK;
 }
@@ -116,14 +117,15 @@ static enum err claims_read(const struct reading *r)
         return ERR_BAD_REQUEST;
     enum owner_named owner = conditions_owner(conditions);
     if (owner == OWNER_MISSING)
-        return fail_input(
-            r->why, "claims",
-            "'claims' must name an owner or a project, or everybody on the platform could publish: use "
-            "repository_id, repository_owner_id, project_id, namespace_id, or sub without '*' in the owner");
+        return fail_input(r->why, "claims",
+                          "'claims' must specify an owner or a project; otherwise anyone on the platform "
+                          "could publish. Use repository_id, repository_owner_id, project_id, namespace_id, "
+                          "or sub without '*' in the owner");
     if (owner == OWNER_BY_NAME)
         json_array_append_new(
-            r->warnings, json_sprintf("somebody else can take a name after its owner has given it up; if the "
-                                      "platform has them, add repository_id or project_id to 'claims'"));
+            r->warnings,
+            json_sprintf("someone else can register a name after its owner gives it up; add repository_id or "
+                         "project_id to 'claims' if the platform provides them"));
     return OK;
 }
 
@@ -215,10 +217,11 @@ static enum err disabled_account_check(const struct reading *r, const char *name
 
     if (user_get(worker_of(r->req)->reader, r->arena, name, &user, NULL) != OK ||
         strcmp(user.provider, PROVIDER_SERVICE) != 0)
-        return fail_input(r->why, "service_account",
-                          "'service_account': there is no service account '%.100s'", name);
+        return fail_input(r->why, "service_account", "'service_account': service account '%.100s' not found",
+                          name);
     json_array_append_new(
-        r->warnings, json_sprintf("the service account '%.100s' is disabled, so jobs get no tokens", name));
+        r->warnings,
+        json_sprintf("the service account '%.100s' is disabled, so jobs cannot get tokens", name));
     return OK;
 }
 
