@@ -100,7 +100,7 @@ static void index_get(struct http_request *req, const struct repo *repo, const c
     struct document d;
 
     if (!crate_name_valid(name) || strcmp(crate_index_path(&req->arena, name), path) != 0) {
-        reply_fail_text(req, ERR_NOT_FOUND, "the index has no '%.200s'", path);
+        reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found in the index", path);
     } else {
         d = index_document(&req->arena, name);
         if (repository_kind(repo) == REPO_GROUP)
@@ -150,7 +150,7 @@ static enum err crate_locate(const struct document_source *index, const struct f
     const char *dl = json_string_value(json_object_get(json, "dl"));
     ret->url = dl ? download_url(a, arena_strdup(a, dl), want, &ret->digests) : NULL;
     json_decref(json);
-    return ret->url ? OK : fail(why, ERR_UPSTREAM, "upstream's config.json does not say where crates are");
+    return ret->url ? OK : fail(why, ERR_UPSTREAM, "the upstream config.json has no download URL for crates");
 }
 
 static void crate_get(struct http_request *req, const struct repo *repo, const char *const *values)
@@ -159,7 +159,7 @@ static void crate_get(struct http_request *req, const struct repo *repo, const c
     const char *name = values[0], *version = values[1];
 
     if (!crate_name_valid(name)) {
-        reply_fail_text(req, ERR_NOT_FOUND, "'%.80s' is not a crate's name", name);
+        reply_fail_text(req, ERR_NOT_FOUND, "'%.80s' is not a valid crate name", name);
         return;
     }
     const char *key = crate_key(a, name);
@@ -221,10 +221,10 @@ static void yank(struct http_request *req, const struct repo *repo, const char *
 static void owners(struct http_request *req, const struct repo *repo, const char *const *values)
 {
     (void)values;
-    reply_fail_text(req, ERR_BAD_REQUEST,
-                    "crates have no owners here: roles decide who may publish to '%s', and administrators "
-                    "change roles",
-                    repo->name);
+    reply_fail_text(
+        req, ERR_BAD_REQUEST,
+        "crate owners are not supported; roles control who can publish to '%s', so ask an administrator",
+        repo->name);
 }
 
 static void file_delete(struct http_request *req, const struct repo *repo, const char *const *values)
@@ -275,8 +275,9 @@ static void login_page(struct http_request *req, const struct repo *repo, const 
 {
     const char *text = arena_printf(&req->arena,
                                     "You are signed in as %s. Create a token for cargo:\n\n"
-                                    "    pantera login\n    pantera token create cargo\n\n"
-                                    "Then give the token to cargo login.\n",
+                                    "    pantera login\n"
+                                    "    pantera token create cargo\n\n"
+                                    "Then pass the token to cargo login.\n",
                                     req->user ? req->user : "nobody");
 
     (void)repo, (void)values;
@@ -325,7 +326,7 @@ static void cargo_import(struct imported *m)
 
 static const struct repo_field cargo_fields[] = {
     { "default_registry", FIELD_TEXT, IN_LOCAL, .since = V0_3,
-      .help = "For imports: the address of the index of cargo's default registry" },
+      .help = "The index URL of cargo's default registry, used for imports" },
     { 0 },
 };
 
@@ -335,10 +336,9 @@ static enum err cargo_check(const json_t *config, struct why *why)
 
     if (!address || (strstr(address, "://") && strncmp(address, "registry+", 9) != 0))
         return OK;
-    return fail_input(
-        why, "default_registry",
-        "'default_registry' must be the address of an index, as 'source' in a Cargo.lock has it "
-        "after 'registry+'");
+    return fail_input(why, "default_registry",
+                      "'default_registry' must be an index URL, as it appears after 'registry+' in the "
+                      "'source' field of Cargo.lock");
 }
 
 /* --- trusted publishing, as the action rust-lang/crates-io-auth-action asks for it --- */
@@ -422,7 +422,7 @@ static enum err cargo_validate(const struct response *r, struct why *why)
 
     /* The parser skips bad lines, so it does not notice that the last one is cut off. */
     if (last && last[1] == '{' && !span_read(last, strlen(last), &value))
-        return response_reject(r, "its last line is cut off", why);
+        return response_reject(r, "its last line is truncated", why);
     return validate_json_format(r, why);
 }
 

@@ -69,11 +69,10 @@ enum err crate_line_check(const json_t *line, struct why *why)
         if (budget_spent())
             break;
         if (!requirement_valid(requirement))
-            return fail(
-                why, ERR_BAD_REQUEST,
-                "the dependency '%.64s' asks for '%.60s', which is not a requirement such as \"1.2\" or "
-                "\">=1.2, <1.5\"",
-                name, requirement);
+            return fail(why, ERR_BAD_REQUEST,
+                        "the dependency '%.64s' has the invalid version requirement '%.60s'; use one such as "
+                        "\"1.2\" or \">=1.2, <1.5\"",
+                        name, requirement);
         if (!is_list_of_texts(json_object_get(one, "features")))
             return fail(why, ERR_BAD_REQUEST,
                         "the features of the dependency '%.64s' must be a list of names", name);

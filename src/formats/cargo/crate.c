@@ -57,17 +57,18 @@ static enum err names_check(const char *name, const char *version, const char *f
 
     if (!crate_name_valid(name))
         return fail(why, ERR_BAD_REQUEST,
-                    "'%.80s' is not a crate's name: a letter, then letters, digits, '-' or '_', at most %d",
+                    "'%.80s' is not a valid crate name; start with a letter, and use up to %d letters, "
+                    "digits, '-' and '_'",
                     name, CRATE_NAME_LIMIT);
     if (!semver_valid(version))
-        return fail(why, ERR_BAD_REQUEST, "'%.80s' is not a version (semver 2.0.0)", version);
+        return fail(why, ERR_BAD_REQUEST, "'%.80s' is not a valid version (semver 2.0.0)", version);
     if (strncmp(folder, name, n) != 0 || folder[n] != '-' || strcmp(folder + n + 1, version) != 0)
         return fail(why, ERR_BAD_REQUEST, "all files of the crate must be in the folder %.64s-%.64s", name,
                     version);
     const char *sent_name = string_of(sent, "name"), *sent_version = string_of(sent, "vers");
     if (sent &&
         (!sent_name || !sent_version || strcmp(sent_name, name) != 0 || strcmp(sent_version, version) != 0))
-        return fail(why, ERR_BAD_REQUEST, "the request says '%.64s %.64s', but the crate is %.64s %.64s",
+        return fail(why, ERR_BAD_REQUEST, "the request is for '%.64s %.64s', but the crate is %.64s %.64s",
                     sent_name ? sent_name : "", sent_version ? sent_version : "", name, version);
     return OK;
 }
@@ -107,7 +108,7 @@ enum err crate_amend(struct release *r, struct arena *a, struct why *why)
     json_t *line = json_loads(r->entry, 0, NULL);
 
     if (!line)
-        return fail(why, ERR_INTERNAL, "the stored line of %.60s is damaged", r->version);
+        return fail(why, ERR_INTERNAL, "the stored index entry for %.60s is damaged", r->version);
     json_object_set_new(line, "yanked", json_boolean(r->state == RELEASE_YANKED));
     r->entry = json_text(a, line);
     return OK;
@@ -147,7 +148,7 @@ enum err crate_lines_parse(const struct document_source *s, const struct documen
     }
     releases_date(ret);
     return ret->count ? OK
-                      : fail(why, ERR_UPSTREAM, "what '%.60s' gives for '%.100s' is not an index of cargo",
+                      : fail(why, ERR_UPSTREAM, "'%.60s' returned an invalid cargo index for '%.100s'",
                              s->repo, q->package);
 }
 

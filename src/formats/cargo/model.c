@@ -19,5 +19,5 @@ const struct package_model cargo_model = {
     .version_key = semver_key,
     .amend = crate_amend,
     .publish = &crate_publish,
-    .loses = "yanks, and that a dependency comes from the default registry of cargo and not from this one",
+    .loses = "yanks, and whether a dependency comes from cargo's default registry or from this one",
 };

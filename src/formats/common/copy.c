@@ -38,17 +38,18 @@ static enum err order_check(const struct copy_order *o, const struct format *for
     bool new_path = differs(o->path, o->to_path), in_place = strcmp(o->from, o->to) == 0;
 
     if (o->path ? o->package || o->version : !o->package || !o->version || !*o->version)
-        return fail(why, ERR_BAD_REQUEST, "name either a package and its version, or a path");
+        return fail(why, ERR_BAD_REQUEST, "specify either a package and version, or a path");
     if (o->path && !model_has_loose_files(format->rules.model))
         return fail(why, ERR_BAD_REQUEST,
-                    "name a package and its version: %s has indexes that list its files", format->name);
+                    "specify a package and version instead of a path, because %s lists its files in indexes",
+                    format->name);
     if (new_name && (o->path || !format->rules.versions))
-        return fail(why, ERR_BAD_REQUEST, "only an image can get another name or tag");
+        return fail(why, ERR_BAD_REQUEST, "only an image can be given a new name or tag");
     if (new_path && (!o->path || format->rules.model->kind != MODEL_PLAIN_FILES))
-        return fail(why, ERR_BAD_REQUEST, "only a path of a file repository can change in a copy");
+        return fail(why, ERR_BAD_REQUEST, "a copy can only change the path in a file repository");
     if (in_place && !new_name &&
         (!new_path || is_within(o->path, o->to_path) || is_within(o->to_path, o->path)))
-        return fail(why, ERR_BAD_REQUEST, "source and target overlap: name another repository or place");
+        return fail(why, ERR_BAD_REQUEST, "the source and target overlap; choose another repository or path");
     return OK;
 }
 

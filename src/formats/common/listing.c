@@ -168,8 +168,7 @@ static void listing_reply(const struct listing *l)
                         arena_printf(&l->req->arena, "<?after=%s&limit=%u>; rel=\"next\"",
                                      percent_encode(&l->req->arena, l->after, false), l->limit));
     if (buf_err(&b))
-        reply_fail_text(l->req, ERR_TOO_BIG,
-                        "the listing is larger than %zu bytes: ask for a smaller `limit`", b.limit);
+        reply_fail_text(l->req, ERR_TOO_BIG, "the listing exceeds %zu bytes; use a smaller `limit`", b.limit);
     else
         http_reply(l->req, 200, type, b.data, b.length);
     buf_free(&b);

@@ -39,16 +39,15 @@ enum err format_name_check(const char *format, const char *name, bool is_literal
     if (!n) /* the name is a path */
         return OK;
     if (is_file_name(form, name))
-        return fail_input(why, name, "'%.80s' is the name of a file, not of a package; write it as in %s",
-                          name, n->name_example);
+        return fail_input(why, name, "'%.80s' is a file name, not a package name; use a name like %s", name,
+                          n->name_example);
     if (form->name_always && !fits(name, form->name_always))
-        return fail_input(why, name, "no %s package has a name like '%.80s'; write it as in %s", format, name,
+        return fail_input(why, name, "invalid %s package name '%.80s'; use a name like %s", format, name,
                           n->name_example);
     if (!is_literal && form->name_seldom && fits(name, form->name_seldom))
-        return fail_input(
-            why, name,
-            "'%.60s' looks like more than a name; write it as in %s. If a package has this very name, "
-            "give its package URL (pkg:%s/NAME)",
-            name, n->name_example, format);
+        return fail_input(why, name,
+                          "'%.60s' does not look like a plain package name; use a name like %s. If this is "
+                          "the exact name, use its package URL (pkg:%s/NAME)",
+                          name, n->name_example, format);
     return OK;
 }

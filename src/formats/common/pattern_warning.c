@@ -77,24 +77,28 @@ const char *pattern_warning(struct arena *a, const char *type, enum pattern_use 
 
     if (strcmp(visible, text) != 0)
         return arena_printf(
-            a, "'%s%s' has an invisible character, and matches only names that have it too; type it again",
+            a,
+            "'%s%s' contains an invisible character, so it only matches names that contain it too; retype it",
             prefix, visible);
     if (!type)
         return NULL;
     struct pattern p = pattern_read(a, type, use, text);
     const char *means =
-        arena_printf(a, "'%s%s' stands for the %s '%s'", prefix, text, subjects[p.subject], p.key);
+        arena_printf(a, "'%s%s' matches the %s '%s'", prefix, text, subjects[p.subject], p.key);
     if (use == PATTERN_OF_BLOCK)
-        return strchr(text, '*') ? arena_printf(a, "%s, taken literally: blocks have no wildcards", means)
-                                 : NULL;
+        return strchr(text, '*')
+                   ? arena_printf(a, "%s literally, because blocks do not support wildcards", means)
+                   : NULL;
     if (has_foreign_signs(&p))
-        return arena_printf(a, "%s, and is no regular expression, list or range: * alone is any text", means);
+        return arena_printf(
+            a, "%s; regular expressions, lists and ranges are not supported, and * is the only wildcard",
+            means);
     if (*p.key == '/')
-        return arena_printf(a, "%s, but none begins with a slash", means);
+        return arena_printf(a, "%s, but none of them starts with a slash", means);
     const char *suffix = contents_suffix(type, use, text, &p);
     if (suffix)
-        return arena_printf(a, "%s, and does not include what is below it; '%s%s%s' does", means, prefix,
-                            text, suffix);
+        return arena_printf(a, "%s, but nothing below it; use '%s%s%s' to include that", means, prefix, text,
+                            suffix);
     if (p.subject == SUBJECT_PACKAGE && !can_match_package(a, type, use, p.key)) {
         const struct notation *n = type_rules(type)->notation;
         const char *example =

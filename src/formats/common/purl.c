@@ -201,7 +201,7 @@ static enum err purl_written(struct arena *a, const char *format, const char *pu
     if (e)
         return e;
     if (format && !types_fit(format, type))
-        return fail(why, ERR_BAD_REQUEST, "the package URL is of the format %s, not %s", type, format);
+        return fail(why, ERR_BAD_REQUEST, "the package URL is for the format %s, not %s", type, format);
     if (strcmp(json_string_value(json_object_get(*ret, "versions")), "*") == 0)
         json_object_del(*ret, "versions");
     return OK;
@@ -219,11 +219,12 @@ enum err format_written_subject(struct arena *a, const char *format, const char 
         package = colon + 1;
     }
     if (!format && !is_purl)
-        return fail_input(why, "format",
-                          "the format is missing: give 'format', or write npm:left-pad or pkg:npm/left-pad");
+        return fail_input(
+            why, "format",
+            "the format is missing; set 'format', or use a name like npm:left-pad or pkg:npm/left-pad");
     const char *known = format ? format_named(a, format) : NULL;
     if (format && !known)
-        return fail_input(why, format, "'%.40s' is not a format of packages; the formats are %s", format,
+        return fail_input(why, format, "unknown package format '%.40s'; the supported formats are %s", format,
                           format_types(a));
     if (is_purl)
         return purl_written(a, known, text, ret, why);

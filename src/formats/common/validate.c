@@ -112,9 +112,9 @@ static bool is_sentence(const struct response *r)
 enum err validate_text(const struct response *r, struct why *why)
 {
     if (!response_first(r) || !response_is_text(r) || is_web_page(r) || is_sentence(r))
-        return response_reject(r, "it is not the expected text", why);
+        return response_reject(r, "it does not have the expected content", why);
     if (begins_with(r, "-----BEGIN ") && r->text_size == r->body.size && !contains(r, "-----END "))
-        return response_reject(r, "its end is missing", why);
+        return response_reject(r, "it is truncated", why);
     return response_first(r) == '{' ? validate_json(r, why) : OK;
 }
 
@@ -156,7 +156,7 @@ enum err validate_json(const struct response *r, struct why *why)
     bool is_valid = span_stream_end(&s);
     if (!is_valid && !utf8_valid(r->text, r->text_size)) /* Readers repair an entry in another encoding. */
         is_valid = json_in(r->arena, json_read_foreign(r->text, r->text_size, 0, NULL)) != NULL;
-    return input_end(&in, is_valid ? OK : response_reject(r, "its JSON is damaged or cut off", why), why);
+    return input_end(&in, is_valid ? OK : response_reject(r, "its JSON is invalid or truncated", why), why);
 }
 
 static void on_element_end(void *last_path, const char *path, const char *text)
@@ -206,7 +206,7 @@ enum err validate_archive(const struct response *r, struct why *why)
         is_cut = archive_packed_is_cut(in.data, in.fd, size);
     else
         is_cut = input_need(&in, tail) && !memmem(in.at, tail, "PK\5\6", 4);
-    return input_end(&in, is_cut ? response_reject(r, "its end is missing", why) : OK, why);
+    return input_end(&in, is_cut ? response_reject(r, "it is truncated", why) : OK, why);
 }
 
 bool is_archive_name(const char *path)

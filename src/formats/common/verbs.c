@@ -42,7 +42,7 @@ enum err format_permit(struct http_request *req, const struct repo *repo, enum r
 
 const char *format_upload_advice(const struct repo *repo)
 {
-    return repository_kind(repo) == REPO_GROUP ? ", or name one in the group's key 'upload_to'" : "";
+    return repository_kind(repo) == REPO_GROUP ? ", or set the group's 'upload_to' key to one" : "";
 }
 
 /* Cached files of a proxy can be deleted, but nothing can be uploaded to a proxy. */
@@ -77,7 +77,7 @@ static void refuse(struct http_request *req, const struct repo *repo, const stru
 
     http_set_header(req, "Allow", allowed(req, repo, verbs));
     if (known)
-        fail(&why, ERR_METHOD, "'%.100s' is a %s: upload to a hosted repository%s", repo->name, kind,
+        fail(&why, ERR_METHOD, "'%.100s' is a %s; upload to a hosted repository%s", repo->name, kind,
              format_upload_advice(repo));
     failed(req, ERR_METHOD, &why);
 }

@@ -97,7 +97,7 @@ static struct written conan_parent(struct arena *a, const char *name)
 
 const struct notation conan_notation = {
     .name_example = "zlib/1.3, zlib/[>=1.2 <1.3] or zlib/1.3@user/channel#REVISION",
-    .range_example = "a revision, or several with commas",
+    .range_example = "a revision, or several separated by commas",
     .split = conan_split,
     .characters = ".-_+",
     .stem = conan_stem,
@@ -155,5 +155,5 @@ const struct format_clients conan_clients = {
     .apis = { "conan/" },
     .has_other_urls = true,
     .generated = ".*",
-    .no_copy = "conan has no import; copy the packages with conan download and conan upload",
+    .no_copy = "conan packages cannot be imported; copy them with conan download and conan upload",
 };

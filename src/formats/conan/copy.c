@@ -24,7 +24,8 @@ enum err conan_copy(struct copy_plan *plan, struct why *why)
     const char *folder = arena_printf(plan->arena, "%s/%s", o->package, o->version);
 
     if (strstr(o->package, "/package/"))
-        return fail(why, ERR_BAD_REQUEST, "name a recipe and its revision: its binary packages go with it");
+        return fail(why, ERR_BAD_REQUEST,
+                    "specify a recipe and its revision; its binary packages are included automatically");
     copy_add_folder(plan, folder, &(struct copy_item){ 0 });
     copy_add(plan, &(struct copy_item){ .path = conan_packages_path(plan->arena, o->package, o->version),
                                         .optional = true,

@@ -53,7 +53,7 @@ static enum err files_compose(const struct document_request *q, const struct doc
     if (json_is_object(json_object_get(list, "files")))
         return document_json(list, ret, answer);
     json_decref(list);
-    return fail(why, ERR_UPSTREAM, "what '%.60s' gives is not a list of files", sources->repo);
+    return fail(why, ERR_UPSTREAM, "'%.60s' returned an invalid file list", sources->repo);
 }
 
 static const struct document_kind files_kind = {
@@ -83,7 +83,7 @@ enum err conan_info_check(struct arena *a, const char *text, size_t size, struct
     json_t *sections = json_in(a, json_object());
 
     if (memchr(text, 0, size) || !utf8_valid(text, size))
-        return fail(why, ERR_BAD_REQUEST, "conaninfo.txt is not a text in UTF-8");
+        return fail(why, ERR_BAD_REQUEST, "conaninfo.txt is not valid UTF-8 text");
     char *rest = arena_strndup(a, text, size);
     for (const char *line; (line = strsep(&rest, "\r\n"));) {
         line += strspn(line, " \t");
@@ -91,8 +91,10 @@ enum err conan_info_check(struct arena *a, const char *text, size_t size, struct
             continue;
         const char *name = *line == '[' ? section_name(a, line) : NULL;
         if (!name || json_object_get(sections, name))
-            return fail(why, ERR_BAD_REQUEST,
-                        "conaninfo.txt has '%.60s' where a new section such as [settings] must begin", line);
+            return fail(
+                why, ERR_BAD_REQUEST,
+                "conaninfo.txt contains '%.60s' where a section header such as [settings] was expected",
+                line);
         json_object_set_new(sections, name, json_true());
     }
     return OK;
@@ -221,7 +223,7 @@ static enum err packages_compose(const struct document_request *q, const struct 
             json_in(a, s->proxied ? json_read_foreign(s->data, s->size, 0, NULL) : hosted_packages(a, s));
         if (!json_is_object(one))
             return fail(why, s->proxied ? ERR_UPSTREAM : ERR_INTERNAL,
-                        "what '%.60s' gives is not a list of binary packages", s->repo);
+                        "'%.60s' returned an invalid list of binary packages", s->repo);
         packages_add(all, a, one);
     }
     return document_json(json_incref(all), ret, answer);

@@ -95,7 +95,7 @@ static enum err revisions_parse(const struct document_source *s, const struct do
     size_t i;
 
     if (!json_is_array(list))
-        return fail(why, ERR_UPSTREAM, "what '%.60s' gives is not a list of revisions", s->repo);
+        return fail(why, ERR_UPSTREAM, "'%.60s' returned an invalid list of revisions", s->repo);
     json_array_foreach (list, i, item) {
         const char *revision = json_string_value(json_object_get(item, "revision"));
         const char *time = json_string_value(json_object_get(item, "time"));

@@ -176,7 +176,7 @@ static enum err upstream_add(struct results *all, const struct document_source *
     size_t i;
 
     if (!json_is_array(list))
-        return fail(why, ERR_UPSTREAM, "what '%.60s' gives is not the result of a search", s->repo);
+        return fail(why, ERR_UPSTREAM, "'%.60s' returned an invalid search result", s->repo);
     json_array_foreach (list, i, item)
         if (json_is_string(item) && json_string_length(item) <= PATTERN_LIMIT && !budget_spent())
             result_add(all, json_string_value(item), true);
@@ -350,7 +350,8 @@ void conan_search(struct http_request *req, const struct repo *repo)
     struct search *s = arena_alloc(a, sizeof *s);
 
     if (strlen(pattern) > PATTERN_LIMIT) {
-        reply_fail_text(req, ERR_BAD_REQUEST, "the pattern is longer than %d bytes; write it like 'zlib/1.*'",
+        reply_fail_text(req, ERR_BAD_REQUEST,
+                        "the pattern is longer than %d bytes; use a shorter one, such as 'zlib/1.*'",
                         PATTERN_LIMIT);
         return;
     }

@@ -106,8 +106,8 @@ static void file_put(struct upload *u, enum file_rule rule)
 static enum err refuse_change(const struct file *f, struct why *why)
 {
     return fail(why, ERR_CONFLICT,
-                "revision %.40s already exists with other content than this %.60s, and a revision never "
-                "changes; remove it first with 'conan remove'",
+                "revision %.40s already exists with a different %.60s, and revisions are immutable; remove "
+                "it first with 'conan remove'",
                 f->p.revision, f->p.file);
 }
 

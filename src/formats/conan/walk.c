@@ -52,7 +52,7 @@ static void walk_end(struct walk *w, enum err e)
     struct why why = { "" };
 
     if (!e && buf_err(&w->paths))
-        e = fail(&why, ERR_TOO_BIG, "the list of '%.150s' has more than %zu MiB", w->what.folder,
+        e = fail(&why, ERR_TOO_BIG, "the file list of '%.150s' exceeds %zu MiB", w->what.folder,
                  PATHS_LIMIT >> 20);
     w->what.done(e, &why, w->paths.data ? w->paths.data : "", w->paths.length, w->what.arg);
     buf_free(&w->paths);

@@ -192,7 +192,7 @@ static void on_places(struct http_request *req, enum err e, const struct why *wh
     if (e)
         reply_fail(req, e, why);
     else if (!url || !conda_shard_document(a, &shard_kind, wanted->folder, url, hex, &shard))
-        reply_fail_text(req, ERR_NOT_FOUND, "the channel no longer has the package of this shard");
+        reply_fail_text(req, ERR_NOT_FOUND, "the package for this shard is no longer in the channel");
     else
         registry_document(req, repo, &shard, reply_fail);
 }

@@ -163,7 +163,7 @@ struct document conda_locate_index(struct arena *a, const char *folder, bool pas
 
 static enum err not_listed(const struct file_want *want, struct why *why)
 {
-    return fail(why, ERR_NOT_FOUND, "'%.200s' is not in upstream's index", want->path);
+    return fail(why, ERR_NOT_FOUND, "'%.200s' is not in the upstream index", want->path);
 }
 
 static void facts_set(const struct conda_record *r, struct arena *a, struct file_facts *ret)

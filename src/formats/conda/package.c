@@ -57,7 +57,7 @@ static enum err index_check(struct upload *u, const struct conda_file *f, json_t
     if (strcmp(json_get_text(index, "name"), f->name) != 0 ||
         strcmp(json_get_text(index, "version"), f->version) != 0 ||
         strcmp(json_get_text(index, "build"), f->build) != 0)
-        return fail(why, ERR_BAD_REQUEST, "the file must be called %.64s-%.64s-%.64s%s",
+        return fail(why, ERR_BAD_REQUEST, "the file must be named %.64s-%.64s-%.64s%s",
                     json_get_text(index, "name"), json_get_text(index, "version"),
                     json_get_text(index, "build"), f->suffix);
     if (!*subdir && wanted) /* very old packages do not say it */
@@ -99,7 +99,7 @@ static enum err conda_inspect(struct upload *u, int fd, struct why *why)
     char md5[33], sha256[65];
 
     if (!conda_file_read(a, file, &f))
-        return fail(why, ERR_BAD_REQUEST, "'%.200s' is not NAME-VERSION-BUILD.conda or .tar.bz2", file);
+        return fail(why, ERR_BAD_REQUEST, "'%.200s' must be NAME-VERSION-BUILD.conda or .tar.bz2", file);
     enum err e = index_read(u, fd, &f, &index, why);
     if (e || (e = index_check(u, &f, index, why)))
         return e;

@@ -117,14 +117,14 @@ static const struct field {
     bool strict;   /* only some clients insist */
     bool nullable; /* null is as good as a missing field */
 } fields[] = {
-    { "build", is_text, "a text", false, false },
-    { "build_number", is_count, "a whole number from 0", false, false },
-    { "depends", is_text_list, "a list of texts", false, true },
-    { "constrains", is_text_list, "a list of texts", false, true },
-    { "timestamp", is_count, "a whole number from 0", true, true },
-    { "license", is_text, "a text", true, true },
-    { "license_family", is_text, "a text", true, true },
-    { "features", is_text, "a text", true, true },
+    { "build", is_text, "a string", false, false },
+    { "build_number", is_count, "a non-negative integer", false, false },
+    { "depends", is_text_list, "a list of strings", false, true },
+    { "constrains", is_text_list, "a list of strings", false, true },
+    { "timestamp", is_count, "a non-negative integer", true, true },
+    { "license", is_text, "a string", true, true },
+    { "license_family", is_text, "a string", true, true },
+    { "features", is_text, "a string", true, true },
 };
 
 static enum err field_check(struct span key, struct span value, bool upload, struct why *why)
@@ -136,7 +136,8 @@ static enum err field_check(struct span key, struct span value, bool upload, str
                        : fail(why, ERR_BAD_REQUEST, "'%s' in index.json must be %s", f->name, f->expected);
     return is_shallow(value, DEPTH_MAX)
                ? OK
-               : fail(why, ERR_BAD_REQUEST, "index.json may be nested at most %d levels deep", DEPTH_MAX);
+               : fail(why, ERR_BAD_REQUEST, "index.json cannot be nested more than %d levels deep",
+                      DEPTH_MAX);
 }
 
 static void word_read(char ret[CONDA_WORD_MOST + 1], struct span value)
@@ -177,8 +178,8 @@ enum err conda_record_read(struct span record, bool upload, struct conda_record 
     digest_choose(ret);
     if (!e && !(conda_name(ret->name) && version_readable(ret->version)))
         e = fail(why, ERR_BAD_REQUEST,
-                 "clients cannot read '%s %s': a version is like 1.2, 2!1.0rc1 or 1.0+local", ret->name,
-                 ret->version);
+                 "invalid name or version '%s %s'; a version looks like 1.2, 2!1.0rc1 or 1.0+local",
+                 ret->name, ret->version);
     if (!e && upload && !span_get(record, "build_number").at)
         e = fail(why, ERR_BAD_REQUEST, "index.json must have a 'build_number'");
     return e;

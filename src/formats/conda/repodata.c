@@ -177,7 +177,8 @@ static enum err repodata_compose(const struct document_request *q, const struct 
     if (!e)
         e = members_open(&m, sources, count, why);
     if (!e && (e = render(&m, conda_folder_of(q->arena, q->path), packed, ret, q->spool)))
-        fail(why, e, "the channel is too large for one document; use a client that reads shards");
+        fail(why, e,
+             "the channel is too large for a single index; use a client that supports sharded repodata");
     if (m.records >= LARGE_RECORDS)
         answer->batch_ms = LARGE_PERIOD_MS;
     conda_answer(answer, content_type(packed));

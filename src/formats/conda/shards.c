@@ -89,7 +89,7 @@ enum err conda_shards_read(struct shard_reader *r, const struct document_source 
     if (!e && !s->proxied)
         hosted_read(r, text.data);
     else if (!e && !upstream_read(r, text.data, text.length))
-        e = fail(why, ERR_UPSTREAM, "what '%.60s' gives is no list of shards", s->repo);
+        e = fail(why, ERR_UPSTREAM, "'%.60s' returned an invalid shard index", s->repo);
     buf_free(&text);
     return e;
 }
@@ -193,8 +193,8 @@ static enum err members_merge(struct merge *m, const struct document_source *sou
 
     for (const struct document_source *s = sources; s < sources + count; s++) {
         if (s->kind == &unsharded_kind || s->kind == &packed_unsharded_kind)
-            return fail(why, ERR_NOT_FOUND, "'%.60s', a member, has no shards, so clients read repodata.json",
-                        s->repo);
+            return fail(why, ERR_NOT_FOUND,
+                        "the member '%.60s' has no shards, so clients fall back to repodata.json", s->repo);
         enum err e = member_merge(m, s, why);
         if (e && e != ERR_NOT_FOUND)
             return e;

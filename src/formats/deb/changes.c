@@ -75,11 +75,11 @@ static enum err changes_inspect(struct upload *u, int fd, struct why *why)
 
     (void)fd;
     if (!at || !*at)
-        return fail(why, ERR_BAD_REQUEST, "this is not a .changes file: it has no list Checksums-Sha256");
+        return fail(why, ERR_BAD_REQUEST, "invalid .changes file: the Checksums-Sha256 list is missing");
     while (deb_release_next(a, &at, &file)) {
         const struct publish *kind = deb_upload_kind(file.name);
         if (c->count == FILES_MAX)
-            return fail(why, ERR_TOO_BIG, "a .changes file can name at most %d packages", FILES_MAX);
+            return fail(why, ERR_TOO_BIG, "a .changes file can list at most %d packages", FILES_MAX);
         if (kind == &deb_source && c->dsc && !names_dsc && has_digest(c->dsc, file.digest)) {
             names_dsc = true;
         } else if (kind == &deb_source || kind == &deb_binary) {
@@ -88,7 +88,7 @@ static enum err changes_inspect(struct upload *u, int fd, struct why *why)
         }
     }
     if (u->imported)
-        u->omitted = "a .changes file is not stored";
+        u->omitted = ".changes files are not stored";
     return names_dsc ? deb_source_describe(u, c->dsc, false, why) : OK;
 }
 
@@ -113,7 +113,8 @@ static enum err changes_compare(struct upload *u, struct worker *w, const struct
     for (unsigned i = 0; i < c->count && !u->imported; i++) /* an import has no order */
         if (!is_published(u, w, repo, &c->files[i]))
             return fail(why, ERR_BAD_REQUEST,
-                        "the repository has no %.150s with that digest: upload it first", c->files[i].name);
+                        "%.150s with that digest is not in the repository; upload it first",
+                        c->files[i].name);
     return deb_source_compare(u, w, repo, why);
 }
 
@@ -174,9 +175,9 @@ static enum err buildinfo_inspect(struct upload *u, int fd, struct why *why)
 {
     (void)fd;
     if (!deb_release_list(deb_unsigned_text(&u->arena, u->parts->data), "Checksums-Sha256"))
-        return fail(why, ERR_BAD_REQUEST, "this is not a .buildinfo file: it has no list Checksums-Sha256");
+        return fail(why, ERR_BAD_REQUEST, "invalid .buildinfo file: the Checksums-Sha256 list is missing");
     if (u->imported)
-        u->omitted = "a .buildinfo file is not stored";
+        u->omitted = ".buildinfo files are not stored";
     return OK;
 }
 

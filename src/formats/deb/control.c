@@ -114,14 +114,14 @@ static enum err line_check(struct arena *a, const char *line, json_t *seen, stru
     for (char *c = name; *c; c++)
         *c = (char)tolower((unsigned char)*c);
     if (strstr(" filename size md5sum sha1 sha256 sha512 ", arena_printf(a, " %s ", name)))
-        return fail(why, ERR_BAD_REQUEST, "the control file has a field '%.*s', which is for indexes", (int)n,
+        return fail(why, ERR_BAD_REQUEST,
+                    "the control file contains the field '%.*s', which is reserved for indexes", (int)n,
                     line);
     if (json_object_get(seen, name))
-        return fail(why, ERR_BAD_REQUEST, "the control file has the field '%.60s' twice", name);
+        return fail(why, ERR_BAD_REQUEST, "duplicate field '%.60s' in the control file", name);
     if (deb_is_relation_field(line, n) && !deb_relations_valid(value_of(a, line + n + 1)))
         return fail(why, ERR_BAD_REQUEST,
-                    "apt cannot read the field '%.*s', which must look like 'a (>= 1.0), b | c'", (int)n,
-                    line);
+                    "apt cannot parse the field '%.*s'; it must look like 'a (>= 1.0), b | c'", (int)n, line);
     json_object_set_new(seen, name, json_true());
     return OK;
 }
@@ -150,10 +150,11 @@ enum err deb_control_read(struct upload *u, const char *text, size_t size, const
         return e;
     if (!deb_is_name(package))
         return fail(why, ERR_BAD_REQUEST,
-                    "'%.80s' is not the name of a package: lower-case letters, digits, '+', '-' and '.'",
+                    "'%.80s' is not a valid package name; use lowercase letters, digits, '+', '-' and '.'",
                     package ? package : "");
     if (!deb_is_version(version) || !has_version_parts(version))
-        return fail(why, ERR_BAD_REQUEST, "'%.80s' is not a version of a package, such as 1.0-1 or 2:1.0~rc1",
+        return fail(why, ERR_BAD_REQUEST,
+                    "'%.80s' is not a valid package version; use one such as 1.0-1 or 2:1.0~rc1",
                     version ? version : "");
     u->package = package;
     u->release.version = version;
@@ -187,7 +188,8 @@ static enum err binary_describe(struct upload *u, const char *control, struct wh
     char md5[33], sha256[65];
 
     if (!consists_of(architecture, "-", 2) || strcmp(architecture, "source") == 0)
-        return fail(why, ERR_BAD_REQUEST, "'%.80s' is not an architecture", architecture ? architecture : "");
+        return fail(why, ERR_BAD_REQUEST, "'%.80s' is not a valid architecture",
+                    architecture ? architecture : "");
     upload_name(u, arena_printf(a, "%s_%s.deb", deb_file_stem(u), architecture),
                 "application/vnd.debian.binary-package");
     hex_encode(u->digests->md5, 16, md5);
@@ -221,7 +223,7 @@ static enum err completeness_check(const struct upload *u, int fd, struct why *w
     enum err e = archive_walk(fd, ARCHIVE_AR, &limits, &(struct archive_visit){ outline_add, NULL, &o }, why);
 
     if (!e && (!o.has_data || o.end > u->file_size))
-        e = fail(why, ERR_BAD_REQUEST, "the package is cut off: its data.tar is missing or not complete");
+        e = fail(why, ERR_BAD_REQUEST, "the package is truncated: its data.tar is missing or incomplete");
     return e;
 }
 

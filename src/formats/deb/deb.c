@@ -118,7 +118,7 @@ static void deb_put(struct http_request *req, const struct repo *repo, const cha
 
     if ((suite && !deb_word(suite)) || (component && !is_folder(component))) {
         reply_fail_text(req, ERR_BAD_REQUEST,
-                        "'suite' and 'component' are words of letters, digits, '.', '_', '+' and '-'");
+                        "'suite' and 'component' can only contain letters, digits, '.', '_', '+' and '-'");
         return;
     }
     const char *target = arena_printf(a, "dists/%s/%s/%s", suite ? suite : place.suite,
@@ -153,12 +153,13 @@ static void deb_handle(struct http_request *req, const struct repo *repo, const 
 
 static const struct repo_field deb_fields[] = {
     { "suite", FIELD_TEXT, IN_ALL, .since = V0_2,
-      .help = "The suite of uploads that name none; else the repository's name" },
+      .help = "The suite for uploads that do not specify one; defaults to the repository name" },
     { "architectures", FIELD_LIST, IN_ALL, .since = V0_2, .help = "Architectures that always have an index",
       .standard = "amd64 arm64" },
-    { "origin", FIELD_TEXT, IN_LOCAL, .since = V0_4, .help = "Origin in the file Release; else Pantera" },
+    { "origin", FIELD_TEXT, IN_LOCAL, .since = V0_4,
+      .help = "The Origin field of the Release file; defaults to Pantera" },
     { "label", FIELD_TEXT, IN_LOCAL, .since = V0_4,
-      .help = "Label in the file Release; else the repository's name" },
+      .help = "The Label field of the Release file; defaults to the repository name" },
     SUITE_SIGNATURE_FIELD,
     REVALIDATION_FIELD,
     { 0 },
@@ -172,9 +173,9 @@ static enum err deb_check(const json_t *config, struct why *why)
     size_t i;
 
     if (strpbrk(json_get_text(config, "origin"), "\r\n") || strpbrk(json_get_text(config, "label"), "\r\n"))
-        return fail_input(why, "origin", "'origin' and 'label' must be one line each");
+        return fail_input(why, "origin", "'origin' and 'label' must each be a single line");
     if (suite && !deb_word(json_string_value(suite)))
-        e = fail_input(why, "suite", "'suite' must be a name of letters, digits, '.', '_', '+' and '-'");
+        e = fail_input(why, "suite", "'suite' can only contain letters, digits, '.', '_', '+' and '-'");
     json_array_foreach ((json_t *)list, i, one)
         if (!e && !deb_word(json_string_value(one)))
             e = fail_input(why, "architectures",

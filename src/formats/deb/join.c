@@ -96,7 +96,7 @@ static enum err joint_parts(const struct document_source *root, const char *path
 
     ret->count = 0;
     if (!at)
-        return fail(why, ERR_UPSTREAM, "'%.150s' has no list of files with their digests", path);
+        return fail(why, ERR_UPSTREAM, "'%.150s' does not list any files with checksums", path);
     while (deb_release_next(a, &at, &file)) {
         const char *plain = suite_unpacked_name(a, file.name), *index = wanted_index(a, plain, wanted);
         struct digest_values digest;
@@ -105,7 +105,7 @@ static enum err joint_parts(const struct document_source *root, const char *path
         for (i = 0; i < ret->count && strcmp(ret->list[i].index, index) != 0;)
             i++;
         if (i == SUITE_PARTS)
-            return fail(why, ERR_UPSTREAM, "'%.150s' names more than %d indexes", path, SUITE_PARTS);
+            return fail(why, ERR_UPSTREAM, "'%.150s' lists more than %d indexes", path, SUITE_PARTS);
         if (i == ret->count)
             ret->list[ret->count++].index = index;
         unsigned its_rank = rank(file.name + strlen(plain));
@@ -123,9 +123,10 @@ static enum err joint_parts(const struct document_source *root, const char *path
     }
     for (i = 0; i < ret->count; i++)
         if (!ranks[i])
-            return fail(why, ERR_UPSTREAM,
-                        "'%.100s' has no valid digest, or is neither plain nor gzip, xz, bzip2 or zstd",
-                        ret->list[i].index);
+            return fail(
+                why, ERR_UPSTREAM,
+                "'%.100s' has no valid checksum, or uses a compression other than gzip, xz, bzip2 or zstd",
+                ret->list[i].index);
     return OK;
 }
 

@@ -22,7 +22,7 @@ static enum err text_read(int fd, bool packed, struct buf *ret, struct why *why)
         e = archive_unpack(file.data, file.length, ret, why);
     buf_free(&file);
     if (!e && (!ret->length || strlen(ret->data) != ret->length || !utf8_valid(ret->data, ret->length)))
-        e = fail(why, ERR_BAD_REQUEST, "the list must be a text in UTF-8 that is not empty");
+        e = fail(why, ERR_BAD_REQUEST, "the list must be non-empty UTF-8 text");
     return e;
 }
 
@@ -76,7 +76,7 @@ static enum err list_inspect(struct upload *u, int fd, struct why *why)
 
     if (!deb_word(name))
         return fail(why, ERR_BAD_REQUEST,
-                    "'%.120s' is not a name such as Contents-amd64 or Translation-pt_BR", name);
+                    "invalid list name '%.120s'; use one such as Contents-amd64 or Translation-pt_BR", name);
     buf_init(&text, LIST_MOST);
     enum err e = text_read(fd, strchr(u->file_name, '.') != NULL, &text, why);
     if (!e && translation)

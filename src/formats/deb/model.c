@@ -86,8 +86,8 @@ static void uploads(struct rebuild *r, struct rebuild_upload *upload)
     /* Pantera 0.2.0 wrote no marks. A guess could move an untested package to a stable suite. */
     place = only_place(r);
     if (!place)
-        rebuild_note(r, "the suite of '%s' is unknown, so it is now in " UNKNOWN_PLACE "; upload it again",
-                     file);
+        rebuild_note(
+            r, "the suite of '%s' is unknown, so it was placed in " UNKNOWN_PLACE "; upload it again", file);
     place_add(r, upload, place ? place : UNKNOWN_PLACE);
 }
 

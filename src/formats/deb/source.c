@@ -33,7 +33,7 @@ static enum err archive_inspect(struct upload *u, int fd, struct why *why)
     (void)fd;
     if (!path)
         return fail(why, ERR_BAD_REQUEST,
-                    "'%.120s' is not the name of a source archive, such as demo_1.0.orig.tar.gz",
+                    "'%.120s' is not a valid source archive name; use one such as demo_1.0.orig.tar.gz",
                     u->file_name);
     upload_put(u, &(struct upload_file){ .path = path, .rule = FILE_REPLACE });
     release_add_file(&u->release, &u->arena, &(struct release_file){ .path = path, .size = u->file_size });
@@ -89,15 +89,17 @@ static enum err archives_adopt(struct upload *u, const char *lines, struct why *
         if (!deb_release_next(a, &at, &file) || strlen(file.digest) != 64 ||
             !hex_decode(file.digest, 64, digest) || deb_upload_kind(file.name) != &deb_source_archive ||
             !deb_incoming_path(a, file.name) || json_object_get(seen, file.name))
-            return fail(why, ERR_BAD_REQUEST,
-                        "Checksums-Sha256 must name each archive once as 'DIGEST SIZE NAME', not as '%.150s'",
-                        line);
+            return fail(
+                why, ERR_BAD_REQUEST,
+                "Checksums-Sha256 must list each archive once as 'DIGEST SIZE NAME', but contains '%.150s'",
+                line);
         if (json_object_size(seen) == ARCHIVES_MOST)
-            return fail(why, ERR_TOO_BIG, "a source package has at most %d archives", ARCHIVES_MOST);
+            return fail(why, ERR_TOO_BIG, "a source package can have at most %d archives", ARCHIVES_MOST);
         json_object_set_new(seen, file.name, json_true());
         upload_adopt(u, file.name, deb_incoming_path(a, file.name), file.size, digest);
     }
-    return json_object_size(seen) ? OK : fail(why, ERR_BAD_REQUEST, "Checksums-Sha256 names no archive");
+    return json_object_size(seen) ? OK
+                                  : fail(why, ERR_BAD_REQUEST, "Checksums-Sha256 does not list any archives");
 }
 
 static bool is_field(const char *field, const char *name)
@@ -115,7 +117,7 @@ static enum err field_add(struct upload *u, const char *field, const struct dsc 
     char hex[65];
 
     if (is_field(field, "Package") || is_field(field, "Directory"))
-        return fail(why, ERR_BAD_REQUEST, "the .dsc has a field '%.*s' that is for indexes",
+        return fail(why, ERR_BAD_REQUEST, "the .dsc contains the field '%.*s', which is reserved for indexes",
                     (int)(value - field) - 1, field);
     if (is_field(field, "Source") || is_field(field, "Checksums-Sha1") || is_field(field, "Checksums-Sha512"))
         return OK;
@@ -141,7 +143,7 @@ static enum err stanza_write(struct upload *u, const char *control, const struct
         e = field_add(u, arena_strndup(&u->arena, field, (size_t)(end - field)), dsc, ret, why);
     }
     if (!e && u->release.file_count == 1)
-        e = fail(why, ERR_BAD_REQUEST, "the .dsc has no field Checksums-Sha256");
+        e = fail(why, ERR_BAD_REQUEST, "the .dsc has no Checksums-Sha256 field");
     return e ? e : buf_printf(ret, "Directory: %s/%s\n\n", u->package, u->release.version);
 }
 
@@ -198,7 +200,7 @@ enum err deb_source_compare(struct upload *u, struct worker *w, const struct rep
         for (unsigned n = deb_files_with(u, w, repo, &file->digests, paths, PLACES_MOST); n-- > 0;)
             if (registry_allowed(w->registry, repo, paths[n], &reason))
                 return fail(why, ERR_FORBIDDEN,
-                            "upload %.80s first, because the stored copy is refused: %.120s", name,
+                            "upload %.80s first, because the stored copy cannot be used: %.120s", name,
                             reason.text);
     }
     return OK;
@@ -211,7 +213,7 @@ static enum err source_inspect(struct upload *u, int fd, struct why *why)
     buf_init(&text, DEB_CONTROL_MOST);
     enum err e = look_read(fd, &text, why);
     if (!e && text.length && strlen(text.data) != text.length)
-        e = fail(why, ERR_BAD_REQUEST, "the .dsc is not a text: it has NUL bytes");
+        e = fail(why, ERR_BAD_REQUEST, "the .dsc is not a text file: it contains NUL bytes");
     if (!e)
         e = deb_source_describe(u, text.length ? text.data : "", true, why);
     buf_free(&text);

@@ -107,16 +107,16 @@ static void field_read(struct arena *a, const char *line, const char *end, struc
     size_t n = strcspn(line, ":" BLANKS);
 
     if (!n || line[n] != ':') {
-        s->damage = "a line is neither a field nor indented";
+        s->damage = "a line is neither a field nor a continuation line";
         return;
     }
     if (deb_is_relation_field(line, n) && !deb_relations_valid(value_copy(a, line + n + 1, end)))
-        s->damage = "a relation to other packages is malformed";
+        s->damage = "a package relationship is malformed";
     for (unsigned i = 0; i < FIELDS; i++) {
         if (strncasecmp(line, field_names[i], n) != 0 || field_names[i][n])
             continue;
         if (s->values[i])
-            s->damage = "a field is there twice";
+            s->damage = "duplicate field";
         s->values[i] = value_copy(a, line + n + 1, end);
     }
 }
@@ -202,7 +202,7 @@ bool deb_stanza_next(struct arena *a, const char *index, const char **at, struct
         entry_describe(a, &s, ret);
     if (!ret->download_count) {
         *ret = (struct suite_entry){ .damage = arena_printf(
-                                         a, "%s: %.60s", s.damage ? s.damage : "no file is named",
+                                         a, "%s: %.60s", s.damage ? s.damage : "no file is listed",
                                          arena_strndup(a, begin, strcspn(begin, "\r\n"))) };
     } else if (*line != '\n') { /* the next member's first stanza must not continue this one */
         ret->text = arena_printf(a, "%.*s%s", (int)(line - begin), begin, line[-1] == '\n' ? "\n" : "\n\n");

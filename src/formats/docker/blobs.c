@@ -26,7 +26,7 @@ bool oci_is_push_probe(const struct oci_call *c, const struct repo *repo)
 
 static void unknown(struct oci_call *c)
 {
-    oci_fail(c->req, 404, "BLOB_UNKNOWN", "blob %.140s is not in '%.100s'", c->reference, c->name);
+    oci_fail(c->req, 404, "BLOB_UNKNOWN", "blob %.140s not found in '%.100s'", c->reference, c->name);
 }
 
 static void on_reused(bool is_gone, void *call)
@@ -51,7 +51,7 @@ void oci_blob(struct oci_call *c, const struct repo *repo)
         return;
     }
     if (!oci_digest_parse(c->reference, &digest)) {
-        oci_fail(req, 400, "DIGEST_INVALID", "'%.140s' is not a digest", c->reference);
+        oci_fail(req, 400, "DIGEST_INVALID", "'%.140s' is not a valid digest", c->reference);
         return;
     }
     http_set_header(req, "Docker-Content-Digest", c->reference);

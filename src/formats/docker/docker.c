@@ -158,7 +158,7 @@ static void refuse(struct http_request *req, const struct repo *repo, const stru
     else
         oci_fail(req, 403, "DENIED", "no permission to %s '%.100s/%.100s': %s '%s' on %s", words[action],
                  repo->name, image, roles_allow ? "this token does not allow" : "your roles don't grant",
-                 words[action], target == repo ? "it" : "the member that takes the group's uploads");
+                 words[action], target == repo ? "it" : "the member that receives the group's uploads");
 }
 
 const struct repo *oci_repo(struct oci_call *c)
@@ -218,7 +218,7 @@ static void call(struct http_request *req, const struct repo *repo, const char *
 
     if (what == OCI_NOTHING) {
         oci_fail(req, 404, "NAME_UNKNOWN",
-                 "'%.100s' is not a path of a registry; expected IMAGE/manifests/, IMAGE/blobs/, "
+                 "'%.100s' is not a valid registry path; expected IMAGE/manifests/, IMAGE/blobs/, "
                  "IMAGE/tags/list or IMAGE/referrers/",
                  path);
         return;
@@ -226,7 +226,8 @@ static void call(struct http_request *req, const struct repo *repo, const char *
     if (!oci_name_valid(c->image)) {
         oci_fail(req, what == OCI_UPLOADS || req->method & (HTTP_M_PUT | HTTP_M_POST) ? 400 : 404,
                  "NAME_INVALID",
-                 "'%.100s' is not an image's name: lower case letters, digits, '.', '_', '-' between them",
+                 "'%.100s' is not a valid image name; use lowercase letters and digits, separated by '.', "
+                 "'_' or '-'",
                  c->image);
         return;
     }
@@ -243,7 +244,7 @@ static void call(struct http_request *req, const struct repo *repo, const char *
     }
     if (repository_kind(target) != REPO_LOCAL && !(req->method & (HTTP_M_GET | HTTP_M_HEAD))) {
         http_set_header(req, "Allow", "GET, HEAD");
-        oci_fail(req, 405, "UNSUPPORTED", "'%.100s' is a %s: push to a hosted repository%s", repo->name,
+        oci_fail(req, 405, "UNSUPPORTED", "'%.100s' is a %s; push to a hosted repository%s", repo->name,
                  repository_kind(repo) == REPO_PROXY ? "proxy" : "group", format_upload_advice(repo));
         return;
     }
@@ -290,30 +291,30 @@ static void docker_root(struct http_request *req, const char *base, const char *
 static void docker_handle(struct http_request *req, const struct repo *repo, const char *path)
 {
     (void)repo;
-    oci_fail(req, 404, "NAME_UNKNOWN", "'%.100s': images are served below /v2/", path);
+    oci_fail(req, 404, "NAME_UNKNOWN", "'%.100s': images are served under /v2/", path);
 }
 
 static const struct repo_field docker_fields[] = {
     { "sparse-manifests", FIELD_SWITCH, IN_ALL, .since = V0_1, .standard = "false",
-      .help = "Accept manifests that refer to images which are not here" },
+      .help = "Accept manifests that refer to images missing from this repository" },
     { "protect_immutable_tags", FIELD_SWITCH, IN_LOCAL, .since = V0_6, .standard = "false",
-      .help = "Refuse to delete tags that the write policy makes immutable, and their images" },
+      .help = "Prevent the deletion of tags that the write policy makes immutable, and of their images" },
     { "advisories.refuse_from", FIELD_WORD, IN_LOCAL, .since = V0_5, .standard = "never",
       .words = "never low medium high critical",
-      .help = "Refuse promotions that contain a finding of this severity or a higher one" },
+      .help = "Reject promotions that contain a finding of this severity or higher" },
     { "advisories.refuse_unknown", FIELD_SWITCH, IN_LOCAL, .since = V0_5, .standard = "false",
-      .help = "Refuse promotions that contain a finding without a severity" },
+      .help = "Reject promotions that contain a finding of unknown severity" },
     { "advisories.only_fixed", FIELD_SWITCH, IN_LOCAL, .since = V0_5, .standard = "false",
-      .help = "Refuse a promotion only for findings that have a fix" },
+      .help = "Reject a promotion only for findings that have a fix" },
     { "advisories.refuse_unknown_contents", FIELD_SWITCH, IN_LOCAL, .since = V0_5, .standard = "false",
-      .help = "Refuse promotions that have neither an SBOM nor a scan" },
+      .help = "Reject promotions that have neither an SBOM nor a scan" },
     { "pulls.refuse_from", FIELD_WORD, IN_ALL, .since = V0_6, .standard = "never",
       .words = "never low medium high critical",
-      .help = "Refuse pulls of images that have a finding of this severity or a higher one" },
+      .help = "Reject pulls of images that have a finding of this severity or higher" },
     { "pulls.only_fixed", FIELD_SWITCH, IN_ALL, .since = V0_6, .standard = "false",
-      .help = "Refuse a pull only for findings that have a fix" },
+      .help = "Reject a pull only for findings that have a fix" },
     { "pulls.refuse_unscanned", FIELD_SWITCH, IN_ALL, .since = V0_6, .standard = "false",
-      .help = "Refuse pulls of images that have not been scanned" },
+      .help = "Reject pulls of images that have not been scanned" },
     { 0 },
 };
 
@@ -325,7 +326,7 @@ static enum err oci_importable(const struct repo *repo, const char *path, struct
 {
     (void)path;
     return fail(why, ERR_BAD_REQUEST,
-                "'%.100s' is a docker repository: images are not imported file by file; copy them with "
+                "'%.100s' is a docker repository, and images cannot be imported file by file; copy them with "
                 "skopeo, crane or oras (docs/formats/docker.md)",
                 repo->name);
 }

@@ -56,7 +56,7 @@ void oci_tags(struct oci_call *c, const struct repo *repo)
                       limit ? limit : 1, &entries, &count, &more);
     if (e && registry_list(registry, &req->arena, repo, c->image, NULL, 1, &entries, &count, &more)) {
         json_decref(tags);
-        oci_fail(req, 404, "NAME_UNKNOWN", "'%.100s' is not known", c->name);
+        oci_fail(req, 404, "NAME_UNKNOWN", "image '%.100s' not found", c->name);
         return;
     }
     for (unsigned i = 0; !e && i < count && i < limit; i++)

@@ -54,7 +54,7 @@ static enum err descriptor_digest(struct parse *p, const json_t *descriptor, con
     if (!json_is_object(descriptor) || !text)
         return fail(p->why, ERR_BAD_REQUEST, "%s has no digest", where);
     if (!oci_digest_parse(text, ret))
-        return fail(p->why, ERR_BAD_REQUEST, "%s: '%.80s' is not a digest", where, text);
+        return fail(p->why, ERR_BAD_REQUEST, "%s: '%.80s' is not a valid digest", where, text);
     return OK;
 }
 
@@ -93,7 +93,7 @@ static enum err add_child(struct parse *p, const json_t *descriptor)
 {
     const char *type = json_string_value(json_object_get(descriptor, "mediaType"));
     struct oci_reference r = { .manifest = true };
-    enum err e = descriptor_digest(p, descriptor, "a manifest of the index", &r.digest);
+    enum err e = descriptor_digest(p, descriptor, "a manifest in the index", &r.digest);
 
     /* Build caches put layers into an index. */
     r.either = !type || !(is_index(type) || is_image(type));
@@ -136,12 +136,14 @@ static enum err read_references(struct parse *p, const json_t *root)
 
     if (is_index(type)) {
         if (!children || config || json_object_get(root, "layers"))
-            return fail(p->why, ERR_BAD_REQUEST, "an index has manifests, and neither config nor layers");
+            return fail(p->why, ERR_BAD_REQUEST,
+                        "an index must have 'manifests', and cannot have 'config' or 'layers'");
         return read_list(p, children, true, "manifests");
     }
     if (is_image(type)) {
         if (!config || children)
-            return fail(p->why, ERR_BAD_REQUEST, "an image manifest has a config, and no manifests");
+            return fail(p->why, ERR_BAD_REQUEST,
+                        "an image manifest must have 'config', and cannot have 'manifests'");
         if ((e = add_blob(p, config, "config")))
             return e;
         note_config(p, config);
@@ -193,18 +195,19 @@ static enum err read_type(struct parse *p, const json_t *root, const char *conte
             sent = NULL;
     }
     if (says && sent && strcmp(says, sent) != 0)
-        return fail(p->why, ERR_BAD_REQUEST, "sent as '%.60s', but says that it is '%.60s'", sent, says);
+        return fail(p->why, ERR_BAD_REQUEST, "the Content-Type is '%.60s', but the mediaType is '%.60s'",
+                    sent, says);
     if (says && (!*says || strlen(says) > 100))
-        return fail(p->why, ERR_BAD_REQUEST, "mediaType has 1 to 100 characters");
+        return fail(p->why, ERR_BAD_REQUEST, "mediaType must be 1 to 100 characters long");
     p->m->media_type = sent ? sent : says ? arena_strdup(p->arena, says) : NULL;
     if (!p->m->media_type && json_object_get(root, "manifests"))
         p->m->media_type = TYPE_OCI_INDEX;
     if (!p->m->media_type && json_object_get(root, "config"))
         p->m->media_type = TYPE_OCI_MANIFEST;
     if (!p->m->media_type)
-        return fail(p->why, ERR_BAD_REQUEST, "its media type is not known: send Content-Type");
+        return fail(p->why, ERR_BAD_REQUEST, "the media type is unknown; send a Content-Type header");
     if (strncmp(p->m->media_type, "application/vnd.docker.distribution.manifest.v1", 47) == 0)
-        return fail(p->why, ERR_BAD_REQUEST, "schema 1 is not taken: push schema 2 or OCI");
+        return fail(p->why, ERR_BAD_REQUEST, "schema 1 is not supported; push a schema 2 or OCI manifest");
     return OK;
 }
 
@@ -296,7 +299,7 @@ enum err oci_manifest_parse(struct arena *a, const char *data, size_t size, cons
         return e;
     version = json_object_get(root, "schemaVersion");
     if ((is_index(ret->media_type) || is_image(ret->media_type)) && json_integer_value(version) != 2)
-        return fail(why, ERR_BAD_REQUEST, "schemaVersion is not 2");
+        return fail(why, ERR_BAD_REQUEST, "schemaVersion must be 2");
     if ((e = read_references(&p, root)))
         return e;
     subject = json_object_get(root, "subject");

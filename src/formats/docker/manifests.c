@@ -21,7 +21,7 @@ static void failed(struct http_request *req, enum err e, const struct why *why)
 
 static void unknown(struct oci_call *c)
 {
-    oci_fail(c->req, 404, "MANIFEST_UNKNOWN", "manifest %.140s is not in '%.100s'", c->reference, c->name);
+    oci_fail(c->req, 404, "MANIFEST_UNKNOWN", "manifest %.140s not found in '%.100s'", c->reference, c->name);
 }
 
 static bool digest_stat(struct oci_call *c, const struct repo *repo, const struct oci_digest *d,
@@ -128,7 +128,7 @@ static void manifest_get(struct oci_call *c, const struct repo *repo)
     bool by_digest = strchr(c->reference, ':') != NULL, found;
 
     if (by_digest && !oci_digest_parse(c->reference, &digest)) {
-        oci_fail(req, 400, "DIGEST_INVALID", "'%.140s' is not a digest", c->reference);
+        oci_fail(req, 400, "DIGEST_INVALID", "'%.140s' is not a valid digest", c->reference);
         return;
     }
     if (!by_digest && !oci_tag_valid(c->reference)) {
@@ -142,9 +142,8 @@ static void manifest_get(struct oci_call *c, const struct repo *repo)
                                               tag_path(&req->arena, c->image, c->reference), &why)) {
         failed(req, ERR_FORBIDDEN, &why);
     } else if (!acceptable(req, stat.content_type ? stat.content_type : "")) {
-        oci_fail(req, 404, "MANIFEST_UNKNOWN",
-                 "manifest %.140s is of type %.100s, which Accept does not name", c->reference,
-                 stat.content_type);
+        oci_fail(req, 404, "MANIFEST_UNKNOWN", "manifest %.140s has type %.100s, which is not in Accept",
+                 c->reference, stat.content_type);
     } else {
         c->digest = digest;
         oci_pull_check(c, repo, repo, &digest, manifest_send, c);

@@ -36,7 +36,7 @@ static void tag_identify(struct arena *a, const char *tag, struct file_identity 
     ret->version = tag;
     ret->kind = FILE_CHANGING;
     if (strcmp(tag, "latest") == 0)
-        ret->alias = "clients pull 'latest' if they name no tag";
+        ret->alias = "clients pull 'latest' when no tag is specified";
     else if (oci_tag_subject(a, tag, &subject))
         ret->belongs_to = manifest_path(a, ret->package, &subject);
 }

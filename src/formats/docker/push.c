@@ -68,9 +68,9 @@ static enum err reference_read(struct push *p, struct upload *u, struct why *why
     struct digest_values got;
 
     if (by_digest && !oci_digest_parse(p->reference, &p->digest))
-        return fail(why, ERR_DIGEST_MISMATCH, "'%.140s' is not a digest", p->reference);
+        return fail(why, ERR_DIGEST_MISMATCH, "'%.140s' is not a valid digest", p->reference);
     if (!by_digest && !oci_tag_valid(p->reference))
-        return fail(why, ERR_BAD_REQUEST, "'%.140s' is not a tag", p->reference);
+        return fail(why, ERR_BAD_REQUEST, "'%.140s' is not a valid tag", p->reference);
     struct digester *d = digester_new(DIGEST_SHA256 | p->digest.kind);
     digester_update(d, u->parts->data, u->parts->size);
     digester_final(d, &got);
@@ -78,8 +78,7 @@ static enum err reference_read(struct push *p, struct upload *u, struct why *why
     if (by_digest)
         return oci_digest_matches(&p->digest, &got)
                    ? tags_read(p, &u->arena, why)
-                   : fail(why, ERR_DIGEST_MISMATCH,
-                          "the manifest does not have the digest that it is pushed as");
+                   : fail(why, ERR_DIGEST_MISMATCH, "the manifest does not match the digest in the URL");
     p->digest = oci_digest_of(&got, DIGEST_SHA256);
     p->tags[p->tag_count++] = p->reference;
     return OK;
@@ -211,13 +210,13 @@ static void refuse(struct http_request *req, enum err e, const struct why *why)
              (why_cause(why) == CAUSE_PINNED || http_header(req, "x-pantera-artifact-origin")))
         oci_fail(req, 403, "DENIED", "%s", why_text(why, e));
     else if (e == ERR_TOO_BIG)
-        oci_fail(req, 413, "SIZE_INVALID", "a manifest has at most %zu bytes", MANIFEST_LIMIT);
+        oci_fail(req, 413, "SIZE_INVALID", "a manifest cannot exceed %zu bytes", MANIFEST_LIMIT);
     else if (e == ERR_CONFLICT && why_cause(why) == CAUSE_WRITE_ONCE)
         oci_fail(req, 403, "DENIED",
-                 "the tag exists, and the repository's write_policy is once; write_policy_except can free "
-                 "tags, such as cosign's sha256-*");
+                 "the tag already exists, and the repository's write_policy is once; add tags that must "
+                 "change, such as cosign's sha256-*, to write_policy_except");
     else if (e == ERR_CONFLICT && why_cause(why) == CAUSE_FILE_FINAL)
-        oci_fail(req, 403, "DENIED", "the tag exists, and you may not overwrite it");
+        oci_fail(req, 403, "DENIED", "the tag already exists, and you are not allowed to overwrite it");
     else if (e != ERR_NOT_FOUND || oci_repo(req->context))
         oci_fail_as(req, e, why, "MANIFEST_BLOB_UNKNOWN");
 }

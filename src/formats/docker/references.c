@@ -128,7 +128,7 @@ static enum err references_find(struct reference_check *c, const struct oci_mani
         if (path && ends_claims)
             upload_claim_part(u, path, CLAIM_END);
         if (!path && !is_sparse)
-            return fail(why, ERR_NOT_FOUND, "%s is not in '%.100s/%.100s'",
+            return fail(why, ERR_NOT_FOUND, "%s not found in '%.100s/%.100s'",
                         oci_digest_text(&u->arena, &m->references[i].digest), u->repo, u->package);
     }
     return OK;

@@ -115,7 +115,7 @@ void oci_referrers(struct oci_call *c, const struct repo *repo)
         return;
     }
     if (!oci_digest_parse(c->reference, &subject)) {
-        oci_fail(req, 400, "DIGEST_INVALID", "'%.140s' is not a digest", c->reference);
+        oci_fail(req, 400, "DIGEST_INVALID", "'%.140s' is not a valid digest", c->reference);
         return;
     }
     *r = (struct referring){ .call = c };

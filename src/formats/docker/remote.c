@@ -75,7 +75,8 @@ static void on_forgotten(struct http_request *req, enum err e, const struct why 
     struct why text;
 
     (void)e, (void)why;
-    blob_failed(req, fail(&text, ERR_NOT_FOUND, "this is a manifest, not a blob: ask for it as one"), &text);
+    blob_failed(req, fail(&text, ERR_NOT_FOUND, "this is a manifest, not a blob; request it as a manifest"),
+                &text);
 }
 
 static void blob_again(struct oci_call *c, const struct repo *repo);
@@ -268,7 +269,7 @@ static enum err compose_tags(const struct document_request *q, const struct docu
 
     for (unsigned i = 0; i < count; i++)
         if (!names_read(&names, &sources[i]))
-            return fail(why, ERR_UPSTREAM, "what '%.60s' gives is not a list of tags", sources[i].repo);
+            return fail(why, ERR_UPSTREAM, "'%.60s' returned an invalid tag list", sources[i].repo);
     json_t *out = json_array();
     if (names.count)
         qsort(names.list, names.count, sizeof *names.list, by_bytes);

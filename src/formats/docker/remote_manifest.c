@@ -83,7 +83,7 @@ static enum err read_manifest(const struct document_request *q, const struct doc
     struct why text;
 
     if (oci_manifest_read(q->arena, s->data, s->size, s->content_type, ret, &text))
-        return fail(why, ERR_UPSTREAM, "'%.100s' gave something that is no manifest", s->repo);
+        return fail(why, ERR_UPSTREAM, "'%.100s' returned an invalid manifest", s->repo);
     return OK;
 }
 
@@ -93,7 +93,7 @@ static enum err compose_manifest(const struct document_request *q, const struct 
                                  struct why *why)
 {
     const char *judged = variant_rest(q->variant), *digest;
-    enum err e = fail(why, ERR_AGAIN, "it has changed meanwhile; try again");
+    enum err e = fail(why, ERR_AGAIN, "the manifest changed during the request; try again");
     struct oci_manifest m;
 
     for (unsigned i = 0; i < count; i++) {
@@ -403,7 +403,7 @@ static void answer(struct ask *q)
     if (!repo)
         return;
     if (!member || !oci_digest_parse(q->digest, &c->digest)) {
-        oci_fail(c->req, 503, "UNAVAILABLE", "the group has changed meanwhile; try again");
+        oci_fail(c->req, 503, "UNAVAILABLE", "the group changed during the request; try again");
         return;
     }
     enum layers_verdict verdict =
@@ -621,7 +621,7 @@ void remote_manifest(struct oci_call *c, const struct repo *repo)
 
     if (!strchr(c->reference, ':') ? !oci_tag_valid(c->reference)
                                    : !oci_digest_parse(c->reference, &(struct oci_digest){ 0 })) {
-        oci_fail(c->req, 404, "MANIFEST_UNKNOWN", "'%.140s' is neither a tag nor a digest", c->reference);
+        oci_fail(c->req, 404, "MANIFEST_UNKNOWN", "'%.140s' is not a valid tag or digest", c->reference);
         return;
     }
     *q = (struct ask){ .call = c, .dates = "" };

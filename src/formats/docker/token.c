@@ -135,14 +135,16 @@ void oci_narrow(struct http_request *req, const char *name, enum oci_action acti
     static const char *const rights[] = {
         [OCI_PULL] = "read", [OCI_PUSH] = "write", [OCI_OVERWRITE] = "write", [OCI_DELETE] = "delete"
     };
-    const char *repository = needs_member ? "the member that takes the group's uploads" : "this repository";
+    const char *repository =
+        needs_member ? "the member that receives the group's uploads" : "this repository";
     const char *advice = "cannot list the catalog";
 
     if (name)
         advice = arena_printf(&req->arena, "needs '%s' on %s", rights[action], repository);
     challenge(req, scope_text(&req->arena, name, action), ",error=\"insufficient_scope\"");
     oci_fail(req, 401, "UNAUTHORIZED",
-             "this token's scope does not allow that; a token that is limited to repositories %s", advice);
+             "this token's scope does not allow the request; a token limited to specific repositories %s",
+             advice);
 }
 
 void oci_ping(struct http_request *req)

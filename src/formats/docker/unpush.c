@@ -309,7 +309,7 @@ void oci_manifest_delete(struct oci_call *c, const struct repo *repo)
     bool by_digest = oci_digest_parse(c->reference, &digest);
 
     if (!by_digest && strchr(c->reference, ':')) {
-        oci_fail(c->req, 400, "DIGEST_INVALID", "'%.140s' is not a digest", c->reference);
+        oci_fail(c->req, 400, "DIGEST_INVALID", "'%.140s' is not a valid digest", c->reference);
         return;
     }
     const char *path = by_digest ? manifest_path(a, c->image, &digest) : tag_path(a, c->image, c->reference);

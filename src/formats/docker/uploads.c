@@ -81,7 +81,7 @@ static void fail_order(struct oci_call *c, const char *id, int64_t size)
     oci_location(c, "blobs/uploads", id);
     http_set_header(c->req, "Docker-Upload-UUID", id);
     set_range(c->req, size);
-    oci_fail(c->req, 416, "BLOB_UPLOAD_INVALID", "the next chunk begins at %lld", (long long)size);
+    oci_fail(c->req, 416, "BLOB_UPLOAD_INVALID", "the next chunk must start at byte %lld", (long long)size);
 }
 
 /* --- POST without parameters: opens a session --- */
@@ -148,7 +148,7 @@ static void on_canceled(enum err e, const struct why *why, void *arg)
 
     (void)e, (void)why; /* if this failed, the session expires after a day */
     if (step_end(s))
-        oci_fail(c->req, 400, "DIGEST_INVALID", "the bytes do not have the digest that was announced");
+        oci_fail(c->req, 400, "DIGEST_INVALID", "the uploaded content does not match the digest");
 }
 
 /* The data is durable. If its digest is wrong, the session is canceled too. */
@@ -194,7 +194,7 @@ static void upload_at_once(struct oci_call *c, const struct repo *repo, const ch
     if (oci_digest_parse(digest, &d))
         stage_body(c->req, repo, -1, d.kind, NULL, on_posted, c);
     else
-        oci_fail(c->req, 400, "DIGEST_INVALID", "'%.140s' is not a digest", digest);
+        oci_fail(c->req, 400, "DIGEST_INVALID", "'%.140s' is not a valid digest", digest);
 }
 
 /* --- POST ?mount=&from= --- */
@@ -281,7 +281,7 @@ static void upload_mount(struct oci_call *c, const struct repo *repo, const char
     struct step *s;
 
     if (!oci_digest_parse(digest, &d)) {
-        oci_fail(req, 400, "DIGEST_INVALID", "'%.140s' is not a digest", digest);
+        oci_fail(req, 400, "DIGEST_INVALID", "'%.140s' is not a valid digest", digest);
         return;
     }
     from = query_get(&req->arena, req->query, "from");
@@ -328,7 +328,7 @@ static bool upload_find(struct oci_call *c, const struct repo *repo, struct sess
     if (!session_find(w->registry, &c->req->arena, repo, c->reference, ret) &&
         strcmp(ret->scope, c->image) == 0)
         return true;
-    oci_fail(c->req, 404, "BLOB_UPLOAD_UNKNOWN", "there is no upload '%.60s' into '%.100s'", c->reference,
+    oci_fail(c->req, 404, "BLOB_UPLOAD_UNKNOWN", "upload '%.60s' not found in '%.100s'", c->reference,
              c->name);
     return false;
 }
@@ -343,7 +343,7 @@ static bool chunk_in_order(struct oci_call *c, const struct session *session)
     if (!range)
         return true;
     if (!oci_range_parse(range, &first, &last)) {
-        oci_fail(c->req, 400, "BLOB_UPLOAD_INVALID", "Content-Range: '%.60s' is not understood", range);
+        oci_fail(c->req, 400, "BLOB_UPLOAD_INVALID", "invalid Content-Range '%.60s'", range);
         return false;
     }
     if (first != session->size) {
@@ -351,7 +351,7 @@ static bool chunk_in_order(struct oci_call *c, const struct session *session)
         return false;
     }
     if (c->req->content_length >= 0 && c->req->content_length != last - first + 1) {
-        oci_fail(c->req, 400, "SIZE_INVALID", "Content-Range and Content-Length differ");
+        oci_fail(c->req, 400, "SIZE_INVALID", "Content-Range does not match Content-Length");
         return false;
     }
     return true;
@@ -397,7 +397,7 @@ static void on_chunk(struct http_request *req, struct stage *stage, enum err e, 
     }
     if (repo->content_length_max > 0 && session.size + stage_size(stage) > repo->content_length_max) {
         step_end(s);
-        oci_fail(req, 413, "SIZE_INVALID", "the repository takes %lld bytes at most",
+        oci_fail(req, 413, "SIZE_INVALID", "the upload exceeds the repository's limit of %lld bytes",
                  (long long)repo->content_length_max);
         return;
     }

@@ -36,12 +36,12 @@ static void file_put(struct http_request *req, const struct repo *repo, const ch
     size_t n = strlen(path);
 
     if (n == 0 || path[n - 1] == '/') {
-        reply_fail_text(req, ERR_BAD_REQUEST, "a file's path can't be empty or end in '/'");
+        reply_fail_text(req, ERR_BAD_REQUEST, "a file path cannot be empty or end in '/'");
         return;
     }
     /* RFC 9110 §14.4: without this check, a part would replace the whole file. */
     if (http_header(req, "content-range")) {
-        reply_fail_text(req, ERR_BAD_REQUEST, "Content-Range is not understood");
+        reply_fail_text(req, ERR_BAD_REQUEST, "invalid Content-Range header");
         return;
     }
     /* curl --data-binary sends this type for every file. */
@@ -62,7 +62,7 @@ static void file_sign(struct http_request *req, const struct repo *repo, const c
 
     if (!put && (!method || strcmp(method, "GET") != 0)) {
         reply_fail_text(req, ERR_BAD_REQUEST,
-                        "POST only makes signed URLs: ?signed-url=GET or ?signed-url=PUT");
+                        "POST is only for creating signed URLs; add ?signed-url=GET or ?signed-url=PUT");
     } else if (lifetime < 1 || lifetime > SIGNED_URL_SECONDS || (seconds && *end)) {
         reply_fail_text(req, ERR_BAD_REQUEST, "seconds must be a number from 1 to %d", SIGNED_URL_SECONDS);
     } else if (put && (e = format_permit(req, repo, REPO_WRITE, &why))) {
@@ -130,13 +130,14 @@ static void file_handle(struct http_request *req, const struct repo *repo, const
 
 static const struct repo_field file_fields[] = {
     { "index_html", FIELD_SWITCH, IN_LOCAL, .since = V0_3, .standard = "false",
-      .help = "A folder that has an index.html serves it instead of a listing" },
+      .help = "Serve a folder's index.html, if it has one, instead of a listing" },
     { "expiring_paths", FIELD_LIST, IN_PROXY, .since = V0_4,
-      .help = "Files that change upstream and expire as indexes do, such as APKINDEX.tar.gz or PACKAGES*" },
+      .help =
+          "Files that change upstream and should expire like indexes, such as APKINDEX.tar.gz or PACKAGES*" },
     REVALIDATION_FIELD,
     { "site_urls", FIELD_WORD, IN_PROXY, .since = V0_6, .words = "forward ignore",
-      .help = "Whether queries and requests for folders reach upstream; default: forward, but ignore in "
-              "proxies from before 0.6.0" },
+      .help = "Whether query strings and folder requests are forwarded upstream; defaults to forward, or to "
+              "ignore for proxies created before 0.6.0" },
     { 0 },
 };
 

@@ -49,7 +49,7 @@ static void info_get(struct http_request *req, const struct repo *repo, const ch
     if (gem_name_valid(values[0]))
         registry_document(req, repo, &d, reply_fail);
     else
-        reply_fail_text(req, ERR_NOT_FOUND, "'%.80s' is not a gem's name", values[0]);
+        reply_fail_text(req, ERR_NOT_FOUND, "'%.80s' is not a valid gem name", values[0]);
 }
 
 /* A repository without gems has empty lists. */
@@ -162,7 +162,7 @@ static void file_send(struct http_request *req, const struct repo *repo, const c
     if (gem_name_valid(name.name))
         registry_file(req, repo, &want, reply_fail);
     else
-        reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' is not the name of a gem's file", file);
+        reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' is not a valid gem file name", file);
 }
 
 static void gem_get(struct http_request *req, const struct repo *repo, const char *const *values)
@@ -186,10 +186,11 @@ static void published(struct http_request *req, const struct upload *u)
 {
     const char *number = gem_number(&req->arena, u->release.version, u->release.variant);
 
-    say(req, arena_printf(&req->arena,
-                          u->already ? "%s (%s) exists with the same content; gems that were yanked stay so"
-                                     : "Successfully registered gem: %s (%s)",
-                          u->package, number));
+    say(req,
+        arena_printf(&req->arena,
+                     u->already ? "%s (%s) already exists with the same content; a yanked gem stays yanked"
+                                : "Successfully registered gem: %s (%s)",
+                     u->package, number));
 }
 
 const struct publish gem_publish = {
@@ -226,7 +227,8 @@ static void on_yank(struct http_request *req, char *data, size_t size, enum err 
     if (e || !repo)
         reply_fail(req, e ? e : ERR_NOT_FOUND, NULL);
     else if (!name || !version || !gem_name_valid(name))
-        reply_fail_text(req, ERR_BAD_REQUEST, "expected a form with gem_name, version and perhaps platform");
+        reply_fail_text(req, ERR_BAD_REQUEST,
+                        "expected a form with gem_name, version and optionally platform");
     else
         package_set_state(req, repo,
                           &(struct package_state){ .package = name,
@@ -252,8 +254,7 @@ static void owners(struct http_request *req, const struct repo *repo, const char
     (void)values;
     reply_fail_text(
         req, ERR_BAD_REQUEST,
-        "gems have no owners here: roles decide who may publish to '%s', and administrators change "
-        "roles",
+        "gem owners are not supported; roles control who can publish to '%s', so ask an administrator",
         repo->name);
 }
 
@@ -284,7 +285,7 @@ static void on_key_asked(struct http_request *req, char *data, size_t size, enum
 
     (void)arg;
     if (!colon) {
-        reply_fail_text(req, ERR_BAD_REQUEST, "send a name and a password with Basic authentication");
+        reply_fail_text(req, ERR_BAD_REQUEST, "send a user name and password with Basic authentication");
         return;
     }
     *colon = 0;

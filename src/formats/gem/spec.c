@@ -55,9 +55,8 @@ static enum err data_check(int fd, struct why *why)
     bool found = false;
     enum err e = archive_walk(fd, ARCHIVE_TAR, NULL, &(struct archive_visit){ data_find, NULL, &found }, why);
 
-    return e || found
-               ? e
-               : fail(why, ERR_BAD_REQUEST, "clients could not install this gem: it has no data.tar.gz");
+    return e || found ? e
+                      : fail(why, ERR_BAD_REQUEST, "clients cannot install this gem: it has no data.tar.gz");
 }
 
 /* {"requirements": [[">=", {"version": "1.0"}], ...]} as ">= 1.0&< 3". NULL: it is no requirement. */
@@ -117,13 +116,13 @@ static const char *need_text(struct arena *a, const char *what, const char *requ
 static enum err spec_check(const struct gem_spec *s, struct why *why)
 {
     if (!gem_name_valid(s->name))
-        return fail(why, ERR_BAD_REQUEST, "'%.80s' is not a gem's name: letters, digits, '.', '_' and '-'",
-                    s->name);
+        return fail(why, ERR_BAD_REQUEST,
+                    "'%.80s' is not a valid gem name; use letters, digits, '.', '_' and '-'", s->name);
     if (!gem_version_valid(s->version))
-        return fail(why, ERR_BAD_REQUEST, "'%.80s' is not a gem's version, such as 1.0.0 or 2.0.0.rc1",
-                    s->version);
+        return fail(why, ERR_BAD_REQUEST,
+                    "'%.80s' is not a valid gem version; use one such as 1.0.0 or 2.0.0.rc1", s->version);
     if (!gem_platform_valid(s->platform))
-        return fail(why, ERR_BAD_REQUEST, "'%.80s' is not a platform", s->platform);
+        return fail(why, ERR_BAD_REQUEST, "'%.80s' is not a valid platform", s->platform);
     return OK;
 }
 
@@ -173,7 +172,7 @@ enum err gem_inspect(struct upload *u, int fd, struct why *why)
     hex_encode(u->digests->sha256, 32, sum);
     u->release.entry = gem_info_line(a, gem_number(a, s.version, s.platform), &s, sum, u->released_ms);
     if (!u->release.entry)
-        return fail(why, ERR_BAD_REQUEST, "the gem has a dependency that is not valid");
+        return fail(why, ERR_BAD_REQUEST, "the gem has an invalid dependency");
     const char *file = arena_printf(a, "%s-%s", s.name, gem_number(a, s.version, s.platform));
     upload_name(u, arena_printf(a, "%s.gem", file), "application/octet-stream");
     buf_init(&packed, MIB(4));
@@ -243,7 +242,7 @@ enum err gem_info_parse(const struct document_source *s, const struct document_r
     if (e)
         return e;
     if (strncmp(text, "---\n", 4) != 0)
-        return fail(why, ERR_UPSTREAM, "what '%.60s' gives for '%.100s' is not an index of gems", s->repo,
+        return fail(why, ERR_UPSTREAM, "'%.60s' returned an invalid gem index for '%.100s'", s->repo,
                     q->package);
     for (char *line = text + 4; *line && !budget_spent(); line = end) {
         end = line + strcspn(line, "\n");

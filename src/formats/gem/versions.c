@@ -267,7 +267,7 @@ static enum err add_upstream(struct buf *ret, const struct document_source *s, s
     if (gem_is_classic(s))
         return gem_classic_versions(s, a, ret, why);
     if (body_of(s->data) == s->data)
-        return fail(why, ERR_UPSTREAM, "the /versions of '%.60s' is not a list of gems", s->repo);
+        return fail(why, ERR_UPSTREAM, "'%.60s' returned an invalid gem list for /versions", s->repo);
     (void)buf_puts(ret, body_of(s->data));
     return buf_puts(ret, ret->length && ret->data[ret->length - 1] != '\n' ? "\n" : "");
 }

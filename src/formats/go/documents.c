@@ -154,7 +154,7 @@ static enum err list_compose(const struct document_request *q, const struct docu
         unsigned found = lines_of(q, &sources[i], lines + n);
         char first = sources[i].data[strspn(sources[i].data, " \t\r\n")];
         if (!found && first && first != 'v')
-            return fail(why, ERR_UPSTREAM, "what '%.60s' gives as '%.120s' is not a list of versions",
+            return fail(why, ERR_UPSTREAM, "'%.60s' returned an invalid version list for '%.120s'",
                         sources[i].repo, q->path);
         n += found;
     }
@@ -236,7 +236,7 @@ static enum err info_compose(const struct document_request *q, const struct docu
         struct info info;
         struct policy_verdict_of v = { .allowed = true };
         if (!info_read(q->arena, &sources[i], &info))
-            return fail(why, ERR_UPSTREAM, "what '%.60s' gives as '%.120s' describes no version",
+            return fail(why, ERR_UPSTREAM, "'%.60s' returned invalid version information for '%.120s'",
                         sources[i].repo, q->path);
         if (sources[i].policy)
             v = policy_judge(sources[i].policy, info.version, info.released_ms, NULL);

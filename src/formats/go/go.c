@@ -75,7 +75,7 @@ static void go_delete(struct http_request *req, const struct repo *repo, const c
     bool tree = n && path[n - 1] == '/';
 
     if (!n)
-        reply_fail_text(req, ERR_BAD_REQUEST, "the whole repository can't be deleted this way");
+        reply_fail_text(req, ERR_BAD_REQUEST, "this request cannot delete the whole repository");
     else
         go_remove(req, repo, tree ? arena_strndup(&req->arena, path, n - 1) : path, tree, reply_changed);
 }
@@ -89,9 +89,9 @@ static enum err upload_check(struct arena *a, const char *path, struct go_path *
     if (e)
         return e;
     if (ret->kind == GO_LIST)
-        return fail(why, ERR_BAD_REQUEST, "'%.200s': lists are made here from the zip files", path);
+        return fail(why, ERR_BAD_REQUEST, "cannot upload '%.200s': version lists are generated", path);
     if (!is_version_file(ret))
-        return fail(why, ERR_BAD_REQUEST, "'%.200s' is not MODULE/@v/VERSION.zip, .mod or .info", path);
+        return fail(why, ERR_BAD_REQUEST, "'%.200s' must be MODULE/@v/VERSION.zip, .mod or .info", path);
     return go_module_check(ret->module, ret->version, why);
 }
 
@@ -151,7 +151,7 @@ static enum err go_validate(const struct response *r, struct why *why)
         return first && first != 'v' ? response_reject(r, "it is not a list of versions", why)
                                      : validate_file(r, why);
     if (text_has_suffix(r->path, ".mod") && first && first != '/' && !islower((unsigned char)first))
-        return response_reject(r, "it is not a go.mod", why);
+        return response_reject(r, "it is not a go.mod file", why);
     return validate_json_format(r, why);
 }
 

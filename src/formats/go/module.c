@@ -93,7 +93,7 @@ enum err go_path_parse(struct arena *a, const char *path, struct go_path *ret, s
         ret->version = go_unescape(a, arena_strndup(a, at + 4, stem));
     }
     if (!ret->module || (stem && !ret->version))
-        return fail(why, ERR_NOT_FOUND, "'%.200s' is not escaped: upper case is written '!x'", path);
+        return fail(why, ERR_NOT_FOUND, "'%.200s' is not escaped correctly: write X as '!x'", path);
     return OK;
 }
 
@@ -125,7 +125,7 @@ static bool character_good(const char *c, size_t length, bool file)
 static enum err element_check(const char *element, size_t length, bool file, struct why *why)
 {
     if (!length || strspn(element, ".") >= length)
-        return fail(why, ERR_BAD_REQUEST, "an empty or dotted path element");
+        return fail(why, ERR_BAD_REQUEST, "a path element is empty or consists only of dots");
     if ((*element == '.' && !file) || element[length - 1] == '.')
         return fail(why, ERR_BAD_REQUEST, "a path element begins or ends with a dot");
     if (reserved_on_windows(element, length))
@@ -133,8 +133,7 @@ static enum err element_check(const char *element, size_t length, bool file, str
     for (size_t i = 0, n; i < length; i += n) {
         n = utf8_sequence(element + i, length - i);
         if (!n || !character_good(element + i, n, file))
-            return fail(why, ERR_BAD_REQUEST, "a character that is not allowed in '%.*s'", (int)length,
-                        element);
+            return fail(why, ERR_BAD_REQUEST, "invalid character in '%.*s'", (int)length, element);
     }
     return OK;
 }
@@ -142,7 +141,7 @@ static enum err element_check(const char *element, size_t length, bool file, str
 static enum err path_check(const char *path, bool file, struct why *why)
 {
     if (!file && strstr(path, ".."))
-        return fail(why, ERR_BAD_REQUEST, "two dots in a row");
+        return fail(why, ERR_BAD_REQUEST, "a path element contains two dots in a row");
     for (;;) {
         size_t n = strcspn(path, "/");
         enum err e = element_check(path, n, file, why);
@@ -194,9 +193,9 @@ enum err go_module_check(const char *module, const char *version, struct why *wh
         return e;
     if (!memchr(module, '.', first) || *module == '-' ||
         strcspn(module, "ABCDEFGHIJKLMNOPQRSTUVWXYZ_~") < first)
-        return fail(why, ERR_BAD_REQUEST, "'%.200s': a module's path begins with a host's name", module);
+        return fail(why, ERR_BAD_REQUEST, "'%.200s': a module path must start with a host name", module);
     if (!split_major(module, major))
-        return fail(why, ERR_BAD_REQUEST, "'%.200s' ends in a major version that can't be", module);
+        return fail(why, ERR_BAD_REQUEST, "'%.200s' has an invalid major version suffix", module);
     if (!go_version_parse(version, &v))
         return fail(why, ERR_BAD_REQUEST, "'%.100s' is not a canonical version", version);
     snprintf(own, sizeof own, "v%lu", v.number[0]);
@@ -205,7 +204,8 @@ enum err go_module_check(const char *module, const char *version, struct why *wh
     if (strcmp(major, "v1") == 0 && strncmp(version, "v0.0.0-", 7) == 0 &&
         strncmp(module, "gopkg.in/", 9) == 0)
         return OK; /* pseudo-versions made by old go commands */
-    return fail(why, ERR_BAD_REQUEST, "version %.100s is not of a module '%.200s'", version, module);
+    return fail(why, ERR_BAD_REQUEST, "version %.100s does not match the module path '%.200s'", version,
+                module);
 }
 
 enum err go_path_judge(const struct go_path *p, struct why *why)
@@ -215,7 +215,7 @@ enum err go_path_judge(const struct go_path *p, struct why *why)
     if (path_check(p->module, false, &detail) ||
         (p->version && element_check(p->version, strlen(p->version), true, &detail)) ||
         (p->version && strchr(p->version, '!')))
-        return fail(why, ERR_NOT_FOUND, "'%.200s' can't be a module, or its version", p->module);
+        return fail(why, ERR_NOT_FOUND, "invalid module path or version for '%.200s'", p->module);
     return OK;
 }
 

@@ -65,8 +65,8 @@ static enum err file_begin(struct packer *p, const struct archive_member *m, str
         return e;
     p->bytes += m->size;
     if (p->bytes > (int64_t)GO_ZIP_BYTES)
-        return fail(why, ERR_TOO_BIG, "with '%.150s', the module exceeds Go's limit of %zu MiB", m->path,
-                    GO_ZIP_BYTES / MIB(1));
+        return fail(why, ERR_TOO_BIG, "adding '%.150s' makes the module exceed Go's limit of %zu MiB",
+                    m->path, GO_ZIP_BYTES / MIB(1));
     const char *path = arena_printf(p->arena, "%s%s", p->prefix, m->path);
     p->files = arena_grow(p->arena, p->files, p->file_count, sizeof *p->files);
     p->files[p->file_count++] = (struct hashed_file){ .path = path };
@@ -153,7 +153,8 @@ static enum err module_choose(struct arena *a, const struct go_source *source, c
         *ret = go_mod_module(a, source->mod);
     if (!*ret)
         return fail(why, ERR_BAD_REQUEST,
-                    "no go.mod names the module: give the module's folder, or its path with --module");
+                    "no go.mod declares the module path; specify the module's folder, or pass the path with "
+                    "--module");
     return go_module_check(*ret, source->version, why);
 }
 
@@ -189,7 +190,7 @@ enum err go_version_facts(struct arena *a, const char *version, struct go_versio
     struct go_version parsed;
 
     if (!go_version_parse(version, &parsed))
-        return fail(why, ERR_BAD_REQUEST, "'%.100s' is not a version of a Go module, such as v1.2.0",
+        return fail(why, ERR_BAD_REQUEST, "'%.100s' is not a valid Go module version; use one such as v1.2.0",
                     version);
     *ret = (struct go_version_facts){ .tag = arena_strndup(a, version, strcspn(version, "+")) };
     if (go_version_is_pseudo(version))

@@ -60,7 +60,8 @@ static void rows_found(struct rows *r, const struct repo *repo)
     struct why why = { "" };
 
     if (!r->best)
-        rows_end(r, fail(&why, ERR_NOT_FOUND, "no versions of '%.200s' here", r->path.module), &why, NULL, 0);
+        rows_end(r, fail(&why, ERR_NOT_FOUND, "no versions found for '%.200s'", r->path.module), &why, NULL,
+                 0);
     else if (r->path.kind == GO_LIST)
         give_list(r);
     else

@@ -101,7 +101,7 @@ static enum err crlf_mod_compare(struct upload *u, struct worker *w, const struc
         memcmp(stored.digests.sha256, facts->lf_mod_sha256, sizeof facts->lf_mod_sha256) == 0)
         return OK;
     return fail_because(why, ERR_CONFLICT, CAUSE_FILE_FINAL,
-                        "%.150s already exists with other content, and a release never changes",
+                        "%.150s already exists with different content, and releases are immutable",
                         path_file_name(path));
 }
 
@@ -141,7 +141,8 @@ static enum err info_inspect(struct upload *u, int fd, struct why *why)
                 (!time || (date && strlen(date) >= 20 && date[4] == '-' && date[10] == 'T'));
     json_decref(info);
     if (!good)
-        return fail(why, ERR_BAD_REQUEST, "not JSON with the Version %.100s (and a Time)",
+        return fail(why, ERR_BAD_REQUEST,
+                    "the .info file must be JSON with the Version %.100s and, optionally, a valid Time",
                     u->release.version);
     text_put(u, ".info", "application/json", text, FILE_REPLACE);
     return OK;

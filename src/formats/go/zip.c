@@ -57,7 +57,7 @@ static enum err names_add(struct zip *z, const char *path, bool folder)
     name_add(z, path, folder);
     z->last = path;
     return z->count > NAMES_MOST
-               ? fail(z->why, ERR_TOO_BIG, "the zip file has more than %d names", NAMES_MOST)
+               ? fail(z->why, ERR_TOO_BIG, "the zip file has more than %d entries", NAMES_MOST)
                : OK;
 }
 
@@ -70,7 +70,7 @@ static enum err member_check(struct zip *z, const struct archive_member *m, cons
     enum err e;
 
     if (strncmp(m->path, z->prefix, n) != 0)
-        return fail(z->why, ERR_BAD_REQUEST, "'%.150s' is not below '%.150s'", m->path, z->prefix);
+        return fail(z->why, ERR_BAD_REQUEST, "'%.150s' is not inside '%.150s'", m->path, z->prefix);
     *ret_name = name = arena_strdup(&z->arena, m->path + n);
     z->has_folders = z->has_folders || folder;
     if (folder && *name)
@@ -78,17 +78,18 @@ static enum err member_check(struct zip *z, const struct archive_member *m, cons
     if (!*name)
         return OK;
     if (!folder && !m->file)
-        return fail(z->why, ERR_BAD_REQUEST, "'%.150s' is no regular file", name);
+        return fail(z->why, ERR_BAD_REQUEST, "'%.150s' is not a regular file", name);
     if ((e = go_file_check(name, z->why)) || (e = names_add(z, name, folder)))
         return e;
     base = path_file_name(name);
     if (!folder && strcasecmp(base, "go.mod") == 0 && strcmp(name, "go.mod") != 0)
-        return fail(z->why, ERR_BAD_REQUEST, "'%.150s': go.mod stands at the top only, in lower case", name);
+        return fail(z->why, ERR_BAD_REQUEST,
+                    "'%.150s': go.mod must be in the module root, with a lowercase name", name);
     z->bytes += folder || m->size < 0 ? 0 : m->size;
     if (z->bytes > (int64_t)GO_ZIP_BYTES)
-        return fail(z->why, ERR_TOO_BIG, "more than %zu bytes unpacked", GO_ZIP_BYTES);
+        return fail(z->why, ERR_TOO_BIG, "the unpacked module exceeds %zu bytes", GO_ZIP_BYTES);
     if ((strcmp(name, "go.mod") == 0 || strcmp(name, "LICENSE") == 0) && m->size > (int64_t)GO_MOD_BYTES)
-        return fail(z->why, ERR_TOO_BIG, "'%s' has more than %zu bytes", name, GO_MOD_BYTES);
+        return fail(z->why, ERR_TOO_BIG, "'%s' is larger than %zu bytes", name, GO_MOD_BYTES);
     return OK;
 }
 
@@ -134,10 +135,10 @@ static enum err collisions_check(struct zip *z)
         if (strcmp(a->folded, b->folded) != 0)
             continue;
         if (strcmp(a->path, b->path) == 0 && a->folder != b->folder)
-            return fail(z->why, ERR_BAD_REQUEST, "'%.150s' is a file and a folder", a->path);
+            return fail(z->why, ERR_BAD_REQUEST, "'%.150s' is both a file and a folder", a->path);
         if (!a->folder || strcmp(a->path, b->path) != 0)
-            return fail(z->why, ERR_BAD_REQUEST, "'%.120s' and '%.120s' are the same name on some systems",
-                        a->path, b->path);
+            return fail(z->why, ERR_BAD_REQUEST,
+                        "'%.120s' and '%.120s' collide on case-insensitive file systems", a->path, b->path);
     }
     return OK;
 }
@@ -151,7 +152,8 @@ static enum err mod_check(struct zip *z, const char *version)
         return buf_printf(z->mod, "module %s\n", z->module);
     }
     if (strstr(version, "+incompatible"))
-        return fail(z->why, ERR_BAD_REQUEST, "a module with a go.mod has no +incompatible versions");
+        return fail(z->why, ERR_BAD_REQUEST,
+                    "a module with a go.mod file cannot have +incompatible versions");
     said = strlen(z->mod->data) == z->mod->length ? go_mod_module(&z->arena, z->mod->data) : NULL;
     if (!said)
         return fail(z->why, ERR_BAD_REQUEST, "go.mod needs a line such as 'module %.150s'", z->module);

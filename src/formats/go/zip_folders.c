@@ -82,7 +82,7 @@ enum err go_zip_without_folders(int fd, size_t size, const char *mod, struct are
     *ret_size = zip ? folders_drop(a, zip, size, go_mod_minor_version(mod)) : 0;
     if (!*ret_size)
         return fail(why, ERR_BAD_REQUEST,
-                    "entries for folders would give this large module a wrong checksum: remove them with zip "
+                    "directory entries would give this large module the wrong checksum; remove them with zip "
                     "-d module.zip '*/'");
     return OK;
 }

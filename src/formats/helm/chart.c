@@ -287,12 +287,12 @@ static enum err chart_check(const json_t *entry, struct why *why)
     const char *version = json_string_value(json_object_get(entry, "version"));
 
     if (!name || !helm_name_good(name))
-        return fail(why, ERR_BAD_REQUEST, "Chart.yaml: '%.100s' can't be a chart's name", name ? name : "");
+        return fail(why, ERR_BAD_REQUEST, "Chart.yaml: '%.100s' is not a valid chart name", name ? name : "");
     if (!version || !helm_version_good(version))
         return fail(why, ERR_BAD_REQUEST, "Chart.yaml: '%.100s' is not a semantic version",
                     version ? version : "");
     if (!json_object_get(entry, "apiVersion"))
-        return fail(why, ERR_BAD_REQUEST, "Chart.yaml: no apiVersion");
+        return fail(why, ERR_BAD_REQUEST, "Chart.yaml: apiVersion is missing");
     return OK;
 }
 

@@ -106,7 +106,7 @@ static enum err chart_locate(const struct document_source *index, const struct f
         return helm_oci_locate(index, want, a, ret, why);
     if (!helm_file_read(a, want->path, &name, &version) ||
         !helm_places_find(index->data, index->size, a, name, version, &place))
-        return fail(why, ERR_NOT_FOUND, "'%.200s' is not in upstream's index", want->path);
+        return fail(why, ERR_NOT_FOUND, "'%.200s' is not in the upstream index", want->path);
     ret->entry = want->version ? place.line : NULL;
     if ((ret->next = helm_oci_index(a, index->url, place.url, name, version))) {
         ret->released_ms = place.released_ms;

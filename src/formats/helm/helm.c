@@ -110,7 +110,8 @@ static void helm_put(struct http_request *req, const struct repo *repo, const ch
     if (chart || prov)
         package_publish(req, repo, path, chart || form ? &helm_chart : &helm_provenance);
     else
-        reply_fail_text(req, ERR_BAD_REQUEST, "a chart is put to NAME-VERSION.tgz or posted to api/charts");
+        reply_fail_text(req, ERR_BAD_REQUEST,
+                        "upload a chart with PUT to NAME-VERSION.tgz, or with POST to api/charts");
 }
 
 static enum err helm_importable(const struct repo *repo, const char *path, struct why *why)
@@ -118,8 +119,8 @@ static enum err helm_importable(const struct repo *repo, const char *path, struc
     if (*path != '.' && (text_has_suffix(path, ".tgz") || text_has_suffix(path, ".tgz.prov")))
         return OK;
     return fail(why, ERR_BAD_REQUEST,
-                "'%.200s' is neither a chart (.tgz) nor a chart's provenance (.tgz.prov); "
-                "index.yaml is made here from the charts",
+                "'%.200s' is not a chart (.tgz) or a provenance file (.tgz.prov); index.yaml is generated "
+                "from the charts",
                 path);
 }
 
@@ -144,7 +145,8 @@ static void helm_delete(struct http_request *req, const struct repo *repo, const
     else if (chart && *chart && *chart != '/')
         helm_charts_delete(req, repo, chart);
     else if (*path == '.' || n == 0 || path[n - 1] == '/')
-        reply_fail_text(req, ERR_BAD_REQUEST, "what is deleted is charts/NAME/VERSION or charts/NAME");
+        reply_fail_text(req, ERR_BAD_REQUEST,
+                        "to delete a chart, use the path charts/NAME/VERSION or charts/NAME");
     else
         package_remove(req, repo, path, false, reply_changed);
 }
@@ -165,7 +167,7 @@ static void helm_handle(struct http_request *req, const struct repo *repo, const
 
 static const struct repo_field helm_fields[] = {
     { "redeploy", FIELD_WORD, IN_LOCAL, .since = V0_1, .standard = "deny", .words = "allow deny",
-      .help = "Whether another chart may replace a version" },
+      .help = "Whether an existing chart version can be overwritten" },
     { 0 },
 };
 
@@ -187,7 +189,7 @@ static enum err helm_validate(const struct response *r, struct why *why)
     if (r->text_size < r->body.size) /* A `prepared` kind has fetched an evicted copy again. */
         return validate_text(r, why);
     if (helm_index_read(r->text, r->text_size, &index, why) != OK)
-        return response_reject(r, "it is not an index of charts", why);
+        return response_reject(r, "it is not a chart index", why);
     json_decref(index);
     return OK;
 }

@@ -39,7 +39,7 @@ static enum err chart_read(struct upload *u, int fd, struct contents *ret, struc
     buf_init(&text, CHART_YAML_BYTES);
     enum err e = archive_find(fd, ARCHIVE_TAR, &limits, archive_is_below, (char *)"Chart.yaml", &text, why);
     if (e == ERR_NOT_FOUND)
-        e = fail(why, ERR_BAD_REQUEST, "no Chart.yaml in it");
+        e = fail(why, ERR_BAD_REQUEST, "the archive has no Chart.yaml");
     if (!e) /* Imports and rebuilds keep the larger charts that a registry has accepted before. */
         e = archive_check_whole(fd, ARCHIVE_TAR, u->imported ? NULL : &limits, why);
     if (!e)
@@ -68,9 +68,9 @@ static enum err prov_read(struct upload *u, const char *prov, struct contents *r
     const char *file = helm_prov_file(&u->arena, prov, strlen(prov), &ret->sha256);
 
     if (!file)
-        return fail(why, ERR_BAD_REQUEST, "the provenance names no file");
+        return fail(why, ERR_BAD_REQUEST, "the provenance file does not list a chart");
     if (ret->chart && strcmp(ret->chart + strlen("charts/"), file) != 0)
-        return fail(why, ERR_BAD_REQUEST, "the provenance is of '%.100s'", file);
+        return fail(why, ERR_BAD_REQUEST, "the provenance file is for a different chart, '%.100s'", file);
     if (!ret->chart && !helm_file_read(&u->arena, file, &u->package, &u->release.version))
         u->package = u->release.version = NULL;
     ret->chart = arena_printf(&u->arena, "charts/%s", file);
@@ -92,7 +92,9 @@ static enum err inspect(struct upload *u, int fd, struct why *why)
     prov = prov ? prov : upload_text(u, "");
     if (!e && prov && *prov)
         e = prov_read(u, prov, c, why);
-    return e || c->chart ? e : fail(why, ERR_BAD_REQUEST, "neither a chart nor a provenance came");
+    return e || c->chart
+               ? e
+               : fail(why, ERR_BAD_REQUEST, "the upload contains neither a chart nor a provenance file");
 }
 
 static void from_inspect(struct parcel *p, struct upload *u)
@@ -138,10 +140,13 @@ static enum err prov_compare(struct upload *u, struct worker *w, const struct re
     else if (registry_stat(w->registry, &u->arena, repo, c->chart, &stat))
         return u->imported
                    ? OK
-                   : fail(why, ERR_NOT_FOUND, "a provenance of '%.100s', which is not there", c->chart);
+                   : fail(why, ERR_NOT_FOUND,
+                          "the provenance file is for '%.100s', which was not found; upload the chart first",
+                          c->chart);
     hex_encode(stat.digests.sha256, 32, hex);
     return strcmp(hex, c->sha256) != 0
-               ? fail(why, ERR_BAD_REQUEST, "the provenance is of other bytes of '%.100s'", c->chart)
+               ? fail(why, ERR_BAD_REQUEST, "the digest in the provenance file does not match '%.100s'",
+                      c->chart)
                : OK;
 }
 
@@ -236,7 +241,7 @@ static void on_deleted(struct http_request *req, enum err e, const struct why *w
     struct why text;
 
     if (e == ERR_NOT_FOUND)
-        reply_fail(req, e, (fail(&text, e, "no such chart here"), &text));
+        reply_fail(req, e, (fail(&text, e, "chart not found"), &text));
     else if (e)
         reply_fail(req, e, why);
     else
@@ -298,7 +303,7 @@ static enum err charts_compose(const struct document_request *q, const struct do
         found = helm_index_find(index, name, slash + 1);
     else if (*name)
         found = json_object_get(found, name);
-    e = found ? json_write(ret, found, 0) : fail(why, ERR_NOT_FOUND, "no chart '%.200s' here", q->variant);
+    e = found ? json_write(ret, found, 0) : fail(why, ERR_NOT_FOUND, "chart '%.200s' not found", q->variant);
     answer->content_type = "application/json";
     json_decref(index);
     return e;

@@ -27,7 +27,7 @@ enum err helm_index_read(const char *data, size_t size, json_t **ret, struct why
         if (json_is_object(index) && json_is_null(json_object_get(index, "entries")))
             json_object_set_new(index, "entries", json_object());
         else
-            e = fail(why, ERR_UPSTREAM, "not an index of charts");
+            e = fail(why, ERR_UPSTREAM, "not a valid chart index");
     }
     if (e) {
         json_decref(index);

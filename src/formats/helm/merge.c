@@ -40,7 +40,7 @@ static enum err lines_compose(const struct document_request *q, const struct doc
     size_t i;
 
     if (helm_index_read(sources->data, sources->size, &index, &cause) != OK)
-        return fail(why, ERR_UPSTREAM, "what '%.60s' gives is no index of charts that this node can read: %s",
+        return fail(why, ERR_UPSTREAM, "'%.60s' returned a chart index that this node cannot read: %s",
                     sources->repo, cause.text);
     (void)buf_puts(ret, "");
     json_object_foreach (json_object_get(index, "entries"), name, list) {

@@ -91,7 +91,6 @@ enum err helm_oci_locate(const struct document_source *manifest, const struct fi
     json_decref(root);
     return ret->url ? OK
                     : fail(why, prov ? ERR_NOT_FOUND : ERR_UPSTREAM,
-                           "the image that upstream's index "
-                           "names for '%.150s' has no such layer",
+                           "the image that the upstream index lists for '%.150s' does not have this layer",
                            want->path);
 }

@@ -100,7 +100,7 @@ static struct document document_of(struct http_request *req, const struct docume
 static bool name_check(struct http_request *req, const char *name)
 {
     if (!hexpm_name_valid(name))
-        reply_fail_text(req, ERR_NOT_FOUND, "'%.80s' is not the name of a package", name);
+        reply_fail_text(req, ERR_NOT_FOUND, "'%.80s' is not a valid package name", name);
     return hexpm_name_valid(name);
 }
 
@@ -164,7 +164,7 @@ static void file_get(struct http_request *req, const struct repo *repo, const ch
     const char *name = arena_strndup(a, file, n);
 
     if (n + 1 + tail >= length || strcmp(file + length - tail, suffix) != 0 || !hexpm_name_valid(name)) {
-        reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' is not the name of a package's file", file);
+        reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' is not a valid package file name", file);
         return;
     }
     const char *version = arena_strndup(a, file + n + 1, length - tail - n - 1);
@@ -239,7 +239,7 @@ static enum err docs_inspect(struct upload *u, int fd, struct why *why)
 
     (void)fd;
     if (!hexpm_name_valid(name) || !semver_valid(slash + 1))
-        return fail(why, ERR_NOT_FOUND, "'%.150s' is not a package and its version", u->path);
+        return fail(why, ERR_NOT_FOUND, "'%.150s' is not a valid package name and version", u->path);
     u->package = name;
     u->release.version = slash + 1;
     u->release.key = semver_key(&u->arena, slash + 1);
@@ -420,10 +420,10 @@ static void hexpm_handle(struct http_request *req, const struct repo *repo, cons
 }
 
 static const struct repo_field hexpm_fields[] = {
-    { "repository", FIELD_TEXT, IN_ALL, .since = V0_2,
-      .help = "The name by which clients know the repository" },
+    { "repository", FIELD_TEXT, IN_ALL, .since = V0_2, .help = "The repository name that clients use" },
     { "upstream_signature", FIELD_SWITCH, IN_PROXY, .since = V0_2, .standard = "false",
-      .help = "Pass on what upstream has signed; clients keep upstream's key" },
+      .help =
+          "Serve the upstream's signed indexes unchanged, so that clients keep using the upstream's key" },
     { 0 },
 };
 
@@ -433,8 +433,7 @@ static enum err hexpm_check(const json_t *config, struct why *why)
 
     if (!name || name_valid(name))
         return OK;
-    return fail_input(why, "repository",
-                      "'repository' must be the name by which clients know the repository");
+    return fail_input(why, "repository", "'repository' must be the repository name that clients use");
 }
 
 static void hexpm_import(struct imported *m)

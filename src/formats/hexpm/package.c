@@ -101,7 +101,7 @@ static enum err checksum_check(int fd, const struct buf *version, const struct b
     memcpy(ret, sum.sha256, 32);
     if (!e && (text.length != 64 || !hex_decode(text.data, 64, told) || memcmp(told, ret, 32) != 0))
         e = fail(why, ERR_BAD_REQUEST,
-                 "the package is damaged: its files do not have the digest in CHECKSUM");
+                 "the package is damaged: its files do not match the digest in CHECKSUM");
     buf_free(&text);
     return e;
 }
@@ -115,7 +115,7 @@ static enum err metadata_read(struct upload *u, int fd, const json_t **ret, unsi
     buf_init(&metadata, MIB(1));
     enum err e = member_read(fd, "VERSION", &version, why);
     if (!e && strcmp(version.data ? version.data : "", "3") != 0)
-        e = fail(why, ERR_BAD_REQUEST, "only packages of version 3 are supported");
+        e = fail(why, ERR_BAD_REQUEST, "only version 3 of the package format is supported");
     if (!e)
         e = member_read(fd, "metadata.config", &metadata, why);
     if (!e)
@@ -123,7 +123,7 @@ static enum err metadata_read(struct upload *u, int fd, const json_t **ret, unsi
     *ret = e ? NULL : json_in(&u->arena, terms_read(metadata.data ? metadata.data : ""));
     buf_free(&version);
     buf_free(&metadata);
-    return e || *ret ? e : fail(why, ERR_BAD_REQUEST, "metadata.config is not a list of Erlang's terms");
+    return e || *ret ? e : fail(why, ERR_BAD_REQUEST, "metadata.config is not a list of Erlang terms");
 }
 
 /* --- the message Release (registry/package.proto) --- */
@@ -196,10 +196,11 @@ enum err hexpm_inspect(struct upload *u, int fd, struct why *why)
     const char *name = text_of(metadata, "name"), *version = text_of(metadata, "version");
     if (!hexpm_name_valid(name))
         return fail(why, ERR_BAD_REQUEST,
-                    "'%.80s' is not a package's name: a small letter, then small letters, digits and '_'",
+                    "'%.80s' is not a valid package name; start with a lowercase letter, and use lowercase "
+                    "letters, digits and '_'",
                     name);
     if (!semver_valid(version))
-        return fail(why, ERR_BAD_REQUEST, "'%.80s' is not a version (semver 2.0.0)", version);
+        return fail(why, ERR_BAD_REQUEST, "'%.80s' is not a valid version (semver 2.0.0)", version);
     u->package = name;
     u->release.version = version;
     u->release.key = semver_key(&u->arena, version);
@@ -207,8 +208,8 @@ enum err hexpm_inspect(struct upload *u, int fd, struct why *why)
     u->release.entry = release_message(u, metadata, inner);
     if (!u->release.entry)
         return fail(why, ERR_BAD_REQUEST,
-                    "the package has a dependency that is not valid: it needs a package's name and a "
-                    "requirement such as \"~> 1.2\" or \">= 1.2.0 and < 1.5.0\"");
+                    "the package has an invalid dependency; each one needs a package name and a requirement "
+                    "such as \"~> 1.2\" or \">= 1.2.0 and < 1.5.0\"");
     upload_name(u, arena_printf(&u->arena, "%s-%s.tar", name, version), "application/octet-stream");
     return OK;
 }

@@ -131,7 +131,7 @@ static enum err registry_parse(const struct document_source *s, const struct doc
     bool good = package_read(&r, &payload);
     buf_free(&text);
     return good ? OK
-                : fail(why, ERR_UPSTREAM, "what '%.60s' gives for '%.100s' is not a signed list of releases",
+                : fail(why, ERR_UPSTREAM, "'%.60s' returned an invalid signed release list for '%.100s'",
                        s->repo, q->package);
 }
 

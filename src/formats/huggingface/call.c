@@ -12,7 +12,7 @@ const struct repo *hub_member(struct hub_call *call)
     const struct repo *repo = repo_ref_get(worker_of(call->req)->registry, &call->member);
 
     if (!repo)
-        reply_fail_text(call->req, ERR_NOT_FOUND, "the repository does not exist any more");
+        reply_fail_text(call->req, ERR_NOT_FOUND, "the repository no longer exists");
     return repo;
 }
 

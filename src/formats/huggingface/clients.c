@@ -11,7 +11,7 @@
 
 const struct notation huggingface_notation = {
     .name_example = "acme/bert or datasets/acme/reviews",
-    .range_example = "the 40 digits of a commit",
+    .range_example = "a 40-character commit hash",
     .characters = "",
 };
 
@@ -57,5 +57,5 @@ const struct format_clients huggingface_clients = {
     .apis = { "huggingfaceml/" },
     .migrates_from = "huggingfaceml",
     .generated = ".*",
-    .no_copy = "its models have other paths here; copy them with hf download and hf upload",
+    .no_copy = "Pantera stores models under different paths; copy them with hf download and hf upload",
 };

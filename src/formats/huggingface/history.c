@@ -94,7 +94,7 @@ enum err history_change(struct upload *u, const char *data, size_t size, history
     if (e == OK)
         e = edit(&h, u, why);
     if (e == OK && history_write(&h, ret) != OK)
-        e = fail(why, ERR_TOO_BIG, "the commits of '%.150s' have too many files together: delete old commits",
+        e = fail(why, ERR_TOO_BIG, "the commits of '%.150s' have too many files in total; delete old commits",
                  u->package);
     arena_release(&a);
     return e;
@@ -102,7 +102,8 @@ enum err history_change(struct upload *u, const char *data, size_t size, history
 
 enum err history_too_many_files(struct why *why)
 {
-    return fail(why, ERR_TOO_BIG, "a hosted commit has at most %d files: pack small files into archives",
+    return fail(why, ERR_TOO_BIG,
+                "a hosted commit can have at most %d files; combine small files into archives",
                 HOSTED_FILES_MAX);
 }
 

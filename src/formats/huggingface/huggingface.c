@@ -144,9 +144,9 @@ static const struct repo_field huggingface_fields[] = {
     { "refuse_files", FIELD_LIST, IN_ALL, .since = V0_4,
       .help = "Patterns of files that clients can neither download nor upload, such as *.pkl" },
     { "share_gated", FIELD_SWITCH, IN_PROXY, .since = V0_4, .standard = "false",
-      .help = "All readers get the gated models that the upstream's token opens" },
+      .help = "Let all readers download the gated models that the upstream token can access" },
     { "share_private", FIELD_SWITCH, IN_PROXY, .since = V0_4, .standard = "false",
-      .help = "All readers get the private models that the upstream's token opens" },
+      .help = "Let all readers download the private models that the upstream token can access" },
     { 0 },
 };
 

@@ -58,7 +58,7 @@ enum err hub_model_check_hosted(const struct hub_model *model, struct why *why)
 {
     if (strchr(model->id, '/'))
         return OK;
-    return fail(why, ERR_BAD_REQUEST, "'%.100s' lacks a namespace: write NAMESPACE/NAME", model->id);
+    return fail(why, ERR_BAD_REQUEST, "'%.100s' has no namespace; use NAMESPACE/NAME", model->id);
 }
 
 bool hub_path_valid(const char *path)

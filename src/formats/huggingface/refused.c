@@ -54,7 +54,7 @@ enum err refused_check(const json_t *patterns, const char *path, struct why *why
         const char *subject = strchr(pattern, '/') ? path : path_file_name(path);
         if (fnmatch(pattern, subject, FNM_CASEFOLD) == 0)
             return fail(why, ERR_FORBIDDEN,
-                        "'%.120s' is refused: it fits '%.60s' in the repository's refuse_files", path,
+                        "'%.120s' is not allowed: it matches '%.60s' in the repository's refuse_files", path,
                         pattern);
     }
     return OK;
@@ -69,11 +69,10 @@ enum err refused_check_config(const json_t *config, struct why *why)
         const char *pattern = json_is_string(item) ? json_string_value(item) : "";
         if (!hub_path_valid(pattern) || strpbrk(pattern, ",{|") || strstr(pattern, " *") ||
             hub_after(pattern, "**/"))
-            return fail_input(
-                why, pattern,
-                "'%.80s' in refuse_files is not understood: write one pattern in each item, such as "
-                "'*.pkl' for names in any folder, or 'scripts/*' for paths",
-                pattern);
+            return fail_input(why, pattern,
+                              "invalid pattern '%.80s' in refuse_files; use one pattern per item, such as "
+                              "'*.pkl' for names in any folder, or 'scripts/*' for paths",
+                              pattern);
     }
     return OK;
 }

@@ -52,7 +52,7 @@ static enum err metadata_compose(const struct document_request *q, const struct 
         maven_metadata_init(&part, q->arena);
         e = maven_metadata_read(&part, sources[i].data, sources[i].size, why);
         if (e)
-            return fail(why, ERR_UPSTREAM, "what '%.60s' gives as '%.120s' can't be read", sources[i].repo,
+            return fail(why, ERR_UPSTREAM, "'%.60s' returned an unreadable '%.120s'", sources[i].repo,
                         q->path);
         if (sources[i].policy)
             maven_leave_out(&part, &sources[i]);
@@ -62,8 +62,8 @@ static enum err metadata_compose(const struct document_request *q, const struct 
     maven_metadata_finish(&all);
     if (maven_metadata_empty(&all))
         return fail(why, ERR_NOT_FOUND,
-                    "'%.200s' lists no version that is available; `pantera explain` tells whether a block or "
-                    "a cooldown hides them",
+                    "'%.200s' lists no available versions; run `pantera explain` to see whether a block or a "
+                    "cooldown hides them",
                     q->path);
     maven_metadata_render(&all, ret);
     if ((e = buf_err(ret)))
@@ -126,7 +126,7 @@ static enum err checksum_compose(const struct document_request *q, const struct 
     for (unsigned i = 0; i < count; i++)
         if (maven_checksum_read(sources[i].data, p.checksum, hex))
             return buf_puts(ret, hex);
-    return fail(why, ERR_UPSTREAM, "upstream's '%.200s' is no checksum", q->path);
+    return fail(why, ERR_UPSTREAM, "the upstream file '%.200s' is not a checksum", q->path);
 }
 
 static const char *checksum_listed_in(const struct document *d, struct arena *a)

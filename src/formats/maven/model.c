@@ -23,7 +23,9 @@ static bool plan(struct rebuild *r)
     const char *group = rebuild_between(r, ".maven/plugins/", ".xml");
 
     if (group)
-        r->plan = (struct rebuild_plan){ group, { group }, "prefixes of plugins that have no jar here" };
+        r->plan = (struct rebuild_plan){ group,
+                                         { group },
+                                         "prefixes of plugins that have no jar in this repository" };
     return group || r->lost.hidden; /* a checksum that waits for its file is dropped */
 }
 

@@ -61,7 +61,7 @@ static void rows_end(struct rows *r, enum err e, const struct why *why)
     buf_init(&b, MAVEN_METADATA_LIMIT);
     maven_metadata_finish(&r->m);
     if (!e && maven_metadata_empty(&r->m))
-        e = fail(&text, ERR_NOT_FOUND, "nothing in '%.200s'", r->folder);
+        e = fail(&text, ERR_NOT_FOUND, "no artifacts found in '%.200s'", r->folder);
     if (!e) {
         maven_metadata_render(&r->m, &b);
         e = buf_err(&b);

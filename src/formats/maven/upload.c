@@ -56,15 +56,15 @@ enum err maven_judge(const json_t *config, const char *repo, const char *path, c
     size_t n = strlen(path);
 
     if (n == 0 || path[n - 1] == '/')
-        return fail(why, ERR_BAD_REQUEST, "a file's path can't be empty or end in '/'");
+        return fail(why, ERR_BAD_REQUEST, "a file path cannot be empty or end in '/'");
     if (n > LIMIT_PATH)
         return fail(why, ERR_URI_TOO_LONG, "the path is longer than %d bytes", LIMIT_PATH);
     if (!p->release)
         return OK;
     bool snapshot = maven_version_is_snapshot(p->release);
     if (json_is_false(json_object_get(config, snapshot ? "snapshots" : "releases")))
-        return fail(why, ERR_CONFLICT, "repository '%.60s' takes %s: %.100s", repo,
-                    snapshot ? "no snapshots" : "snapshots only", p->release);
+        return fail(why, ERR_CONFLICT, "repository '%.60s' accepts %s: %.100s", repo,
+                    snapshot ? "no snapshots" : "only snapshots", p->release);
     return OK;
 }
 
@@ -170,8 +170,8 @@ static enum err file_compare(struct upload *u, struct worker *w, const struct re
         if (memcmp(expected, early.digests.sha256, sizeof expected) != 0 && !lenient &&
             early.modified_ms + EARLY_MS > clock_wall_ms())
             e = fail(why, ERR_CONFLICT,
-                     "checksum mismatch: '%.110s' has %s %.64s, but another one was sent before it", u->path,
-                     maven_suffix(kinds[i]) + 1, hex);
+                     "checksum mismatch: '%.110s' has %s %.64s, but a different one was sent earlier",
+                     u->path, maven_suffix(kinds[i]) + 1, hex);
     }
     return e;
 }
@@ -192,7 +192,7 @@ static enum err checksum_inspect(struct upload *u, int fd, struct why *why)
     enum err e = contents_of(u, &c, why);
 
     if (!e && !maven_checksum_read(upload_text(u, ""), c->path.checksum, c->hex))
-        e = fail(why, ERR_BAD_REQUEST, "not a %s checksum", maven_suffix(c->path.checksum) + 1);
+        e = fail(why, ERR_BAD_REQUEST, "not a valid %s checksum", maven_suffix(c->path.checksum) + 1);
     if (!e && c->path.kind != MAVEN_METADATA) /* else it belongs to the client's document, not to ours */
         upload_put(u, &(struct upload_file){ .path = u->path,
                                              .content_type = "text/plain",
@@ -232,8 +232,8 @@ static enum err checksum_compare(struct upload *u, struct worker *w, const struc
     if (u->already)
         return OK;
     if (lenient) {
-        log_warn("maven", "'%s': a client's checksum %s%s is %s, the file's %s", u->repo, p->file,
-                 maven_suffix(p->checksum), c->hex, hex);
+        log_warn("maven", "'%s': the client uploaded the checksum %s%s as %s, but the actual checksum is %s",
+                 u->repo, p->file, maven_suffix(p->checksum), c->hex, hex);
         u->already = c->wrong = true;
         return OK;
     }
@@ -247,7 +247,7 @@ static enum err checksum_compare(struct upload *u, struct worker *w, const struc
 static void checksum_answer(struct http_request *req, const struct upload *u)
 {
     if (((const struct contents *)u->format)->wrong)
-        http_set_header(req, "Warning", "299 - \"the checksum is not that of the stored file\"");
+        http_set_header(req, "Warning", "299 - \"the checksum does not match the stored file\"");
     http_reply(req, 201, NULL, NULL, 0);
 }
 
@@ -323,7 +323,8 @@ static enum err prefixes_check(const struct maven_metadata *stored, const struct
             if (strcmp(stored->plugins[i].prefix, p->prefix) == 0 &&
                 strcmp(stored->plugins[i].artifact_id, p->artifact_id) != 0)
                 return fail(why, ERR_FORBIDDEN,
-                            "another plugin has the prefix '%.100s': choose another goalPrefix", p->prefix);
+                            "another plugin already uses the prefix '%.100s'; choose another goalPrefix",
+                            p->prefix);
     return OK;
 }
 

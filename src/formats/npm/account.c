@@ -40,8 +40,8 @@ static void on_signed_in(struct http_request *req, enum err e, const struct why 
         /* The same hint for every name, so that it does not tell which users exist. */
         struct why hinted;
         fail_because(&hinted, e, why->cause,
-                     "%.100s. npm cannot create accounts here: ask an administrator for one. With single "
-                     "sign-on, run `pantera setup`",
+                     "%.100s. npm cannot create accounts on this registry; ask an administrator for one. "
+                     "With single sign-on, run `pantera setup`",
                      why_text(why, e));
         npm_refuse(req, e, &hinted);
         return;
@@ -67,7 +67,7 @@ static void on_user(struct http_request *req, char *data, size_t size, enum err 
     if (e)
         reply_fail(req, e, NULL);
     else if (!name || !password || strcmp(name, name_in_path) != 0)
-        reply_fail_text(req, ERR_BAD_REQUEST, "expected {\"name\": text, \"password\": text}");
+        reply_fail_text(req, ERR_BAD_REQUEST, "expected {\"name\": string, \"password\": string}");
     else
         account_sign_in(req,
                         &(struct account_sign_in){ .name = arena_strdup(&req->arena, name),
@@ -88,7 +88,7 @@ void npm_sign_in(struct http_request *req, const struct repo *repo, const char *
 void npm_web_sign_in(struct http_request *req, const struct repo *repo, const char *const *values)
 {
     (void)repo, (void)values;
-    reply_fail_text(req, ERR_NOT_FOUND, "there is no login in a browser here");
+    reply_fail_text(req, ERR_NOT_FOUND, "this registry does not support browser login for npm");
 }
 
 void npm_whoami(struct http_request *req, const struct repo *repo, const char *const *values)
@@ -106,7 +106,8 @@ void npm_sign_out(struct http_request *req, const struct repo *repo, const char 
 
     (void)repo;
     if (p->via != TOKEN_API || strcmp(values[0], "self") != 0)
-        reply_fail_text(req, ERR_NOT_FOUND, "only the API token that a request comes with can be signed out");
+        reply_fail_text(req, ERR_NOT_FOUND,
+                        "signing out can only revoke the API token that was sent with the request");
     else
         npm_token_revoke(req, p->token_id);
 }
@@ -132,7 +133,8 @@ void npm_hide_token(struct http_request *req)
 void npm_user_get(struct http_request *req, const struct repo *repo, const char *const *values)
 {
     (void)values;
-    reply_fail_text(req, ERR_FORBIDDEN, "packages have no owners here: roles say who may publish to '%.100s'",
+    reply_fail_text(req, ERR_FORBIDDEN,
+                    "package owners are not supported; roles control who can publish to '%.100s'",
                     repo->name);
 }
 

@@ -90,7 +90,7 @@ static enum err edit_tags(json_t *doc, struct upload *u, struct why *why)
     json_object_foreach (edit->body, tag, version)
         if (!e)
             e = json_is_string(version) ? npm_doc_tag(doc, tag, json_string_value(version), why)
-                                        : fail_input(why, tag, "'%.70s' is no version", tag);
+                                        : fail_input(why, tag, "'%.70s' is not a valid version", tag);
     return e;
 }
 
@@ -109,7 +109,7 @@ static enum err tags_inspect(struct upload *u, int fd, struct why *why)
     if (path.word ? json_is_string(edit->body) : json_is_object(edit->body))
         return OK;
     return fail(why, ERR_BAD_REQUEST,
-                path.word ? "expected a version, as JSON text" : "expected {tag: version}");
+                path.word ? "expected a version as a JSON string" : "expected {tag: version}");
 }
 
 static void tags_from_inspect(struct parcel *p, struct upload *u)
@@ -161,7 +161,7 @@ static enum err edit_replace(json_t *doc, struct upload *u, struct why *why)
     size_t i;
 
     if (!e && json_array_size(removed) > REMOVE_AT_ONCE)
-        e = fail(why, ERR_TOO_BIG, "more than %d versions at once", REMOVE_AT_ONCE);
+        e = fail(why, ERR_TOO_BIG, "cannot remove more than %d versions at once", REMOVE_AT_ONCE);
     json_array_foreach (removed, i, version)
         if (!e)
             files_delete(u, json_string_value(version));

@@ -193,7 +193,7 @@ static const char *wanted_of(const struct document_request *q)
 static void notice_set(const struct composing *c, struct document_answer *answer)
 {
     char *notice =
-        arena_printf(c->q->arena, "%.214s: the registry refuses %u of its versions, such as %.60s: %.300s",
+        arena_printf(c->q->arena, "%.214s: the registry blocks %u of its versions, such as %.60s: %.300s",
                      c->q->package, c->vulnerable, c->vulnerable_version, c->vulnerable_reason);
 
     for (char *at = notice; *at; at++)
@@ -524,7 +524,7 @@ static enum err put_one(const struct composing *c, struct buf *b, const char *wa
     const json_t *place = json_object_get(c->versions, tag ? json_string_value(tag) : wanted);
 
     if (!place && c->wanted_reason)
-        return fail(why, ERR_FORBIDDEN, "%.80s %.60s is blocked here (%s)", c->q->package, wanted,
+        return fail(why, ERR_FORBIDDEN, "%.80s %.60s is blocked (%s)", c->q->package, wanted,
                     c->wanted_reason);
     if (!place)
         return fail_because(why, ERR_NOT_FOUND, CAUSE_VERSION_MISSING, "version not found: %.100s", wanted);
@@ -564,7 +564,7 @@ static enum err answer_write(const struct composing *c, struct buf *ret, struct 
     else
         put_document(c, ret, brief);
     if (!e && (buf_err(ret) || buf_err(&c->own)))
-        e = fail(why, ERR_TOO_BIG, "the document of '%.100s' is too large", c->q->package);
+        e = fail(why, ERR_TOO_BIG, "the metadata of '%.100s' is too large", c->q->package);
     return e;
 }
 
@@ -592,7 +592,7 @@ enum err npm_compose(const struct document_request *q, const struct document_sou
         if (!is_unpublished(&texts[i]))
             join(&c, &sources[i], &texts[i]);
     if (unread)
-        e = fail(why, ERR_UPSTREAM, "what '%.60s' gives about '%.100s' is no package document", unread->repo,
+        e = fail(why, ERR_UPSTREAM, "'%.60s' returned invalid package metadata for '%.100s'", unread->repo,
                  q->package);
     else if (!joined)
         e = fail(why, ERR_NOT_FOUND, "'%.100s' was unpublished upstream", q->package);
@@ -631,7 +631,7 @@ enum err npm_locate(const struct document_source *index, const struct file_want 
     enum err e = OK;
 
     if (!good) {
-        e = fail(why, ERR_UPSTREAM, "the upstream's answer about '%.100s' is no package document",
+        e = fail(why, ERR_UPSTREAM, "the upstream returned invalid package metadata for '%.100s'",
                  want->package);
     } else if (!url) {
         e = fail_because(why, ERR_NOT_FOUND, CAUSE_VERSION_MISSING, "version not found: %.100s@%.100s",
@@ -653,5 +653,5 @@ enum err npm_validate(const struct response *r, struct why *why)
     if (!r->body.kind || r->body.kind->compose != npm_compose)
         return validate_json_format(r, why);
     bool good = text_read(&text, &r->body, false, NULL);
-    return text_end(&text, good ? OK : response_reject(r, "it is no package document", why), why);
+    return text_end(&text, good ? OK : response_reject(r, "it is not npm package metadata", why), why);
 }

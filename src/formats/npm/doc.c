@@ -49,7 +49,7 @@ enum err npm_doc_load(const char *package, const char *data, size_t size, json_t
 
     if (!json_is_object(doc)) {
         json_decref(doc);
-        return fail(why, ERR_IO, "the stored document of '%.100s' is not readable", package);
+        return fail(why, ERR_IO, "cannot read the stored metadata of '%.100s'", package);
     }
     json_object_set_new(doc, "_id", json_string(package));
     json_object_set_new(doc, "name", json_string(package));
@@ -76,7 +76,7 @@ enum err npm_doc_store(json_t *doc, int64_t now_ms, struct buf *ret, struct why 
     if (!json_object_get(times, "created"))
         json_object_set_new(times, "created", json_string(text));
     if (json_write(ret, doc, 0))
-        return fail(why, ERR_TOO_BIG, "the package's document grows over %zu bytes", ret->limit);
+        return fail(why, ERR_TOO_BIG, "the package metadata would exceed %zu bytes", ret->limit);
     return OK;
 }
 
@@ -97,9 +97,9 @@ static enum err integrity_check(const char *text, const unsigned char sha512[64]
         size_t skip = hash == 64 ? 7 : 5, options = hash ? strcspn(at + skip, " ?") : 0, size = 0;
         void *bytes = hash ? base64_decode(&a, at + skip, options, &size) : NULL;
         if (hash && (!bytes || size != hash))
-            e = fail(why, ERR_BAD_REQUEST, "dist.integrity is not readable");
+            e = fail(why, ERR_BAD_REQUEST, "dist.integrity is malformed");
         else if (hash && memcmp(bytes, hash == 64 ? sha512 : sha1, hash) != 0)
-            e = fail(why, ERR_DIGEST_MISMATCH, "the tarball is not what dist.integrity says");
+            e = fail(why, ERR_DIGEST_MISMATCH, "the tarball does not match dist.integrity");
         at += n;
     }
     arena_release(&a);
@@ -114,14 +114,14 @@ enum err npm_dist_check(const json_t *manifest, const struct digest_values *got,
     enum err e = OK;
 
     if (integrity && !json_is_string(integrity))
-        return fail(why, ERR_BAD_REQUEST, "dist.integrity is not a text");
+        return fail(why, ERR_BAD_REQUEST, "dist.integrity must be a string");
     if (shasum && !json_is_string(shasum))
-        return fail(why, ERR_BAD_REQUEST, "dist.shasum is not a text");
+        return fail(why, ERR_BAD_REQUEST, "dist.shasum must be a string");
     if (integrity)
         e = integrity_check(json_string_value(integrity), got->sha512, got->sha1, why);
     hex_encode(got->sha1, sizeof got->sha1, hex);
     if (!e && shasum && strcasecmp(json_string_value(shasum), hex) != 0)
-        e = fail(why, ERR_DIGEST_MISMATCH, "the tarball is not what dist.shasum says");
+        e = fail(why, ERR_DIGEST_MISMATCH, "the tarball does not match dist.shasum");
     return e;
 }
 
@@ -238,7 +238,7 @@ static bool becomes_latest(const json_t *tags, const char *version, bool has_tag
     return !latest || version_latest_compare(&version_order, version, latest) > 0;
 }
 
-#define NPM_BAD_TAG "'%.70s' can't be a tag: npm reads it as a range of versions, or can't send it"
+#define NPM_BAD_TAG "'%.70s' is not a valid tag: npm would treat it as a version range, or could not send it"
 
 enum err npm_doc_publish(json_t *doc, const struct npm_release *r, struct why *why)
 {
@@ -254,7 +254,7 @@ enum err npm_doc_publish(json_t *doc, const struct npm_release *r, struct why *w
         return fail(why, ERR_CONFLICT, "you cannot publish over the previously published versions: %s",
                     r->version);
     if (json_object_size(versions) >= NPM_VERSIONS)
-        return fail(why, ERR_TOO_BIG, "'%.100s' has %d versions, which is as many as it may", r->package,
+        return fail(why, ERR_TOO_BIG, "'%.100s' has reached the limit of %d versions", r->package,
                     NPM_VERSIONS);
     json_object_set_new(versions, r->version, manifest_new(r));
     json_object_set_new(object_of(doc, "time"), r->version, json_string(npm_time_text(r->now_ms, text)));
@@ -338,7 +338,8 @@ enum err npm_doc_revision(const json_t *doc, const char *revision, struct why *w
     const char *ours = json_string_value(json_object_get(doc, "_rev"));
 
     if (revision && (!ours || strcmp(ours, revision) != 0))
-        return fail(why, ERR_CONFLICT, "the package was changed meanwhile; read it again");
+        return fail(why, ERR_CONFLICT,
+                    "the package was modified by another request; fetch it again and retry");
     return OK;
 }
 
@@ -350,8 +351,8 @@ enum err npm_doc_tag(json_t *doc, const char *tag, const char *version, struct w
         return fail(why, ERR_BAD_REQUEST, NPM_BAD_TAG, tag);
     if (!version) {
         if (strcmp(tag, "latest") == 0)
-            return fail(why, ERR_BAD_REQUEST, "the tag 'latest' can be moved, not removed");
-        return json_object_del(tags, tag) ? fail(why, ERR_NOT_FOUND, "there is no tag '%.70s'", tag) : OK;
+            return fail(why, ERR_BAD_REQUEST, "the tag 'latest' can be moved but not removed");
+        return json_object_del(tags, tag) ? fail(why, ERR_NOT_FOUND, "tag '%.70s' not found", tag) : OK;
     }
     if (!json_object_get(json_object_get(doc, "versions"), version))
         return fail_because(why, ERR_NOT_FOUND, CAUSE_VERSION_MISSING, "version not found: %.100s", version);
@@ -428,7 +429,7 @@ enum err npm_doc_replace(json_t *doc, const json_t *wanted, const char *revision
     enum err e = npm_doc_revision(doc, read_at, why);
 
     if (!e && !json_is_object(json_object_get(wanted, "versions")))
-        e = fail(why, ERR_BAD_REQUEST, "the body has no versions");
+        e = fail(why, ERR_BAD_REQUEST, "the request body has no versions");
     if (!e && revision)
         e = remove_missing(doc, wanted, may_remove, removed, why);
     if (e)

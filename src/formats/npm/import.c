@@ -23,9 +23,7 @@ enum err npm_importable(const struct repo *repo, const char *path, struct why *w
     if (*path != '.' && (text_has_suffix(path, ".tgz") || is_document(path)))
         return OK;
     return fail(why, ERR_BAD_REQUEST,
-                "'%.200s' is neither a package (.tgz) nor a package's document "
-                "(meta.json or package.json)",
-                path);
+                "'%.200s' is not a package (.tgz) or package metadata (meta.json or package.json)", path);
 }
 
 static enum err edit_move(json_t *doc, struct upload *u, struct why *why)
@@ -53,7 +51,7 @@ static enum err document_inspect(struct upload *u, int fd, struct why *why)
 
     (void)fd;
     if (e || !name || !npm_name_valid(name))
-        return fail(why, ERR_BAD_REQUEST, "'%.200s' is not a package's document", u->path);
+        return fail(why, ERR_BAD_REQUEST, "'%.200s' is not valid package metadata", u->path);
     edit->apply = edit_move;
     edit->create = true;
     u->format = edit;

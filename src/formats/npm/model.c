@@ -18,7 +18,7 @@ static bool plan(struct rebuild *r)
             package,
             { arena_printf(&r->arena, "%s/-", package) },
             "deprecations, dist-tags ('latest' is now the highest stable version), added maintainers, the "
-            "readme, links to attestations, and dates that were imported with a package's document",
+            "readme, links to attestations, and dates that were imported with the package metadata",
         };
     return package != NULL;
 }

@@ -86,9 +86,9 @@ static void keep_tag(json_t *tags, const json_t *versions, const char *tag, json
     const char *text = json_string_value(version);
 
     if (!npm_tag_valid(tag))
-        (void)buf_printf(omitted, "the tag '%s' (npm would read it as a range of versions); ", tag);
+        (void)buf_printf(omitted, "the tag '%s' (npm would treat it as a version range); ", tag);
     else if (!text || !json_object_get(versions, text))
-        (void)buf_printf(omitted, "the tag '%s' (there is no version '%s'); ", tag, text ? text : "");
+        (void)buf_printf(omitted, "the tag '%s' (version '%s' does not exist); ", tag, text ? text : "");
     else
         json_object_set(tags, tag, version);
 }
@@ -100,14 +100,14 @@ enum err npm_doc_move(json_t *doc, const json_t *packument, struct buf *omitted,
     const char *version, *tag, *newest = npm_doc_newest(packument, NULL);
 
     if (!json_is_object(versions) || !newest)
-        return fail(why, ERR_BAD_REQUEST, "the package's document has no versions");
+        return fail(why, ERR_BAD_REQUEST, "the package metadata has no versions");
     if (json_object_size(versions) > NPM_VERSIONS)
-        return fail(why, ERR_TOO_BIG, "more than %d versions", NPM_VERSIONS);
+        return fail(why, ERR_TOO_BIG, "the package has more than %d versions", NPM_VERSIONS);
     json_object_foreach (versions, version, value)
         if (npm_version_valid(version))
             keep_version(moved, packument, version);
         else
-            (void)buf_printf(omitted, "'%s' (not a version); ", version);
+            (void)buf_printf(omitted, "'%s' (invalid version); ", version);
     json_object_foreach (json_object_get(packument, "dist-tags"), tag, value)
         keep_tag(tags, versions, tag, value, omitted);
     if (!json_object_get(tags, "latest"))

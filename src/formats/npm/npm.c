@@ -67,7 +67,7 @@ static bool refused(struct http_request *req, const struct repo *repo)
     if (kind == REPO_LOCAL || (req->method & (HTTP_M_GET | HTTP_M_HEAD)))
         return false;
     http_set_header(req, "Allow", "GET, HEAD");
-    reply_fail_text(req, ERR_METHOD, "'%.100s' is a %s: publish to a hosted repository%s", repo->name,
+    reply_fail_text(req, ERR_METHOD, "'%.100s' is a %s; publish to a hosted repository%s", repo->name,
                     kind == REPO_PROXY ? "proxy" : "group", format_upload_advice(repo));
     return true;
 }

@@ -36,13 +36,13 @@ static enum err tarball_check(const json_t *manifest, const struct npm_release *
     const char *name = json_get_text(manifest, "name"), *version = json_get_text(manifest, "version");
 
     if (strcmp(name, r->package) != 0)
-        return fail(why, ERR_BAD_REQUEST, "the tarball holds the package '%.100s', not '%.100s'", name,
+        return fail(why, ERR_BAD_REQUEST, "the tarball contains the package '%.100s', not '%.100s'", name,
                     r->package);
     if (!same_version(version, r->version))
-        return fail(why, ERR_BAD_REQUEST, "the tarball holds the version '%.60s', not '%.60s'", version,
+        return fail(why, ERR_BAD_REQUEST, "the tarball contains version '%.60s', not '%.60s'", version,
                     r->version);
     if (!npm_version_valid(r->version))
-        return fail(why, ERR_BAD_REQUEST, "'%.100s' is not a version (semver 2.0.0)", r->version);
+        return fail(why, ERR_BAD_REQUEST, "'%.100s' is not a valid version (semver 2.0.0)", r->version);
     return OK;
 }
 
@@ -88,7 +88,8 @@ static enum err attestations_put(struct upload *u, struct npm_release *r, const 
 
     r->facts.predicate = json_string_value(json_object_get(payload, "predicateType"));
     if (!r->facts.predicate)
-        return fail(why, ERR_BAD_REQUEST, "the provenance is not a sigstore bundle of a statement");
+        return fail(why, ERR_BAD_REQUEST,
+                    "the provenance is not a Sigstore bundle that contains a statement");
     json_t *answer =
         json_pack("{s:[{s:s, s:O}]}", "attestations", "predicateType", r->facts.predicate, "bundle", bundle);
     const char *out = json_text(&u->arena, answer);
@@ -113,7 +114,7 @@ static enum err attachments_check(struct upload *u, struct npm_release *r, const
         const json_t *length = json_object_get(a, "length");
         if (n > 4 && strcmp(name + n - 4, ".tgz") == 0 && json_is_integer(length) &&
             json_integer_value(length) != u->file_size)
-            return fail(why, ERR_BAD_REQUEST, "the tarball has %lld bytes, not %lld as announced",
+            return fail(why, ERR_BAD_REQUEST, "the tarball is %lld bytes, but its declared length is %lld",
                         (long long)u->file_size, (long long)json_integer_value(length));
         if (!e && n > 9 && strcmp(name + n - 9, ".sigstore") == 0)
             e = attestations_put(u, r, json_get_text(a, "data"), why);
@@ -174,15 +175,15 @@ static enum err release_read(const json_t *body, struct npm_release *r, struct w
     r->tags = json_object_get(body, "dist-tags");
     r->readme = json_string_value(readme ? readme : json_object_get(r->manifest, "readme"));
     if (strcmp(json_get_text(body, "name"), r->package) != 0)
-        return fail(why, ERR_BAD_REQUEST, "the document is about '%.100s', not '%.100s'",
+        return fail(why, ERR_BAD_REQUEST, "the metadata is for the package '%.100s', not '%.100s'",
                     json_get_text(body, "name"), r->package);
     if (!json_is_object(r->manifest))
-        return fail(why, ERR_BAD_REQUEST, "the document does not say which version the tarball is");
+        return fail(why, ERR_BAD_REQUEST, "the metadata does not specify the version of the tarball");
     if (strcmp(json_get_text(r->manifest, "name"), r->package) != 0)
-        return fail(why, ERR_BAD_REQUEST, "the version is of '%.100s', not of '%.100s'",
+        return fail(why, ERR_BAD_REQUEST, "the version's manifest is for the package '%.100s', not '%.100s'",
                     json_get_text(r->manifest, "name"), r->package);
     if (strcmp(json_get_text(r->manifest, "version"), r->version) != 0)
-        return fail(why, ERR_BAD_REQUEST, "the version says that it is '%.60s', not '%.60s'",
+        return fail(why, ERR_BAD_REQUEST, "the manifest declares version '%.60s', not '%.60s'",
                     json_get_text(r->manifest, "version"), r->version);
     return dependencies_check(r->manifest, why);
 }

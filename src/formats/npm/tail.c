@@ -27,7 +27,7 @@ static enum err packument_excerpt(const char *data, size_t size, struct tail_exc
 
     if (!json_is_object(versions)) {
         json_decref(doc);
-        return fail(why, ERR_INTERNAL, "the package's stored document is damaged");
+        return fail(why, ERR_INTERNAL, "the stored package metadata is damaged");
     }
     json_object_foreach (versions, version, manifest)
         tail_excerpt_add_key(x, version);

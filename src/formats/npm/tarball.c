@@ -64,7 +64,7 @@ enum err npm_tarball_read(int fd, struct arena *a, json_t **ret_manifest, struct
     buf_init(&l.manifest, MANIFEST_LIMIT);
     enum err e = archive_walk(fd, ARCHIVE_TAR, NULL, &visit, why);
     if (!e && !l.found)
-        e = fail(why, ERR_BAD_REQUEST, "the tarball holds no package.json");
+        e = fail(why, ERR_BAD_REQUEST, "the tarball has no package.json");
     if (!e) {
         const char *text = l.manifest.data;
         size_t mark = typed_mark(text, l.manifest.length);

@@ -129,12 +129,14 @@ static void on_create(struct http_request *req, char *data, size_t size, enum er
     if (e)
         reply_fail(req, e, NULL);
     else if (!password || (days && !json_is_null(days) && json_integer_value(days) < 1))
-        reply_fail_text(req, ERR_BAD_REQUEST, "expected {\"password\": text, \"expires\": days}");
+        reply_fail_text(req, ERR_BAD_REQUEST, "expected {\"password\": string, \"expires\": days}");
     else if (strlen(label_of(req, body)) > 255)
-        reply_fail_text(req, ERR_BAD_REQUEST, "a token's name has at most 255 bytes");
+        reply_fail_text(req, ERR_BAD_REQUEST, "a token name cannot exceed 255 bytes");
     else if (limit)
-        reply_fail_text(req, ERR_BAD_REQUEST,
-                        "a token here can't be limited by '%s': it may what its user may", limit);
+        reply_fail_text(
+            req, ERR_BAD_REQUEST,
+            "limiting a token by '%s' is not supported; the token has the same permissions as its user",
+            limit);
     else
         account_sign_in(req,
                         &(struct account_sign_in){ .name = arena_strdup(&req->arena, p->name),
@@ -218,12 +220,13 @@ static void profile_change(struct http_request *req, const json_t *body, const j
     const char *key = changed_of(body, profile);
 
     if (key && strcmp(key, "tfa") == 0)
-        reply_fail_text(req, ERR_FORBIDDEN, "second factors are changed on the web page, not by npm");
+        reply_fail_text(req, ERR_FORBIDDEN,
+                        "two-factor authentication cannot be changed with npm; use the web console");
     else if (key)
         reply_fail_text(req, ERR_FORBIDDEN,
-                        "'%.60s' of a profile can't be changed here: an administrator can", key);
+                        "the profile field '%.60s' cannot be changed with npm; ask an administrator", key);
     else if (!old || !next)
-        reply_fail_text(req, ERR_BAD_REQUEST, "expected {\"password\": {\"old\": text, \"new\": text}}");
+        reply_fail_text(req, ERR_BAD_REQUEST, "expected {\"password\": {\"old\": string, \"new\": string}}");
     else
         account_password(req, arena_strdup(&req->arena, old), arena_strdup(&req->arena, next), on_password);
 }
@@ -236,7 +239,7 @@ static void on_profile(struct http_request *req, char *data, size_t size, enum e
     (void)arg;
     if (!e)
         e = json_is_object(body) ? account_profile(req, &profile, &why)
-                                 : fail(&why, ERR_BAD_REQUEST, "the body is not a JSON object");
+                                 : fail(&why, ERR_BAD_REQUEST, "the request body is not a JSON object");
     if (e)
         reply_fail(req, e, &why);
     else

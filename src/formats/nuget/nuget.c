@@ -89,7 +89,8 @@ static void nuget_put(struct http_request *req, const struct repo *repo, const c
     else if (strcmp(path, "symbolpackage") == 0 || strcmp(path, "symbolpackage/") == 0)
         package_publish(req, repo, path, &snupkg_publish);
     else
-        reply_fail_text(req, ERR_BAD_REQUEST, "a package is PUT to the URL of PackagePublish in index.json");
+        reply_fail_text(req, ERR_BAD_REQUEST,
+                        "upload packages with PUT to the PackagePublish URL in index.json");
 }
 
 static void on_unlisted(struct http_request *req, enum err e, const struct why *why)

@@ -162,8 +162,8 @@ static enum err dependencies_check(struct arena *a, const json_t *entry, struct 
                 return fail(why, ERR_BAD_REQUEST, "a dependency in the .nuspec has no id");
             if (!nuget_range_valid(a, range))
                 return fail(why, ERR_BAD_REQUEST,
-                            "the dependency %.80s has '%.60s' as its version; write a range such as 1.2.0 or "
-                            "[1.2.0, 2.0.0)",
+                            "the dependency %.80s has the invalid version '%.60s'; use a range such as 1.2.0 "
+                            "or [1.2.0, 2.0.0)",
                             id, range);
         }
     return OK;
@@ -199,11 +199,11 @@ static enum err identity_check(const json_t *entry, struct why *why)
     const char *id = nuget_text(entry, "id"), *version = nuget_text(entry, "version");
 
     if (!nuget_id_valid(id))
-        return fail(why, ERR_BAD_REQUEST, "'%.110s' is not an id of a NuGet package", id);
+        return fail(why, ERR_BAD_REQUEST, "'%.110s' is not a valid NuGet package ID", id);
     if (!nuget_version_valid(version))
         return fail(why, ERR_BAD_REQUEST,
-                    "'%.80s' is not a version of a NuGet package: write up to four numbers below 2147483648, "
-                    "and no leading zeros in a pre-release, as in 1.0.1-ci.7",
+                    "'%.80s' is not a valid NuGet version; use up to four numbers below 2147483648, and no "
+                    "leading zeros in a pre-release label, as in 1.0.1-ci.7",
                     version);
     return OK;
 }
@@ -219,7 +219,9 @@ static enum err spec_inspect(struct upload *u, int fd, struct part *ret_spec, js
     enum err e = archive_find(fd, ARCHIVE_ZIP, NULL, is_spec, NULL, &text, why);
     if (e) {
         buf_free(&text);
-        return e == ERR_NOT_FOUND ? fail(why, ERR_BAD_REQUEST, "the package has no .nuspec at its top") : e;
+        return e == ERR_NOT_FOUND
+                   ? fail(why, ERR_BAD_REQUEST, "the package has no .nuspec file in its root folder")
+                   : e;
     }
     e = spec_read(&text, ret_entry, why);
     arena_on_release(a, json_release, *ret_entry);
@@ -244,8 +246,8 @@ enum err nupkg_inspect(struct upload *u, int fd, struct why *why)
         return e;
     if (is_symbols(u, entry, u->package, u->release.version))
         return fail(why, ERR_BAD_REQUEST,
-                    "this is the symbols package of %.100s, which would take the place of the library; "
-                    "push symbols as a .snupkg file",
+                    "this is the symbols package of %.100s, and it would replace the library; push symbols "
+                    "as a .snupkg file",
                     nuget_text(entry, "id"));
     e = dependencies_check(a, entry, why);
     if (e != OK)

@@ -168,7 +168,7 @@ static enum err registration_parse(const struct document_source *s, const struct
         content_parse(ret, q->package, s->url, json_object_get(json, "versions"));
     } else if (!json_is_array(pages)) {
         json_decref(json);
-        return fail(why, ERR_UPSTREAM, "what '%.60s' gives for '%.100s' is not a registration index", s->repo,
+        return fail(why, ERR_UPSTREAM, "'%.60s' returned an invalid registration index for '%.100s'", s->repo,
                     q->package);
     }
     json_array_foreach (pages, i, page)
@@ -180,7 +180,7 @@ static enum err registration_parse(const struct document_source *s, const struct
         page_parse(ret, q->package, json);
         json_decref(json);
         if (!is_page)
-            return fail(why, ERR_UPSTREAM, "'%.60s' gives a page of '%.100s' that is not a registration page",
+            return fail(why, ERR_UPSTREAM, "'%.60s' returned an invalid registration page for '%.100s'",
                         s->repo, q->package);
     }
     return OK;
@@ -287,7 +287,7 @@ static enum err registration_render(const struct document_request *q, const stru
     }
     if (!first) {
         json_decref(items);
-        return fail(why, ERR_NOT_FOUND, "'%.100s' has no version for this client", q->package);
+        return fail(why, ERR_NOT_FOUND, "'%.100s' has no versions that this client supports", q->package);
     }
     return document_json(json_pack("{s:s, s:i, s:[{s:s, s:i, s:s, s:s, s:o}]}", "@id", url, "count", 1,
                                    "items", "@id", arena_printf(q->arena, "%s#page", url), "count",
@@ -353,7 +353,7 @@ enum err nuget_amend(struct release *r, struct arena *a, struct why *why)
     json_t *entry = json_loads(r->entry, 0, NULL);
 
     if (!entry)
-        return fail(why, ERR_INTERNAL, "the stored entry of %.60s is damaged", r->version);
+        return fail(why, ERR_INTERNAL, "the stored entry for %.60s is damaged", r->version);
     json_object_set_new(entry, "listed", json_boolean(r->state == RELEASE_LISTED));
     r->entry = json_text(a, entry);
     return OK;

@@ -129,7 +129,7 @@ static enum err upstream_add(struct search_merge *j, const struct document_sourc
     size_t i;
 
     if (!json_is_array(list))
-        return fail(why, ERR_UPSTREAM, "what '%.60s' gives is not the result of a search", s->repo);
+        return fail(why, ERR_UPSTREAM, "'%.60s' returned an invalid search result", s->repo);
     if (!s->reach && unread > (json_int_t)json_array_size(list) && unread <= INT32_MAX)
         j->total += unread - (json_int_t)json_array_size(list);
     json_array_foreach (list, i, result) {
@@ -272,7 +272,7 @@ void nuget_search(struct http_request *req, const struct repo *repo)
     unsigned count = 0;
 
     if (strlen(q.text) > QUERY_LIMIT) {
-        reply_fail_text(req, ERR_BAD_REQUEST, "'q' may have at most %d bytes", QUERY_LIMIT);
+        reply_fail_text(req, ERR_BAD_REQUEST, "'q' cannot be longer than %d bytes", QUERY_LIMIT);
         return;
     }
     req->context = arena_memdup(a, &ref, sizeof ref);

@@ -102,10 +102,10 @@ static enum err pdb_add(struct pdb_reader *r, const char *member, struct why *wh
     char digits[NUGET_GUID_DIGITS + 1];
 
     if (!name)
-        return fail(why, ERR_BAD_REQUEST, "the name of a PDB file is too long, or has invalid characters");
+        return fail(why, ERR_BAD_REQUEST, "a PDB file name is too long or contains invalid characters");
     if (!guid) {
         u->omitted = arena_printf(a,
-                                  "%s is not a portable PDB file, so the symbol server does not offer it; "
+                                  "%s is not a portable PDB file, so the symbol server does not serve it; "
                                   "build with DebugType=portable",
                                   percent_encode(a, name, false));
         return OK;
@@ -139,7 +139,7 @@ static enum err on_pdb_data(const struct archive_member *m, const void *data, si
 
     r->bytes += size;
     if (r->bytes > PDB_BYTES_MAX)
-        return fail(why, ERR_TOO_BIG, "the PDB files have more than %zu MiB", PDB_BYTES_MAX / MIB(1));
+        return fail(why, ERR_TOO_BIG, "the PDB files exceed %zu MiB in total", PDB_BYTES_MAX / MIB(1));
     if (data)
         return buf_add(&r->pdb, data, size);
     enum err e = pdb_add(r, m->path, why);
@@ -245,8 +245,8 @@ enum err snupkg_verify(struct upload *u, int fd, struct why *why)
         json_object_foreach (json_object_get(r.pdbs, name), guid, is_named)
             if (!json_is_true(is_named))
                 return fail(why, ERR_BAD_REQUEST,
-                            "%.60s is from another build than the assembly in %.60s %.40s; push the .snupkg "
-                            "that was packed together with the package",
+                            "%.60s is from a different build than the assembly in %.60s %.40s; push the "
+                            ".snupkg that was built with the package",
                             name, u->package, u->release.version);
     return OK;
 }

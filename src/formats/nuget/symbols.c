@@ -49,7 +49,8 @@ static enum err symbols_compare(struct upload *u, struct worker *w, const struct
     struct registry_stat stat;
 
     if (registry_stat(w->registry, &u->arena, repo, package, &stat) != OK)
-        return fail(why, ERR_NOT_FOUND, "%.100s %.60s is not published here: push the .nupkg first",
+        return fail(why, ERR_NOT_FOUND,
+                    "%.100s %.60s has not been published to this repository; push the .nupkg first",
                     u->package, u->release.version);
     upload_expect(u, package, true, NULL);
     return OK;

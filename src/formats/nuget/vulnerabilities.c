@@ -86,8 +86,7 @@ static enum err source_add(struct merged *m, const struct document_source *s, st
             m->updated_ms = rfc3339_ms(nuget_text(page, "@updated"));
     for (unsigned p = 0; p < s->part_count; p++)
         readable = page_add(m, &s->parts[p]) && readable;
-    return readable ? OK
-                    : fail(why, ERR_UPSTREAM, "what '%.60s' gives is not a list of vulnerabilities", s->repo);
+    return readable ? OK : fail(why, ERR_UPSTREAM, "'%.60s' returned an invalid vulnerability list", s->repo);
 }
 
 /* --- ours --- */

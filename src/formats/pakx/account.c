@@ -170,7 +170,7 @@ static void erased(struct http_request *req, enum err e, const struct why *why, 
                    json_pack("{s:b, s:s, s:b, s:i, s:s, s:s}", "requested", 1, "user", req->user,
                              "tokensRevoked", 1, "graceDays", GRACE_DAYS, "scheduledFor",
                              clock_rfc3339(json_integer_value(json_object_get(result, "due_ms")), due),
-                             "hint", "an administrator can enable the user again until then"));
+                             "hint", "an administrator can restore the account until the scheduled date"));
 }
 
 static void erase(struct http_request *req, json_t *body)

@@ -76,7 +76,7 @@ static enum err path_read(struct upload *u, const char **ret_version, struct why
     u->package = path;
     *ret_version = version + 1;
     if (file && strcmp(u->path, pakx_file(&u->arena, path, version + 1)) != 0)
-        return fail(why, ERR_BAD_REQUEST, "this version belongs at '%.300s'",
+        return fail(why, ERR_BAD_REQUEST, "this version must be uploaded to '%.300s'",
                     pakx_file(&u->arena, path, version + 1));
     return OK;
 }
@@ -91,7 +91,7 @@ enum err pakx_inspect(struct upload *u, int fd, struct why *why)
     if (!e)
         e = archive_walk(fd, ARCHIVE_TAR, NULL, &visit, why);
     if (!e && l.bad)
-        e = fail(why, ERR_BAD_REQUEST, "'%.200s' is a link, or not a plain path: clients refuse it", l.bad);
+        e = fail(why, ERR_BAD_REQUEST, "'%.200s' is a link or an unsafe path; clients reject it", l.bad);
     if (!e && !l.files)
         e = fail(why, ERR_BAD_REQUEST, "the bundle has no files");
     if (e)
@@ -142,7 +142,7 @@ enum err pakx_parse(const struct document_source *s, const struct document_reque
     bool good = json_is_array(versions);
     json_decref(detail);
     return good ? OK
-                : fail(why, ERR_UPSTREAM, "what '%.60s' gives for '%.100s' is not a package of pakx", s->repo,
+                : fail(why, ERR_UPSTREAM, "'%.60s' returned invalid pakx metadata for '%.100s'", s->repo,
                        q->package);
 }
 

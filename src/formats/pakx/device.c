@@ -65,7 +65,7 @@ static void poll(struct http_request *req, json_t *body)
     const char *secret = json_string_value(json_object_get(body, "device_code"));
 
     if (!secret)
-        reply_fail_text(req, ERR_BAD_REQUEST, "expected {\"device_code\": text}");
+        reply_fail_text(req, ERR_BAD_REQUEST, "expected {\"device_code\": string}");
     else
         account_device_ask(req, DEVICE_TOKEN, secret, entered);
 }
@@ -130,17 +130,17 @@ void pakx_device_page(struct http_request *req, const struct repo *repo, const c
 
     (void)repo, (void)values;
     if (!code)
-        page(req, "Type the code that the device shows.",
+        page(req, "Enter the code shown on your device.",
              "<form><input name=\"user_code\" autofocus> <button>Continue</button></form>");
     else if (account_device_client(req, DEVICE_TOKEN, code, &client, &why))
         page(req, why.text, "<form><button>Try again</button></form>");
     else
         page(req,
-             arena_printf(
-                 &req->arena,
-                 "Give the device at <b>%s</b> with the code <b>%s</b> a token with all permissions of "
-                 "<b>%s</b>, in every repository? Allow it only if you have just run pakx login there.",
-                 escaped(req, client), escaped(req, code), escaped(req, req->user)),
+             arena_printf(&req->arena,
+                          "Authorize the device at <b>%s</b> with the code <b>%s</b>? It will get a token "
+                          "with all permissions of <b>%s</b> in every repository. Allow this only if you "
+                          "just ran pakx login on that device.",
+                          escaped(req, client), escaped(req, code), escaped(req, req->user)),
              arena_printf(&req->arena,
                           "<form method=\"post\"><input type=\"hidden\" name=\"user_code\" value=\"%s\">"
                           "<button name=\"answer\" value=\"allow\">Allow</button> "

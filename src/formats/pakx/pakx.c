@@ -306,7 +306,7 @@ static void content_type_warn(struct http_request *req)
     const char *type = http_header(req, "content-type");
 
     if (!type || strcspn(type, "; \t") != strlen(gzip) || strncasecmp(type, gzip, strlen(gzip)) != 0)
-        http_set_header(req, "Warning", "299 - \"the Content-Type of a bundle is application/gzip\"");
+        http_set_header(req, "Warning", "299 - \"the Content-Type of a bundle should be application/gzip\"");
 }
 
 static void put(struct http_request *req, const struct repo *repo, const char *const *values)
@@ -315,7 +315,7 @@ static void put(struct http_request *req, const struct repo *repo, const char *c
 
     if (!pakx_word_valid(values[0]) || !pakx_word_valid(values[1]) || !pakx_word_valid(values[2])) {
         reply_fail_text(req, ERR_BAD_REQUEST,
-                        "owner, name and version are letters, digits, '.', '_', '+' and '-'");
+                        "owner, name and version can only contain letters, digits, '.', '_', '+' and '-'");
         return;
     }
     *r = (struct registering){ .package = pakx_package(&req->arena, values[0], values[1]),
@@ -337,13 +337,13 @@ static void register_body(struct http_request *req, json_t *body)
     if (!name || !pakx_word_valid(name) || !kind || (text && !json_is_null(text) && !json_is_string(text)) ||
         (json_is_string(text) && json_string_length(text) > DESCRIPTION_LIMIT) ||
         (sponsors && (!json_is_array(sponsors) || json_array_size(sponsors) > SPONSORS_MOST))) {
-        reply_fail_text(
-            req, ERR_BAD_REQUEST,
-            "expected {\"name\": text, \"kind\": \"skill\", ..., \"description\"?: at most %d bytes, "
-            "\"sponsors\"?: at most %d}",
-            DESCRIPTION_LIMIT, SPONSORS_MOST);
+        reply_fail_text(req, ERR_BAD_REQUEST,
+                        "expected {\"name\": string, \"kind\": \"skill\", ..., \"description\"?: at most %d "
+                        "bytes, \"sponsors\"?: at most %d}",
+                        DESCRIPTION_LIMIT, SPONSORS_MOST);
     } else if (!pakx_word_valid(owner)) {
-        reply_fail_text(req, ERR_BAD_REQUEST, "the user name '%.60s' can't be the owner of a package", owner);
+        reply_fail_text(req, ERR_BAD_REQUEST, "the user name '%.60s' cannot be used as a package owner",
+                        owner);
     } else if (!repo) {
         reply_fail(req, ERR_NOT_FOUND, NULL);
     } else {
@@ -516,7 +516,8 @@ static enum err bundle_locate(const struct document_source *index, const struct 
     }
     const json_t *version = json_in(a, json_read(index->data, index->size, 0, NULL));
     ret->url = json_string_value(json_object_get(version, "tarballUrl"));
-    return ret->url ? OK : fail(why, ERR_UPSTREAM, "upstream does not say where %.100s is", want->path);
+    return ret->url ? OK
+                    : fail(why, ERR_UPSTREAM, "the upstream provides no download URL for %.100s", want->path);
 }
 
 static void file_get(struct http_request *req, const struct repo *repo, const char *const *values)
@@ -532,7 +533,7 @@ static void file_get(struct http_request *req, const struct repo *repo, const ch
                               .locate = bundle_locate };
 
     if (strcmp(strrchr(path, '/') + 1, values[3]) != 0)
-        reply_fail_text(req, ERR_NOT_FOUND, "there is no such file");
+        reply_fail_text(req, ERR_NOT_FOUND, "file not found");
     else
         registry_file(req, repo, &want, reply_fail);
 }

@@ -251,12 +251,12 @@ static enum err form_read(json_t *names, struct arena *a, char *form, struct why
         char *decoded = arena_alloc(a, strlen(field) + 1);
         size_t length;
         if (!percent_decode(field, strlen(field), decoded, &length))
-            return fail(why, ERR_BAD_REQUEST, "a name in the form has a broken percent escape");
+            return fail(why, ERR_BAD_REQUEST, "a name in the form has invalid percent-encoding");
         const char *name = text_lower(a, decoded);
         if (!php_name_valid(name))
             continue;
         if (json_object_size(names) == NAMES_MAX)
-            return fail(why, ERR_TOO_BIG, "the form may name at most %d packages", NAMES_MAX);
+            return fail(why, ERR_TOO_BIG, "the form can list at most %d packages", NAMES_MAX);
         json_object_set_new(names, name, json_true());
     }
     return OK;

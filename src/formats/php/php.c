@@ -57,7 +57,7 @@ static void metadata_get(struct http_request *req, const struct repo *repo, cons
                                     values[1]);
 
     if (!php_name_valid(name)) {
-        reply_fail_text(req, ERR_NOT_FOUND, "'%.100s/%.100s' is not the metadata of a package", values[0],
+        reply_fail_text(req, ERR_NOT_FOUND, "'%.100s/%.100s' is not a package metadata file", values[0],
                         values[1]);
         return;
     }
@@ -138,7 +138,7 @@ static void archive_get(struct http_request *req, const struct repo *repo, const
     if (php_name_valid(package))
         registry_file(req, repo, &want, reply_fail);
     else
-        reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' is not a package", package);
+        reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' is not a valid package name", package);
 }
 
 const struct publish php_publish = {

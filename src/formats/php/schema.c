@@ -96,22 +96,22 @@ static const struct member {
     bool (*valid)(const json_t *value);
     const char *wanted;
 } members[] = {
-    { "require", is_links, "an object of names and constraints" },
-    { "require-dev", is_links, "an object of names and constraints" },
-    { "conflict", is_links, "an object of names and constraints" },
-    { "provide", is_links, "an object of names and constraints" },
-    { "replace", is_links, "an object of names and constraints" },
+    { "require", is_links, "an object that maps names to constraints" },
+    { "require-dev", is_links, "an object that maps names to constraints" },
+    { "conflict", is_links, "an object that maps names to constraints" },
+    { "provide", is_links, "an object that maps names to constraints" },
+    { "replace", is_links, "an object that maps names to constraints" },
     { "type", is_string, "a string" },
     { "target-dir", is_string, "a string" },
     { "time", is_string, "a string" },
     { "bin", is_strings, "a string or an array of strings" },
-    { "suggest", has_only_strings, "an object of strings" },
+    { "suggest", has_only_strings, "an object with string values" },
     { "autoload", is_collection, "an object" },
     { "autoload-dev", is_collection, "an object" },
     { "include-path", is_collection, "an array" },
     { "support", is_collection, "an object" },
-    { "dist", is_dist, "an object with the strings type and url" },
-    { "source", is_source, "an object with the strings type, url and reference" },
+    { "dist", is_dist, "an object with the string fields type and url" },
+    { "source", is_source, "an object with the string fields type, url and reference" },
 };
 
 static enum err links_check(struct arena *a, const char *member, const json_t *links, struct why *why)
@@ -122,11 +122,10 @@ static enum err links_check(struct arena *a, const char *member, const json_t *l
     json_object_foreach ((json_t *)links, name, value) {
         const char *text = json_string_value(value);
         if (!budget_spent() && strcmp(text, "self.version") != 0 && !php_constraint_valid(a, text))
-            return fail(
-                why, ERR_BAD_REQUEST,
-                "'%s' has '%.50s' for %.60s, which is not a constraint of Composer; write one such as "
-                "^1.2, * or dev-main",
-                member, text, name);
+            return fail(why, ERR_BAD_REQUEST,
+                        "'%s' has the invalid version constraint '%.50s' for %.60s; use one such as ^1.2, * "
+                        "or dev-main",
+                        member, text, name);
     }
     return OK;
 }

@@ -99,8 +99,9 @@ static enum err composer_read(struct upload *u, int fd, json_t **ret, struct why
     if (!e)
         *ret = json_in(&u->arena, json_read_foreign(text.data, text.length, 0, NULL));
     buf_free(&text);
-    return !e && !json_is_object(*ret) ? fail(why, ERR_BAD_REQUEST, "the archive's composer.json is not JSON")
-                                       : e;
+    return !e && !json_is_object(*ret)
+               ? fail(why, ERR_BAD_REQUEST, "the archive's composer.json is not valid JSON")
+               : e;
 }
 
 /* Stores the file as VENDOR/NAME/VERSION/NAME-VERSION`suffix`. A development version can get new files, and
@@ -130,9 +131,10 @@ static enum err archive_put(struct upload *u, int fd, struct why *why)
     const struct packing *packing = packing_of_file(fd, u->file_name);
 
     if (!packing->type)
-        return fail(why, ERR_BAD_REQUEST,
-                    "Composer cannot unpack a %s; upload a zip, or a tar with gzip, bzip2 or xz",
-                    packing->suffix);
+        return fail(
+            why, ERR_BAD_REQUEST,
+            "Composer cannot unpack a %s; upload a zip file, or a tar file compressed with gzip, bzip2 or xz",
+            packing->suffix);
     file_put(u, (struct upload_file){ .content_type = packing->content_type }, packing->suffix, u->digests,
              u->digests->sha1);
     return OK;
@@ -160,13 +162,14 @@ enum err php_inspect(struct upload *u, int fd, struct why *why)
         return e;
     const char *name = php_text(composer, "name");
     if (!php_name_valid(name))
-        return fail(why, ERR_BAD_REQUEST, "'%.80s' is not a package's name: vendor/name in lower case", name);
+        return fail(why, ERR_BAD_REQUEST, "'%.80s' is not a valid package name; use vendor/name in lowercase",
+                    name);
     const char *version = version_of(u, composer, name), *normal = php_version_normal(a, version);
     if (!*version)
-        return fail(why, ERR_BAD_REQUEST, "%.80s has no version: add ?version=1.0.0 to the URL", name);
+        return fail(why, ERR_BAD_REQUEST, "%.80s has no version; add ?version=1.0.0 to the URL", name);
     if (!normal || !version_fits_folder(version))
-        return fail(why, ERR_BAD_REQUEST, "'%.80s' is not a version of Composer, such as 1.0.0 or dev-main",
-                    version);
+        return fail(why, ERR_BAD_REQUEST,
+                    "'%.80s' is not a valid Composer version; use one such as 1.0.0 or dev-main", version);
     if (fd >= 0)
         json_object_del(composer, "dist");
     if ((e = php_entry_check(a, composer, NULL, why)))
@@ -194,8 +197,9 @@ enum err php_extend(struct upload *u, struct release *known, struct why *why)
         return OK;
     }
     if (!php_version_is_dev(release_key(r)))
-        return fail(why, ERR_CONFLICT, "%.120s %.60s exists with other content, and a release never changes",
-                    u->package, r->version);
+        return fail(why, ERR_CONFLICT,
+                    "%.120s %.60s already exists with different content; releases are immutable", u->package,
+                    r->version);
     struct release next = *r;
     next.file_count = 0; /* a list of its own, because this function can run again */
     release_add_file(&next, &u->arena, r->files);

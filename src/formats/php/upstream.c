@@ -390,7 +390,7 @@ static enum err file_read(const struct reading *in, const struct document_source
     enum err e = OK;
 
     if (!json_is_object(file))
-        e = fail(why, ERR_UPSTREAM, "what '%.60s' gives for '%.100s' is not metadata of Composer", in->repo,
+        e = fail(why, ERR_UPSTREAM, "'%.60s' returned invalid Composer metadata for '%.100s'", in->repo,
                  in->package);
     else if (included && json_object_size(named) > s->part_count)
         e = fail(why, ERR_UPSTREAM,

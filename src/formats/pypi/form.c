@@ -58,7 +58,7 @@ enum err fields_add(json_t *fields, const char *name, const char *value, size_t 
     json_t *text = json_text_foreign(value, size < known[i].limit ? size : known[i].limit);
     if (!known[i].list && list && !json_equal(list, text)) { /* ambiguous */
         json_decref(text);
-        return fail(why, ERR_BAD_REQUEST, "'%s' comes twice", name);
+        return fail(why, ERR_BAD_REQUEST, "duplicate field '%s'", name);
     }
     if (!known[i].list)
         json_object_set_new(fields, name, text);
@@ -96,8 +96,8 @@ static enum err file_facts(const json_t *fields, struct arena *a, struct upload_
         return fail(why, ERR_BAD_REQUEST, "Invalid file name '%.100s'", u->file_name);
     if (!pypi_file_parse(a, u->project, u->file_name, &u->file))
         return fail(why, ERR_BAD_REQUEST,
-                    "Filename '%.100s' should be of project '%.60s': "
-                    "<name>-<version>.tar.gz or <name>-<version>-<tags>.whl",
+                    "Filename '%.100s' must match project '%.60s': <name>-<version>.tar.gz or "
+                    "<name>-<version>-<tags>.whl",
                     u->file_name, u->project);
     if (u->file.kind == PYPI_OTHER)
         return fail(why, ERR_BAD_REQUEST, "Invalid file '%.100s': neither a wheel nor a source distribution",
@@ -106,7 +106,8 @@ static enum err file_facts(const json_t *fields, struct arena *a, struct upload_
         return fail(why, ERR_BAD_REQUEST, "Version in filename '%.100s' should be '%.60s', not '%.60s'",
                     u->file_name, u->version.text, u->file.version.text);
     if (type && strcmp(type, u->file.kind == PYPI_WHEEL ? "bdist_wheel" : "sdist") != 0)
-        return fail(why, ERR_BAD_REQUEST, "Invalid value for filetype: '%.40s' is not what '%.100s' is", type,
+        return fail(why, ERR_BAD_REQUEST,
+                    "Invalid value for filetype: '%.40s' does not match the file '%.100s'", type,
                     u->file_name);
     return OK;
 }
@@ -122,7 +123,8 @@ enum err form_facts(const json_t *fields, struct arena *a, const char *file_name
     if (!name || !pypi_name_valid(name))
         return fail(why, ERR_BAD_REQUEST, "Invalid value for name: '%.100s'", name ? name : "");
     if (!version || !pypi_version_parse(a, version, &u.version))
-        return fail(why, ERR_BAD_REQUEST, "Invalid value for version: '%.100s' is not one of PEP 440",
+        return fail(why, ERR_BAD_REQUEST,
+                    "Invalid value for version: '%.100s' is not a valid PEP 440 version",
                     version ? version : "");
     u.name = arena_strdup(a, name);
     u.project = pypi_name_normal(a, name);
@@ -195,7 +197,7 @@ enum err metadata_read(const char *text, size_t size, struct arena *a, json_t *f
     while (!e && text < end && *text != '\n' && *text != '\r') {
         size_t name = strcspn(text, ":\n"), length = 0;
         if (text[name] != ':')
-            return fail(why, ERR_BAD_REQUEST, "the file's metadata can't be read");
+            return fail(why, ERR_BAD_REQUEST, "cannot read the file's metadata");
         const char *next = line_add(text + name + 1, end, value, &length);
         while (next < end && (*next == ' ' || *next == '\t')) {
             value[length++] = '\n';
@@ -217,10 +219,10 @@ enum err metadata_check(const json_t *metadata, struct arena *a, const struct up
     if (!field_text(metadata, "metadata_version") || !name || !text)
         return fail(why, ERR_BAD_REQUEST, "the file's metadata has no Metadata-Version, Name or Version");
     if (!pypi_name_valid(name) || strcmp(pypi_name_normal(a, name), facts->project) != 0)
-        return fail(why, ERR_BAD_REQUEST, "the file's metadata is of project '%.100s', not '%.100s'", name,
+        return fail(why, ERR_BAD_REQUEST, "the file's metadata is for project '%.100s', not '%.100s'", name,
                     facts->name);
     if (!pypi_version_parse(a, text, &version) || pypi_version_compare(&version, &facts->version))
-        return fail(why, ERR_BAD_REQUEST, "the file's metadata is of version '%.60s', not '%.60s'", text,
+        return fail(why, ERR_BAD_REQUEST, "the file's metadata is for version '%.60s', not '%.60s'", text,
                     facts->version.text);
     return OK;
 }

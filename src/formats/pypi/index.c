@@ -111,7 +111,7 @@ enum err pypi_validate(const struct response *r, struct why *why)
         return validate_file(r, why);
     if ((response_first(r) != '{' && !has_page_mark(r->text)) ||
         page_open(&page, r->text, r->text_size, r->body.content_type, NULL, why) != OK)
-        return response_reject(r, "it is not the page of a project", why);
+        return response_reject(r, "it is not a project page", why);
     page_close(&page);
     return OK;
 }
@@ -133,7 +133,8 @@ void pypi_page(struct http_request *req, const struct repo *repo, const char *pr
     struct document d;
 
     if (!variant) {
-        reply_fail_text(req, ERR_NOT_ACCEPTABLE, "the index is HTML or JSON of the simple API, version 1");
+        reply_fail_text(req, ERR_NOT_ACCEPTABLE,
+                        "the index is only available as HTML or JSON in version 1 of the simple API");
         return;
     }
     document_of(&req->arena, project, variant, &d);
@@ -147,7 +148,7 @@ void pypi_legacy(struct http_request *req, const struct repo *repo, const char *
     struct document d;
 
     if (!pypi_name_valid(project) || (version && !pypi_version_parse(a, version, &v))) {
-        reply_fail_text(req, ERR_NOT_FOUND, "there is no project '%.100s'", project);
+        reply_fail_text(req, ERR_NOT_FOUND, "project '%.100s' not found", project);
         return;
     }
     document_of(a, pypi_name_normal(a, project), version ? arena_printf(a, "legacy %s", v.text) : "legacy",
@@ -194,7 +195,7 @@ static enum err locate(const struct document_source *index, const struct file_wa
     if (metadata && !(hashes = json_object_get(file, "core-metadata")))
         hashes = json_object_get(file, "dist-info-metadata");
     if (!url || !hashes || json_is_false(hashes)) {
-        e = fail(why, ERR_NOT_FOUND, "the index knows no '%.150s'", name);
+        e = fail(why, ERR_NOT_FOUND, "'%.150s' not found in the index", name);
     } else {
         ret->url = metadata ? metadata_url(a, url) : arena_strdup(a, url);
         ret->released_ms = rfc3339_ms(json_string_value(json_object_get(file, "upload-time")));

@@ -92,7 +92,7 @@ enum err page_write_legacy(const json_t *page, const char *base, const char *ver
         json_array_append_new(json_object_get(releases, text), url_of(file, base, a));
     }
     if (!of || !json_object_get(releases, of)) {
-        e = fail(why, ERR_NOT_FOUND, "there is no such version");
+        e = fail(why, ERR_NOT_FOUND, "version not found");
     } else {
         json_object_update(info, json_object_get(json_object_get(page, "releases"), of));
         if (json_is_array(json_object_get(info, "project_urls")))

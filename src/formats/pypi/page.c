@@ -126,7 +126,7 @@ enum err page_open(struct page_text *p, const char *data, size_t size, const cha
         p->base = page_html_head(data, size, url ? url : "", p->head, &p->arena);
     } else if (!open_json(p, data, size)) {
         page_close(p);
-        return fail(why, ERR_UPSTREAM, "the index's page of the project can't be read");
+        return fail(why, ERR_UPSTREAM, "cannot parse the project's index page");
     }
     return OK;
 }

@@ -31,8 +31,7 @@ static enum err project_write(const json_t *project, struct buf *ret, struct why
     if (!json_array_size(json_object_get(project, "files")) && !project_status(project, NULL))
         return OK;
     if (json_write(ret, project, 0))
-        return fail(why, ERR_TOO_BIG, "what the project's index says of its files is larger than %zu MiB",
-                    PROJECT_BYTES >> 20);
+        return fail(why, ERR_TOO_BIG, "the project's file metadata exceeds %zu MiB", PROJECT_BYTES >> 20);
     return OK;
 }
 
@@ -46,7 +45,7 @@ static enum err change(struct upload *u, const char *data, size_t size, struct b
     enum err e;
 
     if (!json_is_array(json_object_get(project, "files")))
-        e = fail(why, ERR_INTERNAL, "the document '%.100s' can't be read", u->document);
+        e = fail(why, ERR_INTERNAL, "cannot read the metadata file '%.100s'", u->document);
     else if (!(e = edit(project, u, why)))
         e = project_write(project, ret, why);
     json_decref(project);
@@ -123,7 +122,7 @@ static enum err add(json_t *project, struct upload *u, struct why *why)
     /* PEP 792: such projects accept no uploads. An importer's permissions are not the reason. */
     if (status && (strcmp(status, "archived") == 0 || strcmp(status, "quarantined") == 0))
         return fail(why, u->imported ? ERR_CONFLICT : ERR_FORBIDDEN,
-                    "Project '%.100s' is %s and takes no uploads", f->facts.name, status);
+                    "Project '%.100s' is %s and does not accept uploads", f->facts.name, status);
     if (!*json_get_text(project, "name"))
         json_object_set_new(project, "name", json_string(f->facts.name));
     entry = file_entry(u, f);
@@ -174,7 +173,7 @@ enum err project_releases_read(struct releases *all, const char *data, size_t si
     size_t i;
 
     if (!all->proxied && !json_is_array(json_object_get(project, "files"))) /* upstream's page can be HTML */
-        return fail(why, ERR_INTERNAL, "the project's document is damaged");
+        return fail(why, ERR_INTERNAL, "the stored project metadata is damaged");
     all->document = project;
     json_array_foreach (json_object_get(project, "files"), i, file) {
         struct release r = { .version = json_get_text(file, "version"),
@@ -233,11 +232,11 @@ static enum err set_status(json_t *project, struct upload *u, struct why *why)
     size_t i = 0;
 
     if (!*json_get_text(project, "name"))
-        return fail(why, ERR_NOT_FOUND, "there is no project '%.100s'", u->package);
+        return fail(why, ERR_NOT_FOUND, "project '%.100s' not found", u->package);
     while (i < sizeof all / sizeof *all && strcmp(all[i], s->status) != 0)
         i++;
     if (i == sizeof all / sizeof *all)
-        return fail_input(why, "status", "'status' is active, archived, quarantined or deprecated");
+        return fail_input(why, "status", "'status' must be active, archived, quarantined or deprecated");
     if (i == 0)
         json_object_del(project, "project-status");
     else

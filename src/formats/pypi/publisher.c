@@ -27,7 +27,7 @@ static void audience_get(struct http_request *req, const struct repo *repo, cons
     if (audience)
         reply_json(req, 200, json_pack("{s:s}", "audience", audience));
     else
-        reply_refuse(req, fail(&why, ERR_NOT_FOUND, "no trust rule names a pypi repository"), &why);
+        reply_refuse(req, fail(&why, ERR_NOT_FOUND, "no trust rule covers a pypi repository"), &why);
 }
 
 static void on_minted(struct http_request *req, enum err e, const struct why *why,

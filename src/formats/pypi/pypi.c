@@ -32,7 +32,7 @@ static void pypi_error(struct http_request *req, struct reply_error *e)
         if (e->cause == CAUSE_PINNED) /* the text names the command that frees the version */
             e->text = arena_printf(&req->arena, "File already exists: %s", e->text);
         else
-            e->text = "File already exists with other content";
+            e->text = "File already exists with different content";
     }
     reply_error_reason(req, e);
 }
@@ -153,7 +153,7 @@ static void pypi_post(struct http_request *req, const struct repo *repo, const c
         return;
     }
     http_set_header(req, "Allow", "GET, HEAD, DELETE, OPTIONS");
-    reply_fail_text(req, ERR_METHOD, "uploads go to '/%.100s/' or '/%.100s/legacy/'", repo->name, repo->name);
+    reply_fail_text(req, ERR_METHOD, "upload to '/%.100s/' or '/%.100s/legacy/'", repo->name, repo->name);
 }
 
 static void pypi_delete(struct http_request *req, const struct repo *repo, const char *path)

@@ -141,7 +141,8 @@ void pypi_root(struct http_request *req, const struct repo *repo)
     struct root *r = arena_alloc(&req->arena, sizeof *r);
 
     if (!variant) {
-        reply_fail_text(req, ERR_NOT_ACCEPTABLE, "the index is HTML or JSON of the simple API, version 1");
+        reply_fail_text(req, ERR_NOT_ACCEPTABLE,
+                        "the index is only available as HTML or JSON in version 1 of the simple API");
         return;
     }
     buf_init(&r->out, NAMES * (PYPI_NAME * 2 + 64));

@@ -14,7 +14,7 @@ static enum err project_excerpt(const char *data, size_t size, struct tail_excer
 
     if (!json_is_array(json_object_get(project, "files"))) {
         json_decref(project);
-        return fail(why, ERR_INTERNAL, "the project's document is damaged");
+        return fail(why, ERR_INTERNAL, "the stored project metadata is damaged");
     }
     json_t *kept = json_array();
     json_array_foreach (json_object_get(project, "files"), i, file) {

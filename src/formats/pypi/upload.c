@@ -52,12 +52,12 @@ static enum err form_read(struct upload *u, json_t *form, const unsigned char bl
     enum err e = OK;
 
     if (!u->part_count) /* the body was only a file */
-        return fail(why, ERR_MEDIA_TYPE, "an upload is multipart/form-data");
+        return fail(why, ERR_MEDIA_TYPE, "the upload must be sent as multipart/form-data");
     for (unsigned i = 0; !e && i < u->part_count; i++)
         e = fields_add(form, u->parts[i].name, u->parts[i].data, u->parts[i].size, why);
     const char *action = e ? NULL : field_text(form, ":action");
     if (!e && (!action || strcmp(action, "file_upload") != 0))
-        e = fail(why, ERR_BAD_REQUEST, "':action' is to be 'file_upload'");
+        e = fail(why, ERR_BAD_REQUEST, "':action' must be 'file_upload'");
     if (!e)
         e = form_facts(form, &u->arena, u->file_name, ret, why);
     return e ? e : form_digests(form, u->digests, blake2, why);
@@ -188,10 +188,10 @@ enum err pypi_importable(const struct repo *repo, const char *path, struct why *
     (void)repo;
     if (*path != '.' && pypi_file_kind(path_file_name(path)) != PYPI_OTHER)
         return OK;
-    return fail(why, ERR_BAD_REQUEST,
-                "'%.200s' is neither a wheel nor a source distribution; indexes and "
-                "metadata are made here from those",
-                path);
+    return fail(
+        why, ERR_BAD_REQUEST,
+        "'%.200s' is not a wheel or a source distribution; indexes and metadata are generated from those",
+        path);
 }
 
 void pypi_import(struct imported *m)

@@ -36,7 +36,7 @@ static enum err header_read(const unsigned char *data, size_t size, size_t *at, 
     ret->tags = number(intro + 8, 4);
     ret->size = number(intro + 12, 4);
     if (memcmp(intro, "\x8e\xad\xe8\x01", 4) != 0 || ret->tags > TAGS_MOST || ret->size > STORE_MOST)
-        return fail(why, ERR_BAD_REQUEST, "this is not an rpm package: a header is damaged");
+        return fail(why, ERR_BAD_REQUEST, "invalid rpm package: a header is damaged");
     *ret_need += ret->tags * ROW + ret->size;
     if (size < *ret_need)
         return ERR_AGAIN;

@@ -24,7 +24,7 @@ static enum err folder_of(struct upload *u, const char **ret, struct why *why)
         const char *slash = strchr(end, '/');
         if (!slash)
             return fail(why, ERR_BAD_REQUEST,
-                        "upload to a folder: this repository has repodata in folders of depth %d", depth);
+                        "upload into a folder: this repository keeps its repodata at folder depth %d", depth);
         end = slash + 1;
     }
     *ret = arena_strndup(&u->arena, u->path, (size_t)(end - u->path));
@@ -63,12 +63,12 @@ static enum err identify(struct arena *a, struct rpm_package *p, struct why *why
     p->architecture =
         rpm_find(h, IS_SOURCE).count || !rpm_find(h, SOURCE).count ? "src" : text_of(a, h, ARCHITECTURE);
     if (!is_word(p->name, "._+~^-"))
-        return fail(why, ERR_BAD_REQUEST, "'%.80s' is not the name of a package", p->name);
+        return fail(why, ERR_BAD_REQUEST, "'%.80s' is not a valid package name", p->name);
     if (!is_word(p->version, "._+~^") || !is_word(p->release, "._+~^"))
-        return fail(why, ERR_BAD_REQUEST, "'%.80s-%.80s' is not a version and release", p->version,
+        return fail(why, ERR_BAD_REQUEST, "'%.80s-%.80s' is not a valid version and release", p->version,
                     p->release);
     if (!is_word(p->architecture, "_"))
-        return fail(why, ERR_BAD_REQUEST, "'%.80s' is not an architecture", p->architecture);
+        return fail(why, ERR_BAD_REQUEST, "'%.80s' is not a valid architecture", p->architecture);
     return OK;
 }
 
@@ -147,9 +147,9 @@ static enum err package_inspect(struct upload *u, int fd, struct why *why)
             e = rpm_headers_read(head.data, head.length, &p.headers, &need, why);
     } while (e == ERR_AGAIN && complete);
     if (e == ERR_AGAIN)
-        e = fail(why, ERR_BAD_REQUEST, "this is not an rpm package: its headers are not complete");
+        e = fail(why, ERR_BAD_REQUEST, "invalid rpm package: its headers are incomplete");
     if (!e && is_cut_off(&p.headers, u->file_size))
-        e = fail(why, ERR_BAD_REQUEST, "the package is cut off: it is shorter than its header says");
+        e = fail(why, ERR_BAD_REQUEST, "the package is truncated: it is shorter than its header declares");
     if (!e)
         e = describe(u, &p, why);
     buf_free(&head);
@@ -197,7 +197,7 @@ static enum err metadata_check(const struct metadata *m, const struct part *text
     const char *kind = json_string_value(json_object_get(first, "document"));
 
     if (!e && !m->root && !(kind && strncmp(kind, "modulemd", 8) == 0))
-        e = fail(why, ERR_BAD_REQUEST, "this is not a %s", m->file);
+        e = fail(why, ERR_BAD_REQUEST, "this is not a valid %s", m->file);
     if (!e && strchr(text->data, RPM_SEPARATOR))
         e = fail(why, ERR_BAD_REQUEST, "%s contains control characters", m->file);
     json_decref(first);

@@ -118,7 +118,7 @@ static enum err joint_parts(const struct document_source *root, const char *path
     if (xml_read(root->data, root->size, &reader, &reason))
         return fail(why, ERR_UPSTREAM, "repomd.xml is %.200s", reason.text);
     if (l.unreadable || !is_listed(ret, "primary"))
-        return fail(why, ERR_UPSTREAM, "repomd.xml has no location and valid checksum for '%s'",
+        return fail(why, ERR_UPSTREAM, "repomd.xml has no location or no valid checksum for '%s'",
                     l.unreadable ? l.unreadable : "primary");
     qsort(ret->list, ret->count, sizeof *ret->list, primary_first);
     return OK;

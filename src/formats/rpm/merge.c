@@ -45,7 +45,7 @@ enum err rpm_xml_check(const char *text, const char *root, struct why *why)
     }
     enum err e = xml_read(text, strlen(text), &reader, why);
     if (!e && !r.found)
-        e = fail(why, ERR_BAD_REQUEST, "this is not a %s.xml: its root element must be <%s>",
+        e = fail(why, ERR_BAD_REQUEST, "this is not a valid %s.xml: its root element must be <%s>",
                  strcmp(root, "updates") == 0 ? "updateinfo" : root, root);
     buf_free(&rest);
     return e;

@@ -148,7 +148,7 @@ static enum err files(const struct rpm_package *p, struct buf *all, struct buf *
     struct arena a;
 
     if (names.count > FILES_MOST || count > FILES_MOST)
-        return fail(why, ERR_TOO_BIG, "a package can have %d files", FILES_MOST);
+        return fail(why, ERR_TOO_BIG, "a package can have at most %d files", FILES_MOST);
     arena_init(&a);
     buf_init(&path, 2 * all->limit);
     const char **list = arena_alloc(&a, (count + 1) * sizeof *list), *name;
@@ -160,8 +160,7 @@ static enum err files(const struct rpm_package *p, struct buf *all, struct buf *
         const char *before = folder < count && list[folder] ? list[folder] : "";
         buf_clear(&path);
         if (buf_printf(&path, "%s%s", before, name)) {
-            e = fail(why, ERR_TOO_BIG, "the path of a file in the package is longer than %zu bytes",
-                     path.limit);
+            e = fail(why, ERR_TOO_BIG, "a file path in the package is longer than %zu bytes", path.limit);
             break;
         }
         file(all, type, path.data);
@@ -250,7 +249,8 @@ static enum err relation(const struct rpm_package *p, const struct relation *r, 
     struct arena a;
 
     if (names.count > DEPENDENCIES_MOST)
-        return fail(why, ERR_TOO_BIG, "a package can have %d entries in '%s'", DEPENDENCIES_MOST, r->name);
+        return fail(why, ERR_TOO_BIG, "a package can have at most %d entries in '%s'", DEPENDENCIES_MOST,
+                    r->name);
     arena_init(&a);
     for (unsigned i = 0; !b->failed && !budget_spent() && (name = rpm_next(&names)); i++) {
         uint64_t bits = rpm_number(&flags, i);

@@ -80,5 +80,5 @@ const struct format_clients terraform_clients = {
     .artifactory = "Terraform",
     .apis = { "terraform/" },
     .generated = ".*",
-    .no_copy = "its files have other paths here; publish the modules and providers again",
+    .no_copy = "Pantera stores these files under different paths; publish the modules and providers again",
 };

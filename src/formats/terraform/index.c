@@ -76,7 +76,7 @@ static enum err list_read(const struct document_source *s, const char *package, 
     size_t i, k;
 
     if (!json_is_array(list))
-        return fail(why, ERR_UPSTREAM, "what '%.60s' gives for '%.100s' is not a list of versions", s->repo,
+        return fail(why, ERR_UPSTREAM, "'%.60s' returned an invalid version list for '%.100s'", s->repo,
                     package);
     json_array_foreach (list, i, version) {
         struct release r = { .version = json_get_text(version, "version"),
@@ -202,7 +202,7 @@ static enum err archive_locate(const struct document_source *index, const struct
     }
     return ret->url && *ret->url
                ? OK
-               : fail(why, ERR_UPSTREAM, "upstream does not say where '%.150s' is", want->path);
+               : fail(why, ERR_UPSTREAM, "the upstream provides no download URL for '%.150s'", want->path);
 }
 
 enum err terraform_locate(const struct document_source *index, const struct file_want *want, struct arena *a,

@@ -102,7 +102,7 @@ static void root_handle(struct http_request *req, const char *base, const char *
     else
         reply_fail_text(
             req, ERR_NOT_FOUND,
-            "no terraform repository that you may see has \"host\": \"%.100s\" in its configuration",
+            "no terraform repository that you can access has \"host\": \"%.100s\" in its configuration",
             req->host);
 }
 
@@ -293,8 +293,8 @@ static void module_answer(struct http_request *req, const struct repo *repo, con
     } else if (*m->origin) {
         location_reply(req, m->origin);
     } else {
-        reply_fail_text(req, ERR_UPSTREAM, "upstream does not say where %.150s %.60s is", asked->path.package,
-                        asked->path.version);
+        reply_fail_text(req, ERR_UPSTREAM, "the upstream provides no download URL for %.150s %.60s",
+                        asked->path.package, asked->path.version);
     }
 }
 
@@ -468,7 +468,7 @@ static void terraform_handle(struct http_request *req, const struct repo *repo, 
 
 static const struct repo_field terraform_fields[] = {
     { "host", FIELD_TEXT, IN_ALL, .since = V0_2,
-      .help = "The host name in the sources of providers and modules" },
+      .help = "The host name used in the source addresses of providers and modules" },
     { 0 },
 };
 

@@ -94,7 +94,8 @@ static void search_run(struct work *work)
     /* The name becomes part of an address, in which clients decode nothing. */
     const char *folder = s->reading.folder;
     if (s->err != ERR_UNAVAILABLE && (s->err || !folder || strpbrk(folder, "?#*%\r\n")))
-        s->err = fail(&s->why, ERR_UPSTREAM, "upstream's archive '%.150s' has no usable top folder", s->path);
+        s->err = fail(&s->why, ERR_UPSTREAM, "the upstream archive '%.150s' has no usable top-level folder",
+                      s->path);
 }
 
 static void search_end(struct work *work)

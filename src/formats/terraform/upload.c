@@ -112,7 +112,8 @@ static bool leaves_folder(const char *path)
 
 static enum err leaving_refuse(struct why *why)
 {
-    return fail(why, ERR_BAD_REQUEST, "the archive has a path with '..', so clients would not unpack it");
+    return fail(why, ERR_BAD_REQUEST,
+                "the archive contains a path with '..', so clients would not unpack it");
 }
 
 /* Clients look only at the top of the archive, for `program` alone or before '_' or '.'. */
@@ -216,7 +217,8 @@ static enum err provider_inspect(struct upload *u, int fd, const char *name, str
 
     u->release.variant = platform_of(a, u->package, u->release.version, name);
     if (!u->release.variant)
-        return fail(why, ERR_BAD_REQUEST, "'%.80s' is not a platform, such as linux_amd64", name);
+        return fail(why, ERR_BAD_REQUEST, "'%.80s' is not a valid platform; use one such as linux_amd64",
+                    name);
     enum err e = archive_walk(fd, ARCHIVE_ZIP, NULL, &visit, why);
     digester_free(h.digester);
     if (e)
@@ -224,7 +226,8 @@ static enum err provider_inspect(struct upload *u, int fd, const char *name, str
     if (h.leaves)
         return leaving_refuse(why);
     if (!h.found)
-        return fail(why, ERR_BAD_REQUEST, "the archive has no program %.120s… at its top", h.program);
+        return fail(why, ERR_BAD_REQUEST, "the archive has no executable named %.120s… in its root folder",
+                    h.program);
     json_t *list = json_in(a, json_array());
     for (protocols = protocols ? protocols : "5.0"; *protocols; protocols += *protocols == ',') {
         size_t n = strcspn(protocols, ",");
@@ -232,7 +235,8 @@ static enum err provider_inspect(struct upload *u, int fd, const char *name, str
         protocols += n;
     }
     if (!terraform_protocols_valid(list))
-        return fail(why, ERR_BAD_REQUEST, "'protocols' must be versions between commas, such as 5.0,6.0");
+        return fail(why, ERR_BAD_REQUEST,
+                    "'protocols' must be a comma-separated list of versions, such as 5.0,6.0");
     u->release.entry = json_text(a, json_pack("{s:O, s:s}", "protocols", list, "h1", h1_of(&h)));
     upload_name(u, file_name(a, u->package, u->release.version, u->release.variant), "application/zip");
     return OK;
@@ -274,14 +278,14 @@ static enum err module_inspect(struct upload *u, int fd, struct why *why)
     if (e)
         return e;
     if (!zip && !gzip)
-        return fail(why, ERR_BAD_REQUEST, "a module is a .tar.gz or a .zip");
+        return fail(why, ERR_BAD_REQUEST, "a module must be a .tar.gz or .zip file");
     e = archive_walk(fd, zip ? ARCHIVE_ZIP : ARCHIVE_TAR, NULL, &visit, why);
     if (e)
         return e;
     if (sources.leaves)
         return leaving_refuse(why);
     if (!sources.found)
-        return fail(why, ERR_BAD_REQUEST, "the archive has no .tf file at its top");
+        return fail(why, ERR_BAD_REQUEST, "the archive has no .tf file in its root folder");
     u->release.entry = "{}";
     upload_name(u,
                 arena_printf(&u->arena, "%s%s", file_name(&u->arena, u->package, u->release.version, NULL),
@@ -298,10 +302,10 @@ enum err terraform_inspect(struct upload *u, int fd, struct why *why)
 
     if (!terraform_path_parse(&u->arena, u->path, &p))
         return fail(why, ERR_BAD_REQUEST,
-                    "PUT a provider to providers/NAMESPACE/TYPE/VERSION/OS_ARCH, in lower case, and a module "
-                    "to modules/NAMESPACE/NAME/SYSTEM/VERSION");
+                    "upload a provider with PUT to providers/NAMESPACE/TYPE/VERSION/OS_ARCH (in lowercase), "
+                    "and a module to modules/NAMESPACE/NAME/SYSTEM/VERSION");
     if (!semver_valid(p.version))
-        return fail(why, ERR_BAD_REQUEST, "'%.80s' is not a version (semver 2.0.0)", p.version);
+        return fail(why, ERR_BAD_REQUEST, "'%.80s' is not a valid version (semver 2.0.0)", p.version);
     u->package = p.package;
     u->release.version = p.version;
     return terraform_is_module(p.package) ? module_inspect(u, fd, why) : provider_inspect(u, fd, p.rest, why);

@@ -232,8 +232,9 @@ static void merged_reply(struct answer_task *t)
     bool some_failed = t->upstream_failed || t->other_failed;
 
     if (t->upstream_failed && t->merger.needs_upstream) {
-        const char *cause = t->merger.is_stale ? AUDIT_STALE : "no source of advisories covers this format";
-        reply_fail_text(t->task.req, ERR_UPSTREAM, "upstream has not answered the audit, and %s", cause);
+        const char *cause = t->merger.is_stale ? AUDIT_STALE : "no advisory source covers this format";
+        reply_fail_text(t->task.req, ERR_UPSTREAM,
+                        "the upstream did not respond to the audit request, and %s", cause);
         return;
     }
     if (t->merger.must_be_complete && (some_failed || t->merger.is_unchecked || t->merger.is_stale)) {
@@ -248,7 +249,7 @@ static void merged_reply(struct answer_task *t)
     if (some_failed && json_array_size(t->merger.others))
         warning_add(t, AUDIT_INCOMPLETE);
     else if (some_failed)
-        warning_add(t, "upstream has not answered; these are only this server's advisories");
+        warning_add(t, "the upstream did not respond; only this server's advisories are shown");
     if (t->merger.warning)
         warning_add(t, t->merger.warning);
     reply_json(t->task.req, 200, json_incref(t->answer));

@@ -23,7 +23,7 @@ typedef void audit_merge_fn(struct arena *a, json_t *answer, json_t *ours);
 void *audit_merger(struct http_request *req, const struct repo *repo, audit_merge_fn *merge, json_t *ours);
 /* For a client whose builds survive a failed audit: stale advisories do not stand in for upstream's. */
 void audit_merger_refuse_stale(void *merger);
-#define AUDIT_STALE "a source of advisories has not been read for days; see `pantera advisory sources`"
+#define AUDIT_STALE "an advisory source has not been updated for days; see `pantera advisory sources`"
 /* For a client that ignores the header Pantera-Warning, but prints this member of the answer. */
 void audit_merger_warn_in(void *merger, const char *key);
 /* Keeps the answer of a further upstream of a group. */
@@ -38,7 +38,7 @@ document_cb audit_answer;
  * all builds, so a missing source only gives the warning. */
 void audit_answer_alone(struct http_request *req, void *merger);
 #define AUDIT_UNCHECKED                                                                                      \
-    "advisories are not checked: upstream gives none, and no source covers this format; "                    \
+    "advisories were not checked: the upstream provides none, and no source covers this format; "            \
     "see `pantera advisory sources`"
 
 /* --- pure --- */

@@ -91,7 +91,7 @@ static void on_record_found(struct http_request *req, const struct repo *repo, s
     if (record)
         reply_json(req, 200, record);
     else
-        reply_fail_text(req, ERR_NOT_FOUND, "there is no advisory '%.100s'", id);
+        reply_fail_text(req, ERR_NOT_FOUND, "advisory '%.100s' not found", id);
 }
 
 static void record_get(struct http_request *req, const struct repo *repo, const char *const *values)
@@ -129,7 +129,7 @@ static void on_queries_found(struct http_request *req, const struct repo *repo, 
     if (warning)
         http_set_header(req, "Pantera-Warning", warning);
     if (is_clean && !registry_has_advisories(req, repo))
-        reply_fail_text(req, ERR_NOT_FOUND, "no source of advisories covers %s",
+        reply_fail_text(req, ERR_NOT_FOUND, "no advisory source covers %s",
                         format_clients(repo->format)->osv);
     else if (is_clean && registry_advisories_are_stale(req, repo))
         reply_fail_text(req, ERR_NOT_FOUND, AUDIT_STALE);
@@ -155,11 +155,11 @@ static enum err query_read(struct arena *a, const struct repo *repo, const json_
         if (!ret->version)
             ret->version = json_string_at(subject, "versions");
     } else if (!*name || strcasecmp(json_get_text(package, "ecosystem"), ecosystem) != 0) {
-        return fail(why, ERR_BAD_REQUEST, "a query needs a 'package' with a 'name' and the 'ecosystem' %s",
+        return fail(why, ERR_BAD_REQUEST, "a query requires a 'package' with a 'name' and the 'ecosystem' %s",
                     ecosystem);
     }
     if (ret->version && (!*ret->version || strlen(ret->version) > UINT8_MAX))
-        return fail(why, ERR_BAD_REQUEST, "a 'version' must have 1 to 255 characters");
+        return fail(why, ERR_BAD_REQUEST, "'version' must be 1 to 255 characters long");
     ret->key = package_key(a, repo->type, name);
     return OK;
 }
@@ -197,7 +197,8 @@ static void on_queries(struct http_request *req, char *data, size_t size, enum e
     e = queries_read(&req->arena, repo, json_in(&req->arena, json_read(data, size, 0, NULL)), call, names,
                      &why);
     if (e == OK && !registry_has_findings(req, repo)) /* an empty answer would look like a clean audit */
-        e = fail(&why, ERR_NOT_FOUND, "an audit needs a proxy or a group, and imported advisories for %s",
+        e = fail(&why, ERR_NOT_FOUND,
+                 "an audit requires a proxy or group repository, and imported advisories for %s",
                  format_clients(repo->format)->osv);
     if (e)
         reply_fail(req, e, &why);

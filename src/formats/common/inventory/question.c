@@ -51,7 +51,7 @@ static enum err subject_add(struct arena *a, struct component_question *q, const
     enum err e = OK;
 
     if (!*w.name || strlen(w.name) > LIMIT_PATH)
-        return fail_missing(why, "package", "'package' is required: the name of a package");
+        return fail_missing(why, "package", "'package' is required and must be a package name");
     if (w.versions && strlen(w.versions) > RANGE_MAX)
         return fail_input(why, "versions", "'versions' is longer than %d bytes", RANGE_MAX);
     if (format_find(type))
@@ -71,7 +71,7 @@ static enum err name_check(struct arena *a, const struct component_subject *s, b
         return format_name_check(s->family, s->package, is_purl, why);
     if (purl_foreign_family(s->family))
         return OK;
-    return fail_input(why, s->family, "'%.40s' is not a known type of package URL; the formats are %s",
+    return fail_input(why, s->family, "unknown package URL type '%.40s'; the supported formats are %s",
                       s->family, format_types(a));
 }
 
@@ -91,7 +91,8 @@ enum err component_question_read(struct arena *a, const char *text, const char *
     if (e != OK)
         return e;
     if (versions && p.version)
-        return fail_input(why, text, "'%.80s' already names a version; give it only once", text);
+        return fail_input(why, text, "'%.80s' already includes a version; specify the version only once",
+                          text);
     if (versions)
         p.version = versions;
     purl_respell(a, &p);

@@ -200,7 +200,7 @@ static enum err json_document_read(struct sbom *s, struct span document, struct 
     if (is_read && s->inventory->kind == INVENTORY_SBOM)
         is_read = entry_read(s, member(metadata, "component"), true, 0);
     if (!is_read)
-        return fail(why, ERR_BAD_REQUEST, "the SBOM's components are nested too deep");
+        return fail(why, ERR_BAD_REQUEST, "the SBOM's components are nested too deeply");
     return has_vulnerabilities ? vulnerabilities_read(s, vulnerabilities, why) : OK;
 }
 

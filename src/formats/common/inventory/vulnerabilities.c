@@ -237,7 +237,7 @@ enum err vulnerabilities_read(struct sbom *s, struct span list, struct why *why)
             vulnerability_index(s, entry);
         json_decref(entry);
         if (!is_readable)
-            return fail(why, ERR_BAD_REQUEST, "an entry of 'vulnerabilities' is not a readable object");
+            return fail(why, ERR_BAD_REQUEST, "an entry in 'vulnerabilities' is not a valid object");
     }
     return OK;
 }

@@ -200,14 +200,14 @@ static json_t *packages_read(struct arena *a, struct osv_reading *reading, json_
                  (names_commits(entry) && !reading->is_malware))
             reading->foreign++;
         else
-            reading->problem = "an entry names no package or no versions";
+            reading->problem = "an entry has no package or no versions";
         if (json_is_string(json_get_nested(entry, "database_specific.informational")))
             json_object_set_new(advisory, "informational", json_true());
         json_array_extend(packages, subjects);
         json_decref(subjects);
     }
     if (json_array_size(packages) == 0 && reading->is_malware)
-        reading->problem = "the record names no package";
+        reading->problem = "the record does not list a package";
     return packages;
 }
 

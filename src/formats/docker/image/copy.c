@@ -145,14 +145,16 @@ enum err oci_copy(struct copy_plan *plan, struct why *why)
     bool gets_tag = !by_digest || strcmp(o->version, o->to_version) != 0;
 
     if (by_digest && o->move)
-        return fail(why, ERR_BAD_REQUEST, "a digest cannot be moved: move one of its tags, or copy it");
+        return fail(why, ERR_BAD_REQUEST,
+                    "an image cannot be moved by digest; move one of its tags, or copy it");
     if (!oci_name_valid(o->to_package) || (gets_tag && !oci_tag_valid(o->to_version)))
-        return fail_input(why, o->to_package, "'%.100s:%.100s' is not the name and tag of an image",
+        return fail_input(why, o->to_package, "'%.100s:%.100s' is not a valid image name and tag",
                           o->to_package, o->to_version);
     if (!oci_may(plan->req, o->from, o->package, OCI_PULL) ||
         !oci_may(plan->req, o->to, o->to_package, OCI_PUSH) ||
         (o->move && !oci_may(plan->req, o->from, o->package, OCI_DELETE)))
-        return fail(why, ERR_FORBIDDEN, "you need pull%s on the source image and push on the target image",
+        return fail(why, ERR_FORBIDDEN,
+                    "you need permission to pull%s the source image and to push the target image",
                     o->move ? " and delete" : "");
     named->name = o->to_package;
     named->version = by_digest ? o->version : o->to_version;

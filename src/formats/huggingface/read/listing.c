@@ -45,13 +45,13 @@ static void omission_note(const struct document_request *q, struct document_answ
     if (header[0])
         return;
     header[0] = "X-HF-Warning";
-    header[1] = arena_printf(q->arena, "files of %s; Files such as '%.200s' are left out, because %s",
+    header[1] = arena_printf(q->arena, "files of %s; Files such as '%.200s' are omitted, because %s",
                              q->package, percent_encode(q->arena, path, true), reason);
 }
 
 static void refusal_note(const struct document_request *q, struct document_answer *answer, const char *path)
 {
-    omission_note(q, answer, path, "the repository refuses them");
+    omission_note(q, answer, path, "the repository does not allow them");
 }
 
 /* Returns the facts about the model, and warns of a file that the snapshot lacks. */
@@ -63,7 +63,7 @@ static json_t *facts_read(const struct document_request *q, const struct documen
     const char *unserved = json_string_at(facts, SNAPSHOT_UNSERVED);
 
     if (unserved)
-        omission_note(q, answer, unserved, "their names are unsafe or upstream gives no digest");
+        omission_note(q, answer, unserved, "their names are unsafe or the upstream provides no digest");
     json_object_del(facts, SNAPSHOT_UNSERVED);
     json_object_del(facts, SNAPSHOT_BLOCKED);
     return facts;
@@ -181,7 +181,8 @@ static void tree_send(const struct hub_found *found)
     struct why why;
 
     if (cursor && !hub_path_valid(cursor)) {
-        reply_fail_text(call->req, ERR_BAD_REQUEST, "the cursor is not from a link of this server");
+        reply_fail_text(call->req, ERR_BAD_REQUEST,
+                        "invalid cursor; use the link from the previous response");
         return;
     }
     if (*folder && (!snapshot_find(snapshot, a, folder, &entry) || entry.size != SIZE_OF_FOLDER)) {

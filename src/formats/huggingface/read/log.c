@@ -78,7 +78,7 @@ static enum err commits_compose(const struct document_request *q, const struct d
 
     if (sources->proxied && log.count >= (size_t)DOCUMENT_PAGES * PAGE_COMMITS) {
         answer->headers[0][0] = "X-HF-Warning";
-        answer->headers[0][1] = "commits; The list is too long, so the oldest commits are left out";
+        answer->headers[0][1] = "commits; The list is too long, so the oldest commits are omitted";
     }
     return e == OK ? document_json(json_incref(log.commits), ret, answer) : e;
 }
@@ -179,7 +179,7 @@ static enum err upstream_refs_read(struct arena *a, const struct document_source
     size_t k;
 
     if (!json_is_array(json_object_get(lists, "branches")))
-        return fail(why, ERR_UPSTREAM, "the upstream of '%.60s' has not sent a list of branches", s->repo);
+        return fail(why, ERR_UPSTREAM, "the upstream of '%.60s' did not return a list of branches", s->repo);
     *ret = json_in(a, json_object());
     for (size_t i = 0; i < REF_LISTS; i++)
         json_array_foreach (json_object_get(lists, ref_lists[i].name), k, item)

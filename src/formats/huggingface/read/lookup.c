@@ -128,7 +128,7 @@ static void on_snapshot(struct lookup *l, const char *data, size_t size)
     }
     if (*l->refusal.text)
         hub_warn(call->req, call->at.model.package,
-                 arena_printf(call->arena, "You get the older commit %s for '" HUB_MAIN "', because %s",
+                 arena_printf(call->arena, "Serving the older commit %s for '" HUB_MAIN "', because %s",
                               l->found.commit, l->refusal.text));
     l->found.snapshot = data;
     l->found.snapshot_size = size;
@@ -202,10 +202,9 @@ static enum err sharing_check(struct lookup *l, const json_t *facts)
 
     for (size_t i = 0; i < sizeof limits / sizeof *limits; i++)
         if (json_flag_at(facts, limits[i].fact) && !json_flag_at(config, limits[i].key))
-            return fail(
-                &l->refusal, ERR_FORBIDDEN,
-                "'%.100s' is %s upstream, and is served only if an administrator sets %s for the proxy",
-                l->call->at.model.web, limits[i].fact, limits[i].key);
+            return fail(&l->refusal, ERR_FORBIDDEN,
+                        "'%.100s' is %s upstream; to serve it, an administrator must enable %s on the proxy",
+                        l->call->at.model.web, limits[i].fact, limits[i].key);
     return OK;
 }
 
@@ -260,7 +259,7 @@ static void on_member(struct lookup *l, const char *data, size_t size)
     while (*member && strcmp((*member)->name, name) != 0)
         member++;
     if (!*member) {
-        reply_fail_text(call->req, ERR_UNAVAILABLE, "the group has just changed; try again");
+        reply_fail_text(call->req, ERR_UNAVAILABLE, "the group changed during the request; try again");
         return;
     }
     call->member = repo_ref_of(*member);

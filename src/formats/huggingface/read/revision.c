@@ -39,7 +39,7 @@ enum err hub_info_read(struct arena *a, const struct document_source *s, const c
     const char *commit = json_get_text(*ret, "sha");
 
     if (!hub_is_git_id(commit) || (hub_is_git_id(revision) && strcmp(commit, revision) != 0))
-        return fail(why, ERR_UPSTREAM, "the upstream of '%.60s' does not name the commit of '%.100s'",
+        return fail(why, ERR_UPSTREAM, "the upstream of '%.60s' did not return a commit for '%.100s'",
                     s->repo, revision);
     return OK;
 }
@@ -58,7 +58,7 @@ enum err hub_pages_read(const struct document_source *s, void (*each)(const json
             each(json_array_get(page, i), arg);
         json_decref(page);
         if (!is_list)
-            return fail(why, ERR_UPSTREAM, "the upstream of '%.60s' has not sent a JSON list", s->repo);
+            return fail(why, ERR_UPSTREAM, "the upstream of '%.60s' did not return a JSON list", s->repo);
         at += (size_t)end.position;
         while (at < s->size && isspace((unsigned char)s->data[at]))
             at++;

@@ -30,9 +30,9 @@ static enum err parent_find(struct attempt *t, struct why *why)
     const char *branch = draft_branch(t->history->arena, draft), *package = t->upload->package;
 
     if (draft->creates_model && t->history->count)
-        return fail(why, ERR_CONFLICT, "'%.200s' exists already", package);
+        return fail(why, ERR_CONFLICT, "'%.200s' already exists", package);
     if (history_find(t->history, t->upload->release.version))
-        return fail(why, ERR_CONFLICT, "the commit %.40s exists, and a commit never changes",
+        return fail(why, ERR_CONFLICT, "the commit %.40s already exists, and commits are immutable",
                     t->upload->release.version);
     t->parent = history_find(t->history, branch);
     if (!t->parent && (draft->opens_pull_request || strcmp(branch, REF_BRANCH HUB_MAIN) != 0))

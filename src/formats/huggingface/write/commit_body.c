@@ -38,7 +38,7 @@ static const char *file_put(struct upload *u, const char *path, const char *data
                                       .content_type = HUB_FILE_TYPE,
                                       .data = data,
                                       .size = size,
-                                      .reason = "a commit never changes" };
+                                      .reason = "commits are immutable" };
 
     upload_put(u, &file);
     return file.path;
@@ -52,10 +52,10 @@ static enum err header_read(struct upload *u, const json_t *header, struct why *
     const char *given_id = json_string_at(header, "commitOid");
 
     if (!*title || strlen(title) + strlen(message) > MESSAGE_MAX)
-        return fail(why, ERR_BAD_REQUEST, "a commit needs a summary, and its message has at most %zu bytes",
-                    MESSAGE_MAX);
+        return fail(why, ERR_BAD_REQUEST,
+                    "a commit requires a summary, and its message cannot exceed %zu bytes", MESSAGE_MAX);
     if (given_id && !hub_is_git_id(given_id))
-        return fail(why, ERR_BAD_REQUEST, "commitOid must have 40 hexadecimal digits in lower case");
+        return fail(why, ERR_BAD_REQUEST, "commitOid must be 40 lowercase hexadecimal digits");
     if (given_id)
         u->release.version = given_id;
     draft->has_given_id = given_id != NULL;
@@ -78,7 +78,7 @@ static enum err inline_file_read(struct upload *u, const json_t *value, struct f
     else if (*encoding && strcmp(encoding, "utf-8") != 0)
         data = NULL;
     if (!data)
-        return fail(why, ERR_BAD_REQUEST, "'%.150s' needs a content in base64 or utf-8", edit->path);
+        return fail(why, ERR_BAD_REQUEST, "'%.150s' requires content encoded as base64 or utf-8", edit->path);
     edit->size = (int64_t)size;
     edit->digests.kinds = DIGEST_SHA256;
     sha256(data, size, edit->digests.sha256);
@@ -94,7 +94,7 @@ static enum err lfs_file_read(const json_t *value, struct file_edit *edit, struc
     edit->digests = digests_of_sha256(json_get_text(value, "oid"));
     return edit->digests.kinds
                ? OK
-               : fail(why, ERR_BAD_REQUEST, "the oid of '%.150s' is not a SHA-256", edit->path);
+               : fail(why, ERR_BAD_REQUEST, "the oid of '%.150s' is not a SHA-256 digest", edit->path);
 }
 
 static enum edit_kind edit_kind_of(const json_t *line)
@@ -118,7 +118,7 @@ static enum err edit_read(struct upload *u, const json_t *line, struct why *why)
     if (edit->kind == EDIT_DELETE_FOLDER && text_has_suffix(edit->path, "/"))
         edit->path = text_without_suffix(&u->arena, edit->path, "/");
     if (!hub_path_valid(edit->path) || record_time(edit->path))
-        return fail(why, ERR_BAD_REQUEST, "a commit cannot have the path '%.150s'",
+        return fail(why, ERR_BAD_REQUEST, "the path '%.150s' is not allowed in a commit",
                     percent_encode(&u->arena, edit->path, true));
     if (edit->kind == EDIT_INLINE)
         return inline_file_read(u, value, edit, why);
@@ -141,14 +141,14 @@ enum err draft_read(struct upload *u, const char *body, struct why *why)
 
     if (strcmp(json_get_text(line, "key"), "header") != 0)
         return fail(why, ERR_BAD_REQUEST,
-                    "a commit consists of JSON lines, and the first has the key 'header'");
+                    "a commit must consist of JSON lines, and the first line must have the key 'header'");
     u->document = releases_path(&u->arena, u->package);
     enum err e = header_read(u, json_object_get(line, "value"), why);
     for (unsigned number = 2; e == OK && *body && !budget_spent(); number++) {
         line = line_take(&u->arena, &body);
         enum edit_kind kind = edit_kind_of(line);
         if (kind == EDIT_KINDS)
-            return fail(why, ERR_BAD_REQUEST, "line %u of the commit is cut off, or has an unknown key",
+            return fail(why, ERR_BAD_REQUEST, "line %u of the commit is truncated or has an unknown key",
                         number);
         if (kind == EDIT_INLINE || kind == EDIT_LFS) /* The last line about a path counts. */
             json_object_set(files, json_get_text(json_object_get(line, "value"), "path"), line);

@@ -8,9 +8,9 @@
 static enum err import_path_read(struct arena *a, const char *path, struct hub_stored *ret, struct why *why)
 {
     if (!hub_stored_read(a, path, ret))
-        return fail(
-            why, ERR_BAD_REQUEST,
-            "expected the path [datasets/]NAMESPACE/NAME/COMMIT/FILE, with the 40 digits of a commit");
+        return fail(why, ERR_BAD_REQUEST,
+                    "expected the path [datasets/]NAMESPACE/NAME/COMMIT/FILE, where COMMIT is a 40-character "
+                    "commit hash");
     return hub_model_check_hosted(&ret->model, why);
 }
 
@@ -80,7 +80,7 @@ static enum err import_apply(struct history *h, struct upload *u, struct why *wh
         if (strcmp(commit->release.files[i].path, imported->files->path) == 0)
             return ERR_AGAIN;
     if (!json_flag_at(commit->entry, "imported"))
-        return fail(why, ERR_CONFLICT, "the commit %.40s is complete, and a commit never changes",
+        return fail(why, ERR_CONFLICT, "the commit %.40s is already complete, and commits are immutable",
                     imported->version);
     /* The commit's metadata file does not count towards the limit. */
     if (commit->release.file_count > HOSTED_FILES_MAX)

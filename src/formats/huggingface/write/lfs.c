@@ -40,7 +40,7 @@ static json_t *object_answer(struct hub_call *call, const struct repo *repo, con
     const struct digest_values digests = digests_of_sha256(oid);
 
     if (!hub_is_sha256(oid) || size < 0)
-        error = "an object needs its SHA-256 and its size";
+        error = "each object requires a SHA-256 digest and a size";
     else if (repo->content_length_max && size > repo->content_length_max)
         error = "the file is larger than the repository's content-length-max";
     if (error)
@@ -87,7 +87,7 @@ static enum err object_inspect(struct upload *u, int fd, struct why *why)
 
     hex_encode(u->digests->sha256, sizeof u->digests->sha256, hex);
     if (strcmp(hex, u->path) != 0)
-        return fail(why, ERR_DIGEST_MISMATCH, "the file has the SHA-256 %s, and not %.64s", hex, u->path);
+        return fail(why, ERR_DIGEST_MISMATCH, "the file's SHA-256 is %s, not %.64s", hex, u->path);
     sha256(identity, strlen(identity), name);
     hex_encode(name, sizeof name, hex);
     upload_put(u, &(struct upload_file){ .path = arena_printf(&u->arena, LFS_WAITING "/%s", hex),

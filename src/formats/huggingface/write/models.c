@@ -17,8 +17,9 @@ static enum err named_model_read(struct hub_call *call, struct why *why)
         owner = call->req->user;
     const char *id = arena_printf(call->arena, "%s/%s", owner, json_get_text(call->json, "name"));
     if (!hub_model_read(call->arena, is_dataset, id, &call->at.model))
-        return fail(why, ERR_BAD_REQUEST,
-                    "write the name as NAMESPACE/NAME, with letters, digits, '-', '_' and '.'");
+        return fail(
+            why, ERR_BAD_REQUEST,
+            "the name must be NAMESPACE/NAME, and can only contain letters, digits, '-', '_' and '.'");
     return OK;
 }
 
@@ -40,7 +41,7 @@ static void model_create(struct hub_call *call, const struct repo *repo)
 {
     if (call->foreign_head)
         on_model_created(call->req, ERR_CONFLICT,
-                         &(struct why){ "the model exists in a member of the group" });
+                         &(struct why){ "the model already exists in a member of the group" });
     else
         first_commit_write(call, repo, on_model_created);
 }
@@ -56,7 +57,7 @@ void hub_model_create(struct hub_call *call, const struct repo *repo)
     if (json_flag_at(call->json, "private") ||
         strcmp(json_get_text(call->json, "visibility"), "private") == 0)
         hub_warn(call->req, "private",
-                 "'private' has no effect here: the registry's roles decide who may read a model");
+                 "'private' has no effect on this registry; roles control who can read a model");
     foreign_head_find(call, repo, model_create);
 }
 

@@ -15,7 +15,7 @@
 /* The client asks about 256 files at a time. With this many bytes for each question, the small files of the
  * largest commit fit into its body. */
 #define INLINE_BYTES MIB(1)
-#define XET_ADVICE "This registry takes large files by LFS. If the upload fails, set HF_HUB_DISABLE_XET=1"
+#define XET_ADVICE "This registry uses LFS for large files. If the upload fails, set HF_HUB_DISABLE_XET=1"
 
 /* --- .gitignore, which the client leaves to the server --- */
 
@@ -84,7 +84,7 @@ static enum err file_answer(struct preupload *p, const json_t *file)
     json_int_t size = json_integer_value(json_object_get(file, "size"));
 
     if (!hub_path_valid(path))
-        return fail(&p->why, ERR_BAD_REQUEST, "a commit cannot have the path '%.150s'",
+        return fail(&p->why, ERR_BAD_REQUEST, "the path '%.150s' is not allowed in a commit",
                     percent_encode(&p->task.arena, path, true));
     bool is_ignored = file_is_ignored(&p->task.arena, json_get_text(p->question, "gitIgnore"), path);
     bool is_shard = p->shards_need_lfs && size > 0 &&

@@ -21,7 +21,7 @@ static enum err ref_apply(struct history *h, struct upload *u, struct why *why)
     if (!change->target)
         history_remove_ref(h, change->ref);
     else if (history_find(h, change->name))
-        return fail(why, ERR_CONFLICT, "a branch or tag '%.200s' exists already", change->name);
+        return fail(why, ERR_CONFLICT, "a branch or tag named '%.200s' already exists", change->name);
     else
         history_add_ref(commit, change->ref);
     return OK;
@@ -53,13 +53,14 @@ static void ref_change_run(struct hub_call *call, const struct repo *repo, const
     static const struct package_document document = { HISTORY_TYPE, RELEASES_LIMIT, refs_change };
 
     if (repository_kind(repo) != REPO_LOCAL) {
-        reply_fail_text(call->req, ERR_BAD_REQUEST, "a proxy has the branches and tags of its upstream");
+        reply_fail_text(call->req, ERR_BAD_REQUEST,
+                        "branches and tags cannot be changed in a proxy; they come from its upstream");
         return;
     }
     if (!ref_name_valid(name)) {
         reply_fail_text(
             call->req, ERR_BAD_REQUEST,
-            "a branch or tag needs a name that git accepts, and that is neither a commit nor below refs/");
+            "a branch or tag name must be valid in git, and cannot be a commit hash or start with refs/");
         return;
     }
     struct upload *u = package_change(call->req, repo, on_ref_changed);
@@ -99,7 +100,7 @@ static void new_ref_prepare(struct hub_call *call, const struct repo *repo)
     struct why why;
 
     if (call->foreign_head && strcmp(ref.name, HUB_MAIN) == 0)
-        reply_fail_text(call->req, ERR_CONFLICT, "the branch '" HUB_MAIN "' exists already");
+        reply_fail_text(call->req, ERR_CONFLICT, "the branch '" HUB_MAIN "' already exists");
     else if (ref_name_valid(ref.name) && hub_model_check_hosted(&call->at.model, &why) == OK)
         first_commit_ensure(call, repo, ref.start, new_ref_write);
     else

@@ -95,7 +95,7 @@ static void audit_read(struct work *work)
     a->json = json_read(a->list.data ? a->list.data : "", a->list.length, 0, NULL);
     buf_free(&a->list);
     if (!json_is_object(a->json)) {
-        a->err = fail(&a->why, ERR_BAD_REQUEST, "expected a JSON object, plain or packed with gzip");
+        a->err = fail(&a->why, ERR_BAD_REQUEST, "expected a JSON object, optionally compressed with gzip");
         return;
     }
     a->names = npm_audit_names(a->json, a->bulk);
@@ -169,7 +169,7 @@ static void audit_written(struct work *work)
     const struct repo *proxy = a->task.req && repo ? npm_upstream(a->task.req, repo) : NULL;
 
     if (a->task.req && !proxy)
-        a->err = fail(&a->why, ERR_NOT_FOUND, "'%.200s' has no upstream any more", a->task.repo.name);
+        a->err = fail(&a->why, ERR_NOT_FOUND, "'%.200s' no longer has an upstream", a->task.repo.name);
     else if (a->task.req && !a->text)
         reply_done(a->task.req, 200, json_object());
     else if (a->task.req)
@@ -187,7 +187,7 @@ static void audit_judge(struct task *task)
         return;
     }
     if (++a->turns > TURNS) {
-        audit_end(a, fail(&a->why, ERR_TOO_BIG, "the list names too many packages"));
+        audit_end(a, fail(&a->why, ERR_TOO_BIG, "the list contains too many packages"));
         return;
     }
     a->judged += registry_findings(a->task.req, repo, a->name + a->judged, a->count - a->judged,
