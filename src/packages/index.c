@@ -148,7 +148,7 @@ enum err package_locate(const struct document_source *index, const struct file_w
                                         .entry = f == 0 ? upstream_release_write(a, &all.list[i]) : NULL };
             return OK;
         }
-    return e ? e : fail(why, ERR_NOT_FOUND, "'%.200s' is not in upstream's index", want->path);
+    return e ? e : fail(why, ERR_NOT_FOUND, "'%.200s' is not in the upstream index", want->path);
 }
 
 bool package_allowed(const struct document_source *s, const struct listed_version *entry)

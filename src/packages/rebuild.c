@@ -105,7 +105,7 @@ const struct repo *rebuilding_repo(struct rebuilding *b)
     const struct repo *repo = repo_ref_get(b->worker->registry, &b->repo);
 
     if (!repo)
-        rebuilding_end(b, ERR_NOT_FOUND, &(struct why){ "the repository does not exist any more" });
+        rebuilding_end(b, ERR_NOT_FOUND, &(struct why){ "the repository no longer exists" });
     return repo;
 }
 
@@ -115,7 +115,7 @@ static void refuse(struct rebuilding *b)
 
     rebuilding_end(
         b,
-        fail(&why, ERR_NOT_IMPLEMENTED, "'%.200s' cannot be computed from other files", b->rebuild.lost.path),
+        fail(&why, ERR_NOT_IMPLEMENTED, "'%.200s' cannot be rebuilt from other files", b->rebuild.lost.path),
         &why);
 }
 
@@ -127,9 +127,10 @@ static void on_stored(enum err e, const struct why *why, void *arg)
     const struct repo *repo = repo_ref_get(b->worker->registry, &b->repo);
 
     if (!e && b->relisting.file)
-        log_info("packages", "'%s' of repository '%s' is listed again", b->relisting.file, b->repo.name);
+        log_info("packages", "'%s' in repository '%s' was added back to the index", b->relisting.file,
+                 b->repo.name);
     else if (!e)
-        log_warn("packages", "the lost '%s' of repository '%s' was rebuilt from the files%s%s",
+        log_warn("packages", "the missing '%s' in repository '%s' was rebuilt from the stored files%s%s",
                  b->rebuild.lost.path, b->repo.name, b->note.length ? ": " : "", b->note.text);
     if (!e && repo && suite_kind_of(repo))
         suite_build(b->worker, &b->repo);
@@ -242,7 +243,7 @@ static void finish(struct work *work)
     if (b->is_final || (!b->result.length && !is_index))
         b->err = ERR_NOT_IMPLEMENTED;
     else if (r->plan.loses && !b->relisting.file)
-        rebuild_note(r, "not recovered, if there were any: %s", r->plan.loses);
+        rebuild_note(r, "could not be recovered (if there were any): %s", r->plan.loses);
 }
 
 void rebuilding_replayed(struct rebuilding *b)

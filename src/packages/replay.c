@@ -126,11 +126,10 @@ static void upload_end(struct replay *y, enum err e, const struct why *why)
         b->unlisted[b->unlisted_count++] = y->upload->file->path;
     }
     if (e && ++b->left_out <= NAMED_MAX)
-        rebuild_note(
-            &b->rebuild, "'%s' is left out: %s", y->upload->file->path,
-            e == ERR_DIGEST_MISMATCH
-                ? "its content is lost too. Upload it again, or repeat the repair when its object is back"
-                : why_text(why, e));
+        rebuild_note(&b->rebuild, "'%s' was skipped: %s", y->upload->file->path,
+                     e == ERR_DIGEST_MISMATCH ? "its content is also missing. Upload it again, or rerun the "
+                                                "repair after restoring its object"
+                                              : why_text(why, e));
     replay_next(y);
 }
 
@@ -193,7 +192,7 @@ static void replay_next(struct replay *y)
     if (!repo)
         return;
     if (b->left_out > NAMED_MAX)
-        rebuild_note(&b->rebuild, "%u more files are left out", b->left_out - NAMED_MAX);
+        rebuild_note(&b->rebuild, "%u more files were skipped", b->left_out - NAMED_MAX);
     rebuilding_replayed(b);
 }
 

@@ -240,7 +240,7 @@ static enum err unlisted_files_skip(struct restore *r, struct why *why)
     budget_begin(r->before.length);
     enum err e =
         package_read_releases(r->model, &a, r->package, r->before.data, r->before.length, &before, why);
-    e = budget_end(e, "the kept index", why);
+    e = budget_end(e, "the index of the deleted files", why);
     for (unsigned i = 0; e == OK && i < before.count; i++)
         for (unsigned f = 0; f < before.list[i].file_count; f++)
             json_object_set_new(listed, before.list[i].files[f].path, json_true());
@@ -347,7 +347,7 @@ void package_restore(struct http_request *req, const struct repo *repo, const ch
     if (!cluster_current(w->cluster))
         e = ERR_NOT_CURRENT;
     else if (!r->file_count)
-        e = fail(&why, ERR_NOT_FOUND, "nothing that was deleted at '%.200s' is kept", path);
+        e = fail(&why, ERR_NOT_FOUND, "no restorable files found at '%.200s'", path);
     if (e) {
         restore_free(r);
         done(req, e, &why, NULL);

@@ -223,7 +223,7 @@ static void names_run(struct search_job *j, struct meta_reader *r)
         (j->err || o->total <= SEARCH_SCANNED))
         return;
     if (!names_read(j, r, named, NAMES_MS) && o->total <= (int64_t)o->what.offset + o->what.limit)
-        j->err = fail(&j->why, ERR_BAD_REQUEST, "this page is too far behind: narrow the search");
+        j->err = fail(&j->why, ERR_BAD_REQUEST, "this page is too deep in the results; narrow the search");
 }
 
 static void names_done(struct search_job *j)
@@ -300,7 +300,7 @@ static void on_root(struct http_request *req, enum err e, const struct why *why,
     if (e)
         reply_fail(req, e, why);
     else if (!url || !repo)
-        reply_fail_text(req, ERR_NOT_FOUND, "the upstream of '%.100s' has no search", f->repo.name);
+        reply_fail_text(req, ERR_NOT_FOUND, "the upstream of '%.100s' does not support search", f->repo.name);
     else
         registry_forward(req, repo, url, NULL, reply_fail);
 }

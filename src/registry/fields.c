@@ -30,71 +30,73 @@ static const struct repo_field common[] = {
     { .name = "type", .type = FIELD_TEXT, .kinds = IN_ALL, .since = V0_1 },
     { "description", FIELD_TEXT, IN_ALL, .since = V0_1, .help = "What the repository is for" },
     { "remotes", FIELD_REMOTES, IN_PROXY, .since = V0_1, .required = true,
-      .help = "The registries to fetch from; the highest priority is asked first" },
+      .help = "The upstream registries to fetch from, tried in order of priority, highest first" },
     { "members", FIELD_MEMBERS, IN_GROUP, .since = V0_1, .required = true,
-      .help = "Repositories of the same format; groups too" },
+      .help = "The group's members: repositories of the same format, including other groups" },
     { "upload_to", FIELD_TEXT, IN_GROUP, .since = V0_3,
-      .help = "The hosted member that takes the uploads to the group" },
+      .help = "The hosted member that receives uploads to the group" },
     { "storage", FIELD_STORAGE, IN_LOCAL | IN_PROXY, .since = V0_1, .required = true, .standard = "default",
-      .help = "The storage that keeps the files" },
+      .help = "The storage location for the repository's files" },
     { .name = "storage", .type = FIELD_STORAGE, .kinds = IN_GROUP, .since = V0_1 },
     { "order", FIELD_WORD, IN_GROUP, .since = V0_1, .standard = "hosted-first",
       .words = "hosted-first listed",
-      .help = "Which members are asked first: hosted ones, or in the order of the list" },
+      .help = "The order in which members are searched: hosted members first, or as listed" },
     { "deny_upstream", FIELD_LIST, IN_GROUP, .since = V0_2,
-      .help = "Names of packages that upstream is never asked about, such as corp-*" },
+      .help = "Package names that are never requested from an upstream, such as corp-*" },
     { "allow_upstream", FIELD_LIST, IN_GROUP, .since = V0_1,
-      .help = "Names of packages that upstream is asked about although a hosted member has them" },
+      .help = "Package names that are requested from upstreams even if a hosted member has them" },
     { "partial_indexes", FIELD_SWITCH, IN_GROUP, .since = V0_1, .standard = "false",
-      .help = "If a member fails, clients get the versions of the others" },
+      .help = "If a member fails, serve the versions from the other members" },
     { "cooldown.enabled", FIELD_SWITCH, IN_PROXY, .since = V0_1,
-      .help = "Block versions until they have a minimum age" },
+      .help = "Block versions until they reach a minimum age" },
     { "cooldown.duration", FIELD_DURATION, IN_PROXY, .since = V0_1,
       .help = "The minimum age of versions, such as 7d" },
     { "cooldown.unknown", FIELD_WORD, IN_PROXY, .since = V0_1, .words = "first_seen allow block",
-      .help = "What happens to versions whose release date is not known" },
+      .help = "How to treat versions with an unknown release date" },
     { "cooldown.frozen_at", FIELD_TIME, IN_PROXY, .since = V0_1,
-      .help = "Block versions that are newer than this time" },
+      .help = "Block versions released after this time" },
     { "advisories.refuse_from", FIELD_WORD, IN_PROXY, .since = V0_4, .standard = "never",
       .words = "never low medium high critical",
-      .help = "Refuse versions that have an advisory of this severity or a higher one" },
+      .help = "Reject versions that have an advisory of this severity or higher" },
     { "advisories.refuse_unknown", FIELD_SWITCH, IN_PROXY, .since = V0_4, .standard = "false",
-      .help = "Refuse versions whose advisory has no severity" },
+      .help = "Reject versions that have an advisory of unknown severity" },
     { "advisories.only_fixed", FIELD_SWITCH, IN_PROXY, .since = V0_4, .standard = "false",
-      .help = "Refuse a version only if a higher one has the fix" },
+      .help = "Reject a version only if a later version has the fix" },
     { "advisories.only_unused", FIELD_SWITCH, IN_PROXY, .since = V0_4, .standard = "false",
-      .help = "Refuse only versions that nobody has downloaded from this proxy yet" },
+      .help = "Reject only versions that have never been downloaded from this proxy" },
     { "offline", FIELD_SWITCH, IN_PROXY, .since = V0_5, .standard = "false",
-      .help = "Ask no upstream, and serve only what is stored" },
+      .help = "Never contact the upstream, and serve only cached content" },
     { "cache.metadata.ttl", FIELD_DURATION, IN_PROXY, .since = V0_1, .standard = "10m",
-      .help = "How long an index is served before upstream is asked again" },
+      .help = "How long a cached index is served before the upstream is checked again" },
     { "cache.metadata.grace", FIELD_DURATION, IN_PROXY, .since = V0_3,
-      .help = "How long an expired index is still served while it is refreshed; by default as long as it "
-              "was fresh, at most 10m" },
+      .help = "How long an expired index is still served while it is being refreshed; defaults to the "
+              "index's lifetime, up to 10m" },
     { "cache.keep_vanished", FIELD_SWITCH, IN_PROXY, .since = V0_3, .standard = "false",
-      .help = "Keep and serve files and indexes that upstream no longer has, even if the cache is full" },
+      .help = "Keep serving files and indexes that were removed upstream, even if the cache is full" },
     { "accept_files", FIELD_OBJECT, IN_PROXY, .since = V0_4,
-      .help = "Files whose checksums upstream has wrong: their paths with the right SHA-256" },
+      .help = "Files with an incorrect upstream checksum, as a map from path to the correct SHA-256" },
     { "cache.negative.enabled", FIELD_SWITCH, IN_PROXY, .since = V0_1, .standard = "true",
-      .help = "Remember what upstream does not have" },
+      .help = "Cache 'not found' responses from the upstream" },
     { "cache.negative.ttl", FIELD_DURATION, IN_PROXY, .since = V0_1, .standard = "10m",
-      .help = "How long to remember it" },
+      .help = "How long to cache 'not found' responses" },
     { .name = "cache.metadata.enabled", .type = FIELD_SWITCH, .kinds = IN_PROXY, .since = V0_1 },
     { .name = "cache.enabled", .type = FIELD_SWITCH, .kinds = IN_PROXY, .since = V0_1 },
-    { "quota", FIELD_BYTES, IN_LOCAL, .since = V0_2, .help = "The bytes that the repository may hold" },
+    { "quota", FIELD_BYTES, IN_LOCAL, .since = V0_2, .help = "The maximum size of the repository, in bytes" },
     { "quota", FIELD_BYTES, IN_PROXY, .since = V0_3,
-      .help = "The bytes that the cache may hold; beyond it, the least recently used files go" },
+      .help =
+          "The maximum size of the cache, in bytes; above it, the least recently used files are evicted" },
     { "retention", FIELD_RULES, IN_LOCAL | IN_PROXY, .since = V0_2,
       .help = "Rules for deleting old versions, such as [{\"older_than\": \"90d\", \"keep_versions\": 5}]" },
     { "keep_deleted", FIELD_DURATION, IN_LOCAL, .since = V0_2,
-      .help = "For how long deleted files can be restored, such as 14d" },
+      .help = "How long deleted files can be restored, such as 14d" },
     { "write_policy", FIELD_WORD, IN_LOCAL, .since = V0_3, .words = "allow once never",
-      .help =
-          "Whether files can be replaced, written only once, or not written; without it the format decides" },
+      .help = "Whether files can be overwritten, written only once, or not written at all; the default "
+              "depends on the format" },
     { "write_policy_except", FIELD_LIST, IN_LOCAL, .since = V0_3,
-      .help =
-          "Tags, versions or paths that can be replaced under write_policy once, such as latest or dev-*" },
-    { "content-length-max", FIELD_BYTES, IN_LOCAL, .since = V0_1, .help = "The largest upload in bytes" },
+      .help = "Tags, versions or paths that can be overwritten even if write_policy is once, such as latest "
+              "or dev-*" },
+    { "content-length-max", FIELD_BYTES, IN_LOCAL, .since = V0_1,
+      .help = "The maximum upload size, in bytes" },
     { .name = "content-length-max", .type = FIELD_BYTES, .kinds = IN_PROXY | IN_GROUP, .since = V0_1 },
     { 0 },
 };
@@ -270,7 +272,7 @@ static enum err object_check(const struct checking *c, const json_t *object, con
         else if (f)
             e = value_check(c, f, value);
         else if (!inner)
-            e = fail_input(c->why, key, "'%.100s' is not a key of a repository of type %.60s", key, c->type);
+            e = fail_input(c->why, key, "unknown key '%.100s' for a repository of type %.60s", key, c->type);
         else if (!json_is_object(value))
             e = fail_input(c->why, key, "'%s' must be an object", key);
         else
@@ -297,8 +299,9 @@ static enum err accepted_check(json_t *files, struct why *why)
 
     json_object_foreach (files, path, hex)
         if (json_string_length(hex) != 64 || !digests_of_sha256(json_string_value(hex)).kinds)
-            return fail_input(why, "accept_files",
-                              "'accept_files': '%.150s' must have a SHA-256 of 64 hex digits", path);
+            return fail_input(
+                why, "accept_files",
+                "'accept_files': the value for '%.150s' must be a SHA-256 digest (64 hex digits)", path);
     return OK;
 }
 
@@ -319,7 +322,8 @@ enum err repository_check(const json_t *repo, const struct repo_field *more, str
     if (e || c.kind != IN_PROXY)
         return e;
     if (json_is_false(cached))
-        return fail_input(why, "cache.enabled", "'cache.enabled' can only be true: a proxy caches");
+        return fail_input(why, "cache.enabled",
+                          "'cache.enabled' must be true, because a proxy always caches");
     e = upstream_check(repo, why);
     if (!e)
         e = accepted_check(json_object_get(repo, "accept_files"), why);

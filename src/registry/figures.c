@@ -134,16 +134,17 @@ static void put_places(struct buf *b)
         enum figure figure;
         const char *metric, *help;
     } sums[] = {
-        { FIGURE_BYTES, "pantera_proxy_upstream_bytes_total", "Bytes of bodies from upstream." },
-        { FIGURE_SAVED_BYTES, "pantera_proxy_saved_bytes_total", "Bytes of responses from cached files." },
+        { FIGURE_BYTES, "pantera_proxy_upstream_bytes_total",
+          "Bytes received from upstreams in response bodies." },
+        { FIGURE_SAVED_BYTES, "pantera_proxy_saved_bytes_total", "Bytes served from cached files." },
         { FIGURE_EVICTED, "pantera_proxy_evictions_total", "Files that were evicted from a full cache." },
         { FIGURE_EVICTED_BYTES, "pantera_proxy_evicted_bytes_total", "Bytes of evicted files." },
         { FIGURE_KEPT, "pantera_proxy_vanished_total",
-          "Evictions left out because upstream lacks the file." },
+          "Evictions skipped because the file no longer exists upstream." },
         { FIGURE_STALE_ANSWERS, "pantera_proxy_stale_answers_total",
-          "Answers that upstream could not confirm." },
+          "Stale responses that could not be revalidated upstream." },
         { FIGURE_INVALID, "pantera_proxy_invalid_responses_total",
-          "Responses that the format has rejected." },
+          "Upstream responses rejected as invalid for the format." },
         { FIGURE_REQUESTS, "pantera_repository_requests_total", "Requests by repository." },
         { FIGURE_RECEIVED, "pantera_repository_received_bytes_total", "Bytes of request bodies." },
         { FIGURE_SENT, "pantera_repository_sent_bytes_total", "Bytes of responses." },
@@ -155,7 +156,7 @@ static void put_places(struct buf *b)
         for (unsigned o = 0; o <= UPSTREAM_BLOCKED; o++)
             put_one(b, "pantera_proxy_upstream_requests_total", &places[i],
                     upstream_outcome_name((enum upstream_outcome)o), places[i].counts[FIGURE_OUTCOMES + o]);
-    (void)buf_puts(b, "# HELP pantera_proxy_cache_total What proxies answered from.\n"
+    (void)buf_puts(b, "# HELP pantera_proxy_cache_total Proxy requests by cache result.\n"
                       "# TYPE pantera_proxy_cache_total counter\n");
     for (unsigned i = 0; i <= REPOS; i++)
         for (unsigned c = 0; c < sizeof cache / sizeof *cache; c++)
@@ -178,18 +179,22 @@ void registry_metrics(struct buf *b, bool names)
                      "# TYPE pantera_proxy_flights gauge\npantera_proxy_flights %u\n",
                      flights_count());
     (void)buf_printf(b,
-                     "# HELP pantera_store_missing_objects_total Requests that met an object which is "
-                     "missing from its store.\n# TYPE pantera_store_missing_objects_total counter\n"
+                     "# HELP pantera_store_missing_objects_total Requests for an object that is missing from "
+                     "its storage.\n"
+                     "# TYPE pantera_store_missing_objects_total counter\n"
                      "pantera_store_missing_objects_total %llu\n",
                      (unsigned long long)objects_lost());
     struct composed_figures documents = composed_figures();
     (void)buf_printf(b,
                      "# HELP pantera_documents_made_total Indexes that were read and composed.\n"
-                     "# TYPE pantera_documents_made_total counter\npantera_documents_made_total %llu\n"
-                     "# HELP pantera_documents_kept_bytes Bytes of those that are kept in memory.\n"
-                     "# TYPE pantera_documents_kept_bytes gauge\npantera_documents_kept_bytes %zu\n"
-                     "# HELP pantera_documents_file_bytes Bytes of those that are kept in files.\n"
-                     "# TYPE pantera_documents_file_bytes gauge\npantera_documents_file_bytes %zu\n",
+                     "# TYPE pantera_documents_made_total counter\n"
+                     "pantera_documents_made_total %llu\n"
+                     "# HELP pantera_documents_kept_bytes Bytes of indexes cached in memory.\n"
+                     "# TYPE pantera_documents_kept_bytes gauge\n"
+                     "pantera_documents_kept_bytes %zu\n"
+                     "# HELP pantera_documents_file_bytes Bytes of indexes cached on disk.\n"
+                     "# TYPE pantera_documents_file_bytes gauge\n"
+                     "pantera_documents_file_bytes %zu\n",
                      (unsigned long long)documents.made, documents.bytes, documents.file_bytes);
     (void)buf_printf(b,
                      "# HELP pantera_documents_compressed_total Indexes that were compressed.\n"

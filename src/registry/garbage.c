@@ -112,7 +112,7 @@ static void batch_end(struct periodic_run *run)
     bool has_more = c->count == BATCH_OBJECTS;
 
     if (json_array_size(c->deleted_keys))
-        log_info("registry", "collected %zu objects", json_array_size(c->deleted_keys));
+        log_info("registry", "garbage collection deleted %zu objects", json_array_size(c->deleted_keys));
     if (c->err && has_more)
         batch_begin(run);
     else if (c->err && c->err != ERR_AGAIN)
@@ -140,9 +140,9 @@ static void failure_note(struct collector *c, const struct garbage_row *row, enu
     if (c->err != OK && c->err != ERR_AGAIN)
         return;
     if (concerns_store) /* The key would only crowd out the advice at the end of the reason. */
-        c->err = fail(&c->why, e, "objects cannot be deleted: %s", why_text(why, e));
+        c->err = fail(&c->why, e, "cannot delete objects: %s", why_text(why, e));
     else
-        c->err = fail(&c->why, e, "object %s cannot be deleted: %s", row->key, why_text(why, e));
+        c->err = fail(&c->why, e, "cannot delete object %s: %s", row->key, why_text(why, e));
 }
 
 static void deletions_start(struct collector *c);

@@ -51,12 +51,12 @@ void members_explain(struct http_request *req, const struct repo *repo, const st
         return;
     if (m->ours)
         explain(req, "ownership", repo->name, EXPLAIN_PASSED,
-                "the name '%.100s' belongs to you, so no upstream is asked about it", package);
+                "the name '%.100s' belongs to you, so it is never requested from an upstream", package);
     else if (package)
         explain(req, "ownership", repo->name, EXPLAIN_PASSED,
-                "no hosted member owns the name '%.100s', so the proxies of the group may be asked", package);
+                "no hosted member owns the name '%.100s', so the group's proxies can be queried", package);
     for (unsigned i = 0; i < m->count; i++)
-        explain(req, "member", m->list[i].name, EXPLAIN_PASSED, "is asked as number %u", i + 1);
+        explain(req, "member", m->list[i].name, EXPLAIN_PASSED, "number %u in the lookup order", i + 1);
 }
 
 static const struct repo **repos_of(struct registry *r, struct arena *a, const struct members *all,

@@ -283,12 +283,12 @@ static enum err store_open(struct worker *w, struct arena *a, const char *name, 
         .parked_arg = w,
     };
     json_t *config = json_loads(sealed, 0, NULL);
-    enum err e = config ? OK : fail(why, ERR_INTERNAL, "storage '%s' is unreadable", name);
+    enum err e = config ? OK : fail(why, ERR_INTERNAL, "storage '%s' has an unreadable configuration", name);
 
     if (!e)
         e = secrets_unseal(a, cluster_seal_key(w->cluster), alias_aad(a, name), config, why);
     if (!e && (e = blob_store_open(&o, config, ret, why)))
-        log_error("registry", "storage '%s' does not open: %s", name, why_text(why, e));
+        log_error("registry", "cannot open storage '%s': %s", name, why_text(why, e));
     json_decref(config);
     /* Not BAD_REQUEST: the store's configuration is wrong, not the client's request. */
     return e == ERR_BAD_REQUEST ? ERR_STORE_DOWN : e;

@@ -84,7 +84,7 @@ static void proxy_load(struct registry *r, struct repo_entry *e, const json_t *r
         rules->missing_ttl_ms = 0;
     if (upstream_remotes(&e->arena, e->config, cluster_seal_key(cluster),
                          repository_aad(&e->arena, e->pub.id), &rules->remotes, &rules->remote_count, &why)) {
-        log_error("registry", "the remotes of repository '%s' are unreadable: %s", e->pub.name, why.text);
+        log_error("registry", "cannot read the remotes of repository '%s': %s", e->pub.name, why.text);
         rules->remote_count = 0;
     }
     for (unsigned i = 0; i < rules->remote_count; i++) {

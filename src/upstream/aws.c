@@ -94,8 +94,7 @@ enum err upstream_allow_aws(const char *const *urls, struct why *why)
         if (!registry_parse(&a, *url, &registry))
             e = fail_input(
                 why, *url,
-                "'%.120s' must be https:// and the host of a registry of ECR or CodeArtifact, without a path",
-                *url);
+                "'%.120s' must be the https:// URL of an ECR or CodeArtifact registry, without a path", *url);
     arena_release(&a);
     allowed_urls = urls;
     return e;
@@ -167,10 +166,10 @@ static bool token_take(struct upstream_private *p)
     } else if (login->status >= 400) {
         p->credentials_status = login->status;
         request_end(p, UPSTREAM_REFUSED, ERR_UPSTREAM_REFUSED,
-                    "AWS refuses this node a token; the log has the reason");
+                    "AWS denied this node's token request; see the server log for the reason");
     } else {
         request_end(p, UPSTREAM_FAILED, ERR_UPSTREAM,
-                    "this node got no token from AWS; the log has the reason");
+                    "this node could not get a token from AWS; see the server log for the reason");
     }
     return false;
 }
@@ -196,8 +195,8 @@ static void attempt_end(struct aws_login *login)
 /* AWS names accounts and roles in its reasons, so only the log gets them. */
 static void attempt_fail(struct aws_login *login, const char *reason)
 {
-    log_event(LOG_WARN, "upstream", "no token from AWS", "remote", "s", login->registry.origin, "reason", "s",
-              reason, NULL);
+    log_event(LOG_WARN, "upstream", "cannot get a token from AWS", "remote", "s", login->registry.origin,
+              "reason", "s", reason, NULL);
     login->renew_at_ms = clock_mono_ms() + (uint64_t)(login->pause_ms ? login->pause_ms : RETRY_MS);
     attempt_end(login);
 }
@@ -363,8 +362,8 @@ bool aws_begin(struct upstream_private *p)
 
     if (!login) {
         request_end(p, UPSTREAM_REFUSED, ERR_UPSTREAM_REFUSED,
-                    "it gets no token of AWS unless an operator adds it to meta.http_client.aws_upstreams on "
-                    "each node");
+                    "AWS authentication is not allowed until an operator adds this upstream to "
+                    "meta.http_client.aws_upstreams on each node");
         return false;
     }
     if (!login->is_fetching && now_ms >= login->renew_at_ms)

@@ -31,7 +31,7 @@ static void warn(struct upstream_probes *all, const struct client_request *call,
     if (e == ERR_FORBIDDEN)
         (void)buf_printf(&text, "%.1000s: %s", call->url, client_refusal(call, &(struct why){ "" }));
     else
-        (void)buf_printf(&text, "%.1000s can't be reached: %s", call->url, why_text(why, e));
+        (void)buf_printf(&text, "cannot reach %.1000s: %s", call->url, why_text(why, e));
     json_array_append_new(all->warnings, json_string(text.data ? text.data : ""));
     buf_free(&text);
 }

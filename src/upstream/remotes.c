@@ -21,10 +21,10 @@ static enum err url_check(const char *url, struct why *why)
     arena_init(&a);
     if (client_url(&a, NULL, url, &parsed, why) != OK)
         e = fail_input(why, "url",
-                       "'remotes[].url' must be a URL like https://host/path, without user "
-                       "and password (they are keys of their own)");
+                       "'remotes[].url' must be a URL like https://host/path, without credentials; set "
+                       "'username' and 'password' instead");
     else if (strpbrk(url, "?#"))
-        e = fail_input(why, "url", "'remotes[].url' must have no query and no fragment");
+        e = fail_input(why, "url", "'remotes[].url' cannot have a query string or a fragment");
     arena_release(&a);
     return e;
 }
@@ -48,11 +48,11 @@ static enum err text_check(const char *key, const json_t *value, struct why *why
         return OK;
     for (const char *c = text; *c; c++)
         if ((unsigned char)*c < ' ' || *c == 0x7f)
-            return fail_input(why, key, "'remotes[].%s' holds a control character", key);
+            return fail_input(why, key, "'remotes[].%s' contains a control character", key);
     if (strcmp(key, "username") == 0 && strchr(text, ':')) /* RFC 7617 §2 */
-        return fail_input(why, "username", "'remotes[].username' must not hold a colon");
+        return fail_input(why, "username", "'remotes[].username' cannot contain a colon");
     if (strcmp(key, "token") == 0 && !header_text(text))
-        return fail_input(why, "token", "'remotes[].token' must be visible ASCII");
+        return fail_input(why, "token", "'remotes[].token' can only contain visible ASCII characters");
     return OK;
 }
 
@@ -68,8 +68,7 @@ static enum err host_check(const char *key, const json_t *value, struct why *why
     arena_release(&a);
     return good ? OK
                 : fail_input(why, "auth_host",
-                             "'remotes[].auth_host' must be the name of a host in lower "
-                             "case, like auth.example.com");
+                             "'remotes[].auth_host' must be a lowercase host name, such as auth.example.com");
 }
 
 static enum err cache_check(const char *key, const json_t *cache, struct why *why)
@@ -77,7 +76,7 @@ static enum err cache_check(const char *key, const json_t *cache, struct why *wh
     if (json_object_size(cache) == 1 && json_is_true(json_object_get(cache, "enabled")))
         return OK;
     return fail_input(why, "cache",
-                      "'remotes[].cache' can only be {\"enabled\": true}: what is proxied is kept");
+                      "'remotes[].cache' must be {\"enabled\": true}, because a proxy always caches");
 }
 
 static enum err address_check(const char *key, const json_t *value, struct why *why)
@@ -132,7 +131,7 @@ static enum err key_check(const char *key, const json_t *value, struct why *why)
     for (const struct remote_key *row = remote_keys; row->name; row++)
         if (strcmp(row->name, key) == 0)
             return row->value_check(key, value, why);
-    return fail_input(why, key, "'remotes[].%.60s' has no effect here", key);
+    return fail_input(why, key, "'remotes[].%.60s' is not a supported key", key);
 }
 
 void upstream_needs(const json_t *repo, struct version_need *need)
@@ -143,7 +142,7 @@ void upstream_needs(const json_t *repo, struct version_need *need)
     json_array_foreach (json_object_get(repo, "remotes"), i, remote)
         for (const struct remote_key *row = remote_keys; row->name; row++)
             if (json_object_get(remote, row->name))
-                version_need_note(need, row->since, "the key '%s' of a remote", row->name);
+                version_need_note(need, row->since, "the remote key '%s'", row->name);
 }
 
 static enum err remote_check(const json_t *remote, struct why *why)
@@ -159,13 +158,13 @@ static enum err remote_check(const json_t *remote, struct why *why)
     if (!json_object_get(remote, "url"))
         return url_check(NULL, why);
     if (json_object_get(remote, "password") && !json_object_get(remote, "username"))
-        return fail_input(why, "password", "'remotes[].password' needs a 'username'");
+        return fail_input(why, "password", "'remotes[].password' requires a 'username'");
     if (json_object_get(remote, "token") && json_object_get(remote, "username"))
-        return fail_input(why, "token", "a remote has a 'token' or a 'username', not both");
+        return fail_input(why, "token", "a remote can have a 'token' or a 'username', but not both");
     if (json_flag_at(remote, "aws") &&
         (json_object_get(remote, "token") || json_object_get(remote, "username") ||
          json_object_get(remote, "auth_host")))
-        return fail_input(why, "aws", "a remote with 'aws' has no 'username', 'token' or 'auth_host'");
+        return fail_input(why, "aws", "a remote with 'aws' cannot have a 'username', 'token' or 'auth_host'");
     return OK;
 }
 
@@ -184,9 +183,9 @@ enum err upstream_check(const json_t *repo, struct why *why)
     const json_t *remotes = json_object_get(repo, "remotes"), *remote;
     size_t i;
     if (!json_is_array(remotes) || !json_array_size(remotes))
-        return fail_missing(why, "remotes", "'remotes' is required: a list of {\"url\": ...}");
+        return fail_missing(why, "remotes", "'remotes' is required and must be a list of {\"url\": ...}");
     if (json_array_size(remotes) > UPSTREAM_REMOTES)
-        return fail(why, ERR_BAD_REQUEST, "there may be at most %d remotes", UPSTREAM_REMOTES);
+        return fail(why, ERR_BAD_REQUEST, "a proxy can have at most %d remotes", UPSTREAM_REMOTES);
     json_array_foreach ((json_t *)remotes, i, remote) {
         const char *url;
         struct why cause = { "" };
@@ -196,7 +195,7 @@ enum err upstream_check(const json_t *repo, struct why *why)
         url = json_string_value(json_object_get(remote, "url"));
         for (size_t k = 0; k < i; k++)
             if (strcmp(url, json_string_value(json_object_get(json_array_get(remotes, k), "url"))) == 0)
-                return fail(why, ERR_BAD_REQUEST, "a remote is there twice");
+                return fail(why, ERR_BAD_REQUEST, "duplicate remote");
     }
     return OK;
 }

@@ -170,9 +170,9 @@ static void classify(struct upstream_private *p, int status)
             p->err = classes[i].err;
         }
     if (p->err)
-        fail(&p->why, p->err, "upstream %s answered %d%s", p->host, status,
+        fail(&p->why, p->err, "upstream %s responded with %d%s", p->host, status,
              status == 401 && !p->basic && !p->token && !p->bearer
-                 ? ": it wants credentials, and the remote has none"
+                 ? ": it requires credentials, but the remote has none"
                  : "");
     p->concealed = signin_conceals(p, p->bearer != NULL);
 }
@@ -182,7 +182,7 @@ void request_service_failed(struct upstream_private *p, const char *service, int
     classify(p, status);
     p->concealed = false;
     p->retry_after_ms = status == 429 || status == 503 ? pause_ms : 0;
-    fail(&p->why, p->err, "upstream %s: %s answered %d", p->host, service, status);
+    fail(&p->why, p->err, "upstream %s: %s responded with %d", p->host, service, status);
     judge(p, false, p->why.text);
     finish(p, false);
 }
@@ -202,9 +202,8 @@ static void encoding_read(struct upstream_private *p)
     if (coding == CODING_UNKNOWN) {
         p->outcome = UPSTREAM_FAILED;
         p->err = fail(&p->why, ERR_UPSTREAM,
-                      "upstream %s: its answer has the encoding '%s', which was not "
-                      "asked for",
-                      p->host, header_text(all) ? all : "?");
+                      "upstream %s: the response uses the encoding '%s', which was not requested", p->host,
+                      header_text(all) ? all : "?");
     } else if (coding) {
         p->decoder = decoder_new(coding);
     }
@@ -318,9 +317,9 @@ bool request_follow(struct upstream_private *p, struct client_url *url)
     if (++p->hops >= HOPS)
         problem = "too many redirects";
     else if (client_url(&p->arena, url->text, client_header(&p->call, "location"), &to, NULL))
-        problem = "a redirect to what can't be asked";
+        problem = "redirected to an invalid URL";
     else if (url->secure && !to.secure)
-        problem = "a redirect from https to http";
+        problem = "redirected from https to http";
     else
         *url = to;
     if (problem)
@@ -342,13 +341,14 @@ static void blocked(struct upstream_private *p)
 {
     const struct client_request *call = &p->call;
     log_event(LOG_WARN, "upstream",
-              p->led ? "a remote leads to an address that is not allowed for it"
-                     : "not in meta.http_client.allow_upstreams",
+              p->led ? "a remote points to an address that it is not allowed to use"
+                     : "the address is not in meta.http_client.allow_upstreams",
               "url", "s", url_mask(&p->arena, call->url), "address", "s", call->refused, "remote", "s",
               url_mask(&p->arena, p->remote_url), NULL);
     request_end(p, UPSTREAM_BLOCKED, ERR_UPSTREAM_REFUSED,
-                p->led ? "it leads to another private host, which the server's log names. Add that host to "
-                         "meta.http_client.allow_upstreams, unless it is nearer than the upstream itself"
+                p->led ? "it points to another private host (see the server log). Add that host to "
+                         "meta.http_client.allow_upstreams; a host in a more local network than the upstream "
+                         "is never allowed"
                        : client_refusal(call, &(struct why){ "" }));
 }
 
@@ -366,7 +366,7 @@ void request_failed(struct upstream_private *p)
                   : call->err == ERR_UPSTREAM_TIMEOUT ? ERR_UPSTREAM_TIMEOUT
                                                       : ERR_UPSTREAM,
                   "upstream %s: %s%s", p->host, why_text(&call->why, call->err),
-                  call->untrusted ? " (meta.http_client.ca_file can name a company's own authority)" : "");
+                  call->untrusted ? " (to trust a private CA, set meta.http_client.ca_file)" : "");
     p->retry_after_ms = 0;
     judge(p, false, p->why.text);
     finish(p, false);
@@ -395,7 +395,8 @@ static void on_hop_done(struct client_request *call)
     } else if (p->next_step == STEP_HOP) {
         follow(p);
     } else if (is_redirect(call->status) && !p->body) {
-        request_end(p, UPSTREAM_FAILED, ERR_UPSTREAM, "a redirect, and redirects are not followed");
+        request_end(p, UPSTREAM_FAILED, ERR_UPSTREAM,
+                    "it sent a redirect, and this request does not follow redirects");
     } else {
         if (call->status < 500 && call->status != 429)
             judge(p, true, NULL);
@@ -403,7 +404,7 @@ static void on_hop_done(struct client_request *call)
             signin_refused(p);
         if (is_damaged(p))
             request_end(p, UPSTREAM_FAILED, ERR_UPSTREAM,
-                        "its answer is not packed as it says, broke off, or packs more than 100 to 1");
+                        "the compressed response is invalid, is truncated, or expands more than 100 times");
         else
             finish(p, false);
     }
@@ -498,7 +499,7 @@ static void queue_reject(struct upstream_private *p, enum place_answer answer)
         p->err = fail(&p->why, ERR_TOO_MANY,
                       "too many of your requests are waiting for upstream %s; send fewer at a time", p->host);
     else
-        p->err = fail(&p->why, ERR_UNAVAILABLE, "too many requests wait for upstream %s", p->host);
+        p->err = fail(&p->why, ERR_UNAVAILABLE, "too many requests are waiting for upstream %s", p->host);
     finish(p, true);
 }
 
@@ -529,7 +530,8 @@ static void on_sweep(uv_timer_t *timer)
         }
         if (p->waiting && !p->posted && now - p->waiting_since_ms >= most) {
             p->outcome = UPSTREAM_FAILED;
-            p->err = fail(&p->why, ERR_UNAVAILABLE, "no connection to upstream %s was free in time", p->host);
+            p->err = fail(&p->why, ERR_UNAVAILABLE, "timed out waiting for a free connection to upstream %s",
+                          p->host);
             finish(p, true);
         }
         any = any || p->waiting;
@@ -602,7 +604,7 @@ static enum err urls_read(struct upstream_private *p, struct why *why)
     if ((e = client_url(&p->arena, NULL, path, &p->url, why)))
         return e;
     if (remote.secure && !p->url.secure)
-        return fail(why, ERR_UPSTREAM, "a file at an http: URL of a remote at an https: one");
+        return fail(why, ERR_UPSTREAM, "an https remote cannot serve a file from an http URL");
     p->host = p->url.host;
     p->asked_origin = p->url.origin;
     p->asked_url = p->url.text;
@@ -623,9 +625,9 @@ static void copy_inputs(struct upstream_private *p)
 enum err upstream_submit(struct upstream *u, struct upstream_request *r, struct why *why)
 {
     if (u->closed)
-        return fail(why, ERR_CANCELED, "this worker ends");
+        return fail(why, ERR_CANCELED, "this worker is shutting down");
     if (r->remote->is_offline)
-        return fail(why, ERR_UNAVAILABLE, "the proxy is offline, and serves only what it has stored");
+        return fail(why, ERR_UNAVAILABLE, "the proxy is offline and serves only cached content");
     struct upstream_private *p = calloc(1, sizeof *p);
     if (!p)
         return fail(why, ERR_UNAVAILABLE, "out of memory for a request");

@@ -140,7 +140,7 @@ void signin_refused(struct upstream_private *p)
     if (p->concealed || tokens_get(&p->arena, key, &unused))
         return;
     tokens_put(key, "yes", WARN_EVERY_MS);
-    log_event(LOG_WARN, "upstream", "a remote refuses its credentials", "remote", "s",
+    log_event(LOG_WARN, "upstream", "a remote rejected the configured credentials", "remote", "s",
               url_mask(&p->arena, p->remote_url), "reason", "s", refusal_reason(p), NULL);
 }
 
@@ -204,14 +204,14 @@ void signin_fetch(struct upstream_private *p)
     bool secure = strncmp(p->asked_origin, "https:", 6) == 0;
     if (client_url(&p->arena, NULL, service_url(p), &url, NULL) || (secure && !url.secure)) {
         request_end(p, UPSTREAM_REFUSED, ERR_UPSTREAM_REFUSED,
-                    "it names a token service that can't be asked");
+                    "the URL of its token service is invalid or insecure");
         return;
     }
     if (!may_sign_in(p, url.host)) {
         request_end(p, UPSTREAM_REFUSED, ERR_UPSTREAM_REFUSED,
                     arena_printf(&p->arena,
-                                 "it wants the username and password sent to %.100s; to allow "
-                                 "that, set \"auth_host\" of the remote to that name",
+                                 "it asks for the username and password to be sent to %.100s; to allow that, "
+                                 "set the remote's \"auth_host\" to that host",
                                  url.host));
         return;
     }
@@ -247,10 +247,10 @@ static void on_done(struct client_request *call)
     } else if (call->status >= 300) {
         p->concealed = signin_conceals(p, false);
         signin_refused(p);
-        request_end(p, UPSTREAM_REFUSED, ERR_UPSTREAM_REFUSED, "its token service gives no token");
+        request_end(p, UPSTREAM_REFUSED, ERR_UPSTREAM_REFUSED, "its token service denied the token request");
     } else if (p->enough || !token_answer_parse(&p->arena, p->answer.data ? p->answer.data : "",
                                                 p->answer.length, &token, &life)) {
-        request_end(p, UPSTREAM_FAILED, ERR_UPSTREAM, "its token service answers what is no token");
+        request_end(p, UPSTREAM_FAILED, ERR_UPSTREAM, "its token service returned an invalid token");
     } else {
         int64_t margin = life / 5 < 30000 ? life / 5 : 30000; /* clocks differ, answers take time */
         tokens_put(token_key(p), token, life - margin);

@@ -87,7 +87,7 @@ bool standing_ask(struct standing *s, bool *ret_probe, int64_t *ret_left_ms, boo
     bool may = breaker_ask(&s->breaker, clock_mono_ms(), ret_probe, ret_left_ms);
     *ret_told = s->breaker.told;
     if (!may)
-        fail(why, ERR_UNAVAILABLE, "%s (it is asked again in %lld s)", s->breaker.why,
+        fail(why, ERR_UNAVAILABLE, "%s (next attempt in %lld s)", s->breaker.why,
              (long long)(*ret_left_ms + 999) / 1000);
     pthread_mutex_unlock(&lock);
     return may;
@@ -100,7 +100,7 @@ void standing_good(struct standing *s)
     breaker_good(&s->breaker);
     pthread_mutex_unlock(&lock);
     if (was_open)
-        log_event(LOG_INFO, "upstream", "a remote answers again", "remote", "s", s->name, NULL);
+        log_event(LOG_INFO, "upstream", "a remote is responding again", "remote", "s", s->name, NULL);
 }
 
 void standing_bad(struct standing *s, int64_t wait_ms, enum pause pause, const char *why)
@@ -115,7 +115,7 @@ void standing_bad(struct standing *s, int64_t wait_ms, enum pause pause, const c
     long long left = opened ? (long long)(s->breaker.until_ms - now) : 0;
     pthread_mutex_unlock(&lock);
     if (opened)
-        log_event(LOG_WARN, "upstream", "a remote is left alone for a while", "remote", "s", s->name,
+        log_event(LOG_WARN, "upstream", "pausing requests to a failing remote", "remote", "s", s->name,
                   "reason", "s", why, "ms", "l", left, NULL);
 }
 
@@ -222,15 +222,15 @@ static const struct {
     const char *name, *type, *help;
     void (*render)(struct buf *b, const struct standing *s);
 } families[] = {
-    { "pantera_upstream_requests_total", "counter", "Requests to remotes, by how they went.",
-      render_results },
+    { "pantera_upstream_requests_total", "counter", "Requests to remotes, by result.", render_results },
     { "pantera_upstream_http_requests_total", "counter",
-      "What was sent for them: with redirects, token requests and repetitions.", render_sent },
+      "HTTP requests sent to remotes, including redirects, token requests and retries.", render_sent },
     { "pantera_upstream_request_duration_seconds", "summary",
-      "From the first byte sent to the last received.", render_duration },
-    { "pantera_upstream_latency_seconds", "histogram", "From the first byte sent to the last received.",
-      render_latency },
-    { "pantera_upstream_breaker_state", "gauge", "0: asked, 1: tried out, 2: left alone.", render_breaker },
+      "Time from the first byte sent to the last byte received.", render_duration },
+    { "pantera_upstream_latency_seconds", "histogram",
+      "Time from the first byte sent to the last byte received.", render_latency },
+    { "pantera_upstream_breaker_state", "gauge",
+      "Circuit breaker state. 0: closed, 1: half-open, 2: open (requests are paused).", render_breaker },
 };
 
 uint64_t upstream_failures(void)

@@ -187,26 +187,28 @@ static const char *message_of(struct trial *t, enum trial_problem problem)
                             t->order.layout->may_lack_indexes
                                 ? "the path is wrong, or this registry does not have that file"
                                 : "check the path and the format of the upstream");
-    case TRIAL_CONTENT: return arena_printf(a, "%s is not an index of this format", index);
+    case TRIAL_CONTENT: return arena_printf(a, "%s is not a valid index for this format", index);
     case TRIAL_HTML:
-        return arena_printf(a, "%s is a page of HTML, not an index: use the address that package clients use",
+        return arena_printf(a, "%s is an HTML page, not an index; use the URL that package clients use",
                             index);
     case TRIAL_NEEDS_CREDENTIALS:
-        return arena_printf(a, "%s wants credentials: give a username and password, or a token", url);
+        return arena_printf(a, "%s requires credentials; provide a username and password, or a token", url);
     case TRIAL_REFUSED:
         if ((origin = other_origin(t)))
-            return arena_printf(a, "%s redirects to %s, which gets no credentials: use that address", url,
-                                origin);
+            return arena_printf(a,
+                                "%s redirects to %s, and credentials are not forwarded; use that URL instead",
+                                url, origin);
         if (t->remote.username || t->remote.token)
-            return arena_printf(a, "%s refuses the %s (%s)", url,
+            return arena_printf(a, "%s rejected the %s (%s)", url,
                                 t->remote.token ? "token" : "username or password", r->why.text);
         break;
-    case TRIAL_UNREACHABLE: return arena_printf(a, "%s can't be reached: %s", url, r->why.text);
+    case TRIAL_UNREACHABLE: return arena_printf(a, "cannot reach %s: %s", url, r->why.text);
     case TRIAL_SERVER:
     case TRIAL_CERTIFICATE:
     case TRIAL_NOT_ALLOWED: break;
     }
-    return r->why.text[0] ? arena_strdup(a, r->why.text) : arena_printf(a, "%s fails", index);
+    return r->why.text[0] ? arena_strdup(a, r->why.text)
+                          : arena_printf(a, "the request for %s failed", index);
 }
 
 static void result_set(struct trial *t, enum trial_problem problem)
@@ -243,7 +245,7 @@ static void trial_end(struct trial *t)
         t->result = (struct trial_result){
             .problem = TRIAL_UNREACHABLE,
             .url = t->order.remote->url,
-            .message = arena_printf(&t->arena, "%s answers too slowly", t->order.remote->url),
+            .message = arena_printf(&t->arena, "%s is responding too slowly", t->order.remote->url),
         };
     t->order.done(&t->result, t->order.arg);
     arena_release(&t->arena);

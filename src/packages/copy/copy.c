@@ -64,7 +64,7 @@ static bool repos_get(struct copying *c, const struct repo **ret_from, const str
     *ret_to = repo_ref_get(c->task.worker->registry, &c->to);
     if (*ret_from && *ret_to && c->task.req)
         return true;
-    copying_end(c, ERR_NOT_FOUND, &(struct why){ "the repository does not exist any more" });
+    copying_end(c, ERR_NOT_FOUND, &(struct why){ "the repository no longer exists" });
     return false;
 }
 
@@ -328,7 +328,7 @@ static enum err file_compare(struct copying *c, struct step *s, const struct rep
     if (strlen(s->item.to) > LIMIT_PATH)
         return fail(&c->why, ERR_BAD_REQUEST, "a new path would be longer than %d bytes", LIMIT_PATH);
     if (to->content_length_max > 0 && s->file.size > to->content_length_max)
-        return fail(&c->why, ERR_TOO_BIG, "'%.60s' takes files of %lld bytes at most", to->name,
+        return fail(&c->why, ERR_TOO_BIG, "'%.60s' only accepts files of up to %lld bytes", to->name,
                     (long long)to->content_length_max);
     hex_encode(s->file.digests.sha256, 32, s->source.sha256);
     if (!registry_stat(c->task.worker->registry, &c->try_arena, to, s->item.to, &stat))
@@ -340,8 +340,8 @@ static enum err file_compare(struct copying *c, struct step *s, const struct rep
     s->held = *s->target.sha256 && (stays || strcmp(s->source.sha256, s->target.sha256) == 0);
     if (*s->target.sha256 && !s->held && s->item.rule == FILE_FINAL)
         return fail(&c->why, ERR_CONFLICT,
-                    "'%.60s' has '%.120s' with other content, which you cannot replace", to->name,
-                    s->item.to);
+                    "'%.60s' already has '%.120s' with different content, and you cannot replace it",
+                    to->name, s->item.to);
     if (c->order.dry_run && !*s->target.sha256 &&
         (e = pin_preview(c->task.worker->reader, &c->try_arena, to->id, s->item.to, s->file.digests.sha256,
                          &c->why)))
@@ -356,14 +356,14 @@ static enum err item_compare(struct copying *c, struct step *s, const struct rep
                              const struct repo *to)
 {
     if (c->plan.count > COPY_FILES)
-        return fail(&c->why, ERR_TOO_BIG, "one copy takes at most %d files: copy smaller folders",
+        return fail(&c->why, ERR_TOO_BIG, "a single copy is limited to %d files; copy smaller folders",
                     COPY_FILES);
     if (!stored_file_get(c->task.worker, &c->try_arena, from->id, s->item.path, &s->file))
         return s->item.document ? OK : file_compare(c, s, from, to);
     s->file.path = NULL;
     return s->item.optional
                ? OK
-               : fail(&c->why, ERR_NOT_FOUND, "'%.60s' has no '%.150s'", from->name, s->item.path);
+               : fail(&c->why, ERR_NOT_FOUND, "'%.60s' does not contain '%.150s'", from->name, s->item.path);
 }
 
 /* A release that the target lists already would not name the new files. */
@@ -372,8 +372,8 @@ static enum err listed_check(struct copying *c)
     for (unsigned i = 0; c->listed && i < c->plan.count; i++)
         if (!step_at(c, i)->item.document && !step_at(c, i)->held)
             return fail(&c->why, ERR_CONFLICT,
-                        "'%.60s' has %.80s %.60s already, with other files. Upload further files, such as "
-                        "symbols, there",
+                        "'%.60s' already has %.80s %.60s with other files. Upload extra files, such as "
+                        "symbols, directly",
                         c->to.name, c->plan.order.package, c->plan.order.version);
     return OK;
 }
@@ -387,7 +387,7 @@ static void lost_entries_warn(struct copying *c)
         reply_warn(c->task.req, "Some signatures or attestations in the tag %s were not copied, because %s.",
                    path_file_name(s->item.to),
                    s->item.rule == FILE_REPLACE
-                       ? "the target has others that would be lost. Add them in the target"
+                       ? "the target has others that would be overwritten. Add them in the target repository"
                        : "the target's tag cannot be replaced. Add sha256-* to its write_policy_except");
     }
 }

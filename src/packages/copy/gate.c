@@ -40,7 +40,8 @@ static enum err findings_check(const struct copy_gate *g, const struct contents_
 
     if (!refused)
         return OK;
-    return fail(why, ERR_FORBIDDEN, REASON_VULNERABLE "'%.40s' refuses %s", g->copying->to.name, refused);
+    return fail(why, ERR_FORBIDDEN, REASON_VULNERABLE "'%.40s' does not accept %s", g->copying->to.name,
+                refused);
 }
 
 /* `subject` is what a waiver names to let this image or version pass although its contents are unknown. */
@@ -61,7 +62,7 @@ static enum err gaps_check(struct copy_gate *g, const struct contents_report *re
         remedy = "Attach an SBOM";
     }
     if (problem && g->refuses_unknown_contents && !finding_waived_until(g->reader, &unknown, g->rule.repo_id))
-        return fail(why, ERR_FORBIDDEN, "'%.30s' refuses unknown contents: %.90s. %s, or waive %.80s",
+        return fail(why, ERR_FORBIDDEN, "'%.30s' rejects unknown contents: %.90s. %s, or waive %.80s",
                     g->copying->to.name, problem, remedy, subject);
     json_array_foreach (report->unchecked, i, gap)
         if (!json_has_text(g->warnings, json_string_value(gap)))
@@ -76,7 +77,7 @@ static enum err reading_check(const struct copy_gate *g, const char *path, bool 
 
     if (state == CONTENTS_READ || (state == CONTENTS_NOT_QUEUED && !must_be_read))
         return OK;
-    return fail(why, ERR_UNAVAILABLE, "the contents of '%.150s' have not been read yet; try again", path);
+    return fail(why, ERR_UNAVAILABLE, "the contents of '%.150s' have not been analyzed yet; try again", path);
 }
 
 static enum err holder_check(struct copy_gate *g, const struct contents_holder *image, bool is_image,

@@ -63,7 +63,7 @@ static void needs_compare(struct copying *c, const json_t *needs)
         const char *title = version_find(c, from, name, version);
         if (!title || version_find(c, to, name, version))
             continue;
-        json_t *message = json_sprintf("%s %s needs %s %s, which stays behind in '%s'", c->order.package,
+        json_t *message = json_sprintf("%s %s depends on %s %s, which remains in '%s'", c->order.package,
                                        c->order.version, title, version, from->name);
         json_array_append_new(c->result.left_behind, json_pack("{s:s, s:s, s:o}", "package", title, "version",
                                                                version, "message", message));

@@ -54,7 +54,7 @@ static enum err incomplete_refuse(struct copying *c, const char *path)
     const char *needed = json_get_text(json_array_get(c->result.left_behind, 0), "package");
 
     return fail(&c->why, ERR_CONFLICT,
-                "'%.110s' belongs to an incomplete version: finish its upload, or delete the version%s%.60s",
+                "'%.110s' belongs to an incomplete version; finish its upload, or delete the version%s%.60s",
                 path, *needed ? ". The target also lacks " : "", needed);
 }
 
@@ -93,9 +93,9 @@ static enum err version_add(struct copying *c)
     while (n-- > 0)                     /* the oldest first, as they were published */
         if (!has_release || is_too_large || is_complete(c, plan->from, rows[n].path))
             copy_add(plan, &(struct copy_item){ .path = rows[n].path });
-    return plan->count
-               ? OK
-               : fail(&c->why, ERR_NOT_FOUND, "'%.60s' has no %.100s %.72s", o->from, o->package, o->version);
+    return plan->count ? OK
+                       : fail(&c->why, ERR_NOT_FOUND, "'%.60s' does not contain %.100s %.72s", o->from,
+                              o->package, o->version);
 }
 
 static const char *path_join(struct arena *a, const char *folder, const char *rest)
@@ -120,7 +120,8 @@ static enum err path_add(struct copying *c)
     copy_add_folder(plan, o->path, &(struct copy_item){ 0 });
     for (unsigned i = 0; i < plan->count; i++)
         plan->items[i]->to = path_join(plan->arena, o->to_path, plan->items[i]->path + skipped);
-    return plan->count ? OK : fail(&c->why, ERR_NOT_FOUND, "'%.60s' has no '%.150s'", o->from, o->path);
+    return plan->count ? OK
+                       : fail(&c->why, ERR_NOT_FOUND, "'%.60s' does not contain '%.150s'", o->from, o->path);
 }
 
 enum err plan_make(struct copying *c, const struct repo *from, const struct repo *to)

@@ -131,7 +131,7 @@ void batches_write(struct publication *p, commit_cb *done)
     struct commit *c = batch_new(p);
 
     if (!c) {
-        done(ERR_NOT_FOUND, &(struct why){ "the repository does not exist any more" }, p);
+        done(ERR_NOT_FOUND, &(struct why){ "the repository no longer exists" }, p);
         return;
     }
     if (!b->written)

@@ -15,7 +15,7 @@ static enum err text_add(struct body *b, const void *data, size_t size, struct w
 {
     b->text_size += size;
     if (b->text_size > b->kind->text_limit || buf_add(&b->text, data, size))
-        return fail(why, ERR_TOO_BIG, "the upload has more than %zu bytes besides the file",
+        return fail(why, ERR_TOO_BIG, "the upload exceeds %zu bytes, not counting the file",
                     b->kind->text_limit);
     return OK;
 }
@@ -76,7 +76,7 @@ static enum err frame_begin(struct body *b, struct why *why)
     b->length_bytes = 0;
     b->in_file = ++b->frame == FRAME_COUNT;
     if (b->frame > FRAME_COUNT)
-        return fail(why, ERR_BAD_REQUEST, "the upload has bytes after the file");
+        return fail(why, ERR_BAD_REQUEST, "the upload has unexpected data after the file");
     if (b->in_file)
         b->upload->file_name = "";
     else if (!b->left)
@@ -147,7 +147,7 @@ enum err body_finish(struct body *b, struct why *why)
     if (b->kind->body == PUBLISH_JSON)
         return json_finish(b, why);
     if (b->frame != FRAME_COUNT || b->left || b->length_bytes)
-        return fail(why, ERR_BAD_REQUEST, "the body ended early");
+        return fail(why, ERR_BAD_REQUEST, "the request body is incomplete");
     return OK;
 }
 

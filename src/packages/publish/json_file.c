@@ -63,7 +63,7 @@ static enum err data_char(struct piece *p, char c, struct why *why)
         return OK;
     }
     if (v < 0 || s->padding)
-        return fail(why, ERR_BAD_REQUEST, "the file is not base64");
+        return fail(why, ERR_BAD_REQUEST, "the file is not valid base64");
     s->bits = s->bits << 6 | (uint32_t)v;
     s->bit_count += 6;
     if (s->bit_count >= 8) {
@@ -81,7 +81,7 @@ static enum err data_end(struct json_file *s, struct why *why)
     unsigned wanted = s->bit_count == 4 ? 2 : s->bit_count == 2 ? 1 : 0;
 
     if (s->bit_count == 6 || s->bits || (s->padding && s->padding != wanted))
-        return fail(why, ERR_BAD_REQUEST, "the base64 of the file ends in the middle of a byte");
+        return fail(why, ERR_BAD_REQUEST, "the file's base64 data is truncated");
     return OK;
 }
 
@@ -137,7 +137,7 @@ static enum err string_begins(struct json_file *s, struct why *why)
 
     if (file_begins(s)) {
         if (s->found)
-            return fail(why, ERR_BAD_REQUEST, "the body has more than one file");
+            return fail(why, ERR_BAD_REQUEST, "the request body contains more than one file");
         s->found = true;
         s->in = IN_FILE;
     } else if (shallow && s->object[s->depth] && !s->value) {
@@ -165,7 +165,7 @@ static enum err between(struct json_file *s, char c, struct why *why)
     case '}':
     case ']':
         if (s->depth == 0)
-            return fail(why, ERR_BAD_REQUEST, "the body is not JSON");
+            return fail(why, ERR_BAD_REQUEST, "the request body is not valid JSON");
         s->depth--;
         s->value = true; /* the container that ended was a value */
         break;
@@ -282,13 +282,14 @@ enum err json_file_feed(struct json_file *s, const char *text, size_t size, stru
     if (!e)
         e = piece_flush(&p);
     if (!e && buf_err(&s->kept))
-        e = fail(why, ERR_TOO_BIG, "the body without its file is larger than %zu bytes", s->kept.limit);
+        e = fail(why, ERR_TOO_BIG, "the request body exceeds %zu bytes, not counting the file",
+                 s->kept.limit);
     return e;
 }
 
 enum err json_file_finish(struct json_file *s, struct why *why)
 {
     if (s->depth || s->in != IN_NOTHING || !s->kept.length)
-        return fail(why, ERR_BAD_REQUEST, "the body is not JSON, or ends too early");
+        return fail(why, ERR_BAD_REQUEST, "the request body is not valid JSON, or is truncated");
     return OK;
 }

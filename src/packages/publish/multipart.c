@@ -66,13 +66,13 @@ enum err multipart_init(struct multipart *m, const char *content_type, const str
     m->arg = arg;
     buf_init(&m->head, MULTIPART_HEAD);
     if (!content_type || strncasecmp(content_type, type, sizeof type - 1) != 0)
-        return fail(why, ERR_MEDIA_TYPE, "an upload is multipart/form-data");
+        return fail(why, ERR_MEDIA_TYPE, "the upload must be sent as multipart/form-data");
     content_type += strcspn(content_type, ";");
     if (!parameter(content_type, "boundary", boundary, sizeof boundary, &bad) || !*boundary)
-        return fail(why, ERR_BAD_REQUEST, "multipart/form-data without a good boundary");
+        return fail(why, ERR_BAD_REQUEST, "the multipart/form-data boundary is missing or invalid");
     for (const char *c = boundary; *c; c++)
         if (!boundary_byte(*c))
-            return fail(why, ERR_BAD_REQUEST, "multipart/form-data without a good boundary");
+            return fail(why, ERR_BAD_REQUEST, "the multipart/form-data boundary is missing or invalid");
     memcpy(m->delimiter, "\r\n--", 4);
     memcpy(m->delimiter + 4, boundary, strlen(boundary));
     m->length = 4 + strlen(boundary);
@@ -92,14 +92,14 @@ static enum err disposition(struct multipart *m, const char *value, struct why *
     bool bad = false, bad_file = false;
 
     if (strncasecmp(value, "form-data", 9) != 0)
-        return fail(why, ERR_BAD_REQUEST, "a part of the form is no form-data");
+        return fail(why, ERR_BAD_REQUEST, "a form part's Content-Disposition is not valid form-data");
     value += strcspn(value, ";");
     if (!parameter(value, "name", m->part.name, sizeof m->part.name, &bad))
-        return fail(why, ERR_BAD_REQUEST, "a part of the form has no name, or a long one");
+        return fail(why, ERR_BAD_REQUEST, "a form part's name is missing or too long");
     m->part.has_file_name =
         parameter(value, "filename", m->part.file_name, sizeof m->part.file_name, &bad_file);
     if (bad_file)
-        return fail(why, ERR_BAD_REQUEST, "a file's name is longer than %d bytes", MULTIPART_NAME);
+        return fail(why, ERR_BAD_REQUEST, "a file name is longer than %d bytes", MULTIPART_NAME);
     return OK;
 }
 
@@ -113,20 +113,20 @@ static enum err head_read(struct multipart *m, struct why *why)
 
     memset(&m->part, 0, sizeof m->part);
     if (memchr(line, 0, m->head.length))
-        return fail(why, ERR_BAD_REQUEST, "a NUL among the headers of a part");
+        return fail(why, ERR_BAD_REQUEST, "a form part's headers contain a NUL byte");
     for (; (end = strstr(line, "\r\n")) && end != line; line = end + 2) {
         *end = 0;
         if (strncasecmp(line, name, sizeof name - 1) != 0)
             continue;
         if (found)
-            return fail(why, ERR_BAD_REQUEST, "two dispositions of one part");
+            return fail(why, ERR_BAD_REQUEST, "a form part has more than one Content-Disposition header");
         found = true;
         line += sizeof name - 1;
         if ((e = disposition(m, line + strspn(line, " \t"), why)))
             return e;
     }
     if (!found)
-        return fail(why, ERR_BAD_REQUEST, "a part of the form has no name");
+        return fail(why, ERR_BAD_REQUEST, "a form part has no name");
     if (++m->parts > MULTIPART_PARTS)
         return fail(why, ERR_TOO_BIG, "the form has more than %d parts", MULTIPART_PARTS);
     return m->calls->begin(&m->part, m->arg, why);
@@ -137,11 +137,11 @@ static enum err head_byte(struct multipart *m, char c, struct why *why)
     struct buf *h = &m->head;
 
     if (buf_add(h, &c, 1))
-        return fail(why, ERR_TOO_BIG, "the headers of a part are longer than %d bytes", MULTIPART_HEAD);
+        return fail(why, ERR_TOO_BIG, "a form part's headers are longer than %d bytes", MULTIPART_HEAD);
     if (c != '\n')
         return OK;
     if (h->length < 2 || h->data[h->length - 2] != '\r')
-        return fail(why, ERR_BAD_REQUEST, "a line of a part's headers does not end in CRLF");
+        return fail(why, ERR_BAD_REQUEST, "a header line in a form part does not end with CRLF");
     if (h->length > 2 && h->data[h->length - 3] != '\n')
         return OK;
     m->state = MULTIPART_BODY;
@@ -166,7 +166,7 @@ static enum err tail_byte(struct multipart *m, char c, struct why *why)
         m->state = MULTIPART_HEADERS;
         buf_clear(t);
     } else {
-        return fail(why, ERR_BAD_REQUEST, "a delimiter of the form is followed by something else");
+        return fail(why, ERR_BAD_REQUEST, "unexpected data after a form boundary");
     }
     return OK;
 }
@@ -246,5 +246,5 @@ enum err multipart_feed(struct multipart *m, const void *data, size_t size, stru
 
 enum err multipart_finish(const struct multipart *m, struct why *why)
 {
-    return m->state == MULTIPART_OVER ? OK : fail(why, ERR_BAD_REQUEST, "the form ends early");
+    return m->state == MULTIPART_OVER ? OK : fail(why, ERR_BAD_REQUEST, "the form data is truncated");
 }

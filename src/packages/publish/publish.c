@@ -47,12 +47,12 @@ enum err upload_json(struct upload *u, const char *name, json_t **ret, struct wh
         json_error_t error;
         json_t *object = json_in(&u->arena, json_read_foreign(u->parts[i].data, u->parts[i].size, 0, &error));
         if (!json_is_object(object))
-            return fail(why, ERR_BAD_REQUEST, "the upload's description is not a JSON object: %.100s",
-                        object ? "it has another type" : json_error_reason(&error));
+            return fail(why, ERR_BAD_REQUEST, "the upload's metadata is not a JSON object: %.100s",
+                        object ? "it is another type of JSON value" : json_error_reason(&error));
         *ret = object;
         return OK;
     }
-    return fail(why, ERR_BAD_REQUEST, "the upload has no description in JSON");
+    return fail(why, ERR_BAD_REQUEST, "the upload has no JSON metadata");
 }
 
 static void name_add(struct publication *p, const struct named *n)
@@ -281,7 +281,7 @@ const struct repo *publication_repo(struct publication *p)
     const struct repo *repo = wanted ? repo_ref_get(p->worker->registry, &p->repo) : NULL;
 
     if (!repo)
-        publication_end(p, ERR_NOT_FOUND, &(struct why){ "the repository does not exist any more" });
+        publication_end(p, ERR_NOT_FOUND, &(struct why){ "the repository no longer exists" });
     return repo;
 }
 
@@ -314,7 +314,7 @@ enum err publication_inspect(int fd, struct why *why, void *arg)
     enum err e = text && fd >= 0 ? text_read(p, fd, why) : OK;
 
     if (!e && text && strlen(u->parts->data) != u->parts->size)
-        e = fail(why, ERR_BAD_REQUEST, "the upload is not a text: it has NUL bytes");
+        e = fail(why, ERR_BAD_REQUEST, "the upload is not a text file: it contains NUL bytes");
     u->release.released_ms = u->released_ms;
     return e ? e : inspect_run(p, text ? -1 : fd, why);
 }
@@ -396,7 +396,7 @@ static enum err file_bytes(const void *data, size_t size, void *arg, struct why 
     const struct repo *repo = p->file ? NULL : repo_ref_get(p->worker->registry, &p->repo);
 
     if (!p->file && !repo)
-        return fail(why, ERR_NOT_FOUND, "the repository does not exist any more");
+        return fail(why, ERR_NOT_FOUND, "the repository no longer exists");
     if (!p->file)
         p->file = stage_new(p->worker, repo, -1, p->kind->file_limit, p->kind->digests);
     if (!stage_write(p->file, data, size, on_room, p) && !p->paused) {

@@ -39,8 +39,8 @@ static enum err release_repeated(struct upload *u, struct release *known, struct
     if (p->kind->extend)
         return p->kind->extend(u, known, why);
     return fail_because(why, ERR_CONFLICT, CAUSE_FILE_FINAL,
-                        "%.120s %.60s exists with other content, and a release never changes", u->package,
-                        r->version);
+                        "%.120s %.60s already exists with different content; releases are immutable",
+                        u->package, r->version);
 }
 
 static enum err releases_change(struct upload *u, const char *data, size_t size, struct buf *ret,
@@ -124,7 +124,7 @@ static enum err adopted_find(struct publication *p, const struct repo *repo, str
             return OK;
         }
     return fail(why, ERR_BAD_REQUEST,
-                "the repository has no %.120s with that size and digest: upload it first",
+                "%.120s with that size and digest is not in the repository; upload it first",
                 strrchr(n->file.path, '/') + 1);
 }
 
@@ -144,8 +144,8 @@ static enum err file_compare(struct publication *p, const struct repo *repo, str
     if (f->rule == FILE_REPLACE)
         return OK;
     return fail_because(why, ERR_CONFLICT, CAUSE_FILE_FINAL,
-                        "%.150s already exists with other content, and %.80s", path_file_name(f->path),
-                        f->reason ? f->reason : "a release never changes");
+                        "%.150s already exists with different content, and %.80s", path_file_name(f->path),
+                        f->reason ? f->reason : "releases are immutable");
 }
 
 static void expected_add(struct commit *c, const struct expected *x)

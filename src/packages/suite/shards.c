@@ -550,7 +550,7 @@ enum err shards_read(struct shards *s, struct arena *a, const char *data, size_t
         good = sha256_restore(&shard->packed_until, a, words[5], packed) &&
                sha256_restore(&shard->plain_until, a, words[6], plain);
     }
-    return good ? OK : fail(why, ERR_INTERNAL, "the list of an index's shards is damaged");
+    return good ? OK : fail(why, ERR_INTERNAL, "the shard list of an index is damaged");
 }
 
 enum err shards_write(const struct shards *s, struct buf *ret)

@@ -76,7 +76,7 @@ bool suite_is_building(int64_t repo_id)
 static void build_end(struct build *b, enum err e, const struct why *why)
 {
     if (e)
-        log_warn("packages", "the indexes of repository '%s' can't be written: %s", b->repo.name,
+        log_warn("packages", "cannot write the indexes of repository '%s': %s", b->repo.name,
                  why_text(why, e));
     if (b->claimed)
         registry_release(b->worker, b->repo.id, CLAIM_PATH, b->token);

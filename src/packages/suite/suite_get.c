@@ -97,7 +97,8 @@ static void on_open(enum err e, const struct why *why, int fd, int64_t size, voi
     if (!req) {
         sending_free(s);
     } else if (e) {
-        log_warn("packages", "an index of repository '%s' broke off: %s", s->repo.name, why_text(why, e));
+        log_warn("packages", "the transfer of an index in repository '%s' was interrupted: %s", s->repo.name,
+                 why_text(why, e));
         record_failure(req, e, why_text(why, e));
         http_reply_abort(req);
     } else {
@@ -119,7 +120,7 @@ static void send_next(struct sending *s)
         int64_t skip, size = piece_begin(s, &skip);
         http_reply_write(s->req, frame->packed + skip, (size_t)size, on_sent, s);
     } else if (!repo) {
-        record_failure(s->req, ERR_NOT_FOUND, "the repository was deleted or renamed during the answer");
+        record_failure(s->req, ERR_NOT_FOUND, "the repository was deleted or renamed during the response");
         http_reply_abort(s->req);
     } else {
         s->waiting = true;

@@ -196,9 +196,9 @@ static enum err take_entries(struct index_file *f, const struct suite_member *m,
     for (struct suite_block block; suite_blocks_next(&blocks, &block);)
         take_block(f, m->source, &block);
     if (blocks.damaged)
-        log_warn("packages", "'%s' leaves out %u unreadable entries of the index '%s' of '%s'; the first: %s",
-                 f->join->q->repo, blocks.damaged, m->parts.list[part].index, m->source->repo,
-                 blocks.damage.text);
+        log_warn(
+            "packages", "'%s' skipped %u unreadable entries in the index '%s' of '%s'; the first was: %s",
+            f->join->q->repo, blocks.damaged, m->parts.list[part].index, m->source->repo, blocks.damage.text);
     return suite_blocks_close(&blocks, why);
 }
 
@@ -434,7 +434,7 @@ enum err suite_empty_compose(const struct document_request *q, const struct docu
 
     for (unsigned i = 0; i < count; i++)
         if (sources[i].proxied) /* then the suite is not empty, and the client wants a file that it lacks */
-            return fail(why, ERR_NOT_FOUND, "the suite has no such file");
+            return fail(why, ERR_NOT_FOUND, "file not found in this suite");
     for (const char *name; !e && j->index_count < SUITE_PARTS && (name = strsep(&indexes, " "));)
         if (*name && !is_known(j, name))
             e = join_index(j, name, why);

@@ -101,7 +101,7 @@ unsigned suite_member_signature(const struct suite_joint *j, const struct docume
 enum err suite_member_verify(const struct document_source *root, struct why *why)
 {
     const struct document_source *last = root->part_count ? &root->parts[root->part_count - 1] : NULL;
-    struct why reason = { "upstream has no signature for it" };
+    struct why reason = { "the upstream provides no signature for it" };
     enum err e = root->public_key ? ERR_UPSTREAM : OK;
 
     if (root->public_key && !needs_detached_signature(root))
@@ -109,7 +109,7 @@ enum err suite_member_verify(const struct document_source *root, struct why *why
     else if (root->public_key && last && !last->is_absent)
         e = openpgp_verify_detached(root->public_key, root->data, root->size, last->data, last->size,
                                     &reason);
-    return e ? fail(why, e, "the remote's public_key does not verify it: %s", reason.text) : OK;
+    return e ? fail(why, e, "verification with the remote's public_key failed: %s", reason.text) : OK;
 }
 
 static bool has_architecture(const struct suite_member *m, const char *architecture)
@@ -132,7 +132,7 @@ static enum err absent_parts_remove(struct suite_member *m, struct arena *a, str
     for (unsigned i = 0; i < m->parts.count; i++)
         if (root->parts[i].is_absent && !m->parts.list[i].is_redundant &&
             (has_architecture(m, m->parts.list[i].architecture) || !has_architecture(m, NULL)))
-            return fail(why, ERR_UPSTREAM, "upstream lacks its index '%.150s'", m->parts.list[i].index);
+            return fail(why, ERR_UPSTREAM, "the index '%.150s' is missing upstream", m->parts.list[i].index);
     for (unsigned i = 0; i < m->parts.count; i++)
         if (!root->parts[i].is_absent) {
             parts[kept] = root->parts[i];

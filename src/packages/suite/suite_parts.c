@@ -33,7 +33,7 @@ enum err suite_index_read(const struct document_source *s, struct arena *a, stru
     enum err e = shards_read(&shards, a, s->data, s->size, why);
 
     if (!e && s->part_count != shards.count)
-        e = fail(why, ERR_TOO_BIG, "the index of '%.60s' is too large for one document", s->repo);
+        e = fail(why, ERR_TOO_BIG, "the index of '%.60s' is too large to serve as a single file", s->repo);
     for (unsigned i = 0; !e && i < shards.count; i++) {
         const struct shard *shard = &shards.list[i];
         buf_init(&text, (size_t)shard->plain + KIB(128));
@@ -41,7 +41,8 @@ enum err suite_index_read(const struct document_source *s, struct arena *a, stru
             !gzip_unpack(s->parts[i].data, (size_t)shard->packed, &text))
             e = fail(why, ERR_INTERNAL, "shard %s of an index is damaged", shard->file);
         else if (buf_add(ret, text.data, text.length))
-            e = fail(why, ERR_TOO_BIG, "the index of '%.60s' is too large for one document", s->repo);
+            e = fail(why, ERR_TOO_BIG, "the index of '%.60s' is too large to serve as a single file",
+                     s->repo);
         buf_free(&text);
     }
     return e;

@@ -67,7 +67,7 @@ static void on_committed(enum err e, const struct why *why, void *arg)
 
     if (!e && s->stage) {
         s->stage = NULL; /* the commit took it */
-        log_warn("packages", "'%s' of repository '%s' is lost, so all its indexes are written again",
+        log_warn("packages", "'%s' in repository '%s' is missing, so all of its indexes are being rebuilt",
                  b->rebuild.lost.path, b->repo.name);
         suite_build(b->worker, &b->repo);
     }

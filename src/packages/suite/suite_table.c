@@ -228,7 +228,7 @@ enum err suite_locate(const struct document_source *index, const struct file_wan
         if (at == 0 || path[at - 1] == '/')
             record = record_find(index, path + at, a);
     if (!record)
-        return fail(why, ERR_NOT_FOUND, "the index does not name '%.200s'", path);
+        return fail(why, ERR_NOT_FOUND, "'%.200s' is not listed in the index", path);
     facts_read(record, a, ret);
     return OK;
 }

@@ -78,14 +78,12 @@ static void on_tick(uv_timer_t *timer)
     }
     w->stamp = stamp;
     if (waits_stopped || now - w->begun_ms >= PATIENCE_MS) {
-        wait_end(
-            w,
-            fail(
-                &why, ERR_UNAVAILABLE,
-                "'%.100s' is stored, but the indexes of '%.60s' could not be written yet; that will be tried "
-                "again",
-                w->package, w->repo.name),
-            &why);
+        wait_end(w,
+                 fail(&why, ERR_UNAVAILABLE,
+                      "'%.100s' was stored, but the indexes of '%.60s' could not be updated yet; the server "
+                      "will retry",
+                      w->package, w->repo.name),
+                 &why);
     } else if (now - w->tried_ms >= w->pause_ms && !suite_is_building(w->repo.id)) {
         w->tried_ms = now;
         w->pause_ms = w->pause_ms * 2 + TICK_MS < PAUSE_MOST_MS ? w->pause_ms * 2 + TICK_MS : PAUSE_MOST_MS;

@@ -93,10 +93,10 @@ static enum err name_result(struct composing *m)
 static enum err result_finish(struct composing *m, enum err e)
 {
     if (m->spool.err && m->spool.err != ERR_TOO_BIG)
-        return fail(&m->why, m->spool.err, "the index cannot be written into the cache folder: %s",
-                    m->spool.err == ERR_NO_SPACE ? "its volume is nearly full" : "an error of the disk");
+        return fail(&m->why, m->spool.err, "cannot write the index to the cache folder: %s",
+                    m->spool.err == ERR_NO_SPACE ? "its volume is nearly full" : "disk error");
     if (m->spool.err || (!e && buf_err(&m->out)))
-        return fail(&m->why, ERR_TOO_BIG, "the document would be larger than %zu MiB",
+        return fail(&m->why, ERR_TOO_BIG, "the index would be larger than %zu MiB",
                     (m->spool.err ? SPOOL_MOST : DOCUMENT_MOST) >> 20);
     return e;
 }
@@ -124,7 +124,7 @@ static enum err compose_readable(struct composing *m)
             good[count++] = m->parts[i];
             continue;
         }
-        log_warn("registry", "'%s' of '%s' cannot be read: %s", m->request.path, m->parts[i].repo,
+        log_warn("registry", "cannot read '%s' from '%s': %s", m->request.path, m->parts[i].repo,
                  m->why.text);
         strbuf_printf(&m->omitted, "%s%s", count < i ? ", " : "", m->parts[i].repo);
     }

@@ -346,8 +346,7 @@ static struct outcome member_outcome(const struct gather *g, const struct source
     if (g->may_conceal)
         outcome_accept_denial(&o, requested_name(&g->document), s->pub.repo);
     if (o.err && o.err != ERR_NOT_FOUND && g->strict)
-        fail(&o.why, o.err, "'%.60s', a member, has no answer: %s", s->pub.repo,
-             why_text(&s->outcome.why, o.err));
+        fail(&o.why, o.err, "the member '%.60s' failed: %s", s->pub.repo, why_text(&s->outcome.why, o.err));
     return o;
 }
 
@@ -366,7 +365,7 @@ static enum err gather_sift(struct gather *g, struct buf *left_out, struct why *
         }
         struct outcome o = member_outcome(g, s);
         if (o.err != ERR_NOT_FOUND && !g->strict)
-            log_warn("registry", "'%s' has no '%s' to give: %s", s->pub.repo, g->document.path,
+            log_warn("registry", "'%s' could not provide '%s': %s", s->pub.repo, g->document.path,
                      why_text(&o.why, o.err));
         if (outcome_kind(&o) > OUTCOME_ABSENT)
             (void)buf_printf(left_out, "%s%s", left_out->length ? ", " : "", s->pub.repo);
@@ -466,7 +465,7 @@ static void source_explain(const struct gather *g, const struct source *s)
                 why_text(&o->why, o->err));
     else
         explain(g->req, "index", s->repo.name, EXPLAIN_PASSED, "%s",
-                s->stale ? "is served from the cache, as upstream does not answer" : "has it");
+                s->stale ? "served from the cache, because the upstream is not responding" : "has the index");
 }
 
 /* Members are opened side by side. The request waits for an upstream as long as one of them does. */
@@ -507,7 +506,7 @@ static enum err audit_report_gap(const struct gather *g, enum err e, struct why 
     const struct repo *repo = registry_repo(g->worker->registry, g->repo_name);
 
     if (repo && registry_fails_incomplete_audits(repo))
-        return fail(why, ERR_UPSTREAM, "the audit is incomplete, because '%.150s' gave no advisories",
+        return fail(why, ERR_UPSTREAM, "the audit is incomplete, because '%.150s' did not return advisories",
                     g->left_out.data);
     http_set_header(g->req, "Pantera-Warning", AUDIT_INCOMPLETE);
     return e;
@@ -645,7 +644,7 @@ enum err document_pass(const struct document_request *q, const struct document_s
     answer->content_type = sources->content_type ? arena_strdup(q->arena, sources->content_type) : NULL;
     document_input(sources, &in);
     spool_copy(q->spool, ret, &in);
-    return input_end(&in, buf_err(ret) ? fail(why, ERR_TOO_BIG, "the document is too large") : OK, why);
+    return input_end(&in, buf_err(ret) ? fail(why, ERR_TOO_BIG, "the index is too large") : OK, why);
 }
 
 enum err document_json(json_t *json, struct buf *ret, struct document_answer *answer)

@@ -68,8 +68,8 @@ static void on_read(struct source *part, void *arg)
     }
     p->bytes += source_is_streamed(&part->pub) ? 0 : part->pub.size;
     if (!p->err && part->pub.proxied && p->bytes > UPSTREAM_MOST)
-        p->err = fail(&p->why, ERR_UPSTREAM, "the parts of upstream's index have more than %zu MiB",
-                      UPSTREAM_MOST >> 20);
+        p->err =
+            fail(&p->why, ERR_UPSTREAM, "the upstream index exceeds %zu MiB in total", UPSTREAM_MOST >> 20);
     p->flying--;
     parts_next(p);
 }

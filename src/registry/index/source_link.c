@@ -15,10 +15,11 @@ static enum err link_find(struct source *s, const struct source *root, const cha
         return root->outcome.err;
     }
     if (root->pub.data[strspn(root->pub.data, " \t\r\n\xef\xbb\xbf")] != '{')
-        return fail(why, ERR_UPSTREAM, "'%.100s' of '%.60s' is not JSON", link->root->path, s->repo.name);
+        return fail(why, ERR_UPSTREAM, "'%.100s' from '%.60s' is not valid JSON", link->root->path,
+                    s->repo.name);
     const char *url = link->find(&root->pub, s->document, &s->arena);
     if (!url)
-        return fail(why, ERR_NOT_FOUND, "'%.100s' of '%.60s' does not say where '%.80s' is", link->root->path,
+        return fail(why, ERR_NOT_FOUND, "'%.100s' from '%.60s' has no URL for '%.80s'", link->root->path,
                     s->repo.name, s->document->path);
     *ret_url = arena_strdup(&s->arena, url_resolve(&s->arena, root->pub.url ? root->pub.url : "", url));
     return OK;

@@ -95,16 +95,15 @@ static struct renewal *renewal_of(const struct worker *w, const struct storage_c
 static enum err conflict_check(const struct storage_claim *claim, struct takeover takeover, struct why *why)
 {
     if (storage_claim_is_dormant(claim, takeover))
-        return fail(
-            why, ERR_CONFLICT,
-            "this cluster is a copy, and leaves storage '%.60s' alone until `pantera backup take-over`",
-            claim->store);
+        return fail(why, ERR_CONFLICT,
+                    "this cluster is a copy, and will not modify storage '%.60s' until you run `pantera "
+                    "backup take-over`",
+                    claim->store);
     if (claim->state != CLAIM_OWNED && claim->takeover == takeover.id)
-        return fail(
-            why, ERR_CONFLICT,
-            "another cluster with the same origin claims storage '%.60s', so this one neither deletes "
-            "nor ships there. Run `pantera backup take-over` on the cluster that is to go on",
-            claim->store);
+        return fail(why, ERR_CONFLICT,
+                    "another cluster with the same origin claims storage '%.60s', so this one does not "
+                    "delete or back up there. Run `pantera backup take-over` on the cluster you want to keep",
+                    claim->store);
     return OK;
 }
 
@@ -126,7 +125,7 @@ enum err owner_check(const struct worker *w, const char *store, enum claim_subje
     if (!is_proven && *r->problem.text && !r->is_tolerated)
         e = fail(why, ERR_STORE_DOWN, "%s", r->problem.text);
     else if (!is_proven)
-        e = fail(why, ERR_AGAIN, "the ownership of storage '%.100s' is not proven yet", store);
+        e = fail(why, ERR_AGAIN, "ownership of storage '%.100s' has not been verified yet", store);
     pthread_mutex_unlock(&lock);
     return e;
 }
@@ -188,7 +187,7 @@ static void on_deleted(struct blob_delete *deletion, enum err e, const struct wh
 
     r->deletion_failures = e == OK ? 0 : r->deletion_failures + 1;
     if (r->deletion_failures == DELETION_FAILURES_MAX)
-        log_warn("registry", "storage '%s' does not delete old markers, so they stay in '%s/': %s",
+        log_warn("registry", "storage '%s' cannot delete old markers, so they remain in '%s/': %s",
                  r->store_name, MARKER_FOLDER, why_text(why, e));
     if (r->deletion_failures >= DELETION_FAILURES_MAX)
         r->deletions_resume_ms = clock_mono_ms() + DELETION_PAUSE_MS;
@@ -282,11 +281,10 @@ static void marker_advance(struct renewal *r, bool is_copy)
 static void claim_record(struct renewal *r, bool is_copy, bool becomes_copy)
 {
     if (becomes_copy)
-        log_error(
-            "registry",
-            "storage '%s' has a newer marker of another cluster with the same origin. This cluster is a "
-            "copy, and sends no webhooks or mail until `pantera backup take-over`",
-            r->store_name);
+        log_error("registry",
+                  "storage '%s' has a newer marker from another cluster with the same origin. This cluster "
+                  "is a copy, and will not send webhooks or email until you run `pantera backup take-over`",
+                  r->store_name);
     marker_advance(r, is_copy || becomes_copy);
     json_t *args = storage_claim_json(&r->claim);
     json_object_set_new(args, "becomes_copy", json_boolean(becomes_copy));

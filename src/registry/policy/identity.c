@@ -171,7 +171,7 @@ static void copy_compare(struct learning *l, struct warm_entry *entry, const str
     if (differs && copy_outlasts(l, entry)) {
         learning_end(l, ERR_NOT_FOUND, NULL);
     } else if (differs) {
-        log_warn("registry", "'%s' of '%s' differs from upstream's index and is fetched again", l->path,
+        log_warn("registry", "'%s' in '%s' does not match the upstream index; fetching it again", l->path,
                  l->repo.name);
         copy_forget(l->worker, l->repo.id, l->path, arena_strdup(&l->arena, entry->row.key), on_forgotten, l);
     } else if (entry->unstored) {

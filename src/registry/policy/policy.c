@@ -362,9 +362,9 @@ static void say_age(const struct policy_view *v, const struct cooldown_verdict *
     if (!verdict->since_ms)
         *ret = 0;
     else if (strcmp(verdict->reason, "FROZEN") == 0)
-        snprintf(ret, size, ", released after the freeze of %.10s", clock_rfc3339(v->rule.frozen_ms, time));
+        snprintf(ret, size, ", released after the freeze on %.10s", clock_rfc3339(v->rule.frozen_ms, time));
     else if (strcmp(verdict->reason, "UNKNOWN_AGE") == 0)
-        snprintf(ret, size, ", its release date is not known");
+        snprintf(ret, size, ", release date unknown");
     else if (verdict->since_ms > now)
         snprintf(ret, size, ", released %.10s", clock_rfc3339(verdict->since_ms, time));
     else
@@ -399,7 +399,7 @@ enum err policy_refuse(struct why *why, const struct policy_view *v, const char 
     if (verdict->until_ms)
         snprintf(until, sizeof until, ", %s left, until %s", span(verdict->until_ms - now, left),
                  clock_rfc3339(verdict->until_ms, date));
-    return fail(why, ERR_FORBIDDEN, "%.60s %.48s is blocked (%.16s%s%s); to release it ask %.80s", package,
+    return fail(why, ERR_FORBIDDEN, "%.60s %.48s is blocked (%.16s%s%s); to unblock, ask %.80s", package,
                 version, verdict->reason, age, until, whom);
 }
 
@@ -469,7 +469,7 @@ enum err policy_enforce_unnamed(struct worker *w, const struct repo *repo, const
     unnamed.released_ms = 0;
     if (!e)
         e = policy_enforce(w, repo, &unnamed, &reason, ret_until_ms);
-    return e ? fail(why, e, "no index names this file: %s", reason.text) : OK;
+    return e ? fail(why, e, "this file is not listed in any index: %s", reason.text) : OK;
 }
 
 /* Judges a file that is requested by its path alone, as the management API does. Requests through a format
@@ -486,9 +486,7 @@ enum err registry_allowed(struct registry *r, const struct repo *repo, const cha
         e = entry_judge(r, repo, entry, why, &until_ms);
     } else if (entry->row.hidden) {
         e = fail(why, ERR_FORBIDDEN,
-                 "'%.150s' is an index of upstream's, which only clients of its format "
-                 "get",
-                 path);
+                 "'%.150s' is an upstream index, which is only served to clients of its format", path);
     } else if (entry->row.name && entry->row.version && *entry->row.version) {
         const struct policy_download download = { .package = entry->row.name,
                                                   .version = entry->row.version,

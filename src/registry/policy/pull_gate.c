@@ -101,7 +101,7 @@ static void check_end(struct pull_check *c, enum err e, struct why why)
     const struct pull_request pull = c->pull;
 
     if (req && e == OK)
-        explain(req, "policy", c->task.repo.name, EXPLAIN_PASSED, "the rule for pulls allows this image");
+        explain(req, "policy", c->task.repo.name, EXPLAIN_PASSED, "the pull policy allows this image");
     else if (req && e == ERR_FORBIDDEN)
         explain(req, "policy", c->task.repo.name, EXPLAIN_REFUSED, "%s", why.text);
     task_free(&c->task);
@@ -203,8 +203,8 @@ static void on_evaluated(struct work *work)
         queue_add(c);
     } else {
         enum err e = fail(&c->why, ERR_UNAVAILABLE,
-                          "only scanned images can be pulled here, and this manifest has not been read yet; "
-                          "try again");
+                          "only scanned images can be pulled from this repository, and this manifest has not "
+                          "been analyzed yet; try again");
         check_end(c, e, c->why);
     }
     queue_run(&gate->timer);

@@ -281,9 +281,8 @@ enum err reach_refusal(const struct reach *reach, const struct http_request *req
     if (caller && caller->anonymous)
         return refusal(caller, PERM_SCOPED, why);
     if (reach->action == REPO_READ)
-        return fail(why, ERR_NOT_FOUND,
-                    "'%.100s' not found among the names that your roles may read in '%.60s'", subject,
-                    reach->repo);
+        return fail(why, ERR_NOT_FOUND, "'%.100s' not found among the names that you can read in '%.60s'",
+                    subject, reach->repo);
     return fail(why, ERR_FORBIDDEN,
                 "no permission to change '%.100s': your roles grant '%s' only on other names", subject,
                 reach->action & REPO_WRITE ? "write" : "delete");
@@ -353,7 +352,8 @@ bool reach_admits_deletion(struct http_request *req, const struct repo *repo, co
     }
     if (below.files > DELETED_MAX) {
         fail(&why, ERR_FORBIDDEN,
-             "with a right on some names, a deletion takes at most %d files: delete smaller folders",
+             "with permission on only some names, you can delete at most %d files at once; delete smaller "
+             "folders",
              DELETED_MAX);
         failed(req, ERR_FORBIDDEN, &why);
         return false;

@@ -47,9 +47,9 @@ void outcome_accept_denial(struct outcome *o, const char *name, const char *memb
     const struct why denial = o->why;
 
     if (o->denied_with)
-        o->err = fail_because(&o->why, ERR_NOT_FOUND, CAUSE_MEMBER_SILENT,
-                              "'%.100s' not found; '%.40s' does not say whether it has it: %s", name, member,
-                              denial.text);
+        o->err =
+            fail_because(&o->why, ERR_NOT_FOUND, CAUSE_MEMBER_SILENT,
+                         "'%.100s' not found; '%.40s' could not be checked: %s", name, member, denial.text);
 }
 
 /* A time in the future means that the clock was set back, and proves nothing. */

@@ -178,8 +178,10 @@ static void pass_end(struct evictor *e)
 
     if (e->excess_bytes > 0 && !e->count && e->kept_count && (!warned_ms || now - warned_ms > HOUR_MS)) {
         const struct repo *repo = proxy_of(e, e->scope);
-        log_warn("registry", "the quota of %s is exceeded by %lld files that cache.keep_vanished keeps",
-                 repo ? repo->name : "all proxies", (long long)e->kept_count);
+        log_warn(
+            "registry",
+            "the quota of %s is exceeded, because cache.keep_vanished prevents the eviction of %lld files",
+            repo ? repo->name : "all proxies", (long long)e->kept_count);
         warned_ms = now;
     }
     if (e->excess_bytes > 0 && e->progressed) {

@@ -174,7 +174,7 @@ static void page_note(struct flight *f)
 
     f->next_page = url_next(&f->arena, r->url, upstream_header(r, "link"));
     if (f->next_page && f->page + 1 == DOCUMENT_PAGES) {
-        log_warn("registry", "'%s' of '%s' is cut after %d pages", f->order.file.path, f->repo.name,
+        log_warn("registry", "'%s' from '%s' was truncated after %d pages", f->order.file.path, f->repo.name,
                  DOCUMENT_PAGES);
         f->next_page = NULL;
     }
@@ -222,7 +222,7 @@ static void head_accept(struct flight *f, int64_t length, const char *text)
     const struct repo *repo = flight_repo(f);
 
     if (!repo) {
-        ask_refuse(f, ERR_NOT_FOUND, &(struct why){ "the repository does not exist any more" });
+        ask_refuse(f, ERR_NOT_FOUND, &(struct why){ "the repository no longer exists" });
     } else if (f->order.peek) {
         flight_show_head(f, f->facts.size > 0 ? f->facts.size : length, &wanted);
         if (f->bodily)
@@ -294,7 +294,7 @@ static void on_head(struct upstream_request *r)
         (text = upstream_header(r, f->document.kind->body_header)))
         length = (int64_t)strlen(text);
     if (!e && intake_limit(f) >= 0 && length > intake_limit(f))
-        e = fail(&why, ERR_UPSTREAM, "upstream's answer is larger than %lld bytes%s",
+        e = fail(&why, ERR_UPSTREAM, "the upstream response is larger than %lld bytes%s",
                  (long long)intake_limit(f),
                  f->document.kind->limit ? "" : " (meta.http_client.max_download)");
     if (e)
@@ -307,8 +307,8 @@ static void remote_give_up(struct flight *f, struct outcome outcome)
 {
     outcome_merge(&f->outcome, outcome);
     if (!intake_forget(f)) {
-        log_warn("registry", "upstream of '%s' broke off in '%s': %s", f->repo.name, f->order.file.path,
-                 why_text(&outcome.why, outcome.err));
+        log_warn("registry", "the upstream of '%s' interrupted the download of '%s': %s", f->repo.name,
+                 f->order.file.path, why_text(&outcome.why, outcome.err));
         flight_end(f, outcome.err == ERR_NOT_FOUND ? ERR_UPSTREAM : outcome.err, &outcome.why);
         return;
     }
@@ -333,7 +333,7 @@ void flight_restart(struct flight *f)
 void flight_differs(struct flight *f)
 {
     if (f->ask == ASK_IDLE) {
-        flight_again(f, ERR_UPSTREAM, &(struct why){ "upstream's file has changed during the download" });
+        flight_again(f, ERR_UPSTREAM, &(struct why){ "the upstream file changed during the download" });
         return;
     }
     intake_drop(f);
@@ -438,7 +438,7 @@ static void ask_again_with_get(struct flight *f)
 static void rest_ask_again(struct flight *f)
 {
     if (!reconnect_later(f))
-        flight_again(f, ERR_UPSTREAM, &(struct why){ "upstream does not send the rest of the file" });
+        flight_again(f, ERR_UPSTREAM, &(struct why){ "the upstream did not send the rest of the file" });
 }
 
 static const char *url_path_of(struct arena *a, const char *url)

@@ -187,7 +187,7 @@ void flight_look(struct follower *f, struct flight_view *ret)
     if (flight->is_overdue && !ret->over && !flight->begun && !(f->is_patient && ret->record.has_copy)) {
         *ret = (struct flight_view){ .over = true, .record = ret->record, .fd = -1, .length = -1 };
         ret->outcome.err = fail(&ret->outcome.why, ERR_UPSTREAM_TIMEOUT,
-                                "the upstream of '%.100s' does not answer", flight->repo.name);
+                                "the upstream of '%.100s' is not responding", flight->repo.name);
     }
     if (ret->place == WAIT_NONE) /* The flight is still in its first state. */
         ret->place = wait_place_of(FLIGHT_CLAIM);

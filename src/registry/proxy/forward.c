@@ -261,11 +261,11 @@ static void forward_begin(struct forward *w, const struct repo *repo)
     if (req->reach)
         forward_fail(w, refusal_repo(req->principal, req->reach->repo, true, REPO_READ, &why), &why);
     else if (!remote_find(w, repo))
-        forward_fail(w, fail(&why, ERR_NOT_FOUND, "'%.200s' has no upstream to ask", repo->name), &why);
+        forward_fail(w, fail(&why, ERR_NOT_FOUND, "'%.200s' has no upstream", repo->name), &why);
     else if (remote_is_silent(w->proxy_id, w->remote.url)) /* Each `npm install` waits for its audit. */
-        forward_fail(w,
-                     fail(&why, ERR_UPSTREAM_TIMEOUT, "the upstream of '%.100s' does not answer", repo->name),
-                     &why);
+        forward_fail(
+            w, fail(&why, ERR_UPSTREAM_TIMEOUT, "the upstream of '%.100s' is not responding", repo->name),
+            &why);
     else
         forward_ask(w);
 }

@@ -72,7 +72,7 @@ void intake_begin(struct flight *f, const char *text)
         scratch_begin(f, length);
     else if (!f->order.document)
         log_warn("registry",
-                 "there is no room for a scratch file of '%s' in '%s', so clients wait until it is stored",
+                 "no space for a temporary copy of '%s' in '%s', so clients must wait until it is stored",
                  f->order.file.path, f->repo.name);
     if (text) {
         f->room = stage_write(f->stage, text, strlen(text), on_room, f);
@@ -96,10 +96,10 @@ static enum err unstored_admit(const struct flight *f, size_t more, struct why *
     int64_t size = f->fill_offset + (int64_t)(f->fill_size + more);
 
     if (f->stage->limit >= 0 && size > f->stage->limit)
-        return fail(why, ERR_UPSTREAM, "upstream's answer is larger than %lld bytes",
+        return fail(why, ERR_UPSTREAM, "the upstream response is larger than %lld bytes",
                     (long long)f->stage->limit);
     if (cluster_disk(f->worker->cluster) != DISK_OK)
-        return fail(why, ERR_STORE_DOWN, "the storage fails, and this node has no room for the file");
+        return fail(why, ERR_STORE_DOWN, "the storage is failing, and this node has no space for the file");
     return OK;
 }
 

@@ -50,7 +50,7 @@ static void on_landed(struct proposal *p)
 
     json_decref(p->result);
     if (f->state != FLIGHT_OVER && p->err) {
-        log_warn("registry", "'%s' of '%s' was fetched and can't be kept: %s", f->order.file.path,
+        log_warn("registry", "'%s' in '%s' was fetched but cannot be cached: %s", f->order.file.path,
                  f->repo.name, why_text(&why, p->err));
         flight_end(f, p->err, &why);
     } else if (f->state != FLIGHT_OVER) {
@@ -105,7 +105,7 @@ static enum err land_compare(struct flight *f, const struct digest_values *got, 
     if (!e)
         e = announced_compare(&f->facts.digests, got, why);
     if (!e && f->facts.size > 0 && f->facts.size != f->received)
-        e = fail(why, ERR_DIGEST_MISMATCH, "the index says %lld bytes, but %lld came",
+        e = fail(why, ERR_DIGEST_MISMATCH, "the index lists %lld bytes, but %lld were received",
                  (long long)f->facts.size, (long long)f->received);
     return e ? e : announced_compare(&f->announced, got, why);
 }
@@ -115,9 +115,9 @@ static void land_wrong(struct flight *f, const struct why *why)
 {
     struct why text;
 
-    log_warn("registry", "upstream of '%s' gave wrong bytes for '%s': %s", f->repo.name, f->order.file.path,
-             why->text);
-    fail(&text, ERR_UPSTREAM, "upstream's bytes are not what they should be: %s", why->text);
+    log_warn("registry", "the upstream of '%s' returned incorrect content for '%s': %s", f->repo.name,
+             f->order.file.path, why->text);
+    fail(&text, ERR_UPSTREAM, "the upstream file failed verification: %s", why->text);
     flight_again(f, ERR_UPSTREAM, &text);
 }
 
@@ -136,7 +136,7 @@ static bool land_accept(struct flight *f)
     }
     e = content_judge(f->worker->registry, f->repo.id, &digests, f->remote_url, f->final_url, &why);
     if (!e && f->record.has_copy && flight_repo(f) && repo_entry_of(flight_repo(f))->rules.is_offline)
-        e = fail(&why, ERR_UNAVAILABLE, "the proxy has gone offline, so its copy stays");
+        e = fail(&why, ERR_UNAVAILABLE, "the proxy is now offline, so it keeps its cached copy");
     if (e) {
         flight_end(f, e, &why);
         return false;
@@ -164,7 +164,8 @@ static void unstored_run(struct work *work)
 
     u->fd = s->fd >= 0 ? fcntl(s->fd, F_DUPFD_CLOEXEC, 0) : spool_file_open(s->folder);
     if (u->fd < 0 || (s->memory && pwrite(u->fd, s->memory, j->size, 0) != (ssize_t)j->size)) {
-        j->err = fail(&j->why, ERR_STORE_DOWN, "the storage fails, and the cache folder takes no file");
+        j->err = fail(&j->why, ERR_STORE_DOWN,
+                      "the storage is failing, and the file cannot be written to the cache folder");
         return;
     }
     input_init(&in, NULL, u->fd, j->size);
@@ -239,7 +240,7 @@ void flight_land(struct flight *f)
         return;
     json_t *args = stage_args(f->stage, f->order.file.path, f->content_type);
     if (!args) {
-        flight_end(f, ERR_UPSTREAM, &(struct why){ "upstream's headers are not valid text" });
+        flight_end(f, ERR_UPSTREAM, &(struct why){ "the upstream response headers are not valid text" });
         return;
     }
     json_object_set_new(args, "repo_id", json_integer(f->repo.id));
@@ -281,7 +282,7 @@ void flight_dated(struct flight *f)
     if (args)
         land_propose(f, "upstream.seen", args);
     else
-        flight_end(f, ERR_UPSTREAM, &(struct why){ "upstream's headers are not valid text" });
+        flight_end(f, ERR_UPSTREAM, &(struct why){ "the upstream response headers are not valid text" });
 }
 
 void flight_unchanged(struct flight *f)

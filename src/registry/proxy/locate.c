@@ -126,10 +126,10 @@ static void locate_run(struct work *work)
     l->err = reader_locate(l->source, &l->want, &l->arena, &l->facts, &l->why);
     l->stale_lacks |= l->err == ERR_NOT_FOUND && l->stale;
     if (l->err == ERR_NOT_FOUND && l->stale) /* a newer index may have the file */
-        l->err = fail(&l->why, ERR_UPSTREAM,
-                      "the index that is here knows no '%.150s', and upstream can't "
-                      "be asked for a newer one",
-                      l->want.path);
+        l->err =
+            fail(&l->why, ERR_UPSTREAM,
+                 "'%.150s' is not in the cached index, and a newer index cannot be fetched from the upstream",
+                 l->want.path);
     l->index_lacks |= l->err == ERR_NOT_FOUND;
     l->facts.remote = l->remote;
     if (!l->err && l->facts.url)

@@ -114,7 +114,7 @@ void flight_silence_check(struct flight *f, uint64_t now_ms)
     /* The first fetch of a file may be slow for reasons of its own, such as a scan or another host. */
     if (has_fallback(f)) {
         remote_silence_note(f->repo.id, f->remote_url, true);
-        remote_failure_note(f, FAILURE_TIMEOUT, "upstream does not answer in time");
+        remote_failure_note(f, FAILURE_TIMEOUT, "the upstream did not respond in time");
     }
     overdue_set(f, true);
 }

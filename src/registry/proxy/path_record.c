@@ -252,8 +252,9 @@ enum answer path_settle(const struct repo *proxy, const char *path, const struct
     *outcome = outcome_not_found(path);
     if (absence_is_denial(record->absence)) {
         outcome->denied_with = (int)record->absence;
-        outcome->err = fail(&outcome->why, ERR_UPSTREAM_REFUSED, "upstream answered %d when it last worked",
-                            outcome->denied_with);
+        outcome->err =
+            fail(&outcome->why, ERR_UPSTREAM_REFUSED,
+                 "the upstream responded with %d when it was last reachable", outcome->denied_with);
     }
     return answer;
 }

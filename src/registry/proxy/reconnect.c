@@ -67,7 +67,7 @@ bool reconnect_later(struct flight *f)
         return false;
     if (pause_ms < pauses_ms[r->fruitless])
         pause_ms = pauses_ms[r->fruitless];
-    log_info("registry", "the fetch of '%s' in '%s' continues after %lld bytes: %s", f->order.file.path,
+    log_info("registry", "resuming the download of '%s' in '%s' after %lld bytes: %s", f->order.file.path,
              f->repo.name, (long long)f->received, why_text(&f->request.why, ERR_UPSTREAM));
     r->attempts++;
     r->due_ms = clock_mono_ms() + (uint64_t)pause_ms;
@@ -87,7 +87,7 @@ void reconnect_take_over(struct flight *f)
     for (unsigned i = 0; i < rules->remote_count && !f->facts.url; i++)
         if (strcmp(rules->remotes[i].url, f->remote_url) == 0)
             f->remote = i;
-    log_info("registry", "this node takes over the fetch of '%s' in '%s' after %lld bytes",
+    log_info("registry", "this node is taking over the download of '%s' in '%s' after %lld bytes",
              f->order.file.path, f->repo.name, (long long)f->received);
     validation_begin(f, f->content_type);
     intake_stage(f, repo, f->view.length);
@@ -179,6 +179,8 @@ void end_confirm(struct flight *f)
     if (may_read && intake_forget(f))
         flight_next(f);
     else if (!may_read || !reconnect_later(f))
-        flight_again(f, fail(&why, ERR_UPSTREAM, "upstream sends no length, and another size each time"),
+        flight_again(f,
+                     fail(&why, ERR_UPSTREAM,
+                          "the upstream sends no Content-Length, and the size differs on each attempt"),
                      &why);
 }

@@ -55,7 +55,7 @@ void relay_connect(struct flight *f, uint64_t now_ms)
 
 static enum err relay_differs(struct why *why)
 {
-    return fail(why, ERR_UPSTREAM, "upstream's file has changed during the download");
+    return fail(why, ERR_UPSTREAM, "the upstream file changed during the download");
 }
 
 static enum err relay_first_head(struct flight *f, const struct relay_head *h, struct why *why)

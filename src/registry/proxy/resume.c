@@ -49,7 +49,7 @@ enum err resume_head(struct flight *f, int64_t *ret_length, struct why *why)
     const char *etag = f->etag ? f->etag : "";
 
     if (!f->before)
-        return fail(why, ERR_UPSTREAM, "upstream sent a part that was not asked for");
+        return fail(why, ERR_UPSTREAM, "the upstream sent a range that was not requested");
     if (announced_list(&f->arena, upstream_header(&f->request, "repr-digest"), "Repr-Digest", d, why))
         d->kinds = 0;
     if (!d->kinds && strlen(etag) == 34 && hex_decode(etag + 1, 32, d->md5))

@@ -48,7 +48,7 @@ static int scratch_open(struct scratch_job *j)
     int fd = spool_file_open(s->folder);
 
     if (fd < 0)
-        scratch_fail(j, "no scratch file can be made in the cache folder");
+        scratch_fail(j, "cannot create a temporary file in the cache folder");
     s->fd = fd;
     return fd;
 }
@@ -60,7 +60,7 @@ static char *scratch_load(struct scratch_job *j, size_t size)
     if (data && pread(j->file->fd, data, size, j->offset) == (ssize_t)size)
         return data;
     free(data);
-    j->err = fail(&j->why, ERR_IO, "the scratch file can't be read");
+    j->err = fail(&j->why, ERR_IO, "cannot read the temporary file");
     return NULL;
 }
 
@@ -94,7 +94,7 @@ static void scratch_write_run(struct work *work)
         if (n > 0)
             done += (size_t)n;
         else if (n == 0 || errno != EINTR)
-            scratch_fail(j, "the scratch file can't be written");
+            scratch_fail(j, "cannot write the temporary file");
     }
 }
 

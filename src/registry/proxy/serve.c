@@ -161,7 +161,7 @@ bool serve_as(struct serve *s, const char *package, const char *version)
     if (repo && registry_asks_upstream(r, &s->req->arena, repo, package, s->want.owns))
         return true;
     explain(s->req, "ownership", s->members.list[s->at].name, EXPLAIN_SKIPPED,
-            "'%.100s' is a name of yours, so upstream's file is not served", package ? package : "");
+            "the name '%.100s' belongs to you, so the upstream file is not served", package ? package : "");
     return false;
 }
 
@@ -244,7 +244,8 @@ static void on_patience_over(uv_timer_t *timer)
     if ((!s->chase && !s->question) || s->unreachable || s->refreshing || s->resume.compares ||
         serve_flight_is_answered(s) || !has_substitute(s))
         return;
-    fail(&why, ERR_UPSTREAM_TIMEOUT, "the upstream of '%.100s' does not answer", s->members.list[s->at].name);
+    fail(&why, ERR_UPSTREAM_TIMEOUT, "the upstream of '%.100s' is not responding",
+         s->members.list[s->at].name);
     serve_next(s, outcome_of(ERR_UPSTREAM_TIMEOUT, &why));
 }
 
@@ -359,7 +360,7 @@ static bool serve_upstream(struct serve *s, const struct repo *proxy)
         record_member(s->req, proxy->name, "negative");
         figure_add(proxy, FIGURE_NEGATIVE, 1);
         explain(s->req, "negative cache", proxy->name, EXPLAIN_SKIPPED,
-                "upstream did not have the file a short while ago, and is not asked again yet");
+                "the upstream recently reported this file as missing, so it is not requested again yet");
         return false;
     }
     bool unlisted = c->asked ? c->err == ERR_NOT_FOUND : serve_known_unlisted(s);
@@ -493,7 +494,7 @@ void registry_file(struct http_request *req, const struct repo *repo, const stru
     if (req->reach && !file_admitted(req, want, failed))
         return;
     if (!*path_file_name(want->path)) { /* upstream would answer with a page that lists the folder */
-        failed(req, fail(&why, ERR_NOT_FOUND, "'/%.200s' is a folder; ask for a file in it", want->path),
+        failed(req, fail(&why, ERR_NOT_FOUND, "'/%.200s' is a folder; request a file inside it", want->path),
                &why);
         return;
     }

@@ -299,7 +299,7 @@ static void serve_sized(struct serve *s, struct flight_view *v)
 static void serve_found(struct serve *s)
 {
     explain(s->req, "upstream", s->members.list[s->at].name, EXPLAIN_PASSED,
-            "upstream has the file, and the policy allows it");
+            "the upstream has the file, and the policy allows it");
     chase_end(s);
     http_reply(s->req, 200, NULL, "", 0);
 }

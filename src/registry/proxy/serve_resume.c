@@ -91,8 +91,8 @@ static void note_evaluate(struct serve *s, const char *stored_sha256)
         serve_members(s);
     } else {
         fail(&why, ERR_CONFLICT,
-             "an earlier download of '%.100s' may have had wrong bytes: delete your part of the file, and "
-             "download it without a range",
+             "an earlier download of '%.100s' may have been corrupt; delete the partial file and download it "
+             "again from the start",
              s->want.path);
         s->failed(s->req, ERR_CONFLICT, &why);
     }

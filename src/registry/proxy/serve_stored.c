@@ -336,7 +336,7 @@ bool serve_stored(struct serve *s, const struct repo *member)
     }
     if (state != STORED_BLOCKED && !c->looked && !c->deferred)
         explain(s->req, s->members.list[s->at].proxy ? "cache" : "storage", member->name, EXPLAIN_SKIPPED,
-                "has no '%.200s'", s->want.path);
+                "does not have '%.200s'", s->want.path);
     c->looked = true;
     return false;
 }

@@ -101,7 +101,8 @@ static void note_end(struct note_write *note)
     struct proposal *p = &note->proposal;
 
     if (p->err != OK) {
-        log_warn("registry", "other nodes may complete a damaged download: %s", why_text(&p->why, p->err));
+        log_warn("registry", "other nodes may let clients resume a corrupt download: %s",
+                 why_text(&p->why, p->err));
         object_note_damaged(note->key);
     }
     if (note->req)

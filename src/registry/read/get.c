@@ -101,8 +101,7 @@ static bool get_lost(struct get *g, const struct why *reason, enum err *ret, str
     if (!g->copy_of)
         return false;
     *ret = fail(why, ERR_UNAVAILABLE,
-                "the copy of '%.200s' is missing from storage '%.60s'; it is fetched "
-                "again when you retry",
+                "the cached copy of '%.200s' is missing from storage '%.60s'; retry to fetch it again",
                 g->path, row->store);
     if (!g->begun && g->otherwise.lost) {
         s = tether_new(sizeof *s);
@@ -138,7 +137,7 @@ static void get_fail(struct get *g, enum err e, const struct why *reason)
     if (e == ERR_NOT_FOUND && get_lost(g, reason, &e, &text))
         return;
     if (g->begun) {
-        log_warn("registry", "download of '%s' broke off: %s", g->path, why_text(why, e));
+        log_warn("registry", "the download of '%s' was interrupted: %s", g->path, why_text(why, e));
         record_failure(g->req, e, why_text(why, e));
         http_reply_abort(g->req);
     } else if (e == ERR_STORE_DOWN && g->copy_of && g->otherwise.unreachable) {
@@ -211,7 +210,7 @@ static void on_data(struct blob_get *blob, const void *data, size_t size, void *
 
 static void get_fail_damaged(void *arg)
 {
-    get_fail(arg, ERR_DIGEST_MISMATCH, &(struct why){ "its bytes have another digest" });
+    get_fail(arg, ERR_DIGEST_MISMATCH, &(struct why){ "its content does not match its digest" });
 }
 
 static void on_end(struct blob_get *blob, enum err e, const struct why *why, void *arg)
@@ -335,8 +334,8 @@ static void reply_range_in_doubt(struct get *g)
     struct why why;
 
     fail(&why, ERR_CONFLICT,
-         "a recent download of '%.100s' had wrong bytes: delete your part of the file, and download it "
-         "without a range",
+         "a recent download of '%.100s' was corrupt; delete the partial file and download it again from the "
+         "start",
          g->path);
     g->failed(g->req, ERR_CONFLICT, &why);
 }
@@ -539,7 +538,7 @@ static void on_descriptor_checked(void *arg)
         return;
     }
     explain(g->req, "policy", repo->name, EXPLAIN_PASSED,
-            "the version is blocked, but resolvers may read its descriptor");
+            "the version is blocked, but dependency resolvers can still read its descriptor");
     get_full(g);
 }
 

@@ -142,7 +142,7 @@ static void digest_compare(struct work *work)
     input_digest(&in, in.size, DIGEST_SHA256, &got);
     l->err = input_end(&in, OK, &l->why);
     if (l->err == OK && memcmp(got.sha256, l->digests.sha256, sizeof got.sha256) != 0)
-        l->err = fail(&l->why, ERR_NOT_FOUND, "its bytes have another digest");
+        l->err = fail(&l->why, ERR_NOT_FOUND, "its content does not match its digest");
     if (l->err == OK)
         l->merge_err = tail_merge(l->type, &l->data, &l->tail, &l->why);
 }
@@ -153,13 +153,13 @@ static void read_file(struct work *work)
     char *at;
 
     if (buf_reserve(&l->data, (size_t)l->size + 1, &at)) {
-        l->err = fail(&l->why, ERR_TOO_BIG, "larger than expected");
+        l->err = fail(&l->why, ERR_TOO_BIG, "the file is larger than expected");
         return;
     }
     for (int64_t got = 0; got < l->size;) {
         ssize_t n = pread(l->fd, at + got, (size_t)(l->size - got), got);
         if (n <= 0) {
-            l->err = fail(&l->why, ERR_IO, "the object is shorter than its row says");
+            l->err = fail(&l->why, ERR_IO, "the stored object is shorter than its recorded size");
             return;
         }
         got += n;
@@ -237,7 +237,7 @@ static void on_piece_written(struct work *work)
     struct load *l = container_of(work, struct load, work);
 
     if (l->write_err)
-        load_end(l, l->write_err, &(struct why){ "cannot write a copy to look into" });
+        load_end(l, l->write_err, &(struct why){ "cannot write a temporary copy for inspection" });
     else
         blob_get_more(&l->get);
 }
@@ -270,7 +270,7 @@ static void on_data(struct blob_get *get, const void *data, size_t size, void *a
     if (l->want_fd)
         work_submit(&l->work, &l->worker->loop, write_piece, on_piece_written);
     else if (buf_add(&l->data, data, size))
-        load_end(l, ERR_TOO_BIG, &(struct why){ "larger than expected" });
+        load_end(l, ERR_TOO_BIG, &(struct why){ "the file is larger than expected" });
     else
         blob_get_more(get);
 }
@@ -333,7 +333,7 @@ static void load_open(struct load *l)
         return;
     }
     if (l->want_fd && (l->fd = nameless(l->worker)) < 0)
-        e = fail(&l->why, ERR_NO_SPACE, "no copy to look into can be made");
+        e = fail(&l->why, ERR_NO_SPACE, "cannot create a temporary copy for inspection");
     if (!e) {
         e = blob_get_by_digest(l->store->blobs, &l->get, l->key, l->digests.sha256, l->size, 0, l->size,
                                &sink, l, &l->why);
@@ -354,8 +354,9 @@ static void load_begin(struct load *l, const char *store, const char *key, int64
     snprintf(l->key, sizeof l->key, "%s", key);
     buf_init(&l->data, (size_t)l->size + 1);
     if (l->size > limit) {
-        load_end_later(
-            l, fail(&l->why, ERR_TOO_BIG, "%lld bytes, %lld at most", (long long)l->size, (long long)limit));
+        load_end_later(l,
+                       fail(&l->why, ERR_TOO_BIG, "the file is %lld bytes, which exceeds the limit of %lld",
+                            (long long)l->size, (long long)limit));
     } else if (l->fd >= 0 && l->want_fd) {
         load_end_later(l, OK);
     } else if (l->fd >= 0) {

@@ -15,7 +15,7 @@ static enum err expect_hex(const struct http_request *req, const char *header, u
     if (!text)
         return OK;
     if (strlen(text) != 2 * size || !hex_decode(text, 2 * size, ret))
-        return fail(why, ERR_BAD_REQUEST, "%s is not %zu hexadecimal digits", header, 2 * size);
+        return fail(why, ERR_BAD_REQUEST, "%s must be %zu hexadecimal digits", header, 2 * size);
     *kinds |= kind;
     return OK;
 }
@@ -36,7 +36,8 @@ static enum err expect_any(const struct http_request *req, struct digest_values 
                                   length == 32   ? one.md5
                                   : length == 40 ? one.sha1
                                                  : one.sha256))
-        return fail(why, ERR_BAD_REQUEST, "x-checksum is not an MD5, SHA-1 or SHA-256 in hexadecimal digits");
+        return fail(why, ERR_BAD_REQUEST,
+                    "x-checksum must be an MD5, SHA-1 or SHA-256 digest in hexadecimal");
     return announced_add(d, &one, why);
 }
 
@@ -49,7 +50,7 @@ static enum err refuse_deploy(const struct http_request *req, struct why *why)
     if (!deploy || strcasecmp(deploy, "true") != 0 || req->content_length > 0)
         return OK;
     return fail(why, ERR_NOT_FOUND,
-                "a checksum alone stores nothing: send the file without X-Checksum-Deploy");
+                "uploading by checksum is not supported; send the file without X-Checksum-Deploy");
 }
 
 static enum err expect_base64(struct arena *a, const char *text, size_t length, const char *header,
@@ -59,9 +60,9 @@ static enum err expect_base64(struct arena *a, const char *text, size_t length, 
     const void *raw = base64_decode(a, text, length, &n);
 
     if (!raw || n != size)
-        return fail(why, ERR_BAD_REQUEST, "%s is not the base64 of %zu bytes", header, size);
+        return fail(why, ERR_BAD_REQUEST, "%s must be %zu bytes encoded as base64", header, size);
     if (*kinds & kind && memcmp(ret, raw, size) != 0)
-        return fail(why, ERR_BAD_REQUEST, "%s contradicts another header", header);
+        return fail(why, ERR_BAD_REQUEST, "%s conflicts with another header", header);
     memcpy(ret, raw, size);
     *kinds |= kind;
     return OK;
@@ -121,7 +122,7 @@ enum err announced_add(struct digest_values *d, const struct digest_values *more
     if ((d->kinds & more->kinds & DIGEST_SHA256 && memcmp(d->sha256, more->sha256, 32) != 0) ||
         (d->kinds & more->kinds & DIGEST_SHA1 && memcmp(d->sha1, more->sha1, 20) != 0) ||
         (d->kinds & more->kinds & DIGEST_MD5 && memcmp(d->md5, more->md5, 16) != 0))
-        return fail(why, ERR_BAD_REQUEST, "two headers announce different digests");
+        return fail(why, ERR_BAD_REQUEST, "two headers specify different digests");
     if (more->kinds & DIGEST_SHA256)
         memcpy(d->sha256, more->sha256, 32);
     if (more->kinds & DIGEST_SHA1)

@@ -50,7 +50,7 @@ static void on_finished(struct stage *s, enum err e, const struct why *why, void
 
     if (!e && memcmp(stage_digests(s)->sha256, t->file->digests.sha256, 32) != 0)
         transfer_end(
-            t, fail(&damaged, ERR_IO, "the bytes of '%.200s' are not those of its digest", t->file->path),
+            t, fail(&damaged, ERR_IO, "the content of '%.200s' does not match its digest", t->file->path),
             &damaged);
     else
         transfer_end(t, e, why);

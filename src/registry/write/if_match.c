@@ -21,13 +21,13 @@ enum err if_match_check(const char *tags, const unsigned char *sha256, struct wh
     if (!tags)
         return OK;
     if (!sha256)
-        return fail(why, ERR_PRECONDITION, "If-Match can only hold for the deletion of a single file");
+        return fail(why, ERR_PRECONDITION, "If-Match is only supported when deleting a single file");
     hex_encode(sha256, 32, etag + 1);
     etag[65] = '"';
     for (const char *at = tags; (at = strstr(at, etag)); at++)
         if (at == tags || at[-1] != '/') /* a weak tag, after "W/", never matches */
             return OK;
-    return fail(why, ERR_PRECONDITION, "If-Match does not hold: the file has other bytes");
+    return fail(why, ERR_PRECONDITION, "If-Match failed: the file has different content");
 }
 
 bool if_match_admits_many(struct http_request *req, registry_done_cb *failed)

@@ -70,7 +70,7 @@ enum err look_until(int fd, size_t size, struct buf *ret, struct why *why)
     while (n > 0 && ret->length < size) {
         size_t more = size - ret->length;
         if (buf_reserve(ret, more, &at))
-            return fail(why, ERR_TOO_BIG, "%zu bytes at most", ret->limit);
+            return fail(why, ERR_TOO_BIG, "the file exceeds the limit of %zu bytes", ret->limit);
         n = pread(fd, at, more, (off_t)ret->length);
         buf_advance(ret, n > 0 ? (size_t)n : 0);
     }
@@ -85,7 +85,7 @@ enum err look_read(int fd, struct buf *ret, struct why *why)
 
     while ((n = pread(fd, block, sizeof block, at)) > 0) {
         if (buf_add(ret, block, (size_t)n))
-            return fail(why, ERR_TOO_BIG, "%zu bytes at most", ret->limit);
+            return fail(why, ERR_TOO_BIG, "the file exceeds the limit of %zu bytes", ret->limit);
         at += n;
     }
     return n < 0 ? ERR_IO : buf_puts(ret, ""); /* sets ret->data also for an empty file */

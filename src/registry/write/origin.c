@@ -24,7 +24,7 @@ enum err origin_read(const struct http_request *req, struct arena *a, json_t **r
         return fail(why, ERR_BAD_REQUEST, "X-Pantera-Artifact-Origin must be valid text of at most %d bytes",
                     ORIGIN_MAX);
     if (word && !overwrite && strcasecmp(word, "false") != 0)
-        return fail(why, ERR_BAD_REQUEST, "X-Pantera-Overwrite is true or false");
+        return fail(why, ERR_BAD_REQUEST, "X-Pantera-Overwrite must be true or false");
     *ret = json_in(a, json_pack("{s:s, s:b}", "from", from, "overwrite", overwrite));
     return OK;
 }

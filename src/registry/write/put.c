@@ -149,12 +149,12 @@ static enum err put_conditions(struct http_request *req, struct receive *r, stru
     size_t n = match ? strlen(match) : 0;
 
     if (none && strcmp(none, "*") != 0)
-        return fail(why, ERR_BAD_REQUEST, "of If-None-Match only \"*\" has a meaning for a PUT");
+        return fail(why, ERR_BAD_REQUEST, "a PUT request only supports \"*\" in If-None-Match");
     r->if_absent = none != NULL;
     if (!match)
         return OK;
     if (n != 66 || match[0] != '"' || match[65] != '"')
-        return fail(why, ERR_PRECONDITION, "If-Match is not an entity tag of ours");
+        return fail(why, ERR_PRECONDITION, "If-Match is not an ETag issued by this server");
     r->if_sha256 = arena_strndup(&req->arena, match + 1, 64);
     return OK;
 }
@@ -168,14 +168,14 @@ static enum err put_check(struct http_request *req, const struct repo *repo, str
     if (strlen(r->path) > LIMIT_PATH)
         return fail(why, ERR_URI_TOO_LONG, "the path is longer than %d bytes", LIMIT_PATH);
     if (max > 0 && req->content_length > max)
-        return fail(why, ERR_TOO_BIG, "the repository takes %lld bytes at most", (long long)max);
+        return fail(why, ERR_TOO_BIG, "the upload exceeds the repository's limit of %lld bytes",
+                    (long long)max);
     if ((e = announced_digests(req, &req->arena, &r->expected, why)) ||
         (e = announced_add(&r->expected, expected, why)))
         return e;
     if (r->take && (http_header(req, "if-match") || http_header(req, "if-none-match")))
         return fail(why, ERR_BAD_REQUEST,
-                    "If-Match and If-None-Match mean nothing to an import into this "
-                    "repository");
+                    "If-Match and If-None-Match are not supported for imports into this repository");
     return put_conditions(req, r, why);
 }
 

@@ -83,7 +83,7 @@ static void on_imported(struct http_request *req, enum err e, const struct why *
 
     (void)result;
     if (e) {
-        fail(&text, e, "'%.200s' can't be restored: %.250s", r->rows[r->at - 1].path, why_text(why, e));
+        fail(&text, e, "cannot restore '%.200s': %.250s", r->rows[r->at - 1].path, why_text(why, e));
         restore_end(req, e, &text);
         return;
     }
@@ -152,10 +152,9 @@ static void next_import(struct http_request *req)
     }
     row = &r->rows[r->at++];
     if (~row->digests.kinds & r->way->digests) {
-        restore_end(req,
-                    fail(&why, ERR_CONFLICT, "'%.200s' lacks a digest that its index needs: upload it again",
-                         row->path),
-                    &why);
+        restore_end(
+            req, fail(&why, ERR_CONFLICT, "'%.200s' has no digest for its index; upload it again", row->path),
+            &why);
         return;
     }
     a = tether_new(sizeof *a);
@@ -248,7 +247,7 @@ void registry_restore(struct http_request *req, const struct repo *repo, const c
     if (!cluster_current(w->cluster))
         e = ERR_NOT_CURRENT;
     else if (!r->count)
-        e = fail(&why, ERR_NOT_FOUND, "nothing that was deleted at '%.200s' is kept", path);
+        e = fail(&why, ERR_NOT_FOUND, "no restorable files found at '%.200s'", path);
     if (e)
         restore_end(req, e, &why);
     else if (way->import)

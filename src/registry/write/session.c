@@ -199,7 +199,7 @@ static void on_read(struct work *work)
     struct why why = { "" };
 
     if (j->got <= 0) {
-        join_fail(j, fail(&why, ERR_IO, "a chunk of the upload can't be read"), &why);
+        join_fail(j, fail(&why, ERR_IO, "cannot read a chunk of the upload"), &why);
         return;
     }
     j->done_bytes += j->got;

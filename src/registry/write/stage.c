@@ -339,8 +339,8 @@ static enum err stage_room(struct stage *s, int64_t size, struct why *why)
 {
     if (cluster_disk(s->worker->cluster) != DISK_OK)
         return fail(why, ERR_NO_SPACE,
-                    "uploads are refused because the disk of a server is nearly full; "
-                    "delete something or ask the operator");
+                    "uploads are rejected because a server's disk is nearly full; free up space or contact "
+                    "the operator");
     return blob_room(s->store->blobs, size, why);
 }
 
@@ -353,10 +353,10 @@ static void stage_open(struct stage *s, const struct repo *repo)
     s->store_name = strdup(store ? store : "");
     check(s->store_name != NULL);
     if (!store) {
-        e = fail(&why, ERR_STORE_DOWN, "storage '%s' of the repository does not exist",
+        e = fail(&why, ERR_STORE_DOWN, "the repository's storage '%s' does not exist",
                  repo->storage ? repo->storage : "");
     } else if (s->limit >= 0 && s->expected > s->limit) {
-        e = fail(&why, ERR_TOO_BIG, "%lld bytes at most", (long long)s->limit);
+        e = fail(&why, ERR_TOO_BIG, "the upload exceeds the limit of %lld bytes", (long long)s->limit);
     } else {
         /* The store before the key: if its alias has changed, store_ref drops the reserved keys. */
         e = store_ref(s->worker->registry, store, &s->store, &why);
@@ -443,7 +443,9 @@ bool stage_write(struct stage *s, const void *data, size_t size, void (*on_room)
         return true; /* stage_finish reports the error */
     s->taken += (int64_t)size;
     if (s->limit >= 0 && s->taken > s->limit) {
-        stage_break(s, fail(&why, ERR_TOO_BIG, "%lld bytes at most", (long long)s->limit), &why);
+        stage_break(
+            s, fail(&why, ERR_TOO_BIG, "the upload exceeds the limit of %lld bytes", (long long)s->limit),
+            &why);
         return true;
     }
     if (s->large && s->store && (e = blob_room(s->store->blobs, (int64_t)size, &why))) {

@@ -65,7 +65,7 @@ static void on_chunk(struct http_request *req, const void *data, size_t size, en
     if (!r->stage || r->finishing) /* ignore the rest of the body */
         return;
     if (e == ERR_CLOSED) /* RFC 9112 §8: an incomplete message */
-        e = fail(&r->why, ERR_BAD_REQUEST, "the body ended early");
+        e = fail(&r->why, ERR_BAD_REQUEST, "the request body is incomplete");
     if (!e && size && r->tap)
         e = r->tap(req, data, size, &r->why, r->arg);
     if (e) {

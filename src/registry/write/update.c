@@ -147,7 +147,7 @@ static void update_end(struct update *u, enum err e, const struct why *why)
     struct why text = why ? *why : (struct why){ "" };
 
     if (e == ERR_AGAIN)
-        e = fail(&text, ERR_UNAVAILABLE, "too many change this at once; try again");
+        e = fail(&text, ERR_UNAVAILABLE, "too many concurrent changes; try again");
     attempt_clear(u);
     json_decref(u->audit);
     queue_leave(u);
@@ -187,7 +187,7 @@ static const struct repo *update_repo(struct update *u)
 
     if (repo)
         return repo;
-    update_end(u, ERR_NOT_FOUND, &(struct why){ "the repository does not exist any more" });
+    update_end(u, ERR_NOT_FOUND, &(struct why){ "the repository no longer exists" });
     return NULL;
 }
 

@@ -20,15 +20,16 @@ enum err write_policy_check(const json_t *repo, struct why *why)
 {
     if (has_exceptions(repo) && !key_is(repo, "write_policy", "once"))
         return fail_input(why, "write_policy_except",
-                          "'write_policy_except' needs 'write_policy' to be once");
+                          "'write_policy_except' requires 'write_policy' to be once");
     if (write_policy_protects_tags(repo) && !key_is(repo, "write_policy", "once") &&
         !write_policy_is_never(repo))
-        return fail_input(
-            why, "protect_immutable_tags",
-            "no tag is immutable here: set 'write_policy' to once, or turn off 'protect_immutable_tags'");
+        return fail_input(why, "protect_immutable_tags",
+                          "this repository has no immutable tags; set 'write_policy' to once, or turn off "
+                          "'protect_immutable_tags'");
     if (key_is(repo, "redeploy", "deny") && (key_is(repo, "write_policy", "allow") || has_exceptions(repo)))
-        return fail_input(why, "redeploy",
-                          "'redeploy' is deny, but 'write_policy' lets files change: remove 'redeploy'");
+        return fail_input(
+            why, "redeploy",
+            "'redeploy' is deny, but 'write_policy' allows overwriting files; remove 'redeploy'");
     return OK;
 }
 
