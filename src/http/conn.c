@@ -146,8 +146,8 @@ static void tell_no_header(struct http_conn *c)
 {
     if (server_may_warn(c->server, WARN_NO_HEADER))
         log_warn("http",
-                 "closed a connection from %s, which did not begin with a PROXY protocol header: "
-                 "let the proxy send one (HAProxy: send-proxy-v2), or switch %s off",
+                 "closed a connection from %s that did not start with a PROXY protocol header; configure the "
+                 "proxy to send one (HAProxy: send-proxy-v2), or turn off %s",
                  c->peer, c->listener->proxy_protocol);
 }
 
@@ -230,7 +230,7 @@ static bool step_head(struct http_conn *c)
         c->progress = true;
     }
     if (begins_tls(c)) {
-        exchange_refuse(c->ex, ERR_BAD_REQUEST, "this port has no TLS: use http://");
+        exchange_refuse(c->ex, ERR_BAD_REQUEST, "this port does not use TLS; use http://");
         return true;
     }
     enum err e = OK;
@@ -493,7 +493,7 @@ void conn_on_timeout(struct http_conn *c)
     struct exchange *ex = c->ex;
     if (c->state == CONN_HEAD && ex) {
         c->running = true;
-        exchange_refuse(ex, ERR_TIMEOUT, "the request header took too long");
+        exchange_refuse(ex, ERR_TIMEOUT, "timed out waiting for the request headers");
         c->running = false;
         conn_run(c);
     } else if (c->state == CONN_EXCHANGE && !c->blocked) {
@@ -515,7 +515,7 @@ struct http_conn *http_conn_adopt(struct http_server *s, const struct http_liste
 {
     struct http_conn *c = calloc(1, sizeof *c);
     if (!c)
-        log_fatal("http", "out of memory: a connection");
+        log_fatal("http", "out of memory for a new connection");
     c->server = s;
     c->listener = options;
     c->fd = fd;

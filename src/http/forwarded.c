@@ -23,10 +23,10 @@ enum err http_trust_proxies(const char *const *networks, struct why *why)
     unsigned n = 0;
     for (; networks && *networks; networks++) {
         if (n == NETWORKS_MOST)
-            return fail(why, ERR_BAD_REQUEST, "at most %d networks", NETWORKS_MOST);
+            return fail(why, ERR_BAD_REQUEST, "at most %d networks are allowed", NETWORKS_MOST);
         if (!network_parse(*networks, &trusted[n++]))
-            return fail(why, ERR_BAD_REQUEST, "'%.60s' is not a network like 10.0.0.0/8 or fd00::/8",
-                        *networks);
+            return fail(why, ERR_BAD_REQUEST,
+                        "'%.60s' is not a valid network; use one such as 10.0.0.0/8 or fd00::/8", *networks);
     }
     trusted_count = n;
     return OK;

@@ -213,7 +213,7 @@ enum err head_accept(struct exchange *ex, const struct parser *p, const char **r
     if (k.id && id_is_sane(k.id))
         memcpy(req->id, k.id, strlen(k.id) + 1);
     if (p->http.http_major != 1)
-        return refuse(ret_text, ERR_VERSION, "only HTTP/1.0 and HTTP/1.1 are spoken here");
+        return refuse(ret_text, ERR_VERSION, "only HTTP/1.0 and HTTP/1.1 are supported");
     ex->http10 = p->http.http_minor == 0;
     ex->client_keeps = llhttp_should_keep_alive(&p->http);
     enum err e = accept_target(ex, p->http.method, ret_text);
@@ -226,7 +226,7 @@ enum err head_accept(struct exchange *ex, const struct parser *p, const char **r
     if (e || !k.expect || ex->http10)
         return e; /* RFC 9110 §10.1.1: an HTTP/1.0 client's Expect is ignored */
     if (strcasecmp(k.expect, "100-continue") != 0)
-        return refuse(ret_text, ERR_EXPECTATION, "unknown expectation");
+        return refuse(ret_text, ERR_EXPECTATION, "unsupported Expect header");
     ex->expects_continue = req->has_body;
     return OK;
 }

@@ -140,11 +140,11 @@ static enum err judge(const struct parser *p, const char *at, const char *end, c
         *ret_text = "malformed request line";
         return ERR_BAD_REQUEST;
     case HPE_INVALID_VERSION:
-    case HPE_PAUSED_H2_UPGRADE: *ret_text = "only HTTP/1.0 and HTTP/1.1 are spoken here"; return ERR_VERSION;
+    case HPE_PAUSED_H2_UPGRADE: *ret_text = "only HTTP/1.0 and HTTP/1.1 are supported"; return ERR_VERSION;
     case HPE_INVALID_URL: *ret_text = "malformed request target"; return ERR_BAD_REQUEST;
     case HPE_UNEXPECTED_CONTENT_LENGTH:
     case HPE_INVALID_CONTENT_LENGTH:
-        *ret_text = "malformed or contradicting Content-Length";
+        *ret_text = "malformed or conflicting Content-Length";
         return ERR_BAD_REQUEST;
     case HPE_INVALID_TRANSFER_ENCODING: *ret_text = "malformed Transfer-Encoding"; return ERR_BAD_REQUEST;
     default: *ret_text = "malformed request"; return ERR_BAD_REQUEST;

@@ -139,11 +139,11 @@ void record_finish(struct exchange *ex)
     record_wait(req, WAIT_NONE);
     req->record.is_cut_short = !reply_is_complete(ex);
     if (ex->gave_up)
-        record_failure(req, OK, "the server broke off the answer");
+        record_failure(req, OK, "the server aborted the response");
     else if (req->record.is_cut_short && req->server->draining)
         record_failure(req, OK, "the node is stopping");
     else if (req->record.is_cut_short)
         req->record.client_gave_up = true;
     if (req->record.client_gave_up)
-        record_failure(req, OK, "the client left or stalled before the answer was complete");
+        record_failure(req, OK, "the client disconnected or stalled before the response was complete");
 }

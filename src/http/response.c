@@ -28,8 +28,7 @@ void http_set_header(struct http_request *req, const char *name, const char *val
     size_t length = name_size + value_size + 4;
     if (!is_token(name) || !is_field_value(value) || made_here(name) ||
         ex->extras_size + length > EXTRA_BYTES) {
-        log_warn("http", "a reply's header was left out: its name or value is not allowed, request %s",
-                 req->id);
+        log_warn("http", "dropped a response header with an invalid name or value in request %s", req->id);
         return;
     }
     if (strcasecmp(name, "cache-control") == 0) {
@@ -191,7 +190,7 @@ static bool begin(struct exchange *ex, int status, const void *body, int64_t len
         return false;
     }
     if (ex->begun) {
-        log_error("http", "request %s was answered twice; the second reply (%d) is dropped", req->id, status);
+        log_error("http", "request %s got two responses; the second one (%d) was dropped", req->id, status);
         return false;
     }
     check(ex->upgraded || (status >= 200 && status <= 599));
@@ -328,7 +327,7 @@ static bool begin_piece(struct exchange *ex, int64_t size,
     waiting_end(ex);
     ex->given += size;
     if (ex->framing == FRAMING_LENGTH && ex->given > ex->length) {
-        log_error("http", "request %s: more body than its Content-Length", ex->req.id);
+        log_error("http", "request %s: the response body is longer than its Content-Length", ex->req.id);
         http_reply_abort(&ex->req);
         return false;
     }
@@ -370,7 +369,7 @@ void http_reply_end(struct http_request *req)
         return;
     check(ex->begun);
     if (ex->framing == FRAMING_LENGTH && ex->given < ex->length) {
-        log_error("http", "request %s: less body than its Content-Length", req->id);
+        log_error("http", "request %s: the response body is shorter than its Content-Length", req->id);
         http_reply_abort(req);
         return;
     }

@@ -47,7 +47,7 @@ struct exchange *server_take_exchange(struct http_server *s)
     }
     ex = malloc(sizeof *ex); /* not cleared as a whole: most of `text` is never touched */
     if (!ex)
-        log_fatal("http", "out of memory: a request");
+        log_fatal("http", "out of memory for a request");
     memset(ex, 0, offsetof(struct exchange, headers));
     arena_init(&ex->req.arena);
     return ex;
@@ -285,7 +285,7 @@ static void tell_share(struct http_server *s, const struct sockaddr_storage *add
         return;
     name_peer(&who, address);
     log_warn("http",
-             "%s has half of all connections; more of them are closed at once "
+             "%s is using half of all connections, so its new connections are being closed "
              "(meta.http_server.max_connections)",
              who.peer);
 }
@@ -300,8 +300,8 @@ static bool may_connect(const struct listener *l, const struct sockaddr_storage 
     if (server_may_warn(l->server, WARN_NO_PROXY)) {
         name_peer(&who, address);
         log_warn("http",
-                 "closed a connection from %s: with %s only proxies may connect; if it is one, "
-                 "add it to meta.http_server.trusted_proxies",
+                 "closed a connection from %s: with %s, only trusted proxies can connect; if this is a "
+                 "proxy, add it to meta.http_server.trusted_proxies",
                  who.peer, l->options->proxy_protocol);
     }
     return false;
@@ -377,7 +377,7 @@ static void on_connection(uv_poll_t *poll, int status, int events)
         if (fd < 0 && (errno == EAGAIN || errno == EWOULDBLOCK))
             return;
         if (fd < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM)) {
-            log_warn("http", "cannot accept: %s", strerror(errno));
+            log_warn("http", "cannot accept a connection: %s", strerror(errno));
             stop_listening(l);
             s->accept_retry = uv_now(&s->loop->uv) + ACCEPT_RETRY_MS;
             wake_by(s, s->accept_retry);
@@ -440,8 +440,8 @@ enum err http_listen(struct http_server *s, const struct http_listener_options *
     if (status) {
         free(l);
         close(fd);
-        return fail(why, err_from_uv(status), "cannot watch %s:%d: %s", options->host, options->port,
-                    uv_strerror(status));
+        return fail(why, err_from_uv(status), "cannot poll the listener on %s:%d: %s", options->host,
+                    options->port, uv_strerror(status));
     }
     l->next = s->listeners;
     l->server = s;
@@ -475,7 +475,7 @@ struct http_server *http_server_new(struct loop *loop, const struct http_limits 
     const struct http_limits *given = limits ? limits : &none;
     struct http_server *s = calloc(1, sizeof *s);
     if (!s)
-        log_fatal("http", "out of memory: a server");
+        log_fatal("http", "out of memory for the HTTP server");
     ignore_sigpipe();
     s->loop = loop;
     s->limits =
@@ -489,7 +489,7 @@ struct http_server *http_server_new(struct loop *loop, const struct http_limits 
     list_init(&s->kicked);
     random_hex(s->id_prefix, 8);
     if (uv_timer_init(&loop->uv, &s->timer) || uv_idle_init(&loop->uv, &s->idle))
-        log_fatal("http", "cannot make a timer");
+        log_fatal("http", "cannot create a timer");
     s->handles = 2;
     return s;
 }

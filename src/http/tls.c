@@ -58,7 +58,7 @@ static enum err load_files(SSL_CTX *ctx, char *const files[TLS_FILES], struct wh
     if (key && SSL_CTX_use_PrivateKey_file(ctx, key, SSL_FILETYPE_PEM) != 1)
         return context_fail(why, "cannot load the private key", key);
     if (cert && SSL_CTX_check_private_key(ctx) != 1)
-        return context_fail(why, "the private key does not belong to the certificate", key);
+        return context_fail(why, "the private key does not match the certificate", key);
     if (ca && SSL_CTX_load_verify_locations(ctx, ca, NULL) != 1)
         return context_fail(why, "cannot load the CA certificates", ca);
     return OK;
@@ -71,7 +71,7 @@ enum err tls_context_load(const struct tls_context *c, SSL_CTX **ret, struct why
     bool mutual = c->files[TLS_CA] != NULL;
     SSL_CTX *ctx = SSL_CTX_new(c->server ? TLS_server_method() : TLS_client_method());
     if (!ctx)
-        return context_fail(why, "cannot make a TLS context", NULL);
+        return context_fail(why, "cannot create a TLS context", NULL);
     SSL_CTX_set_min_proto_version(ctx, mutual ? TLS1_3_VERSION : TLS1_2_VERSION);
     SSL_CTX_set_options(ctx, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION | SSL_OP_ENABLE_KTLS |
                                  SSL_OP_CIPHER_SERVER_PREFERENCE);
@@ -184,10 +184,10 @@ static const char *blame_certificate(unsigned long code)
     if (ERR_GET_LIB(code) != ERR_LIB_SSL)
         return NULL;
     if (reason == SSL_R_CERTIFICATE_VERIFY_FAILED || reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE)
-        return "we refuse its certificate";
+        return "this node rejected its certificate";
     if ((reason >= SSL_R_SSLV3_ALERT_BAD_CERTIFICATE && reason <= SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN) ||
         reason == SSL_R_TLSV1_ALERT_UNKNOWN_CA || reason == SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED)
-        return "it refuses our certificate";
+        return "it rejected this node's certificate";
     return NULL;
 }
 
@@ -224,7 +224,7 @@ int tls_handshake(struct tls *t)
     result = outcome(t, result, "handshake");
     if (result == 0) {
         t->failed = true;
-        snprintf(t->error, sizeof t->error, "handshake: closed");
+        snprintf(t->error, sizeof t->error, "handshake: connection closed");
         return TLS_FAILED;
     }
     long verdict = SSL_get_verify_result(t->ssl);

@@ -140,8 +140,8 @@ static void warn_of(const struct tls_context *c, int file, struct validity v, in
         return;
     bool over = v.to_ms <= now_ms;
     log_event(over ? LOG_ERROR : LOG_WARN, "tls",
-              over ? "a certificate has expired: connections that need it fail"
-                   : "a certificate expires soon: renew it",
+              over ? "a certificate has expired; connections that use it will fail"
+                   : "a certificate expires soon; renew it",
               "use", "s", c->use, "file", "s", c->files[file], "expires", "s", clock_rfc3339(v.to_ms, when),
               NULL);
 }
@@ -202,7 +202,7 @@ static void reload(struct tls_context *c)
     if (e) {
         SSL_CTX_free(fresh);
         if (c->use[0])
-            log_error("tls", "the old %s certificate stays: %s", c->use, why_text(&why, e));
+            log_error("tls", "keeping the old %s certificate: %s", c->use, why_text(&why, e));
         return;
     }
     pthread_mutex_lock(&c->lock);
@@ -212,7 +212,7 @@ static void reload(struct tls_context *c)
     SSL_CTX_free(old);
     c->warned_ms = 0;
     if (c->use[0])
-        log_info("tls", "loaded the %s certificate again: %s", c->use, c->files[TLS_CERT]);
+        log_info("tls", "reloaded the %s certificate: %s", c->use, c->files[TLS_CERT]);
 }
 
 enum err tls_context_watch(struct tls_context *c, const char *use, const char *name, struct why *why)

@@ -72,7 +72,7 @@ enum err markdown_read(enum readme_syntax syntax, const char *text, size_t size,
     if (e != ERR_TOO_BIG)
         return e;
     return fail(why, ERR_TOO_BIG,
-                "the text is too complex: at most %d elements, %d levels, %d MiB of texts and addresses and "
-                "%d ms of processor time are allowed",
+                "the text is too complex; the limits are %d elements, %d nesting levels, %d MiB of text and "
+                "URLs, and %d ms of CPU time",
                 MARKDOWN_ELEMENTS, MARKDOWN_DEPTH, MARKDOWN_TREE_BYTES >> 20, MARKDOWN_CPU_MS);
 }

@@ -77,9 +77,9 @@ static enum err escape(struct toml *t, char **to)
         hex[i] = t->at[1 + i];
     unsigned long c = strtoul(hex, NULL, 16);
     if (!digits || strlen(hex) < digits)
-        return bad(t, "an unknown escape in a string");
+        return bad(t, "unknown escape sequence in a string");
     if (!c || c > 0x10FFFF || (c >= 0xD800 && c < 0xE000))
-        return bad(t, "an escape in a string is not a character");
+        return bad(t, "an escape sequence in a string is not a valid character");
     *to += utf8_write(c, *to);
     t->at += 1 + digits;
     return OK;
@@ -115,7 +115,7 @@ static enum err string(struct toml *t, bool key, const char **ret)
         t->at += *t->at == '\n' ? 1 : t->at[0] == '\r' && t->at[1] == '\n' ? 2 : 0;
     const char *end = string_end(t, quote, lines);
     if (!end)
-        return bad(t, "a string does not end");
+        return bad(t, "unterminated string");
     char *text = arena_alloc(&t->arena, (size_t)(end - t->at) + 1), *to = text;
     while (t->at < end) {
         unsigned char c = (unsigned char)*t->at++;
@@ -126,7 +126,7 @@ static enum err string(struct toml *t, bool key, const char **ret)
             if (e)
                 return e;
         } else if ((c < ' ' && c != '\t' && !(lines && (c == '\n' || c == '\r'))) || c == 127) {
-            return bad(t, "a control character in a string");
+            return bad(t, "control character in a string");
         } else {
             *to++ = (char)c;
         }
@@ -146,7 +146,7 @@ static enum err key(struct toml *t, const char **ret)
     while (isalnum((unsigned char)t->at[n]) || t->at[n] == '_' || t->at[n] == '-')
         n++;
     if (!n)
-        return bad(t, "a key is expected");
+        return bad(t, "expected a key");
     *ret = arena_strndup(&t->arena, t->at, n);
     t->at += n;
     return OK;
@@ -184,7 +184,7 @@ static enum err path(struct toml *t, json_t *table, unsigned *depth, json_t **re
         skip_blanks(t);
         table = table_below(table, *ret_name);
         if (!table)
-            return bad(t, "a key has two values");
+            return bad(t, "duplicate key");
         if (++*depth > DEPTH)
             return bad(t, "nested too deeply");
     }
@@ -204,11 +204,11 @@ static enum err assignment(struct toml *t, json_t *table, unsigned depth)
     if (e)
         return e;
     if (*t->at != '=')
-        return bad(t, "'=' is expected after a key");
+        return bad(t, "expected '=' after a key");
     t->at++;
     skip_blanks(t);
     if (json_object_get(table, name))
-        return bad(t, "a key has two values");
+        return bad(t, "duplicate key");
     e = value(t, depth, &v);
     if (!e)
         json_object_set_new(table, name, v);
@@ -233,7 +233,7 @@ static enum err list(struct toml *t, unsigned depth, json_t **ret)
             t->at++;
             skip_lines(t);
         } else if (!e && *t->at != close) {
-            e = bad(t, "',' or the end of a list is expected");
+            e = bad(t, "expected ',' or the end of the list");
         }
     }
     if (e) {
@@ -257,7 +257,7 @@ static enum err word(struct toml *t, json_t **ret)
     bool truth = strcmp(text, "true") == 0,
          number = strpbrk(text, "0123456789") || strstr(text, "inf") || strstr(text, "nan");
     if (!truth && strcmp(text, "false") != 0 && !number)
-        return bad(t, "a value is expected");
+        return bad(t, "expected a value");
     *ret = number ? json_string(text) : json_boolean(truth);
     t->at += n;
     return OK;
@@ -295,7 +295,7 @@ static enum err header(struct toml *t, json_t *root, unsigned *ret_depth, json_t
     if (e)
         return e;
     if (*t->at != ']' || (array && t->at[1] != ']'))
-        return bad(t, "']' is expected");
+        return bad(t, "expected ']'");
     t->at += array ? 2 : 1;
     json_t *known = json_object_get(table, name);
     if (array && !known) {
@@ -306,7 +306,7 @@ static enum err header(struct toml *t, json_t *root, unsigned *ret_depth, json_t
         json_array_append_new(known, json_object());
     *ret = array && !json_is_array(known) ? NULL : table_below(table, name);
     *ret_depth = depth;
-    return *ret ? OK : bad(t, "a key has two values");
+    return *ret ? OK : bad(t, "duplicate key");
 }
 
 static enum err document(struct toml *t, json_t *root)
@@ -320,7 +320,7 @@ static enum err document(struct toml *t, json_t *root)
             return e;
         skip_blanks(t);
         if (*t->at && !strchr("#\r\n", *t->at))
-            return bad(t, "a line break is expected");
+            return bad(t, "expected a line break");
     }
     return OK;
 }
@@ -336,7 +336,7 @@ enum err toml_to_json(const char *text, size_t size, json_t **ret, struct why *w
     t.start = t.at = arena_strndup(&t.arena, text, size);
     t.end = t.start + size;
     if (memchr(text, 0, size) || !utf8_valid(text, size))
-        e = bad(&t, "the text is not UTF-8");
+        e = bad(&t, "invalid UTF-8");
     else
         e = document(&t, root);
     arena_release(&t.arena);

@@ -39,12 +39,12 @@ static void on_start(void *arg, const char *name, const char **attributes)
     size_t at = strlen(x->path), n = strlen(local);
 
     if (budget_spent()) {
-        stop(x, "the budget is spent");
+        stop(x, "it exceeds the processing limits");
         return;
     }
     if (x->skipped || x->depth == XML_DEPTH || at + n + 2 > sizeof x->path) {
         if (x->reader->dialect != XML_LENIENT || ++x->skipped > XML_SKIPPED_MOST)
-            stop(x, "its elements are nested too deep");
+            stop(x, "its elements are nested too deeply");
         return;
     }
     x->parent[x->depth++] = at;
@@ -96,7 +96,7 @@ static void on_doctype(void *arg, const char *name, const char *system_id, const
                        int internal)
 {
     (void)name, (void)system_id, (void)public_id, (void)internal;
-    stop(arg, "document types are not accepted");
+    stop(arg, "document type declarations are not allowed");
 }
 
 static unsigned long line_of(XML_Parser parser)
@@ -131,7 +131,7 @@ enum err xml_read(const char *data, size_t size, const struct xml_reader *r, str
     XML_SetCharacterDataHandler(x.parser, on_text);
     XML_SetStartDoctypeDeclHandler(x.parser, on_doctype);
     if (size > XML_BYTES_MOST)
-        e = fail(why, ERR_TOO_BIG, "XML of %zu bytes", size);
+        e = fail(why, ERR_TOO_BIG, "too large to parse as XML (%zu bytes)", size);
     else if (!parse(&x, data, size))
         e = fail(why, ERR_BAD_REQUEST, "not valid XML in line %lu: %s", line_of(x.parser),
                  x.problem ? x.problem : XML_ErrorString(XML_GetErrorCode(x.parser)));

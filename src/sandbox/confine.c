@@ -80,8 +80,8 @@ static void on_forbidden_call(int number, siginfo_t *info, void *context)
 {
     const char *name = seccomp_syscall_resolve_num_arch(info->si_arch, info->si_syscall);
     char line[128];
-    int length = snprintf(line, sizeof line, "a helper tried the forbidden system call %.60s (%d)\n",
-                          name ? name : "without a name", info->si_syscall);
+    int length = snprintf(line, sizeof line, "a helper attempted the forbidden system call %.60s (%d)\n",
+                          name ? name : "unknown", info->si_syscall);
     ssize_t written = write(STDERR_FILENO, line, (size_t)length);
 
     (void)written; /* the server learns the reason from the exit code */

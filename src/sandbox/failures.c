@@ -16,12 +16,12 @@ enum { MEMORIES = 256, REMEMBER_MS = 60000, COUNTERS = 128, NAME_BYTES = 128 };
 static const struct {
     const char *label, *text;
 } failures[FAILURES] = {
-    [FAILURE_CRASH] = { "crash", "its reader crashed" },
+    [FAILURE_CRASH] = { "crash", "the parser crashed" },
     [FAILURE_TIME] = { "time", "it takes too much CPU time" },
     [FAILURE_MEMORY] = { "memory", "it needs too much memory" },
-    [FAILURE_SYSTEM_CALL] = { "system_call", "its reader made a forbidden system call" },
-    [FAILURE_RESULT] = { "result", "its reader returned a path or value that is not allowed" },
-    [FAILURE_KILLED] = { "killed", "the system stopped its reader or lacks resources; try again" },
+    [FAILURE_SYSTEM_CALL] = { "system_call", "the parser made a forbidden system call" },
+    [FAILURE_RESULT] = { "result", "the parser returned a path or value that is not allowed" },
+    [FAILURE_KILLED] = { "killed", "the parser was killed, or the system is low on resources; try again" },
 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
@@ -94,7 +94,7 @@ enum err failure_report(const struct sandbox_job *job, const struct sandbox_orde
         remember_until_ms = fresh.until_ms;
     }
     pthread_mutex_unlock(&lock);
-    log_event(LOG_WARN, "sandbox", "a helper has failed", "job", "s", job->name, "reason", "s",
+    log_event(LOG_WARN, "sandbox", "a helper process failed", "job", "s", job->name, "reason", "s",
               failures[failure].label, "repository", "s", o->repo, "file", "s", o->file, NULL);
     return refuse(o, failure, why);
 }
@@ -118,9 +118,8 @@ enum err failure_recall(const struct sandbox_job *job, const struct sandbox_orde
 
 void failures_metrics(struct buf *b, bool names)
 {
-    (void)buf_puts(b,
-                   "# HELP pantera_sandbox_failures_total Jobs that were refused because a helper failed.\n"
-                   "# TYPE pantera_sandbox_failures_total counter\n");
+    (void)buf_puts(b, "# HELP pantera_sandbox_failures_total Jobs rejected because a helper process failed.\n"
+                      "# TYPE pantera_sandbox_failures_total counter\n");
     pthread_mutex_lock(&lock);
     for (unsigned f = 0; f < FAILURES; f++) {
         uint64_t unnamed = totals[f];

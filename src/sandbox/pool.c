@@ -111,7 +111,7 @@ static enum err starter_start(struct why *why)
         return OK;
     starter_end();
     return fail(why, ERR_UNAVAILABLE, "the sandbox cannot be started: %s",
-                starter.state ? "its process has ended" : "the program was replaced, so restart this node");
+                starter.state ? "its process has exited" : "the executable was replaced; restart this node");
 }
 
 static void request_begin(enum starter_request request)
@@ -122,7 +122,7 @@ static void request_begin(enum starter_request request)
 
 static enum err fork_failed(int error, struct why *why)
 {
-    return fail(why, ERR_UNAVAILABLE, "the sandbox cannot start a helper: %s", strerror(error));
+    return fail(why, ERR_UNAVAILABLE, "the sandbox cannot start a helper process: %s", strerror(error));
 }
 
 /* AGAIN: the starter had ended. */
@@ -145,7 +145,7 @@ static enum err starter_fork(struct helper *h, int socket, int notes, struct why
     PARCEL_NUMBER(&starter, h->pid);
     if (starter.state) {
         starter_end();
-        return fail(why, ERR_AGAIN, "the sandbox cannot be started: its process has ended");
+        return fail(why, ERR_AGAIN, "the sandbox cannot be started: its process has exited");
     }
     if (h->pid < 0)
         return fork_failed(-h->pid, why);
@@ -307,6 +307,6 @@ void pool_metrics(struct buf *b)
     metric_write(b, "pantera_sandbox_helpers", "gauge", "Helper processes, busy or idle.", helper_count);
     metric_write(b, "pantera_sandbox_started_total", "counter", "Helper processes that were started.",
                  started_count);
-    metric_write(b, "pantera_sandbox_peak_bytes", "gauge", "The most memory that an ended helper has used.",
-                 peak_bytes);
+    metric_write(b, "pantera_sandbox_peak_bytes", "gauge",
+                 "Peak memory use of any helper process that has exited.", peak_bytes);
 }

@@ -23,8 +23,8 @@ void sandbox_enable(void)
     enabled = true;
     filtered = confine_is_possible();
     if (!filtered)
-        log_warn("sandbox", "this kernel has no seccomp filters: uploads and indexes are read in separate "
-                            "processes, but those can open files and sockets");
+        log_warn("sandbox", "this kernel does not support seccomp filters; uploads and indexes are still "
+                            "parsed in separate processes, but those processes can open files and sockets");
 }
 
 static void questions_serve(struct parcel *p, const struct sandbox_job *job, void *call)
@@ -132,7 +132,7 @@ enum err sandbox_run(const struct sandbox_job *job, void *call, const struct san
 void sandbox_metrics(struct buf *b, bool names)
 {
     metric_write(b, "pantera_sandbox_filtered", "gauge", "1 if seccomp confines the helpers.", filtered);
-    metric_write(b, "pantera_sandbox_jobs_total", "counter", "Jobs that were given to helpers.", job_count);
+    metric_write(b, "pantera_sandbox_jobs_total", "counter", "Jobs sent to helper processes.", job_count);
     pool_metrics(b);
     failures_metrics(b, names);
 }

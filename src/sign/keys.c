@@ -213,7 +213,7 @@ static void make_key(struct work *work)
     } else {
         EVP_PKEY *rsa = EVP_RSA_gen(RSA_BITS);
         m->err = rsa ? openpgp_certify(rsa, user_id, created_s, &m->key, &m->why)
-                     : fail(&m->why, ERR_INTERNAL, "libcrypto made no RSA key");
+                     : fail(&m->why, ERR_INTERNAL, "libcrypto failed to generate an RSA key");
     }
     if (!m->err) {
         m->pem = pem_of(m->key.rsa);

@@ -223,7 +223,7 @@ enum err openpgp_certify(EVP_PKEY *rsa, const char *user_id, int64_t created_s, 
         openpgp_packet(TAG_USER_ID, user_id, name_size, &ret->certificate);
         if (openpgp_sign(rsa, ret->issuer, SIGNATURE_CERTIFICATION, both.data, both.length, created_s,
                          &ret->certificate))
-            e = fail(why, ERR_INTERNAL, "libcrypto did not sign with the RSA key");
+            e = fail(why, ERR_INTERNAL, "libcrypto failed to sign with the RSA key");
     }
     buf_free(&both);
     buf_free(&key);

@@ -69,11 +69,10 @@ static enum err unlock(struct reader *r, const char *passphrase, unsigned char *
     int n = 0;
 
     if (kind != ITERATED_SALTED || !cipher || !hash)
-        return fail(
-            why, ERR_BAD_REQUEST,
-            "the private key is protected in a way that is not supported: export it with AES and SHA");
+        return fail(why, ERR_BAD_REQUEST,
+                    "the private key uses an unsupported encryption method; export it with AES and SHA");
     if (!passphrase)
-        return fail_input(why, "passphrase", "the private key needs its 'passphrase'");
+        return fail_input(why, "passphrase", "the private key is encrypted; provide its 'passphrase'");
     const unsigned char *salt = take(r, 8);
     size_t coded = take_number(r, 1), count = (16 + (coded & 15)) << ((coded >> 4) + 6);
     const unsigned char *iv = take(r, BLOCK);
@@ -166,10 +165,10 @@ static enum err secret_key(struct reader r, BIGNUM **numbers, const char *passph
         free(clear);
     } else {
         e = fail(why, ERR_BAD_REQUEST,
-                 "the private key is protected in an obsolete way: export it with gpg 2");
+                 "the private key uses an obsolete encryption method; export it with gpg 2");
     }
     if (!e && !(*ret = rsa_of(numbers)))
-        e = fail(why, ERR_BAD_REQUEST, "the numbers of the private key do not belong together");
+        e = fail(why, ERR_BAD_REQUEST, "the private key's RSA parameters are inconsistent");
     return e;
 }
 
@@ -227,7 +226,7 @@ static enum err publish(const struct packet *p, struct openpgp_key *k, struct fo
     (void)take(&r, 4); /* the time */
     size_t algorithm = take_number(&r, 1);
     if (r.bad || version != 4)
-        return fail(why, ERR_BAD_REQUEST, "only OpenPGP keys of version 4 can be imported");
+        return fail(why, ERR_BAD_REQUEST, "only version 4 OpenPGP keys can be imported");
     if (algorithm != RSA && algorithm != RSA_SIGN)
         return primary ? fail(why, ERR_BAD_REQUEST, "only RSA keys can be imported") : OK;
     for (unsigned i = 0; i < PUBLIC_NUMBERS; i++)
@@ -272,9 +271,10 @@ static enum err packets_read(struct reader r, struct openpgp_key *k, struct foun
     while (!e && take_packet(&r, &p)) {
         bool key = p.tag == TAG_SECRET_KEY || p.tag == TAG_SECRET_SUBKEY;
         if (p.tag == TAG_SECRET_KEY && started) {
-            e = fail(why, ERR_BAD_REQUEST, "there is more than one key; export only one");
+            e = fail(why, ERR_BAD_REQUEST, "the input contains more than one key; export only one");
         } else if (p.tag != TAG_SECRET_KEY && !started) {
-            e = fail(why, ERR_BAD_REQUEST, "this is not a private key: use gpg --export-secret-keys --armor");
+            e = fail(why, ERR_BAD_REQUEST,
+                     "this is not a private key; export one with gpg --export-secret-keys --armor");
         } else if (key) {
             found_clear(&last);
             e = publish(&p, k, &last, fingerprint, why);
@@ -292,7 +292,7 @@ static enum err packets_read(struct reader r, struct openpgp_key *k, struct foun
     if (!e && r.bad)
         e = fail(why, ERR_BAD_REQUEST, "the private key is incomplete");
     if (!e && !signer->set)
-        e = fail(why, ERR_BAD_REQUEST, "the key has no RSA key that can sign");
+        e = fail(why, ERR_BAD_REQUEST, "the key contains no RSA signing key");
     return e;
 }
 
@@ -312,7 +312,8 @@ static enum err import_openpgp(const char *text, const char *passphrase, struct 
     if (!e)
         e = secret_key(signer.secret, signer.numbers, passphrase, &ret->rsa, why);
     if (!e && buf_err(&ret->certificate))
-        e = fail(why, ERR_BAD_REQUEST, "the key has too many signatures: export it with export-minimal");
+        e = fail(why, ERR_BAD_REQUEST,
+                 "the key has too many signatures; export it with the export-minimal option");
     found_clear(&signer);
     if (bytes)
         explicit_bzero(bytes, size);
@@ -346,7 +347,7 @@ enum err openpgp_import(const char *text, const char *passphrase, const char *us
         e = openpgp_certify(key, user_id, created_s, ret, why);
     }
     if (!e && EVP_PKEY_get_bits(ret->rsa) < RSA_BITS_LEAST) {
-        e = fail(why, ERR_BAD_REQUEST, "the RSA key has %d bits; clients want %d or more",
+        e = fail(why, ERR_BAD_REQUEST, "the RSA key has %d bits, but clients require at least %d",
                  EVP_PKEY_get_bits(ret->rsa), RSA_BITS_LEAST);
         openpgp_key_release(ret);
     }

@@ -109,8 +109,8 @@ enum err openpgp_keys_check(const char *keys, struct why *why)
     arena_release(&a);
     if (count == 0)
         return fail(why, ERR_BAD_REQUEST,
-                    "it has no usable key. Give the output of `gpg --export --armor`, with an Ed25519 key or "
-                    "an RSA key of at least %d bits",
+                    "it contains no usable key. Provide the output of `gpg --export --armor` for an Ed25519 "
+                    "key or an RSA key of at least %d bits",
                     RSA_BITS_LEAST);
     return OK;
 }
@@ -285,7 +285,7 @@ enum err openpgp_verify_clearsigned(const char *keys, const char *data, size_t s
     struct buf unescaped, canonical;
 
     if (strlen(data) != size || !framework_read(data, &text, &signature))
-        return fail(why, ERR_UPSTREAM, "it has text outside of its signed part");
+        return fail(why, ERR_UPSTREAM, "it contains text outside its signed section");
     buf_init(&unescaped, size + 1);
     buf_init(&canonical, 2 * size + 1);
     for (const char *line = text; line < signature; line = line_after(line)) {
