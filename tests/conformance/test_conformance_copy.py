@@ -171,7 +171,7 @@ def test_each_right_is_needed(place, move):
 def test_an_order_without_a_version_or_a_target_is_refused(place):
     source, target = place.repository(KINDS["file"]), place.repository(KINDS["file"])
     answer = copy(place.admin, source, target, package="a")
-    assert answer.status == 400 and b"name either a package and its version, or a path" in answer.body
+    assert answer.status == 400 and b"specify either a package and version, or a path" in answer.body
     assert copy(place.admin, source, "missing", package="a").status == 404
 
 

@@ -349,7 +349,8 @@ def test_a_large_upload_that_is_cut_off_is_refused(scene, kind):
     size = len(whole.rstrip(b"\0"))  # a tar ends with padding
     for cut in (size // 2, size // 1024 * 512, size * 9 // 10, size - 4):
         refused = kind.publish_file(scene.admin, scene.hosted, scene.package, "1.1.0", whole[:cut])
-        assert refused.status in (400, 422) and b"cut off" in refused.body, (cut, size, refused)
+        assert refused.status in (400, 422), (cut, size, refused)
+        assert b"cut off" in refused.body or b"truncated" in refused.body, (cut, size, refused)
     accepted = kind.publish_file(scene.admin, scene.hosted, scene.package, "1.1.0", whole)
     assert accepted.status < 300, accepted
 

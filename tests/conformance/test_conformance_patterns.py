@@ -322,7 +322,7 @@ def test_pages_of_a_list_name_nothing_else(site):
     [
         ("libs/", "empty"),
         ("libs/com/acme/", "FOLDER/**"),
-        ("libs/a//b", "empty segment"),
+        ("libs/a//b", "cannot contain an empty"),
         ("libs/../b", "'..'"),
         ("libs/{a,b}", "only wildcards"),
         ("libs/***", "only wildcards"),

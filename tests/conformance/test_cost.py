@@ -149,7 +149,7 @@ def test_an_index_costs_in_proportion(proxy, upstream, name):
 def test_an_upload_beyond_the_limit_is_refused(hosted, name):
     cost = hosted(name).send(*INPUTS[name].too_large())
     assert_modest(cost, [400, 413])
-    assert re.search(rb"(?i)large|longer|more than|at most|can have", cost.response.body), cost
+    assert re.search(rb"(?i)large|exceed|longer|more than|at most|can have", cost.response.body), cost
 
 
 @pytest.mark.costly

@@ -287,7 +287,7 @@ def check_download(world, group, version, listed):
         assert version not in world.blocks and got.body not in world.blocks
         if listed and version in listed and world.kind.index_has_digests:
             text = digests_text(world, group, version)
-            assert has_digest(text, got.body) or (fails and b"has no answer" in text), "another digest"
+            assert has_digest(text, got.body) or (fails and b"the member '" in text), "another digest"
     if fails or world.hides_a_block(group, version):
         return False
     if world.kind.name == "docker" and any(member.builds.get(version) in world.blocks for member in members):

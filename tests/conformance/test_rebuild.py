@@ -258,7 +258,7 @@ def test_the_report_names_a_package_that_may_have_lost_a_yank(site, tmp_path):
     site.harm(lose, repo)
     cli = Cli(tmp_path / "home", f"http://127.0.0.1:{site.nodes[0].api_port}").login()
     cli("check", "--repair")
-    assert re.search(rf"{repo}/lib: not recovered.*yanks", cli.err), cli.err
+    assert re.search(rf"{repo}/lib: could not be recovered.*yanks", cli.err), cli.err
 
 
 def test_a_change_that_rebuilds_is_reported_by_the_next_repair(site):
@@ -298,7 +298,7 @@ def test_a_lost_file_is_left_out_and_comes_back_with_its_upload(site):
     site.harm(lose, repo)
     progress = site.check(repair=True)
     (note,) = [n["note"] for n in progress["notes"] if n["repository"] == repo]
-    assert progress["lost"] == 1 and f"'{kind.file(package, '1.0.0')}' is left out" in note
+    assert progress["lost"] == 1 and f"'{kind.file(package, '1.0.0')}' was skipped" in note
     assert kind.versions(site.admin, repo, package) == {"1.1.0"}
     assert site.admin.repo(*uploads[0]).status == 201
     assert kind.versions(site.admin, repo, package) == set(VERSIONS)
@@ -567,7 +567,7 @@ def test_smaller_documents(site):
     assert [r.status for r in before] == [200] * len(paths), before
     assert all(site.harm(damage, repo) for repo in (docker, maven, conan, pypi, hexpm))
     assert site.harm(lose, go, "%.mod", hidden=False) and site.harm(lose, go, "%.info", hidden=False)
-    assert "left out" not in str(site.repair())
+    assert "was skipped" not in str(site.repair())
     assert [admin.repo("GET", path).body for path in paths] == [r.body for r in before]
     assert admin.repo("GET", f"/{go}/example.com/derived/@v/v1.0.0.info").json()["Version"] == "v1.0.0"
     assert KINDS["hexpm"].delete(admin, hexpm, "lib", "1.0.0").status < 300

@@ -152,7 +152,7 @@ def test_the_path_of_a_remote_stays_out(site, up):
     site.admin.must("PUT", "/repositories/vendor", {"repo": repo})
     client.repo("GET", "/vendor/a")
     client.assert_reasons()
-    assert b"refuses its credentials" in client.node.log(client.since)
+    assert b"rejected the configured credentials" in client.node.log(client.since)
 
 
 @pytest.mark.long

@@ -119,7 +119,7 @@ def is_dated(whole, path):
 
 
 def compare_head(whole, head, path):
-    if head.status == 200 and b"upstream's bytes are not what they should be" in whole.body:
+    if head.status == 200 and b"the upstream file failed verification" in whole.body:
         return  # a HEAD that fetches no bytes cannot find them wrong
     assert head.status == whole.status, ("HEAD", path, head, whole)
     if whole.status == 200 and not is_dated(whole, path):

@@ -134,7 +134,7 @@ static void entrance_asked(struct http_request *req, enum err e, const struct wh
     if (e == ERR_UNAUTHORIZED)
         entrance_end(req,
                      fail_because(&text, e, CAUSE_SECOND_FACTOR,
-                                  "the one-time password is incorrect or has already been used"),
+                                  "the one-time password is incorrect or was already used"),
                      &text);
     else if (e)
         entrance_end(req, e, why);

@@ -49,7 +49,7 @@ static void ask_totp(struct http_request *req, const char *name, const struct mf
                             &step, &why);
     if (!e && step <= mfa->last_step)
         e = fail_because(&why, ERR_UNAUTHORIZED, CAUSE_SECOND_FACTOR,
-                         "mfa_code is incorrect or has already been used");
+                         "mfa_code is incorrect or was already used");
     if (e)
         ask_refuse(req, e, &why);
     else

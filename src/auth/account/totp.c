@@ -84,7 +84,7 @@ enum err totp_check(struct arena *a, const struct seal_key *key, const char *use
     explicit_bzero(secret, size);
     if (!step)
         return fail_because(why, ERR_UNAUTHORIZED, CAUSE_SECOND_FACTOR,
-                            "mfa_code is incorrect or has already been used");
+                            "mfa_code is incorrect or was already used");
     *ret_step = step;
     return OK;
 }

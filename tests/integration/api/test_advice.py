@@ -75,9 +75,9 @@ def test_a_password_that_upstream_refuses(admin):
         assert not warned(admin, "PUT", path, body) and not up.count()
         remote.update(username="ci", password="wrong")
         up.every = up.status(401)
-        assert "refuses the username or password" in warned(admin, "PUT", path, body)
+        assert "rejected the username or password" in warned(admin, "PUT", path, body)
         assert up.count() == 1, "servers lock accounts after a few attempts"
-        assert "refuses" in warned(admin, "PATCH", path, {"repo": {"description": "stored password"}})
+        assert "rejected" in warned(admin, "PATCH", path, {"repo": {"description": "stored password"}})
         up.gate = threading.Event()
         assert not warned(admin, "PUT", path, body), "saving does not wait for a slow answer"
         up.gate.set()

@@ -93,7 +93,7 @@ def test_a_refused_push_blames_the_token(admin):
 
 def test_a_limit_has_no_wildcard(admin):
     answer = admin.api("POST", "/auth/token/generate", {"repositories": {"*": ["read"]}})
-    assert answer.status == 400 and b"name each repository" in answer.body, answer
+    assert answer.status == 400 and b"list each repository" in answer.body, answer
 
 
 # --- sign-in providers ---

@@ -38,5 +38,5 @@ def test_acknowledged_password_is_never_refused(make_node, tmp_path):
             held.unlink()
     assert early.result().status == 503, early.result()
     r = connection.getresponse()
-    assert r.status == 503 and r.headers["Retry-After"] and b"while the password was checked" in r.read()
+    assert r.status == 503 and r.headers["Retry-After"] and b"during the password check" in r.read()
     assert sign_in(node, "ann").status == 200

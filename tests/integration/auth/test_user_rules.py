@@ -79,7 +79,7 @@ def test_cluster_script_makes_the_given_administrator(tmp_path, server):
     secret = tmp_path / "secret"
     secret.write_text("password\n")
     for weak in (run("up", PANTERA_USER_PASS="password"), run("up", PANTERA_USER_PASS_FILE=str(secret))):
-        assert weak.returncode == 2 and "well-known" in weak.stdout, weak
+        assert weak.returncode == 2 and "too common" in weak.stdout, weak
         assert not os.path.exists(tmp_path / "node-1")
     secret.write_text("securePassword123\n")
     try:

@@ -195,7 +195,7 @@ def test_create_corrects_the_address_and_keeps_the_password(cli, admin, up):
         "robot",
         env={"PANTERA_REMOTE_PASS": "wrong"},
     )
-    assert "refuses the username or password" in cli.err
+    assert "rejected the username or password" in cli.err
 
 
 # --- repo quickstart ---
@@ -228,7 +228,7 @@ def test_quickstart_creates_all_or_nothing(cli, admin, node, up):
     assert "the new group itself" in cli.err
     lock(up)
     start("locked", up.url, code=FAILED)
-    assert "wants credentials" in cli.err and not names(admin, "locked")
+    assert "requires credentials" in cli.err and not names(admin, "locked")
     start("locked", up.url, "--remote-user", "robot", env={"PANTERA_REMOTE_PASS": SECRET})
     assert len(names(admin, "locked")) == 3
     start("locked", f"{up.url}/other", "--force", code=FAILED)

@@ -29,7 +29,7 @@ await run(async () => {
   await page.getByLabel('Service account').selectOption('release');
   await fill('Repositories', 'npm-libs');
   await press('Create');
-  await see('must name an owner or a project');
+  await see('must specify an owner or a project');
   await inspect('new-trust-rule');
   await fill('Conditions', 'ref=refs/heads/main\nrepository_id = 4711');
   await press('Create');

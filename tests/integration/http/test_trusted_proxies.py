@@ -120,7 +120,7 @@ def test_clients_behind_a_proxy_that_forwards_tcp(make_node, tmp_path, tls):
     wait_until("a line of the access log", lambda: logged(node, '"client.ip":"192.0.2.1"'))
     # Nobody else may connect, and a proxy not without a header: the log says what to do.
     for client, remedy in ((Client(node), "add it to meta.http_server.trusted_proxies"),
-                           (Proxied(node, b""), "or switch meta.http_server.proxy_protocol off")):
+                           (Proxied(node, b""), "or turn off meta.http_server.proxy_protocol")):
         with pytest.raises((OSError, http.client.HTTPException)):
             client.repo("GET", "/.health")
         wait_until(remedy, lambda text=remedy: logged(node, text))

@@ -190,7 +190,7 @@ def test_what_is_said_elsewhere(make_node, tmp_path):
     write(str(tmp_path / "old/lib/meta.json"), json.dumps(meta).encode())
     said, errors = run(node, node.port, tmp_path / "old", "npm")
     assert said["created"] == 1 and "lib/meta.json: imported without" in errors
-    assert "'gone' (there is no version '7.0.0')" in errors and "'1.x' (npm would read it" in errors
+    assert "'gone' (version '7.0.0' does not exist)" in errors and "'1.x' (npm would treat it" in errors
     admin.get("/npm/lib", 404)
     for version in ("2.0.0", "1.0.0", "4.0.0-rc.1", "0.1.0"):
         code, said = send(admin, "npm", f"lib/-/lib-{version}.tgz", tgz("lib", version),
@@ -230,27 +230,27 @@ def test_refused(make_node, tmp_path):
     for repo, path, data, words in [
             ("pypi", "lib/1.0/lib-1.0.tar.gz", b"not an archive", ""),
             ("pypi", "lib/1.0/lib-1.1.tar.gz", source, "Version in filename"),
-            ("pypi", "lib/1.0/lab-1.0.tar.gz", source, "should be of project"),
+            ("pypi", "lib/1.0/lab-1.0.tar.gz", source, "must match project"),
             ("pypi", "lib/1.0/lib-1.0-py3-none-any.whl", source, ""),
-            ("pypi", "simple/lib/index.html", b"x", "neither a wheel nor"),
-            ("pypi", ".pypi/lib.json", b"{}", "neither a wheel nor"),
+            ("pypi", "simple/lib/index.html", b"x", "not a wheel or"),
+            ("pypi", ".pypi/lib.json", b"{}", "not a wheel or"),
             ("npm", "lib/-/lib-1.0.0.tgz", b"not an archive", ""),
-            ("npm", "lib/-/lib-1.0.0.tgz", tgz("lab", "1.0.0"), "holds the package 'lab'"),
-            ("npm", "lib/-/lib-1.0.0.tgz", tgz("lib", "1.0.1"), "holds the version '1.0.1'"),
-            ("npm", "x.tgz", tgz("lib", "one"), "not a version"),
+            ("npm", "lib/-/lib-1.0.0.tgz", tgz("lab", "1.0.0"), "contains the package 'lab'"),
+            ("npm", "lib/-/lib-1.0.0.tgz", tgz("lib", "1.0.1"), "contains version '1.0.1'"),
+            ("npm", "x.tgz", tgz("lib", "one"), "not a valid version"),
             ("npm", "x.tgz", tgz("../lib", "1.0.0"), "package"),
-            ("npm", "lib/readme.txt", b"x", "neither a package"),
+            ("npm", "lib/readme.txt", b"x", "not a package (.tgz)"),
             ("npm", "lib/package.json", b'{"name": "lib"}', "no versions"),
-            ("npm", "lib/package.json", b"[]", "not a package's document"),
+            ("npm", "lib/package.json", b"[]", "not valid package metadata"),
             ("helm", "lib-1.0.0.tgz", b"not an archive", ""),
             ("helm", "lib-1.0.0.tgz", chart("lib", "one"), "semantic version"),
-            ("helm", "index.yaml", b"entries: {}", "made here"),
-            ("helm", "lib-1.0.0.tgz.prov", b"nothing", "names no file"),
+            ("helm", "index.yaml", b"entries: {}", "generated"),
+            ("helm", "lib-1.0.0.tgz.prov", b"nothing", "does not list a chart"),
             ("go", "example.com/m/@v/v1.0.0.zip", b"not an archive", ""),
             ("go", "example.com/m/@v/v1.0.0.mod", b"go 1.19\n", "go.mod needs"),
             ("go", "example.com/m/@v/v1.0.0.info", b"{}", "Version v1.0.0"),
-            ("go", "example.com/m/@v/list", b"v1.0.0\n", "made here"),
-            ("go", "something.txt", b"x", "is not MODULE"),
+            ("go", "example.com/m/@v/list", b"v1.0.0\n", "generated"),
+            ("go", "something.txt", b"x", "must be MODULE"),
             ("docker", "blobs/sha256/aa/data", b"x", "skopeo")]:
         refused(send(admin, repo, path, data, "k"), 400, words)  # the key stays free
     assert send(admin, "docker", "x", b"", Metadata_Only="true")[0] == 400

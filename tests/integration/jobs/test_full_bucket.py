@@ -123,7 +123,7 @@ def test_markers_that_cannot_be_deleted_are_no_failure(make_site, bucket):
     put(site, "old")
     wait_renewals(lambda: keys(bucket, "owners/"), 8)
     assert len([path for _, path in bucket.failed if "/owners/" in path]) == 3
-    assert site.node.log().count(b"does not delete old markers") == 1
+    assert site.node.log().count(b"cannot delete old markers") == 1
     assert figure_of(site.admin, "pantera_store_errors_total{") == 0
 
 

@@ -211,7 +211,7 @@ def test_a_store_that_hangs_or_fails_is_visible_and_stops_nothing_else(make_node
     wait_until("the sweep", lambda: figure_of(admin, "pantera_store_garbage_objects") == 2)
 
     s3_proxy.set_mode("error")
-    assert "cannot be deleted" in wait_row(admin, "garbage", "failing")["last_error"]
+    assert "cannot delete object" in wait_row(admin, "garbage", "failing")["last_error"]
     wait_until("the garbage of the other store", lambda: near_objects() == 1)
 
     restart(node)  # The new grace period must not look like a success.

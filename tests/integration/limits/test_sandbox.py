@@ -44,7 +44,7 @@ def have_ended(processes):
 
 def failures(admin, repo):
     """The reasons in the log."""
-    lines = [json.loads(line) for line in admin.node.log().splitlines() if b"a helper has failed" in line]
+    lines = [json.loads(line) for line in admin.node.log().splitlines() if b"helper process failed" in line]
     assert all(line["file"] for line in lines)
     return [line["reason"] for line in lines if line["repository"] == repo]
 

@@ -62,9 +62,10 @@ def test_certificates_are_replaced(make_cluster, tmp_path):
     three.stop()
     authority.issue(three, ["pantera-node-3.peers.test"], days=-1)
     three.start(wait=False)
-    refused = "no connection from a node at .*: we refuse its certificate: .*certificate has expired"
+    refused = "no connection from a node at .*: this node rejected its certificate: .*certificate has expired"
     wait_until("a refusal", lambda: logged(one, refused))
-    wait_until("its own view", lambda: logged(three, "to node 1 .*: it refuses our certificate: .*expired"))
+    own_view = "to node 1 .*: it rejected this node's certificate: .*expired"
+    wait_until("its own view", lambda: logged(three, own_view))
     metrics = Client(three).request(three.metrics_port, "GET", "/metrics").body.decode()
     expiry = re.findall(r'^pantera_certificate_expires_seconds{use="cluster",file=".*node-3.pem"} (\d+)$',
                         metrics, re.M)
@@ -80,7 +81,7 @@ def test_certificates_are_replaced(make_cluster, tmp_path):
     # Somebody else's: the old one stays.
     authority.issue(three, ["pantera-node-33"])
     reload(three)
-    assert logged(three, "old cluster certificate stays: .*'pantera-node-3', found DNS:pantera-node-33") == 1
+    assert logged(three, "the old cluster certificate: .*'pantera-node-3', found DNS:pantera-node-33") == 1
 
     # Strangers who connect and say nothing don't keep a member out.
     idle = [socket.create_connection(("127.0.0.1", one.peer_port), 5) for _ in range(100)]

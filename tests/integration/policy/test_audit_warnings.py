@@ -18,7 +18,7 @@ from workstation import Workstation
 __all__ = ["bench_fixture", "shared_node"]
 pytestmark = pytest.mark.long
 WARNING = "audits may miss recent advisories"
-UNCHECKED = "advisories are not checked"
+UNCHECKED = "advisories were not checked"
 
 
 def follow(bench, name, ecosystem, **more):

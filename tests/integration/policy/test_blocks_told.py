@@ -118,5 +118,5 @@ def test_a_version_from_before_pep_440_is_older_than_all_others(place, versions,
 def test_a_bearer_challenge_without_a_url_is_an_ordinary_refusal(place, challenge):
     place.up.every = place.up.status(401, {"WWW-Authenticate": challenge})
     said = place.get(place.proxy, "lib", 403).body
-    assert b"answered 401" in said and b"wants credentials" in said
-    assert b"does not say whether it has it" in place.get(place.group, "lib", 404).body
+    assert b"responded with 401" in said and b"requires credentials" in said
+    assert b"could not be checked" in place.get(place.group, "lib", 404).body

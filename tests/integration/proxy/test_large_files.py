@@ -250,13 +250,13 @@ def test_a_scratch_file_never_fills_its_volume(make_node, up, tmp_path):
         admin = node.admin()
         file, path = offer(admin, up, data, limit=20 * MIB)
         download = Download(admin, path)
-        wait_until("the warning", lambda: "no room for a scratch file" in node.tail())
+        wait_until("the warning", lambda: "no space for a temporary copy" in node.tail())
         file.allow()
         assert download.finish() == data
         file, path = offer(admin, up, data)
         file.names_length = False
         refused = admin.repo("HEAD", path)
-        assert refused.status == 507 and "can't be written" not in node.tail()
+        assert refused.status == 507 and "cannot write the temporary file" not in node.tail()
     finally:
         disks.unmount()
 

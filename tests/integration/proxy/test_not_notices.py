@@ -126,7 +126,7 @@ def test_invalid_responses_count_for_the_health_of_the_remote(bench):
     failing = f'pantera_upstream_failing{{repository="{proxy}"'
     bench.up.files["left"] = b'{"versions": {'
     for _ in range(8):
-        assert b"no package document" in bench.admin.get(f"/{proxy}/left", 502).body
+        assert b"package metadata" in bench.admin.get(f"/{proxy}/left", 502).body
     assert figure_of(bench.admin, failing) == 1
     bench.up.files["left"] = b'{"versions": {"1.0.0": {"dist": {"tarball": "left-1.0.0.tgz"}}}}'
     current(bench, proxy, "left")

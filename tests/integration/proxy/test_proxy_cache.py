@@ -127,7 +127,8 @@ def test_nothing_goes_while_upstream_cannot_say_what_it_has(admin, up):
     fetch(admin, "unsure", up, "ab")
     up.every = up.status(500)
     put_proxy(admin, "unsure", up, quota=1, cache={"keep_vanished": True})
-    wait_until("the warning", lambda: "quota of unsure is exceeded by 2 files" in str(admin.node.log()))
+    warning = "quota of unsure is exceeded, because cache.keep_vanished prevents the eviction of 2 files"
+    wait_until("the warning", lambda: warning in str(admin.node.log()))
     assert cached(admin, "unsure") == "ab"
 
 
@@ -211,7 +212,7 @@ def test_a_download_outlasts_the_eviction_of_its_file(make_node, up, request, st
     wait_until("the eviction", lambda: figure(admin, "evictions", "slow"))
     for count, name in enumerate("ab", 1):  # younger garbage shows that the period is over
         fetch(admin, "slow", up, name)
-        wait_until("collected garbage", lambda n=count: str(admin.node.log()).count("collected") >= n, 60)
+        wait_until("garbage", lambda n=count: str(admin.node.log()).count("collection deleted") >= n, 60)
     if store == "s3":
         relay.drop_connections()
     assert first + download.read() == up.files["large"]

@@ -227,4 +227,4 @@ def test_a_mirror_may_lack_an_architecture_until_it_gets_it(bench, tmp_path):
 def test_a_mirror_with_half_an_architecture_or_none_fails(bench, has):
     put_mirror(bench.up, has)
     failed = in_release(bench, group_of(bench, "deb"))
-    assert failed.status == 502 and b"lacks its index" in failed.body
+    assert failed.status == 502 and b"is missing upstream" in failed.body

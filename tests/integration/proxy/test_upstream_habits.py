@@ -80,7 +80,7 @@ def test_a_token_service_tells_wrong_credentials_from_unknown_names(admin, up):
             create(admin, f"all-{password}", "docker-group", members=[password, "ours"])
         served = admin.get("/v2/all-right/team/app/manifests/1")
         assert served.body == IMAGE and served.headers["X-Pantera-Partial"] == "right"
-        assert b"answered 401" in admin.get("/v2/all-right/team/none/manifests/1", 404).body
+        assert b"responded with 401" in admin.get("/v2/all-right/team/none/manifests/1", 404).body
         assert b"'wrong'" in admin.get("/v2/all-wrong/team/app/manifests/1", 403).body
 
 

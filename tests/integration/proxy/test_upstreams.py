@@ -212,7 +212,7 @@ def test_settings_hold_at_once_on_every_node(cluster, up):
     b.must("PUT", "/settings/http_client", {"max_requests_queued_per_destination": 5,
                                             "connection_acquire_timeout": "300ms"})
     r, took = timed(a, "/mirror/2")
-    assert r.status == 503 and b"was free in time" in r.body and took > 0.25 and not got, (r, took)
+    assert r.status == 503 and b"a free connection" in r.body and took > 0.25 and not got, (r, took)
     b.must("PUT", "/settings/http_client", {"max_connections_per_destination": 2})
     second = threading.Thread(target=lambda: got.append(a.at(cluster.nodes[0]).repo("GET", "/mirror/3")))
     second.start()
@@ -281,7 +281,7 @@ def test_packed_answers(make_node, up):
         up.faults[name] = packed(lambda encoding=encoding, body=body: (encoding, body, {}))
         try:
             r = admin.repo("GET", f"/mirror/{name}")
-            assert r.status == 502 and (b"encoding" in r.body or b"packed" in r.body), (name, r)
+            assert r.status == 502 and (b"encoding" in r.body or b"compressed" in r.body), (name, r)
         except http.client.HTTPException:
             assert name in ("half", "cut"), name  # some of it was on its way
         del up.faults[name]

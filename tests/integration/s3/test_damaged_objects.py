@@ -143,4 +143,4 @@ def test_pip_is_told_why_it_cannot_resume(site, tmp_path):
         site.damage(wheel.read_bytes())
         path = f"/{repo}/lib/1.0/{wheel.name}"
         assert site.curl(1, path) == "cut"  # The first node has a good copy.
-        assert b"delete your part" in site.range(0, path, "100-").body
+        assert b"delete the partial file" in site.range(0, path, "100-").body

@@ -442,7 +442,8 @@ def test_a_missing_base_stops_no_other_and_disables_none_of_its_people(world):
     assert world.basic("leaver").status == 401
     assert "not linked to this entry" in world.steps(name="leaver")[-1]["detail"]
     refusals = "/audit?action=login.failed"
-    wait_until("the reason", lambda: "a disabled user" in str(world.admin.must("GET", refusals)), pause=0.1)
+    reason = "a disabled directory user"
+    wait_until("the reason", lambda: reason in str(world.admin.must("GET", refusals)), pause=0.1)
 
 
 @contextlib.contextmanager

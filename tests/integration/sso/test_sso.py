@@ -211,17 +211,17 @@ def test_only_what_was_begun(world):
 
 
 FORGERIES = [
-    ({"claims": {"aud": "somebody-else"}}, "made for somebody else"),
-    ({"claims": {"aud": ["pantera", "other"]}}, "made for somebody else"),
-    ({"claims": {"iss": "https://evil.example"}}, "the issuer is not the provider's"),
-    ({"claims": {"nonce": "0" * 32}}, "the nonce is not this sign-in's"),
+    ({"claims": {"aud": "somebody-else"}}, "the audience does not match"),
+    ({"claims": {"aud": ["pantera", "other"]}}, "the audience does not match"),
+    ({"claims": {"iss": "https://evil.example"}}, "the issuer does not match the provider"),
+    ({"claims": {"nonce": "0" * 32}}, "the nonce does not match this sign-in"),
     ({"claims": {"exp": 1700000000}}, "expired"),
     ({"claims": {"iat": 9000000000}}, "not valid yet"),
     ({"alg": "none"}, "the algorithm is not supported"),
     ({"alg": "HS256"}, "the algorithm is not supported"),
-    ({"alg": "ES256"}, "a key that the provider does not list"),
-    ({"key": "other"}, "the signature is wrong"),
-    ({"header": {"kid": "unheard-of"}}, "a key that the provider does not list"),
+    ({"alg": "ES256"}, "not in the provider's key set"),
+    ({"key": "other"}, "invalid signature"),
+    ({"header": {"kid": "unheard-of"}}, "not in the provider's key set"),
 ]
 
 
@@ -398,7 +398,7 @@ def test_endless_answer(world):
     world.provider.control(endless=True)
     world.listen()
     assert world.come_back("okta", "alice@developers")[0].status == 401
-    assert "too large an answer" in world.said()
+    assert "the response is too large" in world.said()
 
 
 def test_in_a_browser(world, tmp_path):

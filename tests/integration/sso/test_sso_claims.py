@@ -116,7 +116,7 @@ def test_overage_keeps_no_role(world, pointer):
     world.configure(FULL, ROLES)
     assert world.me(world.sign_in(groups=["admins"]))["roles"] == ["admin"]
     assert world.me(world.sign_in(forged=pointer, userinfo=[503, {}]))["roles"] == []
-    assert f"groups of '{world.name}' out of the id_token".encode() in world.node.log()
+    assert f"groups of '{world.name}' from the id_token".encode() in world.node.log()
 
 
 def test_roles_stay_if_groups_play_no_part(world):

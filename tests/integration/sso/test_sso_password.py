@@ -78,7 +78,7 @@ def test_okta_mfa_code(world):
                                       "authorize mfa-otto"]
     for name in ("push-otto", "locked-otto"):
         r = world.sign_in(1, name, code="123456")
-        assert r.status == 401 and "in a browser" in r.json()["message"], r
+        assert r.status == 401 and "with a browser" in r.json()["message"], r
 
 
 def test_next_in_line(world):

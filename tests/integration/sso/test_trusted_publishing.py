@@ -163,7 +163,7 @@ def test_a_job_gets_a_short_token_that_ends_with_its_rule(site, nodes):
     assert [site.upload(token, node) for token in tokens for node in nodes] == [401] * 6
     wait_until(
         "the reason",
-        lambda: f"no trust rule has the issuer '{site.issuer.url}'" in site.audit("login.failed"),
+        lambda: f"no trust rule matches the issuer '{site.issuer.url}'" in site.audit("login.failed"),
     )
 
 
@@ -175,7 +175,7 @@ def test_a_job_gets_a_short_token_that_ends_with_its_rule(site, nodes):
         ({"ref": "refs/heads/main-evil"}, "'ref' is 'refs/heads/main-evil'"),
         ({"aud": "npm:127.0.0.1"}, "the audience is"),
         ({"exp": 1700000000}, "expired"),
-        ({"signer": "other"}, "the signature is wrong"),
+        ({"signer": "other"}, "invalid signature"),
         ({"event_name": "pull_request_target"}, "pull_request_target"),
     ],
 )
@@ -218,7 +218,7 @@ def test_other_tokens_are_refused_on_every_node(site, nodes, changes, reason):
         ({"keys": {"keys": []}}, "'keys'"),
         ({"service_account": "admin"}, "'service_account'"),
         ({"repositories": ["nowhere"]}, "'repositories'"),
-        ({"repositories": ["file-libs/team/**"]}, "into a role"),
+        ({"repositories": ["file-libs/team/**"]}, "in a role"),
         ({"lifetime": "1d"}, "'lifetime'"),
         ({"claim": {}}, "'claim' is not a key"),
     ],

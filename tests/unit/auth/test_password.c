@@ -60,9 +60,9 @@ static void policy_refuses_short_and_known_passwords(void **state)
 static void policy_names_every_violation(void **state)
 {
     assert_string_equal(said("Joe123", 8),
-                        "choose another password: it has fewer than 8 characters; it is the user name");
+                        "choose another password: it has fewer than 8 characters; it matches the user name");
     assert_string_equal(said("Seven77", 8),
-                        "choose another password: it has fewer than 8 characters; it is a well-known one");
+                        "choose another password: it has fewer than 8 characters; it is too common");
     assert_string_equal(said("correct horse", 14),
                         "choose another password: it has fewer than 14 characters");
     assert_string_equal(said("correct horse", 13), "");

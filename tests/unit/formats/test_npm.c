@@ -401,7 +401,7 @@ static void versions_move_in(void **state)
                      "beta", "3.0.0", "none", "9.9.9", "versions", "1.9.0", "2.0.0", "deprecated", "no",
                      "3.0.0", "time", "2.0.0", "2020-01-01T00:00:00.000Z");
     assert_int_equal(npm_doc_move(doc, said, &omitted, &why), OK);
-    assert_string_equal(omitted.data, "the tag 'none' (there is no version '9.9.9'); ");
+    assert_string_equal(omitted.data, "the tag 'none' (version '9.9.9' does not exist); ");
     move_in(doc, "2.0.0");
     assert_string_equal(latest(doc), "2.0.0"); /* there must be one */
     move_in(doc, "1.9.0");

@@ -304,7 +304,7 @@ static void strangers_are_refused(void **state)
     struct pair pair;
     pair_up(&pair, NULL, NULL, NULL); /* no certificate: the server says no */
     assert_int_equal(pair.server_result, TLS_FAILED);
-    assert_string_equal(tls_certificate_blamed(pair.s), "we refuse its certificate");
+    assert_string_equal(tls_certificate_blamed(pair.s), "this node rejected its certificate");
     assert_false(tls_peer_named(pair.s, ""));
     pair_down(&pair);
     pair_up(&pair, other_file, other_key, NULL); /* one of another CA */

@@ -82,24 +82,24 @@ static void mistakes_are_refused_with_their_line(void **state)
     char deep[600] = "a = ";
 
     (void)state;
-    refuses("a = 1\na = 2", "two values (line 2)");
-    refuses("a = 1\na.b = 2", "two values");
-    refuses("[a]\nb = 1\n[a.b]", "two values (line 3)");
-    refuses("a = 1 b = 2", "line break is expected");
-    refuses("a = \"x\ny\"", "does not end");
-    refuses("a = '''x''", "does not end");
+    refuses("a = 1\na = 2", "duplicate key (line 2)");
+    refuses("a = 1\na.b = 2", "duplicate key");
+    refuses("[a]\nb = 1\n[a.b]", "duplicate key (line 3)");
+    refuses("a = 1 b = 2", "expected a line break");
+    refuses("a = \"x\ny\"", "unterminated string");
+    refuses("a = '''x''", "unterminated string");
     refuses("a = \"\\q\"", "unknown escape");
-    refuses("a = \"\\ud800\"", "not a character");
-    refuses("a = \"\\u0000\"", "not a character");
+    refuses("a = \"\\ud800\"", "not a valid character");
+    refuses("a = \"\\u0000\"", "not a valid character");
     refuses("a = \"\\u12\"", "unknown escape");
-    refuses("a", "'=' is expected");
-    refuses("a =", "a value is expected");
-    refuses("a = yes", "a value is expected");
+    refuses("a", "expected '='");
+    refuses("a =", "expected a value");
+    refuses("a = yes", "expected a value");
     refuses("a = [1 2]", "','");
     refuses("a = {b = 1", "','");
-    refuses("[[a]\nb = 1", "']' is expected");
+    refuses("[[a]\nb = 1", "expected ']'");
     refuses("a = \"\x01\"", "control character");
-    refuses("a = \"\xff\"", "not UTF-8");
+    refuses("a = \"\xff\"", "invalid UTF-8");
     memset(deep + 4, '[', 500);
     refuses(deep, "too deeply");
     for (size_t i = 0; i < 500; i += 2)

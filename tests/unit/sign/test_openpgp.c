@@ -232,7 +232,7 @@ static void gpg_key_with_a_passphrase_is_imported(void **state)
     assert_int_equal(openpgp_import(read_text("secret"), "open", "new", NOW, &key, &why), ERR_BAD_REQUEST);
     assert_string_equal(why.text, "the passphrase is wrong");
     assert_int_equal(openpgp_import(read_text("secret"), NULL, "new", NOW, &key, &why), ERR_BAD_REQUEST);
-    assert_string_equal(why.text, "the private key needs its 'passphrase'");
+    assert_string_equal(why.text, "the private key is encrypted; provide its 'passphrase'");
 }
 
 /* The primary key only certifies, as careful administrators have it; a subkey signs. */

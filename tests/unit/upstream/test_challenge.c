@@ -194,7 +194,7 @@ static void remotes_checked(void **state)
         { "{\"remotes\": [{\"url\": \"https://a\", \"priority\": \"x\"}]}", "priority" },
         { "{\"remotes\": [{\"url\": \"https://a\", \"cache\": {\"enabled\": false}}]}", "cache" },
         { "{\"remotes\": [{\"url\": \"https://a\", \"proxy\": 1}]}", "proxy" },
-        { "{\"remotes\": [{\"url\": \"https://a\"}, {\"url\": \"https://a\"}]}", "twice" },
+        { "{\"remotes\": [{\"url\": \"https://a\"}, {\"url\": \"https://a\"}]}", "duplicate" },
     };
     struct why why;
     for (size_t i = 0; i < sizeof good / sizeof *good; i++)

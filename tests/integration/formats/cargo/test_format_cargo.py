@@ -33,7 +33,7 @@ def test_cargo_publishes_yanks_searches_and_builds(make_cluster, tmp_path):
     assert 'demo-lib = "1.0.0"' in found and "A demonstration" in found
     cargo.run("yank", "--undo", "--registry", "pantera", "--version", "1.1.0", cwd=f"{tmp_path}/demo-lib")
     assert cargo.build({"demo-lib": "1"})["demo-lib"] == "1.1.0"
-    assert "roles decide" in cargo.run("owner", "--registry", "pantera", "--list", "demo-lib", ok=False)
+    assert "roles control" in cargo.run("owner", "--registry", "pantera", "--list", "demo-lib", ok=False)
     front.close()
 
 
@@ -142,7 +142,7 @@ default = ["dep:cc"]
 
 @pytest.mark.parametrize("sent, data, reason", [
     (("a", "1.0.0"), crate("b", "1.0.0"), "but the crate is b 1.0.0"),
-    (("a", "1.0"), crate("a", "1.0"), "not a version"),
+    (("a", "1.0"), crate("a", "1.0"), "not a valid version"),
     (("a/b", "1.0.0"), crate("a/b", "1.0.0"), "in its only top folder"),
     (("a", "1.0.0"), crate("a", "1.0.0", {"cargo.toml": ""}), "more than one Cargo.toml"),
     (("a", "1.0.0"), crate("a", "1.0.0", {"Cargo.toml": "[package\n"}), "not valid TOML"),

@@ -175,16 +175,16 @@ def test_an_empty_channel_has_every_form_of_repodata(place):
 
 def test_uploads_that_clients_could_not_read_are_refused(place):
     for version, more, reason in [
-        ("1.0", {"depends": "python"}, "'depends' in index.json must be a list of texts"),
+        ("1.0", {"depends": "python"}, "'depends' in index.json must be a list of strings"),
         ("1.0", {"constrains": [1]}, "'constrains'"),
         ("1.0", {"build_number": "0"}, "'build_number'"),
         ("1.0", {"build_number": -1}, "'build_number'"),
         ("1.0", {"license": ["MIT"]}, "'license'"),
         ("1.0", {"timestamp": "today"}, "'timestamp'"),
-        ("1..0", {}, "cannot read"),
-        ("a!1", {}, "cannot read"),
-        ("1+a+b", {}, "cannot read"),
-        ("1.", {}, "cannot read"),
+        ("1..0", {}, "invalid name or version"),
+        ("a!1", {}, "invalid name or version"),
+        ("1+a+b", {}, "invalid name or version"),
+        ("1.", {}, "invalid name or version"),
     ]:
         answer = upload(place, "bad", version, **more)
         assert answer.status == 400 and reason in answer.body.decode(), (version, more, answer)

@@ -72,9 +72,10 @@ def test_a_control_file_cannot_deceive_apt(make_node):
     """apt takes the last of two fields, and fails for the whole suite if an entry is malformed."""
     client = make_node().admin()
     put_repo(client)
-    for line, reason in [("package: other", "twice"), ("\nPackage: other", "twice"), ("no field", "neither"),
-                         ("Package : other", "neither"), (" \t", "neither"), ("#A: b", "neither"),
-                         (": b", "neither"), ("SHA512: 00", "for indexes"), ("filename: x", "for indexes")]:
+    for line, reason in [("package: other", "duplicate"), ("\nPackage: other", "duplicate"),
+                         ("no field", "neither"), ("Package : other", "neither"), (" \t", "neither"),
+                         ("#A: b", "neither"), (": b", "neither"),
+                         ("SHA512: 00", "for indexes"), ("filename: x", "for indexes")]:
         r = client.repo("PUT", "/debs/main", small_deb("demo", "1", more=line + "\n"))
         assert r.status == 400 and reason in r.body.decode(), (line, r)
     client.put("/debs/main", small_deb("demo", "1", more="Installed-Size: 1\nX-Empty:\n\tgoes on\n"))

@@ -74,23 +74,23 @@ def test_a_source_package_is_whole_or_refused(make_node, tmp_path):
         r = client.repo("PUT", f"/debs/{name}", data)
         assert r.status == status and reason in r.body.decode(), (data, r)
 
-    refused(dsc, "no demo_1.0.orig.tar.gz")
+    refused(dsc, "demo_1.0.orig.tar.gz with that size and digest is not in")
     publish(client, {**files, "demo_1.0-1.debian.tar.xz": b"other bytes"})
-    refused(dsc, "no demo_1.0-1.debian.tar.xz")
+    refused(dsc, "demo_1.0-1.debian.tar.xz with that size and digest is not in")
     publish(client, files)
     size = b" %d " % len(files["demo_1.0.orig.tar.gz"])
-    refused(dsc.replace(size, b" 1 "), "no demo_1.0.orig.tar.gz")
-    refused(dsc.replace(b" demo_1.0.orig", b" ../demo_1.0.orig"), "must name each archive once")
-    refused(dsc.replace(b"demo_1.0-1.debian.tar.xz", b"demo_1.0.orig.tar.gz"), "must name each archive once")
-    refused(dsc.replace(b"Checksums-Sha256", b"X-Other"), "no field Checksums-Sha256")
+    refused(dsc.replace(size, b" 1 "), "demo_1.0.orig.tar.gz with that size and digest is not in")
+    refused(dsc.replace(b" demo_1.0.orig", b" ../demo_1.0.orig"), "must list each archive once")
+    refused(dsc.replace(b"demo_1.0-1.debian.tar.xz", b"demo_1.0.orig.tar.gz"), "must list each archive once")
+    refused(dsc.replace(b"Checksums-Sha256", b"X-Other"), "no Checksums-Sha256 field")
     refused(dsc.replace(b"Files:\n", b"Files:"), "must begin on the next line")
     refused(dsc + b"Directory: other\n", "for indexes")
     refused(dsc + b"package: other\n", "for indexes")
-    refused(b"x", "not the name of a source archive", name="Demo_1.tar.gz")
+    refused(b"x", "not a valid source archive name", name="Demo_1.tar.gz")
     assert b"Sources" not in client.get("/debs/dists/debs/InRelease").body
     for _ in range(2):
         publish(client, {"demo_1.0-1.dsc": dsc})
-    refused(dsc + b"Homepage: http://example.com\n", "never changes", 409)
+    refused(dsc + b"Homepage: http://example.com\n", "immutable", 409)
 
 
 def test_apt_reads_translations_and_contents(make_site, tmp_path):

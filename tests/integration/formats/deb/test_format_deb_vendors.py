@@ -225,7 +225,7 @@ def test_a_bad_entry_harms_only_itself(shop, damage):
     first, bad, last = (stanza(shop.up, root, name, "1", f"{name}.deb") for name in ("first", "bad", "last"))
     apt_suite(shop.up, f"{root}dists/stable/", {INDEX: first + damage(bad) + last.rstrip()})
     assert apt_sees(shop.client, f"/group/{root}dists/stable/") == [("first", "1"), ("last", "1")]
-    assert b"'group' leaves out 1 unreadable entries" in shop.node.log()
+    assert b"'group' skipped 1 unreadable entries" in shop.node.log()
 
 
 def test_no_member_vanishes_silently(shop):
@@ -270,10 +270,10 @@ UNREADABLE = {
     "an open bracket": (small_deb("demo", "1", more="Depends: a (>= 1\n"), "Depends"),
     "a missing comma": (small_deb("demo", "1", more="Breaks: a,\n b c\n"), "Breaks"),
     "an empty relation": (small_deb("demo", "1", more="Provides: a,, b\n"), "Provides"),
-    "a letter as epoch": (small_deb("demo", "a:1"), "not a version"),
-    "an empty revision": (small_deb("demo", "1-"), "not a version"),
-    "cut off": (small_deb("demo", "1")[:-20], "cut off"),
-    "no files": (small_deb("demo", "1").split(b"data.tar")[0], "cut off"),
+    "a letter as epoch": (small_deb("demo", "a:1"), "not a valid package version"),
+    "an empty revision": (small_deb("demo", "1-"), "not a valid package version"),
+    "cut off": (small_deb("demo", "1")[:-20], "truncated"),
+    "no files": (small_deb("demo", "1").split(b"data.tar")[0], "truncated"),
 }
 
 

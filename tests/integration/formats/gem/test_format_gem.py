@@ -45,7 +45,7 @@ def test_gem_and_bundler_install(make_site, tmp_path):
         ruby.run("gem", "yank", "base", "-v", version, "--host", host)
     newcomer = Gem(tmp_path / "newcomer")  # bundler prefers what is installed
     assert newcomer.bundle(source, "'demo'") == {"demo": "0.1.0", "base": "1.0.0"}
-    assert "roles decide" in ruby.run("gem", "owner", "base", "--host", host, ok=False)
+    assert "roles control" in ruby.run("gem", "owner", "base", "--host", host, ok=False)
     assert "already" in ruby.push(host, "demo", "0.1.0", ok=False)
 
 
@@ -195,10 +195,10 @@ def test_clients_ask_only_for_what_was_added(admin):
 
 
 @pytest.mark.parametrize("data, reason", [
-    (gem("a b", "1.0.0"), "not a gem's name"),
-    (gem("demo", "1.0-1"), "not a gem's version"),
-    (gem("demo", "1.0.0", platform="a/b"), "not a platform"),
-    (gem("demo", "1.0.0", requirement="{name: 'x,y'}"), "a dependency that is not valid"),
+    (gem("a b", "1.0.0"), "not a valid gem name"),
+    (gem("demo", "1.0-1"), "not a valid gem version"),
+    (gem("demo", "1.0.0", platform="a/b"), "not a valid platform"),
+    (gem("demo", "1.0.0", requirement="{name: 'x,y'}"), "an invalid dependency"),
     (gem("demo", "1.0.0", summary="[}"), "YAML"),
     (b"nothing", "not a readable archive"),
 ])

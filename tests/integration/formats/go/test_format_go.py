@@ -81,15 +81,15 @@ def test_zip_files_are_checked(make_node):
     m, v = "example.com/m", "v1.0.0"
     mod = f"module {m}\n"
     bad = {
-        "is not below": {"/elsewhere/a.go": "x"},
+        "is not inside": {"/elsewhere/a.go": "x"},
         "go.mod needs": {"go.mod": "go 1.19\n"},
-        "at the top only": {"go.mod": mod, "sub/go.mod": mod},
-        "in lower case": {"GO.MOD": mod},
-        "the same name on some systems": {"a.go": "x", "A.go": "x"},
+        "in the module root": {"go.mod": mod, "sub/go.mod": mod},
+        "with a lowercase name": {"GO.MOD": mod},
+        "collide on case-insensitive file systems": {"a.go": "x", "A.go": "x"},
         "a file and a folder": {"x": "x", "x/y.go": "x"},
-        "dotted path element": {"../a.go": "x"},
+        "only of dots": {"../a.go": "x"},
         "reserved on Windows": {"sub/aux.go": "x"},
-        "not allowed": {"a:b": "x"},
+        "invalid character": {"a:b": "x"},
         "archive": {},
     }
     for reason, files in bad.items():

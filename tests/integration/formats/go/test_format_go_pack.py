@@ -159,13 +159,13 @@ def test_an_earlier_mod_file_may_differ_only_in_its_line_ends(bench):
 @pytest.mark.parametrize(
     "files, words, status, reason",
     [
-        ({"a.go": "", "A.go": ""}, "v1.0.0", 1, "the same name"),
+        ({"a.go": "", "A.go": ""}, "v1.0.0", 1, "collide"),
         ({"aux.go": ""}, "v1.0.0", 1, "aux.go"),
         ({"LICENSE": "x" * (16 * 2**20 + 1)}, "v1.0.0", 1, "LICENSE"),
         ({}, "v1.0.1", 4, "no tag 'v1.0.1'"),
         ({}, "v1.0.0 --revision=--all", 4, "no commit"),
         ({}, "1.0", 1, "such as v1.2.0"),
-        ({}, "v2.0.0 --revision HEAD", 1, "v2.0.0 is not of a module"),
+        ({}, "v2.0.0 --revision HEAD", 1, "v2.0.0 does not match the module path"),
         ({"docs/x": ""}, "v1.0.0 docs --revision HEAD", 1, "no file 'docs/go.mod'"),
         ({}, "v1.0.0 ~/bin", 1, "--no-git"),
     ],

@@ -101,7 +101,7 @@ def test_museum_and_rules(make_node):
     assert c.get("/loose/api/charts/lib/1.0.0").json()["description"] == "other"
     assert c.get("/loose/charts/lib-1.0.0.tgz").body == other
     bad = {"no Chart.yaml": gzip.compress(b"\0" * 10240), "semantic version": chart("lib", "1.0.0.0"),
-           "chart's name": chart("li b", "1.0.0"), "not valid YAML": chart("lib", "1.0.0", "a: [\n"),
+           "valid chart name": chart("li b", "1.0.0"), "not valid YAML": chart("lib", "1.0.0", "a: [\n"),
            "archive": b"nonsense"}
     for reason, broken in bad.items():
         r = c.repo("PUT", "/charts/x.tgz", broken)

@@ -138,11 +138,11 @@ def test_documentation_and_information(admin):
 
 
 @pytest.mark.parametrize("data, reason", [
-    (package("Demo", "1.0.0"), "not a package's name"),
-    (package("demo", "1.0"), "not a version"),
+    (package("Demo", "1.0.0"), "not a valid package name"),
+    (package("demo", "1.0"), "not a valid version"),
     (package("demo", "1.0.0", checksum="0" * 64), "damaged"),
-    (package("demo", "1.0.0", requirements='[{<<"a/b">>,[]}]'), "a dependency that is not valid"),
-    (package("demo", "1.0.0", requirements="[{"), "not a list of Erlang's terms"),
+    (package("demo", "1.0.0", requirements='[{<<"a/b">>,[]}]'), "an invalid dependency"),
+    (package("demo", "1.0.0", requirements="[{"), "not a list of Erlang terms"),
     (b"nothing", "not a readable archive"),
 ])
 def test_bad_packages_are_refused_with_the_reason(admin, data, reason):

@@ -152,7 +152,7 @@ def test_the_client_shows_why_it_is_refused(place, hub, hf, version):
     client = hf(proxy)
     said = client.run("download", "acme/lib")
     assert f"snapshots/{old}" in said
-    assert ("older commit" in said and "'b.pkl' are left out" in said) == (version == "2")
+    assert ("older commit" in said and "'b.pkl' are omitted" in said) == (version == "2")
     assert "TOO_YOUNG" in client.run("download", "acme/lib", "--revision", young, ok=False)
     assert "refuse_files" in client.run("download", "acme/lib", "b.pkl", ok=False)
     client = hf(place.proxy_of(KIND, [{"url": hub.url}]))

@@ -208,20 +208,20 @@ def test_publish_is_judged(make_node):
     refused(bad, 422, "dist.integrity")
     bad = document("a", "1.0.0", good)
     bad["_attachments"]["a-1.0.0.tgz"]["length"] += 1
-    refused(bad, 400, "as announced")
-    refused(document("a", "1.0.0", tgz("b", "1.0.0")), 400, "holds the package 'b'")
-    refused(document("a", "1.0.0", tgz("a", "1.0.1")), 400, "holds the version '1.0.1'")
+    refused(bad, 400, "declared length")
+    refused(document("a", "1.0.0", tgz("b", "1.0.0")), 400, "contains the package 'b'")
+    refused(document("a", "1.0.0", tgz("a", "1.0.1")), 400, "contains version '1.0.1'")
     refused(document("a", "1.0.0", b"no tarball"), 400, "archive")
-    refused(document("a", "1.x", tgz("a", "1.x")), 400, "not a version")
-    refused(document("a", "1.0.0", good, over={"name": "b"}), 400, "about 'b'")
-    refused(document("a", "1.0.0", good, tag="1.0"), 400, "can't be a tag")
+    refused(document("a", "1.x", tgz("a", "1.x")), 400, "not a valid version")
+    refused(document("a", "1.0.0", good, over={"name": "b"}), 400, "for the package 'b'")
+    refused(document("a", "1.0.0", good, tag="1.0"), 400, "not a valid tag")
     refused(json.dumps(document("a", "1.0.0", good)).encode()[:-20], 400, "JSON")
     refused(b"[]", 400, "not a JSON object")
     bad = json.dumps(document("a", "1.0.0", good)).replace('"data": "', '"data": "!')
     refused(bad.encode(), 400, "base64")
     big = document("a", "1.0.0", good)
     big["readme"] = "x" * (65 << 20)
-    refused(big, 413, "larger than")
+    refused(big, 413, "exceeds")
     admin.close()  # the rest of that body is nobody's
     assert admin.get("/npm/a", 404).json() == {"error": "package 'a' not found"}
     put_npm(admin, "small", **{"content-length-max": 100})
@@ -259,7 +259,7 @@ def test_bare_tarball(make_node):
     assert admin.repo("PUT", "/npm/@s/n/-/n-1.1.0.tgz?tag=next", tgz("@s/n", "1.1.0")).status == 201
     assert packument(admin, "@s/n")["dist-tags"] == {"latest": "1.0.0", "next": "1.1.0"}
     r = admin.repo("PUT", "/npm/@s/n/-/n-1.2.0.tgz", tgz("@s/n", "1.3.0"))
-    assert r.status == 400 and "holds the version" in r.json()["error"]
+    assert r.status == 400 and "contains version" in r.json()["error"]
     assert admin.repo("PUT", "/npm/other/-/x.tgz", tgz("other", "1.0.0")).status == 201
     assert admin.get("/npm/other/-/other-1.0.0.tgz").status == 200
     assert admin.repo("GET", "/npm/other/-/x.tgz").status == 404
@@ -345,7 +345,7 @@ def test_two_nodes_at_once(cluster):
     del doc["versions"]["0.0.1"]
     stale = admins[2].repo("PUT", f"/npm/a/-rev/{doc['_rev']}", json.dumps(doc).encode(),
                            {"Content-Type": "application/json"})
-    assert stale.status == 409 and "changed meanwhile" in stale.json()["error"]
+    assert stale.status == 409 and "modified by another request" in stale.json()["error"]
     assert {"0.0.1", "9.0.0"} < set(packument(admins[0], "a")["versions"])
 
 

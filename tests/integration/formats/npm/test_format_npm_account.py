@@ -53,7 +53,7 @@ def tokens(home, pat, nodes):
     assert len(json.loads(home.npm("token", "list", "--json").stdout)) == 1
     assert "Unknown token" in home.npm("token", "revoke", key[:8], ok=False).said
     status, said = typed(home, "token", "create", "--cidr=10.0.0.0/8", answers=[("assword:", PASSWORD)])
-    assert status != 0 and "can't be limited by 'cidr_whitelist'" in said, said
+    assert status != 0 and "by 'cidr_whitelist' is not supported" in said, said
 
 
 def profile(home, node):
@@ -61,7 +61,7 @@ def profile(home, node):
     assert seen["name"] == "pat" and seen["tfa"] == {"pending": False, "mode": "auth-only"}, seen
     assert "auth-only" in home.npm("profile", "get").stdout
     said = home.npm("profile", "set", "email", "pat@example.com", ok=False).said
-    assert "'email' of a profile can't be changed here" in said, said
+    assert "the profile field 'email' cannot be changed" in said, said
     change = [("Current password:", "wrong"), ("New password:", NEW), ("Again:", NEW)]
     status, said = typed(home, "profile", "set", "password", answers=change)
     assert status != 0 and "Invalid old password" in said, said
@@ -91,5 +91,5 @@ def test_account(cluster, front):
     home.npm("publish", cwd=home.package("a", "1.0.0"))
     assert home.npm("owner", "ls", "a").stdout.strip() == "pat <>"
     said = home.npm("owner", "add", "admin", "a", ok=False).said
-    assert "packages have no owners here" in said, said
+    assert "package owners are not supported" in said, said
     assert all(n >= 5 for n in front.counts.values()), front.counts

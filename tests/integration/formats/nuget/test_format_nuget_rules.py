@@ -78,13 +78,13 @@ def offer_results(bench, packages):
 @pytest.mark.parametrize(
     "version, more, reason",
     [
-        ("1.0.1-ci.007", "", "not a version"),
-        ("1.0.20260102150000", "", "not a version"),
-        ("1.0.0-a..b", "", "not a version"),
-        ("1.0.0+", "", "not a version"),
-        ("1.0.0", depends("$version$"), "write a range"),
-        ("1.0.0", depends("[1.0"), "write a range"),
-        ("1.0.0", depends("[2.0,1.0]"), "write a range"),
+        ("1.0.1-ci.007", "", "not a valid NuGet version"),
+        ("1.0.20260102150000", "", "not a valid NuGet version"),
+        ("1.0.0-a..b", "", "not a valid NuGet version"),
+        ("1.0.0+", "", "not a valid NuGet version"),
+        ("1.0.0", depends("$version$"), "use a range"),
+        ("1.0.0", depends("[1.0"), "use a range"),
+        ("1.0.0", depends("[2.0,1.0]"), "use a range"),
         ("1.0.0", depends("1.0", ""), "has no id"),
         ("1.0.0", TOOL.replace("DotnetTool", "symbolsPackage"), "symbols"),
     ],
@@ -207,7 +207,7 @@ def test_a_search_joins_hosted_packages_and_upstream(bench):
         "Up.Lib": ["1.0.0", "2.0.0"],
         "Z.Lib": ["1.0.0"],
     }
-    offer_results(bench, {**theirs, "not an id": ["1.0.0"], "Bad.Lib": ["latest"]})
+    offer_results(bench, {**theirs, "not a valid NuGet package ID": ["1.0.0"], "Bad.Lib": ["latest"]})
     every = ["Corp.Lib 1.0.0", "Up.Lib 2.0.0", "Z.Lib 1.0.0"]
     assert found(bench, group, "q=lib") == (3, every)
     assert [found(bench, group, f"q=lib&skip={i}&take=1")[1] for i in range(3)] == [[name] for name in every]

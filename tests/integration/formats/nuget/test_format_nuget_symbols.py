@@ -95,7 +95,7 @@ def test_symbols_must_fit_their_package(bench):
 
     push(build.snupkg(), 404, "push the .nupkg first")
     bench.admin.put(f"/{repo}/package", build.nupkg())
-    push(Build().snupkg(), 400, "another build")
+    push(Build().snupkg(), 400, "a different build")
     push(build.snupkg(kind=""), 400, "not a symbol package")
     push(build.snupkg()[:-30], 400)
     push(build.snupkg({"a%2Fb.pdb": build.pdb}), 400, "invalid characters")
@@ -230,4 +230,4 @@ def test_dotnet_pushes_symbols_that_a_debugger_finds(bench, tmp_path):
     w.run("dotnet nuget push out/Acme.Tool.3.0.0.nupkg --source r --no-symbols")
     w.write("Program.cs", "System.Console.Write(1);", "ab")
     w.run("dotnet pack -o out -p:Version=3.0.0 --disable-build-servers")
-    assert "another build" in w.run("dotnet nuget push out/Acme.Tool.3.0.0.snupkg --source r", 1)
+    assert "a different build" in w.run("dotnet nuget push out/Acme.Tool.3.0.0.snupkg --source r", 1)

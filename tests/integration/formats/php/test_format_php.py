@@ -96,10 +96,10 @@ def _admin(tmp_path_factory):
 
 @pytest.mark.parametrize("data, query, reason", [
     (package("acme/demo"), "", "has no version"),
-    (package("Acme/demo", "1.0.0"), "", "not a package's name"),
-    (package("demo", "1.0.0"), "", "not a package's name"),
-    (package("acme/demo", "one"), "", "not a version"),
-    (package("acme/demo"), "?version=dev-a/../b", "not a version"),
+    (package("Acme/demo", "1.0.0"), "", "not a valid package name"),
+    (package("demo", "1.0.0"), "", "not a valid package name"),
+    (package("acme/demo", "one"), "", "not a valid Composer version"),
+    (package("acme/demo"), "?version=dev-a/../b", "not a valid Composer version"),
     (b"nothing", "", "not a readable archive"),
 ])
 def test_bad_archives_are_refused_with_the_reason(admin, data, query, reason):

@@ -146,7 +146,7 @@ def test_refused(admin, tmp_path):
              ({**GOOD, "name": "x y"}, data, {}, 400, "Invalid value for name"),
              ({**GOOD, "version": "one"}, data, {}, 400, "PEP 440"),
              ({**GOOD, "version": "1.1"}, data, {}, 400, "Version in filename"),
-             ({**GOOD, "name": "lab"}, data, {}, 400, "should be of project"),
+             ({**GOOD, "name": "lab"}, data, {}, 400, "must match project"),
              ({**GOOD, "filetype": "bdist_wheel"}, data, {}, 400, "filetype"),
              ({**GOOD, "sha256_digest": "0" * 64}, data, {}, 400, "sha256_digest does not match"),
              ({**GOOD, "md5_digest": "0" * 32}, data, {}, 400, "md5_digest does not match"),

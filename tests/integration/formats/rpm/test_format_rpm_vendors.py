@@ -212,7 +212,7 @@ def test_a_package_that_is_cut_off_is_refused(shop):
     signature = header({1000: 0})
     size = len(data) - 96 - len(signature) - -len(signature) % 8
     whole = data.replace(signature, header({1000: size}))
-    assert b"cut off" in shop.client.repo("PUT", "/hosted/cut/x.rpm", whole[:-1]).body
+    assert b"truncated" in shop.client.repo("PUT", "/hosted/cut/x.rpm", whole[:-1]).body
     shop.client.put("/hosted/cut/x.rpm", whole)
 
 

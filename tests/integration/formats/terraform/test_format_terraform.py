@@ -179,17 +179,17 @@ def test_a_mirror_keeps_registries_apart(admin):
 @pytest.mark.parametrize(
     "path, data, reason",
     [
-        ("providers/acme/demo/1.0.0/linux", provider("demo", "1.0.0"), "not a platform"),
-        ("providers/acme/demo/1.0/linux_amd64", provider("demo", "1.0"), "not a version"),
-        ("providers/Acme/demo/1.0.0/linux_amd64", provider("demo", "1.0.0"), "lower case"),
+        ("providers/acme/demo/1.0.0/linux", provider("demo", "1.0.0"), "not a valid platform"),
+        ("providers/acme/demo/1.0/linux_amd64", provider("demo", "1.0"), "not a valid version"),
+        ("providers/Acme/demo/1.0.0/linux_amd64", provider("demo", "1.0.0"), "lowercase"),
         (
             "providers/acme/demo/1.0.0/linux_amd64",
             provider("other", "1.0.0"),
-            "no program terraform-provider-demo",
+            "no executable named terraform-provider-demo",
         ),
         ("providers/acme/demo/1.0.0/linux_amd64", b"nothing", "not a readable archive"),
-        ("modules/acme/net/aws/1.0.0", module("", "folder/main.tf"), "no .tf file at its top"),
-        ("modules/acme/net/aws/1.0.0", b"nothing", "a .tar.gz or a .zip"),
+        ("modules/acme/net/aws/1.0.0", module("", "folder/main.tf"), "no .tf file in its root folder"),
+        ("modules/acme/net/aws/1.0.0", b"nothing", "a .tar.gz or .zip"),
         ("modules/acme/net/1.0.0", module(""), "modules/NAMESPACE/NAME/SYSTEM/VERSION"),
     ],
 )

@@ -146,8 +146,8 @@ def test_a_bad_entry_of_upstream_harms_only_itself(place):
 def test_archives_that_clients_could_not_use_are_refused(place):
     platform = "providers/acme/demo/1.0.0/linux_amd64"
     for path, data, reason in [
-        (platform, zipped("terraform-provider-demo_1.0.0/terraform-provider-demo"), "no program"),
-        (platform, zipped("terraform-provider-demolition"), "no program"),
+        (platform, zipped("terraform-provider-demo_1.0.0/terraform-provider-demo"), "no executable"),
+        (platform, zipped("terraform-provider-demolition"), "no executable"),
         (platform, zipped("terraform-provider-demo", "../x"), "'..'"),
         (platform + "?protocols=five", provider("demo", "1.0.0"), "'protocols' must be"),
         ("modules/acme/net/aws/1.0.0", zipped("main.tf", "a/../../x"), "'..'"),
