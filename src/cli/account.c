@@ -60,7 +60,7 @@ int cli_mfa_enable(struct cli *cli, int argc, char **argv)
     cli_tame(secret);
     fprintf(cli->json ? stderr : stdout, "%s\n", secret);
     fflush(stdout);
-    const char *first = cli_password(cli, "The code that the app shows", NULL, false);
+    const char *first = cli_password(cli, "Code from the app", NULL, false);
     return change(cli, "/auth/mfa/confirm", first ? json_pack("{s:s}", "mfa_code", first) : NULL);
 }
 

@@ -73,10 +73,10 @@ static json_t *list_fetch(struct cli *cli, struct package_list *list, int *ret_e
     size_t i;
 
     if (list->problems)
-        json_array_insert_new(
-            json_object_get(answer, "unchecked"), 0,
-            json_pack("{s:s, s:o}", "kind", "lines", "message",
-                      json_sprintf("%u of the list's lines, which could not be read", list->problems)));
+        json_array_insert_new(json_object_get(answer, "unchecked"), 0,
+                              json_pack("{s:s, s:o}", "kind", "lines", "message",
+                                        json_sprintf("%u of the lines in the list, which could not be parsed",
+                                                     list->problems)));
     json_array_foreach (json_object_get(answer, "problems"), i, problem) {
         size_t index = (size_t)json_integer_value(json_object_get(problem, "index"));
         package_list_problem(list, index < list->count ? list->entries[index].line : 0,
@@ -129,11 +129,11 @@ static void downloads_print(struct cli *cli, const json_t *answer)
     size_t i;
 
     if (!items_of(answer, "downloads")) {
-        printf("\nDownloaded: hidden; you need 'read' of api_download_permissions\n");
+        printf("\nDownloaded: hidden; you need the 'read' permission on api_download_permissions\n");
         return;
     }
     if (!json_is_object(period)) {
-        printf("\nDownloaded: unknown; the record begins when the cluster has finished its upgrade\n");
+        printf("\nDownloaded: unknown; downloads are recorded only after the cluster finishes its upgrade\n");
         return;
     }
     json_array_foreach (items_of(answer, "downloads"), i, download)
@@ -142,9 +142,10 @@ static void downloads_print(struct cli *cli, const json_t *answer)
                (const char *const[]){ "USER:user", "TOKEN OR JOB:via", "ADDRESS:address",
                                       "REPOSITORY:repository", "PACKAGE:package", "VERSION:version",
                                       "FIRST:first", "LAST:last", "COUNT:count", NULL });
-    cli_print_line(arena_printf(&cli->arena, "The record is complete from %s until %s%s",
-                                json_get_text(period, "from"), json_get_text(period, "until"),
-                                json_array_size(gaps) ? ", but can lack downloads in these gaps:" : "."));
+    cli_print_line(
+        arena_printf(&cli->arena, "The download history is complete from %s until %s%s",
+                     json_get_text(period, "from"), json_get_text(period, "until"),
+                     json_array_size(gaps) ? ", but downloads may be missing in these gaps:" : "."));
     if (json_array_size(gaps))
         cli_table(gaps,
                   (const char *const[]){ "NODE:node", "FROM:from", "UNTIL:until", "REASON:reason", NULL });
@@ -164,7 +165,7 @@ static void verdict_print(struct cli *cli, const json_t *answer)
     else if (strcmp(verdict, "none_found") == 0)
         puts(json_array_size(gaps) ? "None found, but not everything was checked." : "None found.");
     else
-        puts("This server gives no verdict, and does not say what it has not checked.");
+        puts("This server does not report a verdict, or what it has not checked.");
     json_array_foreach (gaps, i, gap)
         cli_print_line(arena_printf(&cli->arena, "Not checked: %s", json_get_text(gap, "message")));
     if (!gaps && !json_flag_at(answer, "contents_ready"))

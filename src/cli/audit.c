@@ -30,8 +30,7 @@ int cli_audit_list(struct cli *cli, int argc, char **argv)
     const char *path = arena_printf(&cli->arena, "/audit?from=%lld&to=%lld", (long long)from, (long long)to);
     const char *token_id = cli_option(cli, "token-id");
     if (token_id && token_is_unknown(cli, token_id)) {
-        cli_say(
-            "no token and no audit entry has this id. Give the whole id, as `pantera token id` prints it");
+        cli_say("no token or audit entry has this ID. Use the full ID, as printed by `pantera token id`");
         return CLI_NOT_FOUND;
     }
     if (token_id)

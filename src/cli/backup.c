@@ -66,8 +66,8 @@ static const char *storage_of_rival(const json_t *status)
 static void rival_say(const json_t *status)
 {
     if (storage_of_rival(status))
-        cli_say("another cluster with the same origin claims storage '%s', so nothing is deleted there. Run "
-                "`pantera backup take-over` on the one that is to go on",
+        cli_say("another cluster with the same origin has claimed storage '%s', so nothing is deleted there. "
+                "Run `pantera backup take-over` on the cluster that you want to keep",
                 storage_of_rival(status));
 }
 
@@ -95,23 +95,22 @@ int cli_backup_take_over(struct cli *cli, int argc, char **argv)
         json_t *status = json_in(&cli->arena, cli_must(cli, "GET", "/backups/continuous", NULL, &code));
         const char *pending = storage_in_state(status, "taking_over");
         if (storage_of_rival(status)) {
-            cli_say("another cluster still runs in storage '%s', so this one stays a copy. Stop that cluster "
-                    "and any replication from it, then try again",
+            cli_say("another cluster is still using storage '%s', so this one remains a copy. Stop that "
+                    "cluster and any replication from it, then try again",
                     storage_of_rival(status));
             return CLI_FAILED;
         }
         if (!pending)
             break;
         if (clock_mono_ms() > until_ms) {
-            cli_say("the cluster has taken over, except in storage '%s', which does not answer", pending);
+            cli_say("the cluster has taken over, except in storage '%s', which is not responding", pending);
             return CLI_FAILED;
         }
         cli_pause(cli, ASK_EVERY_MS);
     }
     if (code == CLI_OK && !cli->json)
-        puts("This cluster is now the primary. If it was a copy, make a new backup, because restores skip "
-             "those "
-             "made by a copy.");
+        puts("This cluster is now the primary. If it was a copy, create a new backup, because restores skip "
+             "backups that were made by a copy.");
     return code;
 }
 
@@ -178,8 +177,8 @@ static int key_check(struct cli *cli)
     json_t *status = json_in(&cli->arena, cli_must(cli, "GET", "/backups/continuous", NULL, &code));
     if (!status || json_flag_at(status, "key_from_file"))
         return code;
-    cli_say("--key-file: give the file cluster.key of the cluster that was backed up; if it is lost, "
-            "use --without-secrets");
+    cli_say("--key-file: specify the cluster.key file of the cluster that was backed up; if it is lost, use "
+            "--without-secrets");
     return CLI_USAGE;
 }
 

@@ -64,7 +64,7 @@ static void understood(struct cli *cli, const json_t *block)
     } else if (!id) {
         puts("The block is valid.");
     } else {
-        cli_done(cli, "Created the block %lld.", (long long)json_integer_value(id));
+        cli_done(cli, "Created block %lld.", (long long)json_integer_value(id));
     }
 }
 
@@ -98,7 +98,9 @@ static int entry_block(struct package_list *list, const struct list_entry *entry
     struct cli *cli = list->cli;
 
     if (list->has_versions && !entry->has_versions) { /* it may be a heading, or have lost its cell */
-        package_list_problem(list, entry->line, "other lines have versions; write * to block all of them");
+        package_list_problem(
+            list, entry->line,
+            "no version given, although other lines have one; write * to block all versions");
         return CLI_OK;
     }
     const char *fix = list_entry_included_fix(&cli->arena, entry);
@@ -133,7 +135,7 @@ static int list_block(struct cli *cli)
     size_t i;
 
     if (!cli_option(cli, "reason")) {
-        cli_say("give --reason, which developers will see");
+        cli_say("--reason is required; developers will see it when a download is blocked");
         return CLI_USAGE;
     }
     int code = package_list_read(cli, &list);
@@ -153,8 +155,8 @@ static int list_block(struct cli *cli)
         json_array_foreach (blocks, i, block)
             if (is_dry_run || json_integer_value(json_object_get(block, "matches")))
                 understood(cli, block);
-        printf("Lines %s: %zu. Lines not read: %u.\n", is_dry_run ? "that would be blocked" : "blocked",
-               json_array_size(blocks), list.problems);
+        printf("Lines %s: %zu. Lines that could not be parsed: %u.\n",
+               is_dry_run ? "that would be blocked" : "blocked", json_array_size(blocks), list.problems);
     }
     return code == CLI_OK && list.problems ? CLI_FAILED : code;
 }

@@ -113,7 +113,7 @@ static int dispatch(struct cli *cli, int argc, char **argv)
         return completing ? CLI_USAGE : help_show(cli, &arguments);
     if (!arguments.count) {
         if (arguments.unknown)
-            cli_say("no such option: %s", arguments.unknown);
+            cli_say("unknown option: %s", arguments.unknown);
         else
             help_overview(cli, stderr);
         return CLI_USAGE;

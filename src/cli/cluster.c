@@ -21,18 +21,17 @@ static void print_upgrade(const json_t *status)
 
     if (!upgrade || (strcmp(state, "done") == 0 && !json_is_true(json_object_get(upgrade, "hold"))))
         return;
-    printf("\ncluster version %s: nodes can run this release and later ones\n", version);
+    printf("\ncluster version %s: nodes can run this release or a later one\n", version);
     if (json_array_size(obstacles))
-        printf("the upgrade to %s waits:\n", json_get_text(upgrade, "target_version"));
+        printf("the upgrade to %s is waiting:\n", json_get_text(upgrade, "target_version"));
     else if (strcmp(state, "migrating") == 0)
-        printf("the schema is changing to %lld\n",
-               json_integer_value(json_object_get(upgrade, "target_schema")));
+        printf("migrating to schema %lld\n", json_integer_value(json_object_get(upgrade, "target_schema")));
     else if (json_is_true(json_object_get(upgrade, "hold")))
-        printf("a hold is set: the next upgrade waits for `pantera cluster upgrade finalize`\n");
+        printf("upgrades are on hold: the next upgrade will wait for `pantera cluster upgrade finalize`\n");
     json_array_foreach (obstacles, i, obstacle)
         printf("  %s\n", json_get_text(obstacle, "message"));
     if (json_is_true(json_object_get(rewrite, "failed")))
-        printf("rewriting %s has failed and will be tried again: see `pantera job list`\n",
+        printf("rewriting %s failed and will be retried; see `pantera job list`\n",
                json_get_text(rewrite, "name"));
     else if (rewrite)
         printf("rewriting %s: %lld rows, %lld %%\n", json_get_text(rewrite, "name"),
@@ -62,9 +61,9 @@ static void print_member_problems(const json_t *member)
     if (json_object_get(member, "problem"))
         printf("node %lld: %s\n", node, json_get_text(member, "problem"));
     if (json_is_true(json_object_get(member, "slow")))
-        printf("node %lld: too slow; takes no traffic until it keeps up\n", node);
+        printf("node %lld: too slow; not serving traffic until it catches up\n", node);
     if (json_object_get(member, "lost_storage"))
-        printf("node %lld: takes no traffic until it can use storage '%s' again\n", node,
+        printf("node %lld: not serving traffic until it can use storage '%s' again\n", node,
                json_get_text(member, "lost_storage"));
     json_array_foreach (json_object_get(member, "failures"), i, failure)
         print_failure(&a, node, failure);
@@ -116,7 +115,7 @@ static int member_of(const char *word)
     long id = strtol(word, &end, 10);
     if (!errno && !*end && id > 0 && id <= 1000000)
         return (int)id;
-    cli_say("'%s' is not a member's id", word);
+    cli_say("'%s' is not a valid member ID", word);
     return 0;
 }
 
@@ -138,11 +137,11 @@ static void show_view_of_node(struct cli *cli)
     json_array_foreach (members, i, member)
         reached += json_is_true(json_object_get(member, "reachable"));
     if (members) {
-        cli_say("this is only the view of node %lld, which reaches %zu of %zu members, itself included",
+        cli_say("showing only the view of node %lld, which can reach %zu of %zu members, including itself",
                 json_integer_value(json_object_get(status, "node")), reached, json_array_size(members));
         print_status(cli, status);
     } else if (http_status == 401 || http_status == 403) {
-        cli_say("to see whom this node reaches, give an administrator's password or API token");
+        cli_say("to see which members this node can reach, provide an administrator's password or API token");
     } else if (http_status == 503) {
         cli_say("%s", json_get_text(status, "message"));
     }
@@ -173,9 +172,8 @@ int cli_cluster_upgrade(struct cli *cli, int argc, char **argv)
     json_t *status =
         cli_must(cli, "POST", arena_printf(&cli->arena, "/cluster/upgrade/%s", argv[0]), NULL, &code);
     if (code == CLI_NOT_FOUND)
-        cli_say(
-            "this node runs a release without holds: ask a node that is upgraded, or start the new program "
-            "with PANTERA_NODE_UPGRADE_HOLD=true");
+        cli_say("this node's release does not support upgrade holds; connect to an upgraded node, or start "
+                "the new release with PANTERA_NODE_UPGRADE_HOLD=true");
     while (strcmp(json_get_text(json_object_get(status, "upgrade"), "state"), "migrating") == 0) {
         json_decref(status);
         cli_pause(cli, MIGRATION_LOOK_MS);
@@ -184,7 +182,7 @@ int cli_cluster_upgrade(struct cli *cli, int argc, char **argv)
     if (status)
         print_status(cli, status);
     if (strcmp(argv[0], "finalize") == 0 && status && !cli->json)
-        printf("the cluster version is %s; older releases cannot run any more\n",
+        printf("the cluster version is now %s; nodes can no longer run older releases\n",
                json_get_text(status, "version"));
     json_decref(status);
     return code;
@@ -276,12 +274,12 @@ int cli_cluster_rotate_key(struct cli *cli, int argc, char **argv)
     if (answer && cli->json)
         cli_print_json(answer);
     else if (json_is_true(json_object_get(answer, "from_file")))
-        printf("key %s from meta.secrets.key_file seals all secrets\n",
+        printf("all secrets are encrypted with key %s from meta.secrets.key_file\n",
                json_string_value(json_object_get(answer, "key")));
     else if (answer)
-        printf(
-            "key %s seals all secrets: save the new cluster.key of any node (panterad --print-cluster-key)\n",
-            json_string_value(json_object_get(answer, "key")));
+        printf("all secrets are encrypted with key %s; save the new cluster.key from any node (panterad "
+               "--print-cluster-key)\n",
+               json_string_value(json_object_get(answer, "key")));
     json_decref(answer);
     return code;
 }
@@ -296,7 +294,7 @@ int cli_cluster_recover(struct cli *cli, int argc, char **argv)
         code = cli_do(cli, "POST", "/cluster/recover", NULL);
     if (code)
         return code;
-    cli_say("the node starts over and goes on alone");
+    cli_say("the node is restarting and will continue on its own");
     do {
         cli_pause(cli, RESTART_LOOK_MS);
         code = show_status(cli);

@@ -319,6 +319,6 @@ int cli_completion(struct cli *cli, int argc, char **argv)
             script_show(&t, shells[i].print);
             return CLI_OK;
         }
-    cli_say("no completion for '%s'; there is one for bash, zsh and fish", argv[0]);
+    cli_say("unsupported shell '%s'; completion is available for bash, zsh and fish", argv[0]);
     return CLI_USAGE;
 }

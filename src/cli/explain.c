@@ -63,9 +63,9 @@ int cli_explain(struct cli *cli, int argc, char **argv)
         cli_tame(text);
         int status = (int)json_integer_value(json_object_get(told, "status"));
         if (status)
-            printf("The answer is %d%s\n", status, text);
+            printf("The response is %d%s\n", status, text);
         else
-            puts("The answer depends on what is sent");
+            puts("The response depends on the request body");
     }
     code = fixes(cli, steps);
     json_decref(told);

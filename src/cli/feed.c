@@ -190,12 +190,12 @@ static int feed_import(struct cli *cli, char *place, const char *source)
     if (f.code)
         return f.code;
     if (!f.records) {
-        cli_say("%s has no %s", place,
+        cli_say("%s contains no %s", place,
                 source ? "OSV records" : "records of malicious packages, such as MAL-*.json");
         return CLI_FAILED;
     }
     if (f.foreign)
-        cli_say("warning: %lld entries were left out, because their ecosystem has no format here",
+        cli_say("warning: skipped %lld entries because their ecosystem is not supported",
                 (long long)f.foreign);
     counts_show(&f);
     if (!f.has_skipped && f.invalid <= f.foreign)

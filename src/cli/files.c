@@ -90,7 +90,7 @@ static void findings_print(struct cli *cli, const json_t *version)
         cli_print_line(arena_printf(&cli->arena, "Scanned: %s", scanned));
     if (json_string_at(version, "pull_refusal"))
         cli_print_line(
-            arena_printf(&cli->arena, "Pulls are refused: %s", json_get_text(version, "pull_refusal")));
+            arena_printf(&cli->arena, "Pulls are blocked: %s", json_get_text(version, "pull_refusal")));
     if (!json_array_size(findings))
         return;
     json_array_foreach (findings, i, finding)
@@ -220,8 +220,8 @@ int cli_package_history(struct cli *cli, int argc, char **argv)
     if (!rows)
         return code;
     if (!json_array_size(rows) && !cli->json)
-        cli_say("no changes are recorded. Check the name; only hosted tags have a history, which begins with "
-                "0.6.0");
+        cli_say("no changes are recorded. Check the name; only hosted tags have a history, and only since "
+                "release 0.6.0");
     return cli_show(cli, rows,
                     (const char *const[]){ "TIME:time", "TAG:tag", "ACTION:action", "BY:actor", "FROM:from",
                                            "TO:to", "SOURCE:source", NULL });
@@ -386,7 +386,7 @@ int cli_file_upload(struct cli *cli, int argc, char **argv)
     if (!*path || path[strlen(path) - 1] == '/')
         path = arena_printf(&cli->arena, "%s%s", path, basename(argv[1]));
     if (stat(argv[1], &st) == 0 && S_ISDIR(st.st_mode)) {
-        cli_say("%s is a folder; `pantera import` uploads folders", argv[1]);
+        cli_say("%s is a folder; use `pantera import` to upload folders", argv[1]);
         return CLI_USAGE;
     }
     struct cli_request r = { .method = "PUT",

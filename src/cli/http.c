@@ -137,7 +137,7 @@ json_t *cli_send(struct cli *cli, struct cli_request *r)
     r->warnings = json_in(&cli->arena, json_array());
     if (!r->url && strcmp(r->method, "GET") != 0 && !path_is_exact(cli, r->path)) {
         r->status = 400;
-        return json_pack("{s:s}", "message", "a name, or a part of it, cannot be empty, '.' or '..'");
+        return json_pack("{s:s}", "message", "a name or path segment cannot be empty, '.' or '..'");
     }
     buf_init(&c.body, MIB(16));
     c.request = (struct client_request){
@@ -157,16 +157,16 @@ json_t *cli_send(struct cli *cli, struct cli_request *r)
     };
     enum err e = call_run(&c, &why);
     if (!e && r->to && c.request.status > 200 && c.request.status <= 299)
-        e = fail(&why, ERR_UPSTREAM, "the server answered %d instead of the file", c.request.status);
+        e = fail(&why, ERR_UPSTREAM, "the server returned HTTP %d instead of the file", c.request.status);
     if (!e && r->to && (fflush(r->to) || ferror(r->to)))
-        e = fail(&why, ERR_IO, "the download could not be written; is the disk full?");
+        e = fail(&why, ERR_IO, "cannot write the download; is the disk full?");
     if (e && !cli->restoring)
         cli_say("%s: %s", r->url ? r->url : cli->url, why_text(&why, e));
     json_t *answer = e ? NULL : json_loadb(c.body.data ? c.body.data : "", c.body.length, 0, NULL);
     r->status = e ? 0 : c.request.status;
     cli->was_answered = e == OK;
     if (!r->url && r->status == 200 && c.body.length && *(const char *)c.body.data == '<') {
-        cli_say("%s answers with a page, not like the management API; give the address of the web console",
+        cli_say("%s returned a web page instead of a management API response; use the URL of the web console",
                 cli->url);
         r->status = 0;
     }
@@ -225,10 +225,10 @@ int cli_report(struct cli *cli, const struct cli_request *r, const json_t *answe
         return CLI_OK;
     const char *message = json_string_value(json_object_get(answer, "message"));
     if (status && !(cli->restoring && (status == 401 || status == 503)))
-        cli_say("%s (%d)%s", message ? message : "refused", status,
+        cli_say("%s (%d)%s", message ? message : "request rejected", status,
                 status == 401 && cli->token ? "; try `pantera login`" : "");
     if (status == 412 && cli->only_creates)
-        cli_say("It exists already. To change it, use `put` instead of `create`.");
+        cli_say("It already exists. To change it, use `put` instead of `create`.");
     if (!r->url && !message && status >= 400 && status <= 405)
         address_advise(cli);
     return cli_exit_code(status);

@@ -28,11 +28,11 @@ bool cli_option_days(const struct cli *cli, json_int_t *ret_days)
         return true;
     }
     if (typed_duration_check("--days", text, DAY, (int64_t)DAYS_MAX * DAY, &ms, &why)) {
-        cli_say("%s. A plain number means days, and 0 means for ever", why.text);
+        cli_say("%s. A plain number means days, and 0 means forever", why.text);
         return false;
     }
     if (ms % DAY)
-        cli_say("'--days' must be whole days, such as 30, 2w or 1y");
+        cli_say("'--days' must be a whole number of days, such as 30, 2w or 1y");
     *ret_days = ms / DAY;
     return ms % DAY == 0;
 }
@@ -71,7 +71,8 @@ bool cli_option_time(struct cli *cli, const char *name, int64_t *ret_ms)
     if (duration == TYPED_GOOD) {
         ms = clock_wall_ms() - ms;
     } else if (!cli_time_parse(&cli->arena, text, &ms)) {
-        cli_say("--%s must be like 2026-01-31, 2026-01-31T12:00:00+01:00, or 24h for a day ago", name);
+        cli_say("--%s must be a time such as 2026-01-31, 2026-01-31T12:00:00+01:00, or 24h for a day ago",
+                name);
         return false;
     }
     *ret_ms = ms > 0 ? ms : 1; /* the API reads 0 as no limit */
@@ -83,8 +84,9 @@ void cli_key_note(struct cli *cli, json_t *seen, const char *assignment)
     const char *key = arena_strndup(&cli->arena, assignment, strcspn(assignment, "="));
 
     if (json_object_get(seen, key) && strcmp(json_get_text(seen, key), assignment) != 0)
-        cli_say("warning: '%s' was given twice, and only the last value counts; a list is like [\"a\",\"b\"]",
-                key);
+        cli_say(
+            "warning: '%s' was given twice, so only the last value is used; write a list as [\"a\",\"b\"]",
+            key);
     json_object_set_new(seen, key, json_string(assignment));
 }
 
@@ -94,7 +96,7 @@ bool cli_confirm(struct cli *cli, const char *warning, const char *name)
 
     if (cli_option(cli, "yes") || !isatty(STDIN_FILENO) || !isatty(STDERR_FILENO))
         return true;
-    (void)fprintf(stderr, "%s\nType '%s' to go on: ", warning, name);
+    (void)fprintf(stderr, "%s\nType '%s' to continue: ", warning, name);
     if (fgets(line, sizeof line, stdin) && strcmp(typed_trim(&cli->arena, line), name) == 0)
         return true;
     cli_say("nothing was changed");
@@ -133,7 +135,7 @@ enum err cli_file_text(struct cli *cli, const char *path, const char **ret, stru
     buf_free(&content);
     *ret = text.text;
     if (strlen(text.text) != text.length)
-        return fail(why, ERR_BAD_REQUEST, "expected a text, but it has a NUL character");
+        return fail(why, ERR_BAD_REQUEST, "expected text, but found a NUL character");
     return was_read ? OK : ERR_IO;
 }
 

@@ -56,14 +56,14 @@ static void notes_show(const json_t *progress)
     size_t i;
 
     json_array_foreach (json_object_get(progress, "skipped_replicas"), i, note)
-        cli_say("the replica of node %lld was not checked whole: the node is away, busy, or runs an older "
-                "release",
+        cli_say("the replica on node %lld was not fully checked: the node is unreachable, busy, or running "
+                "an older release",
                 json_integer_value(note));
     json_array_foreach (notes, i, note)
         cli_say("%s%s%s: %s", json_get_text(note, "repository"), *json_get_text(note, "package") ? "/" : "",
                 json_get_text(note, "package"), json_get_text(note, "note"));
     if (json_integer_value(json_object_get(progress, "incomplete")) > (json_int_t)json_array_size(notes))
-        cli_say("the log of the leader has the notes about the other packages");
+        cli_say("see the leader's log for notes on the other packages");
 }
 
 /* A command that fails prints nothing on standard output. */
@@ -82,24 +82,24 @@ static void reached_show(struct cli *cli, const json_t *progress)
     const json_t *undone = json_object_get(progress, "undone"), *text;
     const char *reached = json_string_at(progress, "reached"), *gap = json_string_at(progress, "gap_until");
     const char *last_seen = json_string_at(progress, "last_seen");
-    const char *effect = json_flag_at(progress, "reapplied") ? "applies again" : "undoes";
+    const char *effect = json_flag_at(progress, "reapplied") ? "reapplies" : "undoes";
     json_int_t count = json_integer_value(json_object_get(progress, "undone_count"));
     struct arena *a = &cli->arena;
     size_t i;
 
     if (cli->json || !reached)
         return;
-    result_line(progress, arena_printf(a, "reached the state of %s", reached));
+    result_line(progress, arena_printf(a, "restore point: %s", reached));
     if (last_seen)
         result_line(progress, arena_printf(a, "the cluster last wrote to this storage at %s", last_seen));
     if (gap)
-        result_line(progress, arena_printf(a, "the log has nothing between then and %s", gap));
+        result_line(progress, arena_printf(a, "the log has no entries between then and %s", gap));
     if (count)
-        result_line(progress, arena_printf(a, "later revocations and blocks, which the restore %s:", effect));
+        result_line(progress, arena_printf(a, "the restore %s these later revocations and blocks:", effect));
     json_array_foreach (undone, i, text)
         result_line(progress, arena_printf(a, "  %s", json_string_value(text)));
     if (count > (json_int_t)json_array_size(undone))
-        result_line(progress, arena_printf(a, "  the log of the leader names all %lld", count));
+        result_line(progress, arena_printf(a, "  the leader's log lists all %lld", count));
 }
 
 static int ended(struct cli *cli, const json_t *job)
@@ -115,7 +115,7 @@ static int ended(struct cli *cli, const json_t *job)
     }
     cli_say("%s", line_of(cli, job));
     if (done)
-        cli_say("some objects are missing or damaged; the log of the leader names them");
+        cli_say("some objects are missing or damaged; see the leader's log for a list");
     return CLI_FAILED;
 }
 
@@ -139,7 +139,8 @@ void cli_pause(struct cli *cli, unsigned ms)
 }
 
 #define RESTORED                                                                                             \
-    "sign in with a user of the backup; deletions and webhooks wait for `pantera backup allow-deletions`"
+    "sign in as a user from the backup; deletions and webhooks are paused until you run `pantera backup "    \
+    "allow-deletions`"
 
 /* The end of a restore replaces the users of the cluster, so our session ends with it. `progress` is what the
  * job reported before the restart. */
@@ -160,7 +161,7 @@ static int restored(struct cli *cli, int code, json_t *progress)
             puts("restored: " RESTORED);
         return CLI_OK;
     }
-    cli_say("restored in part: %s", losses);
+    cli_say("partially restored: %s", losses);
     cli_say(RESTORED);
     return CLI_FAILED;
 }
@@ -245,7 +246,7 @@ static long long job_of(const char *word)
     long long id = strtoll(word, &end, 10);
     if (!errno && !*end && id > 0)
         return id;
-    cli_say("'%s' is not a job's number", word);
+    cli_say("'%s' is not a valid job ID", word);
     return 0;
 }
 

@@ -92,7 +92,7 @@ int cli_find_api(struct cli *cli)
     if (code == CLI_NOT_FOUND)
         code = parents_try(cli, url, console_try);
     if (code == CLI_NOT_FOUND)
-        cli_say("%s does not lead to a management API; give the address of the web console", url);
+        cli_say("no management API found at %s; use the URL of the web console", url);
     return code;
 }
 
@@ -126,7 +126,7 @@ static json_t *session_await(struct cli *cli, const json_t *begun, int *ret_exit
         if (!json_is_null(session) && *ret_exit != CLI_UNAVAILABLE)
             return session;
     }
-    cli_say("nobody has allowed this device in time");
+    cli_say("timed out waiting for this device to be approved");
     *ret_exit = CLI_SIGN_IN;
     return NULL;
 }
@@ -151,7 +151,7 @@ int cli_by_browser(struct cli *cli, json_t **ret_session)
         return code ? code : CLI_FAILED;
     user_code = cli_escape(cli, user_code);
     char *link = arena_printf(a, "%s/%s/device/%s", cli->url, console_folder(cli), user_code);
-    fprintf(stderr, "Open %s and allow the device with the code %s\n", link, user_code);
+    fprintf(stderr, "Open %s and approve this device with the code %s\n", link, user_code);
     browser_open(cli, link);
     json_t *session = json_in(a, session_await(cli, begun, &code));
     if (!session)

@@ -115,12 +115,12 @@ static int packages_find(const struct release_command *c, const char *repository
         bool fits = is_literal ? strcmp(title, c->pattern) == 0 : name_fits(c, type, title);
         if (code == CLI_OK && (fits || is_sibling(c->pattern, title)))
             code = version_look_up(cli, repository, title, version, &found);
-        const char *flaw = fits ? "spells the version differently" : "does not fit the pattern";
+        const char *flaw = fits ? "spells the version differently" : "does not match the pattern";
         if (found && fits && strcmp(found, version) == 0)
             json_object_set_new(members, title, row_new(c, title, found));
         else if (found)
             json_array_append_new(
-                warnings, json_sprintf("%s %s %s, and stays behind in '%s'", title, found, flaw, repository));
+                warnings, json_sprintf("%s %s %s, so it remains in '%s'", title, found, flaw, repository));
     }
     return code;
 }
@@ -170,7 +170,7 @@ int release_delete(struct cli *cli, char **argv)
             json_array_append(deleted, row);
     }
     if (code != CLI_OK && json_array_size(deleted) > 0)
-        cli_say("%zu of %zu packages are deleted. When the cause is gone, repeat the command",
+        cli_say("deleted %zu of %zu packages. Fix the problem, then run the command again",
                 json_array_size(deleted), json_object_size(c.members));
     if (code != CLI_OK)
         return code;
@@ -257,7 +257,7 @@ static int earlier_run_find(const struct release_command *c)
                 c->version, c->repository);
         return cli_exit_code(404);
     }
-    cli_say("nothing is left in '%s', and '%s' has %s %s already", c->repository, target, c->pattern,
+    cli_say("nothing is left in '%s', and '%s' already has %s %s", c->repository, target, c->pattern,
             c->version);
     return CLI_OK;
 }
@@ -275,7 +275,8 @@ int release_promote(struct cli *cli, char **argv, const json_t *order)
     if (code == CLI_OK && json_object_size(c.members) == 0)
         code = earlier_run_find(&c);
     if (json_object_size(c.members) > 1 && json_string_at(order, "to_package")) {
-        cli_say("--to-package names one image, but the pattern fits %zu", json_object_size(c.members));
+        cli_say("--to-package applies to a single image, but the pattern matches %zu",
+                json_object_size(c.members));
         return CLI_USAGE;
     }
     json_object_foreach (c.members, package, row)
@@ -285,7 +286,7 @@ int release_promote(struct cli *cli, char **argv, const json_t *order)
         if (code == CLI_OK)
             code = member_promote(&c, package);
     if (code != CLI_OK && json_object_size(c.members) > 0 && !c.is_dry_run)
-        cli_say("%zu of %zu packages are promoted. When the cause is gone, repeat the command",
+        cli_say("promoted %zu of %zu packages. Fix the problem, then run the command again",
                 json_array_size(c.promoted), json_object_size(c.members));
     if (code != CLI_OK)
         return code;

@@ -207,7 +207,7 @@ int cli_retention_show(struct cli *cli, int argc, char **argv)
     if (going)
         code = cli_show(cli, json_incref(only_kept ? kept : going), columns);
     if (going && !only_kept && !cli->json && json_array_size(kept)) {
-        printf("\nThese stay, although a rule fits them:\n");
+        printf("\nThese are kept even though a rule matches them:\n");
         cli_table(kept, columns);
     }
     if (going && !rules && !cli->json && json_object_get(rest, "next_run"))

@@ -61,16 +61,16 @@ const char *cli_password(struct cli *cli, const char *prompt, const char *variab
     FILE *terminal = cli->pass_stdin ? NULL : fopen("/dev/tty", "r+");
     if (terminal) {
         answer = ask(cli, terminal, prompt);
-        const char *second = answer && again ? ask(cli, terminal, "Once more") : answer;
+        const char *second = answer && again ? ask(cli, terminal, "Repeat the password") : answer;
         fclose(terminal);
         if (answer && (!second || strcmp(answer, second) != 0)) {
-            cli_say("these are two different passwords");
+            cli_say("the passwords do not match");
             return NULL;
         }
     }
     if (!answer)
-        cli_say("no password: give it to --pass-stdin%s%s, or at a terminal", variable ? " or in " : "",
-                variable ? variable : "");
+        cli_say("no password given; pass it with --pass-stdin%s%s, or enter it at a terminal",
+                variable ? " or in " : "", variable ? variable : "");
     return answer;
 }
 
@@ -172,11 +172,11 @@ static int by_store(struct cli *cli, const char *path, json_t *store)
     const char *user = json_string_value(json_object_get(session, "user"));
     const char *refresh = json_string_value(json_object_get(session, "refresh_token"));
     if (!user || !refresh) {
-        cli_say("not signed in to %s: `pantera login`", cli->url);
+        cli_say("not signed in to %s; run `pantera login`", cli->url);
         return CLI_SIGN_IN;
     }
     if (cli->user && strcmp(cli->user, user) != 0) {
-        cli_say("signed in to %s as %s, not as %s: `pantera login --user %s`", cli->url, user, cli->user,
+        cli_say("signed in to %s as %s, not as %s; run `pantera login --user %s`", cli->url, user, cli->user,
                 cli->user);
         return CLI_SIGN_IN;
     }
@@ -254,7 +254,7 @@ static int by_typed_password(struct cli *cli, json_t **ret_answer)
     if (!cli->user)
         cli->user = CLI_DEFAULT_USER;
     if (!cli->pass || cli->pass_stdin)
-        cli->pass = cli_password(cli, arena_printf(&cli->arena, "Password of %s at %s", cli->user, cli->url),
+        cli->pass = cli_password(cli, arena_printf(&cli->arena, "Password for %s at %s", cli->user, cli->url),
                                  "PANTERA_USER_PASS", false);
     return cli->pass ? by_password(cli, ret_answer) : CLI_USAGE;
 }
@@ -282,7 +282,7 @@ int cli_login(struct cli *cli, int argc, char **argv)
     if (lock >= 0)
         close(lock);
     else
-        cli_say("no place for the session: %s", path ? path : "HOME is not set");
+        cli_say("cannot save the session: %s", path ? path : "HOME is not set");
     if (!code)
         fprintf(stderr, "signed in to %s as %s\n", cli->url, cli->user);
     cli->result = json_in(&cli->arena, json_pack("{s:s, s:s}", "url", cli->url, "user", cli->user));
@@ -331,7 +331,7 @@ int cli_logout(struct cli *cli, int argc, char **argv)
     bool had = json_object_del(json_object_get(store, "servers"), cli->url) == 0;
     int code = !had ? CLI_OK : lock >= 0 && store_write(cli, path, store) ? CLI_OK : CLI_FAILED;
     if (!had)
-        cli_say("there was no session with %s", cli->url);
+        cli_say("you were not signed in to %s", cli->url);
     json_decref(store);
     if (lock >= 0)
         close(lock);

@@ -97,7 +97,7 @@ int cli_cooldown_release(struct cli *cli, int argc, char **argv)
         cause_received(json_string_at(answer, "cause"), json_get_text(answer, "message")) != CAUSE_MALWARE)
         return cli_report(cli, &r, answer);
     cli_say("warning: this version is blocked as malware");
-    if (!cli_confirm(cli, "Every reader of the repository will be able to install it.", argv[2]))
+    if (!cli_confirm(cli, "Everyone who can read the repository will be able to install it.", argv[2]))
         return CLI_FAILED;
     json_object_del(body, "unless_malware");
     return cli_do(cli, "POST", r.path, json_incref(body));
@@ -154,7 +154,7 @@ int cli_advisory_waive(struct cli *cli, int argc, char **argv)
                          "reason", cli_option(cli, "reason"), "expires", cli_option(cli, "expires")));
 
     if (code == CLI_OK && !json_array_size(json_object_get(cli->result, "packages")))
-        cli_say("warning: no advisory has the id '%s' yet", argv[0]);
+        cli_say("warning: no advisory has the ID '%s' yet", argv[0]);
     return code;
 }
 
@@ -190,11 +190,11 @@ int cli_advisory_preview(struct cli *cli, int argc, char **argv)
               (const char *const[]){ "PACKAGE:package", "VERSION:version", "ADVISORIES:advisories",
                                      "DOWNLOADS:downloads", "BY:downloaders", NULL });
     if (json_is_true(json_object_get(answer, "hasMore")))
-        cli_say("warning: the rule refuses more versions than these");
+        cli_say("warning: the rule blocks more versions than are shown here");
     if (!json_is_true(json_object_get(answer, "complete")))
-        cli_say("warning: the record of downloads does not cover the whole period");
+        cli_say("warning: the download history does not cover the whole period");
     if (!json_is_true(json_object_get(answer, "has_advisories")))
-        cli_say("warning: the server has no advisories of this format");
+        cli_say("warning: the server has no advisories for this format");
     return code;
 }
 
@@ -241,7 +241,7 @@ int cli_provider_list(struct cli *cli, int argc, char **argv)
         return code;
     json_array_foreach (providers, i, provider)
         if (json_object_get(provider, "comparison_failure"))
-            cli_say("warning: the comparison with the directory keeps failing; --json has the reason");
+            cli_say("warning: syncing with the directory keeps failing; use --json to see why");
     return cli_show(
         cli, json_incref(providers),
         (const char *const[]){ "ID:id", "KIND:type", "ENABLED:enabled", "CONFIGURATION:config", NULL });
@@ -294,7 +294,7 @@ int cli_provider_test(struct cli *cli, int argc, char **argv)
                                                   !(config = provider_draft(cli, argv[0], config, &code))))
         return code;
     if (cli_option(cli, "with-password") &&
-        !(password = cli_password(cli, "Password in the directory: ", "PANTERA_DIRECTORY_PASS", false)))
+        !(password = cli_password(cli, "Directory password", "PANTERA_DIRECTORY_PASS", false)))
         return CLI_USAGE;
     json_t *body = json_pack("{s:s, s:O*, s:s*, s:s*}", "type", argv[0], "config", config, "name", name,
                              "password", password);
@@ -305,7 +305,7 @@ int cli_provider_test(struct cli *cli, int argc, char **argv)
              (const char *const[]){ "STEP:step", "OK:ok", "DETAIL:detail", NULL });
     if (json_is_true(json_object_get(answer, "ok")))
         return CLI_OK;
-    cli_say("a step of the test has failed");
+    cli_say("one of the test steps failed");
     return CLI_FAILED;
 }
 

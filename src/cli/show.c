@@ -27,7 +27,7 @@ static int row_show(struct cli *cli, const json_t *rows, const char *key, const 
             return CLI_OK;
         }
     }
-    cli_say("there is none with the %s '%s'", key, wanted);
+    cli_say("no entry found with the %s '%s'", key, wanted);
     return CLI_NOT_FOUND;
 }
 

@@ -70,9 +70,10 @@ int cli_token_downloads(struct cli *cli, int argc, char **argv)
         return code;
     const json_t *period = json_object_get(first, "complete");
     if (json_string_at(period, "until"))
-        cli_say("the record covers %s to %s", json_get_text(period, "from"), json_get_text(period, "until"));
+        cli_say("the download history covers %s to %s", json_get_text(period, "from"),
+                json_get_text(period, "until"));
     if (!json_string_at(period, "until") || json_array_size(json_object_get(period, "gaps")))
-        cli_say("warning: the record is incomplete; search the access logs for this token id too");
+        cli_say("warning: the download history is incomplete; also search the access logs for this token ID");
     return cli_show(cli, rows,
                     (const char *const[]){ "REPOSITORY:repository", "PACKAGE:package", "VERSION:version",
                                            "FROM:address", "FIRST:first", "LAST:last", "COUNT:count", NULL });
@@ -92,17 +93,17 @@ int cli_token_revoke(struct cli *cli, int argc, char **argv)
     if (status == 403 || status == 404)
         return cli_report(cli, &own, response);
     if (status != 200) {
-        cli_say("cannot find out whose token this is, so it was not revoked; try again");
+        cli_say("cannot determine who owns this token, so it was not revoked; try again");
         return cli_exit_code(status);
     }
     const char *owner = json_get_text(token, "user");
     if (strcmp(json_get_text(token, "state"), "revoked") == 0) {
-        cli_say("this token of '%s' is already revoked", owner);
+        cli_say("this token, owned by '%s', is already revoked", owner);
         return CLI_NOT_FOUND;
     }
     const char *rest = arena_printf(&cli->arena, "/tokens/%s", cli_escape(cli, argv[0]));
     int code = cli_do(cli, "DELETE", cli_path(cli, "users", owner, rest), NULL);
     if (code == CLI_OK)
-        cli_say("revoked a token of '%s'", owner);
+        cli_say("revoked a token owned by '%s'", owner);
     return code;
 }

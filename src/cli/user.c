@@ -51,7 +51,7 @@ int cli_user_create(struct cli *cli, int argc, char **argv)
     const char *path = cli_path(cli, "users", argv[0], ""), *email = cli_option(cli, "email");
     json_decref(cli_call(cli, "GET", path, NULL, &status));
     if (status == 200) {
-        cli_say("user '%s' is there already; `pantera user passwd` changes its password", argv[0]);
+        cli_say("user '%s' already exists; to change the password, run `pantera user passwd`", argv[0]);
         return CLI_FAILED;
     }
     const char *pass =
@@ -142,11 +142,11 @@ int cli_user_passwd(struct cli *cli, int argc, char **argv)
         return code;
     }
     if (own) {
-        const char *old = cli->pass ? cli->pass : cli_password(cli, "The old password", NULL, false);
+        const char *old = cli->pass ? cli->pass : cli_password(cli, "Current password", NULL, false);
         json_object_set_new(body, "old_pass", json_string(old ? old : ""));
     }
-    const char *next = cli_password(cli, arena_printf(&cli->arena, "The new password of %s", name),
-                                    "PANTERA_NEW_PASS", true);
+    const char *next =
+        cli_password(cli, arena_printf(&cli->arena, "New password for %s", name), "PANTERA_NEW_PASS", true);
     if (!next) {
         json_decref(body);
         return CLI_USAGE;
@@ -218,7 +218,8 @@ int cli_role_put(struct cli *cli, int argc, char **argv)
     json_t *permissions = json_object_get(body, "permissions");
     for (int i = 1; i < argc; i++)
         if (!grant_add(cli, permissions ? permissions : body, argv[i])) {
-            cli_say("'%s' is not REPOSITORY=ACTION,... or REPOSITORY/PATTERN=ACTION,...", argv[i]);
+            cli_say("'%s' must have the form REPOSITORY=ACTION,... or REPOSITORY/PATTERN=ACTION,...",
+                    argv[i]);
             return CLI_USAGE;
         }
     return cli_do(cli, "PUT", role_path(cli, argv[0]), json_incref(body));
@@ -263,7 +264,7 @@ int cli_token_make(struct cli *cli, const char *path, const char *label)
     json_t *repositories = given ? json_in(&cli->arena, json_object()) : NULL;
     json_array_foreach (given, i, word)
         if (!grant_add(cli, repositories, json_string_value(word))) {
-            cli_say("--repo must be like libs=read,write");
+            cli_say("--repo must look like libs=read,write");
             return CLI_USAGE;
         }
     if (!cli_option_days(cli, &days))
@@ -280,7 +281,7 @@ int cli_token_make(struct cli *cli, const char *path, const char *label)
         cli_print_json(made);
     } else {
         fprintf(stderr, "token %s, %s%s\n", json_string_value(json_object_get(made, "id")),
-                expires ? "good until " : "good for ever", expires ? expires : "");
+                expires ? "expires on " : "never expires", expires ? expires : "");
         puts(json_string_value(json_object_get(made, "token")));
     }
     json_decref(made);

@@ -19,7 +19,7 @@ static int secret_show(struct cli *cli, const char *method, const char *path, js
     if (answer && cli->json) {
         cli_print_json(answer);
     } else if (json_object_get(answer, "secret")) {
-        cli_say("the receiver checks signatures with this secret, which is shown only once:");
+        cli_say("the receiver verifies signatures with this secret, which is shown only once:");
         cli_print_line(json_get_text(answer, "secret"));
     }
     return code;
@@ -119,7 +119,7 @@ int cli_webhook_test(struct cli *cli, int argc, char **argv)
     bool delivered = json_is_true(json_object_get(answer, "delivered"));
     char *message = arena_strdup(&cli->arena, json_get_text(answer, "message"));
     cli_tame(message);
-    cli_say("%s", delivered ? "the receiver took the event" : message);
+    cli_say("%s", delivered ? "the receiver accepted the event" : message);
     return delivered ? CLI_OK : CLI_FAILED;
 }
 

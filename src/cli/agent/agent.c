@@ -43,8 +43,7 @@ static int server_post(struct agent *agent, const char *path, json_t *body, cons
     if (json_is_object(*ret_data) && cli_exit_code(r.status) == CLI_OK)
         return CLI_OK;
     if (r.status)
-        cli_say_tamed("%s: %s (%d)", r.url, error ? error : "this is not the management API of Pantera",
-                      r.status);
+        cli_say_tamed("%s: %s (%d)", r.url, error ? error : "this is not a Pantera management API", r.status);
     return cli_exit_code(r.status) == CLI_OK ? CLI_FAILED : cli_exit_code(r.status);
 }
 
@@ -205,9 +204,9 @@ static enum err agent_configure(struct agent *agent, int64_t *ret_interval_ms, s
 
     agent->list_path = cli_option(cli, "from");
     if (agent->list_path && interval)
-        return fail(
-            why, ERR_BAD_REQUEST,
-            "--from reports once, because a file can go stale; run it every minute instead of --interval");
+        return fail(why, ERR_BAD_REQUEST,
+                    "--from cannot be combined with --interval, because a file can go stale; run the command "
+                    "every minute instead");
     if (agent->list_path) {
         (void)gethostname(host, sizeof host - 1);
         agent->name = option_or(cli, "name", arena_strdup(&cli->arena, host));
@@ -220,10 +219,10 @@ static enum err agent_configure(struct agent *agent, int64_t *ret_interval_ms, s
                                            .account = option_or(cli, "account", KUBE_ACCOUNT_FOLDER) };
     if (!agent->kubernetes.url)
         return fail(why, ERR_BAD_REQUEST,
-                    "this is not a Kubernetes pod. On other hosts, run `docker ps --no-trunc | pantera agent "
-                    "--from -`");
+                    "not running in a Kubernetes pod. On other hosts, run `docker ps --no-trunc | pantera "
+                    "agent --from -`");
     if (!agent->name)
-        return fail(why, ERR_BAD_REQUEST, "give the cluster a name with --name");
+        return fail(why, ERR_BAD_REQUEST, "specify a name for the cluster with --name");
     if (!interval)
         return OK;
     return typed_duration_check("--interval", interval, INTERVAL_MS_MIN, INTERVAL_MS_MAX, ret_interval_ms,

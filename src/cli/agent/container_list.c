@@ -75,10 +75,9 @@ static enum err row_read(struct arena *a, const char *row, const struct columns 
     ret->name = cell_word(a, row, columns->name);
     ret->is_running = !status || (strcmp(status, "Exited") != 0 && strcmp(status, "Created") != 0);
     if (!ret->image)
-        return fail(why, ERR_BAD_REQUEST, "there is no image below the title IMAGE");
+        return fail(why, ERR_BAD_REQUEST, "the IMAGE column is empty");
     if (row_is_truncated(a, row, columns) && !strchr(path_file_name(ret->image), ':'))
-        return fail(why, ERR_BAD_REQUEST, "'%.80s' has no tag, and its digest may have been cut off",
-                    ret->image);
+        return fail(why, ERR_BAD_REQUEST, "'%.80s' has no tag, and its digest may be truncated", ret->image);
     return OK;
 }
 
@@ -103,10 +102,11 @@ static enum err words_read(char *line, struct image_use *ret, struct why *why)
         ret->name++;
     bool has_bad_id = ret->image_id && !image_id_digest(ret->image_id);
     if (has_bad_id || strtok_r(NULL, BLANKS, &rest) || strpbrk(ret->image, "{[\","))
-        return fail(why, ERR_BAD_REQUEST, "expected an image, then optionally a name and a whole image id");
+        return fail(why, ERR_BAD_REQUEST,
+                    "expected an image, optionally followed by a name and a full image ID");
     if (are_swapped(ret->image, ret->name))
         return fail(why, ERR_BAD_REQUEST,
-                    "'%.80s' seems to be a container's name, but the image must come first", ret->image);
+                    "'%.80s' looks like a container name, but the image must come first", ret->image);
     return OK;
 }
 
@@ -119,7 +119,7 @@ static enum err id_read(struct arena *a, struct image_use *use, struct why *why)
     bool is_id = !hex[digits] && digits >= SHORT_ID_DIGITS;
 
     if ((is_id && digits != ID_DIGITS) || strstr(use->image, "…") || strstr(use->image, "..."))
-        return fail(why, ERR_BAD_REQUEST, "'%.80s' is shortened, so it does not identify an image",
+        return fail(why, ERR_BAD_REQUEST, "'%.80s' is truncated, so it does not identify an image",
                     use->image);
     if (is_id)
         use->image_id = arena_printf(a, "sha256:%s", hex);
@@ -133,9 +133,10 @@ enum err container_list_collect(struct arena *a, const char *text, struct invent
     struct why reason;
 
     if (!text[strspn(text, BLANKS "\n")])
-        return fail(why, ERR_BAD_REQUEST, "the list is empty, as it is when its command fails; " ADVICE);
+        return fail(why, ERR_BAD_REQUEST,
+                    "the list is empty, so the command that produced it may have failed; " ADVICE);
     if (text[strlen(text) - 1] != '\n')
-        return fail(why, ERR_BAD_REQUEST, "the list does not end with a newline, so it may be cut off");
+        return fail(why, ERR_BAD_REQUEST, "the list does not end with a newline, so it may be truncated");
     for (unsigned number = 1; (line = strsep(&rest, "\n")); number++) {
         struct image_use use = { .namespace = "", .kind = "Container" };
         if (!line[strspn(line, BLANKS)] || *line == '#')
@@ -149,8 +150,8 @@ enum err container_list_collect(struct arena *a, const char *text, struct invent
         if (e != OK || id_read(a, &use, &reason) != OK)
             return fail(why, ERR_BAD_REQUEST, "line %u of the list: %s; " ADVICE, number, reason.text);
         if (row_is_truncated(a, line, &columns))
-            ret->warning = "this table shows NAME:TAG@DIGEST as NAME:TAG, so such an image may not be "
-                           "protected; " ADVICE;
+            ret->warning = "this table shows NAME:TAG@DIGEST as NAME:TAG, so images pinned by digest may not "
+                           "be protected; " ADVICE;
         if (!use.name)
             use.name = use.image;
         inventory_add(ret, &use);

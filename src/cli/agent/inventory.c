@@ -89,6 +89,7 @@ enum err inventory_write(const struct inventory *inventory, struct inventory_rep
     sha256(ret->body.data, ret->body.length, digest);
     hex_encode(digest, sizeof digest, ret->hash);
     if (buf_printf(&ret->body, "],\"count\":%zu,\"hash\":\"%s\"}", ret->count, ret->hash) != OK)
-        return fail(why, ERR_TOO_BIG, "the inventory has %zu entries, which is more than 16 MiB", ret->count);
+        return fail(why, ERR_TOO_BIG, "the inventory has %zu entries and exceeds the limit of 16 MiB",
+                    ret->count);
     return buf_err(&ret->body);
 }

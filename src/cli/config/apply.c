@@ -28,8 +28,9 @@ static void answer_take(struct config_run *run, struct config_item *o, struct co
         return;
     run->failure = CLI_FAILED;
     if (answer.status == 412)
-        config_mistake(run, o, NULL,
-                       "somebody changed it after it was checked; look at `pantera config diff`");
+        config_mistake(
+            run, o, NULL,
+            "it was changed on the server after the check; review the changes with `pantera config diff`");
     else
         config_mistake(run, o, NULL, "%s (%d)",
                        config_without_secrets(run, o, json_get_text(answer.body, "message")), answer.status);
@@ -118,6 +119,6 @@ void config_write(struct config_run *run, struct config_item *o)
         mark_write(run, o, NULL);
     if (!run->failure && o->change == CONFIG_CREATE && o->kind == CONFIG_WEBHOOK &&
         !*json_get_text(o->wanted, "secret"))
-        cli_say("warning: %s has a random secret; `pantera webhook secret` makes one that you know",
+        cli_say("warning: %s has a random secret; run `pantera webhook secret` to create and show a new one",
                 config_title(run, o));
 }

@@ -202,11 +202,11 @@ static int files_run(struct cli *cli, const json_t *paths, bool applies)
                                                     report.changes, "unchanged", report.counts[CONFIG_NONE],
                                                     "mistakes", run.mistakes)));
     if (mistakes) {
-        cli_say("%zu %s; nothing was changed", mistakes, mistakes == 1 ? "mistake" : "mistakes");
+        cli_say("%zu %s; nothing was changed", mistakes, mistakes == 1 ? "error" : "errors");
         return CLI_USAGE;
     }
     if (run.failure) {
-        cli_say("stopped before the end; the same command does the rest");
+        cli_say("stopped early; run the same command again to apply the remaining changes");
         return run.failure;
     }
     if (!cli->json)
@@ -248,7 +248,7 @@ static const json_t *paths_read(struct cli *cli)
 
     if (json_array_size(paths))
         return paths;
-    cli_say("name the configuration with -f: a file, a folder, or - for standard input");
+    cli_say("specify the configuration with -f: a file, a folder, or - for standard input");
     return NULL;
 }
 
@@ -271,7 +271,7 @@ int cli_config_validate(struct cli *cli, int argc, char **argv)
         cli_print_json(
             json_in(run.arena, json_pack("{s:i, s:O}", "objects", count, "mistakes", run.mistakes)));
     else if (is_valid)
-        printf("no mistakes in %d %s\n", count, count == 1 ? "object" : "objects");
+        printf("no errors in %d %s\n", count, count == 1 ? "object" : "objects");
     return is_valid ? CLI_OK : CLI_USAGE;
 }
 
@@ -282,7 +282,7 @@ static int files_command(struct cli *cli, bool applies)
     if (!paths)
         return CLI_USAGE;
     if (cli_option(cli, "delete-files") && !cli_option(cli, "prune")) {
-        cli_say("--delete-files has an effect only with --prune");
+        cli_say("--delete-files requires --prune");
         return CLI_USAGE;
     }
     int code = sign_in_waiting(cli);

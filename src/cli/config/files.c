@@ -31,7 +31,7 @@ static const char *name_mistake(struct config_run *run, const struct config_item
     const char *slash = strchr(o->name, '/');
 
     if (config_has_reference(o->name))
-        return "a name cannot have a reference";
+        return "a name cannot contain a ${...} reference";
     if (o->kind == CONFIG_OWN_STORAGE)
         return slash && name_valid(config_owner_name(run, o)) && name_valid(slash + 1)
                    ? NULL
@@ -39,7 +39,7 @@ static const char *name_mistake(struct config_run *run, const struct config_item
     bool of_provider =
         slash && o->kind == CONFIG_ROLE && strncmp(o->name, "default/", strlen("default/")) == 0;
     if (!name_valid(of_provider ? slash + 1 : o->name))
-        return "a name has 1 to 255 bytes, and none of / \\ % ? # :";
+        return "a name must be 1 to 255 bytes long and cannot contain / \\ % ? # :";
     return NULL;
 }
 
@@ -70,14 +70,14 @@ static void object_read(struct config_run *run, struct config_item found)
         return;
     struct config_item *o = config_find_or_add(run, found.kind, found.name);
     if (o->file) {
-        config_mistake(run, &found, NULL, "it is also in %s:%d", o->file->path,
+        config_mistake(run, &found, NULL, "already defined at %s:%d", o->file->path,
                        yaml_place_of(&o->file->yaml, o->written).line);
         return;
     }
     o->file = found.file;
     o->written = found.written;
     if (o->listed && kind->is_configuration && !kind->is_configuration(o->listed)) {
-        config_mistake(run, o, NULL, "it has the type '%s' on the server, which this section cannot describe",
+        config_mistake(run, o, NULL, "its type on the server is '%s', which this section does not support",
                        json_get_text(o->listed, "type"));
         return;
     }
@@ -119,11 +119,11 @@ static void source_read(struct config_run *run, const struct config_file *file, 
     if (cli_option(run->cli, "source"))
         return;
     if (!source || !*source || config_has_reference(source)) {
-        node_mistake(run, file, node, "'source' must be a name, without references");
+        node_mistake(run, file, node, "'source' must be a name without ${...} references");
     } else if (run->source_is_named && strcmp(run->source, source) != 0) {
         node_mistake(run, file, node,
                      arena_printf(run->arena,
-                                  "another document has the source '%s'; apply one source at a time",
+                                  "another document uses the source '%s'; apply one source at a time",
                                   run->source));
     } else {
         run->source = source;
@@ -151,7 +151,7 @@ static void document_read(struct config_reader *r, const struct config_file *fil
         else if (id)
             section_read(r, file, (enum config_kind_id)json_integer_value(id), node);
         else if (strcmp(key, "cooldown") == 0)
-            node_mistake(r->run, file, node, "'cooldown' belongs below 'settings'");
+            node_mistake(r->run, file, node, "'cooldown' belongs under 'settings'");
         else if (strcmp(key, "$schema") != 0 && strncmp(key, "x-", 2) != 0)
             node_mistake(r->run, file, node, config_unknown_key(r->run->arena, key, known));
     }
@@ -189,7 +189,8 @@ static void pasted_lines_explain(const char *path, const char *text)
         const char *start = text + strspn(text, " \t"), *colon = start + strcspn(start, ":\n");
         if (strncmp(start, no_break_space, 2) == 0 ||
             (*colon == ':' && strncmp(colon + 1, no_break_space, 2) == 0))
-            cli_say("%s:%d: note: this line has a no-break space; replace it by a plain one", path, line);
+            cli_say("%s:%d: note: this line contains a non-breaking space; replace it with a regular space",
+                    path, line);
         else if (strncmp(start, "//", 2) == 0 || strncmp(start, "```", 3) == 0)
             cli_say("%s:%d: note: this line is neither YAML nor JSON; comments begin with #", path, line);
         text += strcspn(text, "\n");
@@ -228,7 +229,7 @@ static void file_read(struct config_reader *r, const char *path)
     if (is_empty && !json_array_size(file->yaml.mistakes) && cli_option(run->cli, "prune"))
         config_mistake_at(
             run, file->path, 0,
-            "the file is empty, which --prune does not accept; remove it, or write 'repositories: {}'");
+            "the file is empty, which is not allowed with --prune; remove it, or write 'repositories: {}'");
 }
 
 static bool has_document_suffix(struct arena *a, const char *path)
@@ -307,5 +308,5 @@ void config_read(struct config_run *run, const json_t *paths)
         config_mistake_at(run, first, 0, "'source' must be a short name");
     if (!reader.has_section && !json_array_size(run->mistakes))
         config_mistake_at(run, first, 0,
-                          "it has no configuration; expected YAML or JSON with keys such as 'repositories'");
+                          "no configuration found; expected YAML or JSON with keys such as 'repositories'");
 }

@@ -43,7 +43,8 @@ static void deletions_guard(struct config_run *run, enum config_kind_id kind)
              t->object; t++)
             if (!t->link->optional && t->object->change == CONFIG_DELETE)
                 config_mistake(run, o, config_node_named(o->written, t->object->name),
-                               "it needs the %s, which --prune would delete", config_title(run, t->object));
+                               "it depends on the %s, which --prune would delete",
+                               config_title(run, t->object));
     }
 }
 
@@ -83,9 +84,9 @@ static const char *caller_step(struct config_run *run, struct caller *caller, co
     size_t i;
 
     if (o->kind == CONFIG_PROVIDER && strcmp(o->name, caller->provider) == 0)
-        return "the way to sign in";
+        return "your sign-in method";
     if (is_account && !json_is_true(json_object_get(o->wanted, "enabled")))
-        return "the account";
+        return "your account";
     json_t *before = is_account || is_held ? caller_permissions(run, caller) : NULL;
     if (o->kind == CONFIG_ROLE)
         json_object_set(caller->changed, o->name, o->wanted ? o->wanted : json_null());
@@ -112,7 +113,8 @@ static void access_guard(struct config_run *run)
             continue;
         const char *lost = caller_step(run, &caller, o);
         if (lost)
-            config_mistake(run, o, NULL, "with this %s you (%s) could lose %s; apply it from another account",
+            config_mistake(run, o, NULL,
+                           "with this %s, you (%s) could lose %s; apply it from another account",
                            o->change == CONFIG_DELETE ? "deletion" : "change", caller.name, lost);
     }
 }
@@ -138,11 +140,11 @@ static json_int_t character_count(const char *text)
 static void creation_guard(struct config_run *run, struct config_item *o)
 {
     if (o->kind == CONFIG_REPOSITORY && texts_have(wanted_of(run, CONFIG_SETTING, "prefixes"), o->name))
-        config_mistake(run, o, NULL, "its name is also in settings.prefixes");
+        config_mistake(run, o, NULL, "its name conflicts with an entry in settings.prefixes");
     if (o->kind != CONFIG_USER)
         return;
     if (wanted_of(run, CONFIG_SERVICE_ACCOUNT, o->name))
-        config_mistake(run, o, NULL, "a service account has the same name");
+        config_mistake(run, o, NULL, "a service account with this name already exists");
     json_int_t least =
         json_integer_value(json_object_get(wanted_of(run, CONFIG_SETTING, "password"), "min_length"));
     if (json_object_get(o->wanted, CONFIG_PASSWORD) &&

@@ -82,13 +82,14 @@ void config_judge_choose(struct config_run *run, bool accepts_preview)
 
     if (answer.status == 404 || answer.status == 409) {
         run->judge = CONFIG_DRY_RUNS;
-        cli_say("note: a cluster of 0.4.0 checks each object alone, so apply can still refuse a combination");
+        cli_say("note: a 0.4.0 cluster checks each object separately, so apply can still reject a "
+                "combination of them");
     } else if (answer.status != 200) {
         config_request_failed(run, "/config/plan", answer);
     } else if (json_flag_at(answer.body, "preview")) {
         run->judge = CONFIG_PREVIEW;
-        cli_say(
-            "note: you may only read, so this is the plan of an administrator, and secrets are not compared");
+        cli_say("note: you have read-only access, so this is the plan that an administrator would get, and "
+                "secrets are not compared");
     } else {
         run->judge = CONFIG_PLAN;
     }

@@ -25,7 +25,7 @@ static const char *block_identify(struct arena *a, const json_t *value, struct w
     if (package && format_written_subject(a, format, package, &named, why) != OK)
         return NULL;
     if (json_object_get(named, "versions") && json_is_string(json_object_get(value, "versions"))) {
-        fail(why, ERR_BAD_REQUEST, "the package URL already names a version; give it only once");
+        fail(why, ERR_BAD_REQUEST, "the package URL already includes a version; specify it only once");
         return NULL;
     }
     json_object_update(args, named);
@@ -65,8 +65,8 @@ static void expiry_prepare(struct config_run *run, struct config_item *o)
         return;
     if (!cli_time_parse(run->arena, typed_trim(run->arena, expires), &until_ms)) {
         config_mistake(run, o, json_object_get(o->written, "expires"),
-                       "'expires' must be a time such as 2030-12-31 or 2030-12-31T12:00:00Z; a duration "
-                       "would begin again with each apply");
+                       "'expires' must be a time such as 2030-12-31 or 2030-12-31T12:00:00Z, because a "
+                       "duration would restart with each apply");
         json_object_del(o->wanted, "expires");
     } else if (until_ms <= clock_wall_ms() && !json_is_true(json_object_get(o->listed, "active"))) {
         cli_say("warning: %s has expired; remove it from %s", config_title(run, o), o->file->path);
@@ -126,7 +126,7 @@ static void account_prepare(struct config_run *run, struct config_item *o)
     /* Disabling an account is an emergency measure, which the next unrelated apply must not undo. */
     if (json_is_false(json_object_get(o->current, "enabled")) && !json_object_get(o->written, "enabled")) {
         json_object_set_new(o->wanted, "enabled", json_false());
-        cli_say("warning: %s stays disabled; write 'enabled: false' or 'enabled: true'",
+        cli_say("warning: %s remains disabled; set 'enabled: false' or 'enabled: true' explicitly",
                 config_title(run, o));
     }
 }

@@ -60,11 +60,12 @@ static void options_check(struct config_run *run)
             config_mistake_at(
                 run, NULL, 0,
                 arena_printf(run->arena,
-                             "--%s needs the name of this configuration: add 'source: NAME' or "
-                             "--source NAME. Without one, these files mark their objects with '%s'",
+                             "--%s requires a name for this configuration; add 'source: NAME' or --source "
+                             "NAME. Without one, objects from these files are marked with the source '%s'",
                              options[i], run->source));
     if (cli_option(run->cli, "adopt") && !config_may_mark(run))
-        config_mistake_at(run, NULL, 0, "--adopt needs an administrator, and the cluster version 0.5.0");
+        config_mistake_at(run, NULL, 0,
+                          "--adopt requires an administrator and cluster version 0.5.0 or later");
 }
 
 static void leaver_plan(struct config_run *run, struct config_item *o)
@@ -74,8 +75,9 @@ static void leaver_plan(struct config_run *run, struct config_item *o)
     bool prunes = cli_option(run->cli, "prune") != NULL;
 
     if (!prunes || !is_prunable)
-        cli_say("warning: %s has left the files but stays in force; %s removes it", config_title(run, o),
-                is_prunable ? "--prune" : "it existed before them, so only --prune --adopt");
+        cli_say("warning: %s is no longer in the files but is still in effect; %s removes it",
+                config_title(run, o),
+                is_prunable ? "--prune" : "it predates these files, so only --prune --adopt");
     if (!prunes)
         return;
     o->change = config_mark_change(run, o);
@@ -142,14 +144,14 @@ void config_owners_guard(struct config_run *run)
             continue;
         const char *owner = config_without_secrets(run, o, owner_of(run, o)), *key = sensitive_key(o);
         if (cli_option(run->cli, "take-over"))
-            cli_say("warning: %s belonged to the source '%s'", config_title(run, o), owner);
+            cli_say("warning: %s previously belonged to the source '%s'", config_title(run, o), owner);
         else if (key && run->source_is_named)
             config_mistake(run, o, NULL,
                            "it belongs to the source '%s', and this would change '%s'; change it there, or "
                            "add --take-over",
                            owner, key);
         else if (run->source_is_named || o->change == CONFIG_UPDATE)
-            cli_say("warning: %s stays with the source '%s', whose next apply can change or delete it",
+            cli_say("warning: %s still belongs to the source '%s', whose next apply can change or delete it",
                     config_title(run, o), owner);
     }
 }

@@ -94,8 +94,7 @@ static bool refusal_report(struct config_run *run, struct config_item *o)
     if (o->change == CONFIG_DELETE) {
         if (o->kind == CONFIG_REPOSITORY &&
             cause_received(json_string_at(o->verdict.body, "cause"), message) == CAUSE_NOT_EMPTY)
-            config_mistake(run, o, NULL,
-                           "it has files, so --prune deletes it only together with --delete-files");
+            config_mistake(run, o, NULL, "it contains files; add --delete-files to let --prune delete it");
         else
             config_mistake(run, o, NULL, "--prune cannot delete it: %s", message);
         return false;
@@ -104,7 +103,7 @@ static bool refusal_report(struct config_run *run, struct config_item *o)
     bool is_news = culprit.key && value_is_whole(json_object_get(o->wanted, culprit.key),
                                                  json_object_get(o->written, culprit.key));
     if (is_news || !o->faulty)
-        config_mistake(run, o, culprit.node, "%s", *message ? message : "the server refuses it");
+        config_mistake(run, o, culprit.node, "%s", *message ? message : "the server rejected it");
     return culprit.key && json_object_del(o->wanted, culprit.key) == 0;
 }
 

@@ -38,7 +38,7 @@ static const char *file_value(struct config_run *run, const struct config_item *
 {
     int folder_length = *name == '/' ? 0 : (int)(path_file_name(o->file->path) - o->file->path);
     const char *path = arena_printf(run->arena, "%.*s%s", folder_length, o->file->path, name), *text;
-    struct why reason = { "it is empty, or not UTF-8" };
+    struct why reason = { "it is empty or not valid UTF-8" };
 
     if (cli_file_text(run->cli, path, &text, &reason) == OK && text_is_usable(text))
         return text;
@@ -53,7 +53,7 @@ static const char *variable_value(const char *name, struct why *why)
 
     if (text && text_is_usable(text))
         return text;
-    fail(why, ERR_NOT_FOUND, "the variable %s is %s", name, text ? "empty, or not UTF-8" : "not set");
+    fail(why, ERR_NOT_FOUND, "the variable %s is %s", name, text ? "empty or not valid UTF-8" : "not set");
     return NULL;
 }
 
@@ -72,7 +72,7 @@ enum err config_expand(struct config_run *run, struct config_item *o, const char
         const char *name = end ? arena_strndup(run->arena, start + 2, (size_t)(end - start - 2)) : "";
         bool is_file = strncmp(name, FILE_PREFIX, strlen(FILE_PREFIX)) == 0;
         if (!end || !*name || (!is_file && name[strspn(name, VARIABLE_BYTES)]))
-            return fail(why, ERR_BAD_REQUEST, "expected ${NAME} or ${file:PATH}; write $${ for the text ${");
+            return fail(why, ERR_BAD_REQUEST, "expected ${NAME} or ${file:PATH}; write $${ for a literal ${");
         const char *value =
             is_file ? file_value(run, o, name + strlen(FILE_PREFIX), why) : variable_value(name, why);
         if (!value)

@@ -55,7 +55,7 @@ void config_marks_load(struct config_run *run)
     size_t i;
 
     if (answer.status == 404) {
-        cli_say("%s has no dry runs; `pantera config` needs the management API of release 0.4.0 or later",
+        cli_say("%s does not support dry runs; `pantera config` requires release 0.4.0 or later",
                 run->cli->url);
         run->failure = CLI_FAILED;
     }

@@ -42,7 +42,7 @@ const char *config_unknown_key(struct arena *a, const char *key, json_t *known)
         return arena_printf(a, "unknown key '%s'; did you mean '%s'?", key, meant);
     json_object_foreach (known, name, value)
         strbuf_printf(&all, "%s%s", all.length ? ", " : "", name);
-    return arena_printf(a, "unknown key '%s'; the keys are %s", key, all.text);
+    return arena_printf(a, "unknown key '%s'; valid keys are %s", key, all.text);
 }
 
 static bool type_is_open(const json_t *schema)
@@ -53,8 +53,8 @@ static bool type_is_open(const json_t *schema)
 static json_t *type_mistake(struct config_run *run, struct config_item *o, struct value_place at)
 {
     static const char *const names[][2] = {
-        { "object", "a mapping" },      { "array", "a list" },  { "integer", "a whole number" },
-        { "boolean", "true or false" }, { "string", "a text" },
+        { "object", "a mapping" },      { "array", "a list" },    { "integer", "a whole number" },
+        { "boolean", "true or false" }, { "string", "a string" },
     };
     struct strbuf expected = strbuf_in(run->arena);
 
@@ -106,7 +106,7 @@ static json_t *null_read(struct config_run *run, struct config_item *o, struct v
         return json_object();
     if (config_schema_allows(at.schema, "array"))
         return json_array();
-    config_mistake(run, o, at.node, "'%s' has no value; remove the key to get its default", at.key);
+    config_mistake(run, o, at.node, "'%s' has no value; remove the key to use its default", at.key);
     return NULL;
 }
 
@@ -163,7 +163,7 @@ static json_t *scalar_read(struct config_run *run, struct config_item *o, struct
         return json_incref(at.current); /* its mask, or nothing */
     if (e != OK) {
         config_mistake(run, o, at.node, "'%s': %s%s", at.key, why.text,
-                       can_keep ? "; --keep-secrets keeps the stored secret" : "");
+                       can_keep ? "; use --keep-secrets to keep the stored secret" : "");
         return NULL;
     }
     bool is_quoted_text = !place.plain && !is_reference && config_schema_allows(at.schema, "string");
@@ -176,7 +176,8 @@ static json_t *scalar_read(struct config_run *run, struct config_item *o, struct
         return type_mistake(run, o, at);
     if (is_secret && !is_reference) {
         json_array_append_new(o->secrets, json_string(text));
-        cli_say("warning: %s:%d: a secret is in the file; write \"${NAME}\" or \"${file:PATH}\"",
+        cli_say("warning: %s:%d: the file contains a plaintext secret; use \"${NAME}\" or \"${file:PATH}\" "
+                "instead",
                 o->file->path, place.line);
     }
     return json_string(text);
@@ -203,7 +204,7 @@ static json_t *mapping_read(struct config_run *run, struct config_item *o, struc
         if (json_is_false(member.schema))
             config_mistake(run, o, node, "%s", config_unknown_key(run->arena, key, properties));
         else if (config_has_reference(key))
-            config_mistake(run, o, node, "a key cannot have a reference");
+            config_mistake(run, o, node, "a key cannot contain a ${...} reference");
         else if (!is_unused)
             json_object_set_new(value, key, value_read(run, o, member));
     }
@@ -260,6 +261,6 @@ void config_understand(struct config_run *run, struct config_item *o)
                        config_unknown_key(run->arena, o->name, config_settings_schemas(run)));
     } else {
         config_mistake(run, o, json_object_get(o->written, "type"),
-                       "'type' must be one that `pantera repo types` lists");
+                       "'type' must be one of the types listed by `pantera repo types`");
     }
 }

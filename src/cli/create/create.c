@@ -163,8 +163,8 @@ int cli_repo_create(struct cli *cli, int argc, char **argv)
         return CLI_UNAVAILABLE;
     if (stored && !replaces) {
         if (strcasecmp(json_get_text(stored, "type"), argv[1]) != 0) {
-            cli_say("'%s' exists and is of type %s; --replace replaces its whole configuration", argv[0],
-                    json_get_text(stored, "type"));
+            cli_say("'%s' already exists with type %s; use --replace to replace its whole configuration",
+                    argv[0], json_get_text(stored, "type"));
             return CLI_FAILED;
         }
         request.method = "PATCH";

@@ -54,8 +54,8 @@ static bool upstream_find(struct cli *cli, const struct format *known, json_t *b
     if (origin == REGISTRIES_EARLIER)
         cli_say("Your client already uses Pantera, which cannot be its own upstream.");
     else if (command)
-        cli_say("Could not find your client's registry, because `%s` prints no address.", command);
-    cli_say("Name the upstream with --remote URL.");
+        cli_say("Could not find your client's registry, because `%s` did not print a URL.", command);
+    cli_say("Specify the upstream with --remote URL.");
     presets_suggest(cli, known->name);
     return false;
 }
@@ -83,7 +83,7 @@ static json_t *request_of(struct cli *cli, const char *format)
 
 static void repositories_print(const json_t *answer)
 {
-    static const char *const kinds[][2] = { { "hosted", "keeps your own packages" },
+    static const char *const kinds[][2] = { { "hosted", "stores your own packages" },
                                             { "proxy", "caches the upstream" },
                                             { "group", "combines both and accepts uploads" } };
     const json_t *created;

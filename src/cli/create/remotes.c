@@ -47,13 +47,13 @@ static bool credentials_add(struct cli *cli, json_t *remotes)
     if (!ways)
         return true;
     if (json_array_size(remotes) != 1 || ways > 1) {
-        cli_say("give --remote-aws, --remote-user or --remote-token, with exactly one --remote");
+        cli_say("use only one of --remote-aws, --remote-user and --remote-token, with exactly one --remote");
         return false;
     }
     if (has_aws)
         return json_object_set_new(remote, "aws", json_true()) == 0;
-    secret = user ? cli_password(cli, "Password at the upstream", "PANTERA_REMOTE_PASS", false)
-                  : cli_password(cli, "Token of the upstream", "PANTERA_REMOTE_TOKEN", false);
+    secret = user ? cli_password(cli, "Upstream password", "PANTERA_REMOTE_PASS", false)
+                  : cli_password(cli, "Upstream token", "PANTERA_REMOTE_TOKEN", false);
     if (!secret)
         return false;
     if (user)
@@ -71,7 +71,7 @@ static bool public_key_add(struct cli *cli, json_t *remotes)
     json_t *remote;
 
     if (path && (!text || !strstr(text, "-----BEGIN PGP PUBLIC KEY"))) {
-        cli_say("--remote-key needs --remote, and a readable file with an armored public key. To convert a "
+        cli_say("--remote-key requires --remote and a readable file with an armored public key. To convert a "
                 "binary keyring, run: gpg --no-default-keyring --keyring FILE --export --armor");
         return false;
     }

@@ -38,7 +38,7 @@ static int module_pack(struct cli *cli, int argc, char **argv, const char *outpu
     struct why why = { "" };
 
     if (revision && !uses_git) {
-        cli_say("--revision names a commit in git, so it cannot be combined with --no-git");
+        cli_say("--revision refers to a git commit, so it cannot be combined with --no-git");
         return CLI_USAGE;
     }
     ret->file = temporary_file(cli);
@@ -95,8 +95,8 @@ int cli_go_pack(struct cli *cli, int argc, char **argv)
         return CLI_FAILED;
     }
     if (zip.packed.has_converted_mod)
-        cli_say("warning: .gitattributes converts go.mod, so this zip file alone would give go.mod another "
-                "checksum; publish the module with `pantera go publish`");
+        cli_say("warning: .gitattributes converts go.mod, so uploading only this zip file would give go.mod "
+                "a different checksum; publish the module with `pantera go publish`");
     checksums_print(cli, &zip);
     return CLI_OK;
 }

@@ -114,7 +114,8 @@ static enum err commit_find(struct git_source *g, const struct go_version_facts 
         return fail(why, ERR_NOT_FOUND, "the git repository has no commit '%.150s'", name);
     return fail(
         why, ERR_NOT_FOUND,
-        "the git repository has no tag '%.100s': create or fetch it, or name a commit with --revision", tag);
+        "the git repository has no tag '%.100s'; create or fetch it, or specify a commit with --revision",
+        tag);
 }
 
 static const char *mod_read(const struct git_source *g, const char *subfolder)

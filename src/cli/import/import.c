@@ -53,7 +53,7 @@ static int type_of(struct cli *cli, struct import *im)
     im->type = type ? arena_strdup(&cli->arena, type) : "file";
     json_decref(answer);
     if (status == 404)
-        cli_say("there is no repository '%s'", im->repo);
+        cli_say("repository '%s' not found", im->repo);
     return !status ? CLI_UNAVAILABLE : status == 404 ? CLI_NOT_FOUND : CLI_OK;
 }
 
@@ -63,7 +63,7 @@ static void type_warn(const char *type)
     const struct format *format = format_find(type);
 
     if (format && !format->import && format->clients->no_copy)
-        cli_say("warning: no client will find these files: %s", format->clients->no_copy);
+        cli_say("warning: clients will not be able to find these files: %s", format->clients->no_copy);
 }
 
 static bool target_of(struct cli *cli, const char *word, struct import *im)
@@ -75,7 +75,7 @@ static bool target_of(struct cli *cli, const char *word, struct import *im)
     im->folder = end > n ? arena_strndup(&cli->arena, word + n + 1, end - n - 1) : "";
     if (name_valid(im->repo))
         return true;
-    cli_say("'%s' is not a repository's name", im->repo);
+    cli_say("'%s' is not a valid repository name", im->repo);
     return false;
 }
 
@@ -85,7 +85,7 @@ static bool jobs_of(struct cli *cli, struct import *im)
     char *end;
     long n = text ? strtol(text, &end, 10) : JOBS;
     if (n < 1 || n > IMPORT_JOBS || (text && *end)) {
-        cli_say("--jobs is a number from 1 to %d", IMPORT_JOBS);
+        cli_say("--jobs must be a number from 1 to %d", IMPORT_JOBS);
         return false;
     }
     im->job_count = (unsigned)n;
@@ -97,7 +97,7 @@ static bool rate_of(struct cli *cli, struct import *im)
     const char *text = cli_option(cli, "rate");
     if (!text || (typed_size(text, &im->rate) == TYPED_GOOD && im->rate >= 1000))
         return true;
-    cli_say("--rate is the bytes to download in a second, at least 1kB, such as 20MB");
+    cli_say("--rate must be a size per second of at least 1kB, such as 20MB");
     return false;
 }
 

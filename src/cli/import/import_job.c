@@ -301,7 +301,7 @@ static void hash_done(struct work *work)
     struct import_job *job = container_of(work, struct import_job, work);
     job->hashed = !job->broken;
     if (job->broken)
-        job_end(job, IMPORT_FAILED, "the file can't be read");
+        job_end(job, IMPORT_FAILED, "cannot read the file");
     else
         job_put(job);
 }
@@ -371,7 +371,7 @@ static void fetch_done(struct client_request *r)
         if (digest_differs(job->item.sha256, v.sha256, 32) || digest_differs(job->item.sha1, v.sha1, 20)) {
             job_end(
                 job, IMPORT_FAILED,
-                "source: the download does not have the listed digest; the file has changed or is damaged");
+                "source: the download does not match the listed digest; the file has changed or is corrupt");
             return;
         }
         memcpy(job->sha256, v.sha256, 32);
@@ -387,7 +387,7 @@ static void fetch_done(struct client_request *r)
     close(job->fd);
     job->fd = -1;
     if (job->broken)
-        job_end_all(job, CLI_FAILED, "no room for it in the folder of temporary files (TMPDIR)");
+        job_end_all(job, CLI_FAILED, "not enough space in the temporary folder (TMPDIR)");
     else if (r->err || r->status == 429 || r->status >= 500)
         job_retry(job, false, source_said(job));
     else
@@ -406,7 +406,7 @@ static void job_fetch(struct import_job *job)
 {
     job->fd = spool_open();
     if (job->fd < 0) {
-        job_end_all(job, CLI_FAILED, "no file can be made in the folder of temporary files (TMPDIR)");
+        job_end_all(job, CLI_FAILED, "cannot create a file in the temporary folder (TMPDIR)");
         return;
     }
     job->step = JOB_FETCH;
@@ -501,5 +501,5 @@ void import_job_again(struct import_job *job)
 
 void import_job_give_up(struct import_job *job)
 {
-    job_end(job, IMPORT_FAILED, "the import stopped before the next attempt");
+    job_end(job, IMPORT_FAILED, "the import stopped before this file could be retried");
 }

@@ -73,7 +73,7 @@ static void on_link(void *arg, enum listing_link kind, const char *text)
         s->has_next_page = true;
     else
         import_skip(&s->source, arena_printf(&s->cli->arena, "%s in %s", text, s->reading_url),
-                    kind == LINK_UNUSABLE ? "its name is not valid" : "the link leads out of the folder");
+                    kind == LINK_UNUSABLE ? "its name is not valid" : "the link points outside the folder");
 }
 
 struct fetch {
@@ -184,15 +184,14 @@ static const char *page_read(struct url_source *s, const struct fetch *f, bool i
     arena_init(&a);
     const char *html = text_of(&a, f), *next = next_page(s->cli, f, s->reading_url);
     if (is_first && !is_listing(s, &a, html))
-        import_skip(
-            &s->source, s->reading_url,
-            "the server sent a page instead of a listing, so only the files that it links to were found. "
-            "Copy this folder from the server's disk, and import the copy");
+        import_skip(&s->source, s->reading_url,
+                    "the server sent a web page instead of a directory listing, so only the files that it "
+                    "links to were found. Copy this folder from the server's disk and import the copy");
     s->has_next_page = f->link && strstr(f->link, "rel=\"next\"");
     listing_links(&a, html, s->reading_url, s, on_link);
     if (s->has_next_page && !next)
         import_skip(&s->source, arena_printf(&a, "the rest of %s", s->reading_url),
-                    "the listing has further pages, in a form that the import cannot follow");
+                    "the listing is paginated in a way that the import does not support");
     arena_release(&a);
     return next;
 }

@@ -69,14 +69,14 @@ const char *list_line_ambiguity(struct arena *a, const char *line, bool is_remar
     bool has_digits = strpbrk(line, DIGITS) != NULL;
 
     if (!has_digits && text_speaks_of_fixes(a, line))
-        return "the versions below may be fixed ones; remove those, or use CSV with the titles Package, "
+        return "the versions below may be the fixed ones; remove them, or use CSV with the headers Package, "
                "Affected and Patched";
     if (is_remark)
         return NULL;
     if (!has_digits && cells_count(a, line) >= TITLES_MIN)
-        return "these titles are not understood; call the columns Package and Version";
+        return "unrecognized column headers; name the columns Package and Version";
     if (begins_with_version(line))
-        return "this version has no package; write each version in the line of its package";
+        return "this version has no package name; put each version on the same line as its package";
     return NULL;
 }
 

@@ -132,7 +132,7 @@ static enum err versions_join(struct arena *a, const char *name, char *text, con
         if (fnmatch("[0-3][0-9].[01][0-9].20[0-9][0-9]", word, 0) == 0 ||
             fnmatch("20[0-9][0-9]-[01][0-9]-[0-3][0-9]*", word, 0) == 0)
             return fail(why, ERR_BAD_REQUEST,
-                        "'%.40s' looks like a date; save versions as text, below the title Version", word);
+                        "'%.40s' looks like a date; save versions as text, in a column named Version", word);
         if (may_be_range(a, word))
             return fail(why, ERR_BAD_REQUEST,
                         "'%.40s' is ambiguous; write a range with >= and <=, or a version as a package URL",
@@ -142,12 +142,14 @@ static enum err versions_join(struct arena *a, const char *name, char *text, con
         else if (begins_like_version(word + (*word == '^')) || strncmp(word, "sha256:", 7) == 0)
             strbuf_printf(&range, "%s%s", range.length ? " || " : "", word);
         else
-            return fail(why, ERR_BAD_REQUEST,
-                        "'%.40s' is no version; write one package in a line, as in \"NAME 1.0.1, 1.0.2\"",
-                        word);
+            return fail(
+                why, ERR_BAD_REQUEST,
+                "'%.40s' is not a valid version; list one package per line, as in \"NAME 1.0.1, 1.0.2\"",
+                word);
     }
     if (is_everything && range.length)
-        return fail(why, ERR_BAD_REQUEST, "the line names all versions and single ones; write a range");
+        return fail(why, ERR_BAD_REQUEST,
+                    "the line combines all versions with individual ones; use a range instead");
     *ret = range.length ? range.text : NULL;
     if (is_everything)
         *ret = "*";
@@ -164,7 +166,7 @@ static enum err versions_read(struct arena *a, const char *name, char *text, con
     if (!is_range(name, text) && !may_be_prefix(text))
         return versions_join(a, name, text, ret, why);
     if (may_list_alternatives(a, text))
-        return fail(why, ERR_BAD_REQUEST, "'%.60s' is ambiguous; write || between alternatives", text);
+        return fail(why, ERR_BAD_REQUEST, "'%.60s' is ambiguous; separate alternatives with ||", text);
     bool is_enclosed = *text == '(' && text[length - 1] == ')' && strpbrk(text, "<>");
     *ret = is_enclosed ? arena_strndup(a, text + 1, length - 2) : text;
     return OK;
@@ -192,7 +194,8 @@ static enum err versions_add_without_v(struct arena *a, const char **versions, s
     if (plain.length == strlen(text))
         return OK;
     if (strpbrk(text, "<>=([") || strstr(text, " - "))
-        return fail(why, ERR_BAD_REQUEST, "'%.60s' is ambiguous; write the ends of a range without v", text);
+        return fail(why, ERR_BAD_REQUEST,
+                    "'%.60s' is ambiguous; write the bounds of a range without a leading v", text);
     *versions = arena_printf(a, "%s || %s", text, plain.text);
     return OK;
 }
@@ -214,7 +217,7 @@ enum err list_entry_read(struct arena *a, const char *format, const char *text, 
     const char *name = arena_strndup(a, plain, length), *colon = strchr(name, ':');
 
     if (!length)
-        return fail(why, ERR_BAD_REQUEST, "the name of the package is missing");
+        return fail(why, ERR_BAD_REQUEST, "missing package name");
     size_t prefix = colon ? (size_t)(colon - name) : 0;
     bool has_format =
         colon && (!format || (strlen(format) == prefix && strncasecmp(name, format, prefix) == 0));
@@ -229,7 +232,7 @@ enum err list_entry_read(struct arena *a, const char *format, const char *text, 
     if (is_purl || has_format || is_advisory(name))
         return OK;
     if (!format)
-        return fail(why, ERR_NOT_FOUND, "the format of '%.80s' is missing; give --format", name);
+        return fail(why, ERR_NOT_FOUND, "no format given for '%.80s'; specify one with --format", name);
     ret->package = arena_printf(a, "%s:%s", format, name);
     return OK;
 }

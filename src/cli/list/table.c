@@ -264,9 +264,9 @@ static const char *row_ambiguity(struct arena *a, const struct header *header, c
                           text_has_version(cell_of(header, row, COLUMN_NAME));
 
     if (!names_versions && other_cell_is(a, header, row, is_version_cell))
-        return "no title says which versions are affected; put them, or a range, below the title Version";
+        return "cannot tell which versions are affected; put them, or a range, in a column named Version";
     if (!header->says_affected && !header->fix_columns && other_cell_is(a, header, row, is_fixed_status))
-        return "this row may name a fixed version; remove it, or remove the column that says so";
+        return "this row may describe a fixed version; remove the row, or the column that marks it as fixed";
     return NULL;
 }
 
@@ -280,7 +280,7 @@ static void row_add(struct package_list *list, unsigned line, const struct heade
     if (!*format)
         format = list->format ? list->format : cell_of(header, row, COLUMN_TYPE);
     if (!*name) {
-        package_list_problem(list, line, "the name of the package is missing");
+        package_list_problem(list, line, "missing package name");
         return;
     }
     const char *ambiguity = row_ambiguity(&list->cli->arena, header, row);
@@ -290,7 +290,8 @@ static void row_add(struct package_list *list, unsigned line, const struct heade
     }
     bool may_overflow = header->positions[COLUMN_VERSIONS] == header->count - 1 && !header->fix_columns;
     if (row->count > header->count && !may_overflow) {
-        package_list_problem(list, line, "there are more cells than titles; put several versions in quotes");
+        package_list_problem(list, line,
+                             "this row has more cells than the header; put a list of versions in quotes");
         return;
     }
     bool is_group = strchr(scope, '.') && !strpbrk(scope, "@/");
@@ -323,7 +324,7 @@ static bool line_is_numbered_row(const struct header *header, const char *line)
 /* A line with a version may be a package, so the command must not succeed without it. */
 static void heading_skip(struct package_list *list, unsigned number, const char *line)
 {
-    const char *message = "skipped, because it stands above the titles";
+    const char *message = "skipped because it comes before the header row";
 
     if (fnmatch("*[0-9].[0-9]*", line, 0) == 0)
         package_list_problem(list, number, message);
@@ -346,7 +347,8 @@ static void lines_read(struct package_list *list, const char *text)
             is_row ? NULL : list_line_ambiguity(a, line, is_silent || number < first_header);
         if (header_read(a, line, !list->count && !list->problems, &header)) {
             if (header.has_more_versions)
-                ambiguity_note(list, number, "several columns have versions; rename the others or join them");
+                ambiguity_note(list, number,
+                               "several columns contain versions; merge them, or rename all but one");
         } else if (ambiguity) {
             ambiguity_note(list, number, ambiguity);
         } else if (is_silent) {
@@ -355,13 +357,13 @@ static void lines_read(struct package_list *list, const char *text)
             heading_skip(list, number, line);
         } else if (has_unknown_titles(a, line)) {
             ambiguity_note(list, number,
-                           "no title says which versions are affected; call that column Version");
+                           "cannot tell which column lists the affected versions; name it Version");
         } else if (is_row) {
             struct row row = row_read(a, text, header.separator);
             length = row.length;
             row_add(list, number, &header, &row);
         } else if (header.fix_columns) {
-            package_list_problem(list, number, "this line lacks the columns of the table");
+            package_list_problem(list, number, "this line does not match the columns of the table");
         } else {
             entry_add(list, number, list->format, line, NULL);
         }
@@ -391,7 +393,8 @@ bool package_list_options_fit(const struct cli *cli, int argc)
                                         : argc == 1 && !cli_option(cli, "format");
 
     if (!fits)
-        cli_say("give either FORMAT:PACKAGE, perhaps with --versions, or --from FILE, perhaps with --format");
+        cli_say("specify either FORMAT:PACKAGE (optionally with --versions) or --from FILE (optionally with "
+                "--format)");
     return fits;
 }
 
@@ -411,7 +414,7 @@ int package_list_read(struct cli *cli, struct package_list *ret)
     if (!ret->count && ret->is_ambiguous)
         return CLI_FAILED;
     if (!ret->count)
-        cli_say("%s names no package; give one in each line, or CSV with the titles Package and Version",
+        cli_say("%s contains no packages; list one per line, or use CSV with the headers Package and Version",
                 ret->path);
     return ret->count ? CLI_OK : CLI_USAGE;
 }

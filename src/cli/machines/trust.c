@@ -33,7 +33,7 @@ static bool claims_add(struct cli *cli, json_t *rule, int count, char **words)
     for (int i = 0; i < count; i++) {
         char *value = arena_strdup(&cli->arena, words[i]), *name = strsep(&value, "=");
         if (!value) {
-            cli_say("'%s' is not CLAIM=VALUE, such as repository_id=4711", words[i]);
+            cli_say("'%s' must have the form CLAIM=VALUE, such as repository_id=4711", words[i]);
             return false;
         }
         if (!json_object_get(claims, name))

@@ -126,7 +126,7 @@ const char *answer_error(struct arena *a, const struct answer *r)
     if (!r->status)
         return r->body;
     if (r->status == 200)
-        return "the answer is not the expected JSON; is this the right address?";
+        return "the response is not the expected JSON; check the URL";
     const json_t *body = json_in(a, json_loadb(r->body, r->size, 0, NULL));
     const json_t *first = json_array_get(json_object_get(body, "errors"), 0);
     const char *message = json_get_text(first ? first : body, "message");
@@ -153,11 +153,11 @@ json_t *old_get(struct migration *m, struct arena *a, const char *path)
     json_t *value = answer_json(a, &r);
 
     if (!value)
-        migration_fail(m, "%s%s: %s%s", m->url, path, answer_error(a, &r),
-                       r.status == 401 || r.status == 403
-                           ? "; give an administrator's name with --source-user, and the password in "
-                             "PANTERA_SOURCE_PASS"
-                           : "");
+        migration_fail(
+            m, "%s%s: %s%s", m->url, path, answer_error(a, &r),
+            r.status == 401 || r.status == 403
+                ? "; specify an administrator with --source-user, and put the password in PANTERA_SOURCE_PASS"
+                : "");
     return value;
 }
 

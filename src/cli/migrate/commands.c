@@ -94,7 +94,7 @@ static void plan_show(struct migration *m)
     json_array_foreach (json_object_get(m->plan, "not_carried"), i, value)
         cli_print_line(arena_printf(a, "not carried over: %s: %s", json_get_text(value, "what"),
                                     json_get_text(value, "why")));
-    cli_print_line(arena_printf(a, "%s: %s counted. Edit the file if you like, then: pantera migrate run",
+    cli_print_line(arena_printf(a, "%s: %s counted. Review or edit the file, then run: pantera migrate run",
                                 plan_path(m->cli), import_sized(a, (double)bytes)));
 }
 
@@ -120,7 +120,7 @@ static bool url_take(struct migration *m, const char *address)
     struct client_url url;
 
     if (client_url(&m->cli->arena, NULL, address, &url, NULL)) {
-        cli_say("the old server's address must be like https://old.example, without a user name");
+        cli_say("the old server's URL must look like https://old.example, without a user name");
         return false;
     }
     size_t n = strcspn(url.text, "?");
@@ -141,7 +141,7 @@ static bool chosen_exist(const struct migration *m, const char *key)
         json_array_foreach (json_object_get(m->plan, "repositories"), k, entry)
             found = found || json_equal(json_object_get(entry, key), name);
         if (!found) {
-            cli_say("--repo %s: there is no such repository that can be carried over",
+            cli_say("--repo %s: this repository does not exist or cannot be migrated",
                     json_string_value(name));
             return false;
         }
@@ -159,7 +159,8 @@ static int plan_make(struct cli *cli, const struct old_server *server, const cha
     if (!url_take(&m, address))
         return CLI_USAGE;
     if (!cli_option(cli, "force") && access(plan_path(cli), F_OK) == 0) {
-        cli_say("%s exists; replace it with --force, or name another file with --plan", plan_path(cli));
+        cli_say("%s already exists; overwrite it with --force, or choose another file with --plan",
+                plan_path(cli));
         return CLI_USAGE;
     }
     json_t *source =
@@ -258,7 +259,7 @@ int cli_migrate_run(struct cli *cli, int argc, char **argv)
     groups_create(&m);
     /* After an error, a name in a role might mean a repository that the plan did not make. */
     if (m.failed)
-        cli_say("roles and users wait until all repositories are there as planned");
+        cli_say("roles and users will be created once all repositories exist as planned");
     else if (!cli_option(cli, "repo"))
         accounts_create(&m);
     json_array_foreach (ready, i, entry) {
@@ -334,12 +335,13 @@ int cli_migrate_passwords(struct cli *cli, int argc, char **argv)
     int code = CLI_OK;
 
     if (period && cli_option(cli, "end")) {
-        cli_say("give either --period or --end");
+        cli_say("specify either --period or --end");
         return CLI_USAGE;
     }
     json_t *now = json_in(&cli->arena, cli_must(cli, "GET", "/old-server", NULL, &code));
     if (!code && period && !*json_get_text(now, "url")) {
-        cli_say("there is no old server yet: `pantera migrate run` names it, if the plan has \"passwords\"");
+        cli_say(
+            "no old server is configured yet; `pantera migrate run` sets it if the plan has \"passwords\"");
         return CLI_NOT_FOUND;
     }
     if (!code && (period || cli_option(cli, "end"))) {

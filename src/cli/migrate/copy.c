@@ -252,7 +252,7 @@ static void write_policy_set(struct migration *m, const char *repo, const char *
                               json_pack("{s:{s:s}}", "repo", "write_policy", policy));
 
     if (r.status != 200)
-        migration_fail(m, "%s: write_policy cannot be set to %s: %s", repo, policy, answer_error(a, &r));
+        migration_fail(m, "%s: cannot set write_policy to %s: %s", repo, policy, answer_error(a, &r));
 }
 
 void entry_copy(struct migration *m, struct import *im, const json_t *entry)

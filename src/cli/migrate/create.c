@@ -108,9 +108,8 @@ static void anonymous_extend(struct migration *m, json_t *permissions)
     if (!role)
         m->failed++;
     else if (!enabled && json_object_size(has))
-        migration_fail(
-            m, "the role anonymous is disabled here but has permissions; empty or enable it, or take it "
-               "out of the plan");
+        migration_fail(m, "the anonymous role is disabled here but has permissions; clear or enable it, or "
+                          "remove it from the plan");
     else if (!json_equal(all, has) && (enabled || succeeded(m, "POST", "/roles/anonymous/enable", NULL)))
         (void)succeeded(m, "PUT", "/roles/anonymous", json_pack("{s:O}", "permissions", all));
 }
@@ -123,8 +122,10 @@ static bool role_create(struct migration *m, const char *name, json_t *permissio
                                   json_pack("{s:O}", "permissions", permissions), replacing(m), &found);
 
     if (outcome == EXISTS && !json_equal(json_object_get(found, "permissions"), permissions)) {
-        migration_fail(m, "the role %s exists here with other permissions; change the plan, or use --replace",
-                       name);
+        migration_fail(
+            m,
+            "the role %s already exists here with different permissions; change the plan, or use --replace",
+            name);
         return false;
     }
     return outcome != REFUSED;
@@ -152,7 +153,8 @@ static void account_create(struct migration *m, const char *collection, const js
 
     json_array_foreach (roles, i, role)
         if (json_is_string(role) && texts_have(bad_roles, json_string_value(role))) {
-            migration_fail(m, "%s is left out because of the role %s", name, json_string_value(role));
+            migration_fail(m, "skipped %s because of a problem with the role %s", name,
+                           json_string_value(role));
             return;
         }
     /* A disabled account gets its roles last, so that a killed run never leaves it with rights. */
@@ -189,8 +191,8 @@ static bool passwords_begin(struct migration *m)
     if (taken)
         migration_fail(
             m,
-            "users of an earlier move get their passwords from %s; end that period, and set passwords "
-            "for those who wait or disable them (pantera migrate passwords)",
+            "users from an earlier migration still get their passwords from %s; end that period, then set "
+            "passwords for the remaining users or disable them (pantera migrate passwords)",
             json_get_text(now, "url"));
     else if (!now || (!same && period && passwords_period_set(m->cli, url, period) != CLI_OK))
         m->failed++;

@@ -66,9 +66,9 @@ static const char *content_write(struct export_run *x, const struct exported *e,
     if (r.status != 200)
         return answer_error(&x->arena, &r);
     if (fflush(file) || ferror(file) || fseek(file, 0, SEEK_SET) || !file_sha256_read(file, ret_hex))
-        return "it cannot be written; is the disk full?";
+        return "cannot write the file; is the disk full?";
     if (e->sha256 && strcmp(ret_hex, e->sha256) != 0)
-        return "the download does not have the listed digest";
+        return "the download does not match the listed digest";
     struct timespec time = { .tv_sec = e->time_ms / 1000, .tv_nsec = e->time_ms > 0 ? 0 : UTIME_NOW };
     return futimens(fileno(file), (struct timespec[]){ time, time }) ? strerror(errno) : NULL;
 }
@@ -81,7 +81,7 @@ static const char *file_write(struct export_run *x, const struct exported *e, co
     char hex[65] = "";
 
     if (strstr(arena_printf(&x->arena, "/%s/", e->path), "/../"))
-        return "the path leads out of the folder";
+        return "the path points outside the folder";
     cli_folders_make(&x->m.cli->arena, path);
     FILE *file = fopen(partial, "w+e");
     if (!file)
@@ -280,7 +280,7 @@ int cli_export(struct cli *cli, int argc, char **argv)
         cli_print_json(json_in(a, json_pack("{s:I, s:I, s:I}", "written", (json_int_t)x.written, "present",
                                             (json_int_t)x.present, "failed", (json_int_t)x.m.failed)));
     else
-        printf("%lld written, %lld present already, %lld failed\n", (long long)x.written,
+        printf("%lld written, %lld already present, %lld failed\n", (long long)x.written,
                (long long)x.present, (long long)x.m.failed);
     (void)fflush(stdout);
     export_gaps_say(cli, x.repo, entry_type(repo));

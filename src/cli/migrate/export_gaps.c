@@ -23,7 +23,7 @@ static bool package_yanks_say(struct cli *cli, const char *packages, const char 
             continue;
         char *release = arena_printf(&cli->arena, "%s %s", name, json_get_text(version, "version"));
         cli_tame(release);
-        cli_say("warning: %s is yanked: after an import, repeat that with `pantera package yank`", release);
+        cli_say("warning: %s is yanked; after an import, yank it again with `pantera package yank`", release);
     }
     json_decref(package);
     return is_whole;
@@ -57,9 +57,10 @@ void export_gaps_say(struct cli *cli, const char *repo, const char *type)
     const json_t *keys = json_in(&cli->arena, cli_call(cli, "GET", path, NULL, &status));
 
     if (json_array_size(json_object_get(keys, "items")) > 0)
-        cli_say("warning: the signing key is not exported, so clients of a new repository need its new key");
+        cli_say("warning: the signing key is not exported, so after an import, clients will need the new "
+                "repository's key");
     if (state.text)
-        cli_say("warning: not exported, if there were any: %s", state.text);
+        cli_say("warning: the export does not include: %s", state.text);
     if (state.has_yanks && !yanks_say(cli, repo))
         cli_say("warning: some versions were not checked, so more of them may be yanked");
 }

@@ -39,11 +39,10 @@ static void tag_add(struct image *image, const char *reference, const char *dige
     const char *taken = json_get_text(image->tags, tag);
 
     if (*taken && strcmp(taken, digest) != 0)
-        json_array_append_new(
-            image->errors,
-            json_sprintf(
-                "%s: two images have the tag %s, so %s gets none; give each name a layout of its own",
-                image->name, tag, digest));
+        json_array_append_new(image->errors,
+                              json_sprintf("%s: two images have the tag %s, so %s is left untagged; use a "
+                                           "separate layout for each image name",
+                                           image->name, tag, digest));
     else
         json_object_set_new(image->tags, tag, json_string(digest));
 }
@@ -105,12 +104,11 @@ static void layout_take(struct import *im, struct arena *a, const char *prefix,
     const char *name = arena_printf(a, "%s%s%s", prefix, *prefix && *below ? "/" : "", below);
 
     if (!*name)
-        file_fail(
-            im, item,
-            arena_printf(
-                a,
-                "the image in the top folder needs a name: import into %s/IMAGE, or import the folder above",
-                im->repo));
+        file_fail(im, item,
+                  arena_printf(a,
+                               "the image in the top-level folder needs a name; import into %s/IMAGE, or "
+                               "import the parent folder",
+                               im->repo));
     else if (im->stop)
         im->not_tried[IMPORT_IMAGES]++;
     else
@@ -131,14 +129,13 @@ void layouts_import(struct import *im, struct import_source *source)
             layout_take(im, &a, prefix, &item);
             found = true;
         } else if (!is_in_layout(&a, item.from)) {
-            file_fail(im, &item,
-                      "it is not part of an OCI image layout, which is a folder with a file oci-layout");
+            file_fail(im, &item, "it is not part of an OCI image layout (a folder with an oci-layout file)");
         }
         arena_release(&a);
     }
     if (!found) {
-        cli_say(
-            "found no image: expected folders with a file oci-layout, or one layout and REPOSITORY/IMAGE");
+        cli_say("no images found; expected folders with an oci-layout file, or a single layout and "
+                "REPOSITORY/IMAGE");
         source->failed++;
     }
 }

@@ -201,7 +201,7 @@ static bool pages_read(struct migration *m, const char *list, const json_t *entr
         size_t i;
         good = json_is_array(json_object_get(page, "items"));
         if (page && !good)
-            migration_fail(m, "%s%s: the answer has no list \"items\"", m->url, path);
+            migration_fail(m, "%s%s: the response has no \"items\" list", m->url, path);
         json_array_foreach (json_object_get(page, "items"), i, item)
             add(to, item);
         json_decref(token);

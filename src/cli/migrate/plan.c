@@ -197,11 +197,11 @@ json_t *plan_repository(struct migration *m, const char *from, const char *forei
         plan_leave(m, "name of repository", from, "it is reserved here; the repository becomes %s", name);
     }
     if (exists_here(m, "repositories", name))
-        plan_note(
-            m, SETTINGS_NOTE, from,
-            arena_printf(
-                a, "%s exists here and keeps its settings; the planned roles also apply to its present files",
-                name));
+        plan_note(m, SETTINGS_NOTE, from,
+                  arena_printf(a,
+                               "%s already exists here and keeps its settings; the planned roles will also "
+                               "apply to its existing files",
+                               name));
     if (kind == ENTRY_HOSTED && format->clients->no_copy)
         plan_leave(m, "content of repository", from, "%s", format->clients->no_copy);
     if (kind == ENTRY_HOSTED && (strcmp(type, "deb") == 0 || strcmp(type, "rpm") == 0))
@@ -424,7 +424,7 @@ bool plan_translate(struct migration *m, json_t *source)
         name = json_get_text(value, "from");
         json_object_update(as_read(m, "repository", name), config);
         if (entry_is(value, "docker") && strcmp(json_get_text(config, "write_policy"), "once") == 0)
-            plan_note(m, "cosign's tags in repository", name,
+            plan_note(m, "cosign tags in repository", name,
                       "write_policy is once, so cosign cannot add a second signature or attestation; to "
                       "allow that, add sha256-* to write_policy_except");
     }

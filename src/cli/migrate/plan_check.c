@@ -12,14 +12,14 @@
 enum kind { TEXT, NAME, PERIOD, SWITCH, NUMBER, OBJECT, LIST, TEXTS };
 
 static const char *const expected[] = {
-    [TEXT] = "a text in quotes",
-    [NAME] = "a name in quotes, not empty and without any of / \\ % ? # :",
+    [TEXT] = "a quoted string",
+    [NAME] = "a quoted, non-empty name without / \\ % ? # :",
     [PERIOD] = "a period like \"30d\", or null",
     [SWITCH] = "true or false, without quotes",
     [NUMBER] = "a whole number",
     [OBJECT] = "an object in { }",
     [LIST] = "a list in [ ]",
-    [TEXTS] = "a list of texts like [\"a\", \"b\"]",
+    [TEXTS] = "a list of strings like [\"a\", \"b\"]",
 };
 
 /* A table of keys ends with a row of zeros. */
@@ -81,7 +81,7 @@ static const char *unknown_key_mistake(struct arena *a, const char *name, const 
             return NULL;
         strbuf_printf(&known, "%s%s", key == keys ? "" : ", ", key->name);
     }
-    return arena_printf(a, "unknown key \"%s\"; the keys are %s", name, known.text);
+    return arena_printf(a, "unknown key \"%s\"; valid keys are %s", name, known.text);
 }
 
 static const char *object_mistake(struct arena *a, json_t *object, const struct key *keys)
@@ -97,7 +97,7 @@ static const char *object_mistake(struct arena *a, json_t *object, const struct 
     for (const struct key *key = keys; key->name; key++) {
         value = json_object_get(object, key->name);
         if (value ? !has_kind(value, key->kind) : key->required)
-            return arena_printf(a, "\"%s\" %s %s", key->name, value ? "must be" : "is missing; it is",
+            return arena_printf(a, "\"%s\" %s %s", key->name, value ? "must be" : "is missing; it must be",
                                 expected[key->kind]);
     }
     return NULL;
@@ -113,7 +113,7 @@ static const char *list_mistake(const struct migration *m, struct arena *a, cons
     json_array_foreach (json_object_get(m->plan, list), i, item) {
         const char *mistake = object_mistake(a, item, keys), *name = json_get_text(item, "name");
         if (!mistake && json_object_get(names, name))
-            mistake = "the plan has this name twice; remove or rename one";
+            mistake = "duplicate name in the plan; remove or rename one of the entries";
         json_object_set_new(names, name, json_true());
         if (mistake && *name)
             return arena_printf(a, "%s %zu (%s): %s", noun, i + 1, name, mistake);
@@ -139,9 +139,9 @@ static const char *image_names_mistake(const struct migration *m, const json_t *
     const json_t *names = json_object_get(entry, "image_names");
 
     if (names && (!entry_is(entry, "docker") || !m->server->has_catalog))
-        return "has no effect for this type of repository or this kind of source; remove it";
+        return "has no effect for this repository type or this kind of source; remove it";
     if (names && !json_array_size(names))
-        return "is empty; name the images, remove the key to copy all, or set \"copy\": false";
+        return "is empty; list the images, remove the key to copy all of them, or set \"copy\": false";
     return NULL;
 }
 
@@ -155,7 +155,8 @@ static const char *copies_mistake(const struct migration *m, struct arena *a)
         bool possible =
             format && !format->clients->no_copy && (m->server->files || entry_is(entry, "docker"));
         if (json_is_true(json_object_get(entry, "copy")) && !possible)
-            return arena_printf(a, "%s: nothing can be copied into the type '%s'; set \"copy\": false",
+            return arena_printf(a,
+                                "%s: cannot copy files into a repository of type '%s'; set \"copy\": false",
                                 json_get_text(entry, "name"), entry_type(entry));
         const char *mistake = image_names_mistake(m, entry);
         if (mistake)

@@ -21,9 +21,9 @@ static void release_plan(struct migration *m, struct arena *a, const json_t *ent
         json_object_update_new(config, json_pack("{s:s, s:s}", "origin", stanza_field(a, r.body, "Origin"),
                                                  "label", stanza_field(a, r.body, "Label")));
     else
-        plan_note(
-            m, "Origin and Label of repository", json_get_text(entry, "from"),
-            "it serves no Release; set origin and label, or run apt-get update --allow-releaseinfo-change");
+        plan_note(m, "Origin and Label of repository", json_get_text(entry, "from"),
+                  "the old repository has no Release file; set origin and label, or run apt-get update "
+                  "--allow-releaseinfo-change");
 }
 
 static void files_plan(struct migration *m, struct arena *a, json_t *entry, const json_t *files)
@@ -102,18 +102,19 @@ static void hidden_names_plan(struct migration *m, json_t *group, json_t *read)
     }
     if (!has_hosted || !has_proxy)
         return;
-    plan_note(m, "upstream's versions in group", from,
-              "a name that a hosted member has is not fetched from upstream, unless allow_upstream names it");
+    plan_note(m, "upstream versions in group", from,
+              "packages that exist in a hosted member are not fetched from upstream, unless they are listed "
+              "in allow_upstream");
     json_array_foreach (leaves, i, leaf) {
         if (entry_kind(leaf) != ENTRY_PROXY || !json_object_size(hosted))
             continue;
         json_t *cached = packages_of(&optional, leaf, read);
         json_object_foreach (cached, name, value)
             if (json_object_del(hosted, name) == 0)
-                plan_note(m, "upstream's versions in group", from,
+                plan_note(m, "upstream versions in group", from,
                           arena_printf(a,
-                                       "%s is hosted, and also in the cache of %s; add it to allow_upstream "
-                                       "if you trust upstream's",
+                                       "%s is hosted, but is also cached in %s; add it to allow_upstream if "
+                                       "you trust the upstream package",
                                        name, json_get_text(leaf, "from")));
     }
 }

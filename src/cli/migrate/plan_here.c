@@ -90,7 +90,8 @@ void plan_check_here(struct migration *m)
     size_t i;
 
     if (!has_dry_runs)
-        cli_say("warning: this server has no dry runs before 0.4.0, so only `migrate run` checks the values");
+        cli_say("warning: servers older than 0.4.0 do not support dry runs, so the values are checked only "
+                "by `migrate run`");
     json_array_foreach (json_object_get(m->plan, "repositories"), i, value)
         repository_check_here(m, value, has_dry_runs);
     json_object_foreach (json_object_get(m->plan, "roles"), name, value) {

@@ -50,7 +50,7 @@ static void extra_manifests_verify(struct migration *m, const char *repo, const 
         if (json_object_get(old->manifests, digest))
             continue;
         if (json_object_get(file, "origin") && !json_object_get(ours->manifests, digest))
-            verify_skips(m, "copied manifests without a tag that the old server no longer lists", 1);
+            verify_skips(m, "untagged copied manifests that the old server no longer lists", 1);
         else
             verify_differs(m, "%s/%s@%s: only here", repo, old->name, digest);
     }

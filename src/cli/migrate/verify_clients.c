@@ -190,7 +190,7 @@ void served_verify(struct migration *m, struct arena *a, json_t *entry)
         else if (json_object_get(indexes, path))
             asked = path;
         else if (entry_format(entry)->import_places || entry_format(entry)->clients->no_copy)
-            verify_skips(m, "downloads of packages whose address is not their path", 1);
+            verify_skips(m, "downloads of packages whose URL differs from their storage path", 1);
         else
             path_verify(m, &of_path, entry, asked = path, json_is_true(contested));
         arena_release(&of_path);
@@ -199,5 +199,5 @@ void served_verify(struct migration *m, struct arena *a, json_t *entry)
     if (asked)
         visitors_verify(m, a, entry, asked);
     if (m->compared == before)
-        verify_skips(m, "groups and proxies with nothing to ask for", 1);
+        verify_skips(m, "groups and proxies with nothing to request", 1);
 }

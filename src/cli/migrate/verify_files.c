@@ -43,7 +43,7 @@ static const char *derived_kind(const struct comparison *c, const char *path)
     if (patterns_match("maven gradle", type, 0) && dot &&
         patterns_match(".md5 .sha1 .sha256 .sha512", dot, 0) &&
         json_object_getn(c->old_paths, path, (size_t)(dot - path)))
-        return "checksum files beside compared files";
+        return "checksum files of compared files";
     for (size_t i = 0; i < sizeof old_indexes / sizeof *old_indexes; i++)
         if (patterns_match(old_indexes[i].formats, type, 0) &&
             patterns_match(old_indexes[i].paths, path, FNM_CASEFOLD))
@@ -99,11 +99,11 @@ static void twin_verify(struct comparison *c, struct arena *a, const json_t *fil
     int status = our_client_ask(c->m, a, c->entry, "HEAD", json_get_text(twin, "path")).status;
 
     if (status == 404 && entry_format(c->entry)->import_places)
-        verify_skips(c->m, "downloads of packages whose address is not their path", 1);
+        verify_skips(c->m, "downloads of packages whose URL differs from their storage path", 1);
     else if (status < 200 || status >= 400)
         verify_differs(c->m, "%s/%s: stored here, but clients get HTTP %d", c->repo, path, status);
     if (!json_object_get(twin, "properties")) {
-        verify_skips(c->m, "types and properties, which a server before 0.4.0 does not list", 1);
+        verify_skips(c->m, "content types and properties, which servers older than 0.4.0 do not list", 1);
         return;
     }
     if (entry_is(c->entry, "file") && *type && strcmp(type, json_get_text(twin, "content_type")) != 0)
@@ -179,7 +179,7 @@ void files_verify(struct migration *m, struct arena *a, const json_t *entry)
     extras_verify(&c);
     indexes_verify(m, entry, c.indexes);
     if (json_array_size(files) && !json_object_size(c.indexes) && !entry_is(entry, "file"))
-        verify_skips(m, "repositories' indexes that are not listed or cannot be read", 1);
+        verify_skips(m, "repository indexes that are not listed or cannot be read", 1);
     const char *sample =
         json_object_iter_key(json_object_iter(json_object_size(c.indexes) ? c.indexes : c.old_paths));
     if (sample)

@@ -56,7 +56,7 @@ static enum err manifest_pull(const struct pull *p, const char *reference, struc
     sha256(ret->answer.body, ret->answer.size, raw);
     hex_encode(raw, sizeof raw, ret->digest + strlen("sha256:"));
     if (is_digest && strcmp(reference, ret->digest) != 0)
-        return fail(why, ERR_UPSTREAM, "the downloaded manifest has another digest");
+        return fail(why, ERR_UPSTREAM, "the downloaded manifest does not match its digest");
     return OK;
 }
 
@@ -79,7 +79,7 @@ static enum err platforms_add(const struct pull *p, const char *reference, const
     struct pulled_manifest manifest;
 
     if (depth > INDEX_DEPTH_MAX)
-        return fail(why, ERR_BAD_REQUEST, "the indexes are nested too deep");
+        return fail(why, ERR_BAD_REQUEST, "the image indexes are nested too deeply");
     enum err e = manifest_pull(p, reference, &manifest, why);
     if (e != OK)
         return e;
@@ -110,7 +110,7 @@ enum err scan_targets_resolve(struct cli *cli, const char *name, json_t *targets
     const char *reference = digest ? digest : tag;
     enum err e = platforms_add(&p, reference ? reference : "latest", NULL, 0, targets, why);
     if (e == OK && json_array_size(targets) == 0)
-        return fail(why, ERR_NOT_FOUND, "the index lists no platform");
+        return fail(why, ERR_NOT_FOUND, "the index lists no platforms");
     return e;
 }
 
@@ -118,7 +118,7 @@ enum err scan_targets_resolve(struct cli *cli, const char *name, json_t *targets
 
 static enum err write_fail(struct why *why)
 {
-    return fail(why, ERR_IO, "cannot write the image: %s; TMPDIR chooses the folder", strerror(errno));
+    return fail(why, ERR_IO, "cannot write the image: %s; set TMPDIR to use another folder", strerror(errno));
 }
 
 static enum err text_write(const char *path, const char *text, struct why *why)
@@ -147,9 +147,9 @@ static enum err blob_pull(const struct pull *p, const json_t *descriptor, const 
         e = fail(why, ERR_UPSTREAM, "cannot read the blob %.19s: %s", digest,
                  answer_error(p->arena, &answer));
     else if (fflush(file) != 0 || fseek(file, 0, SEEK_SET) != 0 || !file_sha256_read(file, hex))
-        e = fail(why, ERR_IO, "cannot write the image; is the disk full? TMPDIR chooses the folder");
+        e = fail(why, ERR_IO, "cannot write the image; is the disk full? Set TMPDIR to use another folder");
     else if (strcmp(hex, digest + strlen("sha256:")) != 0)
-        e = fail(why, ERR_UPSTREAM, "the downloaded blob %.19s has another digest", digest);
+        e = fail(why, ERR_UPSTREAM, "the downloaded blob %.19s does not match its digest", digest);
     (void)fclose(file);
     return e;
 }

@@ -26,7 +26,7 @@ static enum err options_read(struct scanner *s, bool names_image, int64_t *ret_a
 
     if (names_image && (cli_option(cli, "repository") || cli_option(cli, "older-than")))
         return fail(why, ERR_BAD_REQUEST,
-                    "a named image is always scanned; leave out --repository and --older-than");
+                    "an image that you specify is always scanned; omit --repository and --older-than");
     s->program = cli_option(cli, "program") ? cli_option(cli, "program") : s->tool->name;
     s->arguments = json_in(&cli->arena, cli_option_list(cli, "tool-arg"));
     enum err e = duration_read(cli, "timeout", SECOND_MS, &s->timeout_ms, why);
@@ -46,8 +46,8 @@ static int permission_check(struct cli *cli)
 
     if (!user || json_has_text(json_get_nested(user, "permissions.api_scan_permissions"), "write"))
         return code;
-    cli_say(
-        "scanning needs 'write' of api_scan_permissions, and a token that is not limited to repositories");
+    cli_say("scanning requires the 'write' permission on api_scan_permissions, and a token that is not "
+            "limited to specific repositories");
     return CLI_FAILED;
 }
 
@@ -182,7 +182,7 @@ static int targets_scan(struct scanner *s, json_t *targets)
     if (s->cli->json)
         cli_print_json(targets);
     if (count == 0)
-        cli_say("no image is due");
+        cli_say("no images are due for a scan");
     else
         cli_say("%zu of %zu scanned", stored, count);
     return stored == count ? CLI_OK : CLI_FAILED;
@@ -202,7 +202,7 @@ int cli_scan(struct cli *cli, int argc, char **argv)
 
     s.tool = scan_tool_find(tool ? typed_word(&cli->arena, tool) : "syft");
     if (!s.tool) {
-        cli_say("--tool must be syft, trivy or grype; --program takes the path");
+        cli_say("--tool must be syft, trivy or grype; use --program to specify a path");
         return CLI_USAGE;
     }
     if (options_read(&s, argc > 0, &age_ms, &why) != OK) {

@@ -70,8 +70,8 @@ void scanner_open(struct scanner *s)
 
     for (char **entry = environ; *entry; entry++)
         if (scan_tool_may_filter_by(s->tool, *entry))
-            cli_say("warning: %s does not get %.*s, because a stored report must be complete; "
-                    "make exceptions with `pantera advisory waive`",
+            cli_say("warning: %s will run without %.*s, because stored reports must be complete; add "
+                    "exceptions with `pantera advisory waive`",
                     s->tool->name, (int)strcspn(*entry, "="), *entry);
     for (size_t i = 0; i < SCANNER_SIGNALS; i++) {
         struct sigaction former;
@@ -180,7 +180,7 @@ static enum err tool_start(struct scanner *s, struct arena *a, const struct tool
         return OK;
     s->pid = 0;
     s->is_unusable = true;
-    return fail(why, ERR_IO, "cannot run %s: %s; install it, or give its path with --program", s->program,
+    return fail(why, ERR_IO, "cannot run %s: %s; install it, or specify its path with --program", s->program,
                 strerror(error));
 }
 
@@ -202,10 +202,10 @@ static enum err tool_wait(struct scanner *s, bool *ret_is_end_of_life, struct wh
     if (ended < 0)
         return fail(why, ERR_IO, "cannot wait for %s: %s", s->tool->name, strerror(errno));
     if (WIFSIGNALED(status))
-        return fail(why, ERR_IO, "%s was ended by signal %d", s->tool->name, WTERMSIG(status));
+        return fail(why, ERR_IO, "%s was killed by signal %d", s->tool->name, WTERMSIG(status));
     *ret_is_end_of_life = WEXITSTATUS(status) != 0 && WEXITSTATUS(status) == s->tool->end_of_life_status;
     if (WEXITSTATUS(status) != 0 && !*ret_is_end_of_life)
-        return fail(why, ERR_IO, "%s exited with %d", s->tool->name, WEXITSTATUS(status));
+        return fail(why, ERR_IO, "%s exited with status %d", s->tool->name, WEXITSTATUS(status));
     return OK;
 }
 
@@ -234,7 +234,7 @@ static enum err report_read(struct arena *a, const char *path, struct scan_repor
     struct stat status;
 
     if (stat(path, &status) != 0 || status.st_size == 0)
-        return fail(why, ERR_IO, "the tool wrote no report to its standard output");
+        return fail(why, ERR_IO, "the scanner did not write a report to standard output");
     size_t size = (size_t)status.st_size;
     if (size > REPORT_MAX)
         return fail(why, ERR_TOO_BIG, "the report is larger than 64 MiB");
@@ -272,7 +272,7 @@ static void report_complete(struct scanner *s, struct arena *a, bool is_end_of_l
     if (details)
         s->tool->details_add(a, document, details);
     else
-        cli_say("  warning: %s gave no details, such as the age of its database", s->tool->name);
+        cli_say("  warning: %s did not report details such as the age of its database", s->tool->name);
     if (is_end_of_life)
         report_mark_frozen(document, SCAN_FROZEN_DISTRIBUTION);
     report->text = json_text(a, json_incref(document));
@@ -307,7 +307,7 @@ enum err scanner_run(struct scanner *s, struct arena *a, const json_t *target, s
     s->folder = mkdtemp(arena_printf(a, "%s/pantera-scan-XXXXXX", parent));
     if (!s->folder) {
         s->is_unusable = true;
-        return fail(why, ERR_IO, "cannot make a folder in %s: %s; set TMPDIR", parent, strerror(errno));
+        return fail(why, ERR_IO, "cannot create a folder in %s: %s; set TMPDIR", parent, strerror(errno));
     }
     /* The tools take these characters for the start of a digest, a tag or another path. */
     int alias = strpbrk(s->folder, "@:,") ? open(s->folder, O_PATH | O_CLOEXEC) : -1;

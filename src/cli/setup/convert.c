@@ -129,9 +129,9 @@ static bool file_convert(struct conversion *c, struct arena *a, const char *path
     json_array_foreach (notes, i, note) {
         const char *destination = setup_lock_destination(a, text, note, c->site);
         if (destination && json_object_get(note, "rewrite")) {
-            cli_say_tamed("%s still leads to %.100s, in a form that this command cannot convert. Edit it "
-                          "yourself.",
-                          path, destination);
+            cli_say_tamed(
+                "%s still points to %.100s, in a form that this command cannot convert. Edit it manually.",
+                path, destination);
             is_complete = false;
         } else if (destination) {
             setup_lock_warn(a, path, destination, note);
@@ -172,7 +172,7 @@ int cli_convert(struct cli *cli, int argc, char **argv)
     const json_t *notes = notes_of_all_clients(a, answer);
     if (json_array_size(notes) == 0)
         cli_say(
-            "'%s' has no rules for projects. Only proxies and groups of formats with lock files have them.",
+            "'%s' has no conversion rules. Only proxies and groups for formats with lock files have them.",
             argv[0]);
     json_t *files = setup_locks_find(a, notes);
     json_object_foreach (files, key, value) {
@@ -183,7 +183,7 @@ int cli_convert(struct cli *cli, int argc, char **argv)
         arena_release(&file_arena);
     }
     if (code == CLI_OK && json_array_size(c.converted) == 0)
-        cli_tell(cli, "No file in this folder was converted.");
+        cli_tell(cli, "No files in this folder were converted.");
     json_object_foreach (c.relocks, key, value)
         cli_tell(cli, "Next, update the lock file's checksum: %s", key);
     cli->result =

@@ -72,7 +72,8 @@ const char *setup_file_find(struct arena *a, const json_t *step)
         path = setup_path_expand(a, usual);
     if (*path == '/')
         return path;
-    cli_say("the client's file would be '%s'; HOME and the client's variables must be absolute paths", path);
+    cli_say("invalid path '%s' for the client's file; HOME and the client's variables must be absolute paths",
+            path);
     return NULL;
 }
 
@@ -116,7 +117,7 @@ static const char *obstacle(struct arena *a, const char *path)
     if (exists && !(about.st_mode & S_IWUSR))
         return "it is read-only";
     if (!folder_is_writable(a, path) || !folder_is_writable(a, link_target(a, path)))
-        return "you are not allowed to write in its folder";
+        return "you do not have permission to write to its folder";
     return NULL;
 }
 
@@ -125,7 +126,7 @@ bool setup_file_can_change(struct arena *a, const char *path)
     const char *problem = obstacle(a, path);
 
     if (problem)
-        cli_say_tamed("%s is left as it is: %s", path, problem);
+        cli_say_tamed("%s was not changed: %s", path, problem);
     return !problem;
 }
 
@@ -146,12 +147,12 @@ const char *setup_file_read(struct arena *a, const char *path)
         else if (fgetc(file) != EOF)
             problem = "it is larger than 1 MiB";
         else if (strlen(text) != size)
-            problem = "it is not a text in UTF-8; it may be UTF-16";
+            problem = "it is not UTF-8 text; it may be UTF-16";
         (void)fclose(file);
     }
     if (text && !problem)
         return text;
-    cli_say("%s is left as it is: %s", path, problem ? problem : strerror(errno));
+    cli_say("%s was not changed: %s", path, problem ? problem : strerror(errno));
     return NULL;
 }
 

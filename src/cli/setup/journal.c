@@ -152,7 +152,7 @@ static bool file_restore(struct cli *cli, const json_t *change, const char *text
             cli_say("%s: %s", path, strerror(errno));
             return false;
         }
-        cli_tell(cli, "Removed %s, which the set-up had created%s.", path, how);
+        cli_tell(cli, "Removed %s, which setup had created%s.", path, how);
         return true;
     }
     if (!setup_file_write(&cli->arena, path, text, false))
@@ -169,7 +169,7 @@ static bool change_undo(struct cli *cli, const json_t *change)
     const char *path = json_get_text(change, "path");
 
     if (!*path) {
-        cli_say("warning: remove what this command has written yourself: %s",
+        cli_say("warning: manually undo the changes made by this command: %s",
                 json_get_text(change, "command"));
         return true;
     }
@@ -184,8 +184,8 @@ static bool change_undo(struct cli *cli, const json_t *change)
     if (merged)
         return file_restore(cli, change, merged, ", and kept your later edits");
     if (!cli_option(cli, "force")) {
-        cli_say("%s was edited after the set-up, so it was not restored. With --force it is restored anyway, "
-                "and the edited file is kept as a copy.",
+        cli_say("%s was edited after setup, so it was not restored. Use --force to restore it anyway and "
+                "keep a copy of the edited file.",
                 path);
         return false;
     }
@@ -231,9 +231,8 @@ int setup_undo(struct cli *cli, int argc, char **argv)
     json_object_foreach (tokens, id, value)
         cli_tell(cli, "To revoke a token that is no longer needed: pantera token revoke %s", id);
     if (json_array_size(changes) == count && json_object_size(failed) == 0)
-        cli_say(
-            "There is nothing to undo. If a release before 0.6.0 did the set-up, it kept each old file as "
-            "FILE.pantera-1.bak.");
+        cli_say("There is nothing to undo. If you ran setup with a release before 0.6.0, each old file was "
+                "saved as FILE.pantera-1.bak.");
     cli->result = json_in(
         a, json_pack("{s:o, s:o}", "restored", setup_keys(restored), "token_ids", setup_keys(tokens)));
     return json_object_size(failed) ? CLI_FAILED : CLI_OK;

@@ -34,7 +34,7 @@ const char *setup_lock_read(struct arena *a, const char *path)
         if (strlen(text) != size)
             problem = "it seems to be in UTF-16. Save it as UTF-8";
         else if (strchr(text, '\r') && !strchr(text, '\n'))
-            problem = "its lines end with a carriage return alone. Save it with LF or CRLF";
+            problem = "it uses CR line endings. Save it with LF or CRLF";
         else if (size == (size_t)about.st_size)
             return text;
     }
@@ -136,7 +136,7 @@ void setup_lock_warn(struct arena *a, const char *path, const char *destination,
     /* Older servers have FILE in their commands. The project has chosen the file's name, so it is quoted. */
     const char *argument = arena_printf(a, " './%s'", text_replace(a, path, "'", "'\\''"));
 
-    cli_say_tamed("warning: %s leads to %.100s. %s", path, destination,
+    cli_say_tamed("warning: %s points to %.100s. %s", path, destination,
                   text_replace(a, json_get_text(note, "text"), " FILE", argument));
 }
 

@@ -83,9 +83,9 @@ const char *merge(const struct merge *m, const char *syntax, const char *old)
     while (row < sizeof editors / sizeof *editors && strcmp(editors[row].syntax, syntax) != 0)
         row++;
     if (row == sizeof editors / sizeof *editors)
-        return merge_refuse(m, "this version of pantera cannot edit the syntax '%s'", syntax);
+        return merge_refuse(m, "this version of pantera cannot edit files with the syntax '%s'", syntax);
     if (strchr(text, '\r'))
-        return merge_refuse(m, "a line ends with a carriage return alone");
+        return merge_refuse(m, "it contains a CR line ending; use LF or CRLF");
     if (!text[strspn(text, " \t\n")])
         return m->entries;
     text = editors[row].edit(m, text_has_suffix(text, "\n") ? text : arena_printf(m->arena, "%s\n", text));

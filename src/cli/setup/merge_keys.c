@@ -205,7 +205,7 @@ static const char *entries_set(const struct merge *m, const struct dialect *d, c
     for (const char *at = m->entries; text && *at; at = ours.end) {
         ours = (struct entry){ .begin = at };
         if (!d->read(m->arena, &ours))
-            return merge_refuse(m, "the server's text is not valid");
+            return merge_refuse(m, "the server sent an invalid configuration snippet");
         if (ours.kind == ENTRY_SECTION)
             section = ours;
         else if (ours.kind == ENTRY_KEY)
@@ -240,6 +240,6 @@ const char *merge_toml(const struct merge *m, const char *old)
         return NULL;
     if (json_object_update_recursive(expected, toml_of(m, m->entries)) ||
         !json_equal(expected, toml_of(m, text)))
-        return merge_refuse(m, "the new entries would change the meaning of others");
+        return merge_refuse(m, "the new entries would change the meaning of existing ones");
     return text;
 }

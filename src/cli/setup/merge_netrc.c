@@ -67,14 +67,15 @@ const char *merge_netrc(const struct merge *m, const char *old)
     struct machine ours, found;
 
     if (!machine_read(m->arena, m->entries, &ours) || !ours.name)
-        return merge_refuse(m, "the server's text is not valid");
+        return merge_refuse(m, "the server sent an invalid configuration snippet");
     for (const char *at = old; machine_read(m->arena, at, &found); at = found.end) {
         if (!found.name) /* clients read nothing after the default */
             return merge_splice(m, old, found.begin, found.begin, m->entries);
         if (strcasecmp(found.name, ours.name) != 0)
             continue;
         if (strcmp(found.login, ours.login) != 0)
-            return merge_refuse(m, "it has another login for %s, which other programs may need", ours.name);
+            return merge_refuse(m, "it contains a different login for %s, which other programs may need",
+                                ours.name);
         return merge_splice(m, old, found.begin, found.end,
                             arena_strndup(m->arena, ours.begin, (size_t)(ours.end - ours.begin)));
     }

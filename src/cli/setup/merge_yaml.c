@@ -92,7 +92,7 @@ static const char *node_set(const struct merge *m, const char *block, const stru
         if (ours->children == ours->end || (!n.has_value && n.children == n.end))
             return merge_splice(m, block, n.begin, n.end, piece);
         if (n.has_value)
-            return merge_refuse(m, "'%s' has its value on one line, in brackets or braces", n.name);
+            return merge_refuse(m, "'%s' has an inline value in brackets or braces", n.name);
         inner = block_set(m, arena_strndup(a, n.children, (size_t)(n.end - n.children)),
                           arena_strndup(a, ours->children, (size_t)(ours->end - ours->children)));
         return inner ? merge_splice(m, block, n.children, n.end, inner) : NULL;
@@ -129,6 +129,6 @@ const char *merge_yaml(const struct merge *m, const char *old)
     json_object_foreach (ours, key, value)
         json_object_del(before, key);
     if (!merge_contains(after, ours) || !merge_contains(after, before))
-        return merge_refuse(m, "it is not one mapping in block style");
+        return merge_refuse(m, "it is not a single block-style mapping");
     return text;
 }

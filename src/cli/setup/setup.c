@@ -54,7 +54,7 @@ static void step_print(struct cli *cli, FILE *out, const json_t *step)
     const char *lead = has_type(step, "command") ? "$ " : has_type(step, "note") ? "# " : "";
 
     if (!*lead)
-        lines_print(cli, out, has_type(step, "file") ? "# in " : "# add this yourself to ",
+        lines_print(cli, out, has_type(step, "file") ? "# in " : "# add this manually to ",
                     json_get_text(step, "path"));
     lines_print(cli, out, lead, json_get_text(step, "text"));
 }
@@ -80,7 +80,9 @@ static void stage_print(const struct setup *s, FILE *out, const char *stage, con
 
 static void texts_print(const struct setup *s, FILE *out)
 {
-    (void)fputs("# {token} stands for an API token, {basic} for the base64 of __token__:{token}.\n", out);
+    (void)fputs(
+        "# Replace {token} with an API token, and {basic} with the base64 encoding of __token__:{token}.\n",
+        out);
     stage_print(s, out, "configure", NULL);
     stage_print(s, out, "install", NULL);
     stage_print(s, out, "publish", NULL);
@@ -105,7 +107,7 @@ static const char *merged(const struct setup *s, const json_t *step, const char 
     const char *text = merge(&m, json_get_text(step, "syntax"), old);
 
     if (!text)
-        cli_say("%s is left as it is: %s", path, why.text);
+        cli_say("%s was not changed: %s", path, why.text);
     return text;
 }
 
@@ -116,7 +118,7 @@ static bool is_installed(struct cli *cli, const char *command)
     for (char *folders = arena_strdup(&cli->arena, path ? path : ""); folders;)
         if (access(arena_printf(&cli->arena, "%s/%s", strsep(&folders, ":"), program), X_OK) == 0)
             return true;
-    cli_say("this set-up runs '%s', which is not in PATH", program);
+    cli_say("setup needs to run '%s', which is not in PATH", program);
     return false;
 }
 
@@ -142,7 +144,7 @@ static bool keep_once(const struct setup *s, const char *path, const char *old)
     json_object_set_new(s->kept, path, json_true());
     const char *copy = needed ? setup_file_keep(&s->cli->arena, path, old) : NULL;
     if (copy)
-        printf("kept the old file as %s\n", copy);
+        printf("saved the old file as %s\n", copy);
     return !needed || copy;
 }
 
@@ -250,7 +252,7 @@ static bool other_sources_warn(const struct setup *s, const json_t *step)
     const char *destination = text ? setup_lock_destination(a, text, step, s->site) : NULL;
 
     if (destination)
-        cli_say_tamed("warning: %s also leads to %.100s. Packages from there bypass Pantera and its blocks. "
+        cli_say_tamed("warning: %s also points to %.100s. Packages from there bypass Pantera and its blocks. "
                       "Remove that entry if '%s' has these packages.",
                       path, destination, s->repository);
     return true;
@@ -385,12 +387,12 @@ static const json_t *client_find(struct cli *cli, const json_t *answer, const ch
         strbuf_printf(&names, "%s%s", i ? ", " : "", json_get_text(client, "name"));
     }
     if (!names.length)
-        cli_say("this server is older than this command; use the `pantera` of the server's version");
+        cli_say("the server is older than this client; use the version of `pantera` that matches the server");
     else if (strcmp(json_get_text(answer, "format"), wanted) == 0)
         return json_array_get(clients, 0);
     else
-        cli_say("'%s' is a %s repository, and '%s' can't be set up for it; these can: %s", repository,
-                json_get_text(answer, "type"), name, names.text);
+        cli_say("'%s' is a %s repository, and '%s' cannot be set up for it; supported clients: %s",
+                repository, json_get_text(answer, "type"), name, names.text);
     return NULL;
 }
 

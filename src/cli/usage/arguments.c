@@ -41,13 +41,13 @@ static bool option_store(struct cli *cli, const struct option_row *option, char 
     struct option_row following;
 
     if (equals && !option->value) {
-        cli_say("--%s takes no value", option->name);
+        cli_say("--%s does not take a value", option->name);
         return false;
     }
     if (option->value && !equals) {
         value = argv[++*at];
         if (!value || option_recognize(cli, value, &following)) {
-            cli_say("--%s takes a value", option->name);
+            cli_say("--%s requires a value", option->name);
             return false;
         }
     }
@@ -148,15 +148,15 @@ static void command_refuse(struct cli *cli, const char *noun, const char *verb)
         else
             cli_say("unknown command '%s'; `pantera help` lists the commands", noun);
     } else if (verb && verb_advice(noun, verb)) {
-        cli_say("there is no '%s %s'. %s", noun, verb, verb_advice(noun, verb));
+        cli_say("'%s %s' is not a command. %s", noun, verb, verb_advice(noun, verb));
     } else if (verb) {
         meant = command_word_suggest(noun, verb);
         if (meant)
             cli_say("unknown command '%s %s'; did you mean '%s %s'?", noun, verb, noun, meant);
         else
-            cli_say("unknown command '%s %s'; %s has: %s", noun, verb, noun, verbs);
+            cli_say("unknown command '%s %s'; the %s commands are: %s", noun, verb, noun, verbs);
     } else {
-        cli_say("%s needs one of: %s", noun, verbs);
+        cli_say("%s requires a subcommand: %s", noun, verbs);
     }
 }
 
@@ -192,7 +192,7 @@ const struct cli_command *arguments_take_command(struct cli *cli, struct argumen
         return command;
     }
     if (arguments->unknown) /* its value may have been taken for the noun */
-        cli_say("no such option: %s", arguments->unknown);
+        cli_say("unknown option: %s", arguments->unknown);
     else
         command_refuse(cli, noun, verb);
     return NULL;
@@ -227,7 +227,7 @@ static bool option_check(struct cli *cli, const struct cli_command *command, con
         return false;
     }
     if (!(option.rules & OPTION_LIST) && strcmp(cli_option(cli, given->name), given->value) != 0) {
-        cli_say("warning: %s was given twice, and only the last value counts",
+        cli_say("warning: %s was given twice, so only the last value is used",
                 label); /* wrappers rely on that */
         return true;
     }

@@ -86,8 +86,8 @@ static void command_explain(struct cli *cli, const struct cli_command *command)
     if (*command_aliases(&cli->arena, command))
         printf("Also available as: %s.\n", command_aliases(&cli->arena, command));
     options_print(cli, "options", command->options, command->noun);
-    printf("\nexample:\n  %s\n\n`pantera help %s` tells more, and `pantera help` has the options of all "
-           "commands.\n",
+    printf("\nexample:\n  %s\n\nRun `pantera help %s` for details, or `pantera help` for the options that "
+           "all commands accept.\n",
            command_line(cli, command, command->example), command->noun);
 }
 
