@@ -161,7 +161,7 @@ int memory_file(struct why *why)
     int fd = memfd_create("document", MFD_CLOEXEC);
 
     if (fd < 0)
-        fail(why, ERR_IO, "no memory for a document: %s", strerror(errno));
+        fail(why, ERR_IO, "not enough memory for a document: %s", strerror(errno));
     return fd;
 }
 
@@ -211,7 +211,7 @@ enum err store_read(struct job *j, struct blob_store *s, const char *key, int64_
     enum err e = ERR_IO;
 
     if (size > (int64_t)ret->limit)
-        return fail(why, ERR_TOO_BIG, "'%s' is too long", key);
+        return fail(why, ERR_TOO_BIG, "'%s' is too large", key);
     if (fd < 0)
         return e;
     t.from = s;
@@ -234,7 +234,7 @@ enum err store_get_json(struct job *j, struct blob_store *s, const char *key, in
     e = store_read(j, s, key, size, &text, why);
     if (!e) {
         *ret = json_loadb(text.data, text.length, 0, NULL);
-        e = *ret ? OK : fail(why, ERR_BAD_REQUEST, "'%s' is not JSON", key);
+        e = *ret ? OK : fail(why, ERR_BAD_REQUEST, "'%s' is not valid JSON", key);
     }
     buf_free(&text);
     return e;
@@ -248,7 +248,7 @@ int scratch_file(struct job *j, struct why *why)
     snprintf(path, sizeof path, "%s/job.XXXXXX", cluster_data_dir(j->worker.cluster));
     fd = mkostemp(path, O_CLOEXEC);
     if (fd < 0)
-        fail(why, err_from_errno(errno), "cannot make a file in the data folder: %s", strerror(errno));
+        fail(why, err_from_errno(errno), "cannot create a file in the data folder: %s", strerror(errno));
     else
         unlink(path);
     return fd;

@@ -99,9 +99,9 @@ enum err job_confirm(struct job *j, struct why *why)
     j->reported_ms = clock_mono_ms();
     if (e == ERR_CONFLICT || !cluster_is_leader(j->worker.cluster))
         j->lost = true;
-    return j->lost
-               ? fail(why, ERR_CANCELED, "job %lld was canceled, or runs on another node", (long long)j->id)
-               : e;
+    return j->lost ? fail(why, ERR_CANCELED, "job %lld was canceled, or is running on another node",
+                          (long long)j->id)
+                   : e;
 }
 
 enum err job_step(struct job *j, struct why *why)
@@ -109,8 +109,9 @@ enum err job_step(struct job *j, struct why *why)
     struct why ignored;
 
     if (!j->progress) /* The shipper has no row to report to. */
-        return cluster_is_leader(j->worker.cluster) ? OK
-                                                    : fail(why, ERR_CANCELED, "this node no longer leads");
+        return cluster_is_leader(j->worker.cluster)
+                   ? OK
+                   : fail(why, ERR_CANCELED, "this node is no longer the leader");
     if (!j->lost && cluster_is_leader(j->worker.cluster) &&
         clock_mono_ms() - j->reported_ms < REPORT_EVERY_MS)
         return OK;
@@ -174,7 +175,7 @@ void job_warn(struct job *j, const char *fmt, ...)
     if (json_array_size(warnings) < WARNINGS_KEPT)
         json_array_append_new(warnings, json_text_foreign(text, strlen(text)));
     else if (json_array_size(warnings) == WARNINGS_KEPT)
-        json_array_append_new(warnings, json_string("the log of the leader has more warnings"));
+        json_array_append_new(warnings, json_string("see the leader's log for more warnings"));
 }
 
 void job_lose(struct job *j, const char *fmt, ...)
@@ -215,7 +216,7 @@ const char *job_losses(struct job *j)
     json_array_foreach (names, i, name)
         strbuf_printf(&text, "%s %s", i ? "," : ":", json_string_value(name));
     if (job_lost(j) > (int64_t)json_array_size(names))
-        strbuf_printf(&text, "; the log of the leader names all of them");
+        strbuf_printf(&text, "; see the leader's log for the full list");
     return text.text;
 }
 
@@ -252,7 +253,7 @@ static void report_end(struct job *j, enum err e, const struct why *why)
     if (failure)
         log_error("jobs", "%s (job %lld) failed: %s", j->kind, (long long)j->id, failure);
     else
-        log_info("jobs", "%s (job %lld) is done", j->kind, (long long)j->id);
+        log_info("jobs", "%s (job %lld) finished", j->kind, (long long)j->id);
     (void)job_propose(j, "job.end", args, NULL, NULL); /* if it fails, the job runs again */
 }
 
@@ -264,12 +265,13 @@ static void job_perform(struct job *j, const struct kind *kind)
 
     if (e)
         return;
-    log_info("jobs", "%s (job %lld) begins", j->kind, (long long)j->id);
+    log_info("jobs", "%s (job %lld) started", j->kind, (long long)j->id);
     j->reported_ms = clock_mono_ms();
     e = load(j, &why) ? kind->run(j, &why) : ERR_INTERNAL;
     if (j->lost)
-        log_warn("jobs", "%s (job %lld) stops on this node: it was canceled, or another node leads", j->kind,
-                 (long long)j->id);
+        log_warn("jobs",
+                 "%s (job %lld) stopped on this node: it was canceled, or another node is now the leader",
+                 j->kind, (long long)j->id);
     else
         report_end(j, e, &why);
 }

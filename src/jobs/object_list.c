@@ -19,13 +19,13 @@ enum err object_list_map(int fd, struct object_list *ret, struct why *why)
     void *at;
 
     if (size < 0 || size % (off_t)sizeof *ret->records)
-        return fail(why, ERR_BAD_REQUEST, "a list of objects is damaged");
+        return fail(why, ERR_BAD_REQUEST, "an object list is damaged");
     ret->count = (size_t)size / sizeof *ret->records;
     if (size == 0)
         return OK;
     at = mmap(NULL, (size_t)size, PROT_READ, MAP_SHARED, fd, 0);
     if (at == MAP_FAILED)
-        return fail(why, ERR_UNAVAILABLE, "cannot map a list of objects: %s", strerror(errno));
+        return fail(why, ERR_UNAVAILABLE, "cannot map an object list into memory: %s", strerror(errno));
     ret->records = at;
     return OK;
 }
@@ -52,7 +52,7 @@ static enum err flush_records(struct making *m, struct why *why)
     m->pending_count = 0;
     if (write(m->fd, m->pending, size) == (ssize_t)size)
         return OK;
-    return fail(why, ERR_NO_SPACE, "no room in the data folder for the list of objects");
+    return fail(why, ERR_NO_SPACE, "not enough space in the data folder for the object list");
 }
 
 static enum err store_index(struct making *m, const char *name, uint32_t *ret, struct why *why)
@@ -63,7 +63,8 @@ static enum err store_index(struct making *m, const char *name, uint32_t *ret, s
         if (strcmp(stores->names[*ret], name) == 0)
             return OK;
     if (stores->count == LIST_STORES)
-        return fail(why, ERR_NOT_IMPLEMENTED, "objects in more than %d storages", LIST_STORES);
+        return fail(why, ERR_NOT_IMPLEMENTED, "objects are spread over more than %d storage locations",
+                    LIST_STORES);
     stores->names[stores->count++] = arena_strdup(&m->job->arena, name);
     return OK;
 }
@@ -76,7 +77,7 @@ static enum err add_object(const struct object_row *row, void *arg, struct why *
 
     *r = (struct object_record){ .size = row->size };
     if (!id || strlen(id + 1) != 32 || !hex_decode(id + 1, 32, r->id))
-        return fail(why, ERR_INTERNAL, "'%s' is not the key of an object", row->key);
+        return fail(why, ERR_INTERNAL, "'%s' is not a valid object key", row->key);
     memcpy(r->sha256, row->sha256, sizeof r->sha256);
     job_add(m->job, "objects", 1);
     job_add(m->job, "bytes", row->size);

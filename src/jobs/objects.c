@@ -75,7 +75,8 @@ static void lose(struct copying *c, const struct object_record *r, const struct 
 
     place_key(&(struct place){ NULL, NULL }, r->id, key);
     if (object_is_only_cached(c->metadata, key)) {
-        log_info("jobs", "%s: object %s is left to the proxy's upstream: %s", c->job->kind, key, why->text);
+        log_info("jobs", "%s: skipping object %s, which the proxy can fetch again from its upstream: %s",
+                 c->job->kind, key, why->text);
         job_add(c->job, "left_to_upstream", 1);
         return;
     }
@@ -107,7 +108,7 @@ static enum err on_ended(struct transfers *all, const struct transfer *t, enum e
         job_add(c->job, "to_copy", 1);
     } else {
         if (*state_of(c, r) == DAMAGED) {
-            log_warn("jobs", "%s: the damaged copy %s was replaced", c->job->kind, t->to_key);
+            log_warn("jobs", "%s: replaced the damaged copy %s", c->job->kind, t->to_key);
             job_add(c->job, "replaced", 1);
         }
         job_add(c->job, "copied", 1);

@@ -39,8 +39,8 @@ static enum err source_open(struct relocation *r, const char *name, struct blob_
     while (i < r->source_count && strcmp(r->sources[i].name, name) != 0)
         i++;
     if (i == SOURCES)
-        return fail(why, ERR_CONFLICT, "the files of '%.100s' are in more than %d storages", r->row.name,
-                    SOURCES);
+        return fail(why, ERR_CONFLICT, "the files of '%.100s' are in more than %d storage locations",
+                    r->row.name, SOURCES);
     if (i == r->source_count) {
         enum err e = registry_store_open(&r->job->worker, name, &r->sources[i].store, why);
         if (e)

@@ -25,7 +25,7 @@ enum err repair_open(struct repair *r, struct job *j, const char *backups, struc
     e = e ? e : catalog_load(j, r->backups, &r->catalog, why);
     r->lists = arena_alloc(&j->arena, (r->catalog.count + 1) * sizeof *r->lists);
     if (!e && !r->catalog.count)
-        return fail(why, ERR_NOT_FOUND, "there is no backup in storage '%.60s'", backups);
+        return fail(why, ERR_NOT_FOUND, "no backups found in storage '%.60s'", backups);
     return e;
 }
 
@@ -150,7 +150,7 @@ static const char *from_upstream(struct repair *r, const char *store, const stru
                                   users[i].path, "key", key),
                         NULL, &why))
             return NULL;
-    return "the upstream, at the next request";
+    return "the upstream, on the next request";
 }
 
 enum err repair_object(struct repair *r, struct blob_store *to, const char *store,

@@ -19,12 +19,11 @@ static enum err findings_report(struct job *j, const json_t *result, struct why 
     json_array_foreach (json_object_get(result, "wrong"), i, node) {
         int id = (int)json_integer_value(node);
         if (id == cluster_node_id(j->worker.cluster))
-            return fail(
-                why, ERR_CONFLICT,
-                "the replica of node %d is damaged. If another member has a sound one, the node fetches it; "
-                "otherwise restore a backup (docs/operate/recovery.md)",
-                id);
-        job_lose(j, "the replica of node %d (the node fetches a new copy by itself)", id);
+            return fail(why, ERR_CONFLICT,
+                        "the replica on node %d is damaged. If another member has an intact copy, the node "
+                        "will fetch it; otherwise restore a backup (docs/operate/recovery.md)",
+                        id);
+        job_lose(j, "the replica on node %d (the node will fetch a new copy automatically)", id);
     }
     return OK;
 }

@@ -61,7 +61,7 @@ static void source_ended(struct transfer *t)
     digester_final(t->digester, &digests);
     memcpy(t->sha256, digests.sha256, sizeof t->sha256);
     if (t->expected && memcmp(t->sha256, t->expected, sizeof t->sha256) != 0)
-        end(t, fail(&why, ERR_DIGEST_MISMATCH, "the bytes of '%s' do not match their digest", t->from_key),
+        end(t, fail(&why, ERR_DIGEST_MISMATCH, "the contents of '%s' do not match the digest", t->from_key),
             &why);
     else if (t->to)
         blob_put_finish(&t->put, on_finished, t);
@@ -143,7 +143,7 @@ static void on_piece(struct task *task)
     else
         end(t,
             fail(&why, n ? ERR_IO : ERR_NOT_FOUND, "cannot read '%s' at byte %lld: %s", t->from_key,
-                 (long long)t->done, n ? strerror(errno) : "it ends there"),
+                 (long long)t->done, n ? strerror(errno) : "unexpected end of file"),
             &why);
 }
 

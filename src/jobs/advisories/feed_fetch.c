@@ -91,7 +91,7 @@ static enum err feed_wait(struct feed_transfer *t)
         job_pause(t->job, LOOK_MS);
         e = job_step(t->job, t->why);
         if (e == OK && clock_mono_ms() > end_ms)
-            e = fail(t->why, ERR_UPSTREAM_TIMEOUT, "the download takes more than an hour");
+            e = fail(t->why, ERR_UPSTREAM_TIMEOUT, "the download took more than an hour");
     }
     if (!t->is_done)
         upstream_cancel(&t->request);

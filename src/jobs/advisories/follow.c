@@ -144,7 +144,7 @@ static enum err archive_store(struct follower *f, int archive_fd, struct why *wh
         e = unpacked_store(f, file, why);
     fclose(file);
     if (e == OK && !f->records && !f->skipped)
-        return fail(why, ERR_UPSTREAM, "the archive has no OSV records");
+        return fail(why, ERR_UPSTREAM, "the archive contains no OSV records");
     return e;
 }
 
@@ -237,7 +237,7 @@ static enum err changes_follow(struct follower *f, const json_t *files, struct w
     if (e == OK)
         e = batch_store(f, why);
     if (e == OK && missing)
-        return fail(why, ERR_UPSTREAM, "modified_id.csv names %.150s, which the source does not have",
+        return fail(why, ERR_UPSTREAM, "modified_id.csv lists %.150s, which is missing from the source",
                     missing);
     return e;
 }

@@ -82,11 +82,11 @@ static enum err manifest_usable(const struct backup_entry *b, struct why *why)
 {
     if (b->archived)
         return fail_because(why, ERR_STORE_DOWN, CAUSE_ARCHIVED,
-                            "backup %s is archived (InvalidObjectState): "
-                            "retrieve its objects from the archive, or name another backup",
+                            "backup %s is archived (InvalidObjectState); retrieve its objects from the "
+                            "archive, or choose another backup",
                             b->name);
     if (b->foreign_format)
-        return fail(why, ERR_NOT_IMPLEMENTED, "backup %s has a format that this version does not know",
+        return fail(why, ERR_NOT_IMPLEMENTED, "backup %s has a format that this version does not support",
                     b->name);
     if (json_integer_value(json_object_get(b->manifest, "format")) != BACKUP_FORMAT)
         return fail(why, ERR_DIGEST_MISMATCH, "the manifest of backup %s is damaged", b->name);
@@ -101,8 +101,8 @@ enum err catalog_choose(const struct catalog *c, const char *name, struct backup
         *ret = &c->entries[i];
         return manifest_usable(*ret, why);
     }
-    return name ? fail(why, ERR_NOT_FOUND, "there is no backup '%.60s' in this storage", name)
-                : fail(why, ERR_NOT_FOUND, "there is no backup in this storage");
+    return name ? fail(why, ERR_NOT_FOUND, "backup '%.60s' not found in this storage location", name)
+                : fail(why, ERR_NOT_FOUND, "no backups found in this storage location");
 }
 
 bool is_this_cluster(const struct job *j, const char *cluster)

@@ -77,7 +77,7 @@ enum err equal_copies_find(const struct equal_copies *copies, const struct objec
     while (copy->wanted != record)
         copy++;
     if (!copy->cluster)
-        return fail(why, ERR_NOT_FOUND, "no backup or storage has a whole copy");
+        return fail(why, ERR_NOT_FOUND, "no backup or storage location has an intact copy");
     t->from = copies->store;
     place_key(&(struct place){ copies->store, copy->cluster }, copy->id, t->from_key);
     return OK;

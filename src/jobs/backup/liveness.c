@@ -94,12 +94,11 @@ static enum err look_again(const struct storage_map *m, struct watched *p, struc
     if (is_last)
         p->until_ms = 0;
     if (e == OK && has_changed)
-        return fail(
-            why, ERR_CONFLICT,
-            "the first cluster, or a copy of it, still writes to storage '%.40s'. Nothing was changed. "
-            "Stop it and any replication first. To rehearse, give this cluster a storage of its own "
-            "and leave out --keep-storages",
-            p->place->name);
+        return fail(why, ERR_CONFLICT,
+                    "the original cluster, or a copy of it, still writes to storage '%.40s'. Nothing was "
+                    "changed. Stop it and any replication first. To rehearse a restore, give this cluster "
+                    "its own storage and omit --keep-storages",
+                    p->place->name);
     return e;
 }
 
@@ -119,9 +118,8 @@ enum err first_cluster_watch(const struct storage_map *m, struct why *why)
         watch_add(&w, m->of_backup, claim_ids(m->job, m->metadata, m->backup->cluster, CLAIM_BACKUPS));
     }
     if (m->is_in_place && !storage_claims_available(m->metadata))
-        job_warn(m->job,
-                 "a cluster older than 0.5.0 cannot be seen while it is idle. Allow deletions only if "
-                 "the first cluster is gone for good, because it would lose files");
+        job_warn(m->job, "an idle cluster older than 0.5.0 cannot be detected. Allow deletions only if the "
+                         "original cluster is permanently gone, because it would otherwise lose files");
     for (unsigned i = 0; e == OK && i < w.count; i++) {
         e = look_first(m, &w.places[i], why);
         goes_on |= w.places[i].until_ms != 0;

@@ -56,7 +56,7 @@ enum err object_sources_find(struct object_sources *sources, const struct object
             return OK;
         }
     }
-    return fail(why, ERR_NOT_FOUND, "no backup or storage has a whole copy");
+    return fail(why, ERR_NOT_FOUND, "no backup or storage location has an intact copy");
 }
 
 void object_sources_release(struct object_sources *sources)

@@ -40,7 +40,7 @@ enum err backup_delete(struct job *j, struct blob_store *s, const char *name, st
     }
     if (e)
         return e;
-    log_info("jobs", "backup %s is deleted: there are enough newer ones", name);
+    log_info("jobs", "deleted backup %s because there are enough newer ones", name);
     job_add(j, "pruned", 1);
     return OK;
 }
@@ -49,7 +49,7 @@ enum err pruning_end(struct job *j, enum err e, const struct why *why)
 {
     if (e == OK || e == ERR_CANCELED)
         return e;
-    job_warn(j, "old backups could not be deleted, so the next backup tries again: %s", why_text(why, e));
+    job_warn(j, "cannot delete old backups; the next backup will retry: %s", why_text(why, e));
     return OK;
 }
 
@@ -121,7 +121,7 @@ static enum err delete_old(struct prune *p, struct why *why)
     for (size_t i = p->old_count; i-- && !e;)
         e = backup_delete(p->job, p->store, p->old[i], why);
     if (p->archived) {
-        job_warn(p->job, "no copies of artifacts are pruned, because the archived backup %s may need them",
+        job_warn(p->job, "artifact copies were not pruned, because the archived backup %s may need them",
                  p->archived);
         return e;
     }

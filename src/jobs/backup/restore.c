@@ -73,7 +73,7 @@ static enum err read_keys(struct restore *r, struct why *why)
     keys_chain(r);
     return r->key_count
                ? OK
-               : fail(why, ERR_BAD_REQUEST, "secret_key: expected the content of the file cluster.key");
+               : fail(why, ERR_BAD_REQUEST, "secret_key: expected the contents of the cluster.key file");
 }
 
 /* The oldest keys stay at the end. */
@@ -107,8 +107,8 @@ static enum err choose(struct restore *r, struct why *why)
     json_object_set_new(r->job->progress, "backup", json_string(r->backup->name));
     if (!r->without_secrets && !backup_key_is_in(r->backup, r->keys))
         return fail(why, ERR_FORBIDDEN,
-                    "the backup was sealed with key %.8s, not with %.8s: use the file "
-                    "cluster.key of the cluster that was backed up, as saved after its last rotation",
+                    "the backup was encrypted with key %.8s, not %.8s; use the cluster.key file of the "
+                    "cluster that was backed up, as saved after its last key rotation",
                     json_get_text(r->backup->manifest, "key"), r->keys[0].id);
     return OK;
 }
@@ -121,8 +121,8 @@ static enum err copying_check(struct restore *r, struct why *why)
 
     if (r->backup->metadata_only && !r->backup->is_base)
         return fail(why, ERR_CONFLICT,
-                    "backup %s has no artifacts. Name a backup that has them, or use the storages of the "
-                    "first cluster, which must not run any more: --keep-storages (keep_storages)",
+                    "backup %s has no artifacts. Choose a backup that has them, or stop the original cluster "
+                    "and reuse its storage locations with --keep-storages (keep_storages)",
                     r->backup->name);
     enum err e = registry_store_open(&r->job->worker, "default", &target, why);
     e = e ? e : line_newest(r->job, target, &newest, why);
@@ -133,11 +133,10 @@ static enum err copying_check(struct restore *r, struct why *why)
     if (e == OK || lines_have_cluster(&r->rewind.lines, newest.cluster) ||
         strcmp(newest.cluster, r->backup->cluster) == 0)
         return e;
-    return fail(
-        why, e,
-        "storage 'default' of this cluster has the log of cluster %s, perhaps from an earlier attempt "
-        "or rehearsal. Start a new cluster on an empty bucket, prefix or folder",
-        newest.cluster);
+    return fail(why, e,
+                "this cluster's storage 'default' contains the log of cluster %s, perhaps from an earlier "
+                "attempt or rehearsal. Start a new cluster with an empty bucket, prefix or folder",
+                newest.cluster);
 }
 
 /* A cluster that takes over also continues the log, which may have passed through several clusters. */
@@ -214,7 +213,7 @@ static enum err first_stores_open(struct restore *r, struct why *why)
         if (e == OK)
             object_sources_add(&r->sources, (struct place){ s->source->store, NULL });
         else if ((s->source->is_inherited || e == ERR_NOT_FOUND) && has_backup_with_artifacts(r))
-            job_warn(r->job, "only the backups supply the files of %s", why->text);
+            job_warn(r->job, "using only the backups to restore the files of %s", why->text);
         else
             return e;
     }

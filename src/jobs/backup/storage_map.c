@@ -31,8 +31,8 @@ enum err storage_place_fail(const struct storage_place *p, enum err e, struct wh
     if (!p->is_inherited)
         return fail(why, e, "storage '%.60s': %s", p->name, why_text(&cause, e));
     return fail(why, e,
-                "storage '%.40s' as the backup defines it: %.100s. Give this cluster its present address and "
-                "key with `pantera storage put`",
+                "storage '%.40s' as defined in the backup: %.100s. Set its current address and key on this "
+                "cluster with `pantera storage put`",
                 p->name, why_text(&cause, e));
 }
 
@@ -50,7 +50,8 @@ enum err storage_place_open(const struct storage_map *m, struct storage_place *p
     if (p->store)
         return OK;
     if (p->is_sealed)
-        return storage_place_fail(p, fail(why, ERR_FORBIDDEN, "its credentials need another key"), why);
+        return storage_place_fail(
+            p, fail(why, ERR_FORBIDDEN, "its credentials are encrypted with a different key"), why);
     enum err e = blob_store_open(&options, p->config, &store, why);
     if (e == OK)
         e = store_list(m->job, store, "blobs", &names, why);
@@ -144,7 +145,7 @@ enum err storage_source_open(const struct storage_map *m, const struct mapped_st
         return e;
     e = has_object_of(m, s->source, s, &has_object, why);
     if (e == OK && !has_object)
-        e = fail(why, ERR_NOT_FOUND, "it has none of the artifacts");
+        e = fail(why, ERR_NOT_FOUND, "it contains none of the artifacts");
     return storage_place_fail(s->source, e, why);
 }
 
@@ -212,10 +213,11 @@ static enum err inherited_review(struct storage_map *m, struct why *why)
         if (!s->is_used || !s->destination->is_inherited)
             continue;
         if (moved && s->object_store >= 0)
-            return fail(why, ERR_CONFLICT,
-                        "storage '%.40s' is at a new address, so the backup's address of storage '%.40s' is "
-                        "not used either: say with `pantera storage put` where that storage or its copy is",
-                        moved->inherited.name, s->inherited.name);
+            return fail(
+                why, ERR_CONFLICT,
+                "storage '%.40s' has a new address, so the backup's address for storage '%.40s' is not used "
+                "either; set the address of that storage or its copy with `pantera storage put`",
+                moved->inherited.name, s->inherited.name);
         if (moved)
             s->destination = m->own_default;
     }
@@ -234,7 +236,7 @@ static enum err defined_load(struct storage_map *m, struct why *why)
     m->own_default = defined_by_name(m, "default");
     m->of_backup = defined_by_name(m, json_get_text(j->args, "storage"));
     if (!m->of_backup)
-        return fail(why, ERR_CONFLICT, "the storage of the backup was deleted");
+        return fail(why, ERR_CONFLICT, "the backup's storage location was deleted");
     if (!m->own_default && m->keeps_storages)
         m->own_default = m->of_backup;
     return m->own_default ? OK : fail(why, ERR_CONFLICT, "this cluster has no storage 'default'");
@@ -270,12 +272,12 @@ enum err storage_map_make(struct storage_map *m, struct why *why)
             e = job_step(m->job, why);
     }
     if (e == OK && with_objects < m->object_stores->count)
-        e = fail(why, ERR_NOT_FOUND, "the backup has objects in a storage that it does not define");
+        e = fail(why, ERR_NOT_FOUND, "the backup has objects in a storage location that it does not define");
     if (e == OK && m->keeps_storages)
         e = inherited_review(m, why);
     for (unsigned i = 0; e == OK && i < m->count; i++)
         if (m->storages[i].destination->is_inherited)
-            job_warn(m->job, "storage '%s' keeps the first cluster's address and key", names[i]);
+            job_warn(m->job, "storage '%s' keeps the original cluster's address and key", names[i]);
     return e;
 }
 

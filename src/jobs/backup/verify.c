@@ -110,7 +110,8 @@ static enum err from_cluster(struct copying *c, const struct object_record *r, s
     }
     arena_release(&a);
     return t->from ? OK
-                   : fail(why, ERR_NOT_FOUND, "its copy is missing or damaged, and this cluster has none");
+                   : fail(why, ERR_NOT_FOUND,
+                          "the backup's copy is missing or damaged, and this cluster does not have one");
 }
 
 static enum err read_files(struct verification *v, struct why *why)
@@ -149,7 +150,7 @@ static enum err note_result(struct verification *v, const char *name, struct why
     enum err e = catalog_load(v->job, v->store, &now, why);
 
     if (!e && catalog_choose(&now, name, &b, why))
-        e = fail(why, ERR_CONFLICT, "backup %s was pruned while it was verified", name);
+        e = fail(why, ERR_CONFLICT, "backup %s was pruned during verification", name);
     e = e ? e : backup_mark(v->job, v->store, b, job_lost(v->job) > v->lost_before, why);
     e = e ? e : backups_mark_lost(&v->copying, &now, why);
     catalog_release(&now);
@@ -192,8 +193,8 @@ static enum err verify_continuous(struct job *j, struct blob_store *s, const str
 
     if (e == OK && !backup_key_is_in(base, cluster_seal_key(j->worker.cluster)))
         return fail(why, ERR_FORBIDDEN,
-                    "this cluster lacks the key of the log: name a backup, or read the log with `pantera "
-                    "backup restore %.50s --dry-run --key-file FILE`",
+                    "this cluster does not have the key for the log; specify a backup, or read the log with "
+                    "`pantera backup restore %.50s --dry-run --key-file FILE`",
                     storage);
     e = e ? e : log_verify(j, s, c, &log_is_bad, why);
     if (e == OK && (base_is_bad || log_is_bad) && is_this_cluster(j, base->cluster) && ships_to(j, storage))

@@ -108,7 +108,7 @@ static enum err collect(struct job *job, const struct parts_order *order, struct
 
     r.rules = retention_without_rules(reader, &job->arena, order->repo.name);
     if (!r.rules || r.rules->repo_id != order->repo.id)
-        return fail(why, ERR_NOT_FOUND, "the repository does not exist any more");
+        return fail(why, ERR_NOT_FOUND, "the repository no longer exists");
     enum err e = read_only_check(reader, order->repo.id, why);
     if (e != OK)
         return e;
@@ -122,7 +122,8 @@ static enum err collect(struct job *job, const struct parts_order *order, struct
         run_packages_each(&r, false, package_collect);
     judge_release(&r.judge);
     if (r.stopped)
-        return fail(why, ERR_UNAVAILABLE, "the node is stopping, or the repository has become read-only");
+        return fail(why, ERR_UNAVAILABLE,
+                    "the node is shutting down, or the repository has become read-only");
     return r.failed ? fail(why, ERR_UNAVAILABLE, "%s", r.why.text) : OK;
 }
 

@@ -132,7 +132,7 @@ static enum err user_add(struct judge *j, const struct source *s, const char *pa
             json_object_set_new(j->links->users, json_string_value(key), users = json_array());
         json_t *doubt = strcmp(json_string_value(key), ANY_KEY) != 0
                             ? NULL
-                            : json_sprintf("'%s' of repository '%s' can't be read; replace or delete it: %s",
+                            : json_sprintf("cannot read '%s' in repository '%s'; replace or delete it: %s",
                                            path, s->name, json_get_text(links, "problem"));
         json_array_append_new(users, json_pack("[I, s, o*]", (json_int_t)s->id, path, doubt));
     }

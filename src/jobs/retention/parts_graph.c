@@ -163,7 +163,7 @@ static enum err unreadable(const struct part_node *node, enum err e, struct why 
 {
     struct why cause = *why;
 
-    return fail(why, e, "'%.200s' can't be read: %.200s", node->part.path, why_text(&cause, e));
+    return fail(why, e, "cannot read '%.200s': %.200s", node->part.path, why_text(&cause, e));
 }
 
 /* A mark protects nothing, so one that cannot be read must not keep the other parts. */

@@ -156,7 +156,7 @@ static void package_add(struct preview *p, struct judge *judge, const char *pack
     (void)verdicts_of(judge, &a, package, &all, &why); /* the verdicts show a doubt as their reason */
     if (parts_plan_make(&plan, judge, &a, package, &all, &why) != OK)
         json_array_append_new(p->page.warnings,
-                              json_sprintf("all parts of '%s' stay: %s", package, why.text));
+                              json_sprintf("all parts of '%s' are kept: %s", package, why.text));
     for (unsigned i = 0; i < all.count; i++) {
         const struct verdict *v = &all.list[i];
         if (v->goes)
@@ -193,8 +193,8 @@ static void page_fill(struct preview *p)
     if (parts_wait_for_upgrade(&judge))
         json_array_append_new(
             p->page.warnings,
-            json_sprintf("manifests and layers stay until the cluster version is %s. Until then, "
-                         "an older leader deletes them by its own rules",
+            json_sprintf("manifests and layers are kept until the cluster version is %s. Until then, a "
+                         "leader on an older release deletes them by its own rules",
                          release_for_schema(V0_5)));
     while (done < count && p->going.count < PAGE_GOING && p->kept.count < PAGE_KEPT &&
            !atomic_load(&p->abandoned))
@@ -268,6 +268,6 @@ void retention_preview(struct http_request *req, const char *repo, const json_t 
         pthread_detach(thread);
         return;
     }
-    p->err = fail(&p->why, ERR_UNAVAILABLE, "too many previews of retention are running; try again");
+    p->err = fail(&p->why, ERR_UNAVAILABLE, "too many retention previews are running; try again");
     loop_post(&p->job.host->loop, &p->back);
 }

@@ -41,7 +41,7 @@ void run_fail(struct run *r, const char *what, enum err e, const struct why *why
 {
     if (e == ERR_CANCELED)
         return;
-    log_warn("jobs", "retention can't delete '%s' of repository '%s': %s", what, r->rules->repo,
+    log_warn("jobs", "retention cannot delete '%s' in repository '%s': %s", what, r->rules->repo,
              why_text(why, e));
     fail(&r->why, e, "%s", why_text(why, e));
     r->failed++;
@@ -168,14 +168,14 @@ static enum err repository_run(struct run *r, struct why *why)
 
     r->stopped = r->waiting = false;
     if (read_only_check(reader, r->rules->repo_id, &refusal)) {
-        log_info("jobs", "retention leaves repository '%s' as it is: %s", r->rules->repo, refusal.text);
+        log_info("jobs", "retention skipped repository '%s': %s", r->rules->repo, refusal.text);
         return OK;
     }
     if (r->rules->text && json_is_true(json_object_get(r->job->args, "scheduled")) &&
         clock_wall_ms() < retention_waits_until(reader, r->rules->repo_id)) {
         log_info("jobs",
-                 "retention leaves repository '%s' as it is: its rules are less than a day old, "
-                 "or an upgrade has just changed their effect",
+                 "retention skipped repository '%s': its rules are less than a day old, or an upgrade has "
+                 "just changed their effect",
                  r->rules->repo);
         return OK;
     }
@@ -238,8 +238,8 @@ enum err job_retention(struct job *j, struct why *why)
     }
     json_object_del(j->progress, "repository");
     if (e == OK && r.failed)
-        return fail(why, ERR_UNAVAILABLE, "%u versions could not be deleted, the last one because: %.300s",
-                    r.failed, r.why.text);
+        return fail(why, ERR_UNAVAILABLE, "%u versions could not be deleted; last error: %.300s", r.failed,
+                    r.why.text);
     if (e == OK && r.unfinished)
         return fail(
             why, ERR_CONFLICT,

@@ -81,7 +81,7 @@ enum err judge_read(struct judge *j, const char *path, const struct artifact_row
         return ERR_CANCELED;
     enum err e = judge_open(j, row->store, &cause);
     e = e ? e : store_read(j->job, j->store, row->key, row->size, ret, &cause);
-    return e ? fail(why, e, "'%.200s' can't be read: %.200s", path, why_text(&cause, e)) : OK;
+    return e ? fail(why, e, "cannot read '%.200s': %.200s", path, why_text(&cause, e)) : OK;
 }
 
 static bool file_get(const struct judge *j, struct arena *a, const char *path, struct artifact_row *ret)
@@ -166,7 +166,7 @@ static enum err releases_load(struct judge *j, struct arena *a, const char *pack
         e = budget_end(package_read_releases(j->model, a, package, text.data, text.length, ret, &cause), "it",
                        &cause);
         if (e != OK)
-            fail(why, e, "'%.200s' can't be read: %.200s", path, why_text(&cause, e));
+            fail(why, e, "cannot read '%.200s': %.200s", path, why_text(&cause, e));
     }
     buf_free(&text);
     return e;
@@ -439,7 +439,7 @@ static void spare(struct trial *t, struct verdict *v, const char *reason)
 
 static void spare_in_doubt(struct trial *t, struct verdict *v)
 {
-    spare(t, v, "a file that tells whether it is in use can't be read; see the job's message");
+    spare(t, v, "cannot read a file that shows whether it is in use; see the job's message");
 }
 
 static void rules_apply(struct trial *t, struct verdict *v)
@@ -510,7 +510,7 @@ static void spare_companion(struct trial *t, struct verdict *v)
     if (!v->belongs_to || !file_get(t->judge, t->arena, v->belongs_to, &whole))
         return;
     const char *reason =
-        arena_printf(t->arena, "it belongs to %s, and goes with it",
+        arena_printf(t->arena, "it belongs to %s, and is deleted with it",
                      *t->judge->rules->folder ? image_path_to_name(t->arena, v->belongs_to) : v->belongs_to);
     if (*t->judge->rules->folder) {
         v->goes = false;

@@ -132,16 +132,14 @@ enum err line_refuse_foreign(struct job *j, const char *storage, const struct li
     if (!newest->number || is_this_cluster(j, newest->cluster))
         return OK;
     if (takeover_get(j->worker.reader).is_copy)
-        return fail(
-            why, ERR_CONFLICT,
-            "this cluster is a copy, so it leaves the log of cluster %s alone. If that cluster is gone, "
-            "run `pantera backup take-over`",
-            newest->cluster);
+        return fail(why, ERR_CONFLICT,
+                    "this cluster is a copy, so it does not write to the log of cluster %s. If that cluster "
+                    "no longer exists, run `pantera backup take-over`",
+                    newest->cluster);
     if (is_related(j, storage, newest->cluster))
         return OK;
-    return fail(
-        why, ERR_CONFLICT,
-        "the storage has the log of cluster %s, which this one leaves alone. If that cluster is gone, run "
-        "`pantera backup restore %.50s --keep-storages` with its key; otherwise use another storage",
-        newest->cluster, storage);
+    return fail(why, ERR_CONFLICT,
+                "this storage location contains the log of cluster %s. If that cluster no longer exists, run "
+                "`pantera backup restore %.50s --keep-storages` with its key; otherwise use another location",
+                newest->cluster, storage);
 }

@@ -64,7 +64,7 @@ static enum err sync_flag_review(const struct walk *w, struct log_end *end, stru
     if (json_flag_at(w->base->manifest, "sync_flag"))
         e = sync_flag_get(w->job, w->store, w->base->cluster, &is_synced, why);
     if (e == OK && !is_synced)
-        end->reason = "the log failed while the cluster ran on";
+        end->reason = "the log failed while the cluster kept running";
     return e;
 }
 

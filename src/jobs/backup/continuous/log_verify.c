@@ -52,7 +52,7 @@ enum err log_verify(struct job *j, struct blob_store *s, const struct catalog *c
         job_add(j, "entries", (int64_t)w.entries);
         *ret_needs_base = e != OK;
         if (err_is_loss(e) || e == ERR_FORBIDDEN)
-            job_lose(j, "the log from %s until the next base (%s)",
+            job_lose(j, "the log from %s until the next base backup (%s)",
                      clock_rfc3339(batch_id_time(w.at.batch_id), time), why->text);
         else if (e)
             return e;

@@ -64,9 +64,9 @@ static enum err choose_by_time(struct rewind *r, struct why *why)
         return OK;
     if (!first)
         return fail(why, ERR_NOT_FOUND,
-                    "this storage has no continuous backup: name a backup instead of a time");
+                    "this storage location has no continuous backup; specify a backup instead of a time");
     return fail(
-        why, ERR_NOT_FOUND, "the continuous backup begins at %s: choose that time or a later one, not %s",
+        why, ERR_NOT_FOUND, "the continuous backup begins at %s; choose that time or a later one, not %s",
         clock_rfc3339_ms(batch_id_time(first->history.batch_id), time), json_get_text(r->job->args, "time"));
 }
 
@@ -156,8 +156,10 @@ static void other_clusters_warn(const struct rewind *r)
         if (b == r->backup || b->is_base || !is_usable(r, b) || has_later_backup(r, b))
             continue;
         if (b->is_of_copy || strcmp(b->cluster, r->backup->cluster) != 0)
-            job_warn(r->job, "this restore takes %s, and not the backup %s of %s: to get that one, name it",
-                     r->backup->name, b->name, b->is_of_copy ? "a copy" : "another cluster");
+            job_warn(
+                r->job,
+                "this restore uses %s, not the backup %s made by %s; to restore that one, specify its name",
+                r->backup->name, b->name, b->is_of_copy ? "a copy" : "another cluster");
     }
 }
 
@@ -188,7 +190,8 @@ static enum err choose_by_name(struct rewind *r, const char *name, struct why *w
     if (e == OK && r->until_ms != NEWEST &&
         (!r->backup->line || batch_id_time(r->backup->history.batch_id) > r->until_ms))
         return fail(why, ERR_BAD_REQUEST,
-                    "backup %s is no base from before that time: leave out its name or the time", name);
+                    "backup %s is not a base backup from before that time; omit either the name or the time",
+                    name);
     return e;
 }
 
@@ -221,7 +224,8 @@ static enum err next_line_check(const struct rewind *r, const struct walk *w, st
 
     for (const struct line *l = r->lines.all; l < r->lines.all + r->lines.count; l++)
         if (l->number > w->base->line && counts(r, l->cluster) && l->begun_ms <= w->until_ms)
-            return fail(why, ERR_NOT_FOUND, "the log goes on in '%s' after a gap, which needs a later base",
+            return fail(why, ERR_NOT_FOUND,
+                        "the log continues in '%s' after a gap, which requires a later base backup",
                         line_folder(l, folder));
     return OK;
 }
@@ -270,9 +274,10 @@ static enum err log_end_report(struct rewind *r, const struct walk *w, const cha
         return e;
     clock_rfc3339_ms(r->log_end_ms, time);
     if (end.has_moved && r->until_ms == NEWEST)
-        return fail(why, ERR_CONFLICT,
-                    "%s: restore from there. Nothing was changed; `--time %s` restores all before the move",
-                    end.reason, time);
+        return fail(
+            why, ERR_CONFLICT,
+            "%s: restore from there. Nothing was changed; `--time %s` restores everything before the move",
+            end.reason, time);
     job_lose(r->job, "all changes and revocations after %s, when %s", time, end.reason);
     return OK;
 }
@@ -291,8 +296,8 @@ static enum err wanted_replay(struct rewind *r, const char *path, bool *ret_is_n
     if (e && !is_fault_of_log(e))
         return fail(why, e, "%s", why_text(&cause, e));
     if (e && reached_ms != r->until_ms)
-        return fail(why, e, "%s. Nothing was changed; `--time %s` restores all before it", cause.text,
-                    clock_rfc3339_ms(reached_ms, time));
+        return fail(why, e, "%s. Nothing was changed; `--time %s` restores everything before that",
+                    cause.text, clock_rfc3339_ms(reached_ms, time));
     note_time(r->job, "reached", reached_ms);
     job_note(r->job, "entry", (int64_t)w.at.index);
     job_note(r->job, "entries", (int64_t)w.entries);
@@ -320,7 +325,7 @@ static void undone_report(struct job *j, const struct comparison *c)
         if (json_object_get(seen, json_string_value(text)))
             continue;
         json_object_set(seen, json_string_value(text), json_true());
-        log_info("jobs", "restore: after the restored time: %s", json_string_value(text));
+        log_info("jobs", "restore: change after the restore point: %s", json_string_value(text));
         if (json_array_size(named) < UNDONE_NAMED)
             json_array_append(named, text);
     }
@@ -399,7 +404,7 @@ static enum err later_log_report(const struct rewind *r, struct why *why)
         return e;
     }
     if (!json_string_at(r->job->args, "backup"))
-        return fail(why, e, "%s. Nothing was changed; to restore without the log, name the backup %s",
+        return fail(why, e, "%s. Nothing was changed; to restore without the log, specify the backup %s",
                     cause.text, r->backup->name);
     job_lose(r->job, "the latest revocations and blocks (%s)", cause.text);
     return OK;
@@ -429,7 +434,7 @@ enum err rewind_build(struct rewind *r, const char *path, struct why *why)
     r->key_id = json_get_text(r->backup->manifest, "key");
     if (err_is_loss(e) && r->backup->line && r->backup != base_after_line(r, 0)) {
         struct why cause = *why;
-        return fail(why, e, "%s: name an older base, from which the log is then replayed", cause.text);
+        return fail(why, e, "%s; specify an older base backup to replay the log from", cause.text);
     }
     if (e)
         return e;
@@ -439,7 +444,8 @@ enum err rewind_build(struct rewind *r, const char *path, struct why *why)
         e = wanted_replay(r, path, &is_newest, why);
     } else {
         note_time(r->job, "reached", batch_id_time(r->backup->history.batch_id));
-        job_lose(r->job, "the changes after %s, because only cluster.key opens the log", r->backup->name);
+        job_lose(r->job, "the changes after %s, because the log cannot be decrypted without cluster.key",
+                 r->backup->name);
     }
     if (e || is_newest || !newest)
         return e;

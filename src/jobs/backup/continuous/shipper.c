@@ -178,11 +178,10 @@ static enum err line_begin(struct shipper *s, struct why *why)
     struct meta_history head;
 
     if (!cluster_is_leader(cluster) || !cluster_current(cluster) || stopping)
-        return fail(why, ERR_NOT_LEADER, "this node no longer leads");
+        return fail(why, ERR_NOT_LEADER, "this node is no longer the leader");
     if (line_is_ours(s->job, &s->line))
-        log_warn(
-            "jobs",
-            "continuous backup: the stored log cannot be continued, so it has a gap until the next base");
+        log_warn("jobs", "continuous backup: cannot continue the stored log, so it will have a gap until the "
+                         "next base backup");
     if (s->line.number > s->highest_line)
         s->highest_line = s->line.number;
     enum err e = bases_read(s, why);
@@ -300,7 +299,7 @@ static enum err base_tend(struct shipper *s, struct why *why)
     if (!runs && (last.failed || base_is_due(s)) && clock_mono_ms() >= s->base_not_before_ms)
         e = base_order(s->job, s->storage, why);
     if (e == OK && last.failed)
-        e = fail(why, ERR_IO, "the last job `base` failed: `pantera job list` leads to the reason");
+        e = fail(why, ERR_IO, "the last `base` job failed; see `pantera job list` for details");
     return e;
 }
 
@@ -316,7 +315,7 @@ static enum err pieces_review(struct shipper *s, struct why *why)
         return e;
     s->listed_index = more ? at : 0;
     if (!more && at < s->shipped.index) {
-        log_warn("jobs", "continuous backup: pieces of the log are missing, so a new base is made");
+        log_warn("jobs", "continuous backup: parts of the log are missing; creating a new base backup");
         s->gap_index = s->shipped.index;
         s->base.index = 0;
     }
@@ -453,8 +452,8 @@ static void report(const struct shipper *s, enum err e, const struct why *why)
         now.earliest_ms = s->oldest_base_ms > begin_ms ? s->oldest_base_ms : begin_ms;
     if (e == ERR_NO_SPACE)
         fail(&now.problem, e,
-             "the storage is full, and deleted files stay for the backup's period. Shorten the period, or "
-             "give up the backup with `pantera settings set backup period=0`: %s",
+             "the storage is full, and deleted files are kept for the backup period. Shorten the period, or "
+             "turn off the backup with `pantera settings set backup period=0`: %s",
              why_text(why, e));
     else if (e)
         fail(&now.problem, e, "%s", why_text(why, e));
@@ -513,7 +512,8 @@ static void ship_while_leading(struct shipper *s, struct why *why)
                         (s->is_foreign ? FOREIGN_LOOK_EVERY_MS : ROUND_MS));
     }
     if (e == OK && s->has_line && (e = ship_last(s, why)) != OK)
-        log_warn("jobs", "continuous backup: the last entries are left to the next leader: %s", why->text);
+        log_warn("jobs", "continuous backup: leaving the last entries for the next leader to ship: %s",
+                 why->text);
     /* The backup was turned off or moved, and the stored log lacks the entry that says so. */
     if (e != OK && !stopping && cluster_is_leader(s->job->worker.cluster) && s->store && !s->is_foreign)
         (void)flag_change(s, FLAG_CLEARED, why);
@@ -555,7 +555,7 @@ bool shipping_tick(struct worker *w, bool runs)
     registry_gc_keep_since(is_on && can_ship ? GC_KEEP_ALL : GC_KEEP_NOTHING);
     if (is_on && !can_ship) {
         now.state = SHIPPING_FAILING;
-        fail(&now.problem, ERR_UNAVAILABLE, "nothing is shipped until the upgrade to 0.4.0 is finalized");
+        fail(&now.problem, ERR_UNAVAILABLE, "the log is not shipped until the upgrade to 0.4.0 is finalized");
         outbox_report(w->cluster, &now);
         return false;
     }
