@@ -168,7 +168,7 @@ void allow_upstreams_reload(const char *file)
         config_free(config);
     }
     if (e != OK) {
-        log_error("main", "SIGHUP: the allowed upstreams stay as they were: %s", why_text(&why, e));
+        log_error("main", "SIGHUP: the allowed upstreams were not changed: %s", why_text(&why, e));
         return;
     }
     arena_init(&a);

@@ -281,7 +281,7 @@ static void announce(struct program *p)
     if (isatty(STDOUT_FILENO) && !log_enabled(LOG_DEBUG))
         log_say("log           Showing warnings only. Redirect the output for full JSON logs.\n");
     if (p->config->upgrade_hold)
-        log_say("upgrades      wait for `pantera cluster upgrade finalize`\n");
+        log_say("upgrades      On hold until you run `pantera cluster upgrade finalize`.\n");
     log_say("panterad is ready\n");
     log_event(LOG_INFO, "main", "ready", "port", "i", p->ports[0], "api_port", "i", p->ports[1],
               "metrics_port", "i", p->ports[2], "start_ms", "l",
@@ -407,7 +407,7 @@ static void shutdown_begin(void *program)
 {
     struct program *p = program;
     process_notify("STOPPING=1\nSTATUS=finishing running requests");
-    log_info("main", "stopping: leadership, then connections");
+    log_info("main", "shutting down: transferring leadership, then closing connections");
     p->transfer = (struct proposal){ .op = "cluster.transfer",
                                      .args = json_pack("{s:i}", "id", 0),
                                      .home = &p->loop,
@@ -514,7 +514,7 @@ static void stop(struct program *p)
     cluster_retire(p->cluster, 3000);
     shipping_stop();
     if (!settled(p)) {
-        log_info("main", "stopped, without waiting for what still runs");
+        log_info("main", "stopped without waiting for unfinished work");
         log_flush(1000);
         _exit(0);
     }
@@ -677,12 +677,13 @@ static int run_server(const char *config_file, bool recover, bool replace_keys, 
         return 1;
     }
     if (recovers_running) {
-        fprintf(stderr,
-                "ordered: the running node starts over and goes on alone, unless it has found a leader\n");
+        fprintf(stderr, "recovery requested: the running node will restart and continue on its own, unless "
+                        "it has found a leader\n");
         return 0;
     }
     if (recover) {
-        fprintf(stderr, "prepared: start this node now, then the others with empty data folders\n");
+        fprintf(stderr,
+                "recovery prepared: start this node now, then start the others with empty data folders\n");
         return 0;
     }
     api_init();

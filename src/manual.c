@@ -88,7 +88,7 @@ static void pantera_print(void)
     fputs(".SH OPTIONS\nEvery command accepts these:\n", stdout);
     options_print(OPTIONS_COMMON, "");
     item("--", "End the options: later arguments may begin with a dash");
-    item("--version", "Alone: the same as the command version");
+    item("--version", "On its own: the same as the version command");
     fputs(".SH ENVIRONMENT\n", stdout);
     item("PANTERA_URL, PANTERA_USER_NAME, PANTERA_USER_PASS", "server, user and password");
     item("PANTERA_TOKEN", "an access token or API token, instead of a password");
@@ -96,11 +96,11 @@ static void pantera_print(void)
     item("~/.config/pantera/credentials.json", "the sessions of `pantera login`");
     fputs(".SH EXIT STATUS\n", stdout);
     item("0", "done");
-    item("1", "the server refused: no permission, a conflict, or invalid input");
-    item("2", "wrong usage");
+    item("1", "the server rejected the request: no permission, a conflict, or invalid input");
+    item("2", "invalid usage");
     item("3", "not signed in");
     item("4", "not found");
-    item("5", "no answer, or the server is unavailable: try again later");
+    item("5", "the server did not respond or is unavailable; try again later");
     fputs(".SH SEE ALSO\n.BR panterad (8)\n", stdout);
 }
 
@@ -117,25 +117,27 @@ static void panterad_print(void)
     item("-f FILE, --config-file FILE", "the configuration; default: ./pantera.yml, if it exists");
     item("--allow-client-registries",
          "allow the private registries that this machine's package clients use as upstreams");
-    item("--recover",
-         "the other members of the cluster are lost for good: prepare the next start of this node, "
-         "which continues alone, and exit; a running node starts over");
+    item("--recover", "after the other cluster members are permanently lost: prepare this node to continue "
+                      "on its own at its next start, and exit; a running node restarts");
     item("--replace-keys", "with --recover: replace the key that signs tokens");
-    item("--print-cluster-key", "print the file cluster.key of this node, which a restore needs, and exit");
-    item("--reset-admin [NAME]", "print a new password for an administrator, remove that user's second "
-                                 "factor, sessions and tokens, and exit; the node may run");
+    item("--print-cluster-key",
+         "print this node's cluster.key file, which is needed for a restore, and exit");
+    item("--reset-admin [NAME]",
+         "print a new password for an administrator, remove that user's second factor, sessions and tokens, "
+         "and exit; this also works while the node is running");
     item("--new-cluster-key", "print a random key, as a line for meta.secrets.key_file, and exit");
     item("--manual PAGE", "print a manual page: pantera.1, panterad.8 or pantera.yml.5");
-    item("--version", "print the version and the commit of the source, and on a second line whether this "
-                      "build includes libs3 (GPL-3.0)");
+    item("--version", "print the version and the source commit, and on a second line whether this build "
+                      "includes libs3 (GPL-3.0)");
     item("--help", "print the usage");
     fputs(".SH SIGNALS\n", stdout);
-    item("SIGTERM, SIGINT", "finish running requests, then stop; a second signal ends the process at once");
+    item("SIGTERM, SIGINT",
+         "finish running requests, then stop; a second signal stops the process immediately");
     item("SIGHUP", "reopen the log, and reload the certificates and the allowed upstreams");
     fputs(".SH EXIT STATUS\n", stdout);
     item("0", "stopped by a signal");
-    item("1", "the start failed");
-    item("2", "wrong usage or configuration: another start will not help");
+    item("1", "failed to start");
+    item("2", "invalid usage or configuration; restarting will not help");
     fputs(".SH SEE ALSO\n.BR pantera (1),\n.BR pantera.yml (5)\n", stdout);
 }
 

@@ -145,7 +145,7 @@ static void close_our_files(int home)
         if (fstatat(home, e->d_name, &s, AT_SYMLINK_NOFOLLOW) == 0 && s.st_uid == geteuid() &&
             (S_ISREG(s.st_mode) || S_ISDIR(s.st_mode)) && (s.st_mode & FOR_OTHERS) &&
             fchmodat(home, e->d_name, s.st_mode & 0700, 0))
-            log_warn("main", "others may read '%s' in the data folder: %s", e->d_name, strerror(errno));
+            log_warn("main", "other users can read '%s' in the data folder: %s", e->d_name, strerror(errno));
     if (dir)
         closedir(dir);
 }
@@ -154,26 +154,28 @@ static enum err keep_others_out(int home, const char *path, struct why *why)
 {
     struct stat s;
     if (fstat(home, &s))
-        return fail(why, ERR_IO, "cannot look at the data folder '%.150s': %s", path, strerror(errno));
+        return fail(why, ERR_IO, "cannot access the data folder '%.150s': %s", path, strerror(errno));
     if ((s.st_mode & FOR_OTHERS) == 0)
         return OK;
     if (!is_data_folder(home))
         return fail(why, ERR_BAD_REQUEST,
-                    "others may read '%.120s' (mode %03o) and it holds other files: give meta.home a "
-                    "folder of its own, or run chmod 700",
+                    "other users can read '%.120s' (mode %03o), and it contains other files; give meta.home "
+                    "its own folder, or run chmod 700",
                     path, (unsigned)s.st_mode & 0777);
     if (fchmod(home, s.st_mode & 07777 & ~FOR_OTHERS))
         close_our_files(home);
     else
-        log_warn("main", "others could read the data folder '%s' (mode %03o): now only this user can", path,
-                 (unsigned)s.st_mode & 0777);
+        log_warn("main",
+                 "the data folder '%s' was readable by other users (mode %03o); access is now restricted to "
+                 "this user",
+                 path, (unsigned)s.st_mode & 0777);
     return OK;
 }
 
 enum err process_claim(const char *home, struct why *why)
 {
     if (mkdir(home, 0700) && errno != EEXIST)
-        return fail(why, ERR_IO, "cannot make the data folder '%.150s': %s", home, strerror(errno));
+        return fail(why, ERR_IO, "cannot create the data folder '%.150s': %s", home, strerror(errno));
     int dir = open(home, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (dir < 0)
         return fail(why, ERR_IO, "cannot open the data folder '%.150s': %s", home, strerror(errno));
@@ -182,7 +184,8 @@ enum err process_claim(const char *home, struct why *why)
     close(dir);
     if (e || (lock >= 0 && flock(lock, LOCK_EX | LOCK_NB) == 0))
         return e;
-    e = fail(why, ERR_IO, "the data folder '%.150s' is in use, or not ours: %s", home, strerror(errno));
+    e = fail(why, ERR_IO, "the data folder '%.150s' is in use or cannot be locked: %s", home,
+             strerror(errno));
     if (lock >= 0)
         close(lock);
     return e;

@@ -50,13 +50,13 @@ static enum err admin_choose(struct reset_request *o, struct meta_reader *reader
         return OK;
     }
     if (json_array_size(admins))
-        return fail(why, ERR_NOT_FOUND, "'%.60s' is not a local administrator; name one of %s", o->name,
+        return fail(why, ERR_NOT_FOUND, "'%.60s' is not a local administrator; choose one of %s", o->name,
                     json_text(&o->arena, json_incref(admins)));
     if (!name_valid(o->name) || user_get(reader, &o->arena, o->name, &user, NULL) == OK)
-        return fail(why, ERR_CONFLICT,
-                    "there is no local administrator. To create one, give a valid name that no user has, not "
-                    "'%.60s'",
-                    o->name);
+        return fail(
+            why, ERR_CONFLICT,
+            "there is no local administrator. To create one, specify a valid, unused name instead of '%.60s'",
+            o->name);
     o->creates = true;
     return OK;
 }
@@ -66,10 +66,10 @@ static enum err replica_consult(struct reset_request *o, struct why *why)
     const char *path = arena_printf(&o->arena, "%s/" META_FILE, o->config->home);
 
     if (stat(path, &o->replica) != 0)
-        return fail(
-            why, ERR_IO,
-            "cannot read '%.100s': %s. Give the node's configuration with -f, as the node's user or root",
-            path, strerror(errno));
+        return fail(why, ERR_IO,
+                    "cannot read '%.100s': %s. Pass the node's configuration with -f, and run as the node's "
+                    "user or root",
+                    path, strerror(errno));
     struct meta_reader *reader = meta_reader_open(o->config->home, why);
     if (!reader)
         return ERR_IO;
@@ -97,7 +97,10 @@ static enum err request_write(struct reset_request *o, struct why *why)
     o->size = strlen(line);
     o->fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (o->fd < 0 && errno == EEXIST)
-        return fail(why, ERR_CONFLICT, "an earlier reset waits for the node to serve; or delete '%s'", path);
+        return fail(
+            why, ERR_CONFLICT,
+            "an earlier reset is still waiting for the node to start serving; to cancel it, delete '%s'",
+            path);
     if (o->fd < 0)
         return fail(why, ERR_IO, "cannot create '%.150s': %s", path, strerror(errno));
     /* The node accepts only a file of its own user. */
@@ -121,7 +124,7 @@ static enum err answer_await(const struct reset_request *o, struct why *why)
             answer[size - 1] = 0;
             if (strcmp(answer, ADMIN_RESET_DONE) == 0)
                 return OK;
-            return fail(why, ERR_CONFLICT, "the cluster refuses the reset: %s", answer);
+            return fail(why, ERR_CONFLICT, "the cluster rejected the reset: %s", answer);
         }
         usleep(POLL_INTERVAL_US);
     }
@@ -135,11 +138,13 @@ static int result_print(const struct reset_request *o, enum err e, const struct 
         return 1;
     }
     if (e == ERR_AGAIN)
-        fprintf(stderr, "Nothing has changed yet. '%s' gets this password when %s:\n", o->name, why->text);
+        fprintf(stderr, "Nothing has changed yet. '%s' will get this password when %s:\n", o->name,
+                why->text);
     else if (o->creates)
         fprintf(stderr, "The new administrator '%s' has this password:\n", o->name);
     else
-        fprintf(stderr, "'%s' has no second factor, sessions or tokens now, and this password:\n", o->name);
+        fprintf(stderr, "Removed the second factor, sessions and tokens of '%s'. The new password is:\n",
+                o->name);
     return puts(o->password) == EOF || fflush(stdout) != 0;
 }
 

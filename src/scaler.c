@@ -56,7 +56,7 @@ static void warn_rarely(struct scaler *s, const char *subject, const char *reaso
     if (clock_mono_ms() < s->warn_at_ms)
         return;
     s->warn_at_ms = clock_mono_ms() + WARN_EVERY_MS;
-    log_warn("scaler", "the members cannot follow the number of pods: %s: %s", subject, reason);
+    log_warn("scaler", "cannot adjust the cluster membership to the number of pods: %s: %s", subject, reason);
 }
 
 static void propose(struct scaler *s, const char *op, json_t *args, void (*on_done)(struct proposal *))
@@ -106,7 +106,7 @@ static void on_changed(struct proposal *p)
 
     json_decref(p->result);
     if (p->err)
-        log_info("scaler", "%s will be tried again: %s", p->op, why_text(&p->why, p->err));
+        log_info("scaler", "%s will be retried: %s", p->op, why_text(&p->why, p->err));
     uv_timer_start(&s->timer, round_begin, p->err ? ROUND_MS : 0, 0);
 }
 
@@ -155,7 +155,7 @@ static void on_status(struct proposal *p)
         return;
     }
     if (d.surplus && !takes_part && cluster_node_id(s->cluster) <= s->replicas)
-        warn_rarely(s, "no majority", "scale the StatefulSet back to the former number of pods");
+        warn_rarely(s, "no majority", "scale the StatefulSet back to its previous number of pods");
     if (is_due && s->is_answered && cluster_is_leader(s->cluster) && change_begin(s, d))
         return;
     uv_timer_start(&s->timer, round_begin, ROUND_MS, 0);

@@ -37,7 +37,7 @@ int usage_refuse(const char *option)
     char variable[CONFIG_VARIABLE_BYTES];
     int code = usage_print(stderr);
     if (config_variable_for_option(option, variable))
-        (void)fprintf(stderr, "panterad: there is no option %.*s. Set %s, or use pantera.yml\n",
+        (void)fprintf(stderr, "panterad: unknown option %.*s. Set %s, or use pantera.yml\n",
                       (int)strcspn(option, "="), option, variable);
     return code;
 }

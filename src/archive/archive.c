@@ -167,7 +167,7 @@ static la_int64_t on_seek(struct archive *a, void *arg, la_int64_t offset, int w
     int64_t from = whence == SEEK_SET ? 0 : whence == SEEK_CUR ? w->at : w->size;
 
     if (offset < -from || offset > w->size - from) {
-        archive_set_error(a, EINVAL, "a position outside of the file");
+        archive_set_error(a, EINVAL, "cannot seek outside the file");
         return ARCHIVE_FATAL;
     }
     w->at = from + offset;
@@ -189,7 +189,7 @@ static enum err broken(const struct walk *w, struct archive *reader, struct why 
     if (w->err)
         return w->err;
     if (w->io_errno)
-        return fail(why, err_from_errno(w->io_errno), "an archive can't be read: %s", strerror(w->io_errno));
+        return fail(why, err_from_errno(w->io_errno), "cannot read the archive: %s", strerror(w->io_errno));
     if (!w->members && !w->packed && begins_as_zip(w))
         return fail(why, ERR_BAD_REQUEST,
                     "not a readable archive: no valid zip directory at its end; the file may be cut off");
@@ -328,7 +328,7 @@ static enum err step(struct walk *w, bool *ret_more, struct why *why)
     if (status < ARCHIVE_WARN)
         return broken(w, w->archive, why);
     if (++w->members > w->limits.members)
-        return fail(why, ERR_TOO_BIG, "the archive has more than %u members", w->limits.members);
+        return fail(why, ERR_TOO_BIG, "the archive has more than %u entries", w->limits.members);
     e = weigh(w, why);
     if (e)
         return e;
@@ -424,7 +424,7 @@ static enum err walk_run(struct walk *w, struct why *why)
     w->limits.ratio = w->limits.ratio ? w->limits.ratio : DEFAULT_RATIO;
     w->limits.unpacked_bytes = w->limits.unpacked_bytes ? w->limits.unpacked_bytes : DEFAULT_UNPACKED;
     if (fstat(w->fd, &st))
-        return fail(why, err_from_errno(errno), "an archive can't be read: %s", strerror(errno));
+        return fail(why, err_from_errno(errno), "cannot read the archive: %s", strerror(errno));
     w->size = st.st_size;
     w->archive = archive_read_new();
     check(w->archive != NULL);
@@ -484,7 +484,7 @@ static enum err unpacker_next(struct input_filter *f, const void **ret, size_t *
     budget_add_unpacked(*ret_size);
     /* libarchive takes a cut bzip2 header for the end of the input. */
     if (!e && !*ret_size && !w->gzip && archive_filter_bytes(w->packed, -1) == 0)
-        return fail(w->why, ERR_BAD_REQUEST, "the header of the compressed text is damaged");
+        return fail(w->why, ERR_BAD_REQUEST, "the compressed file has a corrupt header");
     return e;
 }
 
@@ -511,9 +511,9 @@ void archive_unpack_input(struct input *in)
     w->why = &in->why;
     ssize_t n = input_next(w, &first);
     int filter = n > 0 ? filter_of(first, (size_t)n) : 0;
-    in->err = n < 0    ? fail(w->why, ERR_IO, "a compressed text can't be read: %s", strerror(errno))
+    in->err = n < 0    ? fail(w->why, ERR_IO, "cannot read the compressed file: %s", strerror(errno))
               : filter ? open_packed(w, filter, w->why)
-                       : fail(w->why, ERR_BAD_REQUEST, "not packed with gzip, bzip2, xz or zstd");
+                       : fail(w->why, ERR_BAD_REQUEST, "not compressed with gzip, bzip2, xz or zstd");
 }
 
 enum err archive_unpack(const void *data, size_t size, struct buf *ret, struct why *why)
@@ -526,8 +526,8 @@ enum err archive_unpack(const void *data, size_t size, struct buf *ret, struct w
     archive_unpack_input(&in);
     spool_copy(NULL, ret, &in);
     if (buf_err(ret))
-        e = fail(why, ERR_TOO_BIG, "unpacked, it is longer than %zu bytes", ret->limit);
-    return budget_end(input_end(&in, e, why), "the compressed text", why);
+        e = fail(why, ERR_TOO_BIG, "the decompressed data exceeds %zu bytes", ret->limit);
+    return budget_end(input_end(&in, e, why), "the compressed file", why);
 }
 
 bool archive_is_packed(const void *data, size_t size)
@@ -611,7 +611,7 @@ enum err archive_find(int fd, unsigned kinds, const struct archive_limits *limit
      * archive. */
     if (f.found)
         return OK;
-    return e ? e : fail(why, ERR_NOT_FOUND, "the archive has no such member");
+    return e ? e : fail(why, ERR_NOT_FOUND, "file not found in the archive");
 }
 
 bool archive_is_below(const char *path, void *arg)

@@ -66,7 +66,8 @@ enum err archive_manifest(int fd, unsigned kinds, const char *name, struct arena
     if (m.at_top > 1 || (!m.at_top && m.in_folder > 1))
         return fail(why, ERR_BAD_REQUEST, "the archive has more than one %s", name);
     if (!m.at_top && (!m.in_folder || m.several))
-        return fail(why, ERR_NOT_FOUND, "the archive has no %s at its top or in its only top folder", name);
+        return fail(why, ERR_NOT_FOUND, "the archive has no %s in its root or in its only top-level folder",
+                    name);
     *ret_folder = m.at_top ? "" : m.folder;
     return OK;
 }

@@ -18,7 +18,7 @@ static enum err inner_open(int fd, const struct archive_place *outer, int *ret_f
     enum err e = archive_find(fd, outer->kinds, NULL, outer->match, outer->arg, &member, why);
     if (!e && ((*ret_fd = memfd_create("member", MFD_CLOEXEC)) < 0 ||
                write(*ret_fd, member.data, member.length) != (ssize_t)member.length))
-        e = fail(why, ERR_NO_SPACE, "no memory for a copy of an archive's member");
+        e = fail(why, ERR_NO_SPACE, "not enough memory to extract a file from the archive");
     buf_free(&member);
     return e;
 }

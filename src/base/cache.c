@@ -370,6 +370,6 @@ void cache_metrics(struct buf *b)
     metric_write(b, "pantera_memory_cache_hits_total", "counter", "Lookups that found an entry.", hits);
     metric_write(b, "pantera_memory_cache_loads_total", "counter",
                  "Entries that were added after a miss or a change.", loads);
-    metric_write(b, "pantera_memory_cache_evictions_total", "counter", "Entries that were dropped for room.",
-                 evictions);
+    metric_write(b, "pantera_memory_cache_evictions_total", "counter",
+                 "Entries that were evicted to free memory.", evictions);
 }

@@ -228,7 +228,9 @@ static void metric_put(struct buf *b, const char *metric, enum dependency_kind k
         json_object_set_new(counts, labels,
                             json_integer(json_integer_value(json_object_get(counts, labels)) + 1));
     }
-    buf_printf(b, "# HELP %s Number of %ss that fail for this node, after retries.\n# TYPE %s gauge\n",
+    buf_printf(b,
+               "# HELP %s Number of %ss that are failing on this node, after retries.\n"
+               "# TYPE %s gauge\n",
                metric, kind_names[kind], metric);
     json_object_foreach (counts, labels, count)
         buf_printf(b, "%s{%s} %lld\n", metric, labels, (long long)json_integer_value(count));

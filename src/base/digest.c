@@ -46,7 +46,7 @@ struct digester *digester_new(unsigned kinds)
         if (kinds & 1u << i) {
             d->contexts[i] = EVP_MD_CTX_new();
             if (!d->contexts[i] || !EVP_DigestInit_ex(d->contexts[i], algorithm(i), NULL))
-                log_fatal("base", "libcrypto has no digest %u", i);
+                log_fatal("base", "libcrypto does not provide digest %u", i);
         }
     return d;
 }
@@ -264,17 +264,17 @@ enum err unseal(struct arena *a, const struct seal_key *key, const char *aad, co
     const char *text = strncmp(sealed, "s1.", 3) == 0 ? strchr(sealed + 3, '.') : NULL;
     size_t size;
     if (!text)
-        return fail(why, ERR_BAD_REQUEST, "not a sealed value");
+        return fail(why, ERR_BAD_REQUEST, "invalid encrypted value");
     key = seal_key_find(key, sealed + 3, (size_t)(text - sealed - 3));
     if (!key)
-        return fail(why, ERR_FORBIDDEN, "sealed with another cluster key");
+        return fail(why, ERR_FORBIDDEN, "encrypted with a different cluster key");
     unsigned char *raw = base64_decode(a, text + 1, strlen(text + 1), &size);
     /* Only one spelling is allowed, but base64_decode accepts two alphabets. */
     if (!raw || size < SEAL_HEAD_BYTES || strcmp(base64url_encode(a, raw, size), text + 1) != 0)
-        return fail(why, ERR_BAD_REQUEST, "not a sealed value");
+        return fail(why, ERR_BAD_REQUEST, "invalid encrypted value");
     size -= SEAL_HEAD_BYTES;
     if (!unseal_in_place(key, aad, raw, size))
-        return fail(why, ERR_FORBIDDEN, "sealed value was tampered with or moved");
+        return fail(why, ERR_FORBIDDEN, "the encrypted value was tampered with or moved");
     *ret = memcpy(arena_alloc(a, size + 1), raw + SEAL_HEAD_BYTES, size);
     *ret_size = size;
     return OK;

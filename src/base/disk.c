@@ -46,7 +46,7 @@ static struct {
 static void ballast_drop(struct disk *d)
 {
     if (d->has_ballast && unlink(d->ballast) == 0)
-        log_warn("disk", "volume '%s' (%s) is nearly full: the reserve file was deleted to go on", d->name,
+        log_warn("disk", "volume '%s' (%s) is nearly full; deleted the reserve file to keep running", d->name,
                  d->folder);
     d->has_ballast = false;
 }
@@ -103,9 +103,9 @@ static uint64_t reserve_of(const struct disk *d)
 static void state_set(struct disk *d, enum disk_state state)
 {
     static const char *const texts[] = {
-        [DISK_OK] = "there is room again",
-        [DISK_LOW] = "uploads are refused, the rest goes on",
-        [DISK_FULL] = "only deletions and reads go on",
+        [DISK_OK] = "there is enough space again",
+        [DISK_LOW] = "uploads are rejected, but everything else still works",
+        [DISK_FULL] = "only reads and deletions are allowed",
     };
 
     if (atomic_exchange(&d->state, (int)state) == (int)state)
@@ -281,8 +281,8 @@ enum err disk_room(const struct disk *d, int64_t size, struct why *why)
     if (disk_state(d) == DISK_OK && unused >= needed)
         return OK;
     return fail(why, ERR_NO_SPACE,
-                "not enough free disk space on the server (volume '%s': %llu MiB free, "
-                "%llu MiB needed); delete something or ask the operator",
+                "not enough free disk space on the server (volume '%s': %llu MiB free, %llu MiB needed); "
+                "free up space or contact the operator",
                 d->name, (unsigned long long)(unused >> 20), (unsigned long long)(needed >> 20) + 1);
 }
 
@@ -338,8 +338,9 @@ void disk_metrics(struct buf *b, bool names)
     } rows[] = {
         { "pantera_disk_free_bytes", "Free bytes of the volumes that this node writes to.",
           offsetof(struct disk, free) },
-        { "pantera_disk_size_bytes", "Their sizes.", offsetof(struct disk, size) },
-        { "pantera_disk_reserve_bytes", "Uploads are refused when less than this is free.",
+        { "pantera_disk_size_bytes", "Total bytes of the volumes that this node writes to.",
+          offsetof(struct disk, size) },
+        { "pantera_disk_reserve_bytes", "Uploads are rejected when fewer bytes than this are free.",
           offsetof(struct disk, reserve) },
     };
 

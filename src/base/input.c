@@ -44,8 +44,8 @@ static enum err read_stored(struct input *in, size_t wanted)
     for (size_t done = 0; !in->data && done < size;) {
         ssize_t n = pread(in->fd, at + done, size - done, (off_t)(in->end_offset + done));
         if (n == 0 || (n < 0 && errno != EINTR))
-            return fail(&in->why, ERR_IO, "the file of an index cannot be read: %s",
-                        n ? strerror(errno) : "it is too short");
+            return fail(&in->why, ERR_IO, "cannot read the index file: %s",
+                        n ? strerror(errno) : "unexpected end of file");
         done += n > 0 ? (size_t)n : 0;
     }
     buf_advance(&in->window, size);
@@ -74,8 +74,7 @@ bool input_more(struct input *in)
     buf_drop_front(&in->window, in->window.length - unread);
     in->err = in->filter ? read_filtered(in, wanted) : read_stored(in, wanted);
     if (buf_err(&in->window))
-        in->err = fail(&in->why, ERR_TOO_BIG, "one entry of the index has more than %zu MiB",
-                       INPUT_WINDOW_MAX >> 21);
+        in->err = fail(&in->why, ERR_TOO_BIG, "an index entry exceeds %zu MiB", INPUT_WINDOW_MAX >> 21);
     in->end_offset += in->window.length - unread;
     window_show(in);
     return !in->err && in->window.length > unread;

@@ -32,7 +32,7 @@ void loop_init(struct loop *loop, const char *name, int index)
     loop->tail = &loop->head;
     if (uv_loop_init(&loop->uv) || uv_mutex_init(&loop->lock) ||
         uv_async_init(&loop->uv, &loop->wake, on_wake))
-        log_fatal("base", "cannot make the loop '%s'", name);
+        log_fatal("base", "cannot create the event loop '%s'", name);
     loop->uv.data = loop;
 }
 

@@ -32,18 +32,17 @@ enum err repo_name_check(const char *name, struct why *why)
         n++;
     if (!n || name[n] || !name_valid(name)) {
         repo_name_suggest(name, better, sizeof better);
-        return fail_input(why, name,
-                          "'%.60s' can't be the name of a repository: use letters, digits, "
-                          "'.', '_' and '-', for example '%s'",
-                          name, better);
-    }
-    if (*name == '.')
-        return fail_input(why, name, "'%.60s' is a reserved name: remove the dot at its start", name);
-    if (repo_name_reserved(name))
         return fail_input(
             why, name,
-            "'%s' is a reserved name, because the server has addresses of its own below /%s/; use "
-            "'%s-main', for example",
-            name, name, name);
+            "'%.60s' is not a valid repository name; use letters, digits, '.', '_' and '-', for example '%s'",
+            name, better);
+    }
+    if (*name == '.')
+        return fail_input(why, name, "'%.60s' is a reserved name; remove the leading dot", name);
+    if (repo_name_reserved(name))
+        return fail_input(why, name,
+                          "'%s' is a reserved name, because the server uses the path /%s/ itself; use "
+                          "'%s-main', for example",
+                          name, name, name);
     return OK;
 }

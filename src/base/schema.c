@@ -16,7 +16,7 @@ static const struct schema_type {
 } schema_types[] = {
     [JSON_OBJECT] = { .name = "object", .phrase = "an object" },
     [JSON_ARRAY] = { "array", "a list", "minItems", "maxItems", " entries" },
-    [JSON_STRING] = { "string", "a text", "minLength", "maxLength", " bytes" },
+    [JSON_STRING] = { "string", "a string", "minLength", "maxLength", " bytes" },
     [JSON_INTEGER] = { "integer", "a whole number", "minimum", "maximum", "" },
     [JSON_REAL] = { .name = "number", .phrase = "a number" },
     [JSON_TRUE] = { .name = "boolean", .phrase = "true or false" },
@@ -117,7 +117,7 @@ static enum err unknown_refuse(struct schema_check *c, const struct schema_membe
     json_object_foreach ((json_t *)unknown->properties, known, schema)
         if (!meant && !is_read_only(schema))
             strbuf_printf(&advice, "%s%s", advice.length ? ", " : "; use ", known);
-    return fail_input(&c->why, c->field, "'%.60s' is not a key of this request%s", c->field, advice.text);
+    return fail_input(&c->why, c->field, "unknown field '%.60s'%s", c->field, advice.text);
 }
 
 static const char *member_path(struct arena *a, const char *above, const char *key)

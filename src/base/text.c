@@ -254,11 +254,11 @@ static enum err check_segments(const char *path, size_t length, struct why *why)
         const char *slash = memchr(path + start, '/', length - start);
         size_t end = slash ? (size_t)(slash - path) : length, n = end - start;
         if (n == 0 && end != length)
-            return fail(why, ERR_BAD_REQUEST, "path has an empty segment");
+            return fail(why, ERR_BAD_REQUEST, "path contains an empty segment");
         if ((n == 1 && path[start] == '.') || (n == 2 && memcmp(path + start, "..", 2) == 0))
-            return fail(why, ERR_BAD_REQUEST, "path has a '.' or '..' segment");
+            return fail(why, ERR_BAD_REQUEST, "path contains a '.' or '..' segment");
         if (n > LIMIT_PATH_SEGMENT)
-            return fail(why, ERR_BAD_REQUEST, "path has a segment over %d bytes", LIMIT_PATH_SEGMENT);
+            return fail(why, ERR_BAD_REQUEST, "a path segment exceeds %d bytes", LIMIT_PATH_SEGMENT);
         start = end + 1;
     }
     return OK;
@@ -278,14 +278,14 @@ enum err path_decode(struct arena *a, const char *raw, size_t length, char **ret
     char *path = arena_alloc(a, length + 1);
     size_t n;
     if (!percent_decode(raw, length, path, &n))
-        return fail(why, ERR_BAD_REQUEST, "path has a broken percent escape");
+        return fail(why, ERR_BAD_REQUEST, "path contains an invalid percent escape");
     for (size_t i = 0; i < n; i++)
         if ((unsigned char)path[i] < 0x20 || path[i] == 0x7f || path[i] == '\\')
-            return fail(why, ERR_BAD_REQUEST, "path has a control byte or a backslash");
+            return fail(why, ERR_BAD_REQUEST, "path contains a control character or a backslash");
     if (!utf8_valid(path, n))
         return fail(why, ERR_BAD_REQUEST, "path is not valid UTF-8");
     if (n > LIMIT_PATH + LIMIT_NAME * 2)
-        return fail(why, ERR_URI_TOO_LONG, "path is over %d bytes", LIMIT_PATH + LIMIT_NAME * 2);
+        return fail(why, ERR_URI_TOO_LONG, "path exceeds %d bytes", LIMIT_PATH + LIMIT_NAME * 2);
     enum err e = check_segments(path, n, why);
     if (!e)
         *ret_path = path;
@@ -297,7 +297,7 @@ enum err query_check(struct arena *a, const char *query, struct why *why)
     size_t n = strlen(query);
     char *text = arena_strndup(a, query, n);
     if (!percent_decode(text, n, text, &n))
-        return fail(why, ERR_BAD_REQUEST, "query has a broken percent escape");
+        return fail(why, ERR_BAD_REQUEST, "query contains an invalid percent escape");
     if (memchr(text, 0, n) || !utf8_valid(text, n))
         return fail(why, ERR_BAD_REQUEST, "query is not valid UTF-8");
     return OK;

@@ -298,8 +298,9 @@ void work_queue_close(enum work_queue queue)
 
 void work_metrics(struct buf *b)
 {
-    (void)buf_puts(b, "# HELP pantera_work_jobs Blocking work that runs, or waits for a thread or memory.\n"
-                      "# TYPE pantera_work_jobs gauge\n");
+    (void)buf_puts(
+        b, "# HELP pantera_work_jobs Blocking jobs that are running, or waiting for a thread or memory.\n"
+           "# TYPE pantera_work_jobs gauge\n");
     for (enum work_queue i = 0; i < WORK_QUEUES; i++) {
         struct queue *q = queue_lock(i);
         (void)buf_printf(b,

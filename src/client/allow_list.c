@@ -30,7 +30,7 @@ enum err client_allow(const char *const *texts, struct why *why)
         next.texts[i] = arena_strdup(&next.arena, texts[i]);
         if (!destination_parse(texts[i], &next.destinations[i])) {
             arena_release(&next.arena);
-            return fail(why, ERR_BAD_REQUEST, "'%.60s' is not a host name, an address or a network",
+            return fail(why, ERR_BAD_REQUEST, "'%.60s' is not a valid host name, address or network",
                         texts[i]);
         }
     }

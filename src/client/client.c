@@ -278,7 +278,7 @@ static void on_sweep(uv_timer_t *timer)
 static void curl_start(void)
 {
     if (curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK)
-        log_fatal("client", "libcurl does not start");
+        log_fatal("client", "cannot initialize libcurl");
 }
 
 struct client *client_new(struct loop *loop)
@@ -343,10 +343,10 @@ static void upstream_times(const struct client *c, struct client_request *r)
 enum err client_submit(struct client *c, struct client_request *r, struct why *why)
 {
     if (c->closing)
-        return fail(why, ERR_CANCELED, "the client is closing");
+        return fail(why, ERR_CANCELED, "the HTTP client is shutting down");
     struct client_private *p = calloc(1, sizeof *p);
     if (!p)
-        return fail(why, ERR_UNAVAILABLE, "out of memory for a request");
+        return fail(why, ERR_UNAVAILABLE, "not enough memory for the request");
     if (r->upstream)
         upstream_times(c, r);
     p->client = c;

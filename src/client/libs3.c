@@ -101,11 +101,11 @@ enum err libs3_submit(struct client *c, struct client_request *r, const struct l
                       struct why *why)
 {
     if (c->closing)
-        return fail(why, ERR_CANCELED, "the client is closing");
+        return fail(why, ERR_CANCELED, "the HTTP client is shutting down");
     check(libs3_is_built_in());
     struct libs3_call *call = calloc(1, sizeof *call);
     if (!call)
-        return fail(why, ERR_UNAVAILABLE, "out of memory for a request");
+        return fail(why, ERR_UNAVAILABLE, "not enough memory for the request");
     call->shared = (struct client_private){ .request = r, .is_libs3 = true, .moved_ms = clock_mono_ms() };
     call->target = *target;
     call->loop = c->loop;

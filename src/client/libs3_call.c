@@ -174,7 +174,7 @@ static void on_complete(S3Status status, const S3ErrorDetails *details, void *ar
     if (t->has_begun)
         return;
     t->call->code = CURLE_URL_MALFORMAT;
-    snprintf(t->call->shared.error_text, sizeof t->call->shared.error_text, "libs3 rejects the request: %s",
+    snprintf(t->call->shared.error_text, sizeof t->call->shared.error_text, "libs3 rejected the request: %s",
              S3_get_status_name(status));
 }
 

@@ -22,7 +22,7 @@ static bool is_this_machine(const char *url)
 enum err client_mail_send(const struct client_mail *m, struct why *why)
 {
     if (m->plain && (m->user || m->password || strchr(m->url, '@')))
-        return fail(why, ERR_BAD_REQUEST, "a password is never sent to a mail server without TLS");
+        return fail(why, ERR_BAD_REQUEST, "refusing to send a password to a mail server without TLS");
     char error[CURL_ERROR_SIZE] = "";
     CURL *easy = curl_easy_init();
     struct curl_slist *to = curl_slist_append(NULL, m->to);

@@ -273,7 +273,7 @@ enum err request_prepare(struct client_private *p, struct why *why)
     buf_init(&p->head, CLIENT_HEADER_BYTES);
     p->easy = curl_easy_init();
     if (!p->easy)
-        return fail(why, ERR_UNAVAILABLE, "out of memory for a request");
+        return fail(why, ERR_UNAVAILABLE, "not enough memory for the request");
     head_reset(p);
     r->err = OK;
     r->near = NEAR_NONE;
@@ -296,7 +296,7 @@ enum err request_prepare(struct client_private *p, struct why *why)
     curl_easy_setopt(p->easy, CURLOPT_XFERINFOFUNCTION, on_progress);
     curl_easy_setopt(p->easy, CURLOPT_XFERINFODATA, p);
     if (!set_headers(p) || curl_easy_setopt(p->easy, CURLOPT_URL, r->url) != CURLE_OK)
-        return fail(why, ERR_UNAVAILABLE, "out of memory for a request");
+        return fail(why, ERR_UNAVAILABLE, "not enough memory for the request");
     return r->guard ? guard_prepare(p, why) : OK;
 }
 
@@ -330,11 +330,11 @@ enum err request_result(struct client_private *p, CURLcode code)
     if (p->canceled)
         return fail(why, ERR_CANCELED, "the request was canceled");
     if (p->head_late)
-        return fail(why, ERR_UPSTREAM_TIMEOUT, "no answer in time");
+        return fail(why, ERR_UPSTREAM_TIMEOUT, "timed out waiting for a response");
     if (p->stalled)
-        return fail(why, ERR_UPSTREAM_TIMEOUT, "no byte moved for too long");
+        return fail(why, ERR_UPSTREAM_TIMEOUT, "the transfer stalled and timed out");
     if (p->head_too_big)
-        return fail(why, ERR_UPSTREAM, "the response's headers are too large");
+        return fail(why, ERR_UPSTREAM, "the response headers are too large");
     if (code == CURLE_OK)
         return OK;
     p->request->untrusted = code == CURLE_PEER_FAILED_VERIFICATION;

@@ -25,7 +25,7 @@ static enum err take(CURLU *u, struct arena *a, struct client_url *ret, struct w
     if (!host || !*host || !port)
         return fail(why, ERR_BAD_REQUEST, "the URL has no host");
     if (part(u, CURLUPART_USER, 0, a) || part(u, CURLUPART_PASSWORD, 0, a))
-        return fail(why, ERR_BAD_REQUEST, "a URL must not hold a user or a password");
+        return fail(why, ERR_BAD_REQUEST, "a URL must not contain a user name or password");
     char *low = arena_strdup(a, host);
     for (char *c = low; *c; c++)
         *c = *c >= 'A' && *c <= 'Z' ? (char)(*c + 32) : *c;
@@ -40,10 +40,10 @@ static enum err take(CURLU *u, struct arena *a, struct client_url *ret, struct w
         ret->host = arena_strndup(a, low + 1, n - 2);
     ret->text = part(u, CURLUPART_URL, 0, a);
     if (!ret->text)
-        return fail(why, ERR_BAD_REQUEST, "not a URL");
+        return fail(why, ERR_BAD_REQUEST, "invalid URL");
     for (const char *c = ret->text; *c; c++) /* curl has encoded such bytes outside of the host */
         if ((unsigned char)*c <= ' ' || (unsigned char)*c >= 0x7f)
-            return fail(why, ERR_BAD_REQUEST, "a URL's host must be in its ASCII form (xn--...)");
+            return fail(why, ERR_BAD_REQUEST, "the URL's host must be in ASCII form (xn--...)");
     return OK;
 }
 
@@ -55,11 +55,11 @@ enum err client_url(struct arena *a, const char *base, const char *reference, st
         return fail(why, ERR_BAD_REQUEST, "the URL is too long");
     CURLU *u = curl_url();
     if (!u)
-        return fail(why, ERR_UNAVAILABLE, "out of memory for a URL");
+        return fail(why, ERR_UNAVAILABLE, "not enough memory to parse the URL");
     /* Encode `reference`, because servers often send a Location that is not encoded. */
     if ((base && curl_url_set(u, CURLUPART_URL, base, 0) != CURLUE_OK) ||
         curl_url_set(u, CURLUPART_URL, reference, CURLU_URLENCODE | CURLU_ALLOW_SPACE) != CURLUE_OK)
-        e = fail(why, ERR_BAD_REQUEST, "not a URL that could be asked");
+        e = fail(why, ERR_BAD_REQUEST, "invalid request URL");
     else
         e = take(u, a, ret, why);
     curl_url_cleanup(u);

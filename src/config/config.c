@@ -59,7 +59,7 @@ static enum err require(const struct build *b, const char *because, const char *
 {
     for (; *paths; paths++)
         if (!where_of(b, *paths))
-            return fail(why, ERR_BAD_REQUEST, "%s: needs %s too", where_of(b, because), *paths);
+            return fail(why, ERR_BAD_REQUEST, "%s: also requires %s", where_of(b, because), *paths);
     return OK;
 }
 
@@ -74,15 +74,15 @@ static enum err check_ports(const struct build *b, struct why *why)
 {
     const struct config *c = &b->config;
     if (c->port && (c->port == c->api_port || c->port == c->metrics_port))
-        return fail(why, ERR_BAD_REQUEST, "%s: port %d is taken by another of our ports",
+        return fail(why, ERR_BAD_REQUEST, "%s: port %d is already used by another Pantera listener",
                     blame(b, "meta.port"), c->port);
     if (c->api_port && c->api_port == c->metrics_port)
-        return fail(why, ERR_BAD_REQUEST, "%s: port %d is taken by meta.metrics.port",
+        return fail(why, ERR_BAD_REQUEST, "%s: port %d is already used by meta.metrics.port",
                     blame(b, "meta.api_port"), c->api_port);
     for (const char **root = c->root_ports; root && *root; root++) {
         long port = strtol(*root, NULL, 10);
         if (port == c->port || port == c->api_port || port == c->metrics_port)
-            return fail(why, ERR_BAD_REQUEST, "%s: port %ld is taken by another of our ports",
+            return fail(why, ERR_BAD_REQUEST, "%s: port %ld is already used by another Pantera listener",
                         blame(b, "meta.docker.ports"), port);
     }
     return OK;
@@ -101,7 +101,7 @@ static enum err check_base_path(struct build *b, struct why *why)
                     blame(b, "meta.base_path"));
     const char *first = arena_strndup(&b->arena, c->base_path + 1, strcspn(c->base_path + 1, "/"));
     if (repo_name_reserved(first) || strcmp(first, "console") == 0)
-        return fail(why, ERR_BAD_REQUEST, "%s: Pantera has its own addresses below /%s; choose another path",
+        return fail(why, ERR_BAD_REQUEST, "%s: Pantera reserves the paths under /%s; choose another path",
                     blame(b, "meta.base_path"), first);
     if (c->base_url && !strchr(strstr(c->base_url, "://") + strlen("://"), '/'))
         c->base_url = arena_printf(&b->arena, "%s%s", c->base_url, c->base_path);
@@ -123,11 +123,11 @@ static enum err check_cluster(const struct build *b, struct why *why)
     if (c->scale_url &&
         !(c->cluster_listen && c->scale_account && c->scale_peer && strstr(c->scale_peer, "{id}")))
         return fail(why, ERR_BAD_REQUEST,
-                    "PANTERA_NODE_SCALE_URL: needs meta.cluster.listen, PANTERA_NODE_SCALE_ACCOUNT, and "
-                    "PANTERA_NODE_SCALE_PEER with {id} in it");
+                    "PANTERA_NODE_SCALE_URL: requires meta.cluster.listen, PANTERA_NODE_SCALE_ACCOUNT, and a "
+                    "PANTERA_NODE_SCALE_PEER that contains {id}");
     if (!c->cluster_listen) {
         if (c->peer_count > 1)
-            return fail(why, ERR_BAD_REQUEST, "%s: needs meta.cluster.listen too",
+            return fail(why, ERR_BAD_REQUEST, "%s: also requires meta.cluster.listen",
                         where_of(b, "meta.cluster.peers"));
         return OK;
     }
@@ -138,7 +138,7 @@ static enum err check_cluster(const struct build *b, struct why *why)
         there = there || c->peers[i].id == c->node_id;
     if (!there && !c->cluster_advertise)
         return fail(why, ERR_BAD_REQUEST,
-                    "%s: this node (id %d) is not among them; then it needs meta.cluster.advertise",
+                    "%s: this node (id %d) is not in the list; add it, or set meta.cluster.advertise",
                     where_of(b, "meta.cluster.peers"), c->node_id);
     return OK;
 }
@@ -162,7 +162,8 @@ static enum err check_storage(const struct build *b, struct why *why)
     if (!o)
         return OK;
     if (!type)
-        return fail(why, ERR_BAD_REQUEST, "meta.storage: needs meta.storage.type: fs, s3, azure or gcs");
+        return fail(why, ERR_BAD_REQUEST,
+                    "meta.storage: meta.storage.type is required: fs, s3, azure or gcs");
     if (credentials && strcmp(credentials, "basic") == 0) {
         enum err e = require(b, "meta.storage.credentials.type", basic, why);
         if (e)
@@ -193,7 +194,9 @@ static enum err check_packyard(const struct build *b, struct why *why)
         return OK;
     enum err e = require(b, "meta.dialects.packyard.user", listen, why);
     if (!e && !(endpoint_parse(d->listen, &at) && host_is_loopback(at.host)))
-        e = fail(why, ERR_BAD_REQUEST, "%s: other machines could use it; it needs an address of loopback",
+        e = fail(why, ERR_BAD_REQUEST,
+                 "%s: must be a loopback address, because other machines could otherwise use it without "
+                 "credentials",
                  where_of(b, "meta.dialects.packyard.listen"));
     return e;
 }
@@ -207,7 +210,7 @@ static enum err check_dialects(const struct build *b, struct why *why)
     };
     for (size_t i = 0; i < sizeof paths / sizeof *paths; i++)
         if (strncmp(paths[i][0], "/api", 4) == 0)
-            return fail(why, ERR_BAD_REQUEST, "%s: the API port has its own paths below /api",
+            return fail(why, ERR_BAD_REQUEST, "%s: paths under /api are reserved on the API port",
                         blame(b, paths[i][1]));
     return check_packyard(b, why);
 }
@@ -222,8 +225,8 @@ static enum err check_mail(const struct build *b, struct why *why)
     bool signs_in = b->config.mail_user || b->config.mail_password || (url && strchr(url, '@'));
     if (url && !b->config.mail_tls && (signs_in || strncmp(url, "smtp://", 7) != 0))
         return fail(why, ERR_BAD_REQUEST,
-                    "%s: false needs an smtp:// server without user and password, because a password is "
-                    "never sent in the clear",
+                    "%s: false requires an smtp:// server without credentials, because passwords are never "
+                    "sent unencrypted",
                     blame(b, "meta.mail.tls"));
     return url ? require(b, "meta.mail.url", from, why) : OK;
 }
@@ -301,7 +304,7 @@ static enum err read_secret(struct build *b, const struct key *k, const char *va
     const char *text = NULL, *value = getenv(variable);
     size_t size = 0;
     if (value && *value)
-        return fail(why, ERR_BAD_REQUEST, "%s: %s is set too; only one of them may be", where, variable);
+        return fail(why, ERR_BAD_REQUEST, "%s: %s is also set; set only one of them", where, variable);
     enum err e = read_file(b, file, false, &text, &size, why);
     if (e) {
         struct why cause = *why;

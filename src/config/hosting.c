@@ -31,15 +31,15 @@ static enum err project_add(struct build *b, const char *entry, struct why *why)
 
     if (!is_label(project.name, LETTERS_AND_DIGITS "-_.") || !is_namespace(project.namespace))
         return fail(why, ERR_BAD_REQUEST,
-                    "meta.hosting.projects: expected PROJECT=NAMESPACE in lower case, not '%.100s'", entry);
+                    "meta.hosting.projects: expected lowercase PROJECT=NAMESPACE, not '%.100s'", entry);
     bool is_repeated = strcmp(project.namespace, h->build_namespace) == 0;
     for (unsigned i = 0; i < h->project_count; i++)
         is_repeated = is_repeated || strcmp(h->projects[i].name, project.name) == 0 ||
                       strcmp(h->projects[i].namespace, project.namespace) == 0;
     if (is_repeated)
         return fail(why, ERR_BAD_REQUEST,
-                    "meta.hosting.projects: '%s' repeats a project or a namespace; each project needs one "
-                    "namespace of its own, which cannot be the build namespace",
+                    "meta.hosting.projects: duplicate project or namespace in '%s'; each project needs its "
+                    "own namespace, which cannot be the build namespace",
                     entry);
     h->projects = arena_grow(&b->arena, h->projects, h->project_count, sizeof *h->projects);
     h->projects[h->project_count++] = project;
@@ -73,18 +73,18 @@ enum err hosting_complete(struct build *b, struct why *why)
         h->registry_url = b->config.base_url;
     if (!h->build_namespace || !is_namespace(h->build_namespace))
         return fail(why, ERR_BAD_REQUEST,
-                    "hosting needs the name of a namespace in meta.hosting.build_namespace");
+                    "hosting requires a valid namespace name in meta.hosting.build_namespace");
     if (h->access_log_namespace && !is_namespace(h->access_log_namespace))
-        return fail(why, ERR_BAD_REQUEST, "meta.hosting.access_log_namespace is not the name of a namespace");
+        return fail(why, ERR_BAD_REQUEST, "meta.hosting.access_log_namespace is not a valid namespace name");
     if (!h->registry_url || strchr(strstr(h->registry_url, "://") + strlen("://"), '/'))
         return fail(
             why, ERR_BAD_REQUEST,
-            "hosting needs meta.hosting.registry_url: the address from which kubelets pull, without a "
-            "path");
+            "hosting requires meta.hosting.registry_url: the URL from which kubelets pull, without a path");
     if (h->builder_image && !h->api_url)
-        return fail(why, ERR_BAD_REQUEST, "meta.hosting.builder_image also needs meta.hosting.api_url");
+        return fail(why, ERR_BAD_REQUEST, "meta.hosting.builder_image also requires meta.hosting.api_url");
     if (!h->kubernetes_url && !getenv("KUBERNETES_SERVICE_HOST"))
-        return fail(why, ERR_BAD_REQUEST, "outside of a pod, hosting needs meta.hosting.kubernetes_url");
+        return fail(why, ERR_BAD_REQUEST,
+                    "hosting requires meta.hosting.kubernetes_url when Pantera runs outside a pod");
     for (const char **entry = h->project_entries; *entry && e == OK; entry++)
         e = project_add(b, *entry, why);
     for (const char **entry = h->domains; entry && *entry && e == OK; entry++)

@@ -56,8 +56,8 @@ static bool is_text(enum kind kind)
 void value_expected(const struct key *k, char *ret, size_t size)
 {
     static const char *const words[] = {
-        [KIND_TEXT] = "a text",
-        [KIND_SECRET] = "a text",
+        [KIND_TEXT] = "a string",
+        [KIND_SECRET] = "a string",
         [KIND_URL] = "a URL like https://host",
         [KIND_PATH] = "a path like /metrics",
         [KIND_ADDRESS] = "host:port or [IPv6]:port",
@@ -81,7 +81,7 @@ void value_expected(const struct key *k, char *ret, size_t size)
     else if (is_number(k->kind))
         snprintf(ret, size, "%s (%lld to %lld)", words[k->kind], k->min, k->max);
     else if (k->kind == KIND_TEXT || k->kind == KIND_SECRET)
-        snprintf(ret, size, "a text of %lld to %lld bytes", k->min, k->max);
+        snprintf(ret, size, "a string of %lld to %lld bytes", k->min, k->max);
     else
         snprintf(ret, size, "%s", words[k->kind]);
 }
@@ -276,7 +276,7 @@ enum err value_set_names(struct build *b, const struct key *k, const char **name
     const char **list = arena_alloc(&b->arena, (count + 1) * sizeof *list);
     struct network network;
     if (count > k->max)
-        return fail(why, ERR_BAD_REQUEST, "%s: expected at most %lld of them", where, k->max);
+        return fail(why, ERR_BAD_REQUEST, "%s: expected at most %lld entries", where, k->max);
     for (unsigned i = 0; i < count; i++) {
         if (k->kind == KIND_NETWORKS && !network_parse(names[i], &network))
             return refuse(k, names[i], where, why);
@@ -288,7 +288,7 @@ enum err value_set_names(struct build *b, const struct key *k, const char **name
             return fail(why, ERR_BAD_REQUEST, "%s: expected names without / \\ %% ? # :", where);
         for (unsigned j = 0; j < i; j++)
             if (strcmp(names[i], names[j]) == 0)
-                return fail(why, ERR_BAD_REQUEST, "%s: '%.60s' is there twice", where, names[i]);
+                return fail(why, ERR_BAD_REQUEST, "%s: duplicate entry '%.60s'", where, names[i]);
         list[i] = arena_strdup(&b->arena, names[i]);
     }
     *(const char ***)((char *)&b->config + k->offset) = list;
@@ -319,10 +319,9 @@ enum err value_set_peers(struct build *b, const struct key *k, const struct conf
     for (unsigned i = 0; i < count; i++) {
         for (unsigned j = 0; j < i; j++) {
             if (peers[i].id == peers[j].id)
-                return fail(why, ERR_BAD_REQUEST, "%s: id %d is there twice", where, peers[i].id);
+                return fail(why, ERR_BAD_REQUEST, "%s: duplicate id %d", where, peers[i].id);
             if (strcmp(peers[i].address, peers[j].address) == 0)
-                return fail(why, ERR_BAD_REQUEST, "%s: address %.60s is there twice", where,
-                            peers[i].address);
+                return fail(why, ERR_BAD_REQUEST, "%s: duplicate address %.60s", where, peers[i].address);
         }
         list[i] = (struct config_peer){ peers[i].id, arena_strdup(&b->arena, peers[i].address) };
     }

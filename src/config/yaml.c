@@ -49,7 +49,7 @@ static enum err next(struct reader *r)
     unsigned long line = (unsigned long)r->parser.problem_mark.line + 1;
     bool at_tab = r->parser.error == YAML_SCANNER_ERROR && *r->parser.buffer.pointer == '\t';
     memset(&r->event, 0, sizeof r->event);
-    return fail(r->why, ERR_BAD_REQUEST, "%.80s:%lu: not YAML: %s%s", r->name, line,
+    return fail(r->why, ERR_BAD_REQUEST, "%.80s:%lu: invalid YAML: %s%s", r->name, line,
                 r->parser.problem ? r->parser.problem : "out of memory",
                 at_tab ? "; indent with spaces, not with tabs" : "");
 }
@@ -64,7 +64,7 @@ static enum err scalar(struct reader *r, const char *path, const char **ret)
     if (r->event.data.scalar.tag || r->event.data.scalar.anchor)
         return refuse(r, path, "tags and anchors are not supported");
     if (memchr(s, '\0', n))
-        return refuse(r, path, "holds a NUL");
+        return refuse(r, path, "contains a NUL character");
     bool plain = r->event.data.scalar.style == YAML_PLAIN_SCALAR_STYLE;
     bool null = plain && (n == 0 || strcmp(s, "~") == 0 || strcmp(s, "null") == 0);
     *ret = null ? NULL : arena_strndup(&r->build->arena, s, n);
@@ -120,9 +120,9 @@ static enum err read_peer(struct reader *r, const struct key *k, struct config_p
                           : strcmp(name, "address") == 0 ? &address
                                                          : NULL;
         if (!to)
-            return refuse(r, k->path, "unknown key of a peer; expected id and address");
+            return refuse(r, k->path, "unknown key in a peer; expected id and address");
         if (*to)
-            return refuse(r, k->path, "the same key twice in a peer");
+            return refuse(r, k->path, "duplicate key in a peer");
         e = next(r);
         if (!e)
             e = value(r, k->path, to);
@@ -130,7 +130,7 @@ static enum err read_peer(struct reader *r, const struct key *k, struct config_p
             return e;
     }
     if (!id || !address)
-        return fail(r->why, ERR_BAD_REQUEST, "%s: a peer needs id and address", at);
+        return fail(r->why, ERR_BAD_REQUEST, "%s: a peer requires both id and address", at);
     return value_peer(id, address, ret, at, r->why);
 }
 
@@ -206,10 +206,10 @@ static enum err read_pair(struct reader *r, const char *section)
     if (e)
         return e;
     if (!name || strlen(name) + strlen(section) + 2 > PATH_MAX_BYTES)
-        return refuse(r, section, name ? "a key that is too long" : "a key without a name");
+        return refuse(r, section, name ? "key is too long" : "empty key");
     for (const char *s = name; *s; s++)
         if ((unsigned char)*s < ' ' || *s == 127)
-            return refuse(r, section, "a key with control characters");
+            return refuse(r, section, "key contains control characters");
     const char *path = *section ? arena_printf(&r->build->arena, "%s.%s", section, name) : name;
     const struct key *k = key_find(path);
     const char *sentence = key_refused(path);
@@ -218,14 +218,14 @@ static enum err read_pair(struct reader *r, const char *section)
     if (!k && !key_section(path))
         return unknown(r, section, name, path);
     if (k && r->build->where[k - keys])
-        return refuse(r, path, "is there twice");
+        return refuse(r, path, "duplicate key");
     if (k) {
         e = next(r);
         return e ? e : read_key(r, k, path);
     }
     for (unsigned i = 0; i < r->section_count; i++)
         if (strcmp(r->sections[i], path) == 0)
-            return refuse(r, path, "is there twice");
+            return refuse(r, path, "duplicate key");
     if (r->section_count == SECTIONS_MAX)
         return refuse(r, path, "too many sections");
     r->sections[r->section_count++] = path;
@@ -272,7 +272,7 @@ static enum err read_stream(struct reader *r)
     if (!e)
         e = next(r);
     if (!e && r->event.type != YAML_STREAM_END_EVENT)
-        e = refuse(r, "", "a second document");
+        e = refuse(r, "", "multiple YAML documents are not supported");
     return e;
 }
 

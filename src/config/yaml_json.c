@@ -70,8 +70,8 @@ static void syntax_note(struct convert *c, const char *what)
         mistake_note(c, at, json_string("not valid YAML: indent with spaces, not with tabs"));
     else if (p->context)
         mistake_note(c, at,
-                     json_sprintf("not valid YAML: %s, %s from line %zu. Check the indentation, and put "
-                                  "quotes around texts with any of * @ { } :",
+                     json_sprintf("not valid YAML: %s, %s from line %zu. Check the indentation, and quote "
+                                  "strings that contain any of * @ { } :",
                                   what, p->context, p->context_mark.line + 1));
     else
         mistake_note(c, at, json_sprintf("not valid YAML: %s", what));
@@ -85,7 +85,7 @@ static void node_note(struct convert *c, const yaml_event_t *event, const yaml_c
 
     if (tag && strcmp((const char *)tag, YAML_STR_TAG) != 0)
         mistake_note(c, event->start_mark,
-                     json_string("tags are not supported; put quotes around a text that begins with !"));
+                     json_string("tags are not supported; quote strings that begin with !"));
     place_note(c, node, event->start_mark, plain && !tag);
 }
 
@@ -98,9 +98,9 @@ static void member_note(struct convert *c, const json_t *object, const yaml_even
     if (earlier && strcmp(name, "<<") == 0)
         mistake_note(c, key->start_mark, json_string("a mapping can have only one '<<'; write <<: [*a, *b]"));
     else if (earlier)
-        mistake_note(
-            c, key->start_mark,
-            json_sprintf("the key '%s' is also in line %d", name, yaml_place_of(c->file, earlier).line));
+        mistake_note(c, key->start_mark,
+                     json_sprintf("duplicate key '%s', first defined on line %d", name,
+                                  yaml_place_of(c->file, earlier).line));
     if (event->type != YAML_ALIAS_EVENT)
         place_note(c, item, key->start_mark, yaml_place_of(c->file, item).plain);
 }
@@ -186,11 +186,11 @@ static enum err alias(struct convert *c, const yaml_char_t *name, json_t **ret)
         if (strcmp(c->anchors[i].name, (const char *)name) != 0)
             continue;
         if (!count_values(c, c->anchors[i].value, c->depth))
-            return bad(c, "aliases make it too large or nest too deep");
+            return bad(c, "aliases make the document too large or too deeply nested");
         *ret = c->file ? json_incref(c->anchors[i].value) : json_deep_copy(c->anchors[i].value);
         return OK;
     }
-    return bad(c, "an alias without an anchor");
+    return bad(c, "alias refers to an undefined anchor");
 }
 
 /* --- values --- */
@@ -210,7 +210,7 @@ static enum err scalar(struct convert *c, const yaml_event_t *e, json_t **ret)
     }
     if (!*ret)
         *ret = strlen(text) == n ? json_stringn(text, n) : NULL;
-    return *ret ? OK : bad(c, "a text that is not UTF-8, or has a NUL character");
+    return *ret ? OK : bad(c, "a string is not UTF-8 or contains a NUL character");
 }
 
 static enum err mapping(struct convert *c, json_t *object)
@@ -225,7 +225,7 @@ static enum err mapping(struct convert *c, json_t *object)
         if (key.type != YAML_SCALAR_EVENT) {
             bool over = key.type == YAML_MAPPING_END_EVENT;
             yaml_event_delete(&key);
-            return over ? OK : bad(c, "a key that is no text");
+            return over ? OK : bad(c, "a key is not a string");
         }
         if ((e = next(c, &event))) {
             yaml_event_delete(&key);
@@ -236,7 +236,7 @@ static enum err mapping(struct convert *c, json_t *object)
         if (!e && c->file)
             member_note(c, object, &key, &event, item);
         if (!e && json_object_set_new(object, (const char *)key.data.scalar.value, item))
-            e = bad(c, "a key that is not UTF-8");
+            e = bad(c, "a key is not UTF-8");
         else if (e)
             json_decref(item);
         yaml_event_delete(&event);
@@ -276,7 +276,7 @@ static enum err collection(struct convert *c, const yaml_event_t *event, json_t 
     enum err e;
 
     if (c->depth == DEPTH)
-        return bad(c, "it nests too deep");
+        return bad(c, "nested too deeply");
     c->depth++;
     *ret = map ? json_object() : json_array();
     e = map ? mapping(c, *ret) : sequence(c, *ret);
@@ -310,7 +310,7 @@ static enum err value(struct convert *c, const yaml_event_t *event, json_t **ret
         tag = event->data.sequence_start.tag;
         e = collection(c, event, ret);
         break;
-    default: return bad(c, "something else was expected");
+    default: return bad(c, "unexpected content");
     }
     if (!e && c->file)
         node_note(c, event, tag, *ret);
@@ -329,7 +329,7 @@ static enum err document(struct convert *c, json_t **ret)
             return e;
         type = event.type;
         if (type != YAML_STREAM_START_EVENT && type != YAML_DOCUMENT_START_EVENT) {
-            e = type == YAML_STREAM_END_EVENT ? bad(c, "it is empty") : value(c, &event, ret);
+            e = type == YAML_STREAM_END_EVENT ? bad(c, "the document is empty") : value(c, &event, ret);
             yaml_event_delete(&event);
             return e;
         }

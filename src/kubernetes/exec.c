@@ -108,7 +108,7 @@ static void upgrade_refused(struct kube_exec_private *p, const char *body)
     }
     if (!message)
         message = arena_strndup(&p->arena, head, strcspn(head, "\r"));
-    exec_stop(p, ERR_UPSTREAM, arena_printf(&p->arena, "Kubernetes refused the session: %s", message));
+    exec_stop(p, ERR_UPSTREAM, arena_printf(&p->arena, "Kubernetes rejected the session: %s", message));
 }
 
 static void upgrade_response_read(struct kube_exec_private *p, const void *data, size_t size)
@@ -116,7 +116,7 @@ static void upgrade_response_read(struct kube_exec_private *p, const void *data,
     static const char switched[] = "HTTP/1.1 101 ", head_end[] = "\r\n\r\n";
 
     if (buf_add(&p->response, data, size) != OK) {
-        exec_stop(p, ERR_UPSTREAM, "the response of Kubernetes is not HTTP");
+        exec_stop(p, ERR_UPSTREAM, "the Kubernetes response is not valid HTTP");
         return;
     }
     const char *head = p->response.data, *rest = strstr(head, head_end);

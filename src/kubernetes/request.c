@@ -72,10 +72,10 @@ static void on_response_parsed(struct work *work)
 
     r->status = p->http.status;
     if (r->status / 100 != 2)
-        e = fail(&r->why, ERR_UPSTREAM, "Kubernetes answered %d%s%s", r->status, message ? ": " : "",
+        e = fail(&r->why, ERR_UPSTREAM, "Kubernetes returned HTTP %d%s%s", r->status, message ? ": " : "",
                  message ? message : "");
     else if (r->wants_text ? !p->parsed : !json_is_object(p->parsed))
-        e = fail(&r->why, ERR_UPSTREAM, "the response of Kubernetes is incomplete, or is not JSON");
+        e = fail(&r->why, ERR_UPSTREAM, "the Kubernetes response is incomplete or is not JSON");
     request_end(p, e);
 }
 
@@ -94,7 +94,7 @@ static void on_http_done(struct client_request *http)
         request_end(
             p, fail(why, ERR_UNAVAILABLE, "cannot reach Kubernetes: %s", why_text(&http->why, http->err)));
     else if (buf_err(&p->response) != OK)
-        request_end(p, fail(why, ERR_UPSTREAM, "the response of Kubernetes is larger than 32 MiB"));
+        request_end(p, fail(why, ERR_UPSTREAM, "the Kubernetes response exceeds 32 MiB"));
     else
         work_submit(&p->work, p->api.loop, response_parse, on_response_parsed);
 }

@@ -134,7 +134,7 @@ void reply_warn(struct http_request *req, const char *fmt, ...)
     if (json_array_size(req->warnings) < WARNINGS_MOST)
         json_array_append_new(req->warnings, json_text_foreign(text, strlen(text)));
     else if (json_array_size(req->warnings) == WARNINGS_MOST)
-        json_array_append_new(req->warnings, json_string("further warnings are left out"));
+        json_array_append_new(req->warnings, json_string("further warnings were omitted"));
 }
 
 void reply_warn_each(struct http_request *req, const json_t *texts)
@@ -172,7 +172,7 @@ void reply_done(struct http_request *req, int status, json_t *body)
     char *text = json_dumps(body, JSON_COMPACT | JSON_ENCODE_ANY);
     json_decref(body);
     if (!text) {
-        reply_fail_text(req, ERR_INTERNAL, "the answer could not be written");
+        reply_fail_text(req, ERR_INTERNAL, "cannot write the response");
         return;
     }
     http_reply(req, status, "application/json", text, strlen(text));

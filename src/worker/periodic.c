@@ -119,7 +119,7 @@ static void run_end(struct slot *slot, uint64_t pause_ms)
 static void success_note(struct slot *slot)
 {
     if (periodic_state_is_bad(&slot->state))
-        log_info("periodic", "'%s' works again", slot->row->name);
+        log_info("periodic", "'%s' has recovered", slot->row->name);
     slot->state.succeeded_ms = clock_wall_ms();
     slot->state.failures = slot->state.backoff_ms = 0;
 }
@@ -169,8 +169,8 @@ void periodic_fail(struct periodic_run *run, enum err e, const struct why *why)
     snprintf(state->error.text, sizeof state->error.text, "%s", why_text(why, e));
     bool is_power_of_two = (state->failures & (state->failures - 1)) == 0;
     if (is_power_of_two) /* A row with a short back-off must not flood the log. */
-        log_warn("periodic", "'%s' has failed (%lld in a row): %s", slot->row->name,
-                 (long long)state->failures, state->error.text);
+        log_warn("periodic", "'%s' failed (%lld in a row): %s", slot->row->name, (long long)state->failures,
+                 state->error.text);
     run_end(slot, (uint64_t)state->backoff_ms);
 }
 
@@ -305,8 +305,8 @@ static void hang_check(struct slot *slot, uint64_t now_ms)
     slot->state.hangs = true;
     slot->state.failed_ms = clock_wall_ms();
     snprintf(slot->state.error.text, sizeof slot->state.error.text,
-             "the work has made no progress for more than %u seconds", (unsigned)(limit_ms / 1000));
-    log_warn("periodic", "'%s' hangs: %s", slot->row->name, slot->state.error.text);
+             "the task has made no progress for more than %u seconds", (unsigned)(limit_ms / 1000));
+    log_warn("periodic", "'%s' is stuck: %s", slot->row->name, slot->state.error.text);
 }
 
 static void run_cancel(struct periodic_run *run)

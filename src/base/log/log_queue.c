@@ -95,8 +95,8 @@ static uint64_t count_lines(const char *text, size_t length)
 static void report_dropped(uint64_t lines)
 {
     reporting = true;
-    log_event(LOG_WARN, "log", "log lines were dropped: standard output was not read in time", "lines", "l",
-              (long long)lines, NULL);
+    log_event(LOG_WARN, "log", "log lines were dropped because standard output was not read fast enough",
+              "lines", "l", (long long)lines, NULL);
     reporting = false;
 }
 
