@@ -162,7 +162,7 @@ def test_a_single_node_there_and_back(held_node):
     replace(held_node, PREVIOUS.program, hold=True)
     assert admin.get("/files/new").body == b"new"
     replace(held_node, TODAY, hold=True)
-    assert "the next upgrade waits" in cli_at(held_node)("cluster", "upgrade", "finalize")
+    assert "the next upgrade will wait" in cli_at(held_node)("cluster", "upgrade", "finalize")
     assert figure_of(admin, "pantera_cluster_schema") == SCHEMA
 
     held_node.stop()
@@ -310,7 +310,7 @@ def test_retention_frees_layers_only_after_the_upgrade(make_node):
 
     wait_until("the cluster's time", lambda: preview()["items"])
     assert [item["files"] for item in preview()["items"]] == [1]
-    assert "manifests and layers stay" in preview()["warnings"][0]
+    assert "manifests and layers are kept" in preview()["warnings"][0]
     assert not run().get("parts")
     admin.must("POST", "/cluster/upgrade/finalize")
     wait_until("the new version", lambda: settled_schema(admin) == SCHEMA)

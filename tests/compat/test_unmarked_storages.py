@@ -90,7 +90,7 @@ def test_the_newest_state_of_the_log(old, make_node):
     old.ship()
     old.node.kill()
     new = Operator(make_node(old.config), old.node)
-    assert "reached the state of" in new.follow("Restoring the newest state", RELEASE.source(CONTINUOUS))
+    assert "restore point:" in new.follow("Restoring the newest state", RELEASE.source(CONTINUOUS))
     assert_succeeds(new, old)
     wait_shipped(new.admin)
 

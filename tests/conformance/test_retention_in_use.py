@@ -127,7 +127,7 @@ def test_versions_stay_while_their_tags_cannot_be_read(site):
             with open(path, "rb") as f:
                 if b"unreadable-tag" in f.read():
                     os.remove(path)
-    assert "can't be read" in site.spared()["1.0.0"]
+    assert "cannot read" in site.spared()["1.0.0"]
     assert "packument.json" in site.run("failed")["message"]
     assert site.has("lib/-/lib-1.0.0.tgz")
 
@@ -223,10 +223,10 @@ def test_an_odd_pom_keeps_its_parent(site, child):
 ], ids=["entity", "cut off", "too large"])
 def test_parents_stay_while_a_pom_that_stays_cannot_be_read(site, child):
     try:
-        assert "can't be read" in (spared_for(site, child) or "")
+        assert "cannot read" in (spared_for(site, child) or "")
         plain = [pom(site, "plain", version) for version in "12"]
         site.send("PUT", "org/example/plain/2/plain-2.jar", b"jar")
-        assert f"lib/1/lib-1.pom' of repository '{site.repo}'" in site.run("failed")["message"]
+        assert f"lib/1/lib-1.pom' in repository '{site.repo}'" in site.run("failed")["message"]
         assert site.has("org/example/base/1/base-1.pom") and not site.has(plain[0])
         site.send("PUT", "org/example/lib/2/lib-2.jar", b"jar")  # now the rule fits the unreadable POM
         site.run()

@@ -180,7 +180,7 @@ def test_a_single_node_with_tls(site):
                f"-addext subjectAltName=DNS:{NAME}.{site.namespace}.svc",
                "kubectl create secret generic web --from-file=tls.key,tls.crt,ca.crt=tls.crt",
                UPGRADE, f"{SCALE}3", f"kubectl delete service {NAME}")
-    wait_until("the refusal", lambda: "not among them" in site.shell(f"kubectl logs {NAME}-2", check=False))
+    wait_until("the refusal", lambda: "not in the list" in site.shell(f"kubectl logs {NAME}-2", check=False))
     status = site.ask("cluster status --ca /etc/pantera/tls/ca.crt")
     assert status["current"] and [m["id"] for m in status["members"] if m["role"] == "voter"] == [1]
 

@@ -178,7 +178,7 @@ def test_answers_have_the_meaning_of_the_specification(admin, receiver, answer, 
     ({"events": "artifact_published"}, "'events' must be a list"),
     ({"repositories": ["nowhere"]}, "'repositories'"),
     ({"secret": "short"}, "'secret'"),
-    ({"event": []}, "'event' is not a key"),
+    ({"event": []}, "unknown field 'event'"),
 ])
 def test_a_webhook_that_cannot_work_is_refused(admin, order, advice):
     refused = admin.api("PUT", "/webhooks/wrong", {"url": "http://127.0.0.1:1/"} | order)

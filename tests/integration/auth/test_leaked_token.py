@@ -53,7 +53,7 @@ def test_the_manual_finds_what_a_token_did_and_revokes_it(make_node, tmp_path):
     assert (shown["user"], shown["label"], shown["state"]) == ("ann", "laptop", "valid")
     assert re.findall(r"files/(\S+)", outputs["audit --token-id"]) == ["deleted", "planted"]
     for mistyped in leaked["id"][:12], leaked["id"].upper():
-        assert not cli("audit", "--token-id", mistyped, code=NOT_FOUND) and "the whole id" in cli.err
+        assert not cli("audit", "--token-id", mistyped, code=NOT_FOUND) and "the full ID" in cli.err
     cli("audit", "--token-id", leaked["id"], "--actor", "nobody")
     assert "stolen" in outputs["token downloads"] and "by-job" not in outputs["token downloads"]
 

@@ -68,7 +68,7 @@ def test_a_stopped_node_resets_at_its_start_and_warns_of_the_old_variable(make_n
 def test_a_registry_without_a_local_administrator_gets_one(make_node):
     node = make_node()
     change_replica(node, "UPDATE user SET provider = 'okta', password = NULL")
-    assert "a valid name that no user has" in reset(node, USER, code=1)
+    assert "a valid, unused name" in reset(node, USER, code=1)
     Client(node).login("rescue", reset(node, "rescue")).must("GET", "/jobs")
 
 

@@ -245,7 +245,7 @@ def check_unknown_key(scene):
     if isinstance(body, dict):
         port = scene.world.node.port if scene.route.is_on_repository_port else scene.world.node.api_port
         response = scene.caller.send(port, scene.route.method, target, body | {"dryrun": True}, headers)
-        assert response.status == 400 and b"'dryrun' is not a key" in response.body, response.body
+        assert response.status == 400 and b"unknown field 'dryrun'" in response.body, response.body
 
 
 @pytest.mark.parametrize("route", ROUTES, ids=str)

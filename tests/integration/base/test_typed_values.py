@@ -186,4 +186,4 @@ def test_a_terminal_gets_a_few_readable_lines(tmp_path):
     os.close(screen)
     os.close(terminal)
     assert b"{" not in shown and shown.count(b"\n") < 12, shown
-    assert b" warn  main: others could read the data folder" in shown
+    assert b" warn  main: the data folder" in shown and b"was readable by other users" in shown

@@ -141,7 +141,7 @@ repositories:
     qouta: 1GB  # did you mean 'quota'
     keep_deleted: soon  # keep_deleted
     write_policy: twice  # write_policy
-    description: [x]  # expected a text
+    description: [x]  # expected a string
   b: {type: nmp}  # pantera repo types
   c:
     type: npm-group
@@ -153,11 +153,11 @@ repositories:
   e: {type: npm-group, members: [d]}
   f: {type: npm-group, members: [good]}  # of type file
   g: {type: npm-proxy}  # 'remotes' is required
-  own/move: {type: npm}  # a name has
+  own/move: {type: npm}  # a name must be 1 to 255
 roles:
   r:
     enabled: true
-    enabled: false  # also in line 23
+    enabled: false  # first defined on line 23
     permissions:
       own: [raed]  # raed
 users:
@@ -170,8 +170,8 @@ service_accounts:
   twin:  # the name of a person
   tagged: {description: !vault abc}  # tags are not supported
 blocks:
-  - {package: "npm:a", reason: r, expires: 30d}  # a duration would begin again
-  - {format: npm, package: a, reason: r}  # also in a.yaml:37
+  - {package: "npm:a", reason: r, expires: 30d}  # a duration would restart
+  - {format: npm, package: a, reason: r}  # already defined at a.yaml:37
   - package: npm:b
     versions:  # has no value
     reason: r

@@ -297,7 +297,7 @@ def test_roles(cli):
 
 def test_tokens(cli):
     token = cli("token", "create", "build", "--days", "2").strip()
-    number = re.search(r"token ([0-9a-f-]+), good until", cli.err).group(1)
+    number = re.search(r"token ([0-9a-f-]+), expires on", cli.err).group(1)
     assert cli.json("whoami", env={"PANTERA_TOKEN": token})["name"] == USER
     assert [number, "build"] in [r[:2] for r in rows(cli("token", "list"))]
     assert number in [t["id"] for t in cli.json("token", "list")]

@@ -156,7 +156,7 @@ def test_the_usual_verbs_work_for_every_kind_of_object(cli):
             process = cli.start("help", noun, verb, "--json")
             out, err = process.communicate()
             if process.returncode:
-                assert f"there is no '{noun} {verb}'. " in err, err
+                assert f"'{noun} {verb}' is not a command. " in err, err
                 lacking.add(f"{noun} {verb}")
             else:
                 assert cli.json("help", noun, short) == json.loads(out)
@@ -202,7 +202,7 @@ def test_mistyped_empty_and_repeated_options(cli, stub, step):
         for option in row["options"]:
             words, flag = row["name"].split(), "--" + option["name"]
             if not option["value"]:
-                refuses(cli, [*words, flag + "=false"], "takes no value")
+                refuses(cli, [*words, flag + "=false"], "does not take a value")
                 continue
             if option["name"] not in OPTIONS_MAY_BE_EMPTY:
                 refuses(cli, [*words, flag, ""], f"{flag} is empty")
@@ -211,11 +211,11 @@ def test_mistyped_empty_and_repeated_options(cli, stub, step):
             if not option["repeatable"]:
                 cli(*words, flag, "1", flag, "2", "--user", "", code=2)
                 assert f"{flag} was given twice" in cli.err
-    refuses(cli, ["package", "move", "a", "b", "1", "c", "--to-version", "--dry-run"], "takes a value")
+    refuses(cli, ["package", "move", "a", "b", "1", "c", "--to-version", "--dry-run"], "requires a value")
     assert not stub.requests
     for words in (["cooldown", "set", "enabled=true", "enabled=false"], ["repo", "list", "--q=a", "--q=b"]):
         cli(*words)
-        assert "only the last value counts" in cli.err
+        assert "only the last value is used" in cli.err
 
 
 def test_a_name_cannot_lead_to_another_object(cli, stub):

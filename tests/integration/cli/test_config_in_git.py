@@ -139,13 +139,13 @@ def test_each_mistake_has_its_line(full):
         ("roles:\n  - name: a\n", "a.yaml:1: 'roles' must be a mapping"),
         ("roles:\n  größe: {}".encode("cp1252"), "a.yaml:2: invalid"),
         ("exemptions: [{package: '${SECRET}', reason: r, expires: soon}]", "exemption ***@*"),
-        ("roles:\n  a:\n    enabled:\u00a0true\n", "a.yaml:3: note: this line has a no-break space"),
+        ("roles:\n  a:\n    enabled:\u00a0true\n", "a.yaml:3: note: this line contains a non-breaking space"),
         ('// ours\n{"roles": {}}', "a.yaml:1: note: this line is neither YAML nor JSON"),
         ("- roles\n", "expected a mapping"),
-        ("# nothing\n", "it has no configuration"),
+        ("# nothing\n", "no configuration found"),
         ("roles: {a: {<<: text}}", "'<<' takes a mapping"),
         ("x-a: &a {}\nroles:\n  a: {<<: *a, <<: *a}", "a.yaml:3: a mapping can have only one '<<'; write"),
-        ("source: a\nroles: {}\n---\nsource: b\n", "a.yaml:4: another document has the source 'a'"),
+        ("source: a\nroles: {}\n---\nsource: b\n", "a.yaml:4: another document uses the source 'a'"),
         ("repositories: {inner: {type: npm-group, members: [all]}}", "inner -> all -> inner"),
         ("repositories: {p: {type: npm}}\nsettings: {prefixes: [p]}", "in use as a global prefix"),
         ("users: {u: {initial_password: '${SECRET}'}}\nsettings: {password: {min_length: 60}}", "fewer"),
@@ -171,7 +171,8 @@ def test_a_server_without_dry_runs_is_left_alone(make_node, tmp_path, between):
     plan = {"source": {"kind": "nexus", "url": between.url}, "repositories": [entry]}
     (site.home / "migration.json").write_text(json.dumps(plan))
     site.cli("migrate", "plan", env=site.env)
-    assert "no dry runs" in site.cli.err and site.admin.api("GET", "/repositories/a").status == 404
+    assert "do not support dry runs" in site.cli.err
+    assert site.admin.api("GET", "/repositories/a").status == 404
 
 
 # --- files ---
@@ -224,7 +225,7 @@ def test_a_folder_as_kubernetes_mounts_it(site):
     assert "2 created" in site.config("apply", "-f", "mounted")
     site.node.client().login("dora", SECRET)
     assert site.export()["service_accounts"] == {"ci": {"description": "🐆"}}
-    assert "mounted/users.YML:1: user dora: it is also in a.yaml:2" in site.refused(
+    assert "mounted/users.YML:1: user dora: already defined at a.yaml:2" in site.refused(
         "users:\n  dora:", "-f", "mounted"
     )
 
@@ -244,7 +245,7 @@ def test_diff_shows_keys_but_no_secrets(full):
     assert '+ initial_password: "***"' in full.diff(
         f"users: {{a: {{initial_password: {SECRET}}}}}", code=DIFFERS
     )
-    assert "a secret is in the file" in full.err
+    assert "the file contains a plaintext secret" in full.err
 
 
 def test_a_removed_key_returns_to_its_default(new_site):
@@ -302,7 +303,7 @@ def test_a_change_after_the_check_is_not_overwritten(site, before, after):
     site.apply(f"source: s\nroles: {before}")
     site.on_write(lambda: site.admin.put_role("a", {"*": ["read"]}) or True)
     site.apply(f"source: s\nroles: {after}", "--prune", code=FAILED)
-    assert "role a: somebody changed it" in site.err
+    assert "role a: it was changed on the server" in site.err
     assert site.export()["roles"]["a"] == {"permissions": {"*": ["read"]}}
 
 
@@ -316,7 +317,7 @@ def test_prune_removes_only_what_its_source_made(site):
     assert "1 created, 1 adopted" in site.apply("source: s\nroles: {made: {}, adopted: {}}")
     assert site.apply("source: s\nroles: {}") == "0 unchanged\n"
     site.apply("roles: {made: {enabled: false}}")  # a single file keeps the source
-    assert "--prune needs the name" in site.refused("roles: {}", "--prune")
+    assert "--prune requires a name" in site.refused("roles: {}", "--prune")
     assert "the file is empty" in site.refused("", "--prune", "--source", "s")
     assert "no configuration" in site.refused("source: s\nroles:\n", "--prune")
     assert "delete role made" in site.diff("source: s\nroles: {}", "--prune", code=DIFFERS)
@@ -328,7 +329,7 @@ def test_prune_keeps_files_and_what_others_need(site):
     nothing = "source: s\nrepositories: {}"
     site.apply("source: s\nrepositories: {a: {type: file}}")
     site.admin.must("PUT", "/repositories/g", {"repo": {"type": "file-group", "members": ["a"]}})
-    assert "repository g: it needs the repository a" in site.refused(nothing, "--prune")
+    assert "repository g: it depends on the repository a" in site.refused(nothing, "--prune")
     site.admin.must("DELETE", "/repositories/g")
     site.on_write(lambda: site.admin.put("/a/late.txt", b"late") or True)
     site.apply(nothing, "--prune", code=FAILED)
@@ -377,6 +378,6 @@ def test_a_user_of_a_provider_is_not_exported_and_keeps_that_provider(site, tmp_
         assert list(exported["users"]) == ["admin"]
         exported["providers"]["ldap"]["enabled"] = False
         site.apply(json.dumps(exported), "--keep-secrets", code=USAGE)
-        assert "you (ann) could lose the way to sign in" in site.err
+        assert "you (ann) could lose your sign-in method" in site.err
     finally:
         slapd.stop()

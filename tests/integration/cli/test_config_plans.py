@@ -201,7 +201,7 @@ def test_an_object_that_is_older_than_its_file(site):
     site.apply(named)
     assert "leaver" not in site.config("unmanaged")
     site.diff(removed)
-    assert "user leaver has left the files but stays in force" in site.err
+    assert "user leaver is no longer in the files but is still in effect" in site.err
     assert "2 to release" in site.diff(removed, "--prune", code=DIFFERS)
     assert "2 to delete" in site.diff(removed, "--prune", "--adopt", code=DIFFERS)
     site.apply(named, "--adopt")
@@ -214,7 +214,7 @@ def test_objects_of_another_source(site):
     weaker = "source: web\nsettings: {cooldown: {release_contact: web}}"
     assert "belongs to the source 'security'" in site.refused(weaker)
     assert "1 updated" in site.apply(block + weaker.replace("{release", "{enabled: true, release"))
-    assert site.err.count("stays with the source 'security'") == 2
+    assert site.err.count("still belongs to the source 'security'") == 2
     assert site.apply("source: web\nblocks: []", "--prune") == "0 unchanged\n"
     site.apply(weaker, "--take-over")
     assert site.admin.api("GET", "/cooldown/config").headers["pantera-source"] == "web"
@@ -225,7 +225,7 @@ def test_changes_by_hand(site):
     site.apply(text)
     site.cli("user", "disable", "u", env=site.env)
     assert "the source 's'" in site.cli.err
-    assert site.apply(text) == "2 unchanged\n" and "stays disabled" in site.err
+    assert site.apply(text) == "2 unchanged\n" and "remains disabled" in site.err
     assert "updated user u" in site.apply(text.replace("{initial", "{enabled: true, initial"))
     site.cli("repo", "move", "a", "b", env=site.env)
     assert "deleted repository b" in site.apply(text, "--prune") and "warning" not in site.err
@@ -279,7 +279,7 @@ def test_differences_hide_the_path_of_an_old_address(site):
 
 def test_validate_needs_no_server_and_no_variables(tmp_path):
     cli = Cli(tmp_path)
-    assert "no mistakes" in cli("config", "validate", "-f", "-", stdin=EVERY_KIND)
+    assert "no errors" in cli("config", "validate", "-f", "-", stdin=EVERY_KIND)
     cli("config", "validate", "-f", "-", stdin=MISTAKES, code=USAGE)
     for expected in ("'quota'", "keep_deleted", "write_policy", "d -> e -> d", "raed", "min_length"):
         assert expected in cli.err

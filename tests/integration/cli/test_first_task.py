@@ -134,7 +134,7 @@ def test_undo_keeps_later_edits(cli, tmp_path):
     edited = pip.read_text() + "timeout = 60\n"
     pip.write_text(edited)
     code, shown = cli.at_terminal("setup", "--undo")
-    assert code == FAILED and f"{pip} was edited after the set-up" in shown and pip.read_text() == edited
+    assert code == FAILED and f"{pip} was edited after setup" in shown and pip.read_text() == edited
     assert not (tmp_path / ".netrc").exists()
     assert f"{pip}.pantera-1.bak" in cli("setup", "--undo", "--force")
     assert pathlib.Path(f"{pip}.pantera-1.bak").read_text() == edited and not pip.exists()

@@ -152,7 +152,7 @@ def test_mistakes_are_named(bench, cli):
 
 
 def test_damaged_downloads_do_not_reach_the_tool(bench, cli, tmp_path):
-    for digest, said in (sha(b"{}"), "has another digest"), ("sha256:../../x", "is not a SHA-256 digest"):
+    for digest, said in (sha(b"{}"), "not match its digest"), ("sha256:../../x", "is not a SHA-256 digest"):
         text = json.dumps({"config": {"digest": digest}}).encode()
         for path in "manifests/1", f"manifests/{sha(text)}", f"blobs/{digest}":
             bench.up.files[f"v2/r/web/{path}".replace(":", "%3A")] = text

@@ -164,11 +164,11 @@ def test_explain(admin, tmp_path):
     server = f"http://127.0.0.1:{admin.node.api_port}"
     ann, cli = Cli(tmp_path / "ann", server).login("ann"), Cli(tmp_path / "home", server).login()
     told = ann("explain", url)
-    assert "The answer is 403" in told and "mirror" not in told and "--fix" not in told, told
+    assert "The response is 403" in told and "mirror" not in told and "--fix" not in told, told
     assert "release this version in 'mirror'" in cli("explain", url)
     cli("explain", url, "--fix")
-    assert "The answer is 200" in cli("explain", url)
-    assert "The answer is 200" in cli("explain", "all", "lib")
+    assert "The response is 200" in cli("explain", url)
+    assert "The response is 200" in cli("explain", "all", "lib")
     for odd in ("%2Fall%2F%25FF", "%2Fall%2Fx" + 200 * "%C3%BC", "%2Fall%2F" + 200 * "%C3%BC"):
         assert 400 <= admin.must("GET", f"/explain?url={odd}")["status"] < 500, odd
     assert json.loads(cli("explain", "/nowhere/x", "--json"))["status"] == 404
@@ -189,7 +189,7 @@ def test_a_fix_deletes_only_what_was_missing(admin, tmp_path):
     assert kind.publish(admin, "libs", name, "1.1.0").status < 300
     url = f"/mirror/{kind.file(name, '1.1.0')}"
     told = cli("explain", url)
-    assert "negative cache" in told and "The answer is 404" in told, told
+    assert "negative cache" in told and "The response is 404" in told, told
     cli("explain", url, "--fix")
     assert kind.download(admin, "mirror", name, "1.1.0").status == 200
     assert "has 'lib" in cli("explain", f"/mirror/{kind.file(name, '1.0.0')}")

@@ -216,7 +216,7 @@ REFUSED = {
     ),
     "no key": ("pip", "~/.config/pip/pip.conf", "[global]\nwhat is this\n", "has no key"),
     "utf-16": ("npm", "~/.npmrc", "fund=false\n".encode("utf-16"), "UTF-16"),
-    "old mac": ("npm", "~/.npmrc", "fund=false\raudit=false\r", "carriage return"),
+    "old mac": ("npm", "~/.npmrc", "fund=false\raudit=false\r", "CR line ending"),
     "comment in json": ("docker", "~/.docker/config.json", "// mine\n{}", "line 1"),
     "list for object": (
         "composer",
@@ -224,10 +224,10 @@ REFUSED = {
         '{"repositories": [{}]}',
         "not an object",
     ),
-    "flow list": ("gem", "~/.gemrc", ":sources: [a]\n", "on one line"),
-    "two documents": ("gem", "~/.gemrc", "a: 1\n---\nb: 2\n", "one mapping"),
-    "other xml": ("mvn", "~/.m2/settings.xml", "<project/>", "outermost"),
-    "other login": ("curl", "~/.netrc", "machine 127.0.0.1 login ann password x\n", "another login"),
+    "flow list": ("gem", "~/.gemrc", ":sources: [a]\n", "an inline value"),
+    "two documents": ("gem", "~/.gemrc", "a: 1\n---\nb: 2\n", "a single block-style mapping"),
+    "other xml": ("mvn", "~/.m2/settings.xml", "<project/>", "root element"),
+    "other login": ("curl", "~/.netrc", "machine 127.0.0.1 login ann password x\n", "different login"),
     "foreign file": ("gradle", "~/.gradle/init.d/pantera-maven-all.gradle", "// mine", "not written for"),
 }
 

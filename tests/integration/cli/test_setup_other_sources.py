@@ -38,7 +38,7 @@ def test_sources_that_remain_in_the_users_configuration_are_named(cli, tmp_path)
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text(text)
         cli("setup", client, kind)
-        assert (f"{name} also leads to old.example." in cli.err) == bypasses, text
+        assert (f"{name} also points to old.example." in cli.err) == bypasses, text
         assert cli.err.count("warning") == bypasses and "secret" not in cli.err
     cli("repo", "create", "own", "pypi")
     (tmp_path / ".config/pip/pip.conf").write_text(f"[global]\nindex-url = {OLD}\n")

@@ -66,7 +66,7 @@ class Project:
         for conversion in conversions:
             self.run(conversion)
         self.set_up(*set_up)
-        assert " leads to " not in self.cli.err
+        assert " points to " not in self.cli.err
 
     def obeys_block(self, install, package, refusal="403"):
         self.run(install)
@@ -200,7 +200,7 @@ def test_a_composer_project_is_converted(project, old_repository):
     project.write("composer.json", json.dumps(manifest | {"repositories": sources}))
     project.run("composer -n install")
     project.set_up("composer", "php", "")
-    assert "composer.json leads to" in project.cli.err
+    assert "composer.json points to" in project.cli.err
     project.write("composer.json", json.dumps(manifest))
     project.convert("composer", "php", "")
     project.obeys_block("rm -rf vendor && composer -n --no-cache install", "php:acme/left")
@@ -309,7 +309,7 @@ def test_a_projects_own_sources_are_named_without_their_passwords(project):
         project.write(name, text)
         project.cli("setup", client, f"all-{kind}")
         warnings = re.findall(r"warning: (.*?)(?:\. |\n)", project.cli.err)
-        assert warnings == [f"{name} leads to {destination}"] * bool(destination)
+        assert warnings == [f"{name} points to {destination}"] * bool(destination)
         assert "secret" not in project.cli.err
         (project.folder / name).unlink()
 
@@ -354,9 +354,9 @@ def test_convert_replaces_only_the_addresses_of_registries(project, old, mark, l
 def test_convert_fails_for_a_file_that_it_cannot_convert(project):
     proxy_url(project, "npm")
     lock, plain = project.folder / "package-lock.json", f'"{OLD}/a/-/a-1.tgz"'
-    cases = [(plain.encode("utf-16"), "UTF-16"), (plain.replace("/", "\\/").encode(), "still leads"),
-             (b'"https://git.example/a/-/archive/a.tgz"', "still leads to git.example"),
-             (f"# a comment\r{plain}\r".encode(), "carriage return")]
+    cases = [(plain.encode("utf-16"), "UTF-16"), (plain.replace("/", "\\/").encode(), "still points"),
+             (b'"https://git.example/a/-/archive/a.tgz"', "still points to git.example"),
+             (f"# a comment\r{plain}\r".encode(), "CR line endings")]
     for data, problem in cases:
         lock.write_bytes(data)
         project.cli("convert", "all-npm", code=FAILED)

@@ -62,7 +62,7 @@ def test_a_leader_without_the_bucket_hands_over_and_says_why(cluster, bucket, tm
         assert admin.api("POST", "/cluster/transfer", {"id": sick.id}).status == 409
         cli = Cli(tmp_path / "home", f"http://127.0.0.1:{sick.api_port}")
         shown = cli.login()("cluster", "status")
-        assert f"node {sick.id}: takes no traffic until it can use storage 'default' again" in shown
+        assert f"node {sick.id}: not serving traffic until it can use storage 'default' again" in shown
         assert f"node {sick.id}: storage 'default' has been failing since 2" in shown
         assert "(credentials): S3 GET: the server returned 403 InvalidAccessKeyId" in shown
 

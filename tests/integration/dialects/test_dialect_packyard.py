@@ -88,4 +88,4 @@ def test_port_without_credentials_needs_loopback(make_node):
     node = make_node(start=False, config={"dialects": {"packyard": {"listen": "0.0.0.0:8088", "user": USER}}})
     node.start(wait=False)
     assert node.process.wait(30) != 0
-    assert "it needs an address of loopback" in node.tail()
+    assert "must be a loopback address" in node.tail()

@@ -180,7 +180,7 @@ def test_records_become_ranges(make_node, tmp_path):
         assert [b["created_by"] for b in cli.json("block", "list", "--search", name)] == ["feed:MAL-2"]
     record(tmp_path / "other", "MAL-6", "Unknown", "x", ["introduced 0"])
     cli("block", "import", str(tmp_path / "other"))
-    assert "has no format here" in cli.err
+    assert "ecosystem is not supported" in cli.err
     cli("block", "import", str(next(feed.rglob("GHSA-1.json"))), code=FAILED)
     cli("block", "import", "missing.zip", code=USAGE)
     cli("block", "import", cli.home, code=FAILED)

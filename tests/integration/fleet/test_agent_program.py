@@ -129,8 +129,8 @@ def test_lists_of_other_hosts(admin, cli):
     assert stored(admin, "host") == expected
     for text, message in [
         ("", "empty"),
-        (table(("0123456789ab", "app", "sh", "Up", "", "pinned")), "its digest may have been cut off"),
-        (table(*rows)[:-2], "cut off"),
+        (table(("0123456789ab", "app", "sh", "Up", "", "pinned")), "its digest may be truncated"),
+        (table(*rows)[:-2], "truncated"),
         (table(("c3", "4f6a1c2b9d0e", "sh", "Up", "", "moved")), "--no-trunc"),
         (table(*rows) + "Error: the daemon has gone away\n", "line 4"),
         ("web host.example/prod/app:2\n", "the image must come first"),

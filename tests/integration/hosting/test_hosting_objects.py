@@ -283,8 +283,8 @@ def test_objects_that_others_have_created_stay_untouched(site):
 @pytest.mark.parametrize(
     ("change", "message"),
     [
-        ({"projects": ["a=apps", "b=apps"]}, "namespace of its own"),
-        ({"projects": ["a=builds"]}, "namespace of its own"),
+        ({"projects": ["a=apps", "b=apps"]}, "its own namespace"),
+        ({"projects": ["a=builds"]}, "its own namespace"),
         ({"projects": ["a"]}, "PROJECT=NAMESPACE"),
         ({"domains": ["b=b.example"]}, "PROJECT=DOMAIN"),
         ({"domains": ["a=*.a.example"]}, "PROJECT=DOMAIN"),

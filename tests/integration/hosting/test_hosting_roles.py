@@ -171,7 +171,7 @@ def test_only_these_routes_fail_while_kubernetes_is_down(site):
     try:
         for request in requests:
             status, body = send(site, request, "owner")
-            assert status == 502 and b"Kubernetes answered 500" in body, request
+            assert status == 502 and b"Kubernetes returned HTTP 500" in body, request
         site.push("shop/app", "during-the-outage")
         assert site.must("GET", "/projects/shop")["name"] == "shop"
         assert site.nodes[0].is_ready()

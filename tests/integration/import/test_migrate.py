@@ -178,12 +178,12 @@ def test_only_changes_are_copied_and_errors_are_named(node, pantera, artifactory
     pantera("migrate", "artifactory", artifactory.url + "/artifactory/", "--source-user", "admin")
     assert "users, groups and permissions" in reasons(pantera.plan())
     output = pantera("migrate", "run", code=FAILED)
-    assert "changing/d/3: source: the download does not have the listed digest" in output
-    assert "3 created, 0 present already, 1 failed" in output
+    assert "changing/d/3: source: the download does not match the listed digest" in output
+    assert "3 created, 0 already present, 1 failed" in output
     artifactory.damaged.clear()
     artifactory.asked.clear()
     files["d/0"] = (b"changed", {})
-    assert "2 created, 2 present already" in pantera("migrate", "run")
+    assert "2 created, 2 already present" in pantera("migrate", "run")
     downloads = {path for _, path, _ in artifactory.asked if "/api/" not in path}
     assert downloads == {"/artifactory/changing/d/0", "/artifactory/changing/d/3"}
     node.admin().put("/changing/d/1", b"planted")
@@ -257,7 +257,7 @@ def test_mistakes(node, pantera, artifactory):
     artifactory.permission("p", ["taken"], groups={"g": ["read"]})
     node.admin().put_repo("taken")
     assert "--source-user" in pantera("migrate", "artifactory", artifactory.url, code=FAILED)
-    assert "must be like" in pantera("migrate", "nexus", "old.example", code=USAGE)
+    assert "must look like" in pantera("migrate", "nexus", "old.example", code=USAGE)
     pantera("migrate", "run", code=USAGE)
     pantera("migrate", "artifactory", artifactory.url, "--source-user", "admin")
     assert "--force" in pantera("migrate", "artifactory", artifactory.url, code=USAGE)
@@ -268,7 +268,7 @@ def test_mistakes(node, pantera, artifactory):
     assert "--rate" in pantera("migrate", "run", "--rate", "fast", code=USAGE)
     pantera.edit(plan | {"repositories": []})
     node.admin().put_role("artifactory-group-g", {"*": ["read", "write"]})
-    assert "other permissions" in pantera("migrate", "run", code=FAILED)
+    assert "different permissions" in pantera("migrate", "run", code=FAILED)
     assert node.admin().api("GET", "/users/dora").status == 404
 
 
@@ -281,25 +281,25 @@ ACCOUNT = {"name": "dora", "roles": []}
 
 
 @pytest.mark.parametrize(("change", "message"), [
-    ({"user": []}, 'unknown key "user"; the keys are source, passwords, repositories, roles, users,'),
+    ({"user": []}, 'unknown key "user"; valid keys are source, passwords, repositories, roles, users,'),
     ({"source": {"kind": "nexus"}}, 'source: "url" is missing'),
     ({"source": {"kind": "quay", "url": "http://127.0.0.1:1"}}, '"kind" must be nexus,'),
     ({"passwords": 30}, '"passwords" must be a period like "30d"'),
     ({"repositories": ENTRY}, '"repositories" must be a list'),
     ({"repositories": [ENTRY, "b"]}, "repository 2: expected an object"),
     ({"repositories": [ENTRY | {"copy": "false"}]}, 'repository 1 (a): "copy" must be true or false'),
-    ({"repositories": [ENTRY | {"name": ""}]}, 'repository 1: "name" must be a name'),
+    ({"repositories": [ENTRY | {"name": ""}]}, 'repository 1: "name" must be a quoted, non-empty name'),
     ({"repositories": [ENTRY | {"files": "7"}]}, '"files" must be a whole number'),
-    ({"repositories": [ENTRY | {"image_names": "app"}]}, '"image_names" must be a list of texts'),
-    ({"repositories": [ENTRY | {"repo": {"type": "conan"}}]}, "nothing can be copied into the type 'conan'"),
+    ({"repositories": [ENTRY | {"image_names": "app"}]}, '"image_names" must be a list of strings'),
+    ({"repositories": [ENTRY | {"repo": {"type": "conan"}}]}, "into a repository of type 'conan'"),
     ({"roles": [{"name": "team"}]}, '"roles" must be an object'),
     ({"roles": {"team": ["read"]}}, "role team: expected permissions like"),
     ({"users": ACCOUNT}, '"users" must be a list'),
-    ({"users": [ACCOUNT | {"roles": "team"}]}, 'user 1 (dora): "roles" must be a list of texts'),
+    ({"users": [ACCOUNT | {"roles": "team"}]}, 'user 1 (dora): "roles" must be a list of strings'),
     ({"service_accounts": [ACCOUNT | {"roles": [1]}]}, 'service account 1 (dora): "roles" must be a list'),
     ({"passwords": "banana"}, "'passwords' must be"),
-    ({"repositories": [ENTRY, ENTRY | {"from": "b"}]}, "repository 2 (a): the plan has this name twice"),
-    ({"users": [ACCOUNT], "service_accounts": [ACCOUNT]}, "account 1 (dora): the plan has this name twice"),
+    ({"repositories": [ENTRY, ENTRY | {"from": "b"}]}, "repository 2 (a): duplicate name in the plan"),
+    ({"users": [ACCOUNT], "service_accounts": [ACCOUNT]}, "account 1 (dora): duplicate name in the plan"),
     (REGISTRY | {"users": [ACCOUNT]}, "pantera user create"),
     (REGISTRY | {"passwords": "30d"}, 'set "passwords": null'),
     (REGISTRY | {"repositories": [IMAGES | {"image_names": []}]}, '"image_names" is empty'),
@@ -550,4 +550,4 @@ def test_an_export_keeps_tags_suites_and_dates(node, pantera, tmp_path):
     for suite in ("one", "two"):
         assert packages(admin, suite, "contrib/binary-amd64", "suites-again") == [("demo", "1.0")]
     (tmp_path / "suites/dists/one/contrib/demo_1.0_all.deb").write_bytes(b"damaged")
-    assert "1 written, 1 present already" in pantera("export", "suites", "suites")
+    assert "1 written, 1 already present" in pantera("export", "suites", "suites")

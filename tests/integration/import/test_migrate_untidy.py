@@ -233,12 +233,12 @@ def test_files_that_stay_behind_are_named_until_they_are_accepted(node, pantera,
     assert found == [f"{path}: missing here" for path in left]
     assert pantera.differences("--accept", found[2]) == found[:2]
     output = pantera("migrate", "verify", "--accept", "odd/*: missing here")
-    assert "checksum files beside compared files: 1\n" in output and "3 accepted\n0 differences" in output
+    assert "checksum files of compared files: 1\n" in output and "3 accepted\n0 differences" in output
     pantera("migrate", "run")
     metadata = node.admin().get(f"/{snapshot}maven-metadata.xml").body.decode()
     assert re.findall("<value>(.*?)<", metadata) == [build]
     nexus.documents["assets"] = {}
-    assert 'has no list "items"' in pantera.differences("--accept", "*")[0]
+    assert 'has no "items" list' in pantera.differences("--accept", "*")[0]
 
 
 @pytest.mark.parametrize("old_plan", [False, True])
@@ -274,7 +274,7 @@ def test_a_patched_library_hides_upstream_until_it_is_allowed(make_node, nexus, 
     nexus.repository("public", "group", "maven2", group={"memberNames": ["patched", "open"]})
     nexus.files["patched"][JAR.replace("1.0.0", "0.9-acme")] = (b"patched", {})
     nexus.files["open"][JAR] = nexus.files["public"][JAR] = (b"public", {})
-    assert "org.example:lib is hosted, and also in the cache of open" in pantera.move(nexus)
+    assert "org.example:lib is hosted, but is also cached in open" in pantera.move(nexus)
     assert pantera.differences() == [f"public/{JAR}: the old server serves it, but clients get HTTP 404 here"]
     plan = pantera.plan()
     plan["repositories"][2]["repo"]["allow_upstream"] = ["org.example:lib"]
@@ -299,7 +299,7 @@ def test_settings_of_nexus(node, pantera, nexus):
         shown = pantera.move(nexus)
         assert packages(node.admin(), "rpms", folder + "/") == [("tool", "1.0")]
     assert "python: not translated: replication.key\n" in shown and "secret" not in str(pantera.plan())
-    assert "repository outer: none of its members" in shown and "cosign's tags in repository final" in shown
+    assert "repository outer: none of its members" in shown and "cosign tags in repository final" in shown
     assert pantera.plan()["repositories"][0]["repo"]["remotes"] == [{"url": nexus.url + "/simple"}]
     assert node.admin().get("/debs/dists/stable/Release").body.startswith(b"Label: Acme\nSuite: stable\n")
     assert pantera.differences() == []

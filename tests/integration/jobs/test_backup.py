@@ -278,7 +278,7 @@ def test_restore_where_the_store_survived(make_cluster, cluster, tmp_path):
     cli("backup", "restore", "backups", "--without-secrets", code=1)
     assert "has no artifacts" in cli.err
     said = cli("backup", "restore", "backups", "--without-secrets", "--keep-storages")
-    assert "sign in with a user of the backup" in said and "401" not in cli.err
+    assert "sign in as a user from the backup" in said and "401" not in cli.err
     wait_until("alice", lambda: Client(other.node(1), "alice", PASSWORD).api("GET", "/auth/me").status == 200)
     assert Patient(other.node(1), "alice", PASSWORD).get("/files/one").body == b"1"
     period = affected(Patient(other.node(1), "alice", PASSWORD), "file:one")["downloads"]["complete"]
@@ -297,7 +297,7 @@ def test_restore_refuses(cluster, make_node, tmp_path):
     node = make_node()
     fresh = node.admin()
     put_storage(fresh, "backups", {"type": "fs", "path": str(folder)})
-    for wrong, reason in (("nonsense", "cluster.key"), ("0" * 8 + key[8:], "sealed with key " + key[:8])):
+    for wrong, reason in (("nonsense", "cluster.key"), ("0" * 8 + key[8:], "encrypted with key " + key[:8])):
         job = fresh.must("POST", "/restore", {"storage": "backups", "secret_key": wrong}, status=(202,))
         row = wait_job([node], job["id"], fresh.authorization)
         assert row["state"] == "failed" and reason in row["message"], row

@@ -92,7 +92,7 @@ def test_refused_deletions_are_warnings(make_node, vault):
     site.back_up()
     cli = site.cli()
     cli("backup", "create", "backups", "--keep", "1")
-    assert "could not be deleted" in cli.err
+    assert "cannot delete old backups" in cli.err
     ship(site, "1s")
 
     def warns():

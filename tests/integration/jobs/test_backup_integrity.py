@@ -89,7 +89,7 @@ def test_a_lost_copy_marks_every_backup_that_needs_it(site):
     site.admin.put("/files/again", b"precious")
     assert site.verify(backup=second)["state"] == "done"
     assert site.listed() == {first: False, second: True, third: True}
-    assert "no backup 'none'" in site.verify(backup="none")["message"]
+    assert "backup 'none' not found" in site.verify(backup="none")["message"]
 
 
 @pytest.mark.parametrize("suffix", ["db", "objects", "json"])

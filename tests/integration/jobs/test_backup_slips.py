@@ -76,4 +76,4 @@ def test_restore_says_what_to_do(site, make_node, tmp_path):
     assert "the file is empty" in cli.err
     key.write_text(site.key())
     cli("backup", "restore", "backups", "--key-file", str(key), code=1)
-    assert "Name a backup that has them" in cli.err and "--keep-storages" in cli.err
+    assert "Choose a backup that has them" in cli.err and "--keep-storages" in cli.err

@@ -38,7 +38,7 @@ def test_the_bucket_and_the_key_bring_everything_back(place):
 
     joined = place.folder / "joined.key"
     joined.write_text(f"{first.key()}\r\n" * 2)
-    assert "reached the state of 20" in restore(new, "--keep-storages", "--key-file", str(joined))
+    assert "restore point: 20" in restore(new, "--keep-storages", "--key-file", str(joined))
     assert new.key() == first.key()
     assert present(new, "private-name")
     wait_shipped(new.admin)
@@ -61,7 +61,7 @@ def test_npm_installs_from_a_deleted_repository_of_the_moment_before(place, tmp_
     first.admin.must("DELETE", "/repositories/libs")
     wait_until("garbage", lambda: figure_of(first.admin, "pantera_store_garbage_objects"))
     place.write(first, "later")
-    assert "reached the state" in restore(first, "--time", before, "--dry-run")
+    assert "restore point:" in restore(first, "--time", before, "--dry-run")
     assert "begins at" in restore(first, "--time", "2020-01-01", "--dry-run", code=1)
     assert "in the past" in restore(first, "--time", "2100-01-01", "--dry-run", code=1)
 
@@ -217,7 +217,7 @@ def test_a_gap_is_reported_and_a_wrong_moment_can_be_corrected(place):
 
     second = place.site(backup={"period": "0s"})
     wait_state(second.admin, "foreign_log")
-    assert "the log has nothing between" in restore(second, "--keep-storages", "--time", in_gap)
+    assert "the log has no entries between" in restore(second, "--keep-storages", "--time", in_gap)
     assert present(second, *"abc") == ["a"]
     second.admin.must("PUT", "/settings/backup", {"period": "1h"})
     wait_shipped(second.admin)
@@ -252,7 +252,7 @@ def test_a_backup_that_vanishes_begins_again(place, folder):
     place.write(site, "b")
     site.node.kill()
     stranger = place.site(secrets={})
-    assert "lacks the key" in stranger.job("/backups/verify", storage="default")["message"]
+    assert "does not have the key" in stranger.job("/backups/verify", storage="default")["message"]
     new = place.site()
     restore(new, "--keep-storages")
     assert present(new, *"ab") == ["a", "b"]

@@ -163,7 +163,7 @@ def test_a_restore_with_a_new_key(drill):
     wait_shipped(production.admin)
     (look,) = commands("A mistake")
     look[look.index("--time") + 1] = time
-    assert "reached the state of" in production.run(*look)
+    assert "restore point:" in production.run(*look)
     production.lose_nodes()
     drill.live.replace_key("third")
 
@@ -243,7 +243,7 @@ def test_a_takeover_from_a_replica_that_lacks_recent_objects(drill, has_gap):
     if has_gap:
         said = new.run(*restore, "--time", re.search(r"`--time (\S+)`", said)[1], code=1)
     new.run(*login)
-    assert "reached the state of 20" in said and is_copy(new.admin)
+    assert "restore point: 20" in said and is_copy(new.admin)
     assert new.lacks(files) == missing
     new.run(*repair, code=1)
     new.run(*take_over)

@@ -43,7 +43,7 @@ def test_an_older_backup_does_not_hide_a_missing_part_of_the_log(place, first, p
         path.rename(place.folder / path.name)
     new = spare(place)
     verified = new.verify()
-    assert f"name the backup {name}" in restore(new, storage="backups", code=1)
+    assert f"specify the backup {name}" in restore(new, storage="backups", code=1)
     assert verified["state"] == "failed" and not present(new, "a")
     assert "the latest revocations" in restore(new, name, storage="backups", code=1)
     assert present(new, "a", "b") == ["a"]
@@ -58,7 +58,7 @@ def test_a_base_without_its_log_is_not_the_newest_state(place, first, part):
     verified = new.verify()
     time = re.search(r"--time (\S+)`", restore(new, storage="backups", code=1))[1]
     assert verified["state"] == "failed"
-    assert "restored in part" in restore(new, "--time", time, storage="backups", code=1)
+    assert "partially restored" in restore(new, "--time", time, storage="backups", code=1)
 
 
 def test_files_that_moved_after_the_backup_are_restored(place, first):

@@ -82,7 +82,7 @@ def test_an_outdated_key_file_does_not_choose_the_predecessor(place, backup):
     else:
         second.back_up()
     third = site_on(place, "new", backup={}, secrets={})
-    assert "sealed with key" in third.restore(first, code=1)
+    assert "encrypted with key" in third.restore(first, code=1)
     third.restore(first, old, "--dry-run")
     third.restore(second)
     assert present(third, *"ab") == ["a", "b"]

@@ -69,7 +69,7 @@ def test_the_backup_of_a_copy_is_not_preferred(place, tmp_path):
     restore(copy, storage="backups")
     copy.cli()("backup", "allow-deletions")
     copy.admin.repo("DELETE", "/files/a")
-    assert f"not the backup {copy.back_up()} of a copy" in restore(new, storage="backups")
+    assert f"not the backup {copy.back_up()} made by a copy" in restore(new, storage="backups")
     assert present(new, "a")
     assert first.verify()["progress"]["backup"] == own
 

@@ -76,7 +76,7 @@ def test_a_check_reaches_the_last_of_many_rows(cluster, admin, tmp_path):
     assert cli.json("check")["progress"]["compared_rows"] > 300000
     change_replica(victim, "UPDATE property SET value = 'w' WHERE path = 'it''s 99999'")
     cli("check", code=FAILED)
-    assert f"the replica of node {victim.id}" in cli.err
+    assert f"the replica on node {victim.id}" in cli.err
     check_repaired(cluster, admin, victim)
     victim.stop()
     assert cli.json("check")["progress"]["skipped_replicas"] == [victim.id]

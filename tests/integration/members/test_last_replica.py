@@ -153,7 +153,7 @@ def test_the_others_are_lost_before_the_copy_arrives(cluster, marker, number):
         node.start(wait=False)
     wait_until("the advice", lambda: "panterad --recover" in last.tail(5) or last.announced(), 60)
     assert not last.announced(), "an empty cluster was founded"
-    assert "ordered" in recover(last).stderr
+    assert "recovery requested" in recover(last).stderr
     check_serves(admin, cluster.nodes)
     check_replicas(cluster)
 

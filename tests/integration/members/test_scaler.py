@@ -79,7 +79,7 @@ def test_other_answers_change_nothing(kubernetes, pods, tmp_path):
         request = f"/{pods.leader().id}", f"Bearer token-{number}"
         wait_until("a whole round", lambda request=request: kubernetes.requests.count(request) >= 2)
         assert set(members(pods.node(1).admin())) == {1, 2, 3}
-    assert b"the members cannot follow" in pods.node(1).log()
+    assert b"cannot adjust the cluster membership" in pods.node(1).log()
     assert [node.stop() for node in pods.nodes] == [0, 0, 0]
 
 

@@ -28,6 +28,6 @@ def test_status_without_a_majority(make_cluster, tmp_path):
         assert "reaches 1 of 3 members" in err
         assert [member["reachable"] for member in json.loads(out)["members"]] == [True, False, False]
     out, err = status_by(new, PANTERA_USER_NAME="nobody", PANTERA_USER_PASS=PASSWORD)
-    assert out == "" and "give an administrator's password" in err
+    assert out == "" and "provide an administrator's password" in err
     strangers = Client(node), Client(node, USER, "wrong"), Client(node, "nobody", PASSWORD)
     assert [client.api("GET", "/cluster/view").status for client in strangers] == [401, 401, 403]

@@ -46,7 +46,7 @@ def test_a_version_that_nobody_has_fetched_passes_only_without_a_cooldown(client
 def test_the_command_says_that_the_status_is_that_of_the_index(client, tmp_path):
     cli = Cli(tmp_path, f"http://127.0.0.1:{client.node.api_port}").login()
     said = cli("explain", "libs", "pad@9.0.0")
-    assert "The answer is 200 for the index /libs/pad" in said, said
+    assert "The response is 200 for the index /libs/pad" in said, said
 
 
 def test_a_deb_package_is_explained_in_a_suite_that_exists(client):

@@ -318,7 +318,7 @@ def test_real_clients_print_the_reason_and_can_push(bench, syft, tmp_path):
             run(*skopeo, "--dest-tls-verify=false", "--dest-creds", account, layout, f"docker://{target}")[0]
             == 0
         )
-    assert "Pulls are refused: UNSCANNED" in cli("package", "show", strict, "web", "2")
+    assert "Pulls are blocked: UNSCANNED" in cli("package", "show", strict, "web", "2")
     assert "UNSCANNED" in cli("explain", strict, "web:2")
     assert "refuse_unscanned: true" in cli("config", "export")
     cli("export", strict, "exported", "--repo-url", f"http://{host}")

@@ -158,12 +158,12 @@ def test_the_daily_run_waits_a_day_for_changed_rules(make_node, tmp_path):
     assert "Next run: 2" in cli("retention", "show", "builds")
 
     def left_after_daily_run(offset):
-        runs = node.log().count(b") is done")
+        runs = node.log().count(b") finished")
         node.stop()  # a node looks at the schedule when it starts
         admin.close()
         clock.set(offset)
         node.start()
-        wait_until("the daily run", lambda: node.log().count(b") is done") > runs)
+        wait_until("the daily run", lambda: node.log().count(b") finished") > runs)
         return sum(admin.repo("GET", path_of("app", number)).status == 200 for number in range(3))
 
     assert left_after_daily_run("+23h") == 3

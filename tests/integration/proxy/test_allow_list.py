@@ -53,7 +53,7 @@ def test_sighup_reloads_the_list_and_the_api_cannot(make_node, up):
     reload(node, ["localhost"])
     assert admin.get("/mirror/x").body == b"x"
     reload(node, ["http://localhost"])
-    assert b"stay as they were" in node.log()
+    assert b"upstreams were not changed" in node.log()
     assert admin.must("GET", "/settings")["http_client"]["allow_upstreams"] == ["localhost"]
     reload(node, [])
     assert admin.repo("GET", "/mirror/y").status == 403 and not up.count("y")  # the connection is still open

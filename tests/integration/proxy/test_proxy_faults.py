@@ -67,7 +67,7 @@ def check(up, answers, asked, name):
     figure(f"remote that does '{name}', {CLIENTS} clients: {len(answers)} answers, the slowest after "
            f"{longest:.2f} s; {cold} cold ones cost it {asked} requests")
     if name == "hang":  # the node has given up, and has not waited until the remote did
-        assert any(b"no answer in time" in body for _, _, body, _ in answers)
+        assert any(b"timed out waiting for a response" in body for _, _, body, _ in answers)
     assert asked <= 64 + 3 * 20, asked  # max_connections_per_destination, and who tried it out since
 
 

@@ -194,7 +194,7 @@ def test_settings_hold_at_once_on_every_node(cluster, up):
         up.gate.set()
         assert earlier.result().body == b"late"
     # 503: pip repeats it, but takes a 504 for "no such package"
-    assert r.status == 503 and "Retry-After" in r.headers and b"no answer in time" in r.body, r
+    assert r.status == 503 and "Retry-After" in r.headers and b"timed out waiting for a response" in r.body, r
     b.must("PUT", "/settings/http_client", {"proxy_timeout": "60s"})
     assert settled(c, "/mirror/slow").body == b"late"
     # places and their queue

@@ -212,7 +212,7 @@ def test_other_tokens_are_refused_on_every_node(site, nodes, changes, reason):
         ({"issuer": GITHUB, "claims": {"repository_id": 1, "ref": "v*"}}, "looks like refs/heads/main"),
         ({"claims": {"project_path": "https://gitlab.example/acme/app"}}, "looks like acme/app"),
         ({"claims": {"project_path": "acme/app.git"}}, "looks like acme/app"),
-        ({"service_account": None}, "'service_account' must be a text"),
+        ({"service_account": None}, "'service_account' must be a string"),
         ({"issuer": "http://issuer.example"}, "'issuer'"),
         ({"audience": "*"}, "'audience'"),
         ({"keys": {"keys": []}}, "'keys'"),
@@ -220,7 +220,7 @@ def test_other_tokens_are_refused_on_every_node(site, nodes, changes, reason):
         ({"repositories": ["nowhere"]}, "'repositories'"),
         ({"repositories": ["file-libs/team/**"]}, "in a role"),
         ({"lifetime": "1d"}, "'lifetime'"),
-        ({"claim": {}}, "'claim' is not a key"),
+        ({"claim": {}}, "unknown field 'claim'"),
     ],
 )
 def test_a_rule_that_is_unsafe_or_cannot_work_is_refused(site, changes, advice):

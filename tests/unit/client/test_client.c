@@ -406,7 +406,7 @@ static void client_stall_times_out(void **state)
         uint64_t start = clock_mono_ms();
         call_run(f, &c, "GET", paths[i]);
         assert_int_equal(c.r.err, ERR_UPSTREAM_TIMEOUT);
-        assert_string_equal(c.r.why.text, "no byte moved for too long");
+        assert_string_equal(c.r.why.text, "the transfer stalled and timed out");
         assert_true(clock_mono_ms() - start >= 250);
     }
     struct call total = { .r.total_timeout_ms = 200 };

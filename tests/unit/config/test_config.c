@@ -135,7 +135,7 @@ static void unknown_key_is_refused_with_a_guess(void **state)
     assert_refused("port: 1\n", "pantera.yml:1: port: unknown key; did you mean 'meta.port'?");
     assert_refused("meta:\n  gc:\n    cat: 9\n", "pantera.yml:3: meta.gc.cat: unknown key");
     assert_refused("meta:\n  artifacts_database:\n    postgres_host: x\n",
-                   "pantera.yml:2: meta.artifacts_database: metadata is kept by the nodes "
+                   "pantera.yml:2: meta.artifacts_database: the nodes store the metadata "
                    "themselves; there is no database to connect to");
 }
 
@@ -164,7 +164,7 @@ static void bad_value_is_refused_with_what_was_expected(void **state)
                    "pantera.yml:2: meta.http_client.allow_upstreams: expected a list of hosts or networks "
                    "like mirror.corp, localhost:4873 or 10.0.0.0/8, got '10.0.0.1/8'");
     assert_refused("meta:\n  http_client: {proxy_timeout: 5s}\n",
-                   "pantera.yml:2: meta.http_client.proxy_timeout: it is a setting: PUT "
+                   "pantera.yml:2: meta.http_client.proxy_timeout: set it through the API: PUT "
                    "/api/v1/settings/http_client");
     assert_refused("meta:\n  global_prefixes: [a/b]\n",
                    "pantera.yml:2: meta.global_prefixes: expected names without / \\ % ? # :");
@@ -193,16 +193,16 @@ static void upstreams_of_a_local_node(void **state)
 
 static void yaml_beyond_our_small_part_is_refused(void **state)
 {
-    assert_refused("meta:\n  port: 1\n  port: 2\n", "pantera.yml:3: meta.port: is there twice");
-    assert_refused("meta: {}\nmeta: {}\n", "pantera.yml:2: meta: is there twice");
+    assert_refused("meta:\n  port: 1\n  port: 2\n", "pantera.yml:3: meta.port: duplicate key");
+    assert_refused("meta: {}\nmeta: {}\n", "pantera.yml:2: meta: duplicate key");
     assert_refused("meta: &a\n  port: *a\n",
                    "pantera.yml:2: meta.port: expected a port (0 to 65535), got an alias");
     assert_refused("meta:\n  port: !!int 1\n",
                    "pantera.yml:2: meta.port: tags and anchors are not supported");
-    assert_refused("meta: {}\n---\nmeta: {}\n", "pantera.yml:2: a second document");
-    assert_refused("meta:\n  home: \"a\\0b\"\n", "pantera.yml:2: meta.home: holds a NUL");
+    assert_refused("meta: {}\n---\nmeta: {}\n", "pantera.yml:2: multiple YAML documents are not supported");
+    assert_refused("meta:\n  home: \"a\\0b\"\n", "pantera.yml:2: meta.home: contains a NUL character");
     assert_refused("meta:\n\tport: 1\n",
-                   "pantera.yml:2: not YAML: found character that cannot start any token; "
+                   "pantera.yml:2: invalid YAML: found character that cannot start any token; "
                    "indent with spaces, not with tabs");
 }
 
@@ -239,32 +239,32 @@ static void durations_and_sizes_have_units(void **state)
 static void values_must_fit_together(void **state)
 {
     assert_refused("meta: {port: 8086}",
-                   "pantera.yml:1: meta.port: port 8086 is taken by another of our ports");
+                   "pantera.yml:1: meta.port: port 8086 is already used by another Pantera listener");
     assert_refused("meta: {ssl: {enabled: true, cert: c}}",
-                   "pantera.yml:1: meta.ssl.enabled: needs meta.ssl.key too");
+                   "pantera.yml:1: meta.ssl.enabled: also requires meta.ssl.key");
     assert_refused("meta: {jwt: {private-key-path: k}}",
-                   "pantera.yml:1: meta.jwt.private-key-path: needs meta.jwt.public_key_path too");
+                   "pantera.yml:1: meta.jwt.private-key-path: also requires meta.jwt.public_key_path");
     assert_refused("meta: {http_server: {proxy_protocol: true}}",
-                   "pantera.yml:1: meta.http_server.proxy_protocol: needs "
-                   "meta.http_server.trusted_proxies too");
+                   "pantera.yml:1: meta.http_server.proxy_protocol: also requires "
+                   "meta.http_server.trusted_proxies");
     assert_refused("meta: {storage: {type: tape}}",
                    "pantera.yml:1: meta.storage.type: expected fs, s3, azure or gcs, got 'tape'");
     assert_refused("meta: {storage: {type: s3}}",
-                   "pantera.yml:1: meta.storage.type: needs meta.storage.bucket too");
+                   "pantera.yml:1: meta.storage.type: also requires meta.storage.bucket");
     assert_refused("meta: {cluster: {listen: \"h:1\", cert: c, key: k, ca: a}}",
-                   "pantera.yml:1: meta.cluster.listen: needs meta.cluster.peers too");
+                   "pantera.yml:1: meta.cluster.listen: also requires meta.cluster.peers");
     assert_refused("meta: {cluster: {id: 3, listen: \"h:1\", cert: c, key: k, ca: a, "
                    "peers: [{id: 1, address: \"h:1\"}]}}",
-                   "pantera.yml:1: meta.cluster.peers: this node (id 3) is not among them; then it "
-                   "needs meta.cluster.advertise");
+                   "pantera.yml:1: meta.cluster.peers: this node (id 3) is not in the list; add it, "
+                   "or set meta.cluster.advertise");
     assert_refused("meta: {cluster: {heartbeat_ms: 400}}",
                    "pantera.yml:1: meta.cluster.heartbeat_ms: expected at most half of "
                    "meta.cluster.election_ms");
     assert_refused("meta: {cluster: {peers: [{id: 1, address: \"h:1\"}, {id: 1, address: "
                    "\"h:2\"}]}}",
-                   "pantera.yml:1: meta.cluster.peers: id 1 is there twice");
+                   "pantera.yml:1: meta.cluster.peers: duplicate id 1");
     assert_refused("meta: {cluster: {peers: [{id: 1}]}}",
-                   "pantera.yml:1: meta.cluster.peers: a peer needs id and address");
+                   "pantera.yml:1: meta.cluster.peers: a peer requires both id and address");
 }
 
 static void dollar_names_are_replaced_in_values(void **state)
@@ -286,7 +286,7 @@ static void secrets_are_not_shown(void **state)
     size_t n = strlen(text);
     memset(text + n, 'z', 300);
     memcpy(text + n + 300, "}}}", 4);
-    assert_refused(text, "pantera.yml:1: meta.storage.credentials.secretAccessKey: expected a text "
+    assert_refused(text, "pantera.yml:1: meta.storage.credentials.secretAccessKey: expected a string "
                          "of 1 to 256 bytes");
 }
 
@@ -363,7 +363,7 @@ static void keys_are_also_spelled_in_snake_case(void **state)
     assert_non_null(json_object_get(json_object_get(c->storage, "credentials"), "accessKeyId"));
     config_free(c);
     assert_refused("meta: {storage: {path-style: true, path_style: false}}",
-                   "pantera.yml:1: meta.storage.path_style: is there twice");
+                   "pantera.yml:1: meta.storage.path_style: duplicate key");
     assert_ptr_equal(key_find_variable("PANTERA_STORAGE_CREDENTIALS_ACCESS_KEY_ID"),
                      key_find("meta.storage.credentials.accessKeyId"));
     for (const struct key *k = keys; k < keys + keys_count(); k++) {
@@ -396,7 +396,7 @@ static void secrets_come_from_files(void **state)
     unsetenv("PANTERA_STORAGE_BUCKET");
     setenv("PANTERA_USER_PASS", "x", 1);
     assert_int_equal(load_with("PANTERA_USER_PASS_FILE", file, &c, &why), ERR_BAD_REQUEST);
-    assert_non_null(strstr(why.text, "PANTERA_USER_PASS is set too"));
+    assert_non_null(strstr(why.text, "PANTERA_USER_PASS is also set"));
     unsetenv("PANTERA_USER_PASS");
     write_secret(file, "secret\nof two lines\n");
     assert_int_equal(load_with("PANTERA_USER_PASS_FILE", file, &c, &why), ERR_BAD_REQUEST);
@@ -424,7 +424,7 @@ static void bad_variables_are_refused(void **state)
     for (int i = 0; i < 65; i++)
         at += snprintf(at, 16, "%s10.%d.0.0/16", i ? "," : "", i);
     assert_int_equal(load_with("PANTERA_HTTP_CLIENT_ALLOW_UPSTREAMS", list, &c, &why), ERR_BAD_REQUEST);
-    assert_string_equal(why.text, "PANTERA_HTTP_CLIENT_ALLOW_UPSTREAMS: expected at most 64 of them");
+    assert_string_equal(why.text, "PANTERA_HTTP_CLIENT_ALLOW_UPSTREAMS: expected at most 64 entries");
 }
 
 static void missing_file_is_refused_only_if_asked_for(void **state)

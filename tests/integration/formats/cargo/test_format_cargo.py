@@ -143,7 +143,7 @@ default = ["dep:cc"]
 @pytest.mark.parametrize("sent, data, reason", [
     (("a", "1.0.0"), crate("b", "1.0.0"), "but the crate is b 1.0.0"),
     (("a", "1.0"), crate("a", "1.0"), "not a valid version"),
-    (("a/b", "1.0.0"), crate("a/b", "1.0.0"), "in its only top folder"),
+    (("a/b", "1.0.0"), crate("a/b", "1.0.0"), "in its only top-level folder"),
     (("a", "1.0.0"), crate("a", "1.0.0", {"cargo.toml": ""}), "more than one Cargo.toml"),
     (("a", "1.0.0"), crate("a", "1.0.0", {"Cargo.toml": "[package\n"}), "not valid TOML"),
     (("a", "1.0.0"), b"nothing", "not a readable archive"),
