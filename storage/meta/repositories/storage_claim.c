@@ -31,7 +31,7 @@ static void record_read(struct meta_reader *r, struct storage_claim *claim)
 
     sql_bind(q, "sii", claim->store, (int64_t)claim->subject, claim->alias_created_ms);
     if (sql_row(q)) {
-        claim->state = (enum claim_state)sql_int(q, 0);
+        claim->state = (enum storage_claim_state)sql_int(q, 0);
         claim->epoch = sql_int(q, 1);
         claim->takeover = sql_int(q, 2);
         snprintf(claim->marker, sizeof claim->marker, "%s", sql_str(q, 3, NULL));

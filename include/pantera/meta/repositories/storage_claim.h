@@ -16,7 +16,7 @@ enum claim_subject {
     CLAIM_ARTIFACTS, /* includes the shipped log; every copy of the metadata names these objects */
     CLAIM_BACKUPS    /* only clones share them, because a restored cluster has a folder of its own */
 };
-enum claim_state { CLAIM_OWNED, CLAIM_DISPUTED, CLAIM_YIELDED };
+enum storage_claim_state { CLAIM_OWNED, CLAIM_DISPUTED, CLAIM_YIELDED };
 
 struct storage_claim {
     const char *store;
@@ -25,7 +25,7 @@ struct storage_claim {
     bool has_artifacts;
     bool is_deleted; /* The operator may remove the place, so only the collector still needs the claim. */
     /* The other members are zero until the claim is first recorded. */
-    enum claim_state state;
+    enum storage_claim_state state;
     int64_t epoch;    /* grows with each takeover; markers of a lower epoch do not count */
     int64_t takeover; /* the id of the last takeover that was carried out or refused here */
     char marker[MARKER_NAME_SIZE], previous[MARKER_NAME_SIZE]; /* our last two markers */
