@@ -1,23 +1,23 @@
 # The address of Pantera's management API, such as https://registry.example. Required.
 url: ""
-# The name under which Pantera shows this cluster. Required, and different for each cluster.
+# The name that Pantera shows for this cluster. Required, and must be unique.
 clusterName: ""
-# A Secret whose key `token` is an API token of an account with the role `agent`.
+# A Secret whose key `token` is an API token for an account with the role `agent`.
 tokenSecret: pantera-agent
-# A Secret whose key `ca.crt` has the authority of Pantera's certificate, if that is a private one.
+# A Secret whose key `ca.crt` is the CA certificate, if Pantera uses a private CA.
 caSecret: ""
-# The time between two reports.
+# How often the agent reports.
 interval: 1m
 image:
   repository: localhost/pantera
   tag: "" # default: the chart's appVersion
-  digest: "" # takes the place of the tag
+  digest: "" # overrides the tag
   pullPolicy: IfNotPresent
   pullSecrets: [] # names of Secrets
 resources:
   requests: {cpu: 10m, memory: 64Mi}
   limits: {memory: 256Mi}
-# More environment variables, such as https_proxy.
+# Additional environment variables, such as https_proxy.
 env: []
 nodeSelector: {}
 tolerations: []

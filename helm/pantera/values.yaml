@@ -1,227 +1,227 @@
 # Made by scripts/chart-doc --values from values.schema.json.
-# Number of nodes. A change adds or removes members of the cluster.
+# The number of nodes. Changing it adds or removes cluster members.
 replicas: 3
-# Nodes read the number of pods from Kubernetes and change the members to match, also after `helm rollback` and `kubectl scale`. `false`: the chart makes no Role, and only `helm upgrade` changes members.
+# Nodes read the number of pods from Kubernetes and adjust the cluster's membership to match, including after `helm rollback` and `kubectl scale`. If `false`, the chart creates no Role, and only `helm upgrade` changes the membership.
 followScale: true
-# Begins the name of every object, instead of the release's name. Set it at the installation: another name means other volumes.
+# The prefix for all object names, instead of the release name. Set it when you install, because changing it later gives the pods different volumes.
 fullnameOverride: ""
 image:
-  # The image without its tag. The chart of a release names its own image.
+  # The image name, without its tag. A released chart points to that release's image.
   repository: "localhost/pantera"
-  # Default: the chart's `appVersion`.
+  # The image tag. Defaults to the chart's `appVersion`.
   tag: ""
-  # `sha256:` and 64 digits. The tag is not used then.
+  # The image digest: `sha256:` followed by 64 hex digits. If set, the tag is ignored.
   digest: ""
   pullPolicy: "IfNotPresent"
-  # Names of secrets with credentials for the registry.
+  # The names of secrets with credentials for pulling the image.
   pullSecrets: []
 upgrade:
-  # Each upgrade waits for `pantera cluster upgrade finalize`. Until then `helm rollback` works, and new features are refused.
+  # Makes each upgrade wait for `pantera cluster upgrade finalize`. Until then, you can use `helm rollback`, but not the new features.
   hold: false
 admin:
-  # The administrator that the first start creates.
+  # The name of the administrator that is created on the first start.
   username: "admin"
-  # Default: a random one, see the notes after the installation.
+  # That administrator's password. Defaults to a random one, and `helm install` prints how to get it.
   password: ""
-  # A secret with the keys `username` and `password`, instead of the two values above.
+  # A secret with the keys `username` and `password`, to use instead of the two values above.
   existingSecret: ""
 storage:
-  # Where artifacts are stored: `s3`, `azure` (Blob Storage), `gcs` (Google Cloud Storage), or `fs` for a volume. The first start decides; later only the key can change.
+  # Where artifacts are stored: `s3`, `azure` (Blob Storage), `gcs` (Google Cloud Storage), or `fs` for a volume. After the first start, you can change only the access key.
   type: "s3"
-  # `fs`: a ReadWriteMany claim that all nodes share. A single node can do without.
+  # For `fs`: a ReadWriteMany claim that all nodes share. A single node does not need one.
   existingClaim: ""
-  # `s3`, `gcs`: the bucket.
+  # For `s3` and `gcs`: the bucket name.
   bucket: ""
-  # `s3`: its region.
+  # For `s3`: the bucket's region.
   region: ""
-  # `s3`, `azure`, `gcs`: URL of the server, if it is not the usual one of AWS, Azure or Google.
+  # For `s3`, `azure` and `gcs`: the server's URL, if it is not the default for AWS, Azure or Google.
   endpoint: ""
-  # `s3`: the bucket is in the path of requests, not in the host name.
+  # For `s3`: puts the bucket name in the request path instead of the host name.
   pathStyle: false
-  # `s3`, `azure`, `gcs`: begins the name of every object.
+  # For `s3`, `azure` and `gcs`: a prefix for all object names.
   prefix: ""
-  # `s3`: the client library. `libs3` needs an image made from your own build, because the released one lacks it.
+  # For `s3`: the client library. The released image does not include `libs3`, so you must build your own image to use it.
   client: "builtin"
-  # `s3`: the access key. Without a key, pods use the identity of their service account or machine.
+  # For `s3`: the access key ID. Without a key, pods use the identity of their service account or machine.
   accessKeyId: ""
-  # `s3`: the secret of the access key.
+  # For `s3`: the secret access key.
   secretAccessKey: ""
-  # `azure`: the storage account.
+  # For `azure`: the storage account.
   account: ""
-  # `azure`: the container.
+  # For `azure`: the container.
   container: ""
-  # `azure`: the account key. Without a key, pods get the label `azure.workload.identity/use` and use workload identity.
+  # For `azure`: the account key. Without a key, pods get the label `azure.workload.identity/use` and use workload identity.
   accountKey: ""
-  # A secret with the key, instead of the values above. It has `accessKeyId` and `secretAccessKey` for `s3`, or `accountKey` for `azure`.
+  # A secret with the credentials, to use instead of the values above. It needs `accessKeyId` and `secretAccessKey` for `s3`, or `accountKey` for `azure`.
   existingSecret: ""
 persistence:
-  # Volume of each node, for metadata and cached artifacts.
+  # The size of each node's volume, which holds metadata and cached artifacts.
   size: "20Gi"
-  # Default: the cluster's default class.
+  # The storage class of those volumes. Defaults to the cluster's default class.
   storageClass: ""
 certificates:
-  # Certificates between the nodes: `generated` by this chart and renewed by every upgrade, issued by `cert-manager`, or `existing`.
+  # Where the certificates for traffic between nodes come from. With `generated`, the chart creates them and renews them on every upgrade. You can also use `cert-manager` or an `existing` secret.
   source: "generated"
-  # `cert-manager`: the issuer (`name`, `kind`, `group`).
+  # For `cert-manager`: the issuer (`name`, `kind`, `group`).
   issuer: {}
-  # `existing`: a secret with `tls.crt`, `tls.key` and `ca.crt`, valid for `pantera-node-1` and so on.
+  # For `existing`: a secret with `tls.crt`, `tls.key` and `ca.crt`. The certificate must be valid for `pantera-node-1` and so on.
   existingSecret: ""
 tls:
-  # TLS of the pods for clients: a secret with `tls.crt`, `tls.key` and `ca.crt`, also valid for the name of the service. Not needed behind an ingress that ends TLS.
+  # Makes the pods serve TLS to clients. The secret needs `tls.crt`, `tls.key` and `ca.crt`, and the certificate must also be valid for the service's name. You do not need this if an ingress terminates TLS.
   existingSecret: ""
-# More of `pantera.yml`: everything that may be below `meta`.
+# Additional settings for `pantera.yml`. You can use any key that goes under `meta`.
 settings: {}
-# Resources of each pod. A node sizes its threads and its work by `limits`; without them it assumes the whole machine.
+# The resources of each pod. A node scales its threads and its work to `limits`. Without limits, it assumes that it can use the whole machine.
 resources: {"requests": {"cpu": "250m", "memory": "256Mi"}}
 service:
   type: "ClusterIP"
   annotations: {}
-# Port 8080 also serves the management API and the console, and an Ingress or HTTPRoute sends everything there. On an existing release, first set `settings.single_port`, so that all pods are ready for this.
+# Also serves the management API and the console on port 8080, and routes all Ingress or HTTPRoute traffic there. On an existing release, set `settings.single_port` first, so that all pods are ready for the switch.
 singlePort: false
 ingress:
-  # Host name of an Ingress; without it there is none. `/api/v1` leads to the management API, `/console` to the web console.
+  # Creates an Ingress for this host name. It routes `/api/v1` to the management API, and `/console` to the web console.
   host: ""
   className: ""
-  # The secret with the certificate for the host.
+  # The secret with the host's certificate.
   tlsSecret: ""
-  # The default lets ingress-nginx pass uploads of any size on at once, and wait ten minutes for an answer.
+  # The defaults make ingress-nginx stream uploads of any size without buffering, and wait up to ten minutes for a response.
   annotations: {"nginx.ingress.kubernetes.io/proxy-body-size": "0", "nginx.ingress.kubernetes.io/proxy-request-buffering": "off", "nginx.ingress.kubernetes.io/proxy-read-timeout": "600", "nginx.ingress.kubernetes.io/proxy-send-timeout": "600"}
 httpRoute:
-  # Host name of an HTTPRoute of the Gateway API; without it there is none.
+  # Creates a Gateway API HTTPRoute for this host name.
   host: ""
-  # The gateways that serve it.
+  # The gateways that serve the route.
   parentRefs: []
-  # Of both rules. `0s` means no limit, because some gateways otherwise end a transfer after 15 s. Set it to `null` for a gateway that has no timeouts.
+  # The timeouts for both of the route's rules. The default `0s` means no limit, because some gateways otherwise abort a transfer after 15 s. Set this to `null` if your gateway does not support timeouts.
   timeouts: {"request": "0s"}
-  # With `tls.existingSecret`: a ConfigMap whose `ca.crt` signed the pods' certificate. The chart then adds a BackendTLSPolicy (Gateway API 1.4).
+  # If you use `tls.existingSecret`: a ConfigMap whose `ca.crt` is the CA that signed the pods' certificate. The chart then adds a BackendTLSPolicy (Gateway API 1.4).
   backendAuthority: ""
-# Networks of the ingress or load balancer. Only their headers name the client.
+# The networks of your ingress or load balancer. Pantera trusts forwarded client addresses only from these networks.
 trustedProxies: []
 networkPolicy:
-  # Only nodes reach each other's port, and only `metricsFrom` the metrics. With hosting, projects and builds reach neither each other nor the cloud's metadata service.
+  # Restricts the cluster port to the nodes, and the metrics port to `metricsFrom`. With hosting, it also keeps projects and builds from reaching each other or the cloud's metadata service.
   enabled: true
-  # Peers of a NetworkPolicy. The default is every pod of the cluster.
+  # The NetworkPolicy peers that can reach the metrics. Defaults to every pod in the cluster.
   metricsFrom: [{"namespaceSelector": {}}]
 monitoring:
-  # For the Prometheus operator: scrape the nodes.
+  # Has the Prometheus operator scrape the nodes.
   serviceMonitor: false
-  # For the Prometheus operator: alerts.
+  # Creates alert rules for the Prometheus operator.
   prometheusRule: false
-  # A ConfigMap with a dashboard, which Grafana's sidecar loads.
+  # Creates a ConfigMap with a dashboard for Grafana's sidecar to load.
   dashboard: false
   interval: "30s"
-  # Labels by which your Prometheus selects monitors and rules.
+  # The labels that your Prometheus uses to select monitors and rules.
   labels: {}
 clusterKey:
-  # A secret whose key `cluster.key` has the keys that seal secrets and backups. Keep a copy outside Kubernetes. Default: the nodes make a key, which is only on their volumes.
+  # A secret whose `cluster.key` holds the keys that encrypt secrets and backups. Keep a copy outside Kubernetes. By default, the nodes generate a key, which exists only on their volumes.
   existingSecret: ""
 backup:
-  # Turns continuous backup on: how far back a restore can go, for example `7d`. Set `clusterKey.existingSecret` too.
+  # Turns on the continuous backup, and sets how far back you can restore, for example `7d`. Set `clusterKey.existingSecret` too.
   period: ""
-  # Name of the Pantera storage for the continuous backup. Default: the one of the artifacts.
+  # The Pantera storage location for the continuous backup. Defaults to the one that holds the artifacts.
   continuousStorage: ""
-  # When a CronJob backs the cluster up, for example `0 3 * * *`. Without it there is no CronJob.
+  # Creates a CronJob that backs up the cluster on this schedule, for example `0 3 * * *`.
   schedule: ""
-  # Name of the Pantera storage for the CronJob's backups.
+  # The Pantera storage location for the CronJob's backups.
   storage: "backups"
-  # Number of the CronJob's backups that stay.
+  # How many of the CronJob's backups to keep.
   keep: 14
 scan:
-  # When a CronJob runs `pantera scan`, for example `0 * * * *`. Without it there is no CronJob.
+  # Creates a CronJob that runs `pantera scan` on this schedule, for example `0 * * * *`.
   schedule: ""
-  # An image with `/usr/bin/pantera` and the scanner.
+  # An image that contains `/usr/bin/pantera` and the scanner.
   image: ""
-  # The scanner.
+  # The scanner to run.
   tool: "syft"
-  # A secret whose key `token` is an API token with `write` of `api_scan_permissions`.
+  # A secret whose key `token` is an API token with `write` in `api_scan_permissions`.
   existingSecret: ""
-  # More arguments of `pantera scan`, for example `[--older-than, 1d]`.
+  # Additional arguments for `pantera scan`, for example `[--older-than, 1d]`.
   arguments: []
-  # More environment variables, as in a container's `env`.
+  # Additional environment variables, in the same format as a container's `env`.
   env: []
-  # Requests and limits of the scanner's container.
+  # The resource requests and limits of the scanner's container.
   resources: {}
-  # The source of the volume for the current image and the scanner's database. Default: an `emptyDir`.
+  # The volume source that holds the image being scanned and the scanner's database. Defaults to an `emptyDir`.
   volume: {}
 configuration:
-  # Repositories, roles and the rest, as `pantera config export` writes them. A job applies them after each installation, upgrade and rollback. As a text (`--set-file`), Helm changes no value in it.
+  # Repositories, roles and other objects, in the format of `pantera config export`. A job applies them after every install, upgrade and rollback. If you pass the document as text with `--set-file`, Helm does not alter any of its values.
   document: null
-  # Delete what an earlier document of this release made and this one lacks. A repository with files makes the job fail instead.
+  # Deletes objects that an earlier document of this release created, if they are missing from the current one. If that would delete a repository with files, the job fails instead.
   prune: false
-  # Let `prune` also delete objects that existed before the document named them.
+  # Lets `prune` also delete objects that existed before they were added to the document.
   adopt: false
-  # Change objects of other sources, and move them to this release. Otherwise a change of their policy or rights makes the job fail.
+  # Lets the job change objects that belong to other sources, and moves them to this release. Without this, the job fails if it would change their policy or permissions.
   takeOver: false
-  # Names of secrets whose keys are the variables for `${NAME}` in the document.
+  # The names of secrets whose keys provide the values for `${NAME}` in the document.
   secrets: []
-  # A secret whose key `token` is an API token for the job. Default: the first administrator's password.
+  # A secret whose key `token` is an API token for the job. By default, the job uses the first administrator's password.
   existingSecret: ""
 jobs:
-  # A secret whose key `token` has at least 32 random characters: the credential of the jobs for backups and resizing. Default: a random one, unless `admin.existingSecret` is set and the certificates are not `generated`.
+  # A secret with the credential for the backup and resize jobs. Its key `token` needs at least 32 random characters. By default, the chart generates one, unless `admin.existingSecret` is set and the certificates are not `generated`.
   existingSecret: ""
-  # Resources of the containers of these jobs and of `helm test`. They only send requests; the nodes do the work.
+  # The resources for these jobs and for `helm test`. They only send requests, and the nodes do the actual work.
   resources: {"requests": {"cpu": "10m", "memory": "32Mi"}}
-  # Default: `nodeSelector`.
+  # Defaults to the top-level `nodeSelector`.
   nodeSelector: {}
-  # Default: `tolerations`.
+  # Defaults to the top-level `tolerations`.
   tolerations: []
-  # Default: the `nodeAffinity` of `affinity`.
+  # Defaults to the `nodeAffinity` in the top-level `affinity`.
   affinity: {}
 test:
-  # `helm test` stores and finds a file, with the first administrator's password. `false`: it only asks for the cluster's status, with the jobs' credential.
+  # Makes `helm test` store a file and find it again, using the first administrator's password. If `false`, it only checks the cluster's status, using the jobs' credential.
   roundTrip: true
 hosting:
-  # Turns hosting on: the namespace of each project that may run services and jobs, for example `{shop: shop-apps}`. Pantera can read and change all secrets in these namespaces.
+  # Turns on hosting. Maps each project that can run services and jobs to its namespace, for example `{shop: shop-apps}`. Pantera can read and change all secrets in these namespaces.
   projects: {}
   # The domains that each project can use together with their subdomains, for example `{shop: [shop.example.com]}`. For any other host, users must serve the challenge token themselves.
   domains: {}
-  # The namespace for builds, deploy keys and the history of deployments. Required with `projects`.
+  # The namespace for builds, deploy keys and the deployment history. Required if you set `projects`.
   buildNamespace: ""
-  # Create these namespaces, and keep them when the release is uninstalled. If you create them yourself, set the label `pod-security.kubernetes.io/enforce` to `restricted` for projects, and to `privileged` for builds.
+  # Creates these namespaces, and keeps them when the release is uninstalled. If you create them yourself, set the label `pod-security.kubernetes.io/enforce` to `restricted` for projects, and to `privileged` for builds.
   createNamespaces: true
-  # The address at which kubelets, builds and the nodes reach the repositories. Kubelets cannot resolve the names of services. Default: that of the Ingress or HTTPRoute.
+  # The URL at which kubelets, builds and the nodes reach the repositories. Note that kubelets cannot resolve service names. Defaults to the URL of the Ingress or HTTPRoute.
   registryUrl: ""
-  # An image made from `packaging/builder.Containerfile`. Without it, only existing images can be deployed.
+  # An image built from `packaging/builder.Containerfile`. Without it, users can deploy only existing images.
   builderImage: ""
-  # The class of the Ingresses for users' domains. Default: the cluster's default class.
+  # The Ingress class for users' domains. Defaults to the cluster's default class.
   ingressClass: ""
-  # A ClusterIssuer of cert-manager, for services with `tls_enabled`.
+  # The cert-manager ClusterIssuer for services with `tls_enabled`.
   certificateIssuer: ""
   accessLog:
-    # The namespace of a Traefik that writes its access log as JSON. Pantera lists a service's requests from it, and can read the logs of all pods there.
+    # The namespace of a Traefik instance that writes its access log as JSON. Pantera uses that log to list a service's requests, and can read the logs of all pods in the namespace.
     namespace: ""
     # The label selector of Traefik's pods.
     selector: "app.kubernetes.io/name=traefik"
-  # Let a project's operators open a shell in its pods.
+  # Lets a project's operators open a shell in its pods.
   console: false
-  # The ResourceQuota of each project. `null`: no quota.
+  # The ResourceQuota of each project. Set it to `null` for no quota.
   quota: {"pods": "50", "limits.cpu": "16", "limits.memory": "32Gi", "services.loadbalancers": "0", "services.nodeports": "0"}
-  # The ResourceQuota of the build namespace. A build uses up to 2 CPUs, 4 GiB of memory and 20 GiB of disk, and waits while the quota is used up. `null`: no quota.
+  # The ResourceQuota of the build namespace. A build uses up to 2 CPUs, 4 GiB of memory and 20 GiB of disk, and waits while the quota is used up. Set it to `null` for no quota.
   buildQuota: {"pods": "8"}
 serviceAccount:
-  # An existing service account; without it the chart makes one.
+  # The name of an existing service account. By default, the chart creates one.
   name: ""
   # For workload identity: `eks.amazonaws.com/role-arn`, `azure.workload.identity/client-id` or `iam.gke.io/gcp-service-account`.
   annotations: {}
 podLabels: {}
 podAnnotations: {}
-# What happens if two nodes of the cluster would have to share a machine.
+# What to do if two Pantera nodes would have to run on the same machine.
 spread: "ScheduleAnyway"
 nodeSelector: {}
 tolerations: []
 affinity: {}
-# Of all pods. For OpenShift, set `runAsUser`, `runAsGroup` and `fsGroup` to `null`.
+# The security context of all pods. For OpenShift, set `runAsUser`, `runAsGroup` and `fsGroup` to `null`.
 podSecurityContext: {"runAsNonRoot": true, "runAsUser": 10001, "runAsGroup": 10001, "fsGroup": 10001, "fsGroupChangePolicy": "OnRootMismatch", "seccompProfile": {"type": "RuntimeDefault"}}
-# Of all containers.
+# The security context of all containers.
 securityContext: {"allowPrivilegeEscalation": false, "readOnlyRootFilesystem": true, "capabilities": {"drop": ["ALL"]}}
 priorityClassName: ""
-# More environment variables of the container.
+# Additional environment variables for the container.
 env: []
-# More volumes, for example with a certificate authority for `settings.http_client.ca_file`.
+# Additional volumes, for example one with a CA certificate for `settings.http_client.ca_file`.
 volumes: []
-# Where they are mounted.
+# Where to mount those volumes.
 volumeMounts: []
-# For the `condition` of a parent chart; not used.
+# For use in a parent chart's `condition`. This chart ignores it.
 enabled: true
-# Of a parent chart; not used.
+# A parent chart's global values. This chart ignores them.
 global: {}
