@@ -16,49 +16,54 @@ denia = Dialect(
     "denia",
     error,
     {
-        "POST /v1/auth/login": "a session lasts as long as our [access tokens](../guide/tokens.md); "
-        "with a second factor, use an API token",
-        "GET /v1/me": "the id of a user is the name",
-        "POST /v1/bootstrap": "needs `PANTERA_BOOTSTRAP_TOKEN`, which is good for nothing else",
-        "POST /v1/users": "our [rules for passwords](../guide/settings.md) apply",
-        "POST /v1/api-tokens": "the token expires unless the token policy allows permanent ones; only "
-        "a session can make it",
+        "POST /v1/auth/login": "sessions last as long as Pantera's [access tokens](../guide/tokens.md). If "
+        "you have a second factor, use an API token",
+        "GET /v1/me": "a user's ID is their name",
+        "POST /v1/bootstrap": "requires `PANTERA_BOOTSTRAP_TOKEN`, which cannot be used for anything else",
+        "POST /v1/users": "Pantera's [password rules](../guide/settings.md) apply",
+        "POST /v1/api-tokens": "the token expires unless the token policy allows permanent ones. You need a "
+        "session to create it",
         "POST /v1/projects": "`shared_env` and `default_resource_limits` must be empty, so set them on each "
-        "service; `limits.storage_bytes` is a quota",
+        "service. `limits.storage_bytes` sets a quota",
         "PUT /v1/projects/:project": "changes `description` and `limits`",
-        "DELETE /v1/projects/:project": "also 409 while the project has registries, services, jobs or "
-        "deploy keys",
-        "POST /v1/projects/:project/registries": "the members pull its images as `HOST/PROJECT-NAME/IMAGE`",
-        "PUT /v1/projects/:project/registries/:registry": "a new endpoint needs the credentials again",
-        "GET /v1/registry/repositories": "`size` is that of the manifest",
-        "GET /v1/registry/status": "of the projects that the caller can read",
-        "POST /v1/registry/gc": "deletes blobs that no manifest of their image names and that are older "
-        "than an hour, or `?min_age_secs=`",
-        "GET /v1/oci/cache/status": "of the registries that the caller can read",
-        "POST /v1/oci/cache/gc": "deletes what was fetched more than 7 days ago, or `?min_age_secs=`",
-        "POST /v1/services": "names are lowercase; no scaling to zero and no `public_port`; `run_as_user` "
-        "is new; unknown fields are rejected",
-        "GET /v1/services/:id/logs/stream": "new lines arrive within about a second; a stream ends after an "
-        "hour",
+        "DELETE /v1/projects/:project": "also returns 409 while the project has registries, services, jobs "
+        "or deploy keys",
+        "POST /v1/projects/:project/registries": "project members pull the registry's images as "
+        "`HOST/PROJECT-NAME/IMAGE`",
+        "PUT /v1/projects/:project/registries/:registry": "if you change the endpoint, send the credentials "
+        "again",
+        "GET /v1/registry/repositories": "`size` is the size of the manifest",
+        "GET /v1/registry/status": "covers only the projects that the caller can read",
+        "POST /v1/registry/gc": "deletes blobs that are more than an hour old and that no manifest of their "
+        "image refers to. `?min_age_secs=` changes that age",
+        "GET /v1/oci/cache/status": "covers only the registries that the caller can read",
+        "POST /v1/oci/cache/gc": "deletes content that was fetched more than 7 days ago. `?min_age_secs=` "
+        "changes that age",
+        "POST /v1/services": "names must be lowercase, and unknown fields are rejected. Scaling to zero and "
+        "`public_port` are not supported. `run_as_user` is new",
+        "GET /v1/services/:id/logs/stream": "new lines arrive within about a second, and the stream ends "
+        "after an hour",
         "POST /v1/services/:id/uploads": "an unused upload expires after a day",
         "GET /v1/services/:id/uploads/:upload": "new: only the service's build can call it",
         "GET /v1/services/:id/metrics": "Kubernetes measures a rate, so `cpu_usage_usec_per_second` "
-        "replaces `cpu_usage_usec`; the values are sums over `replicas` pods",
-        "GET /v1/services/:id/requests": "only requests that are still in the last 10,000 lines of "
-        "Traefik's log; ids in paths are not masked",
-        "GET /v1/services/:id/console/replicas": "off unless `meta.hosting.console` is set; an index can "
-        "change when pods are replaced",
-        "GET /v1/services/:id/console/ws": "a session ends with the user's role or token; errors are also "
-        "shown in the terminal",
-        "GET /v1/services/:id/deployments": "lists the last 20",
-        "POST /v1/deployments": "images must be in the project or one of its registries; a service's "
-        "deployments run one after the other",
-        "GET /v1/deployments/:id": "`artifact` has only `image` and `digest`; `error` says why it failed",
-        "POST /v1/jobs": "the source must be an image; schedules have no seconds; there is no `next_run_at`",
-        "GET /v1/jobs/:id/runs": "lists the last 10 that succeeded and the last 10 that failed",
+        "replaces `cpu_usage_usec`. The values are totals for all pods, and `replicas` is the number of pods",
+        "GET /v1/services/:id/requests": "lists only requests that are still in the last 10,000 lines of "
+        "Traefik's log. IDs in paths are not masked",
+        "GET /v1/services/:id/console/replicas": "disabled unless `meta.hosting.console` is set. A "
+        "replica's index can change when pods are replaced",
+        "GET /v1/services/:id/console/ws": "the session ends if the user loses their role or their token "
+        "stops working. Errors are also shown in the terminal",
+        "GET /v1/services/:id/deployments": "lists the last 20 deployments",
+        "POST /v1/deployments": "images must be in the project or one of its registries. A service's "
+        "deployments run one at a time",
+        "GET /v1/deployments/:id": "`artifact` has only `image` and `digest`. If the deployment failed, "
+        "`error` says why",
+        "POST /v1/jobs": "the source must be an image. Schedules have no seconds field, and there is no "
+        "`next_run_at`",
+        "GET /v1/jobs/:id/runs": "lists the last 10 successful runs and the last 10 failed ones",
         "POST /v1/projects/:project/credentials/git": "send the key itself in `private_key`, and optionally "
         "`known_hosts`",
-        "DELETE /v1/projects/:project/credentials/git": "name the key with `?name=` or `?secret_ref=`",
+        "DELETE /v1/projects/:project/credentials/git": "select the key with `?name=` or `?secret_ref=`",
     },
 )
 case = denia.case

@@ -21,15 +21,17 @@ packyard = Dialect(
     "packyard",
     error,
     {
-        "GET /auth": "works: also with nginx' `X-Original-URI` and `X-Original-Method`",
-        "GET /api/v1/keys": "also `?component=`; at most 1,000 at once, and a header `Link` to the next page",
-        "GET /api/v1/keys/:id": "404 from 30 days after a key was revoked, or 14 days after it expired",
-        "GET /api/v1/keys/:id/check": "new: with `?path=/rpm/minion/`: answers `KEY_SCOPE_MISMATCH` if "
-        "the key does not open it",
-        "GET /api/v1/components": "new: packyard reads them from `config/packyard.yml` when it starts",
-        "PUT /api/v1/components/:name": "new: `visibility` (`private` or `public`), `rpm`, `deb`, `oci`; "
-        "takes effect at once",
-        "DELETE /api/v1/components/:name": "new: revokes its keys, which stay in the list",
+        "GET /auth": "works: also accepts nginx's `X-Original-URI` and `X-Original-Method` headers",
+        "GET /api/v1/keys": "also accepts `?component=`. Returns up to 1,000 keys, with a `Link` header for "
+        "the next page",
+        "GET /api/v1/keys/:id": "returns 404 once a key has been revoked for 30 days, or expired for 14 days",
+        "GET /api/v1/keys/:id/check": "new: checks a path such as `?path=/rpm/minion/`, and returns "
+        "`KEY_SCOPE_MISMATCH` if the key has no access to it",
+        "GET /api/v1/components": "new: the original packyard reads its components from "
+        "`config/packyard.yml` at startup",
+        "PUT /api/v1/components/:name": "new: accepts `visibility` (`private` or `public`), `rpm`, `deb` "
+        "and `oci`. Changes take effect immediately",
+        "DELETE /api/v1/components/:name": "new: revokes the component's keys, but they are still listed",
     },
 )
 case = packyard.case

@@ -47,18 +47,18 @@ def error(r):
 PUBLIC = "public only if the role `anonymous` can read the repository"
 TOKENS = "takes a password or an access token instead of a cookie"
 pakx = Pakx("pakx", error, {
-    f"GET {API}health": PUBLIC + "; a node that is not current answers 503",
-    f"GET {API}packages": PUBLIC + "; a search with words is sorted by name",
-    f"POST {API}packages": "the id is `OWNER/NAME`",
+    f"GET {API}health": PUBLIC + ". A node that is not up to date returns 503",
+    f"GET {API}packages": PUBLIC + ". Keyword searches are sorted by name",
+    f"POST {API}packages": "the package ID is `OWNER/NAME`",
     f"GET {API}packages/:owner/:name": PUBLIC,
     f"GET {VERSION}": PUBLIC,
-    f"PUT {VERSION}": "the same bytes again succeed; another type than `application/gzip` gets a `Warning` "
-                      "header, not a refusal",
-    f"GET {API}whoami": "id and login are the user's name",
+    f"PUT {VERSION}": "uploading the same content again succeeds. A content type other than "
+                      "`application/gzip` is accepted, with a `Warning` header",
+    f"GET {API}whoami": "the ID and the login are both the user name",
     f"GET {API}tokens": TOKENS,
     f"POST {API}tokens": TOKENS,
     f"DELETE {API}tokens/:id": TOKENS,
-    f"POST {API}me/delete": "works: an administrator undoes it by enabling the user",
+    f"POST {API}me/delete": "works: an administrator can undo this by enabling the user",
 })
 case = pakx.case
 

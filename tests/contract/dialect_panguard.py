@@ -16,50 +16,53 @@ def error(r):
 
 
 panguard = Dialect("panguard", error, {
-    "POST /api/auth/register": "403 unless `registration_role` is set; the id is the address",
-    "POST /api/auth/login": "a session lasts as long as our [access tokens](../guide/tokens.md); "
-                            "a disabled user gets 401; `email` can also be a user's name",
-    "POST /api/auth/forgot-password": "403 for every address unless `meta.mail.url` is set",
-    "POST /api/auth/totp/setup": "needs `password`; backup codes are longer",
-    "POST /api/auth/totp/verify": "ends all sessions and API tokens; `token` is a new session",
-    "POST /api/auth/totp/disable": "the same, and it needs `totpCode` or `backupCode` too",
-    "DELETE /api/auth/delete-account": "needs a code too if there is a second factor; "
-                                       "the [audit log](../guide/audit.md) is not changed",
-    "GET /health": "has no `agents`",
-    "GET /api/events/stream": "has the [events of the registry](../guide/events.md); "
-                              "`Last-Event-ID` continues on any node",
-    "POST /api/agents/register": "works: an account that registers a hostname again gets the same agent; "
-                                 "another account gets 409",
-    "POST /api/agents/:id/heartbeat": "works: also takes `inventoryHash`, `error` and `origin`; "
+    "POST /api/auth/register": "returns 403 unless `registration_role` is set. The user's ID is their email "
+                               "address",
+    "POST /api/auth/login": "sessions last as long as Pantera's [access tokens](../guide/tokens.md). A "
+                            "disabled user gets 401. `email` can also be a user name",
+    "POST /api/auth/forgot-password": "returns 403 for every address unless `meta.mail.url` is set",
+    "POST /api/auth/totp/setup": "requires `password`, and the backup codes are longer",
+    "POST /api/auth/totp/verify": "revokes all of the user's sessions and API tokens, and returns a new "
+                                  "session in `token`",
+    "POST /api/auth/totp/disable": "has the same effect as `verify`, and also requires `totpCode` or "
+                                   "`backupCode`",
+    "DELETE /api/auth/delete-account": "also requires a code if the user has a second factor. The [audit "
+                                       "log](../guide/audit.md) is not changed",
+    "GET /health": "the response has no `agents` field",
+    "GET /api/events/stream": "streams the [registry's events](../guide/events.md). You can resume on any "
+                              "node with `Last-Event-ID`",
+    "POST /api/agents/register": "works: registering a hostname again returns the same agent. If a "
+                                 "different account tries it, it gets 409",
+    "POST /api/agents/:id/heartbeat": "works: also accepts `inventoryHash`, `error` and `origin`. "
                                       "`pendingPolicies` is always 0, because the server applies the policy",
-    "GET /api/agents": "works: in pages of up to 5,000",
-    "POST /api/agents/:id/events": "works: up to 100 at once; they never count as reports that can block",
+    "GET /api/agents": "works: returns up to 5,000 agents per page",
+    "POST /api/agents/:id/events": "works: accepts up to 100 events per request. They never count towards "
+                                   "blocking a package",
     "GET /api/overview": "works: `topThreats` covers seven days",
-    "GET /api/threats/summary": "works: counts the events of agents; `topSourceIps` counts "
-                                "`details.sourceIp`",
+    "GET /api/threats/summary": "works: counts agent events. `topSourceIps` is based on `details.sourceIp`",
     "POST /api/policy": "the server applies the [rules](../guide/running.md#choose-which-events-you-get) "
-                        "for all agents at once; `block_ip` and `auto_respond` get 400",
-    "POST /api/threats": "takes reports about packages, files, upstreams and addresses: see above",
-    "GET /api/threats": "the latest report of each reporter, and the events of agents if you may see them; "
-                        "filters: `since`, `iocId`",
+                        "for all agents at once. `block_ip` and `auto_respond` are rejected with 400",
+    "POST /api/threats": "accepts [reports](#threats) about packages, files, upstreams and addresses",
+    "GET /api/threats": "lists each reporter's latest report, and agent events if you have permission to "
+                        "see them. Filter with `since` or `iocId`",
     "POST /api/sightings": "the same as `/api/threats`",
     "GET /api/sightings": "the same as `/api/threats`",
-    "GET /api/iocs": "`type` is `package`, `digest`, `upstream` or `ip`; `status` is `reported`, `blocked` "
-                     "or `cleared`; a high `risk` is bad",
-    "POST /api/iocs": "new: an administrator's verdict",
-    "GET /api/iocs/*value": "works: also by id, which URLs and ranges of versions need",
+    "GET /api/iocs": "`type` is `package`, `digest`, `upstream` or `ip`, and `status` is `reported`, "
+                     "`blocked` or `cleared`. A higher `risk` means more dangerous",
+    "POST /api/iocs": "new: records an administrator's verdict",
+    "GET /api/iocs/*value": "works: also accepts an ID, which you must use for URLs and version ranges",
     "DELETE /api/iocs/*value": "new: removes the indicator, its reports and its block",
-    "GET /api/skill-blacklist": "lists indicators of all formats",
-    "GET /api/feeds/package-blocklist": "new: one package URL and its versions on each line",
-    "GET /api/campaigns": "a campaign is a [label](#campaigns); `affectedOrgs` is null",
-    "GET /api/campaigns/stats": "`totalAffectedOrgs` is null; `topMitreTechniques` counts campaigns",
-    "GET /api/campaigns/:id": "`description` and `recommendations` are null; `timeline` has the first 1,000 "
+    "GET /api/skill-blacklist": "lists indicators for all formats",
+    "GET /api/feeds/package-blocklist": "new: lists one package URL per line, with its versions",
+    "GET /api/campaigns": "a campaign is a [label](#campaigns), and `affectedOrgs` is null",
+    "GET /api/campaigns/stats": "`totalAffectedOrgs` is null, and `topMitreTechniques` counts campaigns",
+    "GET /api/campaigns/:id": "`description` and `recommendations` are null. `timeline` has the first 1,000 "
                               "indicators",
     "GET /api/query/timeseries": "`sightings` are [reports](#counts)",
-    "GET /api/query/trends": "compares the numbers of reports by category",
-    "GET /api/query/geo": "counts the reporters' labels; `name` is null",
-    "GET /api/query/mitre-heatmap": "counts the reporters' labels; `name` and `tactic` are null",
-    "GET /api/feeds/ip-blocklist": "only [addresses with a verdict](#ip-addresses)",
+    "GET /api/query/trends": "compares the number of reports in each category",
+    "GET /api/query/geo": "counts the labels that reporters sent. `name` is null",
+    "GET /api/query/mitre-heatmap": "counts the labels that reporters sent. `name` and `tactic` are null",
+    "GET /api/feeds/ip-blocklist": "lists only [addresses with a verdict](#ip-addresses)",
 })
 panguard.rate_header = "X-RateLimit-"
 case = panguard.case

@@ -19,24 +19,29 @@ REST, API = "/service/rest/v1", "/artifactory/api"
 STORAGE = f"{API}/storage/:repo/*path"
 NOTES = {
     "nexus": {
-        f"GET {REST}/repositories": "`remoteUrl` is null without the permission to read configurations",
-        f"POST {REST}/components": "the files are stored one after the other; snapshots are accepted",
+        f"GET {REST}/repositories": "`remoteUrl` is null unless you have permission to read repository "
+        "configurations",
+        f"POST {REST}/components": "the files are stored one at a time, and snapshots are accepted",
         f"GET {REST}/assets": "`uploaderIp` and `blobStoreName` are null",
-        f"GET {REST}/search": "an unknown parameter is 400; `q` is a part of the coordinates or the path",
+        f"GET {REST}/search": "an unknown parameter gets 400. `q` matches part of the coordinates or the "
+        "path",
     },
     "artifactory": {
-        f"GET {API}/system/version": "always 7.77.0, so that `jf` does not upload in parts",
-        f"GET {API}/repositories/:repo": "only `key`, `rclass`, `packageType` and a remote's `url`",
-        f"GET {STORAGE}": "also `?properties` and `?list&deep=1&listFolders=1`; `?stats` is 501",
-        f"PUT {STORAGE}": "only files have properties; a folder stands for the files in it",
-        f"POST {API}/copy/:repo/*path": "at most 2,000 files, in one commit; "
-        "a file that an index lists takes its version along, but a file of Maven goes alone",
-        f"POST {API}/move/:repo/*path": "as a copy; both need rights on the whole repositories",
-        f"PUT {API}/storage/:repo": "as for a folder",
-        f"POST {API}/copy/:repo": "as for a folder, so only in `file`, `maven` and `gradle` repositories",
-        f"POST {API}/move/:repo": "as for a folder",
-        f"POST {API}/:format/:repo/v2/promote": "`tag` is required, and an unknown key is 400",
-        f"POST {API}/search/aql": "see above",
+        f"GET {API}/system/version": "always reports 7.77.0, so that `jf` does not use multipart uploads",
+        f"GET {API}/repositories/:repo": "returns only `key`, `rclass`, `packageType` and a remote's `url`",
+        f"GET {STORAGE}": "also supports `?properties` and `?list&deep=1&listFolders=1`. `?stats` returns "
+        "501",
+        f"PUT {STORAGE}": "only files have properties. For a folder, the request applies to the files in it",
+        f"POST {API}/copy/:repo/*path": "copies up to 2,000 files in one commit. If a file is listed in an "
+        "index, its whole version is copied, except in Maven",
+        f"POST {API}/move/:repo/*path": "works like a copy. Both require permissions on the whole source "
+        "and target repositories",
+        f"PUT {API}/storage/:repo": "treats the repository as a folder",
+        f"POST {API}/copy/:repo": "treats the repository as a folder, so it works only in `file`, `maven` "
+        "and `gradle` repositories",
+        f"POST {API}/move/:repo": "treats the repository as a folder",
+        f"POST {API}/:format/:repo/v2/promote": "`tag` is required, and an unknown key gets 400",
+        f"POST {API}/search/aql": "supports a [subset of AQL](#aql)",
     },
 }
 DIALECTS = {name: Dialect(name, None, NOTES[name]) for name in STAND_INS}
