@@ -65,7 +65,7 @@ class Drill(contextlib.ExitStack):
 
     def assert_restores(self, bucket, files):
         new = self.new_cluster(bucket)
-        new.follow("All nodes")
+        new.follow("Losing all nodes")
         new.assert_has_exactly(files)
         self.assert_is_production(new)
 
@@ -90,7 +90,7 @@ def named(files, said):
 
 def test_a_rehearsal_on_the_same_bucket(drill):
     files = drill.start(three_nodes=True).shipped_files()
-    slip, restore = drill.new_cluster(drill.live), commands("All nodes")[0]
+    slip, restore = drill.new_cluster(drill.live), commands("Losing all nodes")[0]
     slip.run(*restore, "--dry-run", code=1)
     slip.run(*restore, code=1)
     assert slip.lacks(files) == set(files)
@@ -147,7 +147,7 @@ def test_a_snapshot_replaces_a_lost_volume(drill):
     production.lose_nodes()
 
     new = Operator(node.start())
-    new.follow("A volume")
+    new.follow("Restoring a volume snapshot")
     assert not new.lacks(files)
     drill.assert_is_production(new)
 
@@ -158,10 +158,10 @@ def test_a_restore_with_a_new_key(drill):
     production.wait_writes()
     production.stop_writes()
     drill.live.replace_key("second")
-    Operator(production.node, bucket=drill.live.storage()).follow("The bucket's key")
+    Operator(production.node, bucket=drill.live.storage()).follow("Losing the bucket's key")
     assert not production.lacks(production.files)
     wait_shipped(production.admin)
-    (look,) = commands("A mistake")
+    (look,) = commands("Undoing a mistake")
     look[look.index("--time") + 1] = time
     assert "restore point:" in production.run(*look)
     production.lose_nodes()
@@ -185,7 +185,7 @@ def test_the_loss_of_the_artifacts_bucket(drill):
     shutil.rmtree(drill.live.folder)
 
     new = drill.new_cluster(drill.bucket("empty"), backups=vault)
-    add, restore, login, repair, take_over = commands("The artifacts' bucket")
+    add, restore, login, repair, take_over = commands("Losing the artifact bucket")
     new.run(*add)
     said = new.run(*restore, code=1)
     new.run(*login)
@@ -207,7 +207,7 @@ def test_the_loss_of_the_cluster_key(drill):
     production.lose_nodes()
 
     new = Operator(drill.node_on(drill.bucket("empty")), backups=vault)
-    new.follow("The cluster key")
+    new.follow("Losing the cluster key")
     assert not new.lacks(saved) and not is_copy(new.admin)
     wait_shipped(new.admin)
 
@@ -238,7 +238,7 @@ def test_a_takeover_from_a_replica_that_lacks_recent_objects(drill, has_gap):
     missing = {path for path, data in files.items() if data in late_bytes}
 
     new = drill.new_cluster(replica)
-    restore, login, repair, take_over = commands("A region")
+    restore, login, repair, take_over = commands("Losing a region")
     said = new.run(*restore, code=1)
     if has_gap:
         said = new.run(*restore, "--time", re.search(r"`--time (\S+)`", said)[1], code=1)
