@@ -438,6 +438,7 @@ void node_start_raft(struct cluster *c)
     die_if(c, raft_uv_init(&c->io, &c->loop.uv, dir, &c->transport), "raft_uv_init");
     raft_uv_set_auto_recovery(&c->io, false); /* a voter must not lose acknowledged entries */
     guard_prepare_io(&c->io);
+    guard_defer_aio_teardown();
     c->fsm = (struct raft_fsm){ .version = 3,
                                 .data = c,
                                 .apply = fsm_apply,

@@ -170,6 +170,9 @@ void guard_before_apply(struct guard *g);
  * when libraft returns. */
 void guard_heartbeat_now(struct guard *g);
 
+/* Rule 24: from now on, closing a segment of the log does not block the calling thread. */
+void guard_defer_aio_teardown(void);
+
 /* Returns how long the oldest unfinished write to the log has been running, or 0 if the log is idle. */
 uint64_t guard_append_age_us(const struct guard *g);
 
