@@ -113,6 +113,10 @@ struct complaint { /* a logged warning, not repeated before `until_us` */
  * try the next address. */
 enum address_source { ADDRESS_SETTINGS, ADDRESS_AGREED, ADDRESS_SAID, ADDRESS_SOURCES };
 
+struct confirmation { /* the last successful AppendEntries result that this node has sent to a peer */
+    uint64_t term, index, sent_us;
+};
+
 struct peer {
     int id; /* 0: free slot */
     char addresses[ADDRESS_SOURCES][128];
@@ -125,12 +129,13 @@ struct peer {
     uint64_t copying_until_us; /* the leader keeps a longer log for it (node.c) */
     uint64_t heard_ms;         /* when its last frame arrived */
     struct hello hello;
+    struct confirmation confirmation;
     /* The leader's view of this member in the current term (lease.c). Times are on our clock. */
     uint64_t lease_until_us;   /* any lease that it holds has ended by then */
     uint64_t promise_until_us; /* until then it votes for no other candidate */
     bool confirmed;            /* has answered in this term: leases from older terms have ended */
     uint64_t applied;
-    uint64_t told_commit; /* the last commit index that tell_commit announced */
+    uint64_t told_commit; /* the last commit index that commit_notice_send announced */
     struct peer_chain chain;
     struct progress_report progress;
     bool leaving;
@@ -404,6 +409,11 @@ void proposal_queue_return(struct cluster *c, struct proposal *p); /* to the fro
 /* Removes the operations of the next batch. Returns their number, which is 0 while uploads gather. */
 unsigned proposal_queue_take(struct cluster *c, struct proposal *ret[MOST_BATCH_OPS]);
 void proposal_queue_gather(struct cluster *c, unsigned committed); /* after a commit of so many operations */
+
+/* commit_notice.c */
+void commit_notice_send(struct cluster *c); /* on the leader, in every turn of the loop */
+/* True: `m` need not be sent, because it repeats `last`. Otherwise `last` is updated. */
+bool confirmation_is_repeated(struct confirmation *last, const struct raft_message *m, unsigned heartbeat_ms);
 
 /* forward.c */
 void forward_queue(struct cluster *c); /* sends queued proposals to the leader */

@@ -168,6 +168,8 @@ static int on_send(void *arg, const struct raft_message *m)
     /* A node that waits for a copy drops these messages, and each of them carries its whole backlog. */
     if (!p || !p->up || (p->greeted && !p->hello.member) || member_takes_no_log(c, p->id))
         return RAFT_NOCONNECTION;
+    if (confirmation_is_repeated(&p->confirmation, m, c->options->heartbeat_ms))
+        return 0;
     /* The comparisons of replicas rely on the leader applying each entry first. */
     struct raft_message sent = *m;
     if (m->type == RAFT_IO_APPEND_ENTRIES && m->append_entries.leader_commit > node_applied(c))
@@ -288,27 +290,6 @@ static void after_raft(void *arg)
     }
 }
 
-/* libraft tells followers of a commit with its next message, which may be two heartbeats away. A
- * follower that has not stored the entry by then learns nothing from it. Acknowledgements wait for
- * the followers (the fence in batch.c), so send a heartbeat as soon as a follower has stored all
- * committed entries and has not been told of the commit. */
-static void tell_commit(struct cluster *c)
-{
-    const struct raft_configuration *conf = &c->raft.configuration;
-    raft_index commit = node_applied(c);
-    bool beat = false;
-    for (unsigned i = 0; i < conf->n; i++) {
-        struct peer *p = peer_find(c, (int)conf->servers[i].id);
-        if (!p || p->id == c->options->id || p->told_commit >= commit || p->applied >= commit ||
-            guard_match_index(&c->guard, i) < commit)
-            continue;
-        p->told_commit = commit;
-        beat = true;
-    }
-    if (beat)
-        guard_heartbeat_now(&c->guard);
-}
-
 static void tail(struct cluster *c)
 {
     if (c->running) {
@@ -319,7 +300,7 @@ static void tail(struct cluster *c)
         batch_fence_step(c);
         handover_step(c);
         if (c->leader) {
-            tell_commit(c);
+            commit_notice_send(c);
             batch_step(c);
         } else {
             forward_queue(c);
