@@ -242,6 +242,12 @@ bool blob_doubt_copy(struct blob_store *s, const char *key)
     return s->ops->doubt_copy && s->ops->doubt_copy(s, key);
 }
 
+void blob_keep_copy(struct blob_store *s, const char *key, const void *data, size_t size)
+{
+    if (s->ops->keep_copy)
+        s->ops->keep_copy(s, key, data, size);
+}
+
 static void on_checked(struct task *task)
 {
     struct blob_check *c = container_of(task, struct blob_check, task);

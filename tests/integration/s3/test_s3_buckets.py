@@ -351,11 +351,14 @@ def test_the_containers_token_goes_to_no_other_host_without_tls(make_node, mock,
 
 # --- 403 for a missing object ---
 
+FETCHED = b"f" * MIB  # too large for the node to keep a copy when it fetches the file
+
+
 @pytest.fixture
-def cached(admin, mock):
+def cached(admin, mock, request):
     """The path of a file that a proxy has cached, and its upstream."""
     up = Upstream()
-    up.files["a"] = b"content"
+    up.files["a"] = getattr(request, "param", FETCHED)
     name, _ = save(admin, mock)
     admin.must("PUT", f"/repositories/p{name}",
                {"repo": {"type": "file-proxy", "storage": name, "remotes": [{"url": up.url}]}})
@@ -368,7 +371,7 @@ def cached(admin, mock):
 def test_a_lost_copy_is_fetched_again_without_the_permission_to_list(admin, mock, cached):
     mock.denied = {"s3:ListBucket"}
     mock.objects.clear()
-    assert admin.repo("GET", cached[0]).body == b"content" and cached[1].count("a") == 2
+    assert admin.repo("GET", cached[0]).body == FETCHED and cached[1].count("a") == 2
 
 
 @pytest.mark.parametrize("denied", [{"s3:GetObject"}, {"s3:GetObject", "s3:ListBucket"},
@@ -378,7 +381,14 @@ def test_a_broken_policy_costs_no_copy(admin, mock, cached, denied):
     mock.denied = denied
     assert admin.repo("GET", cached[0]).status == 503
     mock.denied = set()
-    assert admin.repo("GET", cached[0]).body == b"content"
+    assert admin.repo("GET", cached[0]).body == FETCHED
+
+
+@pytest.mark.parametrize("cached", [b"small"], indirect=True)
+def test_a_small_fetched_file_is_served_again_without_the_bucket(admin, mock, cached):
+    cached[1].files.clear()
+    mock.denied = {"s3:GetObject"}
+    wait_until("the node has a copy", lambda: admin.repo("GET", cached[0]).body == b"small", 10)
 
 
 # --- listings ---
