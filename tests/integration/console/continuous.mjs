@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { fill, follow, heading, home, inspect, order, page, press, run, see, signIn } from './browser.mjs';
 
-const PERIOD = 'Period, such as 7d (0s turns it off)';
+const PERIOD = 'Retention period, such as 7d (0s turns continuous backup off)';
 const count = (text) => page.getByText(text, { exact: true }).count();
 
 async function turnOn() {

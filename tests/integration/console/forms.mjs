@@ -19,7 +19,7 @@ const field = (name) => page.locator(`main [name="${name}"]`);
 
 async function open(path) {
   await page.goto(`${home}/console${path}`);
-  await see('This is managed by the file “team a.yml”');
+  await see('This object is managed by the configuration file “team a.yml”');
   await page.locator('main details').evaluateAll((all) => all.forEach((fold) => {
     fold.open = true;
   }));
@@ -175,14 +175,14 @@ async function backup() {
   await press('Start');
   await see('This field is required.');
   await page.getByRole('dialog').getByRole('combobox').selectOption({
-    label: 'default (holds the live files)'
+    label: 'default (also holds repository files)'
   });
   await press('Start');
   await page.getByRole('button', {name: /^Verify: /}).waitFor();
   await see('100%');
   await inspect('live-backup');
   await page.goto(`${home}/console/`);
-  await see('The backup shares its storage with the live files');
+  await see('Backups are in the same storage location as repository files');
 }
 
 await run(async () => {

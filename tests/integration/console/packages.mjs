@@ -21,7 +21,7 @@ async function search() {
   await follow('Search everywhere');
   await see('Packages found: 1');
   await page.goto(`${home}/console/repositories/crates?q=lock`);
-  await see('No package names here start with “lock”.');
+  await see('No package names in this repository start with “lock”.');
   await fill('Search packages and files', 'pad@1.9.0');
   await page.keyboard.press('Enter');
   await follow('pad');

@@ -49,7 +49,7 @@ async function files() {
   await press('Replace');
   await see('5 bytes');
   await press('Delete: docs');
-  await see('Delete the folder “docs” with 2 files?');
+  await see('Delete the folder “docs”, which contains 2 files?');
   await inspect('folder-deletion');
 }
 
