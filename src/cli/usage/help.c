@@ -75,9 +75,9 @@ void help_overview(struct cli *cli, FILE *out)
         const char *verbs = noun_verbs(cli, command->noun), *summary = command->verb ? "" : command->summary;
         (void)fprintf(out, "  %-11s %s%s%s\n", command->noun, summary, *summary && *verbs ? "; " : "", verbs);
     }
-    (void)fputs(
-        "\n`pantera help repo` explains a group of commands, and `pantera help repo create` one of them.\n",
-        out);
+    (void)fputs("\nRun `pantera help repo` for help on a group of commands, or `pantera help repo create` "
+                "for a single command.\n",
+                out);
 }
 
 static void command_explain(struct cli *cli, const struct cli_command *command)
@@ -165,7 +165,7 @@ int help_show(struct cli *cli, struct arguments *topic)
         noun_explain(cli, command ? command->noun : noun);
     } else {
         help_overview(cli, stdout);
-        options_print(cli, "options of all commands", OPTIONS_COMMON, "");
+        options_print(cli, "options for all commands", OPTIONS_COMMON, "");
         section_print(cli, "");
     }
     return CLI_OK;
