@@ -169,7 +169,8 @@ static void version_explain(struct inquiry *q)
     } else {
         q->outcome->has_unknown_age = true;
         explain(q->req, "policy", q->member->name, EXPLAIN_SKIPPED,
-                "no block matches %s %s, but it may be in cooldown; explain the URL of its file to check",
+                "no block matches %s %s, but it may be in cooldown; to check, run `pantera explain` with its "
+                "download URL",
                 q->name, version);
     }
 }

@@ -46,8 +46,9 @@ static const char *version_summary(struct http_request *req, const struct policy
                             reason_text(o->reason),
                             o->may_be_fetched ? ", unless another upstream has it" : "", contact_of(req));
     if (o->has_unknown_age)
-        return arena_printf(a, "%s may be in cooldown; explain the URL of its file, or contact %s.", subject,
-                            contact_of(req));
+        return arena_printf(
+            a, "%s may be in cooldown; to check, run `pantera explain` with its download URL, or contact %s.",
+            subject, contact_of(req));
     if (o->may_be_fetched)
         return arena_printf(a, "Policy allows %s, so it is available if the upstream has it.", subject);
     return arena_printf(a, "%s has not been published here; contact its publisher.", subject);

@@ -165,7 +165,7 @@ static void verdict_print(struct cli *cli, const json_t *answer)
     else if (strcmp(verdict, "none_found") == 0)
         puts(json_array_size(gaps) ? "None found, but not everything was checked." : "None found.");
     else
-        puts("This server does not report a verdict, or what it has not checked.");
+        puts("This server does not report an overall result or list what it has not checked.");
     json_array_foreach (gaps, i, gap)
         cli_print_line(arena_printf(&cli->arena, "Not checked: %s", json_get_text(gap, "message")));
     if (!gaps && !json_flag_at(answer, "contents_ready"))
@@ -272,7 +272,7 @@ int cli_affected(struct cli *cli, int argc, char **argv)
     if (cli_option(cli, "fail-on-hit") && has_hit(answer))
         return CLI_DIFFERS;
     if (cli_option(cli, "fail-on-hit") && access_gap(answer)) {
-        cli_say("--fail-on-hit cannot rule out a hit. Not checked: %s", access_gap(answer));
+        cli_say("--fail-on-hit cannot confirm that nothing is affected. Not checked: %s", access_gap(answer));
         return CLI_FAILED;
     }
     return list.problems ? CLI_FAILED : CLI_OK;

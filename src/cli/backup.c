@@ -66,8 +66,8 @@ static const char *storage_of_rival(const json_t *status)
 static void rival_say(const json_t *status)
 {
     if (storage_of_rival(status))
-        cli_say("another cluster with the same origin has claimed storage '%s', so nothing is deleted there. "
-                "Run `pantera backup take-over` on the cluster that you want to keep",
+        cli_say("another copy of this cluster has claimed storage '%s', so this cluster will not delete "
+                "anything there. Run `pantera backup take-over` on the cluster that you want to keep",
                 storage_of_rival(status));
 }
 

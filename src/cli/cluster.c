@@ -223,7 +223,7 @@ static int lead_below(struct cli *cli, const json_t *status, int count)
         if (json_is_true(json_object_get(member, "reachable")))
             return cli_do(cli, "POST", "/cluster/transfer", json_pack("{s:i}", "id", id));
     }
-    cli_say("none of the nodes 1 to %d is a reachable member", count);
+    cli_say("cannot transfer leadership: none of the nodes 1 to %d is a reachable member", count);
     return CLI_FAILED;
 }
 

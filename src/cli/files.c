@@ -220,8 +220,8 @@ int cli_package_history(struct cli *cli, int argc, char **argv)
     if (!rows)
         return code;
     if (!json_array_size(rows) && !cli->json)
-        cli_say("no changes are recorded. Check the name; only hosted tags have a history, and only since "
-                "release 0.6.0");
+        cli_say("no changes are recorded. Check the name. Tag history is recorded only in hosted "
+                "repositories, starting with release 0.6.0");
     return cli_show(cli, rows,
                     (const char *const[]){ "TIME:time", "TAG:tag", "ACTION:action", "BY:actor", "FROM:from",
                                            "TO:to", "SOURCE:source", NULL });

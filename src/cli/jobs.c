@@ -99,7 +99,7 @@ static void reached_show(struct cli *cli, const json_t *progress)
     json_array_foreach (undone, i, text)
         result_line(progress, arena_printf(a, "  %s", json_string_value(text)));
     if (count > (json_int_t)json_array_size(undone))
-        result_line(progress, arena_printf(a, "  the leader's log lists all %lld", count));
+        result_line(progress, arena_printf(a, "  see the leader's log for all %lld entries", count));
 }
 
 static int ended(struct cli *cli, const json_t *job)

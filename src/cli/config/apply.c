@@ -28,9 +28,9 @@ static void answer_take(struct config_run *run, struct config_item *o, struct co
         return;
     run->failure = CLI_FAILED;
     if (answer.status == 412)
-        config_mistake(
-            run, o, NULL,
-            "it was changed on the server after the check; review the changes with `pantera config diff`");
+        config_mistake(run, o, NULL,
+                       "it was changed on the server after this command checked it; review the changes with "
+                       "`pantera config diff`");
     else
         config_mistake(run, o, NULL, "%s (%d)",
                        config_without_secrets(run, o, json_get_text(answer.body, "message")), answer.status);

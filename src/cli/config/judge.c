@@ -82,14 +82,14 @@ void config_judge_choose(struct config_run *run, bool accepts_preview)
 
     if (answer.status == 404 || answer.status == 409) {
         run->judge = CONFIG_DRY_RUNS;
-        cli_say("note: a 0.4.0 cluster checks each object separately, so apply can still reject a "
-                "combination of them");
+        cli_say("note: a 0.4.0 cluster checks each object separately, so `apply` can still fail if objects "
+                "conflict with each other");
     } else if (answer.status != 200) {
         config_request_failed(run, "/config/plan", answer);
     } else if (json_flag_at(answer.body, "preview")) {
         run->judge = CONFIG_PREVIEW;
-        cli_say("note: you have read-only access, so this is the plan that an administrator would get, and "
-                "secrets are not compared");
+        cli_say("note: you have read-only access, so secrets are not compared. Otherwise, this is the plan "
+                "that an administrator would get");
     } else {
         run->judge = CONFIG_PLAN;
     }

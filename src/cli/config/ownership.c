@@ -77,7 +77,8 @@ static void leaver_plan(struct config_run *run, struct config_item *o)
     if (!prunes || !is_prunable)
         cli_say("warning: %s is no longer in the files but is still in effect; %s removes it",
                 config_title(run, o),
-                is_prunable ? "--prune" : "it predates these files, so only --prune --adopt");
+                is_prunable ? "--prune"
+                            : "it existed before these files managed it, so only --prune --adopt");
     if (!prunes)
         return;
     o->change = config_mark_change(run, o);
@@ -147,8 +148,8 @@ void config_owners_guard(struct config_run *run)
             cli_say("warning: %s previously belonged to the source '%s'", config_title(run, o), owner);
         else if (key && run->source_is_named)
             config_mistake(run, o, NULL,
-                           "it belongs to the source '%s', and this would change '%s'; change it there, or "
-                           "add --take-over",
+                           "it belongs to the source '%s', and this would change '%s'; make the change in "
+                           "that source's files, or add --take-over",
                            owner, key);
         else if (run->source_is_named || o->change == CONFIG_UPDATE)
             cli_say("warning: %s still belongs to the source '%s', whose next apply can change or delete it",

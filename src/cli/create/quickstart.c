@@ -85,7 +85,7 @@ static void repositories_print(const json_t *answer)
 {
     static const char *const kinds[][2] = { { "hosted", "stores your own packages" },
                                             { "proxy", "caches the upstream" },
-                                            { "group", "combines both and accepts uploads" } };
+                                            { "group", "combines both repositories and accepts uploads" } };
     const json_t *created;
     size_t k;
 

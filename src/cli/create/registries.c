@@ -155,7 +155,9 @@ json_t *registries_of_all_clients(struct arena *a, const json_t *own_urls)
         if (outputs[i])
             json_object_set(all, name, registries_choose(a, name, outputs[i], own_urls, &origin));
         else
-            cli_say("warning: the %s client timed out, so its registry was not allowed", name);
+            cli_say(
+                "warning: the %s client timed out, so its registry was not added to the allowed upstreams",
+                name);
     }
     return all;
 }

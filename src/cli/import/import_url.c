@@ -135,7 +135,8 @@ static bool fetch(struct url_source *s, const char *url, bool may_be_missing, st
             return true;
         if (!e && !f->request.err && status != 503 && status != 429) {
             if (!may_be_missing)
-                cli_say("%s: HTTP %d%s", url, status, status == 200 ? ", but larger than 16 MiB" : "");
+                cli_say("%s: HTTP %d%s", url, status,
+                        status == 200 ? ", but the response is larger than 16 MiB" : "");
             return false;
         }
         unsigned usual_ms = 200u << tries > 5000 ? 5000 : 200u << tries;

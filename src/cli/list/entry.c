@@ -134,9 +134,10 @@ static enum err versions_join(struct arena *a, const char *name, char *text, con
             return fail(why, ERR_BAD_REQUEST,
                         "'%.40s' looks like a date; save versions as text, in a column named Version", word);
         if (may_be_range(a, word))
-            return fail(why, ERR_BAD_REQUEST,
-                        "'%.40s' is ambiguous; write a range with >= and <=, or a version as a package URL",
-                        word);
+            return fail(
+                why, ERR_BAD_REQUEST,
+                "'%.40s' is ambiguous; use >= and <= for a range, or a package URL for a single version",
+                word);
         if (word_is_among(word, everything))
             is_everything = true;
         else if (begins_like_version(word + (*word == '^')) || strncmp(word, "sha256:", 7) == 0)
@@ -149,7 +150,7 @@ static enum err versions_join(struct arena *a, const char *name, char *text, con
     }
     if (is_everything && range.length)
         return fail(why, ERR_BAD_REQUEST,
-                    "the line combines all versions with individual ones; use a range instead");
+                    "this line specifies both all versions and individual versions; use a range instead");
     *ret = range.length ? range.text : NULL;
     if (is_everything)
         *ret = "*";

@@ -264,7 +264,8 @@ static const char *row_ambiguity(struct arena *a, const struct header *header, c
                           text_has_version(cell_of(header, row, COLUMN_NAME));
 
     if (!names_versions && other_cell_is(a, header, row, is_version_cell))
-        return "cannot tell which versions are affected; put them, or a range, in a column named Version";
+        return "cannot tell which versions are affected; list the versions or a version range in a column "
+               "named Version";
     if (!header->says_affected && !header->fix_columns && other_cell_is(a, header, row, is_fixed_status))
         return "this row may describe a fixed version; remove the row, or the column that marks it as fixed";
     return NULL;
@@ -290,8 +291,9 @@ static void row_add(struct package_list *list, unsigned line, const struct heade
     }
     bool may_overflow = header->positions[COLUMN_VERSIONS] == header->count - 1 && !header->fix_columns;
     if (row->count > header->count && !may_overflow) {
-        package_list_problem(list, line,
-                             "this row has more cells than the header; put a list of versions in quotes");
+        package_list_problem(
+            list, line,
+            "this row has more cells than the header; if a cell lists several versions, put it in quotes");
         return;
     }
     bool is_group = strchr(scope, '.') && !strpbrk(scope, "@/");

@@ -94,7 +94,9 @@ static void plan_show(struct migration *m)
     json_array_foreach (json_object_get(m->plan, "not_carried"), i, value)
         cli_print_line(arena_printf(a, "not carried over: %s: %s", json_get_text(value, "what"),
                                     json_get_text(value, "why")));
-    cli_print_line(arena_printf(a, "%s: %s counted. Review or edit the file, then run: pantera migrate run",
+    cli_print_line(arena_printf(a,
+                                "%s: %s to copy, not counting content of unknown size. Review or edit the "
+                                "plan, then run: pantera migrate run",
                                 plan_path(m->cli), import_sized(a, (double)bytes)));
 }
 
@@ -120,7 +122,7 @@ static bool url_take(struct migration *m, const char *address)
     struct client_url url;
 
     if (client_url(&m->cli->arena, NULL, address, &url, NULL)) {
-        cli_say("the old server's URL must look like https://old.example, without a user name");
+        cli_say("the source server's URL must look like https://old.example and cannot contain a user name");
         return false;
     }
     size_t n = strcspn(url.text, "?");
@@ -340,8 +342,8 @@ int cli_migrate_passwords(struct cli *cli, int argc, char **argv)
     }
     json_t *now = json_in(&cli->arena, cli_must(cli, "GET", "/old-server", NULL, &code));
     if (!code && period && !*json_get_text(now, "url")) {
-        cli_say(
-            "no old server is configured yet; `pantera migrate run` sets it if the plan has \"passwords\"");
+        cli_say("no source server is configured for checking passwords yet; set \"passwords\" to a period in "
+                "the plan, then run `pantera migrate run`");
         return CLI_NOT_FOUND;
     }
     if (!code && (period || cli_option(cli, "end"))) {

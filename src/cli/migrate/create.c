@@ -108,8 +108,8 @@ static void anonymous_extend(struct migration *m, json_t *permissions)
     if (!role)
         m->failed++;
     else if (!enabled && json_object_size(has))
-        migration_fail(m, "the anonymous role is disabled here but has permissions; clear or enable it, or "
-                          "remove it from the plan");
+        migration_fail(m, "the anonymous role is disabled in Pantera but has permissions; remove its "
+                          "permissions, enable it, or remove it from the plan");
     else if (!json_equal(all, has) && (enabled || succeeded(m, "POST", "/roles/anonymous/enable", NULL)))
         (void)succeeded(m, "PUT", "/roles/anonymous", json_pack("{s:O}", "permissions", all));
 }
@@ -122,10 +122,10 @@ static bool role_create(struct migration *m, const char *name, json_t *permissio
                                   json_pack("{s:O}", "permissions", permissions), replacing(m), &found);
 
     if (outcome == EXISTS && !json_equal(json_object_get(found, "permissions"), permissions)) {
-        migration_fail(
-            m,
-            "the role %s already exists here with different permissions; change the plan, or use --replace",
-            name);
+        migration_fail(m,
+                       "the role %s already exists in Pantera with different permissions; change the plan, "
+                       "or use --replace",
+                       name);
         return false;
     }
     return outcome != REFUSED;
@@ -187,13 +187,13 @@ static bool passwords_begin(struct migration *m)
         (json_is_true(json_object_get(now, "active")) || json_array_size(json_object_get(now, "waiting")));
 
     if (now && !taken && !period && !json_is_true(json_object_get(now, "active")))
-        cli_say("\"passwords\" is null, so new users can sign in only after `pantera user passwd NAME`");
+        cli_say("\"passwords\" is null in the plan, so new users cannot sign in until you set their "
+                "passwords with `pantera user passwd NAME`");
     if (taken)
-        migration_fail(
-            m,
-            "users from an earlier migration still get their passwords from %s; end that period, then set "
-            "passwords for the remaining users or disable them (pantera migrate passwords)",
-            json_get_text(now, "url"));
+        migration_fail(m,
+                       "users from an earlier migration still get their passwords from %s; run `pantera "
+                       "migrate passwords --end`, then set passwords for the remaining users or disable them",
+                       json_get_text(now, "url"));
     else if (!now || (!same && period && passwords_period_set(m->cli, url, period) != CLI_OK))
         m->failed++;
     else

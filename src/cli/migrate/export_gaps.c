@@ -62,5 +62,5 @@ void export_gaps_say(struct cli *cli, const char *repo, const char *type)
     if (state.text)
         cli_say("warning: the export does not include: %s", state.text);
     if (state.has_yanks && !yanks_say(cli, repo))
-        cli_say("warning: some versions were not checked, so more of them may be yanked");
+        cli_say("warning: some versions were not checked, so the list of yanked versions may be incomplete");
 }

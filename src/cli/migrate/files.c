@@ -67,9 +67,9 @@ static const char *file_refusal(struct arena *a, const json_t *entry, const char
     struct why why = { "" };
 
     if (*path == '.' && !entry_is(entry, "file"))
-        return "paths that begin with a dot are reserved here";
+        return "Pantera reserves paths that begin with a dot";
     if (!entry_is(entry, "file") && patterns_match(CHECKSUM_FILES, path, 0))
-        return "it has the name of a checksum, and those are not stored here";
+        return "it is named like a checksum file, and Pantera does not store checksum files";
     if (format_importable(format, json_get_text(entry, "name"), entry, file_import_path(a, entry, path),
                           &why) != OK)
         return arena_strdup(a, why.text);

@@ -272,7 +272,7 @@ static void index_verify(struct migration *m, struct arena *a, const struct inde
             verify_differs(m, "%s/%s: the old server does not serve this index: %s", repo, path,
                            answer_error(a, &old));
         else
-            verify_skips(m, "indexes that the old group or proxy does not serve", 1);
+            verify_skips(m, "indexes that the group or proxy on the source server does not serve", 1);
         return;
     }
     struct answer ours = index_get(m, a, entry, path, our_client_ask);

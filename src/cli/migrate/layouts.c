@@ -57,7 +57,8 @@ static void layout_import(struct import *im, struct arena *a, const char *folder
 
     if (!json_is_array(json_object_get(index, "manifests")))
         json_array_append_new(
-            image.errors, json_sprintf("%s: index.json is missing or is not JSON with \"manifests\"", name));
+            image.errors,
+            json_sprintf("%s: index.json is missing, is not valid JSON, or has no \"manifests\" list", name));
     json_array_foreach (json_object_get(index, "manifests"), i, descriptor) {
         const char *digest = json_get_text(descriptor, "digest");
         const char *tag = json_get_text(json_object_get(descriptor, "annotations"), OCI_TAG_ANNOTATION);
@@ -134,8 +135,8 @@ void layouts_import(struct import *im, struct import_source *source)
         arena_release(&a);
     }
     if (!found) {
-        cli_say("no images found; expected folders with an oci-layout file, or a single layout and "
-                "REPOSITORY/IMAGE");
+        cli_say("no images found; expected subfolders that each contain an oci-layout file. To import a "
+                "single layout, specify the target as REPOSITORY/IMAGE");
         source->failed++;
     }
 }

@@ -199,8 +199,8 @@ json_t *plan_repository(struct migration *m, const char *from, const char *forei
     if (exists_here(m, "repositories", name))
         plan_note(m, SETTINGS_NOTE, from,
                   arena_printf(a,
-                               "%s already exists here and keeps its settings; the planned roles will also "
-                               "apply to its existing files",
+                               "%s already exists in Pantera and keeps its settings; the planned roles will "
+                               "also apply to its existing files",
                                name));
     if (kind == ENTRY_HOSTED && format->clients->no_copy)
         plan_leave(m, "content of repository", from, "%s", format->clients->no_copy);
@@ -400,7 +400,7 @@ void plan_account(struct migration *m, const char *list, const char *name, const
     if (!name_valid(name))
         plan_leave(m, "user", name, "names here cannot contain / \\ %% ? # or :");
     else if (is_our_user(m, name))
-        plan_note(m, "user", name, "a user with this name exists here, and stays unchanged");
+        plan_note(m, "user", name, "a user with this name already exists in Pantera and will not be changed");
     else
         json_array_append(json_object_get(m->plan, list), account);
 }
@@ -425,8 +425,8 @@ bool plan_translate(struct migration *m, json_t *source)
         json_object_update(as_read(m, "repository", name), config);
         if (entry_is(value, "docker") && strcmp(json_get_text(config, "write_policy"), "once") == 0)
             plan_note(m, "cosign tags in repository", name,
-                      "write_policy is once, so cosign cannot add a second signature or attestation; to "
-                      "allow that, add sha256-* to write_policy_except");
+                      "write_policy is set to 'once', so cosign cannot add a second signature or "
+                      "attestation; to allow that, add sha256-* to write_policy_except");
     }
     json_object_foreach (json_object_get(m->plan, "roles"), name, value)
         json_object_update(as_read(m, "role", name), value);

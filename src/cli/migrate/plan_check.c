@@ -13,7 +13,7 @@ enum kind { TEXT, NAME, PERIOD, SWITCH, NUMBER, OBJECT, LIST, TEXTS };
 
 static const char *const expected[] = {
     [TEXT] = "a quoted string",
-    [NAME] = "a quoted, non-empty name without / \\ % ? # :",
+    [NAME] = "a non-empty name in quotes that does not contain / \\ % ? # :",
     [PERIOD] = "a period like \"30d\", or null",
     [SWITCH] = "true or false, without quotes",
     [NUMBER] = "a whole number",
@@ -176,7 +176,7 @@ static const char *passwords_mistake(const struct migration *m, struct arena *a)
     if (m->server->password_path)
         return NULL;
     if (json_array_size(json_object_get(m->plan, "users")))
-        return "this kind of source cannot check passwords, so \"users\" must be empty; add them with "
+        return "this kind of source cannot check passwords, so \"users\" must be empty; add the users with "
                "`pantera user create`";
     return period ? "this kind of source cannot check passwords; set \"passwords\": null" : NULL;
 }

@@ -22,8 +22,8 @@ static void release_plan(struct migration *m, struct arena *a, const json_t *ent
                                                  "label", stanza_field(a, r.body, "Label")));
     else
         plan_note(m, "Origin and Label of repository", json_get_text(entry, "from"),
-                  "the old repository has no Release file; set origin and label, or run apt-get update "
-                  "--allow-releaseinfo-change");
+                  "the source repository has no Release file; set origin and label in the plan, or run "
+                  "`apt-get update --allow-releaseinfo-change` on the clients");
 }
 
 static void files_plan(struct migration *m, struct arena *a, json_t *entry, const json_t *files)

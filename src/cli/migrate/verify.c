@@ -50,7 +50,8 @@ static void extra_manifests_verify(struct migration *m, const char *repo, const 
         if (json_object_get(old->manifests, digest))
             continue;
         if (json_object_get(file, "origin") && !json_object_get(ours->manifests, digest))
-            verify_skips(m, "untagged copied manifests that the old server no longer lists", 1);
+            verify_skips(
+                m, "untagged manifests that were copied but are no longer listed by the source server", 1);
         else
             verify_differs(m, "%s/%s@%s: only here", repo, old->name, digest);
     }
@@ -85,7 +86,7 @@ static void images_verify(struct migration *m, struct arena *a, const json_t *en
     }
     json_object_foreach (stored, name, value)
         if (json_object_get(entry, "image_names"))
-            verify_skips(m, "images here that image_names leaves out", 1);
+            verify_skips(m, "images in Pantera that are not listed in image_names", 1);
         else
             verify_differs(m, "%s/%s: only here", repo, name);
 }

@@ -7,8 +7,8 @@
 #include "src/cli/migrate/images.h"
 
 enum { SAMPLE = 20 };
-#define OUTSIDE_SAMPLE "files and images of groups and proxies outside the sample"
-#define NOT_SERVED "paths that the old group or proxy does not serve"
+#define OUTSIDE_SAMPLE "files and images in groups and proxies that were not part of the sample"
+#define NOT_SERVED "paths that the group or proxy on the source server does not serve"
 
 static const char *old_address(struct migration *m, struct arena *a, const json_t *entry, const char *path)
 {
@@ -89,7 +89,7 @@ static json_t *listed_get(struct migration *m, struct arena *a, const json_t *en
     else if (m->server->files)
         listed_remember(m, entry, m->server->files(&optional, a, entry));
     if (optional.failed > m->failed)
-        verify_skips(m, "caches and members that the old server does not list", 1);
+        verify_skips(m, "proxy caches and group members whose content the source server does not list", 1);
     return json_object_get(m->listed, name);
 }
 
@@ -199,5 +199,5 @@ void served_verify(struct migration *m, struct arena *a, json_t *entry)
     if (asked)
         visitors_verify(m, a, entry, asked);
     if (m->compared == before)
-        verify_skips(m, "groups and proxies with nothing to request", 1);
+        verify_skips(m, "groups and proxies that have no paths to test", 1);
 }

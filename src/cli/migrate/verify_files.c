@@ -43,11 +43,11 @@ static const char *derived_kind(const struct comparison *c, const char *path)
     if (patterns_match("maven gradle", type, 0) && dot &&
         patterns_match(".md5 .sha1 .sha256 .sha512", dot, 0) &&
         json_object_getn(c->old_paths, path, (size_t)(dot - path)))
-        return "checksum files of compared files";
+        return "checksum files that belong to files that were compared";
     for (size_t i = 0; i < sizeof old_indexes / sizeof *old_indexes; i++)
         if (patterns_match(old_indexes[i].formats, type, 0) &&
             patterns_match(old_indexes[i].paths, path, FNM_CASEFOLD))
-            return "index files of the old server";
+            return "index files that the source server generates";
     return NULL;
 }
 
@@ -83,7 +83,7 @@ static void properties_verify(struct comparison *c, const char *path, json_t *ol
         json_array_foreach (values, i, value)
             equal = equal && json_is_string(value) && texts_have(here, json_string_value(value));
         if (!here && property_is_generated(key))
-            verify_skips(c->m, "properties that the old server computes", 1);
+            verify_skips(c->m, "properties that the source server computes", 1);
         else if (!equal)
             verify_differs(c->m, "%s/%s: the property %s %s here", c->repo, path, key,
                            here ? "has other values" : "is missing");

@@ -69,7 +69,7 @@ static json_t *as_planned(struct migration *m, json_t *now)
     json_object_foreach (planned, name, value)
         if (json_object_get(now, name))
             json_object_set(then, name, value);
-    verify_skips(m, "old repository settings that this plan did not record",
+    verify_skips(m, "source repository settings that this plan did not record",
                  json_array_size(json_object_get(m->plan, "repositories")));
     return then;
 }
@@ -91,7 +91,7 @@ static void leavers_verify(struct migration *m, const json_t *then, const json_t
         if (strcmp(json_get_text(user, "type"), "plain") == 0)
             verify_differs(m, "%s: has roles of the old server, but exists only here", subject);
         else
-            verify_skips(m, "users of sign-in providers", 1);
+            verify_skips(m, "users who sign in through a provider", 1);
     }
 }
 

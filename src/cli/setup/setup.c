@@ -157,9 +157,9 @@ static bool file_apply(const struct setup *s, const json_t *step, const char *pa
         return text != NULL;
     if (first && json_object_get(s->host_files, path) && strstr(old, s->host) &&
         !setup_scope_is_known(s->cli, s->host, path))
-        cli_say(
-            "%s already had an entry for %s. Run this command for each other repository that you use there.",
-            path, s->host);
+        cli_say("%s already had an entry for %s. If you use other repositories on that server, run this "
+                "command for each of them too.",
+                path, s->host);
     if (!keep_once(s, path, old) ||
         !setup_file_write(&s->cli->arena, path, text, strcmp(entries, with_token(s, entries)) != 0))
         return false;
@@ -252,8 +252,8 @@ static bool other_sources_warn(const struct setup *s, const json_t *step)
     const char *destination = text ? setup_lock_destination(a, text, step, s->site) : NULL;
 
     if (destination)
-        cli_say_tamed("warning: %s also points to %.100s. Packages from there bypass Pantera and its blocks. "
-                      "Remove that entry if '%s' has these packages.",
+        cli_say_tamed("warning: %s also points to %.100s. Packages from that registry bypass Pantera and its "
+                      "blocks. Remove that entry if '%s' has these packages.",
                       path, destination, s->repository);
     return true;
 }

@@ -368,7 +368,8 @@ enum err op_pin_free(struct txn *t, const json_t *args, json_t **ret_result, str
     if (files == 0)
         return fail(
             why, ERR_NOT_FOUND,
-            "there is nothing to free under this name in '%.100s'. If it still exists, delete it first",
+            "no deleted or promoted content with this name was found in '%.100s'. If it still exists, "
+            "delete it before you allow its name to be reused",
             policy.repo);
     *ret_result = json_pack("{s:I, s:b}", "files", (json_int_t)files, "more", more);
     return OK;
