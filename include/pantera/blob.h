@@ -144,8 +144,9 @@ MUST_USE enum err blob_get_by_digest(struct blob_store *s, struct blob_get *g, c
                                      struct why *why);
 /* A descriptor gave wrong bytes. True: it was a cached copy, which the next read compares again. */
 bool blob_doubt_copy(struct blob_store *s, const char *key);
-/* Offers the whole of a stored object to this node's cache, if the store has one. Copies `data`. */
-void blob_keep_copy(struct blob_store *s, const char *key, const void *data, size_t size);
+/* Offers the whole of a stored object to this node's cache, if the store has one. The bytes are in `data`, or
+ * in `fd` if that is NULL. The caller may release both at once. */
+void blob_keep_copy(struct blob_store *s, const char *key, const void *data, int fd, size_t size);
 void blob_get_more(struct blob_get *g);
 void blob_get_close(struct blob_get *g); /* call it always; it also cancels */
 /* A file descriptor of the whole object if that needs no waiting (fs, or s3 if the object is

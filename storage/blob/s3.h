@@ -87,7 +87,7 @@ bool bucket_origin_is_valid(const char *endpoint);
 void bucket_close(struct blob_store *s);
 int bucket_open_now(struct blob_store *s, const char *key);
 bool bucket_doubt_copy(struct blob_store *s, const char *key);
-void s3_keep_copy(struct blob_store *s, const char *key, const void *data, size_t size);
+void s3_keep_copy(struct blob_store *s, const char *key, const void *data, int fd, size_t size);
 enum err bucket_presign(struct blob_store *s, const char *key, unsigned seconds, struct arena *a,
                         char **ret_url);
 #define BUCKET_OPS                                                                                           \

@@ -242,10 +242,10 @@ bool blob_doubt_copy(struct blob_store *s, const char *key)
     return s->ops->doubt_copy && s->ops->doubt_copy(s, key);
 }
 
-void blob_keep_copy(struct blob_store *s, const char *key, const void *data, size_t size)
+void blob_keep_copy(struct blob_store *s, const char *key, const void *data, int fd, size_t size)
 {
     if (s->ops->keep_copy)
-        s->ops->keep_copy(s, key, data, size);
+        s->ops->keep_copy(s, key, data, fd, size);
 }
 
 static void on_checked(struct task *task)

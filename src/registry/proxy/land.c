@@ -44,13 +44,15 @@ void flight_release(struct flight *f, const unsigned char sha256[32], bool early
 }
 
 /* The file is being downloaded, so it belongs in the node's cache like one that was read from the bucket.
- * Only a small file is still in memory. A shared file has the key of an older object. */
+ * A shared file has the key of an older object. */
 static void land_keep_copy(const struct flight *f, const json_t *result)
 {
     const struct stage *s = f->stage;
 
-    if (s && s->store && f->scratch && f->scratch->memory && !json_is_true(json_object_get(result, "shared")))
-        blob_keep_copy(s->store->blobs, s->wait.key, f->scratch->memory, (size_t)f->scratched);
+    if (s && s->store && f->scratch && f->scratched == stage_size(s) &&
+        !json_is_true(json_object_get(result, "shared")))
+        blob_keep_copy(s->store->blobs, s->wait.key, f->scratch->memory, f->scratch->fd,
+                       (size_t)f->scratched);
 }
 
 static void on_landed(struct proposal *p)

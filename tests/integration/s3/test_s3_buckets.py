@@ -2,6 +2,7 @@
 """Buckets as companies set them up: policies, Object Lock, encryption, regions, agents with credentials, and
 servers that answer oddly. All servers are mocks on loopback; test_s3.py has the real ones."""
 import base64
+import contextlib
 import hashlib
 import http.server
 import itertools
@@ -351,14 +352,11 @@ def test_the_containers_token_goes_to_no_other_host_without_tls(make_node, mock,
 
 # --- 403 for a missing object ---
 
-FETCHED = b"f" * MIB  # too large for the node to keep a copy when it fetches the file
-
-
 @pytest.fixture
-def cached(admin, mock, request):
+def cached(admin, mock):
     """The path of a file that a proxy has cached, and its upstream."""
     up = Upstream()
-    up.files["a"] = getattr(request, "param", FETCHED)
+    up.files["a"] = b"content"
     name, _ = save(admin, mock)
     admin.must("PUT", f"/repositories/p{name}",
                {"repo": {"type": "file-proxy", "storage": name, "remotes": [{"url": up.url}]}})
@@ -371,7 +369,7 @@ def cached(admin, mock, request):
 def test_a_lost_copy_is_fetched_again_without_the_permission_to_list(admin, mock, cached):
     mock.denied = {"s3:ListBucket"}
     mock.objects.clear()
-    assert admin.repo("GET", cached[0]).body == FETCHED and cached[1].count("a") == 2
+    assert admin.repo("GET", cached[0]).body == b"content" and cached[1].count("a") == 2
 
 
 @pytest.mark.parametrize("denied", [{"s3:GetObject"}, {"s3:GetObject", "s3:ListBucket"},
@@ -381,14 +379,24 @@ def test_a_broken_policy_costs_no_copy(admin, mock, cached, denied):
     mock.denied = denied
     assert admin.repo("GET", cached[0]).status == 503
     mock.denied = set()
-    assert admin.repo("GET", cached[0]).body == FETCHED
+    assert admin.repo("GET", cached[0]).body == b"content"
 
 
-@pytest.mark.parametrize("cached", [b"small"], indirect=True)
-def test_a_small_fetched_file_is_served_again_without_the_bucket(admin, mock, cached):
-    cached[1].files.clear()
+# --- the node's cache ---
+
+@pytest.mark.parametrize("size", [100, MIB + 1], ids=["in memory", "in a scratch file"])
+def test_a_fetched_file_is_served_again_without_the_bucket(make_node, mock, size):
+    admin, content, up = make_node().admin(), os.urandom(size), Upstream()
+    name, _ = save(admin, mock)
     mock.denied = {"s3:GetObject"}
-    wait_until("the node has a copy", lambda: admin.repo("GET", cached[0]).body == b"small", 10)
+    with contextlib.closing(up):
+        up.files["a"] = content
+        admin.must("PUT", "/repositories/mirror",
+                   {"repo": {"type": "file-proxy", "storage": name, "remotes": [{"url": up.url}]}})
+        admin.get("/mirror/a")
+        wait_until("the copy is stored", lambda: b'"a"' in admin.api("GET", "/repositories/mirror/tree").body)
+        up.files.clear()
+        wait_until("the node has a copy", lambda: admin.repo("GET", "/mirror/a").body == content, 10)
 
 
 # --- listings ---
