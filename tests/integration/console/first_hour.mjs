@@ -33,7 +33,7 @@ async function quickstart() {
   await see('your token');
   assert.equal(await page.locator('.command:has(mark) .copy').count(), 0, 'a text without its token can be copied');
   assert.ok(!(await page.locator('main').textContent()).includes('{token}'));
-  await press('Create a token and fill it in');
+  await press('Add a new token to the snippets');
   const npmrc = await copy('_authToken=eyJ');
   const clicks = await page.evaluate(() => window.clicks);
   console.log(`FIGURE console: ${clicks} clicks from signing in to a client's configuration, with two detours`);
