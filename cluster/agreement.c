@@ -75,8 +75,8 @@ void agreement_report_read(struct cluster *c, struct peer *p, struct cursor *at)
         p->chain = (struct peer_chain){ .matched = index };
     } else if (agreement_is_on(c) && (!p->chain.forked_at || p->chain.chain != chain)) {
         p->chain = (struct peer_chain){ .forked_at = index < own_index ? index : own_index, .chain = chain };
-        log_warn("cluster", "the replica of node %d differs from ours at entry %llu", p->id,
-                 (unsigned long long)index);
+        log_warn("cluster", "the replica of node %d differs from the leader's replica at log entry %llu",
+                 p->id, (unsigned long long)index);
     }
 }
 
@@ -159,7 +159,7 @@ void agreement_step(struct cluster *c)
             continue;
         struct witnesses opponents = chain_witnesses(c, p->chain.chain);
         if (witnesses_outvote(&opponents, c, c->options->id))
-            history_diverged(c, "this leader's replica differs from that of the majority");
+            history_diverged(c, "this node is the leader, but most members have different data");
         if (p->up && fork_is_outvoted(c, p) && clock_mono_us() >= c->agreement.judge_at_us &&
             2 * voters_answering_but(c, p->id) > voters_count(c)) {
             c->agreement.judge_at_us = clock_mono_us() + (uint64_t)JUDGE_EVERY_MS * 1000;

@@ -324,8 +324,8 @@ static void ballots_evaluate(struct cluster *c, struct round *round)
                      c->options->id, p->id, table);
         else if (majority && ballot->digest != majority->digest && !witnesses_outvote(&witnesses, c, p->id))
             snprintf(round->dispute, DISPUTE_BYTES,
-                     "the replica of node %d differs from the others in the table '%s', but the others are "
-                     "copies of each other",
+                     "node %d has different data in the table '%s'; the other replicas are copies of each "
+                     "other, so they do not count as a majority",
                      p->id, table);
         else if (majority && ballot->digest != majority->digest && !outvote(c, p, table))
             snprintf(round->dispute, DISPUTE_BYTES,

@@ -35,7 +35,7 @@ void damage_in_log(struct cluster *c, const char *reason)
                   c->options->data_dir, reason);
     log_error("cluster", "cannot read the log in '%s/raft': %s", c->options->data_dir, reason);
     folder_must_mark(c->options, LOG_MARKER);
-    node_restart("to fetch a copy from the cluster");
+    node_restart("to fetch a copy of the database from another node");
 }
 
 void damage_retry_log(struct cluster *c)
@@ -159,8 +159,8 @@ static void verdict_obey(struct cluster *c, unsigned verdict, uint64_t chain)
     } else if (verdict == VERDICT_CONFIRMED) {
         witness_confirmed(c);
     } else if (verdict == VERDICT_OUTVOTED && !c->health.outvoted) {
-        log_error("cluster",
-                  "this node's replica is corrupt; it will not serve requests until it has a new copy");
+        log_error("cluster", "this node's replica is corrupt; it will not serve requests until it has "
+                             "fetched a new copy from another node");
         c->health.outvoted = true;
         atomic_store(&c->current_until_us, 0);
     } else if (verdict == VERDICT_FETCH_COPY && c->health.outvoted) {
@@ -168,7 +168,7 @@ static void verdict_obey(struct cluster *c, unsigned verdict, uint64_t chain)
     } else if (verdict == VERDICT_FETCH_COPY) {
         link_greet_all(c); /* VERDICT_OUTVOTED was lost; a HELLO makes the leader judge again */
     } else if (verdict == VERDICT_REJOIN && !c->diverged && chain == own.chain) {
-        history_diverged(c, "the majority has applied different changes");
+        history_diverged(c, "most members have applied different changes than this node");
     }
     health_tell(c);
 }

@@ -223,7 +223,7 @@ static const char *unfitness_reason(struct cluster *c, const struct peer *succes
     if (member_has_lost_storage(c, c->options->id))
         return "this node cannot reach a storage backend";
     if (progress_is_outpaced(c, &successor->progress))
-        return "this node's disk is much slower";
+        return "this node's disk is much slower than the new leader's disk";
     return NULL;
 }
 
@@ -259,13 +259,13 @@ static void dispute_note(struct cluster *c)
                  c->options->id, opponent);
     else if (dissenter)
         snprintf(text, sizeof text,
-                 "the replicas of nodes %d and %d have applied different changes, and an unconfirmed copy "
-                 "cannot break the tie",
+                 "nodes %d and %d have applied different changes; another node cannot break the tie, because "
+                 "its replica was copied from a peer and is not verified yet",
                  c->options->id, dissenter);
     else if (c->leader)
         snprintf(text, sizeof text, "%s", compare_dispute(c));
     if (*text && strcmp(text, c->health.dispute) != 0)
-        log_error("cluster", "%s. No data is discarded; see docs/operate/recovery.md", text);
+        log_error("cluster", "%s. No data has been discarded; see docs/operate/recovery.md", text);
     memcpy(c->health.dispute, text, sizeof text);
 }
 

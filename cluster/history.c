@@ -46,7 +46,7 @@ void history_diverged(struct cluster *c, const char *reason)
                   "same backup",
                   c->options->data_dir);
     folder_must_mark(c->options, META_DIVERGED);
-    node_restart("to fetch a copy from the cluster");
+    node_restart("to fetch a copy of the database from another node");
 }
 
 /* Starts over as a new node: the leader has removed this one, or does so when it asks to join. */
@@ -121,7 +121,7 @@ void history_repeated(struct cluster *c, uint64_t index, uint64_t batch_id)
     if (!batch_is_ours(c, batch_id) && (index != own.index || batch_id == own.batch_id))
         return;
     snprintf(text, sizeof text,
-             "the replica's last change is entry %llu, but the log has a different entry %llu",
+             "this node's replica ends at entry %llu, and does not match entry %llu of the Raft log",
              (unsigned long long)own.index, (unsigned long long)index);
     history_diverged(c, text);
 }
@@ -129,7 +129,8 @@ void history_repeated(struct cluster *c, uint64_t index, uint64_t batch_id)
 static void mismatch(struct cluster *c, uint64_t index, const struct meta_history *own)
 {
     char text[160];
-    snprintf(text, sizeof text, "the leader's replica differs at entry %llu (last change here: entry %llu)",
+    snprintf(text, sizeof text,
+             "the leader has different data at log entry %llu (this node's last change is entry %llu)",
              (unsigned long long)index, (unsigned long long)own->index);
     history_diverged(c, text);
 }
@@ -185,14 +186,16 @@ void history_greeted(struct cluster *c, const struct hello *h)
     if (c->diverged || strcmp(h->cluster_id, c->cluster_id) != 0 || !hello_names(h, c->options->id))
         return;
     if (has_outgrown_us(c, h)) {
-        log_error("cluster", "this node's data predates the cluster's expansion; node %d is the leader",
+        log_error("cluster",
+                  "this node's data is outdated: it is from before other nodes joined the cluster. Rejoining "
+                  "through the leader, node %d",
                   h->id);
         history_leave(c);
     }
     if (!h->in_charge || h->claim.applied >= c->applied_at_start)
         return;
     snprintf(text, sizeof text,
-             "the replica contains entry %llu, but the leader, node %d, has only applied %llu",
+             "the replica contains entry %llu, but the leader, node %d, has only applied entries up to %llu",
              (unsigned long long)c->applied_at_start, h->id, (unsigned long long)h->claim.applied);
     history_diverged(c, text);
 }

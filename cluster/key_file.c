@@ -120,8 +120,8 @@ static enum err key_file_compare(const struct cluster *c, struct why *why)
     for (const struct seal_key *key = cluster_seal_key(c); key; key = key->next)
         if (!key_is_in(&file->keys, key))
             return fail(why, ERR_CONFLICT,
-                        SETTING " lacks key %s, which is needed for a restore; add the lines that `panterad "
-                                "--print-cluster-key` prints on node %d",
+                        SETTING " lacks key %s, which is needed to restore backups. Run `panterad "
+                                "--print-cluster-key` on node %d, and add the output to that file",
                         key->id, c->options->id);
     return OK;
 }
@@ -185,8 +185,9 @@ enum err key_file_new_key(const struct cluster *c, struct seal_key *ret, struct 
         return ERR_CONFLICT;
     if (strcmp(first->id, cluster_seal_key(c)->id) == 0)
         return fail(why, ERR_CONFLICT,
-                    SETTING " on node %d starts with the current key; on every node, add a line from "
-                            "`panterad --new-cluster-key` at the top, and try again",
+                    SETTING
+                    " on node %d has no new key to rotate to. Generate one key with `panterad "
+                    "--new-cluster-key`, add it as the first line of that file on every node, and try again",
                     c->options->id);
     *ret = *first;
     return OK;

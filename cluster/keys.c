@@ -241,12 +241,15 @@ static enum err room_for_key(struct cluster *c, struct why *why)
     if (c->key_list->count == MOST_KEYS)
         return fail(why, ERR_CONFLICT,
                     "the cluster has reached the limit of %d keys; back up cluster.key, stop all nodes, and "
-                    "delete the last lines of that file on each",
+                    "delete the oldest keys (the last lines) from that file on every node",
                     MOST_KEYS);
     for (unsigned i = 0; c->key_list->count >= FEW_KEYS && i < conf->n; i++) {
         const struct peer *p = peer_find(c, (int)conf->servers[i].id);
         if (p && p->id != c->options->id && keeps_few(p))
-            return fail(why, ERR_CONFLICT, "member %d would drop the oldest key: upgrade it first", p->id);
+            return fail(why, ERR_CONFLICT,
+                        "node %d runs an old version that cannot store another key; upgrade that node before "
+                        "you rotate the key",
+                        p->id);
     }
     return OK;
 }
@@ -254,7 +257,10 @@ static enum err room_for_key(struct cluster *c, struct why *why)
 static enum err choose_key(struct cluster *c, struct seal_key *ret, struct why *why)
 {
     if (key_file_is_pending(c))
-        return fail(why, ERR_CONFLICT, "reading meta.secrets.key_file is stuck on node %d", c->options->id);
+        return fail(
+            why, ERR_CONFLICT,
+            "timed out reading meta.secrets.key_file on node %d; check the volume that contains the file",
+            c->options->id);
     if (c->key_file)
         return key_file_new_key(c, ret, why);
     seal_key_new(ret);
@@ -289,7 +295,9 @@ static void rotate_on(struct cluster *c, int missing)
     if (!c->leader || c->stopping || (missing && clock_mono_us() >= r->until_us)) {
         c->rotation = NULL;
         if (missing)
-            fail(&why, ERR_CONFLICT, "member %d has not confirmed the new key; start or remove it", missing);
+            fail(&why, ERR_CONFLICT,
+                 "member %d has not confirmed the new key; start that node, or remove it from the cluster",
+                 missing);
         else
             fail(&why, ERR_CONFLICT, "the leader has changed; try again");
         end(r, ERR_CONFLICT, &why);

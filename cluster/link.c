@@ -565,7 +565,7 @@ static void make_room(struct cluster *c)
             count++;
         }
     if (count >= MOST_STRANGERS)
-        link_close(oldest, "made room for a newer connection");
+        link_close(oldest, "too many unidentified connections; closed the oldest");
 }
 
 static void on_accept(uv_poll_t *poll, int status, int events)

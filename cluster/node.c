@@ -135,7 +135,8 @@ static int fsm_restore(struct raft_fsm *fsm, struct raft_buffer *buf)
         damage_in_log(c, "the snapshot belongs to another cluster");
     if (m.applied > c->replica.applied && !c->diverged) {
         resync_mark(c, m.applied);
-        node_restart("to fetch a copy, because the log no longer reaches back to this node's replica");
+        node_restart(
+            "to fetch a copy of the database, because this node is too far behind to catch up from the log");
     }
     raft_free(buf->base);
     return 0;
@@ -453,7 +454,7 @@ void node_start_raft(struct cluster *c)
     lease_started(c);
     check_loaded(c, damage_load_log(c), "raft_start");
     if (c->alone && raft_last_index(&c->raft) < c->replica.applied)
-        history_diverged(c, "the log ends before the replica's last change");
+        history_diverged(c, "the Raft log ends before the replica's last change");
     if (has_others && raft_state(&c->raft) == RAFT_LEADER && history_log_is_behind(c))
         history_leave(c); /* libraft asks nobody before it elects an only member at the start */
     guard_started(&c->guard);

@@ -91,10 +91,10 @@ static void judge(struct cluster *c, struct peer *p, uint64_t now_us)
     m->debt_us -= forgiven < m->debt_us ? forgiven : m->debt_us;
     if (m->debt_us >= DEBT_MOST_US) {
         if (!m->slow)
-            log_warn(
-                "cluster",
-                "node %d is too slow: a write takes %llu ms. It will not serve requests until it keeps up",
-                p->id, (unsigned long long)needs_us(m, now_us) / 1000);
+            log_warn("cluster",
+                     "node %d is too slow: a write takes %llu ms. The node will not serve requests until its "
+                     "writes are fast enough again",
+                     p->id, (unsigned long long)needs_us(m, now_us) / 1000);
         m->debt_us = DEBT_MOST_US;
         m->slow = true;
     } else if (m->slow && m->debt_us == 0) {

@@ -31,8 +31,8 @@ static enum err others_are_lost(const struct cluster_options *o, struct why *why
     for (unsigned i = 0; i < o->peer_count && e == OK; i++)
         if (o->peers[i].id != o->id && probe_peer(context, &o->peers[i]) == PROBE_MAY_HAVE_DATA)
             e = fail(why, ERR_CONFLICT,
-                     "node %d is responding at %s and may have data; let the nodes reconnect, or stop that "
-                     "node first",
+                     "node %d is responding at %s and may have data; start this node without --recover so "
+                     "that the two reconnect, or stop that node first",
                      o->peers[i].id, o->peers[i].address);
     tls_context_free(context);
     return e;

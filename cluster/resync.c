@@ -100,7 +100,7 @@ bool resync_fetch(struct cluster *c, int from, const void *data, size_t size)
         }
     /* A member cannot vote until it has its copy, so the copy must not depend on a leader or a lease. */
     if (needed ? c->replica.applied < needed : !c->leader && !cluster_current(c)) {
-        refuse(c, from, "this node is not up to date itself");
+        refuse(c, from, "this node's replica is not up to date");
         return true;
     }
     if (c->health.outvoted || agreement_opponent(c) || (c->skipped_last_entry && !cluster_current(c))) {
@@ -141,8 +141,8 @@ static void send_end(struct cluster *c, struct serve *s)
     buf_u64(&b, s->term);
     peer_send(c, s->to, FRAME_FETCH_END, b.data, b.length);
     buf_free(&b);
-    log_info("cluster", "sent a copy of the replica at %llu to node %d", (unsigned long long)s->copy.applied,
-             s->to);
+    log_info("cluster", "sent a copy of the replica at entry %llu to node %d",
+             (unsigned long long)s->copy.applied, s->to);
 }
 
 static void send_pieces(struct cluster *c, struct serve *s)
@@ -300,8 +300,8 @@ static void old_replica_keep(struct cluster *c)
 {
     folder_move_replica(c->options, META_FILE, ASIDE_FILE);
     log_warn("cluster",
-             "no second member has confirmed the copy, so the old replica is kept as '%s/" ASIDE_FILE
-             "'; see docs/operate/recovery.md",
+             "the replica fetched from another node has not been verified by a second member, so the old "
+             "replica is saved as '%s/" ASIDE_FILE "'; see docs/operate/recovery.md",
              c->options->data_dir);
 }
 
@@ -324,7 +324,7 @@ bool resync_end(struct cluster *c, int from, const void *data, size_t size)
         log_fatal("cluster", "cannot sync the copy of the replica: %s", strerror(errno));
     c->copied.index = applied;
     c->copied.term = term;
-    recover_cancel(c, "another member has provided a copy");
+    recover_cancel(c, "another member has provided a copy of the replica");
     witness_copied(c, peer_find(c, from));
     identity_save(c);
     if (old_replica_is_needed(c))
@@ -337,7 +337,7 @@ bool resync_end(struct cluster *c, int from, const void *data, size_t size)
         log_fatal("cluster", "cannot move '%s' into place: %s", path, strerror(errno));
     folder_drop(c->options, "resync");
     folder_sync(c->options);
-    log_info("cluster", "received a copy of the replica at %llu, %llu bytes", (unsigned long long)applied,
-             (unsigned long long)r->bytes);
+    log_info("cluster", "received a copy of the replica at entry %llu, %llu bytes",
+             (unsigned long long)applied, (unsigned long long)r->bytes);
     node_restart("with the new copy");
 }

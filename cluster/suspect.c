@@ -41,11 +41,11 @@ void suspect_on_failure(const char *dir)
 
     if (folder_has(&o, SUSPECT_FILE))
         log_fatal("cluster",
-                  "even new files in '%s' cannot be read; repair the volume. The replica is kept and will be "
-                  "retried at the next start",
+                  "even new files in '%s' cannot be read; repair the volume and restart this node. The "
+                  "replica has not been deleted, and will be checked again at startup",
                   dir);
     folder_must_mark(&o, FAILED_MARKER);
-    node_restart("to check the replica or fetch a copy");
+    node_restart("to check the replica, or to fetch a new one from another node");
 }
 
 void suspect_outvoted(struct cluster *c)
@@ -115,7 +115,8 @@ static void wait_begin(struct cluster *c)
     if (s->copy_is_allowed)
         s->inspect_at_us = clock_mono_us() + HEAD_START_US;
     log_warn("cluster",
-             "the replica is kept in '%s/" SUSPECT_FOLDER "' until it is usable or a copy has arrived",
+             "this node's replica may be damaged. It stays in '%s/" SUSPECT_FOLDER
+             "' until it passes an integrity check or another node provides a replacement",
              c->options->data_dir);
 }
 

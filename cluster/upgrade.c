@@ -121,13 +121,14 @@ static const char *obstacle_text(struct cluster *c, const struct obstacle *o, ch
         break;
     case OBSTACLE_NODE_HOLD:
         snprintf(ret, REASON_BYTES,
-                 "node %d has set a hold (PANTERA_NODE_UPGRADE_HOLD): run `pantera cluster upgrade finalize` "
-                 "to lift it",
+                 "node %d has put the upgrade on hold (PANTERA_NODE_UPGRADE_HOLD): run `pantera cluster "
+                 "upgrade finalize`",
                  o->node);
         break;
     case OBSTACLE_HOLD:
         snprintf(ret, REASON_BYTES,
-                 "an operator has set a hold: run `pantera cluster upgrade finalize` to lift it");
+                 "an operator has set a hold on the upgrade: run `pantera cluster upgrade finalize` to "
+                 "finish upgrading");
         break;
     }
     return ret;

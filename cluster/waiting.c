@@ -11,9 +11,11 @@ static const char *waiting_reason(struct cluster *c)
     if (c->log_is_damaged)
         return "this node's log is damaged, and it needs a leader to rejoin the cluster";
     if (c->suspect.is_outvoted)
-        return "this node's replica differs from that of the majority, and no member has provided a copy";
+        return "this node's replica differs from the majority of replicas, and no member has provided a "
+               "replacement";
     if (c->suspect.has_failed_again)
-        return "this node's replica still fails its integrity checks, and no member has provided a copy";
+        return "this node's replica still fails its integrity checks, and no member has provided a "
+               "replacement";
     if (c->suspect.is_kept)
         return "this node is checking its replica after an error";
     if (!c->running && (resync_marked(c) || history_has_left(c->options)))
@@ -35,7 +37,8 @@ static const char *waiting_advice(struct cluster *c)
     if (members_peer_leads(c))
         return "Check the logs of the other nodes for the reason";
     if (c->log_is_damaged)
-        return "Start the other members. If none has a usable log, recover without the log";
+        return "Start the other members. If no member has a usable log, recover the cluster from one node's "
+               "replica";
     if (members_peer_with_data(c) || *c->cluster_id)
         return "Start the other members. If most are permanently lost, run `panterad --recover` on one that "
                "has data";

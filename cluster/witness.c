@@ -32,7 +32,7 @@ void witness_confirmed(struct cluster *c)
 {
     if (!c->copied.origin)
         return;
-    log_info("cluster", "a comparison has confirmed this node's copy of the replica");
+    log_info("cluster", "verified this node's new replica by comparing it with the other members' replicas");
     folder_drop(c->options, ORIGIN_FILE);
     c->copied.origin = 0;
     link_greet_all(c);

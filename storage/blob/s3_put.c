@@ -277,9 +277,9 @@ static void spooling_end(struct s3_put *u)
     u->spooling = false;
     u->calls--;
     if (u->spool_err != OK)
-        put_fail_text(
-            u, ERR_UNAVAILABLE,
-            "this node's upload memory is in use, and its cache folder is full or failing; try again");
+        put_fail_text(u, ERR_UNAVAILABLE,
+                      "cannot buffer the upload: this node has no free upload memory, and its cache folder "
+                      "is full or failing; try again");
     put_step(u);
 }
 

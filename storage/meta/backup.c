@@ -292,9 +292,10 @@ enum err meta_restore(const char *path, const struct restore_order *order, struc
                  "the backup has schema %d, but this version can only restore schemas %d to %d", schema,
                  JOB_SCHEMA, meta_schema_known());
     else if (schema > order->cluster_schema)
-        e = fail(why, ERR_CONFLICT,
-                 "the backup has schema %d, but this cluster has schema %d; finish its upgrade first", schema,
-                 order->cluster_schema);
+        e = fail(
+            why, ERR_CONFLICT,
+            "the backup has schema %d, but this cluster has schema %d; finish upgrading the cluster first",
+            schema, order->cluster_schema);
     if (!e) {
         connection_exec(c.db, "BEGIN IMMEDIATE");
         skip_event_ids(&t, order);

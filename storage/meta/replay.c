@@ -78,7 +78,9 @@ static enum err replay_migration(struct connection *c, int number, struct why *w
 
     if (!migration)
         return fail(why, ERR_NOT_IMPLEMENTED,
-                    "the log contains a migration to schema %d; restore it with a newer version", number);
+                    "the backup's log contains a migration to schema %d; use a newer version of Pantera to "
+                    "restore this backup",
+                    number);
     if (number > connection_schema(c->db))
         connection_migrate(c, migration);
     return OK;

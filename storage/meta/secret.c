@@ -189,10 +189,10 @@ static enum err secret_keep(const struct walk *w, const char *name, const char *
                           "'%s' is masked, but no secret is stored for this address; enter the secret again",
                           name);
     if (old.moved)
-        return fail_input(w->why, old.moved,
-                          "'%.60s' has changed, and a stored secret is only sent to its original address; "
-                          "send '%.60s' again",
-                          old.moved, name);
+        return fail_input(
+            w->why, old.moved,
+            "'%.60s' has changed, and a stored secret is never sent to a new address; enter '%.60s' again",
+            old.moved, name);
     *ret = arena_strdup(w->arena, sealed);
     return OK;
 }

@@ -204,7 +204,7 @@ def test_a_newer_backup_does_not_end_a_hold(held_node, make_node, tmp_path):
     back_up(newer.admin(), [newer])
     job = admin.must("POST", "/restore", {"storage": "backups", "without_secrets": True}, status=(202,))
     row = wait_job([held_node], job["id"], admin.authorization)
-    assert row["state"] == "failed" and "finish its upgrade first" in row["message"], row
+    assert row["state"] == "failed" and "finish upgrading the cluster first" in row["message"], row
     assert settled_schema(admin) == PREVIOUS.schema
 
 
@@ -225,7 +225,7 @@ def test_an_upgrade_that_skips_a_release(make_cluster):
     for _ in range(3):
         admin.must("POST", "/cluster/rotate-key")
     refused = admin.api("POST", "/cluster/rotate-key")
-    assert refused.status == 409 and f"member {last.id} would drop".encode() in refused.body
+    assert refused.status == 409 and f"node {last.id} runs an old version".encode() in refused.body
 
     replace(last, TODAY)
     wait_state(admin.at(second), "held")

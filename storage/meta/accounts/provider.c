@@ -372,8 +372,8 @@ static enum err provision(struct txn *t, const json_t *args, const char *issuer,
     const char *provider = arg_text(args, "provider");
     if (user_exists(t, name, &enabled))
         return fail(why, ERR_CONFLICT,
-                    "the user '%.100s' already exists and is not linked to this identity; an administrator "
-                    "can link them",
+                    "the user '%.100s' already exists and is not linked to this identity; ask an "
+                    "administrator to link the identity to that user",
                     name);
     enum err e = sql_do(t,
                         "INSERT INTO user (name, password, email, enabled, provider, must_change,"
@@ -414,7 +414,9 @@ static void roles_follow(struct txn *t, const char *name, const json_t *roles, j
     sql_end(q);
     roles_set(t, name, roles, skipped);
     if (had_admin && !admin_remains(t)) {
-        log_warn("storage", "ignoring the provider's groups for '%s', who is the last enabled administrator",
+        log_warn("storage",
+                 "not updating the roles of '%s' from the provider's groups, because that would leave no "
+                 "enabled administrator",
                  name);
         roles_set(t, name, old, NULL);
     }

@@ -200,7 +200,8 @@ enum err op_trust_end(struct txn *t, const json_t *args, json_t **ret_result, st
                "UPDATE token SET revoked_ms = ifnull(revoked_ms, ?) WHERE user = ? AND id = ? AND origin "
                "IS NOT NULL",
                "iss", txn_now(t), json_get_text(args, "user"), json_get_text(args, "id"));
-    return e || sql_changes(t) ? e : fail(why, ERR_FORBIDDEN, "only a CI job's token can be revoked here");
+    return e || sql_changes(t) ? e
+                               : fail(why, ERR_FORBIDDEN, "this endpoint can only revoke a CI job's token");
 }
 
 /* --- the audit log --- */

@@ -165,8 +165,8 @@ const char *advisories_age_warning(struct meta_reader *r, const char *type)
         return "audits may miss recent advisories: a source has not been updated for days; see `pantera "
                "advisory sources`";
     if (covering && quiet == covering)
-        return "audits may miss recent advisories: no source has a record from the last 30 days; see "
-               "`pantera advisory sources`";
+        return "audits may miss recent advisories: no source has published an advisory in the last 30 days; "
+               "see `pantera advisory sources`";
     return NULL;
 }
 

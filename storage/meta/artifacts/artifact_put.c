@@ -287,7 +287,8 @@ static enum err path_set(struct txn *t, struct put *p, const struct current *c, 
     bool is_protected = c->exists && !p->hidden && origin_protects(t, p->repo_id, p->path, p->origin);
     if (is_protected && file.replaces)
         return fail(why, ERR_CONFLICT,
-                    "it was already published here with different content; use --overwrite to replace it");
+                    "this file was already published to this repository with different content; use "
+                    "--overwrite to replace it");
     bool has_its_properties = p->restored && deleted_last_is(t, p->repo_id, p->path, blob);
     if (file.replaces || (!c->exists && !has_its_properties))
         properties_drop(t, p->repo_id, p->path);

@@ -245,8 +245,8 @@ static enum err pin_refusal(struct arena *a, const struct pin_policy *policy, co
 {
     if (!*pin->version || !file_identify(a, policy->type, pin->path).package)
         return fail_because(why, ERR_CONFLICT, CAUSE_PINNED,
-                            "this path had different content. Use a new path, or ask an administrator to "
-                            "run: pantera file free %s %s",
+                            "this path previously had different content. Use a new path, or ask an "
+                            "administrator to run: pantera file free %s %s",
                             policy->repo, shell_quote(a, pin->path));
     const char *package = package_title(a, policy->type, pin->package, pin->path);
     return fail_because(why, ERR_CONFLICT, CAUSE_PINNED,
@@ -273,8 +273,8 @@ enum err pin_refuses(struct txn *t, const struct written_file *file, struct why 
         return OK;
     if (holder.path)
         return fail_because(why, ERR_CONFLICT, CAUSE_FILE_FINAL,
-                            "'%.150s' already exists with different content, and only its spelling differs. "
-                            "Use a new version",
+                            "'%.150s' already exists with different content, and its name is equivalent to "
+                            "the uploaded file's name. Publish a new version",
                             path_file_name(holder.path));
     holder = pin_find(t, &policy, file, pattern);
     return holder.path && !holder.has_same_bytes ? pin_refusal(a, &policy, &holder, why) : OK;
@@ -366,11 +366,10 @@ enum err op_pin_free(struct txn *t, const json_t *args, json_t **ret_result, str
     }
     sql_end(q);
     if (files == 0)
-        return fail(
-            why, ERR_NOT_FOUND,
-            "no deleted or promoted content with this name was found in '%.100s'. If it still exists, "
-            "delete it before you allow its name to be reused",
-            policy.repo);
+        return fail(why, ERR_NOT_FOUND,
+                    "no deleted or promoted content with this name was found in '%.100s'. To reuse the name "
+                    "of an existing file or version, delete the file or version first",
+                    policy.repo);
     *ret_result = json_pack("{s:I, s:b}", "files", (json_int_t)files, "more", more);
     return OK;
 }

@@ -463,7 +463,7 @@ const char *retention_objection(struct arena *a, const struct retention *t, cons
     struct strbuf text = strbuf_in(a);
 
     if (!now_ms)
-        return "the cluster's time is not settled yet";
+        return "retention has not started yet, because the cluster has not recorded the current time";
     if (!t->count)
         return "all rules are suspended";
     if (is_protected(t, f))
@@ -482,7 +482,7 @@ const char *retention_objection(struct arena *a, const struct retention *t, cons
         else if (point == POINT_OLDER)
             strbuf_printf(&text, "%schanged within %s", comma, rule->older_than);
         else if (point == POINT_UNUSED)
-            strbuf_printf(&text, "%snot known to be unused for %s", comma, rule->unused_for);
+            strbuf_printf(&text, "%smay have been used within %s", comma, rule->unused_for);
     }
     if (text.length)
         return text.text;

@@ -195,8 +195,8 @@ static const char *old_pattern_problem(const struct pattern_check *c, const char
         return NULL;
     if (!colon_find(pattern) && (*pattern == '*' || has_path_for(c->reader, c->arena, c->repo_id, pattern)))
         return NULL;
-    return "matches nothing, because patterns saved before the upgrade to 0.6.0 only match paths. To make it "
-           "match tags, finish the upgrade, remove the rule, save, and add the rule again";
+    return "matches nothing, because patterns saved before the upgrade to 0.6.0 only match paths. To make "
+           "the pattern match tags, finish the upgrade, remove the rule, save, and add the rule again";
 }
 
 static void warning_add(json_t *warnings, size_t rule, const char *pattern, const char *problem)

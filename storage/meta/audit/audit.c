@@ -285,7 +285,7 @@ static void row_check(struct audit_check *c, const struct audit_row *row, const 
         return;
     }
     if (row->time_ms < c->time_ms) {
-        bad(c, row->seq, "its timestamp is earlier than that of the previous row");
+        bad(c, row->seq, "the row's timestamp is earlier than the previous row's");
         return;
     }
     memcpy(c->hash, row->hash, 32);

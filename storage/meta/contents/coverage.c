@@ -61,8 +61,8 @@ const char *scan_doubt(struct arena *a, const struct contents_document *scan, co
     if (!family || strcmp(family, "apk") == 0 || json_object_get(reported, family))
         return NULL;
     return arena_printf(a,
-                        "the scan reports nothing for %s: these packages are clean, or the scanner has no "
-                        "data for the distribution",
+                        "the scan reports nothing for %s: either these packages have no known "
+                        "vulnerabilities, or the scanner has no data for the distribution",
                         family);
 }
 

@@ -454,8 +454,10 @@ static void scan_gaps_add(const struct report_draft *d, json_t *scanned, json_t 
     json_object_foreach (d->scan_doubts, doubt, unused)
         json_array_append_new(gaps, json_string(doubt));
     if (json_object_size(scanned) && age_s > SCAN_MAX_AGE_S)
-        json_array_append_new(gaps, json_sprintf("the scan is %lld days old, and nothing else covers: %s",
-                                                 age_s / DAY_S, json_keys_text(d->arena, scanned, SIZE_MAX)));
+        json_array_append_new(
+            gaps,
+            json_sprintf("the scan is %lld days old, and no advisory source covers these package types: %s",
+                         age_s / DAY_S, json_keys_text(d->arena, scanned, SIZE_MAX)));
 }
 
 static json_t *draft_gaps(const struct report_draft *d, json_t *uncovered)
@@ -471,11 +473,11 @@ static json_t *draft_gaps(const struct report_draft *d, json_t *uncovered)
         json_array_append_new(gaps, json_sprintf("not covered by any advisory source or scan: %s",
                                                  json_keys_text(d->arena, uncovered, SIZE_MAX)));
     if ((d->report.has_sbom || d->report.tool) && has_outdated_source(d->cache))
-        json_array_append_new(gaps, json_string("a source of advisories is not up to date"));
+        json_array_append_new(gaps, json_string("an advisory source is out of date"));
     else if (json_object_size(d->frozen_families))
-        json_array_append_new(gaps,
-                              json_sprintf("the advisories have no recent record, and may be frozen: %s",
-                                           json_keys_text(d->arena, d->frozen_families, SIZE_MAX)));
+        json_array_append_new(
+            gaps, json_sprintf("no recent advisories were found for %s; the sources may no longer be updated",
+                               json_keys_text(d->arena, d->frozen_families, SIZE_MAX)));
     if (d->dropped)
         json_array_append_new(gaps,
                               json_sprintf("components without a package URL: %lld", (long long)d->dropped));

@@ -291,7 +291,7 @@ static const char *index_problem(const struct image_walk *w)
         problem = p->problem;
     }
     if (problem && part_has_sbom(&h->parts[0]))
-        problem = "the SBOM of the index does not say which platform it describes";
+        problem = "the SBOM attached to the multi-platform image does not say which platform it describes";
     return problem ? arena_printf(h->arena, "%s (%s)", problem, names.text) : NULL;
 }
 
@@ -345,7 +345,7 @@ static bool image_describe_as(struct meta_reader *r, struct contents_holder *h, 
     if (!whole.is_stored && !manifest_may_be_running(r, h, &m))
         return false;
     if (!whole.is_stored && whole.problem)
-        whole.problem = "the image was deleted, and its contents were not kept";
+        whole.problem = "the image was deleted, and no list of its packages is stored";
     h->name = m.image;
     h->version = m.digest;
     h->is_image = true;

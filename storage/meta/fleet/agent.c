@@ -224,7 +224,7 @@ static enum err origin_claim(struct txn *t, const struct agent *agent, const cha
     if (is_taken)
         return fail(why, ERR_CONFLICT,
                     "another cluster or host already reports as '%.60s'. Choose another name, or run "
-                    "`pantera agent delete` if it no longer exists",
+                    "`pantera agent delete` if that cluster or host no longer exists",
                     agent->hostname);
     return sql_do(t, "UPDATE agent SET origin = ? WHERE id = ? AND origin IS NULL", "si", origin, agent->id);
 }

@@ -65,7 +65,7 @@ static struct image_need pause_of(struct workload_search *s)
     if (sql_row(q)) {
         struct agent agent = agent_from_row(q, s->arena);
         const char *problem = agent_inventory_problem(s->arena, &agent, now_ms);
-        const char *others = sql_row(q) ? ". `pantera agent list` shows more such agents" : "";
+        const char *others = sql_row(q) ? ". Other agents are also affected; see `pantera agent list`" : "";
         need.detail = arena_printf(s->arena, "image retention is paused: %s%s", problem, others);
         need.summary = "image retention is paused until all agents have confirmed what is running";
     }

@@ -57,9 +57,10 @@ static enum err stored_check(struct arena *a, const char *name, const json_t *wa
                     "'%.60s' already exists and is of type %s, not %s: choose another name", name,
                     json_get_text(stored, "type"), json_get_text(wanted, "type"));
     if ((missing = first_missing(a, wanted, stored, "remotes")))
-        return fail(why, ERR_CONFLICT,
-                    "'%.60s' already exists without the upstream %.100s: change it, or choose another name",
-                    name, missing);
+        return fail(
+            why, ERR_CONFLICT,
+            "'%.60s' already exists without the upstream %.100s: add the upstream, or choose another name",
+            name, missing);
     if ((missing = first_missing(a, wanted, stored, "members")))
         return fail(why, ERR_CONFLICT,
                     "'%.60s' already exists without the member '%.60s': choose another name", name, missing);

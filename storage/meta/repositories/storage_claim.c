@@ -126,7 +126,7 @@ enum err op_storage_claim(struct txn *t, const json_t *args, json_t **ret_result
     bool is_outdated = sql_row(q);
     sql_end(q);
     if (is_outdated)
-        return fail(why, ERR_CONFLICT, "another leader has renewed the marker");
+        return fail(why, ERR_CONFLICT, "another leader has renewed the storage's ownership marker");
     check(sql_do(t,
                  "INSERT INTO storage_claim (store, subject, alias_created_ms, " COLUMNS ") "
                  "VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9) "

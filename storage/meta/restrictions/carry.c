@@ -33,8 +33,8 @@ struct rule_run {
 
 static enum err comparison_failed(sqlite3 *db, const char *subject, struct why *why)
 {
-    return fail(why, ERR_IO, "cannot compare with the newest state (%s): %.200s", subject,
-                sqlite3_errmsg(db));
+    return fail(why, ERR_IO, "cannot list the later changes that this restore would undo (%s): %.200s",
+                subject, sqlite3_errmsg(db));
 }
 
 /* --- one restriction --- */
@@ -88,7 +88,7 @@ static enum err restriction_carry(struct rule_run *run, json_t *undone, struct w
     else if (e != OK)
         return e;
     else if (!rule->apply[0] && !rule->operation)
-        remark = "; this cannot be reapplied automatically, so repeat it if you still want it";
+        remark = "; this cannot be reapplied automatically, so make the change again if you still need it";
     if (sentence)
         json_array_append_new(undone, json_sprintf("%s%s", sentence, remark));
     return OK;
@@ -199,7 +199,8 @@ static enum err rules_carry(struct txn *t, bool applies, json_t *undone, struct 
 
     schemas_read(t, &schema, &newest_schema);
     if (schema < V0_2) /* the first release with backups */
-        return fail(why, ERR_NOT_IMPLEMENTED, "schema %d is too old for a comparison with the newest state",
+        return fail(why, ERR_NOT_IMPLEMENTED,
+                    "cannot list the later changes that this restore would undo: schema %d is too old",
                     schema);
     check(sqlite3_create_function(db, "fork_ms", 0, SQLITE_UTF8, &fork_ms, sql_fork_ms, NULL, NULL) ==
           SQLITE_OK);

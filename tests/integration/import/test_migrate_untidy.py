@@ -163,7 +163,7 @@ def test_images_arrive_and_tags_follow_only_until_a_push(request, node, pantera,
     assert pantera.differences() == []
 
     ours = oci.push_image(admin, f"{repo}/app", "latest", b"third")
-    assert "published here" in pantera("migrate", "run", code=1)
+    assert "already published to this repository" in pantera("migrate", "run", code=1)
     assert admin.get(f"/v2/{repo}/app/manifests/latest").body == ours
     pantera("migrate", "run", "--overwrite")
     assert oci.sha(admin.get(f"/v2/{repo}/app/manifests/latest").body) == second
@@ -187,7 +187,7 @@ def test_a_file_keeps_its_time_type_and_origin_until_it_is_published_here(node, 
     admin.put("/site/doc/index.html", b"ours")
     assert "origin" not in admin.must("GET", described) and admin.must("GET", described)["modified"] > "2020"
     nexus.files["site"]["doc/index.html"] = (b"third", {})
-    assert "published here" in pantera("migrate", "run", code=1)
+    assert "already published to this repository" in pantera("migrate", "run", code=1)
     assert admin.get("/site/doc/").body == b"ours"
     pantera("migrate", "run", "--overwrite")
     assert admin.get("/site/doc/").body == b"third"
@@ -202,7 +202,7 @@ def test_equal_bytes_do_not_make_a_published_file_an_imported_one(node, pantera,
     file.write_bytes(b"ours")
     pantera("import", "in", repo)
     file.write_bytes(b"other")
-    assert "published here" in pantera("import", "in", repo, code=1)
+    assert "already published to this repository" in pantera("import", "in", repo, code=1)
     assert admin.get(f"/{repo}/{SNAPSHOT}").body == b"ours"
 
 

@@ -42,8 +42,8 @@ def test_founding_and_rotation(make_cluster, tmp_path):
     wait_until("all nodes have the keys", lambda: {own_keys(node) for node in cluster.nodes} == {first})
     follower = cluster.others(cluster.leader())[0]
     admin = follower.admin()
-    for text, advice in ((first, "at the top, and try again"),
-                         (first + second, "at the top"),
+    for text, advice in ((first, "has no new key to rotate to"),
+                         (first + second, "add it as the first line"),
                          (second, f"lacks key {first[:8]}"),
                          (second + first.replace("5e" * 32, "6f" * 32), "lacks key 0123abcd"),
                          (second + "nonsense\n" + first, "line 2")):

@@ -100,7 +100,7 @@ def test_only_a_recovery_brings_an_outvoted_replica_back(cluster):
     for marker in ("outvoted-replica", "damaged-replica"):
         pathlib.Path(node.data, marker).touch()
     node.start(wait=False)
-    wait_until("the advice", lambda: "of the majority, and no member" in node.tail(5), 60)
+    wait_until("the advice", lambda: "majority of replicas, and no member" in node.tail(5), 60)
     assert recover(node).returncode == 0
     check_serves(admin, [node])
 

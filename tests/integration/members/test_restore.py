@@ -125,7 +125,7 @@ def test_the_log_waits_for_a_copy(make_cluster, cut_before):
         write(1800)
         put_roles(leader, "last")
         assert "last" in roles(away.start())
-        assert "the log no longer reaches back" in away.tail(1000)
+        assert "too far behind to catch up from the log" in away.tail(1000)
     away.stop()
     with open(f"{away.data}/resync", "w", encoding="ascii") as f:
         print(1 << 60, file=f)

@@ -442,8 +442,8 @@ def test_a_source_that_fails_freezes_or_is_dropped_is_a_gap(bench, make_node):
         bench.up.files[f"{name}.zip"] = osv_zip([osv_record(f"GHSA-{name}", "other", modified=today)])
     bench.up.files["old.zip"] = osv_zip([osv_record("GHSA-old", "other")])
     bench.up.files["old-go.zip"] = osv_zip([osv_record("GO-old", "a.example/other", ecosystem="Go")])
-    frozen = ["the advisories have no recent record, and may be frozen: npm"]
-    outdated = ["a source of advisories is not up to date"]
+    frozen = ["no recent advisories were found for npm; the sources may no longer be updated"]
+    outdated = ["an advisory source is out of date"]
     for names, expected in ((["a"], []), ([], outdated), (["b"], []), (["b", "missing"], outdated),
                             (["old"], frozen), (["old", "old-go", "b"], [])):
         admin.must("PUT", "/settings/advisories", {"sources": [f"{bench.up.url}/{n}.zip" for n in names]})

@@ -47,7 +47,7 @@ static const char moment[] =
 #define ROLES_OF_ANN "SELECT group_concat(role) FROM user_role WHERE user = 'ann'"
 #define REVOKED "SELECT group_concat(id) FROM token WHERE revoked_ms"
 #define LOCKS_OUT "; this cannot be reapplied, because no administrator would be able to sign in"
-#define ONLY_LISTED "; this cannot be reapplied automatically, so repeat it if you still want it"
+#define ONLY_LISTED "; this cannot be reapplied automatically, so make the change again if you still need it"
 #define NEW_TOKEN "INSERT INTO token (user, id, type, family, created_ms, expires_ms, revoked_ms) VALUES "
 
 static const struct example {
