@@ -66,8 +66,8 @@ enum err owner_refuse_shared(struct job *j, struct blob_store *s, struct why *wh
         if (marker_read(names.entries[i].name, &m) && marker_subject(&m) == CLAIM_ARTIFACTS &&
             !json_has_text(ours, m.claim) && !is_this_cluster(j, m.cluster))
             e = fail(why, ERR_CONFLICT,
-                     "cluster %s also has objects here, which would be treated as unreferenced. If they are "
-                     "no longer needed, delete '" MARKER_FOLDER "/*-%s-*' first",
+                     "cluster %s also has objects in this storage, and they would be treated as "
+                     "unreferenced. If they are no longer needed, delete '" MARKER_FOLDER "/*-%s-*' first",
                      m.cluster, m.claim);
     blob_list_free(&names);
     return e;

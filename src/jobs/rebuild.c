@@ -291,8 +291,10 @@ static void unlisted_report(const struct review *r, const char *index, const cha
 
     worker_call_run(&call, r->repo, r->repo_id);
     if (call.err == ERR_AGAIN)
-        job_lose(r->job, "the index entry of %s/%s (upload the file again to list it, or delete it)", r->repo,
-                 path);
+        job_lose(
+            r->job,
+            "the index entry of %s/%s (upload the file again to add it to the index, or delete the file)",
+            r->repo, path);
 }
 
 /* The files of a package follow each other, so each index is usually read once. */

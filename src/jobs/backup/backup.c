@@ -141,7 +141,7 @@ static enum err note_place_in_line(struct backup *b, struct meta_reader *frozen,
     meta_reader_history(frozen, &h);
     if (h.index < b->line->after)
         return fail(why, ERR_CONFLICT,
-                    "an older copy of the replica is still in use, so the base backup must wait");
+                    "cannot start the base backup yet, because an older database snapshot is still in use");
     json_object_set_new(b->manifest, "log",
                         json_pack("{s:I, s:I, s:I, s:I}", "line", (json_int_t)b->line->number, "index",
                                   (json_int_t)h.index, "batch_id", (json_int_t)h.batch_id, "chain",
@@ -182,8 +182,8 @@ static enum err copy_metadata(struct backup *b, int list_fd, struct why *why)
     if (duplicate >= 0) {
         meta_copy_close(&copy);
     } else {
-        log_warn("jobs", "backup: cannot make a second copy of the replica in the data folder, so its WAL "
-                         "will grow during the backup");
+        log_warn("jobs", "backup: cannot make a temporary copy of the database in the data folder, so the "
+                         "write-ahead log will grow until the backup finishes");
         frozen = meta_frozen_open(arena_printf(&b->job->arena, "/proc/self/fd/%d", copy.fd));
     }
     e = backup_inspect(b->job, frozen, why);
@@ -293,8 +293,8 @@ static enum err origin_note(struct backup *b, struct why *why)
         return e;
     if (takeover_get(j->worker.reader).is_copy) {
         json_object_set_new(b->manifest, "copy", json_true());
-        job_warn(j, "this cluster is a copy, so restores prefer other backups until you run `pantera backup "
-                    "take-over`");
+        job_warn(j, "this cluster is a copy of another cluster, so restores will prefer the original's "
+                    "backups to this one. To make this cluster the primary, run `pantera backup take-over`");
     }
     return OK;
 }

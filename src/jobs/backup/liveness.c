@@ -95,8 +95,8 @@ static enum err look_again(const struct storage_map *m, struct watched *p, struc
         p->until_ms = 0;
     if (e == OK && has_changed)
         return fail(why, ERR_CONFLICT,
-                    "the original cluster, or a copy of it, still writes to storage '%.40s'. Nothing was "
-                    "changed. Stop it and any replication first. To rehearse a restore, give this cluster "
+                    "the original cluster or a clone still writes to storage '%.40s'. Nothing was changed. "
+                    "Stop that cluster and any replication first. To rehearse a restore, give this cluster "
                     "its own storage and omit --keep-storages",
                     p->place->name);
     return e;
@@ -118,8 +118,9 @@ enum err first_cluster_watch(const struct storage_map *m, struct why *why)
         watch_add(&w, m->of_backup, claim_ids(m->job, m->metadata, m->backup->cluster, CLAIM_BACKUPS));
     }
     if (m->is_in_place && !storage_claims_available(m->metadata))
-        job_warn(m->job, "an idle cluster older than 0.5.0 cannot be detected. Allow deletions only if the "
-                         "original cluster is permanently gone, because it would otherwise lose files");
+        job_warn(m->job, "cannot tell whether the original cluster is still running, because its version is "
+                         "older than 0.5.0. Shut it down permanently before you allow deletions; otherwise, "
+                         "this cluster may delete files that the original still needs");
     for (unsigned i = 0; e == OK && i < w.count; i++) {
         e = look_first(m, &w.places[i], why);
         goes_on |= w.places[i].until_ms != 0;
@@ -159,7 +160,8 @@ enum err log_outage_report(const struct storage_map *m, struct blob_store *log, 
     json_object_set_new(m->job->progress, "last_seen", json_string(clock_rfc3339(marker_ms, seen)));
     if (ran_until_ms > marker_ms + marker_silence_ms(MARKER_INTERVAL_MAX_S))
         job_lose(m->job,
-                 "all changes and revocations after %s, when the log failed; the cluster ran until %s",
+                 "all changes and revocations after %s, when the continuous backup failed; the cluster ran "
+                 "until %s",
                  clock_rfc3339_ms(end_ms, end), clock_rfc3339(ran_until_ms, seen));
     return OK;
 }

@@ -40,7 +40,7 @@ enum err backup_delete(struct job *j, struct blob_store *s, const char *name, st
     }
     if (e)
         return e;
-    log_info("jobs", "deleted backup %s because there are enough newer ones", name);
+    log_info("jobs", "deleted backup %s because the number of backups exceeds the limit", name);
     job_add(j, "pruned", 1);
     return OK;
 }
@@ -121,7 +121,9 @@ static enum err delete_old(struct prune *p, struct why *why)
     for (size_t i = p->old_count; i-- && !e;)
         e = backup_delete(p->job, p->store, p->old[i], why);
     if (p->archived) {
-        job_warn(p->job, "artifact copies were not pruned, because the archived backup %s may need them",
+        job_warn(p->job,
+                 "unused artifacts were not pruned from the backup storage, because the archived backup %s "
+                 "may need them",
                  p->archived);
         return e;
     }

@@ -107,8 +107,8 @@ static enum err choose(struct restore *r, struct why *why)
     json_object_set_new(r->job->progress, "backup", json_string(r->backup->name));
     if (!r->without_secrets && !backup_key_is_in(r->backup, r->keys))
         return fail(why, ERR_FORBIDDEN,
-                    "the backup was encrypted with key %.8s, not %.8s; use the cluster.key file of the "
-                    "cluster that was backed up, as saved after its last key rotation",
+                    "the backup was encrypted with key %.8s, not %.8s; use the latest cluster.key file of "
+                    "the cluster that was backed up",
                     json_get_text(r->backup->manifest, "key"), r->keys[0].id);
     return OK;
 }
@@ -213,7 +213,8 @@ static enum err first_stores_open(struct restore *r, struct why *why)
         if (e == OK)
             object_sources_add(&r->sources, (struct place){ s->source->store, NULL });
         else if ((s->source->is_inherited || e == ERR_NOT_FOUND) && has_backup_with_artifacts(r))
-            job_warn(r->job, "using only the backups to restore the files of %s", why->text);
+            job_warn(r->job, "restoring files from the backups only, because of a problem with %s",
+                     why->text);
         else
             return e;
     }

@@ -213,11 +213,10 @@ static enum err inherited_review(struct storage_map *m, struct why *why)
         if (!s->is_used || !s->destination->is_inherited)
             continue;
         if (moved && s->object_store >= 0)
-            return fail(
-                why, ERR_CONFLICT,
-                "storage '%.40s' has a new address, so the backup's address for storage '%.40s' is not used "
-                "either; set the address of that storage or its copy with `pantera storage put`",
-                moved->inherited.name, s->inherited.name);
+            return fail(why, ERR_CONFLICT,
+                        "storage '%.40s' has a new address, but storage '%.40s' still points to the original "
+                        "cluster's location; set its address too, with `pantera storage put`",
+                        moved->inherited.name, s->inherited.name);
         if (moved)
             s->destination = m->own_default;
     }
@@ -272,12 +271,13 @@ enum err storage_map_make(struct storage_map *m, struct why *why)
             e = job_step(m->job, why);
     }
     if (e == OK && with_objects < m->object_stores->count)
-        e = fail(why, ERR_NOT_FOUND, "the backup has objects in a storage location that it does not define");
+        e = fail(why, ERR_NOT_FOUND,
+                 "the backup refers to a storage location that is missing from the backed-up configuration");
     if (e == OK && m->keeps_storages)
         e = inherited_review(m, why);
     for (unsigned i = 0; e == OK && i < m->count; i++)
         if (m->storages[i].destination->is_inherited)
-            job_warn(m->job, "storage '%s' keeps the original cluster's address and key", names[i]);
+            job_warn(m->job, "storage '%s' still uses the original cluster's address and key", names[i]);
     return e;
 }
 

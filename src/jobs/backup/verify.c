@@ -77,7 +77,10 @@ enum err backups_mark_lost(const struct copying *c, struct catalog *catalog, str
             continue;
         e = backup_objects(c->job, c->to.store, b, &needed, why);
         if (err_is_archived(e, why)) {
-            job_warn(c->job, "the archived backup %s may need the lost objects too", b->name);
+            job_warn(
+                c->job,
+                "the archived backup %s could not be checked, and may also be affected by the lost objects",
+                b->name);
             e = OK;
         } else if (err_is_loss(e) || (!e && needs_lost(&needed, c))) {
             e = backup_mark(c->job, c->to.store, b, true, why);
@@ -111,7 +114,8 @@ static enum err from_cluster(struct copying *c, const struct object_record *r, s
     arena_release(&a);
     return t->from ? OK
                    : fail(why, ERR_NOT_FOUND,
-                          "the backup's copy is missing or damaged, and this cluster does not have one");
+                          "the file is missing or damaged in the backup, and this cluster has no copy to "
+                          "repair it from");
 }
 
 static enum err read_files(struct verification *v, struct why *why)
@@ -192,10 +196,11 @@ static enum err verify_continuous(struct job *j, struct blob_store *s, const str
     bool base_is_bad = job_lost(j) > 0, log_is_bad = false;
 
     if (e == OK && !backup_key_is_in(base, cluster_seal_key(j->worker.cluster)))
-        return fail(why, ERR_FORBIDDEN,
-                    "this cluster does not have the key for the log; specify a backup, or read the log with "
-                    "`pantera backup restore %.50s --dry-run --key-file FILE`",
-                    storage);
+        return fail(
+            why, ERR_FORBIDDEN,
+            "this cluster does not have the key to decrypt the backup log; specify a single backup to "
+            "verify, or check the log with `pantera backup restore %.50s --dry-run --key-file FILE`",
+            storage);
     e = e ? e : log_verify(j, s, c, &log_is_bad, why);
     if (e == OK && (base_is_bad || log_is_bad) && is_this_cluster(j, base->cluster) && ships_to(j, storage))
         e = base_order(j, storage, why);

@@ -159,7 +159,7 @@ def test_a_failing_shipper_releases_only_what_the_backup_does_not_need(make_site
     site.node.kill()
     del bucket.rejections["PUT"]
     said = restore(make_site(bucket, period="1h"), "--keep-storages", code=1)
-    assert "files/late" in said and "the log failed" in said
+    assert "files/late" in said and "continuous backup failed" in said
 
 
 @pytest.mark.long
@@ -202,7 +202,7 @@ def test_a_restore_notices_a_bucket_that_rejected_all_writes(make_site, bucket, 
     bucket.rejections.clear()
     new = make_site(bucket, period="1h")
     said = restore(new, "--keep-storages", code=0 if recovers else 1)
-    assert ("the log failed" in said) != recovers
+    assert ("continuous backup failed" in said) != recovers
     assert present(new, "old") == ([] if recovers else ["old"])
 
 
@@ -227,7 +227,7 @@ def test_a_restore_notices_rejected_writes_soon_after_an_upgrade(make_site, buck
     finally:
         node.kill()
     bucket.rejections.clear()
-    assert "the log failed" in restore(make_site(bucket, period="7d"), "--keep-storages", code=1)
+    assert "continuous backup failed" in restore(make_site(bucket, period="7d"), "--keep-storages", code=1)
 
 
 @pytest.mark.long
@@ -248,7 +248,7 @@ def test_a_restore_notices_that_only_the_logs_bucket_was_out_of_reach(make_site,
         new = make_site(bucket)
         put_storage(new.admin, "log", log.storage())
         said = restore(new, "--keep-storages", storage="log", code=1 if is_cut_off else 0)
-        assert ("the log failed" in said) == is_cut_off
+        assert ("continuous backup failed" in said) == is_cut_off
         assert "the cluster last wrote to this storage at" in said
 
 

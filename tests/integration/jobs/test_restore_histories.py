@@ -99,7 +99,7 @@ def test_a_scheduled_backup_of_an_empty_replacement_is_passed_over(place, backup
     first.node.kill()
     empty = site_on(place, "abandoned", backup={}).back_up()
     new = site_on(place, "new", backup={})
-    assert f"not the backup {empty}" in restore(new, storage="backups")
+    assert f"skips the backup {empty}" in restore(new, storage="backups")
     assert present(new, "a")
 
 
@@ -178,7 +178,8 @@ def test_a_restore_notices_that_the_shipper_was_failing(place, then):
         wait_shipped(first.admin)
     first.node.kill()
     new = place.site()
-    assert ("the log failed" in restore(new, "--keep-storages", code=0 if recovers else 1)) != recovers
+    said = restore(new, "--keep-storages", code=0 if recovers else 1)
+    assert ("continuous backup failed" in said) != recovers
     assert present(new, "a")
     assert bool(present(new, "b")) == recovers
 

@@ -41,7 +41,7 @@ def test_a_restore_beside_a_running_cluster_needs_copies_of_all_storages(place, 
     first.node.resume()
     objects(tmp_path / "second-copy", b"equal bytes")[0].unlink()
     new = place.site(storage=folder(tmp_path / "bucket-copy"))
-    assert_both_runs_say("storage 'second' is not used", new, "--keep-storages")
+    assert_both_runs_say("storage 'second' still points to the original", new, "--keep-storages")
     put_storage(new.admin, "any-name", folder(tmp_path / "second-copy"))
     assert restore(new, "--keep-storages", code=1).count("more/late-") == 30
     new.admin.put("/more/c", b"c")
@@ -69,7 +69,7 @@ def test_the_backup_of_a_copy_is_not_preferred(place, tmp_path):
     restore(copy, storage="backups")
     copy.cli()("backup", "allow-deletions")
     copy.admin.repo("DELETE", "/files/a")
-    assert f"not the backup {copy.back_up()} made by a copy" in restore(new, storage="backups")
+    assert f"skips the backup {copy.back_up()}, which was made by a copy" in restore(new, storage="backups")
     assert present(new, "a")
     assert first.verify()["progress"]["backup"] == own
 

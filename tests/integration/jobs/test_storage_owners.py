@@ -85,7 +85,7 @@ def test_unrelated_clusters_share_a_storage_but_delete_no_surplus(place):
         site.admin.repo("DELETE", "/files/old")
     wait_until("the collectors", lambda: not objects(place.path, b"old"))
     for name, site in sites.items():
-        assert "also has objects here" in site.job("/check", delete_surplus=True)["message"]
+        assert "also has objects in this storage" in site.job("/check", delete_surplus=True)["message"]
         assert claims(site) == {"owned"} and present(site, name)
 
 

@@ -98,7 +98,7 @@ enum err job_base(struct job *j, struct why *why)
 
     e = e ? e : line_newest(j, store, &line, why);
     if (e == OK && !line_is_ours(j, &line))
-        e = fail(why, ERR_CONFLICT, "this cluster does not ship its log to this storage location");
+        e = fail(why, ERR_CONFLICT, "this cluster's continuous backup does not use this storage location");
     e = e ? e : backup_make(j, &line, why);
     e = e ? e : bases_prune(j, store, storage, why);
     blob_store_close(store);

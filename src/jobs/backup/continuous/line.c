@@ -133,13 +133,13 @@ enum err line_refuse_foreign(struct job *j, const char *storage, const struct li
         return OK;
     if (takeover_get(j->worker.reader).is_copy)
         return fail(why, ERR_CONFLICT,
-                    "this cluster is a copy, so it does not write to the log of cluster %s. If that cluster "
-                    "no longer exists, run `pantera backup take-over`",
+                    "this cluster is a copy of another cluster, so it cannot continue the backup log of "
+                    "cluster %s. If the original no longer exists, run `pantera backup take-over`",
                     newest->cluster);
     if (is_related(j, storage, newest->cluster))
         return OK;
     return fail(why, ERR_CONFLICT,
-                "this storage location contains the log of cluster %s. If that cluster no longer exists, run "
-                "`pantera backup restore %.50s --keep-storages` with its key; otherwise use another location",
+                "this storage location contains the log of cluster %s. Use another location, or, if that "
+                "cluster no longer exists, run `pantera backup restore %.50s --keep-storages` with its key",
                 newest->cluster, storage);
 }

@@ -49,9 +49,10 @@ static enum err shipping_review(const struct walk *w, struct log_end *end, struc
     }
     blob_list_free(&names);
     if (without_log_ms > end_ms + CATCHING_UP_MS && without_log_ms > with_log_ms + silence_ms)
-        end->reason = arena_printf(&w->job->arena,
-                                   "the log failed, or was turned off or moved; the cluster ran until %s",
-                                   clock_rfc3339(without_log_ms, time));
+        end->reason =
+            arena_printf(&w->job->arena,
+                         "the continuous backup failed, or was turned off or moved; the cluster ran until %s",
+                         clock_rfc3339(without_log_ms, time));
     return e;
 }
 
@@ -64,7 +65,7 @@ static enum err sync_flag_review(const struct walk *w, struct log_end *end, stru
     if (json_flag_at(w->base->manifest, "sync_flag"))
         e = sync_flag_get(w->job, w->store, w->base->cluster, &is_synced, why);
     if (e == OK && !is_synced)
-        end->reason = "the log failed while the cluster kept running";
+        end->reason = "the continuous backup failed while the cluster kept running";
     return e;
 }
 
@@ -82,7 +83,7 @@ static enum err markers_review(const struct walk *w, struct meta_reader *state, 
     if (e != OK || !marker_read(name, &newest))
         return e;
     if (newest.time_ms >= limit.time_ms && newest.time_ms < clock_wall_ms() + CLOCK_SKEW_MS)
-        end->reason = arena_printf(&w->job->arena, "the log ends, although the cluster ran until %s",
+        end->reason = arena_printf(&w->job->arena, "the backup log ends, although the cluster ran until %s",
                                    clock_rfc3339(newest.time_ms, time));
     return OK;
 }

@@ -115,8 +115,8 @@ enum err piece_open(const char *object_key, const struct seal_key *keys, struct 
     ret->key = seal_key_find(keys, bytes->data + MAGIC_BYTES, KEY_ID_BYTES);
     if (!ret->key && hex_decode(bytes->data + MAGIC_BYTES, KEY_ID_BYTES, id))
         return fail(why, ERR_FORBIDDEN,
-                    "'%s' requires key %.8s from the original cluster's latest cluster.key", object_key,
-                    bytes->data + MAGIC_BYTES);
+                    "decrypting '%s' requires key %.8s; use the original cluster's latest cluster.key file",
+                    object_key, bytes->data + MAGIC_BYTES);
     if (!ret->key || !unseal_in_place(ret->key, object_key, (unsigned char *)bytes->data + SEAL_AT,
                                       bytes->length - CONTENT_AT))
         return fail(why, ERR_DIGEST_MISMATCH, "'%s' is damaged", object_key);

@@ -156,10 +156,10 @@ static void other_clusters_warn(const struct rewind *r)
         if (b == r->backup || b->is_base || !is_usable(r, b) || has_later_backup(r, b))
             continue;
         if (b->is_of_copy || strcmp(b->cluster, r->backup->cluster) != 0)
-            job_warn(
-                r->job,
-                "this restore uses %s, not the backup %s made by %s; to restore that one, specify its name",
-                r->backup->name, b->name, b->is_of_copy ? "a copy" : "another cluster");
+            job_warn(r->job,
+                     "this restore uses %s and skips the backup %s, which was made by %s; to restore the "
+                     "skipped backup, specify its name",
+                     r->backup->name, b->name, b->is_of_copy ? "a copy" : "another cluster");
     }
 }
 
@@ -190,7 +190,8 @@ static enum err choose_by_name(struct rewind *r, const char *name, struct why *w
     if (e == OK && r->until_ms != NEWEST &&
         (!r->backup->line || batch_id_time(r->backup->history.batch_id) > r->until_ms))
         return fail(why, ERR_BAD_REQUEST,
-                    "backup %s is not a base backup from before that time; omit either the name or the time",
+                    "backup %s is not a base backup from before the requested time; omit either the backup "
+                    "name or the time",
                     name);
     return e;
 }
@@ -224,9 +225,10 @@ static enum err next_line_check(const struct rewind *r, const struct walk *w, st
 
     for (const struct line *l = r->lines.all; l < r->lines.all + r->lines.count; l++)
         if (l->number > w->base->line && counts(r, l->cluster) && l->begun_ms <= w->until_ms)
-            return fail(why, ERR_NOT_FOUND,
-                        "the log continues in '%s' after a gap, which requires a later base backup",
-                        line_folder(l, folder));
+            return fail(
+                why, ERR_NOT_FOUND,
+                "the log has a gap and resumes in '%s'; to restore past the gap, use a later base backup",
+                line_folder(l, folder));
     return OK;
 }
 
@@ -274,10 +276,10 @@ static enum err log_end_report(struct rewind *r, const struct walk *w, const cha
         return e;
     clock_rfc3339_ms(r->log_end_ms, time);
     if (end.has_moved && r->until_ms == NEWEST)
-        return fail(
-            why, ERR_CONFLICT,
-            "%s: restore from there. Nothing was changed; `--time %s` restores everything before the move",
-            end.reason, time);
+        return fail(why, ERR_CONFLICT,
+                    "%s: restore from there. Nothing was changed. To restore only the data from before the "
+                    "move, use `--time %s`",
+                    end.reason, time);
     job_lose(r->job, "all changes and revocations after %s, when %s", time, end.reason);
     return OK;
 }
@@ -296,7 +298,7 @@ static enum err wanted_replay(struct rewind *r, const char *path, bool *ret_is_n
     if (e && !is_fault_of_log(e))
         return fail(why, e, "%s", why_text(&cause, e));
     if (e && reached_ms != r->until_ms)
-        return fail(why, e, "%s. Nothing was changed; `--time %s` restores everything before that",
+        return fail(why, e, "%s. Nothing was changed; `--time %s` restores up to the last readable change",
                     cause.text, clock_rfc3339_ms(reached_ms, time));
     note_time(r->job, "reached", reached_ms);
     job_note(r->job, "entry", (int64_t)w.at.index);

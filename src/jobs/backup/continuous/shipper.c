@@ -180,8 +180,8 @@ static enum err line_begin(struct shipper *s, struct why *why)
     if (!cluster_is_leader(cluster) || !cluster_current(cluster) || stopping)
         return fail(why, ERR_NOT_LEADER, "this node is no longer the leader");
     if (line_is_ours(s->job, &s->line))
-        log_warn("jobs", "continuous backup: cannot continue the stored log, so it will have a gap until the "
-                         "next base backup");
+        log_warn("jobs", "continuous backup: cannot continue the stored log; the backup will have a gap "
+                         "until the next base backup");
     if (s->line.number > s->highest_line)
         s->highest_line = s->line.number;
     enum err e = bases_read(s, why);
@@ -452,8 +452,8 @@ static void report(const struct shipper *s, enum err e, const struct why *why)
         now.earliest_ms = s->oldest_base_ms > begin_ms ? s->oldest_base_ms : begin_ms;
     if (e == ERR_NO_SPACE)
         fail(&now.problem, e,
-             "the storage is full, and deleted files are kept for the backup period. Shorten the period, or "
-             "turn off the backup with `pantera settings set backup period=0`: %s",
+             "the storage is full. Deleted files use space until the backup period ends, so shorten the "
+             "period, or turn off the backup with `pantera settings set backup period=0`: %s",
              why_text(why, e));
     else if (e)
         fail(&now.problem, e, "%s", why_text(why, e));
@@ -512,7 +512,9 @@ static void ship_while_leading(struct shipper *s, struct why *why)
                         (s->is_foreign ? FOREIGN_LOOK_EVERY_MS : ROUND_MS));
     }
     if (e == OK && s->has_line && (e = ship_last(s, why)) != OK)
-        log_warn("jobs", "continuous backup: leaving the last entries for the next leader to ship: %s",
+        log_warn("jobs",
+                 "continuous backup: the next leader will upload the last log entries, because this node "
+                 "could not: %s",
                  why->text);
     /* The backup was turned off or moved, and the stored log lacks the entry that says so. */
     if (e != OK && !stopping && cluster_is_leader(s->job->worker.cluster) && s->store && !s->is_foreign)
@@ -555,7 +557,8 @@ bool shipping_tick(struct worker *w, bool runs)
     registry_gc_keep_since(is_on && can_ship ? GC_KEEP_ALL : GC_KEEP_NOTHING);
     if (is_on && !can_ship) {
         now.state = SHIPPING_FAILING;
-        fail(&now.problem, ERR_UNAVAILABLE, "the log is not shipped until the upgrade to 0.4.0 is finalized");
+        fail(&now.problem, ERR_UNAVAILABLE,
+             "the continuous backup cannot start until the upgrade to 0.4.0 is finalized");
         outbox_report(w->cluster, &now);
         return false;
     }

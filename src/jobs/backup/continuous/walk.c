@@ -93,7 +93,8 @@ static enum err entries_follow(struct walk *w, const char *key, struct piece_rea
     while (piece->at.index < w->at.index && piece_next(piece, &entry))
         continue;
     if (piece->at.index != w->at.index || piece->at.chain != w->at.chain)
-        return fail(why, ERR_DIGEST_MISMATCH, "'%s' belongs to a different log history", key);
+        return fail(why, ERR_DIGEST_MISMATCH,
+                    "'%s' belongs to a different log history, so it cannot be replayed", key);
     w->key = piece->key;
     while (piece_next(piece, &entry)) {
         w->has_later = batch_id_time(entry.batch_id) > w->until_ms;
