@@ -677,8 +677,8 @@ static int run_server(const char *config_file, bool recover, bool replace_keys, 
         return 1;
     }
     if (recovers_running) {
-        fprintf(stderr, "recovery requested: the running node will restart and continue on its own, unless "
-                        "it has found a leader\n");
+        fprintf(stderr, "recovery requested: the running node will restart as a single-node cluster, unless "
+                        "it has reconnected to a leader\n");
         return 0;
     }
     if (recover) {

@@ -117,8 +117,8 @@ static void panterad_print(void)
     item("-f FILE, --config-file FILE", "the configuration; default: ./pantera.yml, if it exists");
     item("--allow-client-registries",
          "allow the private registries that this machine's package clients use as upstreams");
-    item("--recover", "after the other cluster members are permanently lost: prepare this node to continue "
-                      "on its own at its next start, and exit; a running node restarts");
+    item("--recover", "prepare this node to start as a single-node cluster, and exit; use this only if the "
+                      "other members are permanently lost. If the node is running, it restarts");
     item("--replace-keys", "with --recover: replace the key that signs tokens");
     item("--print-cluster-key",
          "print this node's cluster.key file, which is needed for a restore, and exit");

@@ -159,8 +159,8 @@ static enum err keep_others_out(int home, const char *path, struct why *why)
         return OK;
     if (!is_data_folder(home))
         return fail(why, ERR_BAD_REQUEST,
-                    "other users can read '%.120s' (mode %03o), and it contains other files; give meta.home "
-                    "its own folder, or run chmod 700",
+                    "other users can read '%.120s' (mode %03o), which also contains unrelated files; give "
+                    "meta.home its own folder, or run chmod 700",
                     path, (unsigned)s.st_mode & 0777);
     if (fchmod(home, s.st_mode & 07777 & ~FOR_OTHERS))
         close_our_files(home);

@@ -75,7 +75,8 @@ static enum err replica_consult(struct reset_request *o, struct why *why)
         return ERR_IO;
     enum err e;
     if (meta_reader_schema(reader) == 0)
-        e = fail(why, ERR_NOT_FOUND, "this node has no users yet; run the command on one that has data");
+        e = fail(why, ERR_NOT_FOUND,
+                 "this node has no users yet; run the command on a node that has the cluster's data");
     else
         e = admin_choose(o, reader, why);
     meta_reader_close(reader);
@@ -97,10 +98,10 @@ static enum err request_write(struct reset_request *o, struct why *why)
     o->size = strlen(line);
     o->fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (o->fd < 0 && errno == EEXIST)
-        return fail(
-            why, ERR_CONFLICT,
-            "an earlier reset is still waiting for the node to start serving; to cancel it, delete '%s'",
-            path);
+        return fail(why, ERR_CONFLICT,
+                    "an earlier reset is still waiting for the node to become ready; to cancel that reset, "
+                    "delete '%s'",
+                    path);
     if (o->fd < 0)
         return fail(why, ERR_IO, "cannot create '%.150s': %s", path, strerror(errno));
     /* The node accepts only a file of its own user. */
@@ -128,7 +129,8 @@ static enum err answer_await(const struct reset_request *o, struct why *why)
         }
         usleep(POLL_INTERVAL_US);
     }
-    return fail(why, ERR_AGAIN, "this node has a majority again (docs/operate/recovery.md)");
+    return fail(why, ERR_AGAIN,
+                "this node can reach a majority of the cluster again (docs/operate/recovery.md)");
 }
 
 static int result_print(const struct reset_request *o, enum err e, const struct why *why)

@@ -46,8 +46,10 @@ static struct {
 static void ballast_drop(struct disk *d)
 {
     if (d->has_ballast && unlink(d->ballast) == 0)
-        log_warn("disk", "volume '%s' (%s) is nearly full; deleted the reserve file to keep running", d->name,
-                 d->folder);
+        log_warn("disk",
+                 "volume '%s' (%s) is nearly full; released its reserved disk space so that the node can "
+                 "keep running",
+                 d->name, d->folder);
     d->has_ballast = false;
 }
 

@@ -165,7 +165,8 @@ static void verdict_print(struct cli *cli, const json_t *answer)
     else if (strcmp(verdict, "none_found") == 0)
         puts(json_array_size(gaps) ? "None found, but not everything was checked." : "None found.");
     else
-        puts("This server does not report an overall result or list what it has not checked.");
+        puts("No overall result is available, because the server runs an older release. The results above "
+             "may be incomplete.");
     json_array_foreach (gaps, i, gap)
         cli_print_line(arena_printf(&cli->arena, "Not checked: %s", json_get_text(gap, "message")));
     if (!gaps && !json_flag_at(answer, "contents_ready"))

@@ -66,9 +66,10 @@ static const char *storage_of_rival(const json_t *status)
 static void rival_say(const json_t *status)
 {
     if (storage_of_rival(status))
-        cli_say("another copy of this cluster has claimed storage '%s', so this cluster will not delete "
-                "anything there. Run `pantera backup take-over` on the cluster that you want to keep",
-                storage_of_rival(status));
+        cli_say(
+            "a clone or restored copy of this cluster has claimed storage '%s', so this cluster will not "
+            "delete anything there. Run `pantera backup take-over` on the cluster that should be the primary",
+            storage_of_rival(status));
 }
 
 int cli_backup_allow_deletions(struct cli *cli, int argc, char **argv)
@@ -95,22 +96,22 @@ int cli_backup_take_over(struct cli *cli, int argc, char **argv)
         json_t *status = json_in(&cli->arena, cli_must(cli, "GET", "/backups/continuous", NULL, &code));
         const char *pending = storage_in_state(status, "taking_over");
         if (storage_of_rival(status)) {
-            cli_say("another cluster is still using storage '%s', so this one remains a copy. Stop that "
-                    "cluster and any replication from it, then try again",
+            cli_say("another cluster is still using storage '%s', so this cluster cannot become the primary. "
+                    "Stop the other cluster and any replication from its storage, then try again",
                     storage_of_rival(status));
             return CLI_FAILED;
         }
         if (!pending)
             break;
         if (clock_mono_ms() > until_ms) {
-            cli_say("the cluster has taken over, except in storage '%s', which is not responding", pending);
+            cli_say("the takeover is incomplete, because storage '%s' is not responding", pending);
             return CLI_FAILED;
         }
         cli_pause(cli, ASK_EVERY_MS);
     }
     if (code == CLI_OK && !cli->json)
-        puts("This cluster is now the primary. If it was a copy, create a new backup, because restores skip "
-             "backups that were made by a copy.");
+        puts("This cluster is now the primary. If it was restored or cloned from another cluster, create a "
+             "new backup now: by default, restores skip the backups that it made before the takeover.");
     return code;
 }
 

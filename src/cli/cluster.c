@@ -294,7 +294,7 @@ int cli_cluster_recover(struct cli *cli, int argc, char **argv)
         code = cli_do(cli, "POST", "/cluster/recover", NULL);
     if (code)
         return code;
-    cli_say("the node is restarting and will continue on its own");
+    cli_say("the node is restarting and will continue as a single-node cluster");
     do {
         cli_pause(cli, RESTART_LOOK_MS);
         code = show_status(cli);

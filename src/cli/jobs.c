@@ -93,7 +93,8 @@ static void reached_show(struct cli *cli, const json_t *progress)
     if (last_seen)
         result_line(progress, arena_printf(a, "the cluster last wrote to this storage at %s", last_seen));
     if (gap)
-        result_line(progress, arena_printf(a, "the log has no entries between then and %s", gap));
+        result_line(progress,
+                    arena_printf(a, "the backup log has no entries between the restore point and %s", gap));
     if (count)
         result_line(progress, arena_printf(a, "the restore %s these later revocations and blocks:", effect));
     json_array_foreach (undone, i, text)

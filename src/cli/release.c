@@ -257,7 +257,7 @@ static int earlier_run_find(const struct release_command *c)
                 c->version, c->repository);
         return cli_exit_code(404);
     }
-    cli_say("nothing is left to move in '%s', and '%s' already has %s %s", c->repository, target, c->pattern,
+    cli_say("nothing to move from '%s': '%s' already has %s %s", c->repository, target, c->pattern,
             c->version);
     return CLI_OK;
 }

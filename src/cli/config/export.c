@@ -76,10 +76,11 @@ static void leftovers_warn(struct config_run *run, const struct config_item *o)
     const json_t *members = json_object_get(o->current, "members");
 
     if (members && !json_array_size(members))
-        cli_say("warning: %s has no members, so another server would reject it", config_title(run, o));
+        cli_say("warning: %s has no members, so it cannot be applied to another server",
+                config_title(run, o));
     for (const struct config_target *t = config_targets(run, o, o->current); t->object; t++)
         if (!t->link->optional && !t->object->listed)
-            cli_say("warning: %s refers to the missing %s, so another server would reject it",
+            cli_say("warning: %s refers to the missing %s, so it cannot be applied to another server",
                     config_title(run, o), config_title(run, t->object));
 }
 

@@ -88,8 +88,8 @@ void config_judge_choose(struct config_run *run, bool accepts_preview)
         config_request_failed(run, "/config/plan", answer);
     } else if (json_flag_at(answer.body, "preview")) {
         run->judge = CONFIG_PREVIEW;
-        cli_say("note: you have read-only access, so secrets are not compared. Otherwise, this is the plan "
-                "that an administrator would get");
+        cli_say("note: you have read-only access, so secrets are not compared. The rest of the plan is the "
+                "same as for an administrator");
     } else {
         run->judge = CONFIG_PLAN;
     }

@@ -126,7 +126,8 @@ static void account_prepare(struct config_run *run, struct config_item *o)
     /* Disabling an account is an emergency measure, which the next unrelated apply must not undo. */
     if (json_is_false(json_object_get(o->current, "enabled")) && !json_object_get(o->written, "enabled")) {
         json_object_set_new(o->wanted, "enabled", json_false());
-        cli_say("warning: %s remains disabled; set 'enabled: false' or 'enabled: true' explicitly",
+        cli_say("warning: %s remains disabled, because the file does not set 'enabled'; add 'enabled: true' "
+                "or 'enabled: false'",
                 config_title(run, o));
     }
 }

@@ -61,7 +61,7 @@ static void options_check(struct config_run *run)
                 run, NULL, 0,
                 arena_printf(run->arena,
                              "--%s requires a name for this configuration; add 'source: NAME' or --source "
-                             "NAME. Without one, objects from these files are marked with the source '%s'",
+                             "NAME. Objects from these files currently use the default source name '%s'",
                              options[i], run->source));
     if (cli_option(run->cli, "adopt") && !config_may_mark(run))
         config_mistake_at(run, NULL, 0,
@@ -75,10 +75,10 @@ static void leaver_plan(struct config_run *run, struct config_item *o)
     bool prunes = cli_option(run->cli, "prune") != NULL;
 
     if (!prunes || !is_prunable)
-        cli_say("warning: %s is no longer in the files but is still in effect; %s removes it",
+        cli_say("warning: %s is no longer in the configuration files but is still in effect; %s removes it",
                 config_title(run, o),
                 is_prunable ? "--prune"
-                            : "it existed before these files managed it, so only --prune --adopt");
+                            : "because it was not created from these files, only --prune --adopt");
     if (!prunes)
         return;
     o->change = config_mark_change(run, o);
@@ -152,7 +152,8 @@ void config_owners_guard(struct config_run *run)
                            "that source's files, or add --take-over",
                            owner, key);
         else if (run->source_is_named || o->change == CONFIG_UPDATE)
-            cli_say("warning: %s still belongs to the source '%s', whose next apply can change or delete it",
+            cli_say("warning: %s still belongs to the source '%s', so applying that source again may change "
+                    "or delete it",
                     config_title(run, o), owner);
     }
 }

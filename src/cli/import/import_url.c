@@ -185,9 +185,10 @@ static const char *page_read(struct url_source *s, const struct fetch *f, bool i
     arena_init(&a);
     const char *html = text_of(&a, f), *next = next_page(s->cli, f, s->reading_url);
     if (is_first && !is_listing(s, &a, html))
-        import_skip(&s->source, s->reading_url,
-                    "the server sent a web page instead of a directory listing, so only the files that it "
-                    "links to were found. Copy this folder from the server's disk and import the copy");
+        import_skip(
+            &s->source, s->reading_url,
+            "the server sent a web page instead of a directory listing, so only the files linked from that "
+            "page were found. Copy the folder from the server's disk and import it locally");
     s->has_next_page = f->link && strstr(f->link, "rel=\"next\"");
     listing_links(&a, html, s->reading_url, s, on_link);
     if (s->has_next_page && !next)

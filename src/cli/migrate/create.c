@@ -108,8 +108,8 @@ static void anonymous_extend(struct migration *m, json_t *permissions)
     if (!role)
         m->failed++;
     else if (!enabled && json_object_size(has))
-        migration_fail(m, "the anonymous role is disabled in Pantera but has permissions; remove its "
-                          "permissions, enable it, or remove it from the plan");
+        migration_fail(m, "the anonymous role is disabled in Pantera but has permissions; either remove "
+                          "those permissions, enable the role, or remove the role from the plan");
     else if (!json_equal(all, has) && (enabled || succeeded(m, "POST", "/roles/anonymous/enable", NULL)))
         (void)succeeded(m, "PUT", "/roles/anonymous", json_pack("{s:O}", "permissions", all));
 }
@@ -190,10 +190,11 @@ static bool passwords_begin(struct migration *m)
         cli_say("\"passwords\" is null in the plan, so new users cannot sign in until you set their "
                 "passwords with `pantera user passwd NAME`");
     if (taken)
-        migration_fail(m,
-                       "users from an earlier migration still get their passwords from %s; run `pantera "
-                       "migrate passwords --end`, then set passwords for the remaining users or disable them",
-                       json_get_text(now, "url"));
+        migration_fail(
+            m,
+            "users from an earlier migration still have their passwords checked by %s; run `pantera migrate "
+            "passwords --end`, then set passwords for the remaining users or disable them",
+            json_get_text(now, "url"));
     else if (!now || (!same && period && passwords_period_set(m->cli, url, period) != CLI_OK))
         m->failed++;
     else

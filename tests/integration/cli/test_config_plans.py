@@ -201,7 +201,7 @@ def test_an_object_that_is_older_than_its_file(site):
     site.apply(named)
     assert "leaver" not in site.config("unmanaged")
     site.diff(removed)
-    assert "user leaver is no longer in the files but is still in effect" in site.err
+    assert "user leaver is no longer in the configuration files but is still in effect" in site.err
     assert "2 to release" in site.diff(removed, "--prune", code=DIFFERS)
     assert "2 to delete" in site.diff(removed, "--prune", "--adopt", code=DIFFERS)
     site.apply(named, "--adopt")

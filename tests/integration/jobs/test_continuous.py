@@ -217,7 +217,7 @@ def test_a_gap_is_reported_and_a_wrong_moment_can_be_corrected(place):
 
     second = place.site(backup={"period": "0s"})
     wait_state(second.admin, "foreign_log")
-    assert "the log has no entries between" in restore(second, "--keep-storages", "--time", in_gap)
+    assert "the backup log has no entries between" in restore(second, "--keep-storages", "--time", in_gap)
     assert present(second, *"abc") == ["a"]
     second.admin.must("PUT", "/settings/backup", {"period": "1h"})
     wait_shipped(second.admin)

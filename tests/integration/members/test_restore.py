@@ -227,7 +227,7 @@ def test_recovery_beside_empty_nodes(make_cluster, tmp_path, way):
     assert "no usable data" in command(lost[0], "status") and "no usable data" in command(lost[0], "recover")
     assert "contains no member data" in recover(lost[0]).stderr
     if way == "api":
-        assert "will continue on its own" in command(survivor, "recover")
+        assert "will continue as a single-node cluster" in command(survivor, "recover")
     elif way == "running":
         wait_until("the advice", lambda: "node 2 is empty; node 3 has data" in lost[0].tail(20))
         assert recover(survivor).returncode == 0
