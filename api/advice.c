@@ -181,8 +181,8 @@ void advise_repository(struct http_request *req, const json_t *repo)
 
     if (req->call->draft && !may_repo(req->principal, req->params[0], REPO_READ))
         reply_warn(req,
-                   "your roles don't grant 'read' on '%s'. Until they do, your next apply fails with "
-                   "\"already exists\", and --prune cannot see this repository",
+                   "your roles don't grant 'read' on '%s'. Without that permission, the next `pantera config "
+                   "apply` will fail with \"already exists\", and --prune will ignore this repository",
                    req->params[0]);
     advisory_rule_advise(req, repo);
     patterns_advise(req, repo, "deny_upstream", PATTERN_OF_GROUP);
@@ -254,8 +254,8 @@ void advise_storage_location(struct http_request *req, int64_t repo_id, const ch
 
     if (alias_get(worker_of(req)->reader, &req->arena, repo_id, name, &row) == OK &&
         !blob_same_location(json_in(&req->arena, json_loads(row.config, 0, NULL)), config))
-        reply_warn(req, "this points the storage at a different folder or bucket; make sure that no other "
-                        "server uses it");
+        reply_warn(req, "this change points the storage at a different folder or bucket; make sure that no "
+                        "other server uses the new location");
 }
 
 static void on_group(const char *name, const char *type, void *names)
@@ -305,8 +305,8 @@ void advise_block(struct http_request *req, const json_t *args)
     if (block_subject_read(&req->arena, args, &subject, NULL) == OK &&
         range_omits_epoch(format, subject.versions))
         reply_warn(req,
-                   "the range has no epoch, so its upper bound excludes all versions of '%s' that have one, "
-                   "such as 1:9.2",
+                   "the range has an upper bound but no epoch, so it does not match versions of '%s' with an "
+                   "epoch, such as 1:9.2",
                    name);
     advise_block_exempt(req, json_object_get(args, "exempt"));
 }

@@ -28,10 +28,13 @@ static const struct stored_setting {
     { "presets", V0_3, NULL },
     { "deletions_held", V0_3, "a request can only end this hold" },
     { "predecessors", V0_4, "only a restore writes it" },
-    { "takeover", V0_5, "a request can only lift restrictions, which older nodes keep or do not know" },
+    { "takeover", V0_5,
+      "a request can only lift restrictions; an older node either keeps enforcing them or never enforced "
+      "them" },
     { "advisories", V0_4, NULL },
     { "account_rate_limits", V0_6, NULL },
-    { "upgrade", V0_4, "an older leader cannot migrate, so it keeps every hold" },
+    { "upgrade", V0_4,
+      "a leader on an older release cannot raise the cluster version, so the upgrade stays on hold" },
     { 0 },
 };
 

@@ -144,8 +144,8 @@ static void redirect_to_other_port(struct http_request *req)
 
     if (management.source == ADDRESS_GUESSED && !atomic_exchange(&has_warned, true))
         log_warn("console",
-                 "a browser requested %.100s, which is not this node's port, so the redirect to %.100s may "
-                 "be wrong. Set meta.single_port, or meta.console_url and meta.base_url",
+                 "a browser connected to %.100s, but this node listens on a different port, so the redirect "
+                 "to %.100s may be wrong. Set meta.single_port, or meta.console_url and meta.base_url",
                  req->host, management.url);
     redirect(req, arena_printf(&req->arena, "%s" CONSOLE_PATH "/", management.url));
 }

@@ -101,8 +101,8 @@ static void entered(struct http_request *req)
     if (need == PERM_RESCUE && !auth_bootstrapped(worker_of(req)->reader)) {
         reply_fail_text(
             req, ERR_NOT_CURRENT,
-            "this node has no usable data, so it cannot check credentials. Send the request to another node; "
-            "this node's log shows what it is waiting for and which nodes have data");
+            "this node has no usable data, so it cannot check credentials. Send the request to another node. "
+            "This node's log explains the problem and lists the nodes that have data");
         return;
     }
     settings_apply(worker_of(req));

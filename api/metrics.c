@@ -223,7 +223,7 @@ static void render_cluster(struct buf *b, const struct cluster *cluster)
     one(b, "pantera_cluster_members", "gauge", "Number of cluster members.", f.members);
     one(b, "pantera_cluster_reachable", "gauge", "Members that this node can reach.", f.reachable);
     one(b, "pantera_cluster_slow_members", "gauge",
-        "Members that get no lease from the leader because they slowed down writes.", f.slow);
+        "Nodes that the leader denies a read lease because they slowed down writes.", f.slow);
     head(b, "pantera_cluster_lag_seconds", "gauge",
          "Age of the oldest write that this node has not applied.");
     buf_printf(b, "pantera_cluster_lag_seconds %.3f\n", (double)f.lag_us / 1e6);
@@ -239,7 +239,8 @@ static void render_cluster(struct buf *b, const struct cluster *cluster)
         "When this node last completed a full replica comparison as the leader.",
         past_seconds(f.compared_ms));
     one(b, "pantera_replica_replaced_timestamp_seconds", "gauge",
-        "When this node last set aside a bad replica.", (uint64_t)f.set_aside_ms / 1000);
+        "When this node last discarded a bad replica in order to replace it.",
+        (uint64_t)f.set_aside_ms / 1000);
     one(b, "pantera_cluster_batches_total", "counter", "Batches committed.", f.batches);
     one(b, "pantera_cluster_operations_total", "counter", "Operations run on this node.", f.ops);
     one(b, "pantera_cluster_snapshots_total", "counter", "Snapshots taken.", f.snapshots);
@@ -289,7 +290,7 @@ static void render_jobs(struct buf *b, struct meta_reader *r)
     one(b, "pantera_copy", "gauge",
         "1 if the cluster is a copy of another one and sends no webhooks or email.", takeover_get(r).is_copy);
     one(b, "pantera_storages_disputed", "gauge",
-        "Storage locations claimed by another cluster with the same origin.", storages_disputed(r));
+        "Storage locations that are claimed by another copy of this cluster.", storages_disputed(r));
 }
 
 static void render_shipping(struct buf *b, struct cluster *c)
@@ -298,7 +299,7 @@ static void render_shipping(struct buf *b, struct cluster *c)
 
     outbox_status(c, &now);
     head(b, "pantera_backup_lag_seconds", "gauge",
-         "Age of the oldest change that the continuous backup cannot restore yet.");
+         "Age of the oldest change that is not yet in the continuous backup.");
     buf_printf(b, "pantera_backup_lag_seconds %.3f\n", shipping_lag_seconds(&now));
     head(b, "pantera_backup_state", "gauge", "1 if the continuous backup is in this state.");
     for (enum shipping_state state = 0; state < SHIPPING_STATES; state++)
@@ -325,7 +326,8 @@ static void render_advisories(struct buf *b, struct meta_reader *r)
     one(b, "pantera_advisory_sources_failing", "gauge", "Advisory sources that have a problem.",
         (uint64_t)failing);
     one(b, "pantera_advisory_matches_total", "counter",
-        "Matches found for new advisories and blocks across the cluster.", (uint64_t)matches_total(r));
+        "Matches between stored files and new advisories or blocks, across the cluster.",
+        (uint64_t)matches_total(r));
 }
 
 static void render_certificate(const char *use, const char *file, int64_t expires_ms, void *arg)

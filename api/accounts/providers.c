@@ -86,9 +86,9 @@ enum err provider_type_covered(struct http_request *req, const char *type, struc
 {
     if (strcmp(type, PROVIDER_LDAP) != 0 || may_everything(req->principal))
         return OK;
-    return fail(
-        why, ERR_FORBIDDEN,
-        "changing a directory's settings requires all permissions, because it can sign in any linked user");
+    return fail(why, ERR_FORBIDDEN,
+                "changing an LDAP provider requires all permissions, because whoever controls its settings "
+                "can sign in as any linked user");
 }
 
 /* A provider gives roles to its users. The caller can only configure roles that grant no more than
@@ -213,7 +213,8 @@ static enum err directory_id_check(const struct provider *p, const char *id, str
     if (fits)
         return OK;
     return fail_input(why, "subject",
-                      "'subject' must be the user's %.60s, which the provider test shows as the id",
+                      "'subject' must be the user's %.60s attribute; to find the value, test the provider "
+                      "with this user and copy the id",
                       attribute);
 }
 

@@ -175,7 +175,7 @@ static void taken(struct http_request *req, enum err e, const struct why *why, j
         e = fail(&text, ERR_UNAUTHORIZED, "the sign-in was started with a different provider");
     else if (strcmp(url, c->url) != 0 || !provider_allows_callback(&c->attempt.provider, url))
         e = fail(&text, ERR_UNAUTHORIZED,
-                 "callback_url differs from the one that started the sign-in, or is no longer allowed");
+                 "callback_url differs from the URL used to start the sign-in, or is no longer allowed");
     if (e) {
         sso_fail(req, e, &text);
         return;

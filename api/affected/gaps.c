@@ -92,7 +92,7 @@ static void record_gaps(struct affected *f)
                 json_keys_text(f->arena, related, RECORDS_SHOWN));
     else if (!advisory_relations_ready(f->reader))
         gap_add(f, "related",
-                "related advisories, which are only recorded once the cluster upgrade is finished");
+                "related advisories, which are not recorded until the cluster upgrade is finished");
     if (json_object_size(left_out))
         gap_add(f, "entries", "these parts of the advisory: %s", names_text(f, left_out));
 }
@@ -121,9 +121,10 @@ static void source_gaps(struct affected *f)
         gap_add(f, "ecosystems", "these packages are not covered by any advisory source or scan: %s",
                 json_keys_text(f->arena, f->gaps.unchecked_families, SIZE_MAX));
     if (json_object_size(f->gaps.scanned_families))
-        gap_add(f, "scans",
-                "%s packages are covered only by scans, and the oldest scan includes no advisories after %s",
-                names_text(f, f->gaps.scanned_families), date_text(f, f->gaps.oldest_scan_ms));
+        gap_add(
+            f, "scans",
+            "%s packages are covered only by scans, and the oldest scan misses advisories published after %s",
+            names_text(f, f->gaps.scanned_families), date_text(f, f->gaps.oldest_scan_ms));
     if (json_object_size(f->gaps.ids_without_cve))
         gap_add(f, "ids", "scanner findings without a CVE id (query each one separately): %s",
                 names_text(f, f->gaps.ids_without_cve));
@@ -138,7 +139,7 @@ static void source_gaps(struct affected *f)
     if (json_object_size(f->gaps.hosted_repos))
         gap_add(f, "hosted",
                 "hosted packages with the same name and version, which may be copies or your own packages "
-                "(%s stored, %s, in %s); query the package to see who has them",
+                "(%s stored, %s, in %s); query the package by name to see who downloaded it",
                 count_text(f, f->totals[LIST_HOSTED], "version"),
                 f->sees_downloads ? count_text(f, f->gaps.hosted_downloads, "download") : "downloads hidden",
                 names_text(f, f->gaps.hosted_repos));
@@ -182,12 +183,12 @@ static void content_gaps(struct affected *f)
     const struct affected_gaps *gaps = &f->gaps;
 
     if (!f->are_contents_ready)
-        gap_add(f, "upgrade", "some stored files have not been analyzed by this release yet");
+        gap_add(f, "upgrade", "some stored files have not been analyzed since the last upgrade");
     if (gaps->images)
         gap_add(f, "images", "%s with unknown contents; run `pantera scan`",
                 count_text(f, gaps->images, "image"));
     if (gaps->platforms)
-        gap_add(f, "platforms", "%s with a platform whose contents are unknown; run `pantera scan`",
+        gap_add(f, "platforms", "%s with unknown contents for at least one platform; run `pantera scan`",
                 count_text(f, gaps->platforms, "image"));
     if (gaps->images_without_base)
         gap_add(f, "bases", "%s whose SBOM lists no base image packages; run `pantera scan`",
@@ -219,7 +220,7 @@ static void download_gaps(struct affected *f)
         return;
     }
     if (!json_is_object(f->period)) {
-        gap_add(f, "downloads", "downloads, which are only recorded once the cluster upgrade is finished");
+        gap_add(f, "downloads", "downloads, which are not recorded until the cluster upgrade is finished");
         return;
     }
     gap_add(f, "period", "downloads before %s and after %s", json_get_text(f->period, "from"),
@@ -246,8 +247,8 @@ static void fleet_gaps(struct affected *f)
     const char *by_tag = f->inventories ? agent_without_digests(f->reader, f->arena) : NULL;
     if (by_tag)
         gap_add(f, "agents",
-                "containers that still run an earlier build of their tag, because agents such as '%s' report "
-                "no digests",
+                "containers that run an earlier build of an image tag, because some agents (such as '%s') "
+                "report no digests",
                 by_tag);
     for (size_t i = 0; i < count && i < AGENTS_SHOWN; i++)
         gap_add(f, "agents", "currently running workloads, because %s",
@@ -272,7 +273,7 @@ void affected_gaps_describe(struct affected *f)
     if (!f->sees_all_repos)
         gap_add(f, "rights", "hosted repositories and proxies that are not listed in your roles");
     if (json_object_size(f->closed_groups))
-        gap_add(f, "access", "packages served through %s, because you lack 'read' on the members",
+        gap_add(f, "access", "packages served through %s, because you lack 'read' on the member repositories",
                 names_text(f, f->closed_groups));
     else if (!f->sees_all_repos && !f->job->repo_count)
         gap_add(f, "access", "all packages, because you have no read access to any repository");

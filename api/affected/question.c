@@ -97,10 +97,12 @@ static enum err campaign_read(struct affected *f, const char *name, const char *
     if (unchecked)
         json_array_append_new(
             f->unchecked,
-            json_pack("{s:s, s:o}", "kind", "campaign", "message",
-                      json_sprintf("the digests, upstreams and IP addresses of the campaign %s (%zu); "
-                                   "digests are compared only with the images that agents report",
-                                   filter.campaign, unchecked)));
+            json_pack(
+                "{s:s, s:o}", "kind", "campaign", "message",
+                json_sprintf(
+                    "indicators in the campaign %s that are digests, upstreams or IP addresses (%zu in "
+                    "total). Digests were checked against running workloads, but not against stored files",
+                    filter.campaign, unchecked)));
     return OK;
 }
 

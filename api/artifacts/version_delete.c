@@ -152,8 +152,10 @@ static void remove_unless_part(struct http_request *req, enum err e, const char 
     struct why why = { "" };
 
     if (!e && whole)
-        e = fail(&why, ERR_CONFLICT,
-                 "%.100s references this version and would break without it; delete that first", whole);
+        e = fail(
+            &why, ERR_CONFLICT,
+            "%.100s references this version and would break without it; delete the referencing item first",
+            whole);
     on_removed(req, e, &why);
 }
 

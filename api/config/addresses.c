@@ -54,8 +54,7 @@ enum err addresses_unmask(struct arena *a, json_t *items, const json_t *stored, 
         if (json_array_size(candidates) != address_count(items, url))
             return fail_input(
                 why, "url",
-                "'url' is masked, and the server cannot tell which URL %.100s stands for; send the full URL",
-                url);
+                "the masked 'url' %.100s does not identify exactly one stored URL; send the full URL", url);
         json_object_set(item, "url", json_array_get(candidates, 0));
     }
     return OK;

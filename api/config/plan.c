@@ -137,7 +137,8 @@ void config_plan_post(struct http_request *req)
     }
     if (atomic_fetch_add(&open_drafts, 1) >= DRAFTS_MAX) {
         atomic_fetch_sub(&open_drafts, 1);
-        reply_fail_text(req, ERR_UNAVAILABLE, "this node is checking too many plans; try again");
+        reply_fail_text(req, ERR_UNAVAILABLE,
+                        "this node is busy previewing other configuration plans; try again");
         return;
     }
     struct plan *plan = task_new(sizeof *plan, req, NULL);

@@ -239,8 +239,8 @@ static const char *challenge_check(struct flow *f, const json_t *domain)
         return flow_printf(f, "could not fetch %s: %s", url, unreachable);
     if (number_at(response, "status") == 404 && !project_of_host(f, text_at(domain, "hostname")))
         return flow_printf(f,
-                           "%s returned 404; serve the token there, or ask an administrator to add the "
-                           "domain to meta.hosting.domains",
+                           "%s returned 404; serve the verification token at that URL, or ask an "
+                           "administrator to add the domain to meta.hosting.domains",
                            url);
     if (number_at(response, "status") != 200)
         return flow_printf(f, "%s returned %d", url, (int)number_at(response, "status"));

@@ -42,8 +42,8 @@ json_t *env_secret_read(struct flow *f, const json_t *object, const char *label_
         else if (secret_get(f, secret, name))
             flow_error(f, ERR_BAD_REQUEST, "'env' sets %.100s more than once", name);
         else if (strcmp(value, REDACTED) == 0)
-            flow_error(f, ERR_BAD_REQUEST,
-                       "the value of %.100s is the placeholder shown to viewers; send the real value", name);
+            flow_error(f, ERR_BAD_REQUEST, "the value of %.100s is a masked placeholder; send the real value",
+                       name);
         else
             secret_set(f, secret, name, value);
     }

@@ -61,8 +61,8 @@ static json_t *settings_read(struct flow *f)
     input_check_identity(f);
     if (strcmp(text_at(source, "type"), "external_image") != 0)
         flow_error(f, ERR_BAD_REQUEST,
-                   "a job requires a 'source' of type external_image; it can use an image built by a "
-                   "service's deployment");
+                   "a job requires a 'source' of type external_image; to run your own code, use an image "
+                   "that was built for a service");
     return flow_json(f, json_pack("{s:O?, s:O?, s:O?, s:s?, s:I}", "source", source, "run_as_user",
                                   input_run_as_user(f), "command", command_read(f), "schedule",
                                   *schedule ? schedule : NULL, "max_retries",

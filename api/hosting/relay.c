@@ -233,7 +233,7 @@ static void on_hangup_done(struct kube_exec *hangup)
     struct relay *r = container_of(hangup, struct relay, hangup);
 
     if (hangup->err != OK)
-        log_warn("hosting", "the shell of console session %s may still run in the pod %s: %s", r->id,
+        log_warn("hosting", "the shell of console session %s may still be running in the pod %s: %s", r->id,
                  text_at(r->ticket, "pod"), why_text(&hangup->why, hangup->err));
     session_finish(r);
 }

@@ -228,7 +228,7 @@ static void download_admit(struct flow *f)
     subject_read(f, SUBJECT_NAMED, f->req->params[0]);
     if (strcmp(p->name, flow_printf(f, PROJECT_OWNER "%s", f->project)) != 0 ||
         !may_image(p, f->project, f->name, IMAGE_PUSH))
-        flow_error(f, ERR_FORBIDDEN, "only the service's build can download its context");
+        flow_error(f, ERR_FORBIDDEN, "a build context can only be downloaded by the service's build job");
     upload_check(f, f->item);
 }
 

@@ -160,7 +160,7 @@ static void verify_done(struct work *work)
     if (v->req) {
         hex_encode(c->hash, 32, head);
         if (v->err)
-            reply_fail_text(v->req, v->err, "the replica could not be opened for reading");
+            reply_fail_text(v->req, v->err, "this node's metadata database could not be opened for reading");
         else
             reply_json(v->req, 200,
                        json_pack("{s:b, s:I, s:I, s:I, s:s, s:o}", "ok", c->ok, "count", (json_int_t)c->count,

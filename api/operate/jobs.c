@@ -203,7 +203,7 @@ void relocate_post(struct http_request *req)
     if (!repo)
         reply_refuse(req, fail(&why, ERR_NOT_FOUND, "Repository '%.100s' not found", req->params[0]), &why);
     else if (repository_kind(repo) == REPO_GROUP)
-        reply_fail_text(req, ERR_BAD_REQUEST, "a group has no files of its own");
+        reply_fail_text(req, ERR_BAD_REQUEST, "a group does not store files; specify one of its members");
     else if (alias_get(worker_of(req)->reader, &req->arena, repo->id, storage, &row) == OK ||
              storage_exists(req, storage))
         job_start(req, "relocate", json_pack("{s:s, s:s}", "repository", repo->name, "storage", storage));

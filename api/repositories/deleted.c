@@ -94,12 +94,13 @@ static enum err copy_choose(struct http_request *req, const struct repo *repo, c
 
     if (deleted_find(reader, a, repo->id, id, &copy) != OK ||
         (strcmp(copy.path, path) != 0 && strncmp(copy.path, folder, strlen(folder)) != 0))
-        return fail(why, ERR_NOT_FOUND, "no deleted copy with id %lld found at '%.150s'", (long long)id,
+        return fail(why, ERR_NOT_FOUND, "no deleted file with id %lld found at '%.150s'", (long long)id,
                     path);
     if (artifact_get(reader, a, repo->id, copy.path, &present) == OK &&
         memcmp(present.digests.sha256, copy.digests.sha256, sizeof copy.digests.sha256) != 0)
         return fail(why, ERR_CONFLICT,
-                    "'%.150s' already exists with different content. Delete it, then restore this copy",
+                    "'%.150s' already exists with different content. Delete the existing file, then retry "
+                    "the restore",
                     copy.path);
     bool is_default = strcmp(copy.path, path) == 0 &&
                       deleted_before(reader, a, repo->id, path, INT64_MAX, &newest) == OK && newest.id == id;

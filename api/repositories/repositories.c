@@ -359,7 +359,9 @@ static enum err rename_check(struct http_request *req, const char *name, const c
     if (repository_get(r, &req->arena, new_name, &row) == OK)
         return fail(why, ERR_CONFLICT, "Repository '%.100s' already exists", new_name);
     if (name_was_given_up(r, new_name))
-        return fail(why, ERR_FORBIDDEN, "clients may still use the name '%.100s', so you need 'write' on it",
+        return fail(why, ERR_FORBIDDEN,
+                    "'%.100s' was the name of another repository, and clients may still use it; reusing the "
+                    "name requires 'write' permission on it",
                     new_name);
     return OK;
 }
@@ -376,7 +378,7 @@ static void name_uses_warn(struct http_request *req, const char *name, const cha
 static void renamed(struct http_request *req, json_t *result)
 {
     name_uses_warn(req, req->params[0],
-                   "stay with that name, and will apply to the next repository that uses it");
+                   "are not renamed, and will apply to the next repository with that name");
     name_uses_warn(req, json_string_at(req->call->body, "new_name"), "now apply to this repository");
     api_done_200(req, result);
 }

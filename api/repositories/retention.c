@@ -24,9 +24,10 @@ static void on_preview(struct http_request *req, enum err e, const struct why *w
     if (meta_reader_schema(worker_of(req)->reader) < since)
         json_array_append_new(
             page->warnings,
-            json_sprintf("this preview is only accurate from cluster version %s. Until then, an older leader "
-                         "applies its own rules and may delete versions that are shown as kept",
-                         release_for_schema(since)));
+            json_sprintf(
+                "this preview is only accurate from cluster version %s. Until the upgrade is finished, a "
+                "leader on an older release may delete versions that the preview shows as kept",
+                release_for_schema(since)));
     const char *marker = page->last ? base64url_encode(&req->arena, page->last, strlen(page->last)) : NULL;
     int64_t next_ms =
         retention_next_run(worker_of(req)->reader, &req->arena, req->params[0], clock_wall_ms());

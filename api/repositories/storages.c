@@ -163,8 +163,8 @@ static enum err members_check(struct http_request *req, const char *store, struc
         blob_wants_libs3(json_in(&req->arena, json_loads(row.config, 0, NULL))))
         return OK;
     return fail(why, ERR_CONFLICT,
-                "node %d was built without libs3, or is not running. Start it with a build that includes "
-                "libs3, or set the client to builtin",
+                "node %d was built without libs3, or is not running. Start that node with a build that "
+                "includes libs3, or set the storage's client to builtin",
                 member);
 }
 

@@ -343,7 +343,8 @@ void explain_get(struct http_request *req)
         user = principal_of(req)->name;
     bool is_other_user = user && strcmp(user, principal_of(req)->name) != 0;
     if (user && principal_of(req)->scope)
-        e = fail(&why, ERR_FORBIDDEN, "no permission: a limited token can only explain its own requests");
+        e = fail(&why, ERR_FORBIDDEN,
+                 "no permission: with a limited token, you can only explain requests made with that token");
     else if (is_other_user && !may_everything(principal_of(req)))
         e = fail(&why, ERR_FORBIDDEN,
                  "no permission: only an administrator can explain another user's requests");

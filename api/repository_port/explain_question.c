@@ -192,8 +192,8 @@ enum err explain_change(struct http_request *req, bool deletes, struct why *why)
     if (!deletes && strcmp(policy, "never") == 0)
         return fail(why, ERR_FORBIDDEN, "the repository has the write policy 'never'");
     explain(req, "storage", repo->name, EXPLAIN_SKIPPED,
-            "the change was not attempted; it can still fail because of its content, an existing version, a "
-            "quota or read-only mode");
+            "the change was not attempted; a real request can still fail because of its content, an existing "
+            "version, a quota or read-only mode");
     return OK;
 }
 

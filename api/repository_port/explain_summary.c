@@ -23,7 +23,7 @@ static const char *reason_text(const char *reason)
     if (strcmp(reason, "TOO_YOUNG") == 0)
         return "it is still in cooldown";
     if (strcmp(reason, "UNKNOWN_AGE") == 0)
-        return "its release date is unknown to the cooldown";
+        return "its release date is unknown, so the cooldown applies";
     if (strcmp(reason, "FROZEN") == 0)
         return "it was published after the freeze date";
     return reason;
@@ -36,10 +36,10 @@ static const char *version_summary(struct http_request *req, const struct policy
     char date[32];
 
     if (o->is_stored && o->blocked_files)
-        return arena_printf(a, "%s is stored here, but %u of its files %s blocked; contact %s.", subject,
-                            o->blocked_files, o->blocked_files == 1 ? "is" : "are", contact_of(req));
+        return arena_printf(a, "%s is stored in this registry, but %u of its files %s blocked; contact %s.",
+                            subject, o->blocked_files, o->blocked_files == 1 ? "is" : "are", contact_of(req));
     if (o->is_stored)
-        return arena_printf(a, "%s is stored here, and policy allows it.", subject);
+        return arena_printf(a, "%s is stored in this registry, and policy allows it.", subject);
     if (o->refusals)
         return arena_printf(a, "%s is blocked until %s (%s)%s; contact %s.", subject,
                             o->until_ms ? clock_rfc3339(o->until_ms, date) : "someone unblocks it",
@@ -51,7 +51,7 @@ static const char *version_summary(struct http_request *req, const struct policy
             subject, contact_of(req));
     if (o->may_be_fetched)
         return arena_printf(a, "Policy allows %s, so it is available if the upstream has it.", subject);
-    return arena_printf(a, "%s has not been published here; contact its publisher.", subject);
+    return arena_printf(a, "%s has not been published to this repository; contact its publisher.", subject);
 }
 
 static bool has_step(const struct explanation *e, const char *name, enum explain_verdict verdict)
@@ -86,13 +86,14 @@ const char *explain_summary(struct http_request *req, int status, const char *er
     if (status >= 400)
         return error_summary(req, status, error);
     if (is_blocked)
-        return arena_printf(
-            &req->arena,
-            "Policy blocks some versions of %s; specify a version to see for how long, or contact %s.",
-            policy->asked.name, contact_of(req));
+        return arena_printf(&req->arena,
+                            "Policy blocks some versions of %s; specify a version to see how long it is "
+                            "blocked, or contact %s.",
+                            policy->asked.name, contact_of(req));
     if (status)
         return "The request succeeds.";
     if (has_step(req->explanation, "permission", EXPLAIN_SKIPPED))
-        return "The roles allow this change only for some names, and the URL does not include the name.";
+        return "The roles allow this change only for some packages, and the URL does not identify the "
+               "package.";
     return "The permissions allow this change, so the result depends on the request's content.";
 }

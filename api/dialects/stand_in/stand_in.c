@@ -83,7 +83,7 @@ static void warn_if_hidden(struct http_request *req, const struct stand_in *s, c
     if (!*once && registry_repo(worker_of(req)->registry, name) && !atomic_exchange(once, true))
         log_warn("dialects",
                  "meta.dialects.%s.enabled reserves the paths under /%s/, which hides the repository '%s'; "
-                 "use /api/%s/ to reach it, or rename it",
+                 "access the repository through /api/%s/, or rename the repository",
                  s->name, name, name, name);
 }
 

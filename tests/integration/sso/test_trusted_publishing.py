@@ -294,7 +294,7 @@ def test_a_rename_tells_what_keeps_the_name(site):
     site.admin.put_role("whole", {"adapter_basic_permissions": {"named": ["read"]}})
     site.admin.put_role("similar", {"named-too": ["read"]})
     site.admin.must("POST", "/auth/token/generate", {"repositories": {"named": ["read"]}})
-    for old, new, effect in (("named", "aside", "stay with"), ("aside", "named", "now apply")):
+    for old, new, effect in (("named", "aside", "are not renamed"), ("aside", "named", "now apply")):
         answer = site.admin.api("PUT", f"/repositories/{old}/move", {"new_name": new})
         (warning,) = answer.json()["warnings"]
         assert f"'named' {effect}" in warning and "roles: 2, trust rules: 1, limited tokens: 1" in warning
