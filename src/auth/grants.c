@@ -213,7 +213,7 @@ enum err grants_check_reading(const char *text, struct why *why)
             more = all->list[i].repo;
     enum err e = more ? fail(why, ERR_BAD_REQUEST,
                              "the role '" ROLE_ANONYMOUS "' can only grant 'read' on repositories and 'pull' "
-                                                         "on images; '%.100s' is granted more than that",
+                             "on images; remove the other permissions on '%.100s'",
                              more)
                       : OK;
     grants_unref(all);
@@ -606,8 +606,8 @@ enum err grants_cover_rename(const struct principal *p, const char *name, const 
         bool only_reads = !(one->actions & ~reading[one->kind]);
         if (one->kind != REGISTRY || !repo_granted(g, name, only_reads ? REPO_READ : REPO_WRITE))
             return fail(why, ERR_FORBIDDEN,
-                        "your roles grant more on '%.100s' than on '%.100s'; choose another name", new_name,
-                        name);
+                        "your roles grant more permissions on '%.90s' than on '%.90s'; choose another name",
+                        new_name, name);
     }
     return OK;
 }

@@ -127,8 +127,8 @@ static void upload_end(struct replay *y, enum err e, const struct why *why)
     }
     if (e && ++b->left_out <= NAMED_MAX)
         rebuild_note(&b->rebuild, "'%s' was skipped: %s", y->upload->file->path,
-                     e == ERR_DIGEST_MISMATCH ? "its content is also missing. Upload it again, or rerun the "
-                                                "repair after restoring its object"
+                     e == ERR_DIGEST_MISMATCH ? "its content is also missing. Upload the file again, or "
+                                                "restore its object in storage and rerun the repair"
                                               : why_text(why, e));
     replay_next(y);
 }

@@ -223,7 +223,8 @@ static void names_run(struct search_job *j, struct meta_reader *r)
         (j->err || o->total <= SEARCH_SCANNED))
         return;
     if (!names_read(j, r, named, NAMES_MS) && o->total <= (int64_t)o->what.offset + o->what.limit)
-        j->err = fail(&j->why, ERR_BAD_REQUEST, "this page is too deep in the results; narrow the search");
+        j->err = fail(&j->why, ERR_BAD_REQUEST,
+                      "the requested page is beyond the result limit; narrow the search");
 }
 
 static void names_done(struct search_job *j)

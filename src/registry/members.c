@@ -51,7 +51,8 @@ void members_explain(struct http_request *req, const struct repo *repo, const st
         return;
     if (m->ours)
         explain(req, "ownership", repo->name, EXPLAIN_PASSED,
-                "the name '%.100s' belongs to you, so it is never requested from an upstream", package);
+                "the name '%.100s' belongs to your organization, so it is never requested from an upstream",
+                package);
     else if (package)
         explain(req, "ownership", repo->name, EXPLAIN_PASSED,
                 "no hosted member owns the name '%.100s', so the group's proxies can be queried", package);

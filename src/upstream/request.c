@@ -341,14 +341,14 @@ static void blocked(struct upstream_private *p)
 {
     const struct client_request *call = &p->call;
     log_event(LOG_WARN, "upstream",
-              p->led ? "a remote points to an address that it is not allowed to use"
+              p->led ? "an upstream points to an address that is not allowed"
                      : "the address is not in meta.http_client.allow_upstreams",
               "url", "s", url_mask(&p->arena, call->url), "address", "s", call->refused, "remote", "s",
               url_mask(&p->arena, p->remote_url), NULL);
     request_end(p, UPSTREAM_BLOCKED, ERR_UPSTREAM_REFUSED,
                 p->led ? "it points to another private host (see the server log). Add that host to "
-                         "meta.http_client.allow_upstreams; a host in a more local network than the upstream "
-                         "is never allowed"
+                         "meta.http_client.allow_upstreams. A host on a more private network than the "
+                         "upstream is always rejected"
                        : client_refusal(call, &(struct why){ "" }));
 }
 

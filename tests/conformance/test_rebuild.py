@@ -258,7 +258,7 @@ def test_the_report_names_a_package_that_may_have_lost_a_yank(site, tmp_path):
     site.harm(lose, repo)
     cli = Cli(tmp_path / "home", f"http://127.0.0.1:{site.nodes[0].api_port}").login()
     cli("check", "--repair")
-    assert re.search(rf"{repo}/lib: could not be recovered.*yanks", cli.err), cli.err
+    assert re.search(rf"{repo}/lib: the following data.*could not be recovered.*yanks", cli.err), cli.err
 
 
 def test_a_change_that_rebuilds_is_reported_by_the_next_repair(site):

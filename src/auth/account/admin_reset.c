@@ -167,7 +167,8 @@ static void on_order_read(struct work *work)
         periodic_skip(r->run);
     else if (order_is_outdated(r))
         reset_end(r->run, fail(&r->run->proposal.why, ERR_CONFLICT,
-                               "ignored, because the user's password was changed after the request"));
+                               "the reset was ignored, because the user's password was changed after the "
+                               "reset was requested"));
     else if (json_flag_at(r->order, "creates")) /* The role `admin` may be gone, or may grant less. */
         step_propose(r->run, "role.put",
                      json_pack("{s:s, s:{s:[s]}, s:b, s:b, s:b}", "name", CREATED_ROLE, "permissions", "*",

@@ -268,7 +268,8 @@ enum err person_by_name(struct connection *c, const char *typed, struct person *
     enum err e = person_find(c, any.text, NAMESAKES, &f, why);
     /* Servers also match look-alikes such as full-width letters. Each would get its own failed attempts. */
     if (!e && !f.spelled)
-        e = fail(why, ERR_NOT_FOUND, "the name does not exactly match the one in %.150s", f.person.dn);
+        e = fail(why, ERR_NOT_FOUND,
+                 "the user name does not exactly match the name in the directory entry %.150s", f.person.dn);
     *ret = f.person;
     return e;
 }

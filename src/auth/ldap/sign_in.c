@@ -75,7 +75,7 @@ static void attempt_run(struct work *work)
     /* While the servers hang, the queue must not add up their timeouts. */
     if (clock_mono_ms() - t->began_ms > t->directory.timeout_s * 1000ULL)
         t->err = fail(&t->why, ERR_UNAVAILABLE,
-                      "timed out behind earlier sign-ins that are still waiting for the directory");
+                      "the sign-in timed out in the queue, because the LDAP server is responding slowly");
     else
         t->err = directory_visit(&c, talk, t, &t->why);
 }

@@ -144,7 +144,9 @@ static void on_proposed(struct periodic_run *run)
     struct pass *p = run->state;
     const char *user = p->links[p->applied - 1].user;
     if (proposal->err == ERR_CONFLICT) { /* the last administrator stays enabled, but loses the tokens */
-        problem_note(p, "'%s' is no longer in the directory, but stays enabled as the last administrator",
+        problem_note(p,
+                     "'%s' is no longer in the directory, but stays enabled because this user is the last "
+                     "administrator",
                      user);
         propose(p, "user.revoke");
         return;
@@ -208,10 +210,11 @@ static void apply_begin(struct pass *p)
     for (unsigned i = 0; i < p->count; i++)
         missing += is_missing(&p->lookups[i]);
     if (missing > FEW && missing > p->count / 2) {
-        problem_note(p,
-                     "%u of %u users are missing or expired in the directory. That is unusually many, so "
-                     "they were not disabled; check the settings, or disable those who have left",
-                     missing, p->count);
+        problem_note(
+            p,
+            "%u of %u users are missing or expired in the directory. That is unusually many, so they were "
+            "not disabled; check the settings, or manually disable the users who have left",
+            missing, p->count);
         p->spare_missing = true;
     }
     p->update.done = on_followed;

@@ -174,10 +174,12 @@ static void on_authorize(struct flow *f, json_t *body)
     const char *code = query_get(&f->arena, query, "code"), *said = query_get(&f->arena, query, "error");
     const char *state = query_get(&f->arena, query, "state");
     if (f->call.status / 100 != 3 || !code || !state || strcmp(state, f->state) != 0) {
-        flow_fail(f,
-                  fail(&why, ERR_UPSTREAM, "authorization: status %d and no code for this session%s%.60s",
-                       f->call.status, said ? ", " : "", said ? said : ""),
-                  &why);
+        flow_fail(
+            f,
+            fail(&why, ERR_UPSTREAM,
+                 "authorization: the provider returned status %d without a valid authorization code%s%.60s",
+                 f->call.status, said ? ", " : "", said ? said : ""),
+            &why);
         return;
     }
     f->code = code;

@@ -178,7 +178,7 @@ static const char *refusal_reason(const struct login *l)
     struct identity *i = identity_get(l->auth, folded);
     bool has_left = !l->encoded && i->login_names && !i->enabled;
     identity_unref(i);
-    return has_left ? "the name belongs to a disabled directory user" : NULL;
+    return has_left ? "this user name belongs to a disabled directory user" : NULL;
 }
 
 /* Answers all waiters and frees the login. `reason`: for the audit log, if `why` tells the client less. */

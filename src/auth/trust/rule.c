@@ -124,8 +124,9 @@ static enum err claims_read(const struct reading *r)
     if (owner == OWNER_BY_NAME)
         json_array_append_new(
             r->warnings,
-            json_sprintf("someone else can register a name after its owner gives it up; add repository_id or "
-                         "project_id to 'claims' if the platform provides them"));
+            json_sprintf(
+                "this rule matches by name, and someone else could register that name after a rename or "
+                "deletion; add repository_id or project_id to 'claims' if the platform provides them"));
     return OK;
 }
 

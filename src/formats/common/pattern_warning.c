@@ -76,10 +76,10 @@ const char *pattern_warning(struct arena *a, const char *type, enum pattern_use 
     const char *visible = pattern_visible(a, text);
 
     if (strcmp(visible, text) != 0)
-        return arena_printf(
-            a,
-            "'%s%s' contains an invisible character, so it only matches names that contain it too; retype it",
-            prefix, visible);
+        return arena_printf(a,
+                            "'%s%s' contains an invisible character, so it only matches names with the same "
+                            "character; retype the pattern",
+                            prefix, visible);
     if (!type)
         return NULL;
     struct pattern p = pattern_read(a, type, use, text);
@@ -94,11 +94,11 @@ const char *pattern_warning(struct arena *a, const char *type, enum pattern_use 
             a, "%s; regular expressions, lists and ranges are not supported, and * is the only wildcard",
             means);
     if (*p.key == '/')
-        return arena_printf(a, "%s, but none of them starts with a slash", means);
+        return arena_printf(a, "%s, but names and paths never start with a slash", means);
     const char *suffix = contents_suffix(type, use, text, &p);
     if (suffix)
-        return arena_printf(a, "%s, but nothing below it; use '%s%s%s' to include that", means, prefix, text,
-                            suffix);
+        return arena_printf(a, "%s, but nothing below it; use '%s%s%s' to include its contents", means,
+                            prefix, text, suffix);
     if (p.subject == SUBJECT_PACKAGE && !can_match_package(a, type, use, p.key)) {
         const struct notation *n = type_rules(type)->notation;
         const char *example =

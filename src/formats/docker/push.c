@@ -213,8 +213,8 @@ static void refuse(struct http_request *req, enum err e, const struct why *why)
         oci_fail(req, 413, "SIZE_INVALID", "a manifest cannot exceed %zu bytes", MANIFEST_LIMIT);
     else if (e == ERR_CONFLICT && why_cause(why) == CAUSE_WRITE_ONCE)
         oci_fail(req, 403, "DENIED",
-                 "the tag already exists, and the repository's write_policy is once; add tags that must "
-                 "change, such as cosign's sha256-*, to write_policy_except");
+                 "the tag already exists, and the repository's write_policy is once; to allow overwriting a "
+                 "tag (such as cosign's sha256-*), add it to write_policy_except");
     else if (e == ERR_CONFLICT && why_cause(why) == CAUSE_FILE_FINAL)
         oci_fail(req, 403, "DENIED", "the tag already exists, and you are not allowed to overwrite it");
     else if (e != ERR_NOT_FOUND || oci_repo(req->context))

@@ -296,7 +296,8 @@ static void delete_unless_listed(struct http_request *req, enum err e, const cha
     } else if (whole) {
         http_set_header(req, "Allow", "GET, HEAD, PUT");
         oci_fail(req, 405, "DENIED",
-                 "%.160s lists this manifest and would break without it; delete that first", whole);
+                 "%.160s lists this manifest and would break without it; delete the referencing index first",
+                 whole);
     } else if (oci_digest_parse(c->reference, &digest)) {
         unpush(req, repo, c->image, &digest, on_deleted);
     }

@@ -91,6 +91,5 @@ enum err helm_oci_locate(const struct document_source *manifest, const struct fi
     json_decref(root);
     return ret->url ? OK
                     : fail(why, prov ? ERR_NOT_FOUND : ERR_UPSTREAM,
-                           "the image that the upstream index lists for '%.150s' does not have this layer",
-                           want->path);
+                           "the upstream OCI image has no layer for '%.150s'", want->path);
 }

@@ -23,8 +23,10 @@ static enum err folder_of(struct upload *u, const char **ret, struct why *why)
     for (int i = 0; i < depth; i++) {
         const char *slash = strchr(end, '/');
         if (!slash)
-            return fail(why, ERR_BAD_REQUEST,
-                        "upload into a folder: this repository keeps its repodata at folder depth %d", depth);
+            return fail(
+                why, ERR_BAD_REQUEST,
+                "upload into a folder, because this repository stores its repodata at folder depth %d",
+                depth);
         end = slash + 1;
     }
     *ret = arena_strndup(&u->arena, u->path, (size_t)(end - u->path));

@@ -386,9 +386,10 @@ static void lost_entries_warn(struct copying *c)
             continue;
         reply_warn(c->task.req, "Some signatures or attestations in the tag %s were not copied, because %s.",
                    path_file_name(s->item.to),
-                   s->item.rule == FILE_REPLACE
-                       ? "the target has others that would be overwritten. Add them in the target repository"
-                       : "the target's tag cannot be replaced. Add sha256-* to its write_policy_except");
+                   s->item.rule == FILE_REPLACE ? "copying would overwrite those in the target repository. "
+                                                  "Add the missing ones there directly"
+                                                : "the target's tag cannot be replaced. Add sha256-* to "
+                                                  "write_policy_except in the target repository");
     }
 }
 

@@ -96,13 +96,13 @@ static enum err conflict_check(const struct storage_claim *claim, struct takeove
 {
     if (storage_claim_is_dormant(claim, takeover))
         return fail(why, ERR_CONFLICT,
-                    "this cluster is a copy, and will not modify storage '%.60s' until you run `pantera "
-                    "backup take-over`",
+                    "this cluster is a copy of another cluster, and will not modify storage '%.60s' until "
+                    "you run `pantera backup take-over`",
                     claim->store);
     if (claim->state != CLAIM_OWNED && claim->takeover == takeover.id)
         return fail(why, ERR_CONFLICT,
-                    "another cluster with the same origin claims storage '%.60s', so this one does not "
-                    "delete or back up there. Run `pantera backup take-over` on the cluster you want to keep",
+                    "another copy of this cluster claims storage '%.60s', so deletions and backups there are "
+                    "paused. Run `pantera backup take-over` on the cluster that should own the storage",
                     claim->store);
     return OK;
 }
@@ -187,7 +187,7 @@ static void on_deleted(struct blob_delete *deletion, enum err e, const struct wh
 
     r->deletion_failures = e == OK ? 0 : r->deletion_failures + 1;
     if (r->deletion_failures == DELETION_FAILURES_MAX)
-        log_warn("registry", "storage '%s' cannot delete old markers, so they remain in '%s/': %s",
+        log_warn("registry", "storage '%s' cannot delete old ownership markers, so they remain in '%s/': %s",
                  r->store_name, MARKER_FOLDER, why_text(why, e));
     if (r->deletion_failures >= DELETION_FAILURES_MAX)
         r->deletions_resume_ms = clock_mono_ms() + DELETION_PAUSE_MS;
@@ -216,7 +216,7 @@ static void marker_rejected(struct renewal *r, enum err e, const struct why *why
         round_finish(r, e, why, true);
         return;
     }
-    fail(&advice, e, "%.90s. If it is full, run `pantera storage allow-deletions %s`", why_text(why, e),
+    fail(&advice, e, "%.90s. If out of space, run `pantera storage allow-deletions %s`", why_text(why, e),
          r->store_name);
     round_end(r, e, &advice);
 }
@@ -282,8 +282,8 @@ static void claim_record(struct renewal *r, bool is_copy, bool becomes_copy)
 {
     if (becomes_copy)
         log_error("registry",
-                  "storage '%s' has a newer marker from another cluster with the same origin. This cluster "
-                  "is a copy, and will not send webhooks or email until you run `pantera backup take-over`",
+                  "storage '%s' has a newer ownership marker from another copy of this cluster. This cluster "
+                  "will not send webhooks or email until you run `pantera backup take-over`",
                   r->store_name);
     marker_advance(r, is_copy || becomes_copy);
     json_t *args = storage_claim_json(&r->claim);

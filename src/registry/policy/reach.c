@@ -352,8 +352,8 @@ bool reach_admits_deletion(struct http_request *req, const struct repo *repo, co
     }
     if (below.files > DELETED_MAX) {
         fail(&why, ERR_FORBIDDEN,
-             "with permission on only some names, you can delete at most %d files at once; delete smaller "
-             "folders",
+             "your roles cover only part of this repository, so you can delete at most %d files at once; "
+             "delete smaller folders",
              DELETED_MAX);
         failed(req, ERR_FORBIDDEN, &why);
         return false;

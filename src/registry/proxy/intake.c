@@ -72,7 +72,8 @@ void intake_begin(struct flight *f, const char *text)
         scratch_begin(f, length);
     else if (!f->order.document)
         log_warn("registry",
-                 "no space for a temporary copy of '%s' in '%s', so clients must wait until it is stored",
+                 "no space for a temporary copy of '%s' in '%s', so clients must wait until the whole file "
+                 "is in storage",
                  f->order.file.path, f->repo.name);
     if (text) {
         f->room = stage_write(f->stage, text, strlen(text), on_room, f);

@@ -150,7 +150,8 @@ static bool land_accept(struct flight *f)
     }
     e = content_judge(f->worker->registry, f->repo.id, &digests, f->remote_url, f->final_url, &why);
     if (!e && f->record.has_copy && flight_repo(f) && repo_entry_of(flight_repo(f))->rules.is_offline)
-        e = fail(&why, ERR_UNAVAILABLE, "the proxy is now offline, so it keeps its cached copy");
+        e = fail(&why, ERR_UNAVAILABLE,
+                 "the proxy was switched to offline mode, so the cached file was not replaced");
     if (e) {
         flight_end(f, e, &why);
         return false;

@@ -161,7 +161,8 @@ bool serve_as(struct serve *s, const char *package, const char *version)
     if (repo && registry_asks_upstream(r, &s->req->arena, repo, package, s->want.owns))
         return true;
     explain(s->req, "ownership", s->members.list[s->at].name, EXPLAIN_SKIPPED,
-            "the name '%.100s' belongs to you, so the upstream file is not served", package ? package : "");
+            "the name '%.100s' belongs to your organization, so the upstream file is not served",
+            package ? package : "");
     return false;
 }
 

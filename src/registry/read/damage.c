@@ -101,7 +101,9 @@ static void note_end(struct note_write *note)
     struct proposal *p = &note->proposal;
 
     if (p->err != OK) {
-        log_warn("registry", "other nodes may let clients resume a corrupt download: %s",
+        log_warn("registry",
+                 "cannot record that a file is damaged, so other nodes may let clients resume a corrupt "
+                 "download: %s",
                  why_text(&p->why, p->err));
         object_note_damaged(note->key);
     }

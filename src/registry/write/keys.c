@@ -212,7 +212,10 @@ static void on_reserved(struct proposal *proposal)
         }
     } else if (e == ERR_CONFLICT) {
         /* The leader knows another start of this node. Only a delayed message can cause that. */
-        log_warn("registry", "the leader has recorded a different run of this node: %s", proposal->why.text);
+        log_warn(
+            "registry",
+            "the leader has an outdated startup record for this node, so this node is registering again: %s",
+            proposal->why.text);
         if (all.state == START_KNOWN)
             all.state = START_NEW;
         ask_start(proposal->home);

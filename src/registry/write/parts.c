@@ -30,7 +30,7 @@ void registry_warn_of_need(struct http_request *req, const char *subject, struct
     if (!need.summary)
         return;
     bool sees_fleet = req->principal && may(req->principal, PERM_AGENT_READ);
-    reply_warn(req, "%s is %s, which may fail to start again", subject,
+    reply_warn(req, "%s is %s; without the image, restarts may fail", subject,
                sees_fleet ? need.detail : need.summary);
 }
 

@@ -233,7 +233,7 @@ def test_a_move_warns_like_a_deletion(make_node):
         return site.client.must("POST", "/repositories/dev/copy", order).get("warnings", [])
 
     assert warnings("used") == warnings("idle", move=True) == []
-    expected = ["app:used is in use by Deployment shop/web in eu, which may fail to start again"]
+    expected = ["app:used is in use by Deployment shop/web in eu; without the image, restarts may fail"]
     assert warnings("used", move=True, dry_run=True) == warnings("used", move=True) == expected
 
     site.push("dev/app", image_of("used", b"used"), "used")

@@ -112,7 +112,7 @@ def test_the_operator_does_not_overrule_a_rival(make_site, make_node, bucket):
     bucket.rejections["PUT"] = UNKNOWN
     wait_rejections(bucket, "PUT", 4)
     delete(site, "old")
-    wait_collector_error(site, "another cluster")
+    wait_collector_error(site, "another copy of this cluster")
     assert has(bucket, "old")
 
 
@@ -123,7 +123,7 @@ def test_markers_that_cannot_be_deleted_are_no_failure(make_site, bucket):
     put(site, "old")
     wait_renewals(lambda: keys(bucket, "owners/"), 8)
     assert len([path for _, path in bucket.failed if "/owners/" in path]) == 3
-    assert site.node.log().count(b"cannot delete old markers") == 1
+    assert site.node.log().count(b"cannot delete old ownership markers") == 1
     assert figure_of(site.admin, "pantera_store_errors_total{") == 0
 
 

@@ -175,7 +175,7 @@ def test_a_digest_is_promoted_under_a_new_tag_with_its_signatures(admin, in_plac
     [
         ({}, ["build", "approval"], ["build"], ["build", "approval"], None),
         ({}, ["build"], ["build", "audit"], ["build", "audit"], None),
-        ({}, ["build", "approval"], ["build", "audit"], ["build", "audit"], "would be overwritten"),
+        ({}, ["build", "approval"], ["build", "audit"], ["build", "audit"], "would overwrite"),
         ({"write_policy": "once"}, ["build", "approval"], ["build"], ["build"], "write_policy_except"),
         (
             {"write_policy": "once", "write_policy_except": ["sha256-*"]},
