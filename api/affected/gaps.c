@@ -199,13 +199,13 @@ static void content_gaps(struct affected *f)
             "%s that cannot be scanned: charts, files, build caches or images with layers on another server",
             count_text(f, gaps->unscannable, "artifact"));
     if (gaps->deleted_images)
-        gap_add(f, "deleted", "%s with unknown contents, pulled before deletion",
+        gap_add(f, "deleted", "%s with unknown contents that had been pulled before being deleted",
                 count_text(f, gaps->deleted_images, "deleted image"));
     if (gaps->files)
-        gap_add(f, "files", "%s in packages, not analyzed yet or unreadable",
+        gap_add(f, "files", "%s in packages that have not been analyzed yet or could not be read",
                 count_text(f, gaps->files, "file"));
     if (gaps->dropped)
-        gap_add(f, "components", "%s without a package URL, in the SBOMs of %s",
+        gap_add(f, "components", "%s without a package URL in the SBOMs of %s",
                 count_text(f, gaps->dropped, "component"), count_text(f, gaps->dropped_images, "version"));
 }
 

@@ -50,7 +50,7 @@ static enum err file_read(const char *path, const struct archive_member *m, cons
     }
     fclose(file);
     if (e == OK && total != m->size)
-        e = fail(why, ERR_IO, "'%.150s' cannot be read, or changed while it was being packed", path);
+        e = fail(why, ERR_IO, "'%.150s' is unreadable, or was modified while it was being packed", path);
     return e != OK ? e : visit->data(m, NULL, 0, visit->arg, why);
 }
 

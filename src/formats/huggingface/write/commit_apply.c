@@ -40,8 +40,9 @@ static enum err parent_find(struct attempt *t, struct why *why)
     if (draft->opens_pull_request && hub_is_git_id(draft->parent)) /* It may start at an earlier commit. */
         t->parent = start_commit_find(t->history, draft->parent);
     if (!parent_is_expected(t))
-        return fail(why, ERR_EXPECTATION, "A commit has happened since: %.40s is not the head of '%.100s'",
-                    draft->parent, draft->revision);
+        return fail(why, ERR_EXPECTATION,
+                    "The branch has new commits: %.40s is no longer the head of '%.100s'", draft->parent,
+                    draft->revision);
     for (unsigned i = 0; t->parent && i < t->parent->release.file_count; i++) {
         const char *path = history_file_path(t->parent, &t->parent->release.files[i]);
         if (path)
