@@ -10,14 +10,15 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
 from formats import put_repo
-from load import DIR, QUICK, RUNS, bearer, median, percentiles, resident_mib, say, with_cost, wrk
+from load import DIR, QUICK, RUNS, bearer, median, option, percentiles, resident_mib, say, with_cost, wrk
 from origin import FILE_BYTES, origin
 from pantera import PASSWORD, Client, figure_of, wait_until
 from s3 import S3
 from writes import direct_cluster
 
 CLIENTS = 48
-JARS, DOCUMENTS, TOKENS = (200, 20, 5) if QUICK else (20000, 2000, 200)
+BREADTH = float(option("breadth", 0.01 if QUICK else 1))
+JARS, DOCUMENTS, TOKENS = int(20000 * BREADTH), int(2000 * BREADTH), 5 if QUICK else 200
 JAR, NPM, PYPI = "/maven-all/org/example/a#/1.0/a#-1.0.jar", "/npm-all/p#", "/pypi-all/simple/p#/"
 PACKAGES = {JAR: JARS, NPM: DOCUMENTS, PYPI: DOCUMENTS}
 
