@@ -241,10 +241,10 @@ void advise_repository_deletion(struct http_request *req, const char *name)
     if (repository_get(reader, &req->arena, name, &row) != OK || !repository_has_files(reader, row.id))
         return;
     struct store_usage usage = repository_usage_get(reader, row.id);
-    reply_warn(
-        req,
-        "this permanently deletes %lld %s (%lld bytes), and any deleted files that could still be restored",
-        (long long)usage.files, usage.files == 1 ? "file" : "files", (long long)usage.bytes);
+    reply_warn(req,
+               "this permanently deletes %lld %s (%lld bytes) and any previously deleted files that can "
+               "still be restored",
+               (long long)usage.files, usage.files == 1 ? "file" : "files", (long long)usage.bytes);
 }
 
 void advise_storage_location(struct http_request *req, int64_t repo_id, const char *name,

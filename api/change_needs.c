@@ -23,14 +23,13 @@ static const struct stored_setting {
 } stored_settings[] = {
     { "cooldown", V0_1, NULL },
     { "components", V0_2, NULL },
-    { "sweeps", V0_2, "it only records the last run" },
+    { "sweeps", V0_2, "this setting only records when the last sweep ran" },
     { "old_server", V0_3, NULL },
     { "presets", V0_3, NULL },
-    { "deletions_held", V0_3, "a request can only end this hold" },
-    { "predecessors", V0_4, "only a restore writes it" },
+    { "deletions_held", V0_3, "API requests can lift the hold on deletions, but cannot set it" },
+    { "predecessors", V0_4, "this setting is only written during a restore" },
     { "takeover", V0_5,
-      "a request can only lift restrictions; an older node either keeps enforcing them or never enforced "
-      "them" },
+      "API requests can only lift these restrictions, so older nodes can safely ignore the change" },
     { "advisories", V0_4, NULL },
     { "account_rate_limits", V0_6, NULL },
     { "upgrade", V0_4,

@@ -149,7 +149,7 @@ static void owner_warn(struct http_request *req, const char *source)
         owner = arena_printf(&req->arena, "the source '%.200s'", source);
     reply_warn(req,
                "this object is managed by %s; the next `pantera config apply` may undo this change unless "
-               "you also make it in the files",
+               "you also update the configuration files",
                owner);
 }
 

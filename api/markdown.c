@@ -49,7 +49,7 @@ void markdown_post(struct http_request *req)
     if (atomic_fetch_add(&parser_count, 1) >= PARSERS_MAX) {
         atomic_fetch_sub(&parser_count, 1);
         http_set_header(req, "Retry-After", "1");
-        reply_fail_text(req, ERR_TOO_MANY, "this node is already parsing %d documents; try again",
+        reply_fail_text(req, ERR_TOO_MANY, "this node is busy parsing %d other documents; try again later",
                         PARSERS_MAX);
         return;
     }

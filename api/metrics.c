@@ -223,7 +223,7 @@ static void render_cluster(struct buf *b, const struct cluster *cluster)
     one(b, "pantera_cluster_members", "gauge", "Number of cluster members.", f.members);
     one(b, "pantera_cluster_reachable", "gauge", "Members that this node can reach.", f.reachable);
     one(b, "pantera_cluster_slow_members", "gauge",
-        "Nodes that the leader denies a read lease because they slowed down writes.", f.slow);
+        "Number of nodes that are denied a read lease for slowing down writes.", f.slow);
     head(b, "pantera_cluster_lag_seconds", "gauge",
          "Age of the oldest write that this node has not applied.");
     buf_printf(b, "pantera_cluster_lag_seconds %.3f\n", (double)f.lag_us / 1e6);
@@ -232,15 +232,15 @@ static void render_cluster(struct buf *b, const struct cluster *cluster)
         f.key_file_incomplete);
     one(b, "pantera_replica_damaged", "gauge", "1 if this node's replica or log is known to be damaged.",
         f.damaged);
-    one(b, "pantera_replica_disputed", "gauge", "1 if replicas differ and no majority agrees.", f.disputed);
-    one(b, "pantera_replica_compared_rows_total", "counter", "Rows compared with other members.",
-        f.compared_rows);
+    one(b, "pantera_replica_disputed", "gauge", "1 if the replicas differ and there is no majority.",
+        f.disputed);
+    one(b, "pantera_replica_compared_rows_total", "counter",
+        "Number of rows compared with other members' replicas.", f.compared_rows);
     one(b, "pantera_replica_compared_timestamp_seconds", "gauge",
         "When this node last completed a full replica comparison as the leader.",
         past_seconds(f.compared_ms));
     one(b, "pantera_replica_replaced_timestamp_seconds", "gauge",
-        "When this node last discarded a bad replica in order to replace it.",
-        (uint64_t)f.set_aside_ms / 1000);
+        "When this node last discarded its replica to fetch a new copy.", (uint64_t)f.set_aside_ms / 1000);
     one(b, "pantera_cluster_batches_total", "counter", "Batches committed.", f.batches);
     one(b, "pantera_cluster_operations_total", "counter", "Operations run on this node.", f.ops);
     one(b, "pantera_cluster_snapshots_total", "counter", "Snapshots taken.", f.snapshots);
@@ -301,7 +301,7 @@ static void render_shipping(struct buf *b, struct cluster *c)
     head(b, "pantera_backup_lag_seconds", "gauge",
          "Age of the oldest change that is not yet in the continuous backup.");
     buf_printf(b, "pantera_backup_lag_seconds %.3f\n", shipping_lag_seconds(&now));
-    head(b, "pantera_backup_state", "gauge", "1 if the continuous backup is in this state.");
+    head(b, "pantera_backup_state", "gauge", "State of the continuous backup (1 for the current state).");
     for (enum shipping_state state = 0; state < SHIPPING_STATES; state++)
         buf_printf(b, "pantera_backup_state{state=\"%s\"} %d\n", shipping_state_name(state),
                    state == now.state);
@@ -323,10 +323,10 @@ static void render_advisories(struct buf *b, struct meta_reader *r)
     one(b, "pantera_advisory_records", "gauge", "Stored OSV records.", (uint64_t)records);
     one(b, "pantera_advisory_newest_timestamp_seconds", "gauge", "Date of the newest OSV record.",
         (uint64_t)newest_ms / 1000);
-    one(b, "pantera_advisory_sources_failing", "gauge", "Advisory sources that have a problem.",
+    one(b, "pantera_advisory_sources_failing", "gauge", "Number of failing advisory sources.",
         (uint64_t)failing);
     one(b, "pantera_advisory_matches_total", "counter",
-        "Matches between stored files and new advisories or blocks, across the cluster.",
+        "Number of times a new advisory or block matched a stored file, cluster-wide.",
         (uint64_t)matches_total(r));
 }
 
@@ -352,8 +352,8 @@ static void metrics_render(struct http_request *req, bool names)
     uint64_t finished = SUM(finished), began = SUM(began);
     one(&b, "pantera_http_active_requests", "gauge", "Requests currently in progress.",
         began > finished ? began - finished : 0);
-    one(&b, "pantera_http_connections", "gauge", "Open connections when the last request ended.",
-        SUM(connections));
+    one(&b, "pantera_http_connections", "gauge",
+        "Number of open connections, as of the last completed request.", SUM(connections));
     one(&b, "pantera_http_request_bytes_total", "counter", "Bytes received in request bodies.",
         SUM(bytes_in));
     one(&b, "pantera_http_response_bytes_total", "counter", "Bytes sent in responses.", SUM(bytes_out));

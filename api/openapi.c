@@ -49,12 +49,12 @@ static json_t *schema_of(const json_t *written)
 
 static const char *const permissions[PERM_COUNT] = {
     [PERM_PUBLIC] = "public",
-    [PERM_NAMED] = "any, also a limited token",
+    [PERM_NAMED] = "any user, including with a scoped token",
     [PERM_ANYONE] = "any",
-    [PERM_MEMBER] = "a user with any right on a repository",
+    [PERM_MEMBER] = "a signed-in user with access to at least one repository",
     [PERM_RESCUE] = "api_admin_permissions:admin",
     [PERM_MAINTAIN] = "api_admin_permissions:admin",
-    [PERM_READER] = "any right on a repository",
+    [PERM_READER] = "access to at least one repository",
 #define PERM(name, domain, action, since, text) [PERM_##name] = domain ":" action,
 #include "pantera/auth/permissions.def"
 #undef PERM

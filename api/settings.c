@@ -299,8 +299,8 @@ static enum err value_check(const struct worker *w, const struct row *row, json_
         bool same = json_equal(now, value);
         json_decref(now);
         return same ? OK
-                    : fail_input(why, row->key, "'%s.%s' cannot be changed here: %s", row->section, row->key,
-                                 row->why);
+                    : fail_input(why, row->key, "'%s.%s' cannot be changed through the settings API: %s",
+                                 row->section, row->key, row->why);
     }
     if (row->kind == BOOL && typed_switch(text, &on) == TYPED_GOOD)
         value = json_boolean(on);
@@ -339,7 +339,7 @@ static enum err section_check(const struct worker *w, const char *section, const
         const struct row *row = row_find(section, key);
         json_t *kept = NULL;
         if (!row)
-            return fail_input(why, key, "'%s.%.60s' has no effect here", section, key);
+            return fail_input(why, key, "'%s.%.60s' is not a supported setting", section, key);
         enum err e = value_check(w, row, value, &kept, why);
         if (e)
             return e;
@@ -386,14 +386,15 @@ static void section_unknown(struct http_request *req, const char *section)
 {
     static const char *const elsewhere[][2] = {
         { "port", "set meta.port on each node" },
-        { "version", "it is the version of the running program" },
+        { "version", "the server version is read-only" },
         { "credentials", "use PUT /api/v1/auth-providers/ID/config" },
         { "database", "there is no database to configure" },
         { "caches", "there are no caches to configure" },
     };
     for (size_t i = 0; i < sizeof elsewhere / sizeof *elsewhere; i++)
         if (strcmp(section, elsewhere[i][0]) == 0) {
-            reply_fail_input(req, section, "'%s' cannot be changed here: %s", section, elsewhere[i][1]);
+            reply_fail_input(req, section, "'%s' cannot be changed through the settings API: %s", section,
+                             elsewhere[i][1]);
             return;
         }
     reply_fail_text(req, ERR_BAD_REQUEST, "unknown settings section '%.100s'", section);

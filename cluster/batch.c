@@ -159,7 +159,7 @@ static void on_applied(struct raft_apply *req, int status, void *result)
         to_fence(c, b);
         return;
     }
-    log_warn("cluster", "batch of %u operations: %s; its outcome is unknown", b->count,
+    log_warn("cluster", "cannot confirm a batch of %u operations: %s; its outcome is unknown", b->count,
              raft_strerror(status));
     answer(c, b, ERR_OUTCOME_UNKNOWN);
 }

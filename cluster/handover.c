@@ -106,7 +106,8 @@ static enum err successor_check(struct cluster *c, int id, struct why *why)
     if (id == c->options->id)
         return fail(why, ERR_CONFLICT, "node %d is already the leader", id);
     if (!p || !peer_is_voter(c, p))
-        return fail(why, ERR_CONFLICT, "node %d is not a member that can become the leader", id);
+        return fail(why, ERR_CONFLICT, "node %d is not a member, or is not eligible to become the leader",
+                    id);
     if (!p->up || member_stands_aside(c, id) || member_has_lost_storage(c, id))
         return fail(why, ERR_CONFLICT, "node %d cannot become the leader now; see `pantera cluster status`",
                     id);

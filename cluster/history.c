@@ -39,7 +39,7 @@ enum { VOTE_WARN_EVERY_S = 10 };
 
 void history_diverged(struct cluster *c, const char *reason)
 {
-    log_error("cluster", "this node's data does not belong to the cluster's history: %s", reason);
+    log_error("cluster", "this node's data has diverged from the cluster's history: %s", reason);
     if (c->alone)
         log_fatal("cluster",
                   "'%s' contains a replica and a log from different points in time; restore both from the "
@@ -186,10 +186,11 @@ void history_greeted(struct cluster *c, const struct hello *h)
     if (c->diverged || strcmp(h->cluster_id, c->cluster_id) != 0 || !hello_names(h, c->options->id))
         return;
     if (has_outgrown_us(c, h)) {
-        log_error("cluster",
-                  "this node's data is outdated: it is from before other nodes joined the cluster. Rejoining "
-                  "through the leader, node %d",
-                  h->id);
+        log_error(
+            "cluster",
+            "this node's data is outdated: it was written before other nodes joined the cluster. Rejoining "
+            "through the leader, node %d",
+            h->id);
         history_leave(c);
     }
     if (!h->in_charge || h->claim.applied >= c->applied_at_start)

@@ -210,7 +210,7 @@ bool peer_send(struct cluster *c, int id, enum frame_type type, const void *data
         return false;
     struct link *l = p->out;
     if (l->out.length - l->out_sent + size > LINK_QUEUE_BYTES) {
-        link_close(l, "the peer is not reading");
+        link_close(l, "the peer is not reading from the connection");
         return false;
     }
     add_frame(l, type, data, size);

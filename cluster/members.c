@@ -91,10 +91,11 @@ enum err members_refuse_removal(struct cluster *c, int id, struct why *why)
     struct remaining r = remaining_without(c, id);
     if (2 * r.writing > r.all)
         return OK;
-    return fail(why, ERR_CONFLICT,
-                "without node %d, only %u of %u members would respond, and the cluster would stop. First "
-                "start or remove the members that `pantera cluster status` shows as unreachable or stalled",
-                id, r.writing, r.all);
+    return fail(
+        why, ERR_CONFLICT,
+        "without node %d, only %u of %u members would be available, and the cluster would lose quorum. First "
+        "start or remove the members that `pantera cluster status` shows as unreachable or stalled",
+        id, r.writing, r.all);
 }
 
 bool members_keep_up_without(struct cluster *c, int id)

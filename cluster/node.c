@@ -271,7 +271,8 @@ static void after_raft(void *arg)
         return;
     bool leads = state == RAFT_LEADER;
     if (c->leader && (!leads || c->raft.current_term != c->last_term)) {
-        log_info("cluster", "no longer leader of term %llu", (unsigned long long)c->last_term);
+        log_info("cluster", "this node is no longer the leader (term %llu)",
+                 (unsigned long long)c->last_term);
         c->leader = false;
         c->migrating_to = 0;
         atomic_store(&c->is_leader, false);

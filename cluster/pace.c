@@ -98,7 +98,7 @@ static void judge(struct cluster *c, struct peer *p, uint64_t now_us)
         m->debt_us = DEBT_MOST_US;
         m->slow = true;
     } else if (m->slow && m->debt_us == 0) {
-        log_info("cluster", "node %d is keeping up again", p->id);
+        log_info("cluster", "node %d is keeping up with writes again", p->id);
         m->slow = false;
     }
 }

@@ -174,7 +174,8 @@ void progress_step(struct cluster *c)
     bool is_stalled = lag_is_stalled(lag_us);
 
     if (is_stalled && !c->health.is_stalled)
-        log_warn("cluster", "writes on this node have been stalled for %llu s. Check the disk of '%s'",
+        log_warn("cluster",
+                 "writes on this node have been stalled for %llu s. Check the disk that holds '%s'",
                  (unsigned long long)lag_us / 1000000, c->options->data_dir);
     else if (!is_stalled && c->health.is_stalled)
         log_info("cluster", "writes on this node are no longer stalled");

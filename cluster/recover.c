@@ -139,7 +139,8 @@ void recover_running(struct cluster *c, struct proposal *command)
 {
     struct why why = { "" };
     if (c->change_busy || node_leader(c)) {
-        fail(&why, ERR_CONFLICT, "the cluster has a leader, or this node is busy");
+        fail(&why, ERR_CONFLICT,
+             "cannot start a recovery: the cluster has a leader, or another change is in progress");
         proposal_finish(c, command, ERR_CONFLICT, &why, NULL, 0);
         return;
     }

@@ -119,7 +119,9 @@ static void command_settle(struct cluster *c)
     else if (!node_is_member(c, id, NULL))
         proposal_finish(c, command, OK, NULL, members_status(c), 0);
     else
-        proposal_finish(c, command, fail(&why, ERR_CONFLICT, "node %d was added again", id), &why, NULL, 0);
+        proposal_finish(c, command,
+                        fail(&why, ERR_CONFLICT, "node %d was added again while it was being removed", id),
+                        &why, NULL, 0);
 }
 
 void removal_step(struct cluster *c)

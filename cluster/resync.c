@@ -108,7 +108,7 @@ bool resync_fetch(struct cluster *c, int from, const void *data, size_t size)
         return true;
     }
     if (!has_room(c)) {
-        refuse(c, from, "the data folder has less than 128 MiB left");
+        refuse(c, from, "the data folder has less than 128 MiB of free space");
         return true;
     }
     struct serve *s = calloc(1, sizeof *s);
@@ -161,7 +161,7 @@ static void send_pieces(struct cluster *c, struct serve *s)
     if (complete)
         send_end(c, s);
     else if (good && !has_room(c))
-        refuse(c, s->to, "the data folder has less than 128 MiB left");
+        refuse(c, s->to, "the data folder has less than 128 MiB of free space");
     else if (good)
         return;
     forget(c, s);

@@ -41,7 +41,8 @@ void suspect_on_failure(const char *dir)
 
     if (folder_has(&o, SUSPECT_FILE))
         log_fatal("cluster",
-                  "even new files in '%s' cannot be read; repair the volume and restart this node. The "
+                  "cannot read files in '%s', including newly created ones; repair the volume and restart "
+                  "this node. The "
                   "replica has not been deleted, and will be checked again at startup",
                   dir);
     folder_must_mark(&o, FAILED_MARKER);

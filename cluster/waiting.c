@@ -35,7 +35,7 @@ static const char *waiting_advice(struct cluster *c)
     if (c->suspect.is_kept && !c->suspect.is_outvoted)
         return "Wait for the result";
     if (members_peer_leads(c))
-        return "Check the logs of the other nodes for the reason";
+        return "Check the other nodes' logs to find the cause";
     if (c->log_is_damaged)
         return "Start the other members. If no member has a usable log, recover the cluster from one node's "
                "replica";

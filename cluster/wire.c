@@ -254,7 +254,7 @@ enum { PRE_VOTE_UNKNOWN, PRE_VOTE_YES, PRE_VOTE_NO };
 #ifndef RAFT_VERSION_MINOR
 _Static_assert((int)raft_tribool_unknown == PRE_VOTE_UNKNOWN && (int)raft_tribool_true == PRE_VOTE_YES &&
                    (int)raft_tribool_false == PRE_VOTE_NO,
-               "raft_tribool is what is sent");
+               "raft_tribool values must match the wire format");
 #endif
 
 static uint8_t pre_vote_to_wire(const struct raft_request_vote_result *r)

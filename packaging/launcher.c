@@ -40,7 +40,8 @@ int main(int argc, char **argv)
     char *folder = archive_folder();
 
     if (!folder || argc < 1 || strpbrk(folder, ":;$")) { /* the dynamic linker gives these a meaning */
-        fputs("panterad: unpack the archive into a folder whose path has none of : ; $\n", stderr);
+        fputs("panterad: unpack the archive into a folder whose path does not contain ':', ';' or '$'\n",
+              stderr);
         return 127;
     }
     /* The dynamic linker is called panterad, because `ps` and `top` show the name of the file that runs. */

@@ -39,7 +39,7 @@ enum err session_cookies_check(struct http_request *req, struct why *why)
     if (!from_browser || !wants_cookies(req) || auth_own_page(worker_of(req)->auth, req))
         return OK;
     return fail(why, ERR_FORBIDDEN,
-                "only this server's own pages can request a cookie session; remove ?cookie=true");
+                "cookie sessions can only be requested from this server's own pages; remove ?cookie=true");
 }
 
 /* What the client gets of a new session. With ?cookie=true the tokens are in cookies only, so that scripts in

@@ -70,7 +70,7 @@ void account_prove(struct http_request *req, const char *password, const char *c
         reply_fail_text(req, ERR_BAD_REQUEST, "expected {\"password\": text}");
     else if (p->via == TOKEN_API)
         reply_fail_text(req, ERR_FORBIDDEN,
-                        "an API token cannot change the account; sign in with your password");
+                        "API tokens cannot change account settings; sign in with your password");
     else
         auth_login(worker_of(req)->auth, req, arena_strdup(&req->arena, p->name), password, change_asked, c);
 }

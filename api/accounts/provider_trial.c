@@ -110,7 +110,7 @@ void providers_test(struct http_request *req)
     struct why why = { "" };
     enum err e;
     if (password && !name)
-        e = fail_input(&why, "password", "'password' requires 'name', the user to test it for");
+        e = fail_input(&why, "password", "'name' is required when 'password' is set");
     else if (name && strcmp(type, PROVIDER_LDAP) != 0)
         e = fail_input(&why, "name", "'name' and 'password' can only be tested with an ldap provider");
     else if (!config && !(e = provider_type_covered(req, type, &why)))

@@ -108,8 +108,10 @@ static void affected_answer(struct search_job *j)
         reply_warn(j->req, "this result covers only the hosted repositories and proxies listed in your "
                            "roles; others may be affected too");
     else if (!f->problems && !f->has_campaign && json_object_size(f->gaps.unseen_names))
-        reply_warn(j->req, "this registry has never seen this name. For an image, omit the repository name; "
-                           "for a module, omit any subfolders");
+        reply_warn(
+            j->req,
+            "this registry has no record of this package name. For an image, omit the repository name; "
+            "for a module, omit any subfolders");
     reply_json(j->req, 200, answer);
 }
 

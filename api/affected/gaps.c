@@ -51,7 +51,7 @@ static void name_gaps(struct affected *f)
         gap_add(f, "questions", "%s could not be parsed",
                 count_text(f, (int64_t)json_array_size(f->problems), "question"));
     if (unseen)
-        gap_add(f, "names", "%s %s, so check the spelling: %s", count_text(f, (int64_t)unseen, "name"),
+        gap_add(f, "names", "%s %s (check the spelling): %s", count_text(f, (int64_t)unseen, "name"),
                 f->sees_all_repos ? "never seen by this registry" : "not stored in your repositories",
                 names_text(f, f->gaps.unseen_names));
     if (is_empty && !f->problems && json_object_size(f->named) && json_object_size(f->gaps.other_versions))
@@ -121,10 +121,10 @@ static void source_gaps(struct affected *f)
         gap_add(f, "ecosystems", "these packages are not covered by any advisory source or scan: %s",
                 json_keys_text(f->arena, f->gaps.unchecked_families, SIZE_MAX));
     if (json_object_size(f->gaps.scanned_families))
-        gap_add(
-            f, "scans",
-            "%s packages are covered only by scans, and the oldest scan misses advisories published after %s",
-            names_text(f, f->gaps.scanned_families), date_text(f, f->gaps.oldest_scan_ms));
+        gap_add(f, "scans",
+                "%s packages are covered only by scans, and the oldest scan does not include advisories "
+                "published after %s",
+                names_text(f, f->gaps.scanned_families), date_text(f, f->gaps.oldest_scan_ms));
     if (json_object_size(f->gaps.ids_without_cve))
         gap_add(f, "ids", "scanner findings without a CVE id (query each one separately): %s",
                 names_text(f, f->gaps.ids_without_cve));
@@ -199,7 +199,7 @@ static void content_gaps(struct affected *f)
             "%s that cannot be scanned: charts, files, build caches or images with layers on another server",
             count_text(f, gaps->unscannable, "artifact"));
     if (gaps->deleted_images)
-        gap_add(f, "deleted", "%s with unknown contents that had been pulled before being deleted",
+        gap_add(f, "deleted", "%s with unknown contents (pulled before deletion)",
                 count_text(f, gaps->deleted_images, "deleted image"));
     if (gaps->files)
         gap_add(f, "files", "%s in packages that have not been analyzed yet or could not be read",
@@ -233,7 +233,7 @@ static void download_gaps(struct affected *f)
         json_object_set_new(nodes, text, json_null());
     }
     if (json_object_size(nodes))
-        gap_add(f, "nodes", "downloads that a node has not reported: %s", names_text(f, nodes));
+        gap_add(f, "nodes", "downloads missing from the history: %s", names_text(f, nodes));
 }
 
 static void fleet_gaps(struct affected *f)
@@ -254,8 +254,7 @@ static void fleet_gaps(struct affected *f)
         gap_add(f, "agents", "currently running workloads, because %s",
                 json_string_value(json_array_get(f->inventory_problems, i)));
     if (count > AGENTS_SHOWN)
-        gap_add(f, "agents",
-                "currently running workloads on %s with an outdated inventory; see `pantera agent list`",
+        gap_add(f, "agents", "current workloads on %s whose inventory is outdated; see `pantera agent list`",
                 count_text(f, (int64_t)(count - AGENTS_SHOWN), "more agent"));
 }
 

@@ -99,10 +99,9 @@ static enum err campaign_read(struct affected *f, const char *name, const char *
             f->unchecked,
             json_pack(
                 "{s:s, s:o}", "kind", "campaign", "message",
-                json_sprintf(
-                    "indicators in the campaign %s that are digests, upstreams or IP addresses (%zu in "
-                    "total). Digests were checked against running workloads, but not against stored files",
-                    filter.campaign, unchecked)));
+                json_sprintf("the digest, upstream and IP address indicators in campaign %s (%zu in total). "
+                             "Digests were checked against running workloads, but not against stored files",
+                             filter.campaign, unchecked)));
     return OK;
 }
 

@@ -251,7 +251,7 @@ static void on_chunk(struct http_request *req, const void *data, size_t size, en
         e = ERR_UNAVAILABLE;
     upload->size += size;
     if (e != OK)
-        reply_fail_text(req, e, "the report was not received completely; the size limit is %zu bytes",
+        reply_fail_text(req, e, "the report is incomplete or exceeds the size limit of %zu bytes",
                         route->body_limit);
     if (e != OK || size)
         return;

@@ -470,8 +470,8 @@ static void delete_body(struct http_request *req, json_t *body, bool tree)
         return;
     if (json_flag_at(body, "force") && write_policy_protects_tags(json_object_get(repo->config, "repo")))
         reply_fail_text(req, ERR_FORBIDDEN,
-                        "'force' is not allowed, because it could break an image and '%.100s' has "
-                        "protect_immutable_tags enabled",
+                        "'force' is not allowed because '%.100s' has protect_immutable_tags enabled; a "
+                        "forced deletion could break an image",
                         repo->name);
     else if (json_flag_at(body, "force"))
         format_remove(req, repo, path, tree, reply_changed);

@@ -212,7 +212,7 @@ void search_packages_get(struct http_request *req)
 
     api_page(req, 20, &page);
     if (!page.q || !*page.q) {
-        reply_fail_missing(req, "q", "'q' is required: the words to search for");
+        reply_fail_missing(req, "q", "'q' is required; specify the words to search for");
         return;
     }
     if (!(j = search_job_within_reach(req)))

@@ -171,7 +171,7 @@ void packages_version_delete(struct http_request *req)
     if (version)
         version_respell(req, repo, version);
     if (!version)
-        reply_fail_missing(req, "version", "'version' is required: the version to delete");
+        reply_fail_missing(req, "version", "'version' is required; specify the version to delete");
     else if (repository_kind(repo) != REPO_LOCAL)
         reply_refuse(req, fail_input(&why, repo->name, "'%.200s' is not a hosted repository", repo->name),
                      &why);

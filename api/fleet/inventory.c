@@ -302,7 +302,7 @@ static void on_chunk(struct http_request *req, const void *data, size_t size, en
     if (e == OK && size)
         e = buf_add(&u->body, data, size);
     if (e != OK) {
-        reply_fail_text(req, e, "the inventory was not received completely; the size limit is %zu bytes",
+        reply_fail_text(req, e, "the inventory is incomplete or exceeds the size limit of %zu bytes",
                         u->body.limit);
     } else if (size == 0) {
         u->is_on_pool = true;

@@ -136,8 +136,10 @@ static void ticket_issue(struct flow *f)
     char expires_at[32];
 
     if (!pod)
-        flow_error(f, ERR_CONFLICT, "replica %d is not running; see console/replicas for the running ones",
-                   index);
+        flow_error(
+            f, ERR_CONFLICT,
+            "replica %d is not running; use the console/replicas endpoint to list the running replicas",
+            index);
     tickets_prune(f);
     if (flow_is_stopped(f))
         return;
@@ -208,7 +210,8 @@ static void ticket_redeem(struct flow *f)
 
     if (!is_first_use || number_at(ticket, "expires_ms") <= f->now_ms ||
         strcmp(text_at(ticket, "service_id"), f->req->params[0]) != 0)
-        flow_error(f, ERR_UNAUTHORIZED, "the ticket is invalid, used or expired; request a new one");
+        flow_error(f, ERR_UNAUTHORIZED,
+                   "the console ticket is invalid, expired or already used; request a new one");
     if (!flow_is_stopped(f))
         f->err = console_authorize(f->req, ticket, &f->why);
     flow_reply(f, 101, json_incref(ticket));

@@ -37,7 +37,7 @@ static const char *private_key_read(struct flow *f)
 
     if (!key || strncmp(key, "-----BEGIN ", strlen("-----BEGIN ")) != 0 || !strstr(key, "PRIVATE KEY-----")) {
         flow_error(f, ERR_BAD_REQUEST,
-                   "'private_key' must be the contents of an SSH private key file without a passphrase");
+                   "'private_key' must contain an SSH private key that has no passphrase");
         return "";
     }
     return flow_printf(f, "%s\n", text_replace(&f->scratch, key, "\r\n", "\n"));

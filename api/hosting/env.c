@@ -32,7 +32,8 @@ json_t *env_secret_read(struct flow *f, const json_t *object, const char *label_
         const char *value = json_string_value(json_array_get(pair, 1));
 
         if (!name || !value || json_array_size(pair) != 2)
-            flow_error(f, ERR_BAD_REQUEST, "'env' must be pairs of strings, such as [[\"PORT\", \"8080\"]]");
+            flow_error(f, ERR_BAD_REQUEST,
+                       "'env' must be an array of string pairs, such as [[\"PORT\", \"8080\"]]");
         else if (!variable_name_is_valid(name))
             flow_error(
                 f, ERR_BAD_REQUEST,

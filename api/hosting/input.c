@@ -17,7 +17,7 @@ void input_allow(struct flow *f, const json_t *object, const char *known_fields)
 
     json_object_foreach ((json_t *)object, key, value)
         if (strchr(key, ' ') || !strstr(words, flow_printf(f, " %s ", key)))
-            flow_error(f, ERR_BAD_REQUEST, "unknown field '%.40s'; the fields are: %s", key, known_fields);
+            flow_error(f, ERR_BAD_REQUEST, "unknown field '%.40s'; valid fields are: %s", key, known_fields);
 }
 
 json_t *input_value(struct flow *f, const json_t *object, const char *key, json_type type)

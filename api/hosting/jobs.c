@@ -35,7 +35,7 @@ static const char *schedule_translate(struct flow *f, const char *schedule)
     }
     if (strpbrk(fields[SCHEDULE_FIELDS], "0123456789"))
         flow_error(f, ERR_BAD_REQUEST,
-                   "in a 'schedule' with seconds, use names for the days of the week, such as Mon-Fri");
+                   "if 'schedule' has a seconds field, the days of the week must be names, such as Mon-Fri");
     return flow_printf(f, "%s %s %s %s %s", fields[1], fields[2], fields[3], fields[4], fields[5]);
 }
 

@@ -165,8 +165,8 @@ static void stream_begin(struct http_request *req, enum subject subject, flow_fn
     if (!hosting_is_on(req))
         return;
     if (stream_count >= STREAMS_MAX) {
-        reply_fail_text(req, ERR_TOO_MANY, "this node already has %d log streams; try again later",
-                        STREAMS_MAX);
+        reply_fail_text(req, ERR_TOO_MANY,
+                        "this node has reached its limit of %d log streams; try again later", STREAMS_MAX);
         return;
     }
     struct stream *s = calloc(1, sizeof *s);

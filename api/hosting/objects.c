@@ -230,7 +230,7 @@ static const char *path_for(struct flow *f, const json_t *object, bool has_name)
         if (strcmp(kinds[kind].kind, text_at(object, "kind")) == 0)
             return path_of(f, kind, text_at(object, "metadata.namespace"),
                            has_name ? text_at(object, "metadata.name") : NULL);
-    flow_error(f, ERR_INTERNAL, "a Kubernetes object could not be built");
+    flow_error(f, ERR_INTERNAL, "cannot generate the Kubernetes manifest");
     return "";
 }
 

@@ -81,7 +81,8 @@ static enum err slot_take(const struct http_request *req, unsigned *ret_slot, st
     if (own >= SESSIONS_PER_USER)
         e = fail(why, ERR_TOO_MANY, "you have %u console sessions on this node; close one first", own);
     else if (slot == SESSIONS_PER_NODE)
-        e = fail(why, ERR_TOO_MANY, "this node has %d console sessions; retry later", SESSIONS_PER_NODE);
+        e = fail(why, ERR_TOO_MANY, "this node has reached its limit of %d console sessions; retry later",
+                 SESSIONS_PER_NODE);
     else
         slots.users[slot] = user;
     pthread_mutex_unlock(&slots.lock);
@@ -199,8 +200,8 @@ static void on_end_audited(struct proposal *p)
     struct relay *r = container_of(p, struct relay, proposal);
 
     if (p->err != OK)
-        log_warn("hosting", "cannot audit the end of console session %s (%s): %s", r->id, r->end_reason,
-                 why_text(&p->why, p->err));
+        log_warn("hosting", "cannot write the audit entry for the end of console session %s (%s): %s", r->id,
+                 r->end_reason, why_text(&p->why, p->err));
     json_decref(p->result);
     r->is_over = true;
     websocket_close(r->client);

@@ -21,7 +21,7 @@ static json_t *health_check_read(struct flow *f)
 
     input_allow(f, given, "path timeout_seconds");
     if (*path != '/')
-        flow_error(f, ERR_BAD_REQUEST, "the 'path' of 'health_check' must begin with a slash");
+        flow_error(f, ERR_BAD_REQUEST, "'health_check.path' must begin with a slash");
     return json_pack("{s:s, s:I}", "path", path, "timeout_seconds",
                      (json_int_t)input_number(f, given, "timeout_seconds", 30, 1, HOUR_SECONDS));
 }
@@ -76,7 +76,7 @@ static json_t *endpoints_read(struct flow *f)
         if (input_value(f, endpoint, "public_port", JSON_INTEGER))
             flow_error(
                 f, ERR_BAD_REQUEST,
-                "'public_port' is not supported: only HTTP is reachable from outside, through a domain");
+                "'public_port' is not supported: services can only be exposed over HTTP, by adding a domain");
     }
     return given ? given : flow_json(f, json_array());
 }

@@ -40,7 +40,8 @@ static bool admits_old_server(struct http_request *req)
 {
     if (may_everything(req->principal))
         return true;
-    reply_fail_text(req, ERR_FORBIDDEN, "no permission: setting the old server requires 'all_permission'");
+    reply_fail_text(req, ERR_FORBIDDEN,
+                    "permission denied: configuring the migration source server requires 'all_permission'");
     return false;
 }
 

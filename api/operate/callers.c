@@ -62,7 +62,8 @@ bool rate_limit_admit(struct http_request *req)
         return true;
     http_set_header(req, "Retry-After", arena_printf(&req->arena, "%u", (unsigned)((wait_ms + 999) / 1000)));
     reply_fail_text(
-        req, ERR_TOO_MANY, "%s is limited to %lld requests per minute; slow down, or ask an administrator",
+        req, ERR_TOO_MANY,
+        "%s is limited to %lld requests per minute; slow down, or ask an administrator to raise the limit",
         is_anonymous(caller) ? "anonymous access from your address" : "your account", (long long)per_minute);
     return false;
 }
@@ -121,7 +122,8 @@ void busiest_accounts_get(struct http_request *req)
         return;
     }
     if (meta_reader_schema(r) < V0_6)
-        reply_warn(req, "requests are counted by account only after the upgrade to 0.6.0 is finished");
+        reply_warn(req,
+                   "per-account request counts are not available until the upgrade to 0.6.0 is finished");
     int64_t first_minute = (clock_wall_ms() - period_ms) / MINUTE_MS;
     json_t *items = json_array();
     req->context = items;

@@ -265,7 +265,7 @@ void backups_list(struct http_request *req)
     enum err e;
 
     if (!storage)
-        reply_fail_missing(req, "storage", "'storage' is required: the name of the target storage");
+        reply_fail_missing(req, "storage", "'storage' is required; specify the target storage location");
     if (!storage || !storage_exists(req, storage))
         return;
     e = registry_store_open(worker_of(req), storage, &store, &why);

@@ -91,8 +91,8 @@ static enum err epoch_check(const struct matching *m, struct why *why)
     if (!m->missed || m->has_plain_version)
         return OK;
     return fail_input(why, "versions",
-                      "'%.60s' has no epoch, so it does not match the stored version %.60s; put %.*s: before "
-                      "each version in the range",
+                      "'%.60s' has no epoch, so it does not match the stored version %.60s; add the prefix "
+                      "'%.*s:' to each version in the range",
                       m->block->versions, m->missed, (int)strcspn(m->missed, ":"), m->missed);
 }
 

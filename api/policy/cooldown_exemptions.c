@@ -52,7 +52,7 @@ bool may_everywhere(struct http_request *req)
     if (may_repo_any(req->principal, REPO_READ))
         return true;
     fail(&why, ERR_FORBIDDEN,
-         "no permission: a change for all repositories requires 'read' on '*', which your roles don't grant");
+         "permission denied: changing an exemption that applies to all repositories requires 'read' on '*'");
     reply_refuse(req, ERR_FORBIDDEN, &why);
     return false;
 }
@@ -95,10 +95,10 @@ static bool understood(struct http_request *req, const struct cooldown_exemption
         t.usable = !exemption_usable(&req->arena, type, e, &why);
     } else {
         format_each_type(type_try, &t);
-        fail_input(
-            &why, e->package,
-            "'%.60s' with the versions '%.60s' is not valid in any format; use 1.2.3, 1.* or >=1.2 <1.4.7",
-            e->package, e->version);
+        fail_input(&why, e->package,
+                   "package '%.60s' with version range '%.60s' is not valid in any format; use a range like "
+                   "1.2.3, 1.* or >=1.2 <1.4.7",
+                   e->package, e->version);
     }
     if (!t.usable)
         reply_refuse(req, ERR_BAD_REQUEST, &why);

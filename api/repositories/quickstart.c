@@ -62,7 +62,7 @@ static enum err names_check(struct http_request *req, const struct quickstart *q
         if (e)
             return e;
         if (!may_repo(req->principal, names[i], REPO_READ))
-            return fail(why, ERR_FORBIDDEN, "no permission: your roles don't grant 'read' on '%.100s'",
+            return fail(why, ERR_FORBIDDEN, "permission denied: your roles don't grant 'read' on '%.100s'",
                         names[i]);
     }
     return OK;

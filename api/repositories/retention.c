@@ -24,10 +24,10 @@ static void on_preview(struct http_request *req, enum err e, const struct why *w
     if (meta_reader_schema(worker_of(req)->reader) < since)
         json_array_append_new(
             page->warnings,
-            json_sprintf(
-                "this preview is only accurate from cluster version %s. Until the upgrade is finished, a "
-                "leader on an older release may delete versions that the preview shows as kept",
-                release_for_schema(since)));
+            json_sprintf("this preview is only accurate on cluster version %s or later. Until the upgrade is "
+                         "finished, a "
+                         "leader on an older release may delete versions that the preview shows as kept",
+                         release_for_schema(since)));
     const char *marker = page->last ? base64url_encode(&req->arena, page->last, strlen(page->last)) : NULL;
     int64_t next_ms =
         retention_next_run(worker_of(req)->reader, &req->arena, req->params[0], clock_wall_ms());
@@ -59,7 +59,7 @@ void retention_get(struct http_request *req)
         reply_fail_input(req, "marker", "invalid 'marker'; use the value from the previous page");
     else if (rules && !may(req->principal, PERM_REPO_UPDATE))
         reply_fail_text(req, ERR_FORBIDDEN,
-                        "previewing other rules requires permission to change repositories");
+                        "previewing unsaved retention rules requires permission to change repositories");
     else if (rules && retention_check(draft ? draft : json_null(), &why))
         reply_fail(req, ERR_BAD_REQUEST, &why);
     else

@@ -65,7 +65,7 @@ static json_t *fix_of(struct http_request *req, const struct explanation *e, con
                              "unless_malware", true));
     if (strcmp(s->name, "negative cache") == 0 && e->path && may(p, PERM_REPO_REMOVE) &&
         may_repo(p, s->repo, REPO_DELETE))
-        return fix("ask upstream again for this file", "DELETE",
+        return fix("request this file from the upstream again", "DELETE",
                    arena_printf(a, "%s/cache?path=%s", repo, percent_encode(a, e->path, false)), NULL);
     return NULL;
 }
@@ -344,10 +344,10 @@ void explain_get(struct http_request *req)
     bool is_other_user = user && strcmp(user, principal_of(req)->name) != 0;
     if (user && principal_of(req)->scope)
         e = fail(&why, ERR_FORBIDDEN,
-                 "no permission: with a limited token, you can only explain requests made with that token");
+                 "permission denied: a scoped token can only be used to explain its own requests");
     else if (is_other_user && !may_everything(principal_of(req)))
         e = fail(&why, ERR_FORBIDDEN,
-                 "no permission: only an administrator can explain another user's requests");
+                 "permission denied: only an administrator can explain another user's requests");
     if (e != OK) {
         reply_refuse(req, e, &why);
         return;

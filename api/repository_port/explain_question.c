@@ -109,8 +109,10 @@ enum err explain_question_read(struct arena *a, struct explain_question *q, stru
         q->package = package;
         q->url = NULL;
     } else if (package) {
-        return fail(why, ERR_BAD_REQUEST, "this message is about '%.100s'; specify the repository too",
-                    package);
+        return fail(
+            why, ERR_BAD_REQUEST,
+            "the error message mentions the package '%.100s' but no repository; specify the repository",
+            package);
     } else if (url) {
         q->url = word_read(a, url);
         if (!q->method)
@@ -155,8 +157,9 @@ static enum err permission_explain(struct http_request *req, const struct repo *
         return OK;
     }
     if (!may_see(p, repo->name))
-        return fail(why, ERR_FORBIDDEN,
-                    "no permission: this requires 'write' on the member that receives the group's uploads");
+        return fail(
+            why, ERR_FORBIDDEN,
+            "permission denied: you need 'write' on the repository that receives this group's uploads");
     if (!may_part(p, repo->name, action))
         return refusal_repo(p, repo->name, true, action, why);
     for (const char **name = may_patterns(&req->arena, p, repo->name, action); *name; name++)
@@ -166,7 +169,8 @@ static enum err permission_explain(struct http_request *req, const struct repo *
     enum explain_verdict verdict = EXPLAIN_SKIPPED;
     if (subject)
         verdict = reach_has(reach, subject, subject) ? EXPLAIN_PASSED : EXPLAIN_REFUSED;
-    explain(req, "permission", repo->name, verdict, "the roles allow it only for:%s", names.text);
+    explain(req, "permission", repo->name, verdict, "the user's roles allow this change only for:%s",
+            names.text);
     return verdict == EXPLAIN_REFUSED ? reach_refusal(reach, req, subject, why) : OK;
 }
 
@@ -218,7 +222,7 @@ const char *explain_missing_right(struct http_request *req, struct principal *ca
     if (!may_see(&unlimited, repo))
         return arena_printf(a, "the roles of '%s' grant no permissions on '%s'", subject->name, repo);
     if (!may_see(subject, repo))
-        return arena_printf(a, "the token's limits do not include '%s'", repo);
+        return arena_printf(a, "the token's scope does not include '%s'", repo);
     if (may_repo(subject, repo, REPO_READ) || !may_part(subject, repo, REPO_READ))
         return NULL;
     const char *name = pattern_subject_of(a, place.repo, &place);

@@ -93,7 +93,8 @@ const char *explain_summary(struct http_request *req, int status, const char *er
     if (status)
         return "The request succeeds.";
     if (has_step(req->explanation, "permission", EXPLAIN_SKIPPED))
-        return "The roles allow this change only for some packages, and the URL does not identify the "
+        return "The user's roles allow this change only for some packages, and the URL does not identify the "
                "package.";
-    return "The permissions allow this change, so the result depends on the request's content.";
+    return "The user has permission to make this change. Whether it succeeds depends on the request's "
+           "content.";
 }

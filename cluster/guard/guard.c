@@ -70,7 +70,7 @@ static void begin_own_term(struct guard *g)
     if (voters != 1 || !rule(g, GUARD_RULE_TERM))
         return;
     if (r->io->set_term(r->io, r->current_term + 1) || r->io->set_vote(r->io, r->id)) {
-        fatal(g, "cannot store the term of the only voter");
+        fatal(g, "cannot persist the Raft term on the only voting member");
         return;
     }
     r->current_term++;
@@ -458,7 +458,7 @@ static int guarded_truncate(struct raft_io *io, raft_index index)
 {
     struct guard *g = guard_of(io);
     if (g->putting && g->depth > 0 && rule(g, GUARD_RULE_TRUNCATE))
-        fatal(g, "the log must be truncated while a snapshot is being stored");
+        fatal(g, "cannot truncate the log while a snapshot is being stored");
     return g->inner.truncate(io, index);
 }
 

@@ -10,7 +10,7 @@
 #ifndef RAFT_VERSION_MINOR
 #define GUARD_FOR_0_15 1
 /* The rules depend on the layout of this structure. Another size means another libraft. */
-_Static_assert(sizeof(struct raft) == 656, "struct raft is not the one of libraft 0.15.0");
+_Static_assert(sizeof(struct raft) == 656, "struct raft does not match libraft 0.15.0");
 _Static_assert(sizeof(struct raft_progress) == 56, "struct raft_progress is not 0.15.0's");
 #else
 #define GUARD_FOR_0_15 0

@@ -89,7 +89,8 @@ static enum err weigh(const struct walk *w, struct why *why)
         return fail(why, ERR_TOO_BIG, "the archive unpacks to more than %lld bytes",
                     (long long)w->limits.unpacked_bytes);
     if (w->out > RATIO_FROM && w->out / w->limits.ratio > w->in)
-        return fail(why, ERR_TOO_BIG, "the archive unpacks to more than %u times its size", w->limits.ratio);
+        return fail(why, ERR_TOO_BIG, "the archive unpacks to more than %u times its compressed size",
+                    w->limits.ratio);
     if (w->optional && budget_half_spent())
         return ERR_TOO_BIG;
     return budget_check("the archive", why);
@@ -191,10 +192,11 @@ static enum err broken(const struct walk *w, struct archive *reader, struct why 
     if (w->io_errno)
         return fail(why, err_from_errno(w->io_errno), "cannot read the archive: %s", strerror(w->io_errno));
     if (!w->members && !w->packed && begins_as_zip(w))
-        return fail(why, ERR_BAD_REQUEST,
-                    "not a readable archive: no valid zip directory at its end; the file may be cut off");
+        return fail(
+            why, ERR_BAD_REQUEST,
+            "not a readable archive: the zip directory is missing or invalid; the file may be truncated");
     return fail(why, ERR_BAD_REQUEST, "not a readable archive: %.150s%s", text ? text : "damaged",
-                w->members || w->packed ? "; the file may be cut off" : "");
+                w->members || w->packed ? "; the file may be truncated" : "");
 }
 
 /* The only place where foreign bytes are decompressed: gives the next block. *ret_size 0: the end. */

@@ -131,7 +131,7 @@ static enum err judge(const struct change *c, const struct rule *r, struct why *
         return permitted(c, r->permission, why);
     return fail(why, ERR_FORBIDDEN, "%s",
                 proof == PROOF_API_TOKEN
-                    ? "an API token cannot change the account; sign in with your password"
+                    ? "API tokens cannot change account settings; sign in with your password"
                     : "this change to your own account requires your password");
 }
 
@@ -296,7 +296,8 @@ enum err account_change_check(struct http_request *req, const char *op, const js
     if (!p || p->anonymous)
         return refusal(p, PERM_ANYONE, why);
     if (principal_proof(p) == PROOF_LIMITED)
-        return fail(why, ERR_FORBIDDEN, "no permission: a limited token or a key cannot change an account");
+        return fail(why, ERR_FORBIDDEN,
+                    "permission denied: scoped tokens and subscription keys cannot change account settings");
     struct change c = { req, worker_of(req)->reader, p, args, user, strcmp(user, p->name) == 0 };
     enum err e = r->judge(&c, r, why);
     /* The roles of another user came from the replica, which counts only while this node is current. */

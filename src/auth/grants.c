@@ -15,7 +15,7 @@
 #include "pantera/base/text.h"
 #include "src/auth/internal.h"
 
-_Static_assert(PERM_COUNT <= 64, "grants keep permissions in 64 bits");
+_Static_assert(PERM_COUNT <= 64, "permissions must fit in a 64-bit mask");
 
 enum kind { ADAPTER, PART, REGISTRY };
 struct grant {

@@ -45,7 +45,7 @@ bool auth_own_page(const struct auth *a, const struct http_request *req)
 }
 
 #define REFUSED                                                                                              \
-    "credentials stored by a browser can only make changes from this server's own pages; use a "             \
+    "cross-origin requests cannot make changes with browser credentials; use a "                             \
     "Bearer token"
 
 enum err origin_check(const struct http_request *req, const char *base_url, struct why *why)
@@ -56,7 +56,7 @@ enum err origin_check(const struct http_request *req, const char *base_url, stru
     if (site && strcasecmp(site, "same-origin") != 0 && strcasecmp(site, "none") != 0)
         return fail(why, ERR_FORBIDDEN, "Sec-Fetch-Site: %.20s: " REFUSED, site);
     if (origin && !origin_is_ours(origin, req->host, base_url))
-        return fail(why, ERR_FORBIDDEN, "Origin: %.80s is neither this server nor meta.base_url: " REFUSED,
+        return fail(why, ERR_FORBIDDEN, "Origin: %.80s does not match this server or meta.base_url: " REFUSED,
                     origin);
     return OK;
 }

@@ -19,18 +19,18 @@ enum err refusal(const struct principal *p, enum permission need, struct why *wh
         return unknown(why);
     if (scope_names_repositories(p))
         return fail(why, ERR_FORBIDDEN,
-                    "no permission: this token is limited to the files of specific repositories");
+                    "permission denied: this token is limited to the files of specific repositories");
     if (p->scope)
-        return fail(why, ERR_FORBIDDEN, "no permission: this token is limited to container images");
+        return fail(why, ERR_FORBIDDEN, "permission denied: this token is limited to container images");
     if (*p->name == ':')
         return fail(why, ERR_FORBIDDEN,
-                    "no permission: a subscription key can only download its own component");
+                    "permission denied: a subscription key can only download its own component");
     if (p->only)
         return fail(why, ERR_FORBIDDEN,
-                    "no permission: a signed URL is only valid for the request that it was created for");
+                    "permission denied: a signed URL is only valid for the request that it was created for");
     if (need == PERM_READER || need == PERM_MEMBER)
-        return fail(why, ERR_FORBIDDEN, "no permission: your roles don't grant 'read' on any repository");
-    return fail(why, ERR_FORBIDDEN, "no permission: your roles don't grant '%s' in '%s'",
+        return fail(why, ERR_FORBIDDEN, "permission denied: your roles don't grant 'read' on any repository");
+    return fail(why, ERR_FORBIDDEN, "permission denied: your roles don't grant '%s' in '%s'",
                 permission_action_of(need), permission_domain_of(need));
 }
 

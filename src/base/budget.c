@@ -103,10 +103,12 @@ bool budget_half_spent(void)
 static enum err refuse(const char *what, struct why *why)
 {
     if (budget.spent == MEMORY_SPENT)
-        return fail(why, ERR_TOO_BIG, "%s needs too much memory to read; the limit for its size is %zu MiB",
-                    what, budget.memory_allowed >> 20);
-    return fail(why, ERR_TOO_BIG, "%s takes too much CPU time to read; the limit for its size is %.1f s",
-                what, (double)budget.cpu_allowed_us / 1e6);
+        return fail(why, ERR_TOO_BIG,
+                    "%s needs too much memory to read; the limit for an input of this size is %zu MiB", what,
+                    budget.memory_allowed >> 20);
+    return fail(why, ERR_TOO_BIG,
+                "%s takes too much CPU time to read; the limit for an input of this size is %.1f s", what,
+                (double)budget.cpu_allowed_us / 1e6);
 }
 
 enum err budget_check(const char *what, struct why *why)

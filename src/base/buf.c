@@ -49,7 +49,7 @@ enum err buf_reserve(struct buf *b, size_t more, char **ret_at)
             return ERR_TOO_BIG;
         }
         if (!data)
-            log_fatal("base", "out of memory: %zu bytes for a buffer", capacity);
+            log_fatal("base", "out of memory while allocating %zu bytes for a buffer", capacity);
         b->data = data;
         b->capacity = capacity;
     }

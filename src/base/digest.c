@@ -212,7 +212,8 @@ bool seal_key_read(const char *line, struct seal_key *ret)
     return sscanf(line, "%8s %64s", ret->id, hex) == 2 && strlen(hex) == 64 && hex_decode(hex, 64, ret->key);
 }
 
-_Static_assert(SEAL_HEAD_BYTES == NONCE + TAG, "sealed bytes begin with the nonce and the tag");
+_Static_assert(SEAL_HEAD_BYTES == NONCE + TAG,
+               "the encryption header must be the size of the nonce plus the tag");
 
 void seal_in_place(const struct seal_key *key, const char *aad, unsigned char *head, size_t size)
 {
@@ -274,7 +275,7 @@ enum err unseal(struct arena *a, const struct seal_key *key, const char *aad, co
         return fail(why, ERR_BAD_REQUEST, "invalid encrypted value");
     size -= SEAL_HEAD_BYTES;
     if (!unseal_in_place(key, aad, raw, size))
-        return fail(why, ERR_FORBIDDEN, "the encrypted value was tampered with or moved");
+        return fail(why, ERR_FORBIDDEN, "the encrypted value was tampered with or belongs to another record");
     *ret = memcpy(arena_alloc(a, size + 1), raw + SEAL_HEAD_BYTES, size);
     *ret_size = size;
     return OK;

@@ -105,7 +105,7 @@ static uint64_t reserve_of(const struct disk *d)
 static void state_set(struct disk *d, enum disk_state state)
 {
     static const char *const texts[] = {
-        [DISK_OK] = "there is enough space again",
+        [DISK_OK] = "disk space is back to normal",
         [DISK_LOW] = "uploads are rejected, but everything else still works",
         [DISK_FULL] = "only reads and deletions are allowed",
     };
@@ -338,11 +338,11 @@ void disk_metrics(struct buf *b, bool names)
         const char *name, *help;
         size_t at;
     } rows[] = {
-        { "pantera_disk_free_bytes", "Free bytes of the volumes that this node writes to.",
+        { "pantera_disk_free_bytes", "Free space on each volume that this node writes to, in bytes.",
           offsetof(struct disk, free) },
-        { "pantera_disk_size_bytes", "Total bytes of the volumes that this node writes to.",
+        { "pantera_disk_size_bytes", "Size of each volume that this node writes to, in bytes.",
           offsetof(struct disk, size) },
-        { "pantera_disk_reserve_bytes", "Uploads are rejected when fewer bytes than this are free.",
+        { "pantera_disk_reserve_bytes", "Minimum free space required to accept uploads, in bytes.",
           offsetof(struct disk, reserve) },
     };
 

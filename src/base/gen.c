@@ -13,7 +13,7 @@ enum { HELD = 1, ONE = 2 }; /* the lowest bit of a counter; the others count */
 
 static _Atomic uint64_t counters[GEN_KINDS * GEN_BUCKETS];
 _Static_assert(sizeof counters / sizeof *counters - 1 <= UINT16_MAX,
-               "gen_held has 16 bits for a counter's number");
+               "counter indexes must fit in the 16 bits that gen_held reserves");
 
 uint16_t gen_number(enum gen_kind kind, uint64_t hash)
 {

@@ -23,7 +23,7 @@ static void *counted_malloc(size_t size)
     void *memory = malloc(size);
 
     if (!memory && budget_out_of_memory()) /* the sandbox tells this end from a crash */
-        log_fatal("base", "out of memory: %zu bytes for JSON", size);
+        log_fatal("base", "out of memory while allocating %zu bytes for JSON data", size);
     check(memory != NULL);
     budget_take(malloc_usable_size(memory) + sizeof(size_t)); /* with malloc's own header */
     return memory;

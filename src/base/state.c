@@ -10,6 +10,7 @@ unsigned state_move(const struct state *table, unsigned from, unsigned to)
 
     if (table[from].next & STATE_TO(to))
         return to;
-    snprintf(text, sizeof text, "the state '%s' may follow '%s'", table[to].name, table[from].name);
+    snprintf(text, sizeof text, "invalid transition to state '%s' from '%s'", table[to].name,
+             table[from].name);
     check_failed(text, __FILE__, __LINE__);
 }

@@ -73,10 +73,10 @@ static json_t *list_fetch(struct cli *cli, struct package_list *list, int *ret_e
     size_t i;
 
     if (list->problems)
-        json_array_insert_new(json_object_get(answer, "unchecked"), 0,
-                              json_pack("{s:s, s:o}", "kind", "lines", "message",
-                                        json_sprintf("%u of the lines in the list, which could not be parsed",
-                                                     list->problems)));
+        json_array_insert_new(
+            json_object_get(answer, "unchecked"), 0,
+            json_pack("{s:s, s:o}", "kind", "lines", "message",
+                      json_sprintf("lines in the list that could not be parsed (%u)", list->problems)));
     json_array_foreach (json_object_get(answer, "problems"), i, problem) {
         size_t index = (size_t)json_integer_value(json_object_get(problem, "index"));
         package_list_problem(list, index < list->count ? list->entries[index].line : 0,
@@ -170,7 +170,7 @@ static void verdict_print(struct cli *cli, const json_t *answer)
     json_array_foreach (gaps, i, gap)
         cli_print_line(arena_printf(&cli->arena, "Not checked: %s", json_get_text(gap, "message")));
     if (!gaps && !json_flag_at(answer, "contents_ready"))
-        puts("Not checked: stored packages that have not been read yet");
+        puts("Not checked: stored packages that have not been analyzed yet");
 }
 
 static void contained_print(struct cli *cli, const json_t *answer)

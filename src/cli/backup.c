@@ -111,7 +111,8 @@ int cli_backup_take_over(struct cli *cli, int argc, char **argv)
     }
     if (code == CLI_OK && !cli->json)
         puts("This cluster is now the primary. If it was restored or cloned from another cluster, create a "
-             "new backup now: by default, restores skip the backups that it made before the takeover.");
+             "new backup now: by default, restores skip the backups that this cluster made before the "
+             "takeover.");
     return code;
 }
 

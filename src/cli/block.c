@@ -98,9 +98,8 @@ static int entry_block(struct package_list *list, const struct list_entry *entry
     struct cli *cli = list->cli;
 
     if (list->has_versions && !entry->has_versions) { /* it may be a heading, or have lost its cell */
-        package_list_problem(
-            list, entry->line,
-            "this line has no version, although other lines do; write * to block all versions");
+        package_list_problem(list, entry->line,
+                             "this line has no version, but other lines do; use * to block all versions");
         return CLI_OK;
     }
     const char *fix = list_entry_included_fix(&cli->arena, entry);

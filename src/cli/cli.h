@@ -176,8 +176,8 @@ enum { CLI_PAUSE_MOST_MS = 60000 }; /* for a server's Retry-After */
 void cli_pause(struct cli *cli, unsigned ms);
 /* Sends a request that starts a job, and waits for the job's end, unless there is --no-wait. */
 #define CLI_COPY_NOTE                                                                                        \
-    "this cluster is a copy of another cluster, so it does not send webhooks or mail, or continue the "      \
-    "original's backups. To replace the original, run `pantera backup take-over`"
+    "this cluster is a copy of another cluster, so it does not send webhooks or email and does not add to "  \
+    "the original cluster's backups. To replace the original, run `pantera backup take-over`"
 int cli_job_started(struct cli *cli, const char *path, json_t *body);
 
 /* --- the commands --- */

@@ -137,8 +137,9 @@ static void show_view_of_node(struct cli *cli)
     json_array_foreach (members, i, member)
         reached += json_is_true(json_object_get(member, "reachable"));
     if (members) {
-        cli_say("showing only the view of node %lld, which can reach %zu of %zu members, including itself",
-                json_integer_value(json_object_get(status, "node")), reached, json_array_size(members));
+        cli_say(
+            "showing the status as seen by node %lld, which can reach %zu of %zu members, including itself",
+            json_integer_value(json_object_get(status, "node")), reached, json_array_size(members));
         print_status(cli, status);
     } else if (http_status == 401 || http_status == 403) {
         cli_say("to see which members this node can reach, provide an administrator's password or API token");
@@ -223,7 +224,7 @@ static int lead_below(struct cli *cli, const json_t *status, int count)
         if (json_is_true(json_object_get(member, "reachable")))
             return cli_do(cli, "POST", "/cluster/transfer", json_pack("{s:i}", "id", id));
     }
-    cli_say("cannot transfer leadership: none of the nodes 1 to %d is a reachable member", count);
+    cli_say("cannot transfer leadership: no member with an ID from 1 to %d is reachable", count);
     return CLI_FAILED;
 }
 
@@ -240,7 +241,7 @@ int cli_cluster_resize(struct cli *cli, int argc, char **argv)
 {
     int count = member_of(argv[0]), code;
     if (!count || !strstr(argv[1], "{id}")) {
-        cli_say("expected a number of nodes and an address like node-{id}.example:7070");
+        cli_say("expected a node count and an address template like node-{id}.example:7070");
         return CLI_USAGE;
     }
     json_t *status = cli_must(cli, "GET", "/cluster", NULL, &code);

@@ -117,7 +117,7 @@ def assert_linear(usual, tenfold):
 def assert_modest(cost, statuses):
     """Within a second and 100 MiB. A refusal for the budget first spends it, which may take longer."""
     assert cost.response.status in statuses, cost
-    spent = b"the limit for its size" in cost.response.body
+    spent = b"the limit for an input of this size" in cost.response.body
     assert cost.seconds < (4 if spent else 1) and cost.mebibytes < (200 if spent else 100), cost
 
 
@@ -179,7 +179,7 @@ def test_a_dense_index_spends_its_budget(proxy, upstream, name):
     files[list(files)[-1]] = INPUTS[name].dense()
     cost = read_index(proxy(name), upstream, files, path)
     assert_modest(cost, [502])
-    assert b"the limit for its size" in cost.response.body, cost
+    assert b"the limit for an input of this size" in cost.response.body, cost
 
 
 @pytest.mark.parametrize("case", ODD_UPLOADS)

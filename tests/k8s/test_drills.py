@@ -194,7 +194,7 @@ def test_two_lost_volumes(site):
     started = "kubectl get pods -o jsonpath={..started}"
     wait_until("the empty pods", lambda: site.shell(started) == "true true true")
     site.wait_for_pods(3, ready="false")
-    assert "view of node 3" in site.refusal(status)
+    assert "as seen by node 3" in site.refusal(status)
     site.shell(recover)
     site.assert_whole(3)
 

@@ -139,7 +139,7 @@ static enum aql_field field_of(struct parser *p, const char *name)
             return field;
     refuse(p,
            "unknown field '%.40s'; use repo, path, name, type, size, depth, created, modified, updated, "
-           "their user fields, a checksum or @property",
+           "created_by, modified_by, a checksum or @property",
            name);
     return AQL_NAME;
 }
@@ -364,7 +364,8 @@ enum err aql_parse(struct arena *a, const char *text, int64_t now_ms, struct aql
     if (take(p, ".limit("))
         ret->limit = count_read(p);
     if (peek(p))
-        refuse(p, "only .include(), .sort(), .offset() and .limit() can follow, in that order");
+        refuse(p, "items.find() can only be followed by .include(), .sort(), .offset() and .limit(), in that "
+                  "order");
     /* jf deletes or moves a folder that it finds as a whole, with the files that the query has excluded. */
     ret->has_folders |= p->asks_any_type && !p->excludes_files;
     return p->failed ? ERR_BAD_REQUEST : OK;

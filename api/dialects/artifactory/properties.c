@@ -112,8 +112,9 @@ static void query_change(struct http_request *req, const char *member,
     if (text && *text)
         properties_change(req, json_in(&req->arena, json_pack("{s:o}", member, read(&req->arena, text))));
     else if (artifacts_part(req, REPO_WRITE))
-        reply_fail_text(req, ERR_BAD_REQUEST,
-                        "'properties' is required: a=1,2;b=3 to set them, a,b to remove them");
+        reply_fail_text(
+            req, ERR_BAD_REQUEST,
+            "'properties' is required; use 'a=1,2;b=3' to set properties, or 'a,b' to remove them");
 }
 
 /* {"props": {"a": "1", "b": ["x", "y"], "gone": null}} */

@@ -39,7 +39,8 @@ static enum err repo_check(struct http_request *req, const char *kind, const jso
     if (format && format->component && strcmp(format->component, kind) == 0)
         return OK;
     return fail(why, ERR_BAD_REQUEST,
-                "'%.60s' must be \"visibility\", or a repository kind followed by the repository's name",
+                "invalid field '%.60s'; expected \"visibility\", or a repository kind whose value names a "
+                "repository of that kind",
                 kind);
 }
 

@@ -57,7 +57,7 @@ static enum err version_check(struct http_request *req, const json_t *args, stru
         return OK;
     if (json_object_get(args, THREAT_IP))
         return fail(why, ERR_BAD_REQUEST,
-                    "IP addresses can only be used as indicators once the cluster is upgraded to 0.6.0");
+                    "IP address indicators are not supported until the cluster is upgraded to 0.6.0");
     if (json_object_get(args, "campaign") || json_object_get(args, "country") ||
         json_object_get(args, "mitreIds"))
         reply_warn(req, "campaign, country and mitreIds are ignored until the cluster is upgraded to 0.6.0");

@@ -17,7 +17,9 @@ const struct repo *upload_repo(struct http_request *req, const char *name)
 
     if (target != asked && !may_see(req->principal, target->name))
         e = fail(&why, ERR_FORBIDDEN,
-                 "no permission to write to the member of '%.100s' that receives uploads", name);
+                 "permission denied: you cannot write to the repository that receives uploads for the group "
+                 "'%.100s'",
+                 name);
     else if (!artifacts_part_named(req, target ? target->name : name, REPO_WRITE))
         return NULL;
     else if (target && repository_kind(target) != REPO_LOCAL)

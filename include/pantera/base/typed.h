@@ -33,7 +33,8 @@ const char *typed_duration_stored(const char *text, char room[TYPED_DURATION_ROO
 
 /* --- sizes --- */
 
-#define TYPED_SIZE_DOUBT "K, M, G and T can mean 1000 or 1024: write \"10GB\" or \"10GiB\", for example"
+#define TYPED_SIZE_DOUBT                                                                                     \
+    "K, M, G and T can mean decimal or binary units: write \"10GB\" or \"10GiB\", for example"
 
 /* "1024", "10GB", "1.5 GiB", "10Gi". "10G" is ambiguous. */
 enum typed typed_size(const char *text, int64_t *ret_bytes);

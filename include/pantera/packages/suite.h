@@ -196,8 +196,9 @@ unsigned suite_joint_undated(const struct document_source *s, const struct docum
 bool suite_signs(const struct repo *repo);
 #define SUITE_SIGNATURE_FIELD /* for format.fields */                                                        \
     {                                                                                                        \
-        "signature", FIELD_WORD, IN_PROXY | IN_GROUP, .since = V0_2, .words = "own upstream",                \
-                                                      .help = "Whose signature clients see on the indexes"   \
+        "signature", FIELD_WORD, IN_PROXY | IN_GROUP,                                                        \
+            .since = V0_2, .words = "own upstream",                                                          \
+            .help = "Whether indexes are signed by this repository or the upstream"                          \
     }
 /* Answers a GET of a file of the suite whose root document is at `root`. `wanted`: one line for `parts`. */
 void suite_joint_get(struct http_request *req, const struct repo *repo, const struct suite_joint *j,

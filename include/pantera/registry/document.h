@@ -139,8 +139,8 @@ bool registry_fails_incomplete_audits(const struct repo *repo);
     {                                                                                                        \
         "incomplete_audits", FIELD_WORD, IN_PROXY | IN_GROUP,                                                \
             .since = V0_6, .standard = "warn", .words = "warn fail",                                         \
-            .help = "What an audit returns if some advisories are unavailable; many clients do not show "    \
-                    "the warning"                                                                            \
+            .help = "Whether an audit warns or fails when some advisories are unavailable. Many clients do " \
+                    "not show warnings"                                                                      \
     }
 #define AUDIT_INCOMPLETE "some upstreams did not respond"
 
@@ -450,8 +450,9 @@ enum file_change {
     {                                                                                                        \
         "revalidation", FIELD_WORD, IN_PROXY,                                                                \
             .since = V0_6, .words = "http never",                                                            \
-            .help = "Whether files without a digest follow the upstream's caching headers; default: http "   \
-                    "(never for proxies created before 0.6.0)"                                               \
+            .help = "How to cache files that have no digest: 'http' follows the upstream's caching "         \
+                    "headers, and 'never' keeps the first copy. Default: 'http', or 'never' for proxies "    \
+                    "created before 0.6.0"                                                                   \
     }
 
 struct file_want {

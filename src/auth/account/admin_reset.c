@@ -90,7 +90,7 @@ static void reset_end(struct periodic_run *run, enum err e)
         return;
     }
     r->answer = e == OK ? ADMIN_RESET_DONE : why_text(&run->proposal.why, e);
-    log_warn("auth", "a reset of '%s' was requested from the data folder: %s",
+    log_warn("auth", "a password reset for '%s' was requested with --reset-admin: %s",
              json_get_text(r->order, "name"), r->answer);
     work_submit(&r->work, &run->worker->loop, answer_write, on_answered);
 }

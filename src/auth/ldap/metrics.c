@@ -12,7 +12,7 @@ static const struct {
     [DIRECTORY_REFUSED] = { "pantera_ldap_checks_total", "{result=\"refused\"}", NULL },
     [DIRECTORY_UNAVAILABLE] = { "pantera_ldap_checks_total", "{result=\"unavailable\"}", NULL },
     [DIRECTORY_SERVER_FAILED] = { "pantera_ldap_server_failures_total", "",
-                                  "Times that a directory server was unavailable." },
+                                  "Number of times a directory server was unavailable." },
     [DIRECTORY_SYNCED] = { "pantera_ldap_syncs_total", "{result=\"done\"}",
                            "Synchronizations of all linked users with the directory." },
     [DIRECTORY_SYNC_FAILED] = { "pantera_ldap_syncs_total", "{result=\"failed\"}", NULL },

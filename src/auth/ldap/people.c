@@ -42,8 +42,8 @@ static enum err on_member(struct connection *c, const struct entry *entry, void 
     unsigned count = entry_values(entry, attribute, &values);
     enum err e = OK;
     if (entry_is_cut(entry, attribute))
-        return fail(why, ERR_UPSTREAM, "the server returned only part of %.60s; use 'group-base' instead",
-                    attribute);
+        return fail(why, ERR_UPSTREAM,
+                    "the LDAP server truncated the attribute %.60s; use 'group-base' instead", attribute);
     for (unsigned i = 0; i < count && !e; i++)
         e = group_add(c, groups, values[i].bytes, why);
     return e;

@@ -101,7 +101,8 @@ static void on_verify(struct flow *f, json_t *body)
     else if (answer_is(body, "SUCCESS"))
         session_take(f, body);
     else
-        refuse(f, ERR_FORBIDDEN, "the provider requires more than a one-time code; sign in with a browser");
+        refuse(f, ERR_FORBIDDEN,
+               "the provider requires an additional step after the one-time code; sign in with a browser");
 }
 
 static void verify_next(struct flow *f)
@@ -152,7 +153,8 @@ static void on_authn(struct flow *f, json_t *body)
     else if (answer_is(body, "MFA_REQUIRED"))
         factors_take(f, body);
     else /* LOCKED_OUT, PASSWORD_EXPIRED, MFA_ENROLL, … */
-        refuse(f, ERR_FORBIDDEN, "the provider requires more than a password; sign in with a browser");
+        refuse(f, ERR_FORBIDDEN,
+               "the provider requires an additional step after the password; sign in with a browser");
 }
 
 static void authn(struct flow *f)

@@ -236,9 +236,8 @@ static void on_remote(struct remote_check *check)
         login_end(l, fail(&why, ERR_UNAUTHORIZED, "Invalid credentials"), &why, v->why.text);
     } else if (v->err) {
         log_warn("auth", "cannot check the password of '%s': %s", l->name, v->why.text);
-        login_end(
-            l, fail(&why, ERR_UNAVAILABLE, "the server that checks this password is temporarily unavailable"),
-            &why, v->why.text);
+        login_end(l, fail(&why, ERR_UNAVAILABLE, "the authentication server is temporarily unavailable"),
+                  &why, v->why.text);
     } else if (v->proof.source->stores_hash && !l->encoded) {
         l->remote.verdict = (struct remote_verdict){ .err = OK };
         hash_read(l);

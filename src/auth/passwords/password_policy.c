@@ -106,7 +106,7 @@ enum err password_policy(const char *user, const char *password, unsigned least,
         return OK;
     enum err e = fail(why, ERR_BAD_REQUEST, "choose another password:%s%s%s%s", fewer,
                       named ? " it matches the user name;" : "", known ? " it is too common;" : "",
-                      repeats ? " it is a repetition or a simple sequence;" : "");
+                      repeats ? " it is repetitive or a simple sequence;" : "");
     if (why)
         why->text[strlen(why->text) - 1] = '\0'; /* the last semicolon */
     return e;

@@ -119,10 +119,10 @@ enum err token_scope_read(struct arena *a, const json_t *repositories, const cha
             return fail_input(why, "repositories",
                               "'repositories' does not support wildcards; list each repository by name");
         if (strchr(name, '/'))
-            return fail_input(
-                why, name,
-                "'repositories' only accepts whole repositories; put the pattern '%.100s' in a role instead",
-                name);
+            return fail_input(why, name,
+                              "'repositories' only accepts whole repositories; to grant access to the "
+                              "pattern '%.100s', use a role instead",
+                              name);
         if (!list.length || !name_valid(name) || strchr(name, ' '))
             return fail_input(why, "repositories",
                               "'repositories' must map repository names (without spaces) to lists of read, "

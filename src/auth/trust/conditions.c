@@ -210,8 +210,8 @@ enum err conditions_check(const char *issuer, const json_t *conditions, struct w
         json_array_foreach (json_object_get(conditions, form->claim), i, pattern)
             if (!form->fits(json_string_value(pattern)))
                 return fail_input(why, CULPRIT("claims.%s", form->claim),
-                                  "'claims': '%s' is never '%.100s'; it looks like %s", form->claim,
-                                  json_string_value(pattern), form->example);
+                                  "'claims': '%s' can never match '%.100s'; expected a value like %s",
+                                  form->claim, json_string_value(pattern), form->example);
     }
     return OK;
 }

@@ -120,7 +120,7 @@ static enum err claims_read(const struct reading *r)
         return fail_input(r->why, "claims",
                           "'claims' must specify an owner or a project; otherwise anyone on the platform "
                           "could publish. Use repository_id, repository_owner_id, project_id, namespace_id, "
-                          "or sub without '*' in the owner");
+                          "or a sub with no wildcard in the owner name");
     if (owner == OWNER_BY_NAME)
         json_array_append_new(
             r->warnings,

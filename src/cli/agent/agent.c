@@ -43,7 +43,8 @@ static int server_post(struct agent *agent, const char *path, json_t *body, cons
     if (json_is_object(*ret_data) && cli_exit_code(r.status) == CLI_OK)
         return CLI_OK;
     if (r.status)
-        cli_say_tamed("%s: %s (%d)", r.url, error ? error : "this is not a Pantera management API", r.status);
+        cli_say_tamed("%s: %s (%d)", r.url,
+                      error ? error : "this URL does not point to a Pantera management API", r.status);
     return cli_exit_code(r.status) == CLI_OK ? CLI_FAILED : cli_exit_code(r.status);
 }
 
@@ -205,7 +206,8 @@ static enum err agent_configure(struct agent *agent, int64_t *ret_interval_ms, s
     agent->list_path = cli_option(cli, "from");
     if (agent->list_path && interval)
         return fail(why, ERR_BAD_REQUEST,
-                    "--from cannot be combined with --interval, because a file can go stale; run the command "
+                    "--from cannot be combined with --interval, because the file would become outdated; run "
+                    "the command "
                     "every minute instead");
     if (agent->list_path) {
         (void)gethostname(host, sizeof host - 1);

@@ -150,8 +150,9 @@ enum err container_list_collect(struct arena *a, const char *text, struct invent
         if (e != OK || id_read(a, &use, &reason) != OK)
             return fail(why, ERR_BAD_REQUEST, "line %u of the list: %s; " ADVICE, number, reason.text);
         if (row_is_truncated(a, line, &columns))
-            ret->warning = "this table shows NAME:TAG@DIGEST as NAME:TAG, so images pinned by digest may not "
-                           "be protected from retention; " ADVICE;
+            ret->warning =
+                "the input shortens NAME:TAG@DIGEST to NAME:TAG, so images pinned by digest may not "
+                "be protected from retention; " ADVICE;
         if (!use.name)
             use.name = use.image;
         inventory_add(ret, &use);

@@ -365,7 +365,7 @@ def test_a_team_needs_only_the_rights_for_its_objects(site):
         site.apply("source: s\nrepositories: {}", "--prune")
         == "deleted repository a\n1 deleted, 0 unchanged\n"
     )
-    assert site.config("export", code=FAILED) == "" and "no permission" in site.err
+    assert site.config("export", code=FAILED) == "" and "permission denied" in site.err
 
 
 def test_a_user_of_a_provider_is_not_exported_and_keeps_that_provider(site, tmp_path_factory):

@@ -292,7 +292,7 @@ def test_a_reader_previews_every_kind_without_secrets_or_connections(site):
         url = f"http://127.0.0.1:{listener.getsockname()[1]}"
         assert "create webhook chat" in site.diff(EVERY_KIND, code=DIFFERS, SECRET="", SERVER=url)
         assert not select.select([listener], [], [], 0)[0]
-    assert "no permission" in site.refused(EVERY_KIND)
+    assert "permission denied" in site.refused(EVERY_KIND)
     assert site.export() == before
     site.apply(EVERY_KIND, PANTERA_USER_NAME="admin")
     site.diff(EVERY_KIND, "--prune", SECRET="")

@@ -43,4 +43,4 @@ def test_explain_names_the_right_that_another_user_lacks(site):
         assert "grant" not in summary(site.admin, f"{url}&user=dora")
     limited = {"label": "t", "repositories": {"parts": ["read"]}}
     token = site.admin.must("POST", "/auth/token/generate", limited)
-    assert "limits do not include 'own'" in summary(site.admin, f"/own/x&token_id={token['id']}")
+    assert "scope does not include 'own'" in summary(site.admin, f"/own/x&token_id={token['id']}")

@@ -177,7 +177,7 @@ def test_planned_stop_hands_leadership_over(make_cluster):
         logged = len(leader.log())
         assert leader.stop() == 0
         with open(leader.log_path, "rb") as log:
-            assert b"no longer leader" in log.read()[logged:], "it has ended without a successor"
+            assert b"no longer the leader (term" in log.read()[logged:], "it has ended without a successor"
         before = len(acknowledged)
         wait_until("writes after the stop", lambda: len(acknowledged) > before + 1)
     finally:

@@ -139,9 +139,9 @@ def test_three_opinions_discard_nothing(cluster, admin, tmp_path):
     for node in cluster.nodes:
         node.wait_ready()
     cli("check", code=FAILED)
-    assert "table 'artifact', and no majority agrees" in cli.err
+    assert "table 'artifact', and there is no majority" in cli.err
     wait_until("the alert", lambda: figure_of(Client(followers[0]), "pantera_replica_disputed"))
-    assert "no majority agrees" in cli("cluster", "status")
+    assert "there is no majority" in cli("cluster", "status")
     admin.put("/files/unrelated", b"x")
     assert admin.repo("DELETE", "/files/other").status == 503
     assert not any(map(was_replaced, cluster.nodes))
@@ -178,7 +178,7 @@ def test_no_removal_ends_the_majority(cluster, admin, fault):
     healthy, lost = cluster.others(cluster.leader())
     getattr(lost, fault)()
     refused = admin.api("DELETE", f"/cluster/members/{healthy.id}")
-    assert refused.status == 409 and b"the cluster would stop" in refused.body
+    assert refused.status == 409 and b"the cluster would lose quorum" in refused.body
     healthy.wait_ready()
     admin.at(healthy).put("/files/afterwards", b"x")
     admin.must("DELETE", f"/cluster/members/{lost.id}")

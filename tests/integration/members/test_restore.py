@@ -68,7 +68,7 @@ def test_folders_of_different_times(cluster):
     assert roles(old[1]) == seen
     assert roles(new) == seen
     assert os.path.exists(os.path.join(new.data, "replica.diverged.db"))
-    assert b"does not belong to the cluster's history" in new.errors()[0]
+    assert b"has diverged from the cluster's history" in new.errors()[0]
     put_roles(new, "in-the-end")
     assert "in-the-end" in roles(old[0]) & roles(old[1]) & roles(new)
 

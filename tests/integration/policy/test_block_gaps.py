@@ -113,9 +113,9 @@ def test_a_block_that_would_miss_the_stored_epoch_is_rejected(bench):
 
     early = block("<9.1-1").json()
     admin.put(f"/{repo}/?suite=stable", small_deb("vim", "2:9.0-2", "x"))
-    assert "put 2: before" in admin.must("GET", f"/blocks/{early['id']}")["problem"]
+    assert "add the prefix '2:'" in admin.must("GET", f"/blocks/{early['id']}")["problem"]
     rejected = block(">=8.5 <9.0-3")
-    assert rejected.status == 400 and "put 2: before" in rejected.json()["message"]
+    assert rejected.status == 400 and "add the prefix '2:'" in rejected.json()["message"]
     assert block(">=2:8.5 <2:9.0-3").json()["matches"] == 1
     admin.put(f"/{repo}/?suite=stable", small_deb("vim", "9.0-1", "x"))
     assert block(">=8.5 <9.0-3").json()["matches"] == 1

@@ -203,7 +203,7 @@ static void a_bomb_ends_early(void **state)
     add(&m, "package/package.json", "{}", 0);
     finish(&m);
     assert_int_equal(find(m.fd, ARCHIVE_TAR, "package.json", text, &why), ERR_TOO_BIG);
-    assert_non_null(strstr(why.text, "times its size"));
+    assert_non_null(strstr(why.text, "times its compressed size"));
     close(m.fd);
 }
 

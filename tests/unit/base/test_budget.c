@@ -53,8 +53,8 @@ static void an_arena_counts_until_it_is_released(void **state)
     assert_true(budget_spent());
     arena_release(&a);
     assert_int_equal(budget_end(ERR_NOT_FOUND, "the index", &why), ERR_TOO_BIG); /* the work was cut */
-    assert_string_equal(why.text,
-                        "the index needs too much memory to read; the limit for its size is 64 MiB");
+    assert_string_equal(
+        why.text, "the index needs too much memory to read; the limit for an input of this size is 64 MiB");
 }
 
 static void an_inner_budget_adds_nothing_and_fails_the_outer_one(void **state)
@@ -75,8 +75,9 @@ static void waiting_is_free_and_computing_is_not(void **state)
     while (!budget_spent())
         ;
     assert_int_equal(budget_end(OK, "the archive", &why), ERR_TOO_BIG);
-    assert_string_equal(why.text,
-                        "the archive takes too much CPU time to read; the limit for its size is 0.5 s");
+    assert_string_equal(
+        why.text,
+        "the archive takes too much CPU time to read; the limit for an input of this size is 0.5 s");
 }
 
 static void dense_json_is_refused_without_a_budget_of_the_caller(void **state)
@@ -90,7 +91,7 @@ static void dense_json_is_refused_without_a_budget_of_the_caller(void **state)
         (void)buf_puts(&text, "{},");
     (void)buf_puts(&text, "{}]");
     assert_null(json_read(text.data, text.length, 0, &error));
-    assert_non_null(strstr(error.text, "the limit for its size"));
+    assert_non_null(strstr(error.text, "the limit for an input of this size"));
     buf_free(&text);
 }
 
