@@ -220,8 +220,8 @@ int cli_package_history(struct cli *cli, int argc, char **argv)
     if (!rows)
         return code;
     if (!json_array_size(rows) && !cli->json)
-        cli_say("no changes are recorded. Check the name. Tag history is recorded only in hosted "
-                "repositories, starting with release 0.6.0");
+        cli_say("no tag history found; check the name. History is recorded only for hosted repositories, and "
+                "only since release 0.6.0");
     return cli_show(cli, rows,
                     (const char *const[]){ "TIME:time", "TAG:tag", "ACTION:action", "BY:actor", "FROM:from",
                                            "TO:to", "SOURCE:source", NULL });
@@ -357,7 +357,7 @@ int cli_file_properties(struct cli *cli, int argc, char **argv)
     for (int i = 2; i < argc; i++) {
         const char *equals = strchr(argv[i], '=');
         if (!equals) {
-            cli_say("'%s' is not KEY=VALUE; to remove a key, use --remove KEY", argv[i]);
+            cli_say("'%s' is not in KEY=VALUE format; to remove a key, use --remove KEY", argv[i]);
             return CLI_USAGE;
         }
         const char *key = arena_strndup(&cli->arena, argv[i], (size_t)(equals - argv[i]));

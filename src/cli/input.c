@@ -71,7 +71,8 @@ bool cli_option_time(struct cli *cli, const char *name, int64_t *ret_ms)
     if (duration == TYPED_GOOD) {
         ms = clock_wall_ms() - ms;
     } else if (!cli_time_parse(&cli->arena, text, &ms)) {
-        cli_say("--%s must be a time such as 2026-01-31, 2026-01-31T12:00:00+01:00, or 24h for a day ago",
+        cli_say("--%s must be a time such as 2026-01-31 or 2026-01-31T12:00:00+01:00, or a duration such as "
+                "24h (24 hours ago)",
                 name);
         return false;
     }

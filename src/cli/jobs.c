@@ -63,7 +63,7 @@ static void notes_show(const json_t *progress)
         cli_say("%s%s%s: %s", json_get_text(note, "repository"), *json_get_text(note, "package") ? "/" : "",
                 json_get_text(note, "package"), json_get_text(note, "note"));
     if (json_integer_value(json_object_get(progress, "incomplete")) > (json_int_t)json_array_size(notes))
-        cli_say("see the leader's log for notes on the other packages");
+        cli_say("see the leader's log for details about the remaining packages");
 }
 
 /* A command that fails prints nothing on standard output. */
@@ -96,7 +96,11 @@ static void reached_show(struct cli *cli, const json_t *progress)
         result_line(progress,
                     arena_printf(a, "the backup log has no entries between the restore point and %s", gap));
     if (count)
-        result_line(progress, arena_printf(a, "the restore %s these later revocations and blocks:", effect));
+        result_line(
+            progress,
+            arena_printf(
+                a, "the restore %s these revocations and blocks, which were made after the restore point:",
+                effect));
     json_array_foreach (undone, i, text)
         result_line(progress, arena_printf(a, "  %s", json_string_value(text)));
     if (count > (json_int_t)json_array_size(undone))

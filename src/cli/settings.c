@@ -241,7 +241,7 @@ int cli_provider_list(struct cli *cli, int argc, char **argv)
         return code;
     json_array_foreach (providers, i, provider)
         if (json_object_get(provider, "comparison_failure"))
-            cli_say("warning: syncing with the directory keeps failing; use --json to see why");
+            cli_say("warning: directory sync keeps failing; use --json to see the error");
     return cli_show(
         cli, json_incref(providers),
         (const char *const[]){ "ID:id", "KIND:type", "ENABLED:enabled", "CONFIGURATION:config", NULL });

@@ -98,7 +98,7 @@ int cli_token_revoke(struct cli *cli, int argc, char **argv)
     }
     const char *owner = json_get_text(token, "user");
     if (strcmp(json_get_text(token, "state"), "revoked") == 0) {
-        cli_say("this token, owned by '%s', is already revoked", owner);
+        cli_say("this token is already revoked (owner: '%s')", owner);
         return CLI_NOT_FOUND;
     }
     const char *rest = arena_printf(&cli->arena, "/tokens/%s", cli_escape(cli, argv[0]));

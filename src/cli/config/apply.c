@@ -29,7 +29,7 @@ static void answer_take(struct config_run *run, struct config_item *o, struct co
     run->failure = CLI_FAILED;
     if (answer.status == 412)
         config_mistake(run, o, NULL,
-                       "it was changed on the server after this command checked it; review the changes with "
+                       "it was changed on the server while this command was running; review the changes with "
                        "`pantera config diff`");
     else
         config_mistake(run, o, NULL, "%s (%d)",

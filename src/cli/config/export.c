@@ -80,7 +80,7 @@ static void leftovers_warn(struct config_run *run, const struct config_item *o)
                 config_title(run, o));
     for (const struct config_target *t = config_targets(run, o, o->current); t->object; t++)
         if (!t->link->optional && !t->object->listed)
-            cli_say("warning: %s refers to the missing %s, so it cannot be applied to another server",
+            cli_say("warning: %s refers to %s, which is missing, so it cannot be applied to another server",
                     config_title(run, o), config_title(run, t->object));
 }
 

@@ -77,7 +77,8 @@ static void object_read(struct config_run *run, struct config_item found)
     o->file = found.file;
     o->written = found.written;
     if (o->listed && kind->is_configuration && !kind->is_configuration(o->listed)) {
-        config_mistake(run, o, NULL, "its type on the server is '%s', which this section does not support",
+        config_mistake(run, o, NULL,
+                       "its type on the server is '%s', which cannot be managed in this section of the file",
                        json_get_text(o->listed, "type"));
         return;
     }
@@ -101,7 +102,7 @@ static void section_read(struct config_reader *r, const struct config_file *file
         return;
     r->has_section = true;
     if (is_list ? !json_is_array(section) : !json_is_object(section)) {
-        const char *form = is_list ? "a list" : "a mapping, with the names as its keys";
+        const char *form = is_list ? "a list" : "a mapping keyed by name";
         node_mistake(r->run, file, section,
                      arena_printf(r->run->arena, "'%s' must be %s", config_kinds[id].section, form));
         return;

@@ -114,7 +114,7 @@ static void access_guard(struct config_run *run)
         const char *lost = caller_step(run, &caller, o);
         if (lost)
             config_mistake(run, o, NULL,
-                           "with this %s, you (%s) could lose %s; use another account to apply it",
+                           "this %s could cause you (%s) to lose %s; use another account to apply it",
                            o->change == CONFIG_DELETE ? "deletion" : "change", caller.name, lost);
     }
 }

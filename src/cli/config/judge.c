@@ -82,8 +82,8 @@ void config_judge_choose(struct config_run *run, bool accepts_preview)
 
     if (answer.status == 404 || answer.status == 409) {
         run->judge = CONFIG_DRY_RUNS;
-        cli_say("note: a 0.4.0 cluster checks each object separately, so `apply` can still fail if objects "
-                "conflict with each other");
+        cli_say("note: clusters running version 0.4.0 validate each object separately, so `apply` can still "
+                "fail if objects conflict with each other");
     } else if (answer.status != 200) {
         config_request_failed(run, "/config/plan", answer);
     } else if (json_flag_at(answer.body, "preview")) {

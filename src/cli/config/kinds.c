@@ -65,8 +65,8 @@ static void expiry_prepare(struct config_run *run, struct config_item *o)
         return;
     if (!cli_time_parse(run->arena, typed_trim(run->arena, expires), &until_ms)) {
         config_mistake(run, o, json_object_get(o->written, "expires"),
-                       "'expires' must be a time such as 2030-12-31 or 2030-12-31T12:00:00Z, because a "
-                       "duration would restart with each apply");
+                       "'expires' must be a time such as 2030-12-31 or 2030-12-31T12:00:00Z; durations are "
+                       "not allowed, because every `apply` would extend them");
         json_object_del(o->wanted, "expires");
     } else if (until_ms <= clock_wall_ms() && !json_is_true(json_object_get(o->listed, "active"))) {
         cli_say("warning: %s has expired; remove it from %s", config_title(run, o), o->file->path);

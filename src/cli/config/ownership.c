@@ -75,10 +75,9 @@ static void leaver_plan(struct config_run *run, struct config_item *o)
     bool prunes = cli_option(run->cli, "prune") != NULL;
 
     if (!prunes || !is_prunable)
-        cli_say("warning: %s is no longer in the configuration files but is still in effect; %s removes it",
+        cli_say("warning: %s is no longer in the configuration files but is still in effect; %s to remove it",
                 config_title(run, o),
-                is_prunable ? "--prune"
-                            : "because it was not created from these files, only --prune --adopt");
+                is_prunable ? "use --prune" : "it was not created from these files, so use --prune --adopt");
     if (!prunes)
         return;
     o->change = config_mark_change(run, o);
@@ -148,7 +147,7 @@ void config_owners_guard(struct config_run *run)
             cli_say("warning: %s previously belonged to the source '%s'", config_title(run, o), owner);
         else if (key && run->source_is_named)
             config_mistake(run, o, NULL,
-                           "it belongs to the source '%s', and this would change '%s'; make the change in "
+                           "it belongs to the source '%s', so you cannot change '%s'; make the change in "
                            "that source's files, or add --take-over",
                            owner, key);
         else if (run->source_is_named || o->change == CONFIG_UPDATE)

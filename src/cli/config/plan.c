@@ -141,7 +141,7 @@ static bool targets_check(struct config_run *run, struct config_item *o)
         json_t *node = (json_t *)json_get_nested(o->written, t->link->key);
         if (!other->file)
             config_mistake(run, o, config_node_named(node, other->name),
-                           "the %s is neither in the files nor on the server",
+                           "the %s is neither defined in the configuration files nor present on the server",
                            config_without_secrets(run, o, config_title(run, other)));
     }
     return usable;

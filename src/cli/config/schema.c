@@ -100,9 +100,9 @@ static json_t *kind_schema(struct config_run *run, const struct config_kind *kin
     for (const char *const *key = kind->omitted; *key; key++)
         property_remove(schema, *key);
     if (kind == &config_kinds[CONFIG_USER])
-        json_object_set_new(
-            properties, CONFIG_PASSWORD,
-            json_pack("{s:s, s:s}", "type", "string", "description", "used only to create the user"));
+        json_object_set_new(properties, CONFIG_PASSWORD,
+                            json_pack("{s:s, s:s}", "type", "string", "description",
+                                      "the initial password, used only when the user is created"));
     return schema;
 }
 

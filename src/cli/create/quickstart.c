@@ -47,12 +47,12 @@ static bool upstream_find(struct cli *cli, const struct format *known, json_t *b
         if (origin == REGISTRIES_CONFIGURED)
             cli_say("Using %s as the upstream (from your client's configuration).", url);
         else
-            cli_say("Using %s as the upstream (your client used it before it was set up for Pantera).", url);
+            cli_say("Using %s as the upstream (your client's registry before you switched to Pantera).", url);
         json_object_set_new(body, "remotes", json_pack("[{s:s}]", "url", url));
         return true;
     }
     if (origin == REGISTRIES_EARLIER)
-        cli_say("Your client already uses Pantera, which cannot be its own upstream.");
+        cli_say("Your client already points to Pantera, and Pantera cannot use itself as an upstream.");
     else if (command)
         cli_say("Could not find your client's registry, because `%s` did not print a URL.", command);
     cli_say("Specify the upstream with --remote URL.");

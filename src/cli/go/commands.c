@@ -95,8 +95,8 @@ int cli_go_pack(struct cli *cli, int argc, char **argv)
         return CLI_FAILED;
     }
     if (zip.packed.has_converted_mod)
-        cli_say("warning: .gitattributes converts go.mod, so its checksum will be wrong if you upload this "
-                "zip file yourself; use `pantera go publish` instead");
+        cli_say("warning: a .gitattributes rule modifies go.mod, so its checksum will be wrong if you upload "
+                "this zip file yourself; use `pantera go publish` instead");
     checksums_print(cli, &zip);
     return CLI_OK;
 }

@@ -50,7 +50,9 @@ static enum err file_read(const char *path, const struct archive_member *m, cons
     }
     fclose(file);
     if (e == OK && total != m->size)
-        e = fail(why, ERR_IO, "'%.150s' is unreadable, or was modified while it was being packed", path);
+        e = fail(why, ERR_IO,
+                 "failed to read '%.150s'; the file may have changed while the zip file was being created",
+                 path);
     return e != OK ? e : visit->data(m, NULL, 0, visit->arg, why);
 }
 

@@ -97,7 +97,7 @@ static bool rate_of(struct cli *cli, struct import *im)
     const char *text = cli_option(cli, "rate");
     if (!text || (typed_size(text, &im->rate) == TYPED_GOOD && im->rate >= 1000))
         return true;
-    cli_say("--rate must be a size per second of at least 1kB, such as 20MB");
+    cli_say("--rate must be at least 1kB (per second); for example, 20MB");
     return false;
 }
 

@@ -193,7 +193,7 @@ static const char *page_read(struct url_source *s, const struct fetch *f, bool i
     listing_links(&a, html, s->reading_url, s, on_link);
     if (s->has_next_page && !next)
         import_skip(&s->source, arena_printf(&a, "the rest of %s", s->reading_url),
-                    "the listing is paginated in a way that the import does not support");
+                    "the directory listing uses an unsupported pagination scheme");
     arena_release(&a);
     return next;
 }

@@ -69,8 +69,8 @@ const char *list_line_ambiguity(struct arena *a, const char *line, bool is_remar
     bool has_digits = strpbrk(line, DIGITS) != NULL;
 
     if (!has_digits && text_speaks_of_fixes(a, line))
-        return "the versions below may be the fixed ones; remove them, or use CSV with the headers Package, "
-               "Affected and Patched";
+        return "the versions below this line may be patched rather than affected; remove them, or use CSV "
+               "with the headers Package, Affected and Patched";
     if (is_remark)
         return NULL;
     if (!has_digits && cells_count(a, line) >= TITLES_MIN)

@@ -132,7 +132,9 @@ static enum err versions_join(struct arena *a, const char *name, char *text, con
         if (fnmatch("[0-3][0-9].[01][0-9].20[0-9][0-9]", word, 0) == 0 ||
             fnmatch("20[0-9][0-9]-[01][0-9]-[0-3][0-9]*", word, 0) == 0)
             return fail(why, ERR_BAD_REQUEST,
-                        "'%.40s' looks like a date; save versions as text, in a column named Version", word);
+                        "'%.40s' looks like a date, not a version; in your spreadsheet, format the Version "
+                        "column as text",
+                        word);
         if (may_be_range(a, word))
             return fail(
                 why, ERR_BAD_REQUEST,
@@ -150,7 +152,7 @@ static enum err versions_join(struct arena *a, const char *name, char *text, con
     }
     if (is_everything && range.length)
         return fail(why, ERR_BAD_REQUEST,
-                    "this line specifies both all versions and individual versions; use a range instead");
+                    "this line mixes 'all versions' with individual versions; use a range instead");
     *ret = range.length ? range.text : NULL;
     if (is_everything)
         *ret = "*";

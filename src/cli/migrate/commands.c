@@ -95,7 +95,7 @@ static void plan_show(struct migration *m)
         cli_print_line(arena_printf(a, "not carried over: %s: %s", json_get_text(value, "what"),
                                     json_get_text(value, "why")));
     cli_print_line(arena_printf(a,
-                                "%s: %s to copy, not counting content of unknown size. Review or edit the "
+                                "%s: %s to copy, plus any content whose size is unknown. Review or edit the "
                                 "plan, then run: pantera migrate run",
                                 plan_path(m->cli), import_sized(a, (double)bytes)));
 }
@@ -342,8 +342,8 @@ int cli_migrate_passwords(struct cli *cli, int argc, char **argv)
     }
     json_t *now = json_in(&cli->arena, cli_must(cli, "GET", "/old-server", NULL, &code));
     if (!code && period && !*json_get_text(now, "url")) {
-        cli_say("no source server is configured for checking passwords yet; set \"passwords\" to a period in "
-                "the plan, then run `pantera migrate run`");
+        cli_say("password checks against the source server are not set up yet; in the plan, set "
+                "\"passwords\" to a duration, then run `pantera migrate run`");
         return CLI_NOT_FOUND;
     }
     if (!code && (period || cli_option(cli, "end"))) {

@@ -14,7 +14,7 @@ enum kind { TEXT, NAME, PERIOD, SWITCH, NUMBER, OBJECT, LIST, TEXTS };
 static const char *const expected[] = {
     [TEXT] = "a quoted string",
     [NAME] = "a non-empty name in quotes that does not contain / \\ % ? # :",
-    [PERIOD] = "a period like \"30d\", or null",
+    [PERIOD] = "a duration like \"30d\", or null",
     [SWITCH] = "true or false, without quotes",
     [NUMBER] = "a whole number",
     [OBJECT] = "an object in { }",
@@ -139,7 +139,7 @@ static const char *image_names_mistake(const struct migration *m, const json_t *
     const json_t *names = json_object_get(entry, "image_names");
 
     if (names && (!entry_is(entry, "docker") || !m->server->has_catalog))
-        return "has no effect for this repository type or this kind of source; remove it";
+        return "has no effect for this type of repository or source server; remove it";
     if (names && !json_array_size(names))
         return "is empty; list the images, remove the key to copy all of them, or set \"copy\": false";
     return NULL;
@@ -176,9 +176,9 @@ static const char *passwords_mistake(const struct migration *m, struct arena *a)
     if (m->server->password_path)
         return NULL;
     if (json_array_size(json_object_get(m->plan, "users")))
-        return "this kind of source cannot check passwords, so \"users\" must be empty; add the users with "
-               "`pantera user create`";
-    return period ? "this kind of source cannot check passwords; set \"passwords\": null" : NULL;
+        return "this type of source server cannot check passwords, so \"users\" must be empty; add the users "
+               "with `pantera user create`";
+    return period ? "this type of source server cannot check passwords; set \"passwords\": null" : NULL;
 }
 
 const char *plan_mistake(const struct migration *m, struct arena *a)

@@ -199,5 +199,5 @@ void served_verify(struct migration *m, struct arena *a, json_t *entry)
     if (asked)
         visitors_verify(m, a, entry, asked);
     if (m->compared == before)
-        verify_skips(m, "groups and proxies that have no paths to test", 1);
+        verify_skips(m, "groups and proxies with no files to test", 1);
 }

@@ -43,7 +43,7 @@ static const char *derived_kind(const struct comparison *c, const char *path)
     if (patterns_match("maven gradle", type, 0) && dot &&
         patterns_match(".md5 .sha1 .sha256 .sha512", dot, 0) &&
         json_object_getn(c->old_paths, path, (size_t)(dot - path)))
-        return "checksum files that belong to files that were compared";
+        return "checksum files for artifacts that were already compared";
     for (size_t i = 0; i < sizeof old_indexes / sizeof *old_indexes; i++)
         if (patterns_match(old_indexes[i].formats, type, 0) &&
             patterns_match(old_indexes[i].paths, path, FNM_CASEFOLD))
@@ -103,7 +103,7 @@ static void twin_verify(struct comparison *c, struct arena *a, const json_t *fil
     else if (status < 200 || status >= 400)
         verify_differs(c->m, "%s/%s: stored here, but clients get HTTP %d", c->repo, path, status);
     if (!json_object_get(twin, "properties")) {
-        verify_skips(c->m, "content types and properties, which servers older than 0.4.0 do not list", 1);
+        verify_skips(c->m, "content types and properties (requires server version 0.4.0 or later)", 1);
         return;
     }
     if (entry_is(c->entry, "file") && *type && strcmp(type, json_get_text(twin, "content_type")) != 0)

@@ -91,7 +91,7 @@ static void leavers_verify(struct migration *m, const json_t *then, const json_t
         if (strcmp(json_get_text(user, "type"), "plain") == 0)
             verify_differs(m, "%s: has roles of the old server, but exists only here", subject);
         else
-            verify_skips(m, "users who sign in through a provider", 1);
+            verify_skips(m, "users who sign in through an identity provider", 1);
     }
 }
 
@@ -118,7 +118,7 @@ void source_verify(struct migration *m)
         else
             verify_differs(m, "%s: new on the old server since the plan", subject);
         if (strncmp(subject, "repository ", 11) == 0 && !plan_entry(m, subject + 11))
-            verify_skips(m, "repositories that the plan leaves out", 1);
+            verify_skips(m, "repositories excluded from the plan", 1);
     }
     json_object_foreach (then, subject, value)
         if (!json_object_get(now, subject) && subject_is_chosen(m, subject))
@@ -129,6 +129,6 @@ void source_verify(struct migration *m)
                                 json_array_size(json_object_get(m->plan, "service_accounts"));
     json_object_foreach (now, subject, value)
         users += strncmp(subject, "user ", 5) == 0;
-    verify_skips(m, "accounts that the plan leaves out", users > planned ? users - planned : 0);
+    verify_skips(m, "accounts excluded from the plan", users > planned ? users - planned : 0);
     leavers_verify(m, then, now);
 }

@@ -106,7 +106,7 @@ enum err scan_targets_resolve(struct cli *cli, const char *name, json_t *targets
     p.repository = strsep(&tag, "/");
     p.image = strsep(&tag, ":");
     if (!name_valid(p.repository) || !p.image || !*p.image)
-        return fail(why, ERR_BAD_REQUEST, "write the image as REPOSITORY/IMAGE:TAG, without a host");
+        return fail(why, ERR_BAD_REQUEST, "specify the image as REPOSITORY/IMAGE:TAG, without a host");
     const char *reference = digest ? digest : tag;
     enum err e = platforms_add(&p, reference ? reference : "latest", NULL, 0, targets, why);
     if (e == OK && json_array_size(targets) == 0)

@@ -26,7 +26,7 @@ static enum err options_read(struct scanner *s, bool names_image, int64_t *ret_a
 
     if (names_image && (cli_option(cli, "repository") || cli_option(cli, "older-than")))
         return fail(why, ERR_BAD_REQUEST,
-                    "an image that you specify is always scanned; omit --repository and --older-than");
+                    "--repository and --older-than cannot be used when you specify an image");
     s->program = cli_option(cli, "program") ? cli_option(cli, "program") : s->tool->name;
     s->arguments = json_in(&cli->arena, cli_option_list(cli, "tool-arg"));
     enum err e = duration_read(cli, "timeout", SECOND_MS, &s->timeout_ms, why);

@@ -272,7 +272,8 @@ static void report_complete(struct scanner *s, struct arena *a, bool is_end_of_l
     if (details)
         s->tool->details_add(a, document, details);
     else
-        cli_say("  warning: %s did not report details such as the age of its database", s->tool->name);
+        cli_say("  warning: %s did not report scan metadata, such as the age of its vulnerability database",
+                s->tool->name);
     if (is_end_of_life)
         report_mark_frozen(document, SCAN_FROZEN_DISTRIBUTION);
     report->text = json_text(a, json_incref(document));

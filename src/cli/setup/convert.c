@@ -96,7 +96,7 @@ static bool file_save(struct conversion *c, const char *path, const char *old, c
             setup_file_can_change(&cli->arena, path) ? setup_file_keep(&cli->arena, path, old) : NULL;
         if (!copy || !setup_file_write(&cli->arena, path, text, false))
             return false;
-        cli_tell(cli, "Converted %s. The old file is now %s.", path, copy);
+        cli_tell(cli, "Converted %s. The original was saved as %s.", path, copy);
     }
     json_array_append_new(c->converted, json_text_foreign(path, strlen(path)));
     return true;

@@ -169,7 +169,7 @@ static bool change_undo(struct cli *cli, const json_t *change)
     const char *path = json_get_text(change, "path");
 
     if (!*path) {
-        cli_say("warning: manually undo the changes made by this command: %s",
+        cli_say("warning: the changes made by the following command must be undone manually: %s",
                 json_get_text(change, "command"));
         return true;
     }
@@ -190,7 +190,8 @@ static bool change_undo(struct cli *cli, const json_t *change)
         return false;
     }
     const char *copy = setup_file_keep(a, path, now);
-    return copy && file_restore(cli, change, before, arena_printf(a, ". Your edited file is now %s", copy));
+    return copy &&
+           file_restore(cli, change, before, arena_printf(a, ". Your edited version was saved as %s", copy));
 }
 
 static bool change_is_chosen(struct arena *a, const json_t *change, int argc, char **argv)

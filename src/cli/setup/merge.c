@@ -62,7 +62,7 @@ bool merge_contains(const json_t *all, const json_t *part)
 
 static const char *merge_own(const struct merge *m, const char *old)
 {
-    return strstr(old, m->host) ? m->entries : merge_refuse(m, "it was not written for this server");
+    return strstr(old, m->host) ? m->entries : merge_refuse(m, "its contents do not refer to this server");
 }
 
 static const struct {

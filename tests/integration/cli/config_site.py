@@ -170,7 +170,7 @@ service_accounts:
   twin:  # the name of a person
   tagged: {description: !vault abc}  # tags are not supported
 blocks:
-  - {package: "npm:a", reason: r, expires: 30d}  # a duration would restart
+  - {package: "npm:a", reason: r, expires: 30d}  # durations are not allowed
   - {format: npm, package: a, reason: r}  # already defined at a.yaml:37
   - package: npm:b
     versions:  # has no value

@@ -351,7 +351,7 @@ def test_the_caller_keeps_access(site):
         role.replace("all_permission: {}", "'*': [read]") + user,
         role.replace("ops: {", "ops: {enabled: false, ") + user,
     ):
-        assert "you (dora) could lose" in site.refused(text, "--prune")
+        assert "could cause you (dora) to lose" in site.refused(text, "--prune")
     assert "deleted role ops" in site.apply((role + user).replace("ops", "renamed"), "--prune")
 
 
@@ -378,6 +378,6 @@ def test_a_user_of_a_provider_is_not_exported_and_keeps_that_provider(site, tmp_
         assert list(exported["users"]) == ["admin"]
         exported["providers"]["ldap"]["enabled"] = False
         site.apply(json.dumps(exported), "--keep-secrets", code=USAGE)
-        assert "you (ann) could lose your sign-in method" in site.err
+        assert "could cause you (ann) to lose your sign-in method" in site.err
     finally:
         slapd.stop()

@@ -97,7 +97,7 @@ def test_other_clients_are_asked_but_pantera_is_never_allowed(make_node, tmp_pat
     assert b"hunter2" not in node.log()
     cli.variables["PANTERA_REPO_URL"] = f"http://127.0.0.1:{node.port}"
     cli.login()("repo", "quickstart", "npm", code=USAGE)
-    assert "cannot be its own upstream" in cli.err
+    assert "cannot use itself as an upstream" in cli.err
 
 
 def test_an_empty_allow_list_allows_no_registry_of_a_client(make_node, tmp_path):

@@ -228,7 +228,7 @@ REFUSED = {
     "two documents": ("gem", "~/.gemrc", "a: 1\n---\nb: 2\n", "a single block-style mapping"),
     "other xml": ("mvn", "~/.m2/settings.xml", "<project/>", "root element"),
     "other login": ("curl", "~/.netrc", "machine 127.0.0.1 login ann password x\n", "different login"),
-    "foreign file": ("gradle", "~/.gradle/init.d/pantera-maven-all.gradle", "// mine", "not written for"),
+    "foreign file": ("gradle", "~/.gradle/init.d/pantera-maven-all.gradle", "// mine", "do not refer to"),
 }
 
 

@@ -284,7 +284,7 @@ ACCOUNT = {"name": "dora", "roles": []}
     ({"user": []}, 'unknown key "user"; valid keys are source, passwords, repositories, roles, users,'),
     ({"source": {"kind": "nexus"}}, 'source: "url" is missing'),
     ({"source": {"kind": "quay", "url": "http://127.0.0.1:1"}}, '"kind" must be nexus,'),
-    ({"passwords": 30}, '"passwords" must be a period like "30d"'),
+    ({"passwords": 30}, '"passwords" must be a duration like "30d"'),
     ({"repositories": ENTRY}, '"repositories" must be a list'),
     ({"repositories": [ENTRY, "b"]}, "repository 2: expected an object"),
     ({"repositories": [ENTRY | {"copy": "false"}]}, 'repository 1 (a): "copy" must be true or false'),

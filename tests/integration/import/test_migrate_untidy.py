@@ -233,7 +233,7 @@ def test_files_that_stay_behind_are_named_until_they_are_accepted(node, pantera,
     assert found == [f"{path}: missing here" for path in left]
     assert pantera.differences("--accept", found[2]) == found[:2]
     output = pantera("migrate", "verify", "--accept", "odd/*: missing here")
-    assert "checksum files that belong to files that were compared: 1\n" in output
+    assert "checksum files for artifacts that were already compared: 1\n" in output
     assert "3 accepted\n0 differences" in output
     pantera("migrate", "run")
     metadata = node.admin().get(f"/{snapshot}maven-metadata.xml").body.decode()
