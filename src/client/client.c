@@ -346,7 +346,7 @@ enum err client_submit(struct client *c, struct client_request *r, struct why *w
         return fail(why, ERR_CANCELED, "the HTTP client is shutting down");
     struct client_private *p = calloc(1, sizeof *p);
     if (!p)
-        return fail(why, ERR_UNAVAILABLE, "not enough memory for the request");
+        return fail(why, ERR_UNAVAILABLE, "not enough memory to send the request");
     if (r->upstream)
         upstream_times(c, r);
     p->client = c;

@@ -105,7 +105,7 @@ enum err libs3_submit(struct client *c, struct client_request *r, const struct l
     check(libs3_is_built_in());
     struct libs3_call *call = calloc(1, sizeof *call);
     if (!call)
-        return fail(why, ERR_UNAVAILABLE, "not enough memory for the request");
+        return fail(why, ERR_UNAVAILABLE, "not enough memory to send the request");
     call->shared = (struct client_private){ .request = r, .is_libs3 = true, .moved_ms = clock_mono_ms() };
     call->target = *target;
     call->loop = c->loop;

@@ -273,7 +273,7 @@ enum err request_prepare(struct client_private *p, struct why *why)
     buf_init(&p->head, CLIENT_HEADER_BYTES);
     p->easy = curl_easy_init();
     if (!p->easy)
-        return fail(why, ERR_UNAVAILABLE, "not enough memory for the request");
+        return fail(why, ERR_UNAVAILABLE, "not enough memory to send the request");
     head_reset(p);
     r->err = OK;
     r->near = NEAR_NONE;
@@ -296,7 +296,7 @@ enum err request_prepare(struct client_private *p, struct why *why)
     curl_easy_setopt(p->easy, CURLOPT_XFERINFOFUNCTION, on_progress);
     curl_easy_setopt(p->easy, CURLOPT_XFERINFODATA, p);
     if (!set_headers(p) || curl_easy_setopt(p->easy, CURLOPT_URL, r->url) != CURLE_OK)
-        return fail(why, ERR_UNAVAILABLE, "not enough memory for the request");
+        return fail(why, ERR_UNAVAILABLE, "not enough memory to send the request");
     return r->guard ? guard_prepare(p, why) : OK;
 }
 

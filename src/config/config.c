@@ -195,8 +195,7 @@ static enum err check_packyard(const struct build *b, struct why *why)
     enum err e = require(b, "meta.dialects.packyard.user", listen, why);
     if (!e && !(endpoint_parse(d->listen, &at) && host_is_loopback(at.host)))
         e = fail(why, ERR_BAD_REQUEST,
-                 "%s: must be a loopback address, because other machines could otherwise use it without "
-                 "credentials",
+                 "%s: must be a loopback address, because this listener accepts requests without credentials",
                  where_of(b, "meta.dialects.packyard.listen"));
     return e;
 }
@@ -224,10 +223,11 @@ static enum err check_mail(const struct build *b, struct why *why)
                     blame(b, "meta.mail.url"));
     bool signs_in = b->config.mail_user || b->config.mail_password || (url && strchr(url, '@'));
     if (url && !b->config.mail_tls && (signs_in || strncmp(url, "smtp://", 7) != 0))
-        return fail(why, ERR_BAD_REQUEST,
-                    "%s: false requires an smtp:// server without credentials, because passwords are never "
-                    "sent unencrypted",
-                    blame(b, "meta.mail.tls"));
+        return fail(
+            why, ERR_BAD_REQUEST,
+            "%s: can be false only for an smtp:// server without credentials, because passwords are never "
+            "sent unencrypted",
+            blame(b, "meta.mail.tls"));
     return url ? require(b, "meta.mail.url", from, why) : OK;
 }
 

@@ -77,9 +77,9 @@ enum err hosting_complete(struct build *b, struct why *why)
     if (h->access_log_namespace && !is_namespace(h->access_log_namespace))
         return fail(why, ERR_BAD_REQUEST, "meta.hosting.access_log_namespace is not a valid namespace name");
     if (!h->registry_url || strchr(strstr(h->registry_url, "://") + strlen("://"), '/'))
-        return fail(
-            why, ERR_BAD_REQUEST,
-            "hosting requires meta.hosting.registry_url: the URL from which kubelets pull, without a path");
+        return fail(why, ERR_BAD_REQUEST,
+                    "hosting requires meta.hosting.registry_url, the URL that kubelets pull images from; it "
+                    "must not include a path");
     if (h->builder_image && !h->api_url)
         return fail(why, ERR_BAD_REQUEST, "meta.hosting.builder_image also requires meta.hosting.api_url");
     if (!h->kubernetes_url && !getenv("KUBERNETES_SERVICE_HOST"))

@@ -71,8 +71,8 @@ void value_expected(const struct key *k, char *ret, size_t size)
         [KIND_NAMES] = "a list of names",
         [KIND_NETWORKS] = "a list of networks like 10.0.0.0/8 or fd00::/8",
         [KIND_DESTINATIONS] = "a list of hosts or networks like mirror.corp, localhost:4873 or 10.0.0.0/8",
-        [KIND_PORT_ROOTS] = "a list like 5000=images, with each port once",
-        [KIND_HOST_ROOTS] = "a list like images.example.com=images, with each host once",
+        [KIND_PORT_ROOTS] = "a list like 5000=images, without duplicate ports",
+        [KIND_HOST_ROOTS] = "a list like images.example.com=images, without duplicate hosts",
         [KIND_URLS] = "a list of URLs like https://host",
         [KIND_PEERS] = "a list of {id, address}",
     };

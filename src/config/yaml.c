@@ -240,11 +240,11 @@ static enum err read_section(struct reader *r, const char *section)
     if (r->event.type == YAML_SCALAR_EVENT) {
         enum err e = scalar(r, section, &text);
         if (!e && text)
-            e = refuse(r, section, "expected a section (\"key: value\" lines below it)");
+            e = refuse(r, section, "expected a section with indented \"key: value\" lines");
         return e;
     }
     if (r->event.type != YAML_MAPPING_START_EVENT)
-        return refuse(r, section, "expected a section (\"key: value\" lines below it)");
+        return refuse(r, section, "expected a section with indented \"key: value\" lines");
     for (;;) {
         enum err e = next(r);
         if (e)

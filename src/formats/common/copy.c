@@ -41,12 +41,13 @@ static enum err order_check(const struct copy_order *o, const struct format *for
         return fail(why, ERR_BAD_REQUEST, "specify either a package and version, or a path");
     if (o->path && !model_has_loose_files(format->rules.model))
         return fail(why, ERR_BAD_REQUEST,
-                    "specify a package and version instead of a path, because %s lists its files in indexes",
+                    "specify a package and version instead of a path, because %s repositories do not support "
+                    "copying individual files",
                     format->name);
     if (new_name && (o->path || !format->rules.versions))
         return fail(why, ERR_BAD_REQUEST, "only an image can be given a new name or tag");
     if (new_path && (!o->path || format->rules.model->kind != MODEL_PLAIN_FILES))
-        return fail(why, ERR_BAD_REQUEST, "a copy can only change the path in a file repository");
+        return fail(why, ERR_BAD_REQUEST, "a different target path is supported only in file repositories");
     if (in_place && !new_name &&
         (!new_path || is_within(o->path, o->to_path) || is_within(o->to_path, o->path)))
         return fail(why, ERR_BAD_REQUEST, "the source and target overlap; choose another repository or path");

@@ -35,7 +35,8 @@ enum err format_permit(struct http_request *req, const struct repo *repo, enum r
             "--publish`",
             repo->format, repo->name);
     return fail(why, ERR_FORBIDDEN,
-                "no permission to change the group '%.100s': %s '%s' on the member that receives its uploads",
+                "no permission to change the group '%.100s': %s '%s' on the member repository that receives "
+                "its uploads",
                 repo->name, caller->scope ? "this token does not allow" : "your roles don't grant",
                 action & REPO_WRITE ? "write" : "delete");
 }

@@ -97,7 +97,7 @@ static struct written conan_parent(struct arena *a, const char *name)
 
 const struct notation conan_notation = {
     .name_example = "zlib/1.3, zlib/[>=1.2 <1.3] or zlib/1.3@user/channel#REVISION",
-    .range_example = "a revision, or several separated by commas",
+    .range_example = "one or more revisions, separated by commas",
     .split = conan_split,
     .characters = ".-_+",
     .stem = conan_stem,

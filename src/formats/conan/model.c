@@ -86,7 +86,7 @@ void identify_conan(struct arena *a, const char *path, struct file_identity *ret
     if (strcmp(rest, "export/conanmanifest.txt") == 0) {
         ret->derived = arena_printf(a, "%.*spackage", length, path);
     } else if (binary) {
-        ret->alias = "the newest revision of a binary package is only deleted together with its recipe";
+        ret->alias = "the newest revision of a binary package can be deleted only by deleting its recipe";
         ret->alias_needs = arena_printf(a, "%.*sexport/conanmanifest.txt", length, path);
     }
 }

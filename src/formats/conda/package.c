@@ -86,7 +86,7 @@ static enum err record_check(const char *text, struct why *why)
     struct span record;
 
     if (!span_read(text, strlen(text), &record))
-        return fail(why, ERR_BAD_REQUEST, INDEX " is nested too deeply for clients");
+        return fail(why, ERR_BAD_REQUEST, INDEX " is nested too deeply for conda clients to parse");
     return conda_record_read(record, true, &unused, why);
 }
 

@@ -113,7 +113,7 @@ static enum err changes_compare(struct upload *u, struct worker *w, const struct
     for (unsigned i = 0; i < c->count && !u->imported; i++) /* an import has no order */
         if (!is_published(u, w, repo, &c->files[i]))
             return fail(why, ERR_BAD_REQUEST,
-                        "%.150s with that digest is not in the repository; upload it first",
+                        "%.150s is not in the repository, or has a different digest; upload it first",
                         c->files[i].name);
     return deb_source_compare(u, w, repo, why);
 }

@@ -154,8 +154,8 @@ static void deb_handle(struct http_request *req, const struct repo *repo, const 
 static const struct repo_field deb_fields[] = {
     { "suite", FIELD_TEXT, IN_ALL, .since = V0_2,
       .help = "The suite for uploads that do not specify one; defaults to the repository name" },
-    { "architectures", FIELD_LIST, IN_ALL, .since = V0_2, .help = "Architectures that always have an index",
-      .standard = "amd64 arm64" },
+    { "architectures", FIELD_LIST, IN_ALL, .since = V0_2,
+      .help = "Architectures that get an index even if they have no packages", .standard = "amd64 arm64" },
     { "origin", FIELD_TEXT, IN_LOCAL, .since = V0_4,
       .help = "The Origin field of the Release file; defaults to Pantera" },
     { "label", FIELD_TEXT, IN_LOCAL, .since = V0_4,

@@ -124,8 +124,8 @@ static enum err field_add(struct upload *u, const char *field, const struct dsc 
     if (!strong && !is_field(field, "Files"))
         return buf_printf(ret, "%s\n", field);
     if (*lines != '\n')
-        return fail(why, ERR_BAD_REQUEST, "the list '%.*s' must begin on the next line", (int)(value - field),
-                    field);
+        return fail(why, ERR_BAD_REQUEST, "the entries of '%.*s' must begin on the line after the field name",
+                    (int)(value - field), field);
     hex_encode(strong ? dsc->digests.sha256 : dsc->digests.md5, strong ? 32 : 16, hex);
     (void)buf_printf(ret, "%.*s\n %s %lld %s%s\n", (int)(value - field), field, hex, (long long)dsc->size,
                      dsc->name, lines);

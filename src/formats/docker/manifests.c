@@ -142,8 +142,9 @@ static void manifest_get(struct oci_call *c, const struct repo *repo)
                                               tag_path(&req->arena, c->image, c->reference), &why)) {
         failed(req, ERR_FORBIDDEN, &why);
     } else if (!acceptable(req, stat.content_type ? stat.content_type : "")) {
-        oci_fail(req, 404, "MANIFEST_UNKNOWN", "manifest %.140s has type %.100s, which is not in Accept",
-                 c->reference, stat.content_type);
+        oci_fail(req, 404, "MANIFEST_UNKNOWN",
+                 "manifest %.140s has type %.100s, which is not listed in the Accept header", c->reference,
+                 stat.content_type);
     } else {
         c->digest = digest;
         oci_pull_check(c, repo, repo, &digest, manifest_send, c);

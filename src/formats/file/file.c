@@ -64,7 +64,7 @@ static void file_sign(struct http_request *req, const struct repo *repo, const c
         reply_fail_text(req, ERR_BAD_REQUEST,
                         "POST is only for creating signed URLs; add ?signed-url=GET or ?signed-url=PUT");
     } else if (lifetime < 1 || lifetime > SIGNED_URL_SECONDS || (seconds && *end)) {
-        reply_fail_text(req, ERR_BAD_REQUEST, "seconds must be a number from 1 to %d", SIGNED_URL_SECONDS);
+        reply_fail_text(req, ERR_BAD_REQUEST, "'seconds' must be a number from 1 to %d", SIGNED_URL_SECONDS);
     } else if (put && (e = format_permit(req, repo, REPO_WRITE, &why))) {
         reply_fail(req, e, &why);
     } else if (reach_admits(req, path, NULL, reply_fail)) {
@@ -136,8 +136,8 @@ static const struct repo_field file_fields[] = {
           "Files that change upstream and should expire like indexes, such as APKINDEX.tar.gz or PACKAGES*" },
     REVALIDATION_FIELD,
     { "site_urls", FIELD_WORD, IN_PROXY, .since = V0_6, .words = "forward ignore",
-      .help = "Whether query strings and folder requests are forwarded upstream; defaults to forward, or to "
-              "ignore for proxies created before 0.6.0" },
+      .help = "Whether to pass query strings and folder requests to the upstream. The default is 'forward'. "
+              "Proxies created before version 0.6.0 default to 'ignore'" },
     { 0 },
 };
 

@@ -186,11 +186,11 @@ static void published(struct http_request *req, const struct upload *u)
 {
     const char *number = gem_number(&req->arena, u->release.version, u->release.variant);
 
-    say(req,
-        arena_printf(&req->arena,
-                     u->already ? "%s (%s) already exists with the same content; a yanked gem stays yanked"
-                                : "Successfully registered gem: %s (%s)",
-                     u->package, number));
+    say(req, arena_printf(&req->arena,
+                          u->already ? "%s (%s) already exists with the same content; pushing a yanked gem "
+                                       "again does not restore it"
+                                     : "Successfully registered gem: %s (%s)",
+                          u->package, number));
 }
 
 const struct publish gem_publish = {

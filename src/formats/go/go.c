@@ -75,7 +75,8 @@ static void go_delete(struct http_request *req, const struct repo *repo, const c
     bool tree = n && path[n - 1] == '/';
 
     if (!n)
-        reply_fail_text(req, ERR_BAD_REQUEST, "this request cannot delete the whole repository");
+        reply_fail_text(req, ERR_BAD_REQUEST,
+                        "a path is required; you cannot delete the whole repository this way");
     else
         go_remove(req, repo, tree ? arena_strndup(&req->arena, path, n - 1) : path, tree, reply_changed);
 }

@@ -16,7 +16,7 @@ static bool plan(struct rebuild *r)
         return false;
     r->plan = (struct rebuild_plan){ p.module,
                                      { arena_printf(&r->arena, "%s.zip", p.stem) },
-                                     "the time and origin that the publisher uploaded in a .info file" };
+                                     "the Time and Origin fields of uploaded .info files" };
     return true;
 }
 

@@ -36,7 +36,8 @@ static void on_wider_loaded(enum err e, const struct why *why, const char *data,
     if (e == OK && size >= wanted)
         http_reply(req, 200, "application/octet-stream", arena_memdup(&req->arena, data, wanted), wanted);
     else
-        reply_fail_text(req, ERR_UPSTREAM, "the upstream is failing, and the stored tile cannot be read");
+        reply_fail_text(req, ERR_UPSTREAM,
+                        "the upstream is unavailable, and the cached checksum database tile cannot be read");
 }
 
 /* False: the proxy has no wider partial tile. go asks for the full one by itself. */

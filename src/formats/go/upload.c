@@ -142,7 +142,8 @@ static enum err info_inspect(struct upload *u, int fd, struct why *why)
     json_decref(info);
     if (!good)
         return fail(why, ERR_BAD_REQUEST,
-                    "the .info file must be JSON with the Version %.100s and, optionally, a valid Time",
+                    "the .info file must be a JSON object with Version set to %.100s; Time, if present, must "
+                    "be a valid timestamp",
                     u->release.version);
     text_put(u, ".info", "application/json", text, FILE_REPLACE);
     return OK;

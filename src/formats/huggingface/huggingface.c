@@ -142,7 +142,7 @@ static const struct account_route account_routes[] = {
 
 static const struct repo_field huggingface_fields[] = {
     { "refuse_files", FIELD_LIST, IN_ALL, .since = V0_4,
-      .help = "Patterns of files that clients can neither download nor upload, such as *.pkl" },
+      .help = "Block downloads and uploads of files that match these patterns, such as *.pkl" },
     { "share_gated", FIELD_SWITCH, IN_PROXY, .since = V0_4, .standard = "false",
       .help = "Let all readers download the gated models that the upstream token can access" },
     { "share_private", FIELD_SWITCH, IN_PROXY, .since = V0_4, .standard = "false",

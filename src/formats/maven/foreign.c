@@ -69,7 +69,8 @@ static enum err place(struct arena *a, const json_t *fields, const char *classif
         const char *value = json_get_text(fields, coordinates[i]);
         if (!*value || strpbrk(value, "/$"))
             return fail(why, ERR_BAD_REQUEST,
-                        "'%s' is required, without '/' or a variable: as maven2.%s, or in the POM",
+                        "'%s' is required and cannot contain '/' or a variable; set it in the maven2.%s "
+                        "field or in the POM",
                         coordinates[i], coordinates[i]);
     }
     *ret_path = arena_printf(a, "%s/%s/%s-%s%s%s.%s",

@@ -27,13 +27,13 @@ static const struct repo_field maven_fields[] = {
     { "accept_files", FIELD_OBJECT, IN_PROXY, .since = V0_2 }, /* earlier than in other formats */
     { "advisories.refuse_from", FIELD_WORD, IN_LOCAL, .since = V0_5, .standard = "never",
       .words = "never low medium high critical",
-      .help = "Reject promotions that contain a finding of this severity or higher" },
+      .help = "Reject a promotion if the package has a vulnerability of this severity or higher" },
     { "advisories.refuse_unknown", FIELD_SWITCH, IN_LOCAL, .since = V0_5, .standard = "false",
-      .help = "Reject promotions that contain a finding of unknown severity" },
+      .help = "Reject a promotion if the package has a vulnerability of unknown severity" },
     { "advisories.only_fixed", FIELD_SWITCH, IN_LOCAL, .since = V0_5, .standard = "false",
-      .help = "Reject a promotion only for findings that have a fix" },
+      .help = "Ignore vulnerabilities with no available fix when checking a promotion" },
     { "advisories.refuse_unknown_contents", FIELD_SWITCH, IN_LOCAL, .since = V0_5, .standard = "false",
-      .help = "Reject promotions that have neither an SBOM nor a scan" },
+      .help = "Reject a promotion if the package has no SBOM or scan report" },
     { 0 },
 };
 
@@ -71,7 +71,8 @@ static void maven_delete(struct http_request *req, const struct repo *repo, cons
 
     maven_path_parse(&req->arena, path, &p);
     if (n == 0)
-        reply_fail_text(req, ERR_BAD_REQUEST, "this request cannot delete the whole repository");
+        reply_fail_text(req, ERR_BAD_REQUEST,
+                        "a path is required; you cannot delete the whole repository this way");
     else if (path[n - 1] == '/')
         registry_delete_tree(req, repo, arena_strndup(&req->arena, path, n - 1), reply_changed);
     else if (p.kind == MAVEN_METADATA)

@@ -170,7 +170,7 @@ static enum err file_compare(struct upload *u, struct worker *w, const struct re
         if (memcmp(expected, early.digests.sha256, sizeof expected) != 0 && !lenient &&
             early.modified_ms + EARLY_MS > clock_wall_ms())
             e = fail(why, ERR_CONFLICT,
-                     "checksum mismatch: '%.110s' has %s %.64s, but a different one was sent earlier",
+                     "checksum mismatch: '%.110s' has %s %.64s, but a different checksum was sent earlier",
                      u->path, maven_suffix(kinds[i]) + 1, hex);
     }
     return e;

@@ -107,7 +107,7 @@ void npm_sign_out(struct http_request *req, const struct repo *repo, const char 
     (void)repo;
     if (p->via != TOKEN_API || strcmp(values[0], "self") != 0)
         reply_fail_text(req, ERR_NOT_FOUND,
-                        "signing out can only revoke the API token that was sent with the request");
+                        "logout can revoke only the API token used to authenticate this request");
     else
         npm_token_revoke(req, p->token_id);
 }

@@ -238,7 +238,7 @@ static bool becomes_latest(const json_t *tags, const char *version, bool has_tag
     return !latest || version_latest_compare(&version_order, version, latest) > 0;
 }
 
-#define NPM_BAD_TAG "'%.70s' is not a valid tag: npm would treat it as a version range, or could not send it"
+#define NPM_BAD_TAG "'%.70s' is not a valid tag: it looks like a version range or has invalid characters"
 
 enum err npm_doc_publish(json_t *doc, const struct npm_release *r, struct why *why)
 {
@@ -396,7 +396,7 @@ static enum err remove_missing(json_t *doc, const json_t *wanted, bool may_remov
         if (!json_object_get(json_object_get(wanted, "versions"), version))
             json_array_append_new(removed, json_string(version));
     if (json_array_size(removed) && !may_remove)
-        return fail(why, ERR_FORBIDDEN, "no permission to delete versions");
+        return fail(why, ERR_FORBIDDEN, "you do not have permission to delete versions");
     json_array_foreach (removed, i, ignored)
         if (!e)
             e = npm_doc_remove(doc, json_string_value(ignored), why);

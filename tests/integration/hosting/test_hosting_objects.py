@@ -289,7 +289,7 @@ def test_objects_that_others_have_created_stay_untouched(site):
         ({"domains": ["b=b.example"]}, "PROJECT=DOMAIN"),
         ({"domains": ["a=*.a.example"]}, "PROJECT=DOMAIN"),
         ({"build_namespace": "Builds"}, "meta.hosting.build_namespace"),
-        ({"registry_url": "https://registry.example/path"}, "without a path"),
+        ({"registry_url": "https://registry.example/path"}, "must not include a path"),
         ({"builder_image": "builder"}, "meta.hosting.api_url"),
     ],
 )

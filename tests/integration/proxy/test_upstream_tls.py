@@ -61,4 +61,4 @@ def test_mail_without_tls_takes_no_password(make_node, mail):
                      start=False)
     node.start(wait=False)
     assert node.process.wait(20) == 2
-    assert "meta.mail.tls: false requires" in node.tail() and "s3cret" not in node.tail()
+    assert "meta.mail.tls: can be false only" in node.tail() and "s3cret" not in node.tail()

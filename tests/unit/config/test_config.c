@@ -155,7 +155,7 @@ static void bad_value_is_refused_with_what_was_expected(void **state)
     assert_refused("meta:\n  log: {access: yes}\n",
                    "pantera.yml:2: meta.log.access: expected true or false, got 'yes'");
     assert_refused("meta:\n  log: loud\n",
-                   "pantera.yml:2: meta.log: expected a section (\"key: value\" lines below it)");
+                   "pantera.yml:2: meta.log: expected a section with indented \"key: value\" lines");
     assert_refused("meta:\n  base_url: host/\n",
                    "pantera.yml:2: meta.base_url: expected a URL like https://host, got 'host'");
     assert_refused("meta:\n  cluster: {listen: 7070}\n",

@@ -153,8 +153,9 @@ static enum err inventory_run(void *call, struct why *why)
     budget_begin(v->size);
     enum err e = is_document ? document_read(v, why) : dependencies_read(v, why);
     if (e == OK && (json_array_size(v->items) > ITEMS_MAX || json_array_size(v->links) > LINKS_MAX))
-        e = fail(why, ERR_TOO_BIG, "the file lists more than %d packages and findings, or %d parts",
-                 ITEMS_MAX, LINKS_MAX);
+        e = fail(why, ERR_TOO_BIG,
+                 "the file exceeds the limit of %d packages and findings, or of %d linked files", ITEMS_MAX,
+                 LINKS_MAX);
     return budget_end(e, "the file", why);
 }
 

@@ -139,13 +139,13 @@ static enum err upstream_files_add(struct snapshot_builder *b, const struct docu
     for (size_t i = 0; i < sizeof kept / sizeof *kept; i++)
         json_object_set(b->facts, kept[i], json_object_get(info, kept[i]));
     if (b->is_masked)
-        return fail(
-            why, ERR_UPSTREAM,
-            "the upstream hides the file digests, because the token of '%.60s' has no access to this model",
-            s->repo);
+        return fail(why, ERR_UPSTREAM,
+                    "the upstream hides the file digests, because the token configured for '%.60s' has no "
+                    "access to this model",
+                    s->repo);
     if (b->upstream_files < json_array_size(json_object_get(info, "siblings")) ||
         b->upstream_items >= ITEMS_MAX)
-        return fail(why, ERR_UPSTREAM, "the upstream file list is incomplete, or has %d or more pages",
+        return fail(why, ERR_UPSTREAM, "the upstream file list is incomplete or too long (%d pages or more)",
                     DOCUMENT_PAGES);
     return OK;
 }

@@ -62,7 +62,7 @@ static enum err lfs_file_find(struct upload *u, struct registry *r, const struct
     if (!edit->from || registry_stat(r, &u->arena, repo, edit->from, &row) != OK ||
         (edit->size >= 0 && edit->size != row.size))
         return fail(why, ERR_BAD_REQUEST,
-                    "the model has no file with the size and digest of '%.150s'; upload it first",
+                    "no uploaded file matches the size and digest given for '%.150s'; upload it first",
                     edit->path);
     edit->size = row.size;
     return OK;

@@ -58,9 +58,9 @@ static void ref_change_run(struct hub_call *call, const struct repo *repo, const
         return;
     }
     if (!ref_name_valid(name)) {
-        reply_fail_text(
-            call->req, ERR_BAD_REQUEST,
-            "a branch or tag name must be valid in git, and cannot be a commit hash or start with refs/");
+        reply_fail_text(call->req, ERR_BAD_REQUEST,
+                        "a branch or tag name must be a valid git ref name, and cannot be a commit hash or "
+                        "start with refs/");
         return;
     }
     struct upload *u = package_change(call->req, repo, on_ref_changed);

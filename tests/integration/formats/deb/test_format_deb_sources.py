@@ -83,7 +83,7 @@ def test_a_source_package_is_whole_or_refused(make_node, tmp_path):
     refused(dsc.replace(b" demo_1.0.orig", b" ../demo_1.0.orig"), "must list each archive once")
     refused(dsc.replace(b"demo_1.0-1.debian.tar.xz", b"demo_1.0.orig.tar.gz"), "must list each archive once")
     refused(dsc.replace(b"Checksums-Sha256", b"X-Other"), "no Checksums-Sha256 field")
-    refused(dsc.replace(b"Files:\n", b"Files:"), "must begin on the next line")
+    refused(dsc.replace(b"Files:\n", b"Files:"), "must begin on the line after the field name")
     refused(dsc + b"Directory: other\n", "for indexes")
     refused(dsc + b"package: other\n", "for indexes")
     refused(b"x", "not a valid source archive name", name="Demo_1.tar.gz")
