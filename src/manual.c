@@ -80,23 +80,23 @@ static void pantera_print(void)
     const struct cli_command *rows = cli_commands(&count);
     head("pantera", 1, "manage a Pantera artifact registry");
     fputs(".SH SYNOPSIS\n.B pantera\n.I COMMAND\n[\\fIOPTION\\fR]...\n.SH DESCRIPTION\n"
-          "Uses the management API of a running server with your permissions. Output is a table for\n"
-          "people, or JSON for scripts.\n.SH COMMANDS\n",
+          "Uses the management API of a running server with your permissions. Output is a\n"
+          "human-readable table, or JSON for scripts.\n.SH COMMANDS\n",
           stdout);
     for (unsigned i = 0; i < count; i++)
         command_print(&rows[i]);
     fputs(".SH OPTIONS\nEvery command accepts these:\n", stdout);
     options_print(OPTIONS_COMMON, "");
-    item("--", "End the options: later arguments may begin with a dash");
-    item("--version", "On its own: the same as the version command");
+    item("--", "Stop parsing options, so that later arguments can begin with a dash");
+    item("--version", "When used alone, same as the version command");
     fputs(".SH ENVIRONMENT\n", stdout);
     item("PANTERA_URL, PANTERA_USER_NAME, PANTERA_USER_PASS", "server, user and password");
     item("PANTERA_TOKEN", "an access token or API token, instead of a password");
     fputs(".SH FILES\n", stdout);
-    item("~/.config/pantera/credentials.json", "the sessions of `pantera login`");
+    item("~/.config/pantera/credentials.json", "sessions saved by `pantera login`");
     fputs(".SH EXIT STATUS\n", stdout);
     item("0", "done");
-    item("1", "the server rejected the request: no permission, a conflict, or invalid input");
+    item("1", "the server rejected the request: permission denied, a conflict, or invalid input");
     item("2", "invalid usage");
     item("3", "not signed in");
     item("4", "not found");
@@ -116,7 +116,7 @@ static void panterad_print(void)
           stdout);
     item("-f FILE, --config-file FILE", "the configuration; default: ./pantera.yml, if it exists");
     item("--allow-client-registries",
-         "allow the private registries that this machine's package clients use as upstreams");
+         "allow upstream connections to the private registries configured in this machine's package clients");
     item("--recover", "prepare this node to start as a single-node cluster, and exit; use this only if the "
                       "other members are permanently lost. If the node is running, it restarts");
     item("--replace-keys", "with --recover: replace the key that signs tokens");
@@ -125,10 +125,10 @@ static void panterad_print(void)
     item("--reset-admin [NAME]",
          "print a new password for an administrator, remove that user's second factor, sessions and tokens, "
          "and exit; this also works while the node is running");
-    item("--new-cluster-key", "print a random key, as a line for meta.secrets.key_file, and exit");
+    item("--new-cluster-key", "print a random key in the format of meta.secrets.key_file, and exit");
     item("--manual PAGE", "print a manual page: pantera.1, panterad.8 or pantera.yml.5");
-    item("--version", "print the version and the source commit, and on a second line whether this build "
-                      "includes libs3 (GPL-3.0)");
+    item("--version", "print the version and source commit; a second line shows whether this build includes "
+                      "libs3 (GPL-3.0)");
     item("--help", "print the usage");
     fputs(".SH SIGNALS\n", stdout);
     item("SIGTERM, SIGINT",
@@ -165,11 +165,11 @@ static void settings_print(void)
 {
     head("pantera.yml", 5, "configuration of panterad");
     fputs(".SH DESCRIPTION\n"
-          "A YAML file. A dot in a name below stands for a level. An environment variable takes precedence\n"
+          "A YAML file. Dots in the names below indicate nesting. An environment variable takes precedence\n"
           "over the file. ${NAME} in a value is replaced by an environment variable. A variable with the "
           "suffix\n"
           "_FILE names a file that contains the secret. Users, roles, repositories and most limits are not\n"
-          "here: they are managed with\n.BR pantera (1)\nor the management API.\n.SH SETTINGS\n",
+          "set in this file; manage them with\n.BR pantera (1)\nor the management API.\n.SH SETTINGS\n",
           stdout);
     for (unsigned i = 0; i < keys_count(); i++)
         if (keys[i].place != PLACE_ENV)

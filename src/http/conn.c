@@ -135,7 +135,7 @@ static void stash(struct http_conn *c)
     size_t left = (size_t)(c->in_end - c->in);
     c->pending = malloc(left);
     if (!c->pending)
-        log_fatal("http", "out of memory: %zu bytes of input", left);
+        log_fatal("http", "out of memory while buffering %zu bytes of input", left);
     memcpy(c->pending, c->in, left);
     c->in = c->pending;
     c->in_end = c->pending + left;
@@ -515,7 +515,7 @@ struct http_conn *http_conn_adopt(struct http_server *s, const struct http_liste
 {
     struct http_conn *c = calloc(1, sizeof *c);
     if (!c)
-        log_fatal("http", "out of memory for a new connection");
+        log_fatal("http", "out of memory while accepting a connection");
     c->server = s;
     c->listener = options;
     c->fd = fd;

@@ -26,7 +26,8 @@ enum err http_trust_proxies(const char *const *networks, struct why *why)
             return fail(why, ERR_BAD_REQUEST, "at most %d networks are allowed", NETWORKS_MOST);
         if (!network_parse(*networks, &trusted[n++]))
             return fail(why, ERR_BAD_REQUEST,
-                        "'%.60s' is not a valid network; use one such as 10.0.0.0/8 or fd00::/8", *networks);
+                        "'%.60s' is not a valid network; use CIDR notation, such as 10.0.0.0/8 or fd00::/8",
+                        *networks);
     }
     trusted_count = n;
     return OK;

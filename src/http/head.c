@@ -93,7 +93,7 @@ static enum err accept_target(struct exchange *ex, unsigned method, const char *
     struct http_request *req = &ex->req;
     char *target = ex->text;
     if (strchr(target, '#'))
-        return refuse(ret_text, ERR_BAD_REQUEST, "fragment in the request target");
+        return refuse(ret_text, ERR_BAD_REQUEST, "the request target cannot contain a fragment (#)");
     if (method == HTTP_CONNECT)
         return refuse(ret_text, ERR_NOT_IMPLEMENTED, "CONNECT is not supported");
     if (target[0] == '*') {
@@ -140,7 +140,7 @@ static enum err accept_coding(struct exchange *ex, const struct parser *p, const
         if (ex->http10)
             return refuse(ret_text, ERR_BAD_REQUEST, "Transfer-Encoding in an HTTP/1.0 request");
         if (!(p->http.flags & F_CHUNKED))
-            return refuse(ret_text, ERR_BAD_REQUEST, "the last transfer coding is not chunked");
+            return refuse(ret_text, ERR_BAD_REQUEST, "Transfer-Encoding must end with 'chunked'");
         if (strcasecmp(coding, "chunked") != 0)
             return refuse(ret_text, ERR_NOT_IMPLEMENTED, "unknown transfer coding");
         req->content_length = -1;

@@ -33,7 +33,7 @@ struct http_router {
 static void *must(void *p)
 {
     if (!p)
-        log_fatal("http", "out of memory for the router");
+        log_fatal("http", "out of memory while building the route table");
     return p;
 }
 

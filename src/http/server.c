@@ -47,7 +47,7 @@ struct exchange *server_take_exchange(struct http_server *s)
     }
     ex = malloc(sizeof *ex); /* not cleared as a whole: most of `text` is never touched */
     if (!ex)
-        log_fatal("http", "out of memory for a request");
+        log_fatal("http", "out of memory while reading a request");
     memset(ex, 0, offsetof(struct exchange, headers));
     arena_init(&ex->req.arena);
     return ex;
@@ -285,8 +285,8 @@ static void tell_share(struct http_server *s, const struct sockaddr_storage *add
         return;
     name_peer(&who, address);
     log_warn("http",
-             "%s is using half of all connections, so its new connections are being closed "
-             "(meta.http_server.max_connections)",
+             "%s is using half of all connections; rejecting new connections from this client (see "
+             "meta.http_server.max_connections)",
              who.peer);
 }
 
@@ -300,8 +300,8 @@ static bool may_connect(const struct listener *l, const struct sockaddr_storage 
     if (server_may_warn(l->server, WARN_NO_PROXY)) {
         name_peer(&who, address);
         log_warn("http",
-                 "closed a connection from %s: with %s, only trusted proxies can connect; if this is a "
-                 "proxy, add it to meta.http_server.trusted_proxies",
+                 "closed a connection from %s: %s is enabled, so only trusted proxies can connect; if this "
+                 "address is a proxy, add it to meta.http_server.trusted_proxies",
                  who.peer, l->options->proxy_protocol);
     }
     return false;
@@ -475,7 +475,7 @@ struct http_server *http_server_new(struct loop *loop, const struct http_limits 
     const struct http_limits *given = limits ? limits : &none;
     struct http_server *s = calloc(1, sizeof *s);
     if (!s)
-        log_fatal("http", "out of memory for the HTTP server");
+        log_fatal("http", "out of memory while starting the HTTP server");
     ignore_sigpipe();
     s->loop = loop;
     s->limits =

@@ -134,7 +134,7 @@ static void note_problem(struct check *c, const struct bad_object *bad, const ch
     else
         job_lose(c->job, "%s", user);
     log_write(from ? LOG_WARN : LOG_ERROR, "jobs",
-              "check: object blobs/%.2s/%s of store '%s' is %s; '%s' needs it%s%s", bad->name, bad->name,
+              "check: object blobs/%.2s/%s in storage '%s' is %s (used by '%s')%s%s", bad->name, bad->name,
               c->name, what, user, from ? ": repaired from " : "", from ? from : "");
     if (!shown)
         json_object_set_new(c->job->progress, "problems", shown = json_array());

@@ -161,7 +161,7 @@ int memory_file(struct why *why)
     int fd = memfd_create("document", MFD_CLOEXEC);
 
     if (fd < 0)
-        fail(why, ERR_IO, "not enough memory for a document: %s", strerror(errno));
+        fail(why, ERR_IO, "not enough memory to load a file: %s", strerror(errno));
     return fd;
 }
 

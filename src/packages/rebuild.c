@@ -243,7 +243,7 @@ static void finish(struct work *work)
     if (b->is_final || (!b->result.length && !is_index))
         b->err = ERR_NOT_IMPLEMENTED;
     else if (r->plan.loses && !b->relisting.file)
-        rebuild_note(r, "the following data, if it existed, could not be recovered: %s", r->plan.loses);
+        rebuild_note(r, "the following data (if any) could not be recovered: %s", r->plan.loses);
 }
 
 void rebuilding_replayed(struct rebuilding *b)

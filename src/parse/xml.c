@@ -133,7 +133,7 @@ enum err xml_read(const char *data, size_t size, const struct xml_reader *r, str
     if (size > XML_BYTES_MOST)
         e = fail(why, ERR_TOO_BIG, "too large to parse as XML (%zu bytes)", size);
     else if (!parse(&x, data, size))
-        e = fail(why, ERR_BAD_REQUEST, "not valid XML in line %lu: %s", line_of(x.parser),
+        e = fail(why, ERR_BAD_REQUEST, "not valid XML at line %lu: %s", line_of(x.parser),
                  x.problem ? x.problem : XML_ErrorString(XML_GetErrorCode(x.parser)));
     XML_ParserFree(x.parser);
     buf_free(&x.text);

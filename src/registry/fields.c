@@ -28,7 +28,7 @@ const char *const field_type_names[FIELD_TYPES] = {
 /* docs/guide/proxies.md explains them. */
 static const struct repo_field common[] = {
     { .name = "type", .type = FIELD_TEXT, .kinds = IN_ALL, .since = V0_1 },
-    { "description", FIELD_TEXT, IN_ALL, .since = V0_1, .help = "What the repository is for" },
+    { "description", FIELD_TEXT, IN_ALL, .since = V0_1, .help = "A description of the repository" },
     { "remotes", FIELD_REMOTES, IN_PROXY, .since = V0_1, .required = true,
       .help = "The upstream registries to fetch from, tried in order of priority, highest first" },
     { "members", FIELD_MEMBERS, IN_GROUP, .since = V0_1, .required = true,
@@ -61,7 +61,7 @@ static const struct repo_field common[] = {
     { "advisories.refuse_unknown", FIELD_SWITCH, IN_PROXY, .since = V0_4, .standard = "false",
       .help = "Reject versions that have an advisory of unknown severity" },
     { "advisories.only_fixed", FIELD_SWITCH, IN_PROXY, .since = V0_4, .standard = "false",
-      .help = "Reject a version only if a later version has the fix" },
+      .help = "Reject a vulnerable version only if a fixed version is available" },
     { "advisories.only_unused", FIELD_SWITCH, IN_PROXY, .since = V0_4, .standard = "false",
       .help = "Reject only versions that have never been downloaded from this proxy" },
     { "offline", FIELD_SWITCH, IN_PROXY, .since = V0_5, .standard = "false",
@@ -72,7 +72,7 @@ static const struct repo_field common[] = {
       .help = "How long an expired index is still served while it is being refreshed; defaults to the "
               "index's lifetime, up to 10m" },
     { "cache.keep_vanished", FIELD_SWITCH, IN_PROXY, .since = V0_3, .standard = "false",
-      .help = "Keep serving files and indexes that were removed upstream, even if the cache is full" },
+      .help = "Keep serving files and indexes that were removed upstream; such files are never evicted" },
     { "accept_files", FIELD_OBJECT, IN_PROXY, .since = V0_4,
       .help = "Files with an incorrect upstream checksum, as a map from path to the correct SHA-256" },
     { "cache.negative.enabled", FIELD_SWITCH, IN_PROXY, .since = V0_1, .standard = "true",
@@ -93,8 +93,9 @@ static const struct repo_field common[] = {
       .help = "Whether files can be overwritten, written only once, or not written at all; the default "
               "depends on the format" },
     { "write_policy_except", FIELD_LIST, IN_LOCAL, .since = V0_3,
-      .help = "Tags, versions or paths that can be overwritten even if write_policy is once, such as latest "
-              "or dev-*" },
+      .help =
+          "Tags, versions or paths that can be overwritten even if write_policy is 'once', such as latest "
+          "or dev-*" },
     { "content-length-max", FIELD_BYTES, IN_LOCAL, .since = V0_1,
       .help = "The maximum upload size, in bytes" },
     { .name = "content-length-max", .type = FIELD_BYTES, .kinds = IN_PROXY | IN_GROUP, .since = V0_1 },

@@ -57,7 +57,7 @@ void members_explain(struct http_request *req, const struct repo *repo, const st
         explain(req, "ownership", repo->name, EXPLAIN_PASSED,
                 "no hosted member owns the name '%.100s', so the group's proxies can be queried", package);
     for (unsigned i = 0; i < m->count; i++)
-        explain(req, "member", m->list[i].name, EXPLAIN_PASSED, "number %u in the lookup order", i + 1);
+        explain(req, "member", m->list[i].name, EXPLAIN_PASSED, "position %u in the lookup order", i + 1);
 }
 
 static const struct repo **repos_of(struct registry *r, struct arena *a, const struct members *all,

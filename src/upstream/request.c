@@ -347,8 +347,8 @@ static void blocked(struct upstream_private *p)
               url_mask(&p->arena, p->remote_url), NULL);
     request_end(p, UPSTREAM_BLOCKED, ERR_UPSTREAM_REFUSED,
                 p->led ? "it points to another private host (see the server log). Add that host to "
-                         "meta.http_client.allow_upstreams. A host on a more private network than the "
-                         "upstream is always rejected"
+                         "meta.http_client.allow_upstreams. Hosts on a network more private than the "
+                         "upstream's are always rejected"
                        : client_refusal(call, &(struct why){ "" }));
 }
 
@@ -604,7 +604,8 @@ static enum err urls_read(struct upstream_private *p, struct why *why)
     if ((e = client_url(&p->arena, NULL, path, &p->url, why)))
         return e;
     if (remote.secure && !p->url.secure)
-        return fail(why, ERR_UPSTREAM, "an https remote cannot serve a file from an http URL");
+        return fail(why, ERR_UPSTREAM,
+                    "refusing to download from an http URL, because the remote uses https");
     p->host = p->url.host;
     p->asked_origin = p->url.origin;
     p->asked_url = p->url.text;
@@ -630,7 +631,7 @@ enum err upstream_submit(struct upstream *u, struct upstream_request *r, struct 
         return fail(why, ERR_UNAVAILABLE, "the proxy is offline and serves only cached content");
     struct upstream_private *p = calloc(1, sizeof *p);
     if (!p)
-        return fail(why, ERR_UNAVAILABLE, "out of memory for a request");
+        return fail(why, ERR_UNAVAILABLE, "out of memory while creating an upstream request");
     arena_init(&p->arena);
     buf_init(&p->answer, TOKEN_TEXT_MOST);
     p->request = r;

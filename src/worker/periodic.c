@@ -289,7 +289,8 @@ static void run_begin(struct slot *slot, uint64_t now_ms)
     runner.running++; /* first, so that periodic_idle cannot miss a run that has missed periodic_stop */
     snprintf(fault_name, sizeof fault_name, "periodic.%s", slot->row->name);
     if (fault(fault_name))
-        periodic_fail(&slot->run, fail(&why, ERR_IO, "a test has set the fault %s", fault_name), &why);
+        periodic_fail(&slot->run, fail(&why, ERR_IO, "simulated failure from the test fault %s", fault_name),
+                      &why);
     else
         step_run(slot, slot->row->begin);
 }

@@ -224,7 +224,7 @@ static void on_json_keys(struct credentials *c, int status)
     if (!o) {
         finish_failed(
             c, ERR_STORE_DOWN,
-            arena_printf(&c->arena, "%s returned %d and no keys",
+            arena_printf(&c->arena, "%s returned no keys (HTTP %d)",
                          c->source_exists ? "the container credentials agent" : "the metadata service",
                          status));
         return;
@@ -264,8 +264,9 @@ static void start_imds(struct credentials *c)
 {
     const char *off = environment("AWS_EC2_METADATA_DISABLED");
     if (off && strcasecmp(off, "true") == 0)
-        finish_failed(c, ERR_STORE_DOWN,
-                      "none found in the alias, the environment or the shared credentials file");
+        finish_failed(
+            c, ERR_STORE_DOWN,
+            "not found in the storage configuration, the environment or the shared credentials file");
     else
         ask(c, "PUT", imds_url(c, "/latest/api/token"), "X-aws-ec2-metadata-token-ttl-seconds: 21600", NULL,
             on_imds_token);
@@ -511,7 +512,7 @@ static void on_bearer(struct credentials *c, int status)
     if (status != 200 || !*token || strpbrk(token, " \r\n") || seconds <= 0) {
         const char *reason = json_get_text(o, "error_description");
         finish_failed(c, ERR_STORE_DOWN,
-                      arena_printf(&c->arena, "the token service returned %d and no token%s%.*s", status,
+                      arena_printf(&c->arena, "the token service returned no token (HTTP %d)%s%.*s", status,
                                    *reason ? ": " : "", (int)strcspn(reason, "\r\n"), reason));
         return;
     }

@@ -490,7 +490,7 @@ static void on_part_staged(void *arg, enum err e)
     if (e != OK)
         put_fail_text(
             u, ERR_UNAVAILABLE,
-            "libs3 needs room for the whole file in this node's cache folder, which is full or failing");
+            "libs3 must buffer the whole file, but this node's cache folder is full or cannot be written to");
     put_step(u);
 }
 

@@ -201,7 +201,7 @@ static enum err report(struct txn *t, const json_t *args, const char *state, str
     int64_t id = arg_int(args, "id", 0);
 
     if (!run || !json_is_object(progress))
-        return fail(why, ERR_BAD_REQUEST, "a job report requires run and progress");
+        return fail(why, ERR_BAD_REQUEST, "a job report requires 'run' and 'progress'");
     check(!sql_do(t,
                   "UPDATE job SET state = ?, progress = ?, message = ?, updated_ms = ? "
                   "WHERE id = ? AND run = ? AND state = 'running'",

@@ -38,13 +38,13 @@ enum err row_range_next(struct txn *t, const char *table, const char *after, int
     }
     sql_end(q);
     if (!columns.length)
-        return fail(why, ERR_NOT_FOUND, "no table '%.60s' with a primary key exists", table);
+        return fail(why, ERR_NOT_FOUND, "table '%.60s' does not exist or has no primary key", table);
 
     ret->where = after ? arena_printf(a, "(%s) > (%s)", columns.text, after) : "true";
     const char *query = arena_printf(a, "SELECT %s FROM \"%s\" WHERE %s ORDER BY %s LIMIT 1 OFFSET %d",
                                      literals.text, table, ret->where, columns.text, rows - 1);
     if (!query_text(t, query, &ret->last))
-        return fail(why, ERR_BAD_REQUEST, "the position in '%.60s' is not a key of that table", table);
+        return fail(why, ERR_BAD_REQUEST, "the start position is not a valid key for table '%.60s'", table);
     if (ret->last)
         ret->where = arena_printf(a, "%s AND (%s) <= (%s)", ret->where, columns.text, ret->last);
     return OK;

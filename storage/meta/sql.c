@@ -47,7 +47,7 @@ static struct sql *prepare(struct connection *c, const char *text)
     int status = sqlite3_prepare_v3(c->db, text, -1, SQLITE_PREPARE_PERSISTENT, &q->stmt, NULL);
     /* Expected before the first migration and while a cluster is being upgraded. */
     if (status == SQLITE_ERROR && connection_schema(c->db) < meta_schema_known())
-        log_debug("storage", "not in this schema yet: %s", text);
+        log_debug("storage", "statement requires a newer schema: %s", text);
     else if (status == SQLITE_ERROR)
         log_error("storage", "statement does not match the schema: %s: %s", sqlite3_errmsg(c->db), text);
     else if (status != SQLITE_OK)

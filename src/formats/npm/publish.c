@@ -89,7 +89,7 @@ static enum err attestations_put(struct upload *u, struct npm_release *r, const 
     r->facts.predicate = json_string_value(json_object_get(payload, "predicateType"));
     if (!r->facts.predicate)
         return fail(why, ERR_BAD_REQUEST,
-                    "the provenance is not a Sigstore bundle that contains a statement");
+                    "the provenance must be a Sigstore bundle that contains a statement");
     json_t *answer =
         json_pack("{s:[{s:s, s:O}]}", "attestations", "predicateType", r->facts.predicate, "bundle", bundle);
     const char *out = json_text(&u->arena, answer);

@@ -133,10 +133,10 @@ static void on_create(struct http_request *req, char *data, size_t size, enum er
     else if (strlen(label_of(req, body)) > 255)
         reply_fail_text(req, ERR_BAD_REQUEST, "a token name cannot exceed 255 bytes");
     else if (limit)
-        reply_fail_text(
-            req, ERR_BAD_REQUEST,
-            "limiting a token by '%s' is not supported; the token has the same permissions as its user",
-            limit);
+        reply_fail_text(req, ERR_BAD_REQUEST,
+                        "the token restriction '%s' is not supported; tokens created with npm have the same "
+                        "permissions as their user",
+                        limit);
     else
         account_sign_in(req,
                         &(struct account_sign_in){ .name = arena_strdup(&req->arena, p->name),

@@ -105,7 +105,7 @@ static enum err pdb_add(struct pdb_reader *r, const char *member, struct why *wh
         return fail(why, ERR_BAD_REQUEST, "a PDB file name is too long or contains invalid characters");
     if (!guid) {
         u->omitted = arena_printf(a,
-                                  "%s is not a portable PDB file, so the symbol server does not serve it; "
+                                  "%s is not a portable PDB file, so the symbol server will not serve it; "
                                   "build with DebugType=portable",
                                   percent_encode(a, name, false));
         return OK;

@@ -91,7 +91,7 @@ enum err pakx_inspect(struct upload *u, int fd, struct why *why)
     if (!e)
         e = archive_walk(fd, ARCHIVE_TAR, NULL, &visit, why);
     if (!e && l.bad)
-        e = fail(why, ERR_BAD_REQUEST, "'%.200s' is a link or an unsafe path; clients reject it", l.bad);
+        e = fail(why, ERR_BAD_REQUEST, "'%.200s' is a link or an unsafe path, which clients reject", l.bad);
     if (!e && !l.files)
         e = fail(why, ERR_BAD_REQUEST, "the bundle has no files");
     if (e)

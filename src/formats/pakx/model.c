@@ -19,9 +19,8 @@ static bool plan(struct rebuild *r)
 
     if (!package)
         return rebuild_plan_releases(r);
-    r->plan = (struct rebuild_plan){ package,
-                                     { NULL },
-                                     "the kind, description and sponsors of the package's registration" };
+    r->plan =
+        (struct rebuild_plan){ package, { NULL }, "the package's registered kind, description and sponsors" };
     return true;
 }
 
@@ -42,7 +41,7 @@ static enum err finish(struct rebuild *r, struct buf *document, struct why *why)
 const struct package_model pakx_model = {
     RELEASE_LIST,
     .publish = &pakx_publish,
-    .loses = "deprecations, and the kind, description and sponsors that each version was published with",
+    .loses = "deprecations, and each version's original kind, description and sponsors",
     .plan = plan,
     .finish = finish,
 };

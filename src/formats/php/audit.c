@@ -251,7 +251,7 @@ static enum err form_read(json_t *names, struct arena *a, char *form, struct why
         char *decoded = arena_alloc(a, strlen(field) + 1);
         size_t length;
         if (!percent_decode(field, strlen(field), decoded, &length))
-            return fail(why, ERR_BAD_REQUEST, "a name in the form has invalid percent-encoding");
+            return fail(why, ERR_BAD_REQUEST, "a package name in the form data has invalid percent-encoding");
         const char *name = text_lower(a, decoded);
         if (!php_name_valid(name))
             continue;

@@ -40,6 +40,6 @@ const char *variant_php(struct arena *a, const char *path)
 const struct package_model php_model = {
     RELEASE_LIST,
     .publish = &php_publish,
-    .loses = "versions without an archive that were published before 0.3.0",
+    .loses = "metadata-only versions published before Pantera 0.3.0",
     .uploads = uploads,
 };

@@ -123,8 +123,8 @@ static enum err links_check(struct arena *a, const char *member, const json_t *l
         const char *text = json_string_value(value);
         if (!budget_spent() && strcmp(text, "self.version") != 0 && !php_constraint_valid(a, text))
             return fail(why, ERR_BAD_REQUEST,
-                        "'%s' has the invalid version constraint '%.50s' for %.60s; use one such as ^1.2, * "
-                        "or dev-main",
+                        "'%s' has the invalid version constraint '%.50s' for %.60s; use a constraint like "
+                        "^1.2, * or dev-main",
                         member, text, name);
     }
     return OK;

@@ -169,7 +169,7 @@ enum err php_inspect(struct upload *u, int fd, struct why *why)
         return fail(why, ERR_BAD_REQUEST, "%.80s has no version; add ?version=1.0.0 to the URL", name);
     if (!normal || !version_fits_folder(version))
         return fail(why, ERR_BAD_REQUEST,
-                    "'%.80s' is not a valid Composer version; use one such as 1.0.0 or dev-main", version);
+                    "'%.80s' is not a valid Composer version; use a version like 1.0.0 or dev-main", version);
     if (fd >= 0)
         json_object_del(composer, "dist");
     if ((e = php_entry_check(a, composer, NULL, why)))

@@ -134,7 +134,7 @@ void pypi_page(struct http_request *req, const struct repo *repo, const char *pr
 
     if (!variant) {
         reply_fail_text(req, ERR_NOT_ACCEPTABLE,
-                        "the index is only available as HTML or JSON in version 1 of the simple API");
+                        "unsupported Accept header; this index supports only HTML and JSON (Simple API v1)");
         return;
     }
     document_of(&req->arena, project, variant, &d);

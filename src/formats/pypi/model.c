@@ -28,7 +28,7 @@ static bool plan(struct rebuild *r)
         r->plan = (struct rebuild_plan){
             project,
             { project, pypi_quarantine_path(a, project), arena_printf(a, ".pypi/provenance/%s", project) },
-            "yanks, the statuses 'archived' and 'deprecated', and the reason for a quarantine",
+            "yanks, the project status ('archived' or 'deprecated'), and the quarantine reason",
         };
     }
     return r->plan.package != NULL;

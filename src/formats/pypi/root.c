@@ -142,7 +142,7 @@ void pypi_root(struct http_request *req, const struct repo *repo)
 
     if (!variant) {
         reply_fail_text(req, ERR_NOT_ACCEPTABLE,
-                        "the index is only available as HTML or JSON in version 1 of the simple API");
+                        "unsupported Accept header; this index supports only HTML and JSON (Simple API v1)");
         return;
     }
     buf_init(&r->out, NAMES * (PYPI_NAME * 2 + 64));

@@ -190,7 +190,7 @@ enum err pypi_importable(const struct repo *repo, const char *path, struct why *
         return OK;
     return fail(
         why, ERR_BAD_REQUEST,
-        "'%.200s' is not a wheel or a source distribution; indexes and metadata are generated from those",
+        "'%.200s' is not a wheel or a source distribution; indexes and metadata are generated automatically",
         path);
 }
 

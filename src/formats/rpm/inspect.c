@@ -25,7 +25,7 @@ static enum err folder_of(struct upload *u, const char **ret, struct why *why)
         if (!slash)
             return fail(
                 why, ERR_BAD_REQUEST,
-                "upload into a folder, because this repository stores its repodata at folder depth %d",
+                "this repository's repodata depth is %d; upload into a folder at least that many levels deep",
                 depth);
         end = slash + 1;
     }

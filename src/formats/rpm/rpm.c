@@ -60,8 +60,9 @@ static void rpm_get(struct http_request *req, const struct repo *repo, const cha
 /* Such a file is stored like a package, so a pattern could match its name. */
 static enum err metadata_refusal(struct why *why)
 {
-    return fail(why, ERR_FORBIDDEN,
-                "no permission: groups, modules and errata require 'write' on the whole repository");
+    return fail(
+        why, ERR_FORBIDDEN,
+        "permission denied: changing groups, modules or errata requires 'write' on the whole repository");
 }
 
 static void rpm_put(struct http_request *req, const struct repo *repo, const char *path)
@@ -93,7 +94,7 @@ static void rpm_handle(struct http_request *req, const struct repo *repo, const 
 
 static const struct repo_field rpm_fields[] = {
     { "depth", FIELD_NUMBER, IN_ALL, .since = V0_2, .standard = "0", .most = DEPTH_MOST,
-      .help = "The number of folder levels above repodata in client URLs" },
+      .help = "How many folder levels below the repository root the repodata folder is located" },
     SUITE_SIGNATURE_FIELD,
     REVALIDATION_FIELD,
     { 0 },

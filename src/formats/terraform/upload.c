@@ -113,7 +113,7 @@ static bool leaves_folder(const char *path)
 static enum err leaving_refuse(struct why *why)
 {
     return fail(why, ERR_BAD_REQUEST,
-                "the archive contains a path with '..', so clients would not unpack it");
+                "the archive contains a path with '..', so clients would refuse to unpack it");
 }
 
 /* Clients look only at the top of the archive, for `program` alone or before '_' or '.'. */
@@ -217,7 +217,7 @@ static enum err provider_inspect(struct upload *u, int fd, const char *name, str
 
     u->release.variant = platform_of(a, u->package, u->release.version, name);
     if (!u->release.variant)
-        return fail(why, ERR_BAD_REQUEST, "'%.80s' is not a valid platform; use one such as linux_amd64",
+        return fail(why, ERR_BAD_REQUEST, "'%.80s' is not a valid platform; use OS_ARCH, such as linux_amd64",
                     name);
     enum err e = archive_walk(fd, ARCHIVE_ZIP, NULL, &visit, why);
     digester_free(h.digester);

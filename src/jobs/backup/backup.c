@@ -293,8 +293,9 @@ static enum err origin_note(struct backup *b, struct why *why)
         return e;
     if (takeover_get(j->worker.reader).is_copy) {
         json_object_set_new(b->manifest, "copy", json_true());
-        job_warn(j, "this cluster is a copy of another cluster, so restores will prefer the original's "
-                    "backups to this one. To make this cluster the primary, run `pantera backup take-over`");
+        job_warn(j,
+                 "this cluster is a copy of another cluster, so restores will prefer the original's backups "
+                 "over this backup. To make this cluster the primary, run `pantera backup take-over`");
     }
     return OK;
 }

@@ -106,7 +106,7 @@ static enum err fetch_start(struct reading *r, struct backup_entry *b)
         return OK; /* no manifest has such a size, so the backup is damaged */
     int fd = memfd_create("manifest", MFD_CLOEXEC);
     if (fd < 0)
-        return fail(&r->why, ERR_IO, "not enough memory for a manifest: %s", strerror(errno));
+        return fail(&r->why, ERR_IO, "not enough memory to load a backup manifest: %s", strerror(errno));
     struct fetch *f = malloc(sizeof *f);
     check(f != NULL);
     *f = (struct fetch){ .transfer = TRANSFER_INIT, .reading = r, .entry = b };

@@ -98,9 +98,7 @@ static enum err choose(struct prune *p, struct catalog *c, struct why *why)
             continue;
         if (b->vanished) /* a store that lists what it cannot read gives no ground for deleting */
             return fail(why, ERR_UNAVAILABLE,
-                        "nothing was pruned: the manifest of backup %s is listed, "
-                        "but cannot be read",
-                        b->name);
+                        "nothing was pruned: the manifest of backup %s exists but cannot be read", b->name);
         bool may_go = !b->foreign_format && !b->archived && (b->is_of_copy || !p->is_copy);
         if (p->room <= 0 && may_go && (b->metadata_only || !p->metadata_only))
             p->old[p->old_count++] = b->name;

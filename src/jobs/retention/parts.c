@@ -105,7 +105,7 @@ static enum err doomed_delete(struct run *r, struct parts_plan *plan, struct why
         e = OK;
     }
     if (deleted + at > 0)
-        log_info("jobs", "retention: cleaned up '%s': deleted %u parts that no version needs", plan->package,
+        log_info("jobs", "retention: cleaned up '%s': deleted %u unreferenced files", plan->package,
                  deleted + at);
     return e;
 }

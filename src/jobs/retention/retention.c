@@ -174,8 +174,8 @@ static enum err repository_run(struct run *r, struct why *why)
     if (r->rules->text && json_is_true(json_object_get(r->job->args, "scheduled")) &&
         clock_wall_ms() < retention_waits_until(reader, r->rules->repo_id)) {
         log_info("jobs",
-                 "retention skipped repository '%s': its rules are less than a day old, or an upgrade has "
-                 "just changed their effect",
+                 "retention skipped repository '%s': its rules are less than a day old, or a recent upgrade "
+                 "changed how they are applied",
                  r->rules->repo);
         return OK;
     }

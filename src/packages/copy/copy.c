@@ -372,8 +372,8 @@ static enum err listed_check(struct copying *c)
     for (unsigned i = 0; c->listed && i < c->plan.count; i++)
         if (!step_at(c, i)->item.document && !step_at(c, i)->held)
             return fail(&c->why, ERR_CONFLICT,
-                        "'%.60s' already has %.80s %.60s with other files. Upload extra files, such as "
-                        "symbols, directly",
+                        "'%.60s' already has %.80s %.60s with different files. Upload extra files, such as "
+                        "symbols, there directly",
                         c->to.name, c->plan.order.package, c->plan.order.version);
     return OK;
 }
@@ -386,8 +386,8 @@ static void lost_entries_warn(struct copying *c)
             continue;
         reply_warn(c->task.req, "Some signatures or attestations in the tag %s were not copied, because %s.",
                    path_file_name(s->item.to),
-                   s->item.rule == FILE_REPLACE ? "copying would overwrite those in the target repository. "
-                                                  "Add the missing ones there directly"
+                   s->item.rule == FILE_REPLACE ? "copying would overwrite the existing ones. Add the "
+                                                  "missing ones directly to the target repository"
                                                 : "the target's tag cannot be replaced. Add sha256-* to "
                                                   "write_policy_except in the target repository");
     }

@@ -48,7 +48,7 @@ enum err upload_json(struct upload *u, const char *name, json_t **ret, struct wh
         json_t *object = json_in(&u->arena, json_read_foreign(u->parts[i].data, u->parts[i].size, 0, &error));
         if (!json_is_object(object))
             return fail(why, ERR_BAD_REQUEST, "the upload's metadata is not a JSON object: %.100s",
-                        object ? "it is another type of JSON value" : json_error_reason(&error));
+                        object ? "found a different JSON type" : json_error_reason(&error));
         *ret = object;
         return OK;
     }
@@ -431,7 +431,7 @@ static void on_chunk(struct http_request *req, const void *data, size_t size, en
         publication_end(
             p,
             fail(&p->why, e,
-                 "payload too large: the limit is %lld bytes for the file, and %zu bytes for the rest",
+                 "payload too large: the limit is %lld bytes for the file, and %zu bytes for other data",
                  (long long)p->kind->file_limit, p->kind->text_limit),
             &p->why);
     else if (e)

@@ -120,7 +120,8 @@ static void send_next(struct sending *s)
         int64_t skip, size = piece_begin(s, &skip);
         http_reply_write(s->req, frame->packed + skip, (size_t)size, on_sent, s);
     } else if (!repo) {
-        record_failure(s->req, ERR_NOT_FOUND, "the repository was deleted or renamed during the response");
+        record_failure(s->req, ERR_NOT_FOUND,
+                       "the repository was deleted or renamed while the response was being sent");
         http_reply_abort(s->req);
     } else {
         s->waiting = true;

@@ -486,7 +486,7 @@ enum err registry_allowed(struct registry *r, const struct repo *repo, const cha
         e = entry_judge(r, repo, entry, why, &until_ms);
     } else if (entry->row.hidden) {
         e = fail(why, ERR_FORBIDDEN,
-                 "'%.150s' is an upstream index, which is only served to clients of its format", path);
+                 "'%.150s' is an upstream index, which is only available to package clients", path);
     } else if (entry->row.name && entry->row.version && *entry->row.version) {
         const struct policy_download download = { .package = entry->row.name,
                                                   .version = entry->row.version,

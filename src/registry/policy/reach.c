@@ -281,11 +281,12 @@ enum err reach_refusal(const struct reach *reach, const struct http_request *req
     if (caller && caller->anonymous)
         return refusal(caller, PERM_SCOPED, why);
     if (reach->action == REPO_READ)
-        return fail(why, ERR_NOT_FOUND, "'%.100s' not found among the names that you can read in '%.60s'",
-                    subject, reach->repo);
+        return fail(why, ERR_NOT_FOUND,
+                    "'%.100s' not found in '%.60s', or your roles don't allow you to read it", subject,
+                    reach->repo);
     return fail(why, ERR_FORBIDDEN,
-                "no permission to change '%.100s': your roles grant '%s' only on other names", subject,
-                reach->action & REPO_WRITE ? "write" : "delete");
+                "no permission to change '%.100s': your roles grant '%s' only on other packages or paths",
+                subject, reach->action & REPO_WRITE ? "write" : "delete");
 }
 
 bool reach_admits(struct http_request *req, const char *path, const char *package, registry_fail_cb *failed)

@@ -254,7 +254,7 @@ enum answer path_settle(const struct repo *proxy, const char *path, const struct
         outcome->denied_with = (int)record->absence;
         outcome->err =
             fail(&outcome->why, ERR_UPSTREAM_REFUSED,
-                 "the upstream responded with %d when it was last reachable", outcome->denied_with);
+                 "the upstream responded with HTTP %d when it was last reachable", outcome->denied_with);
     }
     return answer;
 }

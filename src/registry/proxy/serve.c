@@ -361,7 +361,7 @@ static bool serve_upstream(struct serve *s, const struct repo *proxy)
         record_member(s->req, proxy->name, "negative");
         figure_add(proxy, FIGURE_NEGATIVE, 1);
         explain(s->req, "negative cache", proxy->name, EXPLAIN_SKIPPED,
-                "the upstream recently reported this file as missing, so it is not requested again yet");
+                "the upstream recently reported this file as missing, and that response is still cached");
         return false;
     }
     bool unlisted = c->asked ? c->err == ERR_NOT_FOUND : serve_known_unlisted(s);

@@ -31,7 +31,7 @@ enum err object_lost(const char *path, const char *store, const char *key, const
                      struct why *why)
 {
     atomic_fetch_add(&lost, 1);
-    log_error("registry", "object %s is missing from storage '%s', but '%s' needs it: %s", key, store,
+    log_error("registry", "object %s is missing from storage '%s' (used by '%s'): %s", key, store,
               path ? path : "an older upload", reason->text);
     return fail(why, ERR_NOT_FOUND,
                 "the content of '%.180s' is missing from storage '%.60s'; upload the file again, or ask an "

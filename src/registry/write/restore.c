@@ -153,7 +153,8 @@ static void next_import(struct http_request *req)
     row = &r->rows[r->at++];
     if (~row->digests.kinds & r->way->digests) {
         restore_end(
-            req, fail(&why, ERR_CONFLICT, "'%.200s' has no digest for its index; upload it again", row->path),
+            req,
+            fail(&why, ERR_CONFLICT, "'%.200s' is missing a required checksum; upload it again", row->path),
             &why);
         return;
     }

@@ -20,16 +20,16 @@ enum err write_policy_check(const json_t *repo, struct why *why)
 {
     if (has_exceptions(repo) && !key_is(repo, "write_policy", "once"))
         return fail_input(why, "write_policy_except",
-                          "'write_policy_except' requires 'write_policy' to be once");
+                          "'write_policy_except' requires 'write_policy' to be 'once'");
     if (write_policy_protects_tags(repo) && !key_is(repo, "write_policy", "once") &&
         !write_policy_is_never(repo))
         return fail_input(why, "protect_immutable_tags",
-                          "this repository has no immutable tags; set 'write_policy' to once, or turn off "
+                          "this repository has no immutable tags; set 'write_policy' to 'once', or turn off "
                           "'protect_immutable_tags'");
     if (key_is(repo, "redeploy", "deny") && (key_is(repo, "write_policy", "allow") || has_exceptions(repo)))
         return fail_input(
             why, "redeploy",
-            "'redeploy' is deny, but 'write_policy' allows overwriting files; remove 'redeploy'");
+            "'redeploy' is set to 'deny', but 'write_policy' allows overwriting files; remove 'redeploy'");
     return OK;
 }
 

@@ -48,7 +48,7 @@ enum err op_device_answer(struct txn *t, const json_t *args, json_t **ret_result
                " allowed = CASE WHEN ?2 THEN (SELECT epoch_ms + 1 FROM user WHERE name = ?1) ELSE 0 END"
                " WHERE code = ?3 AND user IS NULL AND expires_ms > ?4",
                "sisi", user, (int64_t)json_is_true(json_object_get(args, "allow")), code, txn_now(t));
-    return e || sql_changes(t) ? e : fail(why, ERR_NOT_FOUND, "no device is waiting with this code");
+    return e || sql_changes(t) ? e : fail(why, ERR_NOT_FOUND, "no pending device sign-in matches this code");
 }
 
 /* The permission ends with the person's tokens: when they are revoked, the user gets a new epoch. */

@@ -328,7 +328,7 @@ enum err op_sso_take(struct txn *t, const json_t *args, json_t **ret_result, str
                            "verifier", sql_str(q, 4, a));
     sql_end(q);
     if (!result)
-        return fail(why, ERR_NOT_FOUND, "no sign-in with this state is in progress");
+        return fail(why, ERR_NOT_FOUND, "no pending sign-in matches the 'state' parameter");
     *ret_result = result;
     return sql_do(t, "DELETE FROM sso_state WHERE state = ?", "s", state);
 }

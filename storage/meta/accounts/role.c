@@ -186,7 +186,7 @@ enum err op_role_put(struct txn *t, const json_t *args, json_t **ret_result, str
     sql_end(q);
     if (!json_is_true(json_object_get(args, found ? "update" : "create")))
         return fail(why, ERR_FORBIDDEN,
-                    "no permission: your roles don't grant '%s' in 'api_role_permissions'",
+                    "permission denied: your roles don't grant '%s' in 'api_role_permissions'",
                     found ? "update" : "create");
     if (!found && (e = typed_name_check(name, why)))
         return e;

@@ -175,7 +175,8 @@ static enum err user_stands(struct txn *t, const json_t *args, const char *user,
     sql_bind(q, "si", user, arg_int(args, "epoch_ms", -1));
     bool stands = sql_row(q);
     sql_end(q);
-    return stands ? OK : fail(why, ERR_UNAUTHORIZED, "the user was changed in the meantime; sign in again");
+    return stands ? OK
+                  : fail(why, ERR_UNAUTHORIZED, "the account was modified by another request; sign in again");
 }
 
 static bool token_exists(struct txn *t, const char *user, const char *id)
@@ -461,7 +462,7 @@ enum err sessions_replace(struct txn *t, const char *user, const json_t *args, j
         return fail(why, ERR_BAD_REQUEST, "the session has no id");
     enum err e = epoch_get(t, user, &old, why);
     if (!e && epoch_ms <= old)
-        e = fail(why, ERR_AGAIN, "the user was changed in the meantime; try again");
+        e = fail(why, ERR_AGAIN, "the account was modified by another request; try again");
     if (!e)
         e = epoch_set(t, user, epoch_ms);
     if (!e)

@@ -256,7 +256,7 @@ enum err op_user_put(struct txn *t, const json_t *args, json_t **ret_result, str
     /* The caller's node checked both permissions; only the leader knows whether the user exists. */
     if (!json_is_true(json_object_get(args, old.found ? "update" : "create")))
         return fail(why, ERR_FORBIDDEN,
-                    "no permission: your roles don't grant '%s' in 'api_user_permissions'",
+                    "permission denied: your roles don't grant '%s' in 'api_user_permissions'",
                     old.found ? "update" : "create");
     if (!old.found && (e = typed_name_check(name, why)))
         return e;

@@ -446,7 +446,7 @@ enum err op_artifact_delete(struct txn *t, const json_t *args, json_t **ret_resu
     if (key) {
         current_get(t, &p, &c);
         if (c.exists && !c.same_key)
-            return fail(why, ERR_PRECONDITION, "'%.200s' has changed in the meantime", path);
+            return fail(why, ERR_PRECONDITION, "'%.200s' was modified by another request", path);
     }
     enum err e = protected_image_refuses(t, p.repo_id, path, why);
     return e ? e : path_delete(t, p.repo_id, path, why);

@@ -250,8 +250,8 @@ static enum err pin_refusal(struct arena *a, const struct pin_policy *policy, co
                             policy->repo, shell_quote(a, pin->path));
     const char *package = package_title(a, policy->type, pin->package, pin->path);
     return fail_because(why, ERR_CONFLICT, CAUSE_PINNED,
-                        "this version had different content. Use a new version, or ask an administrator to "
-                        "run: pantera package free %s %s %s",
+                        "this version previously had different content. Use a new version, or ask an "
+                        "administrator to run: pantera package free %s %s %s",
                         policy->repo, shell_quote(a, package), shell_quote(a, pin->version));
 }
 
@@ -273,8 +273,8 @@ enum err pin_refuses(struct txn *t, const struct written_file *file, struct why 
         return OK;
     if (holder.path)
         return fail_because(why, ERR_CONFLICT, CAUSE_FILE_FINAL,
-                            "'%.150s' already exists with different content, and its name is equivalent to "
-                            "the uploaded file's name. Publish a new version",
+                            "'%.150s' already exists with different content, and the two file names are "
+                            "equivalent. Publish a new version",
                             path_file_name(holder.path));
     holder = pin_find(t, &policy, file, pattern);
     return holder.path && !holder.has_same_bytes ? pin_refusal(a, &policy, &holder, why) : OK;

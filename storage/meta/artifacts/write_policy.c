@@ -60,12 +60,12 @@ enum err write_policy_refuses(struct txn *t, const struct written_file *f, struc
         const char *policy = sql_str(q, 0, NULL), *name = sql_str(q, 1, NULL);
         if (strcmp(policy, "never") == 0)
             e = fail(why, ERR_FORBIDDEN,
-                     "repository '%.100s' does not accept uploads: its write_policy is never", name);
+                     "repository '%.100s' does not accept uploads: its write_policy is 'never'", name);
         else if (strcmp(policy, "once") == 0 && f->replaces &&
                  !write_policy_may_change(t, sql_str(q, 2, NULL), f))
             e = fail_because(
                 why, ERR_CONFLICT, CAUSE_WRITE_ONCE,
-                "'%.120s' exists with different content, and the write_policy of '%.60s' is once", f->path,
+                "'%.120s' exists with different content, and the write_policy of '%.60s' is 'once'", f->path,
                 name);
     }
     sql_end(q);

@@ -359,7 +359,7 @@ static bool image_describe_as(struct meta_reader *r, struct contents_holder *h, 
     h->problem = h->part_count > 1 ? index_problem(&walk) : h->parts[0].problem;
     h->unscannable = holder_unscannable(h);
     if (walk.visits > VISITS_MAX)
-        h->problem = "too many manifests are attached";
+        h->problem = "the image has too many attached manifests";
     return true;
 }
 

@@ -17,7 +17,7 @@ static enum err scan_check_open(struct txn *t, int64_t id, struct why *why)
     if (path_has_row(t, "SELECT 1 FROM content_file WHERE repo_id = ? AND path = ?", SCANS_REPO_ID,
                      temporary_path(t, id)))
         return OK;
-    return fail(why, ERR_UNAVAILABLE, "storing the scan was interrupted; send it again");
+    return fail(why, ERR_UNAVAILABLE, "the scan upload was interrupted; send it again");
 }
 
 enum err op_scan_add(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)

@@ -223,8 +223,8 @@ static enum err origin_claim(struct txn *t, const struct agent *agent, const cha
     sql_end(q);
     if (is_taken)
         return fail(why, ERR_CONFLICT,
-                    "another cluster or host already reports as '%.60s'. Choose another name, or run "
-                    "`pantera agent delete` if that cluster or host no longer exists",
+                    "another cluster or host already uses the agent name '%.60s'. Choose another name, or "
+                    "run `pantera agent delete` if that cluster or host no longer exists",
                     agent->hostname);
     return sql_do(t, "UPDATE agent SET origin = ? WHERE id = ? AND origin IS NULL", "si", origin, agent->id);
 }

@@ -221,7 +221,7 @@ static enum err named_read(struct arena *a, const json_t *args, bool plain, stru
     if (e)
         return e;
     if (!package || !*package || strlen(package) > LIMIT_PATH)
-        return fail_missing(why, "package", "'package' is required: the name of a package");
+        return fail_missing(why, "package", "'package' is required and must be a package name");
     if (versions && strlen(versions) > RANGE_MOST)
         return fail_input(why, "versions", "'versions' is longer than %d bytes", RANGE_MOST);
     if (!plain && (e = package_read(a, format, package, versions, &w, why)))
@@ -280,7 +280,8 @@ void block_needs(const json_t *args, struct version_need *need)
 static enum err reason_check(const char *reason, struct why *why)
 {
     if (!reason || !*reason || strlen(reason) > REASON_MOST || strpbrk(reason, "\r\n"))
-        return fail_missing(why, "reason", "'reason' is required: one line of at most %d bytes", REASON_MOST);
+        return fail_missing(why, "reason", "'reason' is required and must be one line of at most %d bytes",
+                            REASON_MOST);
     return OK;
 }
 

@@ -454,7 +454,8 @@ static enum err decided_read(struct arena *a, const char *type, const json_t *ar
     struct written w = package_split(a, type, package ? package : "");
 
     if (version && w.versions)
-        return fail_input(why, package, "'%.80s' already includes a version; specify it only once", package);
+        return fail_input(why, package, "'%.80s' already includes a version; specify the version only once",
+                          package);
     w.versions = version ? version : w.versions;
     enum err e = names_check(w.name, w.versions, why);
     if (e)

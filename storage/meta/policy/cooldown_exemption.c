@@ -193,12 +193,12 @@ static enum err exemption_check(const json_t *args, struct why *why)
     const char *reason = arg_text(args, "reason");
 
     if (!pattern_good(arg_text(args, "package"), LIMIT_PATH))
-        return fail_missing(why, "package", "'package' is required: a name, or a pattern with * and ?");
+        return fail_missing(why, "package",
+                            "'package' is required and must be a name, or a pattern with * and ?");
     if (!pattern_good(arg_text(args, "version"), VERSION_MOST))
         return fail_input(why, "version", "'version' must be a version, or a pattern with * and ?");
     if (!reason || !*reason || strlen(reason) > REASON_MOST)
-        return fail_missing(why, "reason", "'reason' is required: why this is exempt, in at most %d bytes",
-                            REASON_MOST);
+        return fail_missing(why, "reason", "'reason' is required and must be at most %d bytes", REASON_MOST);
     return OK;
 }
 

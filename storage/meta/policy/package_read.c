@@ -85,7 +85,7 @@ enum err package_read(struct arena *a, const char *type, const char *text, const
     struct written w = package_split(a, type, text);
 
     if (!*w.name)
-        return fail_missing(why, "package", "'package' is required: the name of a package");
+        return fail_missing(why, "package", "'package' is required and must be a package name");
     if (n && !is_name(a, type, w.name))
         return fail_input(why, text, "'%.80s' is not a valid package name; use a name like %s", text,
                           n->name_example);

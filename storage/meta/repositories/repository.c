@@ -148,7 +148,8 @@ static enum err members_check(struct txn *t, const char *self, const char *type,
         if (!current_get(t, name, &row))
             return fail(why, ERR_BAD_REQUEST, NO_MEMBER, name);
         if (!types_fit(type, row.type))
-            return fail_input(why, name, "member '%.100s' is of type %s, which a %s cannot contain", name,
+            return fail_input(why, name,
+                              "member '%.100s' is of type %s and cannot be added to a %s repository", name,
                               row.type, type);
     }
     return OK;

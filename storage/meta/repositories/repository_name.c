@@ -12,7 +12,7 @@ enum err repo_name_check_for(const char *type, const char *name, struct why *why
         return e;
     repo_name_suggest(name, better, sizeof better);
     return fail_input(why, name,
-                      "clients of a %.40s repository cannot request '%.60s'; use lowercase letters and "
-                      "digits separated by '-', for example '%s'",
+                      "a %.40s repository cannot be named '%.60s'; use lowercase letters and digits "
+                      "separated by '-', for example '%s'",
                       type, name, type_can_have_name(type, better) ? better : "my-repo");
 }

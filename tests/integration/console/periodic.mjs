@@ -8,7 +8,7 @@ await run(async () => {
   await signIn();
   await follow('A periodic task is failing');
   await heading('Jobs');
-  await see('a test has set the fault periodic.tokens');
+  await see('simulated failure from the test fault periodic.tokens');
   const rows = page.getByRole('region', { name: 'Periodic tasks' }).locator('tbody tr');
   assert.match(await rows.first().textContent(), /Remove expired and revoked tokens.*failing/);
   assert.match(await rows.last().textContent(), /healthy/);

@@ -99,7 +99,7 @@ def test_a_second_cluster_cannot_take_the_name(admin, cli, kubernetes):
     cli("agent", "--once", "--name", "twin", *kubernetes.options)
     kubernetes.objects, kubernetes.uid = {}, "second"
     cli("agent", "--once", "--name", "twin", *kubernetes.options, code=FAILED)
-    assert "already reports as 'twin'" in cli.err and len(stored(admin, "twin")) == 1
+    assert "already uses the agent name 'twin'" in cli.err and len(stored(admin, "twin")) == 1
     admin.must("DELETE", "/agents/twin")
     cli("agent", "--once", "--name", "twin", *kubernetes.options)
 

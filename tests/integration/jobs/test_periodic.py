@@ -81,7 +81,7 @@ def assert_only_failing(node, failing, began):
     for name in failing:
         row = rows[name]
         pauses = [min(1000 << n, BACKOFF_MAX_MS[name]) for n in range(row["failures"])]
-        assert row["last_error"] == f"a test has set the fault periodic.{name}"
+        assert row["last_error"] == f"simulated failure from the test fault periodic.{name}"
         assert row["backoff_ms"] == pauses[-1]
         assert seconds(row["last_failure"]) - began >= sum(pauses[:-1]) / 1000, "an attempt came too early"
 
@@ -94,7 +94,7 @@ def test_every_row_is_shown_and_explained(make_node, tmp_path):
     assert wait_row(node.admin(), "tokens", "failing")["interval_ms"] == 1000
     assert [row["name"] for row in cli.json("job", "periodic")] == NAMES
     lines = {line.split()[0]: line for line in cli("job", "periodic").splitlines()}
-    assert "failing" in lines["tokens"] and "a test has set the fault" in lines["tokens"]
+    assert "failing" in lines["tokens"] and "simulated failure from the test fault" in lines["tokens"]
     assert set(NAMES) <= set(lines)
     manual = pathlib.Path(ROOT, "docs/operate/monitoring.md").read_text(encoding="utf-8")
     texts = pathlib.Path(ROOT, "console/screens/system/en.json").read_text(encoding="utf-8")

@@ -162,7 +162,7 @@ def test_state_is_spent(world):
         assert Client(node).api("POST", "/auth/callback", body).status == 401
     r, body = world.come_back("okta", "carol@developers", state="0" * 32)
     assert r.status == 401
-    assert world.said().count("no sign-in with this state is in progress") == 4, "we say it, not the provider"
+    assert world.said().count("no pending sign-in matches the") == 4, "we say it, not the provider"
     r, body = world.come_back("okta", "carol@developers", code="wrong")
     assert r.status == 401 and "invalid_grant" in world.said()
 

@@ -83,7 +83,7 @@ static enum err markers_review(const struct walk *w, struct meta_reader *state, 
     if (e != OK || !marker_read(name, &newest))
         return e;
     if (newest.time_ms >= limit.time_ms && newest.time_ms < clock_wall_ms() + CLOCK_SKEW_MS)
-        end->reason = arena_printf(&w->job->arena, "the backup log ends, although the cluster ran until %s",
+        end->reason = arena_printf(&w->job->arena, "the backup log ends early: the cluster ran until %s",
                                    clock_rfc3339(newest.time_ms, time));
     return OK;
 }

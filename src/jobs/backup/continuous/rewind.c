@@ -190,8 +190,8 @@ static enum err choose_by_name(struct rewind *r, const char *name, struct why *w
     if (e == OK && r->until_ms != NEWEST &&
         (!r->backup->line || batch_id_time(r->backup->history.batch_id) > r->until_ms))
         return fail(why, ERR_BAD_REQUEST,
-                    "backup %s is not a base backup from before the requested time; omit either the backup "
-                    "name or the time",
+                    "backup %s is not a base backup, or is newer than the requested time; omit either the "
+                    "backup name or the time",
                     name);
     return e;
 }
@@ -327,7 +327,7 @@ static void undone_report(struct job *j, const struct comparison *c)
         if (json_object_get(seen, json_string_value(text)))
             continue;
         json_object_set(seen, json_string_value(text), json_true());
-        log_info("jobs", "restore: change after the restore point: %s", json_string_value(text));
+        log_info("jobs", "restore: found a change made after the restore point: %s", json_string_value(text));
         if (json_array_size(named) < UNDONE_NAMED)
             json_array_append(named, text);
     }

@@ -512,10 +512,10 @@ static void ship_while_leading(struct shipper *s, struct why *why)
                         (s->is_foreign ? FOREIGN_LOOK_EVERY_MS : ROUND_MS));
     }
     if (e == OK && s->has_line && (e = ship_last(s, why)) != OK)
-        log_warn("jobs",
-                 "continuous backup: the next leader will upload the last log entries, because this node "
-                 "could not: %s",
-                 why->text);
+        log_warn(
+            "jobs",
+            "continuous backup: cannot upload the last log entries; the next leader will upload them: %s",
+            why->text);
     /* The backup was turned off or moved, and the stored log lacks the entry that says so. */
     if (e != OK && !stopping && cluster_is_leader(s->job->worker.cluster) && s->store && !s->is_foreign)
         (void)flag_change(s, FLAG_CLEARED, why);
