@@ -388,7 +388,7 @@ static void section_unknown(struct http_request *req, const char *section)
         { "port", "set meta.port on each node" },
         { "version", "the server version is read-only" },
         { "credentials", "use PUT /api/v1/auth-providers/ID/config" },
-        { "database", "there is no database to configure" },
+        { "database", "the database is built in and has no settings" },
         { "caches", "there are no caches to configure" },
     };
     for (size_t i = 0; i < sizeof elsewhere / sizeof *elsewhere; i++)

@@ -156,8 +156,8 @@ static void pod_check(struct flow *f, json_t *record, const json_t *pod)
     if (log)
         log_add(f, record, json_string_value(log));
     flow_error(f, ERR_BAD_REQUEST,
-               "the container exited with code %d (%.40s), or did not respond to GET %.60s on port %d with a "
-               "status below 400 within %d seconds",
+               "the container stopped with exit code %d (%.40s). It either crashed or failed its health "
+               "check: GET %.60s on port %d must return a status below 400 within %d seconds",
                (int)number_at(ended, "exitCode"), text_at(ended, "reason"),
                text_at(record, "settings.health_check.path"),
                (int)number_at(record, "settings.internal_port"),

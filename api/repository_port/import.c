@@ -140,7 +140,7 @@ static enum err text_header(const struct http_request *req, const char *name, co
     if (!*ret)
         return needed ? fail(why, ERR_BAD_REQUEST, "Missing required header %s", shown) : OK;
     if (strlen(text) > most || !utf8_valid(text, strlen(text)))
-        return fail(why, ERR_BAD_REQUEST, "%s must be valid text of at most %zu bytes", shown, most);
+        return fail(why, ERR_BAD_REQUEST, "%s must be valid UTF-8 of at most %zu bytes", shown, most);
     return OK;
 }
 

@@ -19,7 +19,7 @@ enum err object_list_map(int fd, struct object_list *ret, struct why *why)
     void *at;
 
     if (size < 0 || size % (off_t)sizeof *ret->records)
-        return fail(why, ERR_BAD_REQUEST, "an object list is damaged");
+        return fail(why, ERR_BAD_REQUEST, "the list of stored files is damaged");
     ret->count = (size_t)size / sizeof *ret->records;
     if (size == 0)
         return OK;

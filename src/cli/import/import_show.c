@@ -98,8 +98,7 @@ static const char *not_tried_text(const struct import *im)
     struct strbuf text = strbuf_in(&im->cli->arena);
     for (unsigned u = 0; u < IMPORT_UNITS; u++)
         if (im->not_tried[u])
-            strbuf_printf(&text, ", %s%lld %s",
-                          text.length ? "" : "not attempted: ", (long long)im->not_tried[u],
+            strbuf_printf(&text, ", %s%lld %s", text.length ? "" : "not tried: ", (long long)im->not_tried[u],
                           im->not_tried[u] == 1 ? unit_names[u].one : unit_names[u].many);
     return text.text;
 }
@@ -119,7 +118,7 @@ void import_summary(struct import *im)
     } else {
         const char *skipped =
             im->skipped ? arena_printf(&im->cli->arena, ", %lld skipped", (long long)im->skipped) : "";
-        printf("%lld created, %lld already present, %lld failed%s%s; %s in %.1f s\n", (long long)im->created,
+        printf("%lld created, %lld present already, %lld failed%s%s; %s in %.1f s\n", (long long)im->created,
                (long long)im->present, (long long)im->failed, skipped, not_tried_text(im),
                import_sized(&im->cli->arena, (double)im->bytes), seconds);
     }

@@ -280,7 +280,7 @@ int cli_export(struct cli *cli, int argc, char **argv)
         cli_print_json(json_in(a, json_pack("{s:I, s:I, s:I}", "written", (json_int_t)x.written, "present",
                                             (json_int_t)x.present, "failed", (json_int_t)x.m.failed)));
     else
-        printf("%lld written, %lld already present, %lld failed\n", (long long)x.written,
+        printf("%lld written, %lld present already, %lld failed\n", (long long)x.written,
                (long long)x.present, (long long)x.m.failed);
     (void)fflush(stdout);
     export_gaps_say(cli, x.repo, entry_type(repo));

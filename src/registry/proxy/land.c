@@ -255,7 +255,7 @@ void flight_land(struct flight *f)
         return;
     json_t *args = stage_args(f->stage, f->order.file.path, f->content_type);
     if (!args) {
-        flight_end(f, ERR_UPSTREAM, &(struct why){ "the upstream response headers are not valid text" });
+        flight_end(f, ERR_UPSTREAM, &(struct why){ "the upstream response headers are not valid UTF-8" });
         return;
     }
     json_object_set_new(args, "repo_id", json_integer(f->repo.id));
@@ -297,7 +297,7 @@ void flight_dated(struct flight *f)
     if (args)
         land_propose(f, "upstream.seen", args);
     else
-        flight_end(f, ERR_UPSTREAM, &(struct why){ "the upstream response headers are not valid text" });
+        flight_end(f, ERR_UPSTREAM, &(struct why){ "the upstream response headers are not valid UTF-8" });
 }
 
 void flight_unchanged(struct flight *f)

@@ -13,7 +13,7 @@ static enum err record_make(struct imported *m, const char *owner, json_t *sessi
 {
     m->record = stage_args(m->stage, m->path, NULL);
     if (!m->record)
-        return fail(why, ERR_BAD_REQUEST, "the path is not valid text");
+        return fail(why, ERR_BAD_REQUEST, "the path is not valid UTF-8");
     json_object_set_new(m->record, "repo_id", json_integer(m->repo.id));
     json_object_set_new(m->record, "owner", owner ? json_string(owner) : json_null());
     json_object_set(m->record, "session", session);

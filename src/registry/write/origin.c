@@ -21,7 +21,7 @@ enum err origin_read(const struct http_request *req, struct arena *a, json_t **r
     if (!from || !*from)
         return OK;
     if (strlen(from) > ORIGIN_MAX || !utf8_valid(from, strlen(from)))
-        return fail(why, ERR_BAD_REQUEST, "X-Pantera-Artifact-Origin must be valid text of at most %d bytes",
+        return fail(why, ERR_BAD_REQUEST, "X-Pantera-Artifact-Origin must be valid UTF-8 of at most %d bytes",
                     ORIGIN_MAX);
     if (word && !overwrite && strcasecmp(word, "false") != 0)
         return fail(why, ERR_BAD_REQUEST, "X-Pantera-Overwrite must be true or false");

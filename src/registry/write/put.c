@@ -135,7 +135,7 @@ static void on_received(struct http_request *req, struct stage *s, enum err e, c
         put_give(req, r, s);
     } else if (!(args = stage_args(s, r->path, r->content_type))) { /* not UTF-8 */
         stage_drop(s);
-        r->done(req, ERR_BAD_REQUEST, &(struct why){ "Content-Type is not valid text" }, NULL);
+        r->done(req, ERR_BAD_REQUEST, &(struct why){ "Content-Type is not valid UTF-8" }, NULL);
     } else {
         put_commit(req, r, s, args);
     }

@@ -93,7 +93,7 @@ def test_a_folder(node, tmp_path):
     assert r.returncode == 0, r
     lines = r.stdout.splitlines()
     assert sorted(lines[:-1]) == sorted("created " + p for p in files)
-    assert lines[-1].startswith(f"{len(files)} created, 0 already present, 0 failed, 2 skipped; ")
+    assert lines[-1].startswith(f"{len(files)} created, 0 present already, 0 failed, 2 skipped; ")
     assert "link: it is a symbolic link" in r.stderr and "pipe: it is not a regular file" in r.stderr
     there(admin, "files", files, "moved/here/")
     assert admin.repo("GET", "/files/moved/here/link").status == 404
@@ -107,7 +107,7 @@ def test_a_folder(node, tmp_path):
     r = run(node, folder, "files/moved/here", "--jobs", "3")
     assert r.returncode == 1 and "large.bin: the artifact has been replaced since" in r.stderr, r
     assert "created empty" in r.stdout
-    assert f"1 created, {len(files) - 2} already present, 1 failed" in r.stdout
+    assert f"1 created, {len(files) - 2} present already, 1 failed" in r.stdout
     assert admin.get("/files/moved/here/empty").body == b"not any more"
     assert admin.get("/files/moved/here/large.bin").body == b"newer"
 
@@ -317,7 +317,7 @@ def test_a_terminal_sees_a_bar(node, tmp_path):
     p.stdout.close()
     os.close(master)
     assert re.search(rb"\r\x1b\[K\[[#.]{30}\] \d+/32 files, [\d.]+ \w*B, [\d.]+ \w*B/s", shown), shown
-    assert out.startswith("32 created, 0 already present, 0 failed; 3.1 MiB in ") and out.count("\n") == 1
+    assert out.startswith("32 created, 0 present already, 0 failed; 3.1 MiB in ") and out.count("\n") == 1
 
 
 def test_a_token_that_ends_on_the_way_is_renewed(node, tmp_path):

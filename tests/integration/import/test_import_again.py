@@ -94,7 +94,7 @@ def test_a_deleted_package_returns_to_each_suite(node, pantera, tmp_path):
     assert "2 created" in pantera("import", "debs", "suites", "--jobs", "1")
     for suite in ("one", "two"):
         assert packages(admin, suite, "main/binary-amd64", "suites") == [("demo", "1.0")]
-    assert "0 created, 2 already present" in pantera("import", "debs", "suites")
+    assert "0 created, 2 present already" in pantera("import", "debs", "suites")
 
 
 def test_a_migration_fills_a_recreated_repository(node, pantera):
@@ -118,10 +118,10 @@ def test_a_refused_path_concerns_one_file(node, pantera, tmp_path):
     admin.put_user("team", roles=["team"])
     write(tmp_path / "mix", {f"{folder}/{n}": b"x" for folder in ("a", "team") for n in "123"})
     words = ("import", "mix", "shared", "--jobs", "1")
-    assert "3 created, 0 already present, 3 failed;" in pantera(*words, "--user", "team", code=FAILED)
+    assert "3 created, 0 present already, 3 failed;" in pantera(*words, "--user", "team", code=FAILED)
     # The key of somebody else's import tells nothing about a path that is not the user's.
     pantera(*words)
-    assert "0 created, 3 already present, 3 failed;" in pantera(*words, "--user", "team", code=FAILED)
+    assert "0 created, 3 present already, 3 failed;" in pantera(*words, "--user", "team", code=FAILED)
     assert Client(node, "team", PASSWORD).get("/shared/team/3").body == b"x"
 
 
@@ -131,14 +131,14 @@ def test_an_import_that_stops_counts_the_rest(node, pantera, tmp_path):
     admin.put_user("reader", roles=["reader"])
     write(tmp_path / "mix", {f"{folder}/{n}": b"x" for folder in "ab" for n in "123"})
     options = ("--jobs", "1", "--user", "reader")
-    assert "1 failed, not attempted: 5 files;" in pantera("import", "mix", "closed", *options, code=FAILED)
+    assert "1 failed, not tried: 5 files;" in pantera("import", "mix", "closed", *options, code=FAILED)
     output = pantera("import", "mix", "closed", "--json", *options, code=FAILED)
     assert json.loads(output[output.index("{"):])["not_tried"] == {"files": 5}
     assert re.search(r'"seconds": \d+\.\d{1,3},', output), output
     create(admin, "listed")
     pantera("import", "mix", "listed")
     listing = f"http://127.0.0.1:{node.port}/listed/"
-    assert "not attempted: 2 files, 1 folder;" in pantera("import", listing, "closed", *options, code=FAILED)
+    assert "not tried: 2 files, 1 folder;" in pantera("import", listing, "closed", *options, code=FAILED)
 
 
 def test_a_copy_that_stops_counts_the_rest(node, pantera):
@@ -152,7 +152,7 @@ def test_a_copy_that_stops_counts_the_rest(node, pantera):
         pantera("migrate", "artifactory", old.url, "--source-user", "admin")
         pantera.env["TMPDIR"] += "/missing"
         # Two files, and the first image's layer, manifest and tag.
-        assert "2 failed, not attempted: 5 files, 1 image;" in pantera("migrate", "run", code=FAILED)
+        assert "2 failed, not tried: 5 files, 1 image;" in pantera("migrate", "run", code=FAILED)
     finally:
         old.close()
 

@@ -179,11 +179,11 @@ def test_only_changes_are_copied_and_errors_are_named(node, pantera, artifactory
     assert "users, groups and permissions" in reasons(pantera.plan())
     output = pantera("migrate", "run", code=FAILED)
     assert "changing/d/3: source: the download does not match the listed digest" in output
-    assert "3 created, 0 already present, 1 failed" in output
+    assert "3 created, 0 present already, 1 failed" in output
     artifactory.damaged.clear()
     artifactory.asked.clear()
     files["d/0"] = (b"changed", {})
-    assert "2 created, 2 already present" in pantera("migrate", "run")
+    assert "2 created, 2 present already" in pantera("migrate", "run")
     downloads = {path for _, path, _ in artifactory.asked if "/api/" not in path}
     assert downloads == {"/artifactory/changing/d/0", "/artifactory/changing/d/3"}
     node.admin().put("/changing/d/1", b"planted")
@@ -551,4 +551,4 @@ def test_an_export_keeps_tags_suites_and_dates(node, pantera, tmp_path):
     for suite in ("one", "two"):
         assert packages(admin, suite, "contrib/binary-amd64", "suites-again") == [("demo", "1.0")]
     (tmp_path / "suites/dists/one/contrib/demo_1.0_all.deb").write_bytes(b"damaged")
-    assert "1 written, 1 already present" in pantera("export", "suites", "suites")
+    assert "1 written, 1 present already" in pantera("export", "suites", "suites")

@@ -264,7 +264,7 @@ def test_moving_in_from_a_nexus_in_use(old, make_node, tmp_path):
     old.must("POST", "/read-only/freeze")
     outputs = [pantera(*words) for words in guide("Switch", old)]
     assert "\n0 differences" in outputs[1]
-    assert re.search(r"(?m)^0 created, \d+ already present, 0 failed; 0 B", pantera(*run))
+    assert re.search(r"(?m)^0 created, \d+ present already, 0 failed; 0 B", pantera(*run))
     figure(f"files_moved_from_nexus {FILES} uploads_meanwhile {uploads}")
     assert admin.must("GET", "/repositories/files/artifact?path=empty")["owner"] == "admin"
     admin.put("/files/d7/7.bin", b"planted")
