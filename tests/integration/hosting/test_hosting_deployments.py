@@ -119,7 +119,7 @@ def test_a_failed_deployment_leaves_the_old_version_and_the_next_one_replaces_it
     crash = {"name": "app", "state": {"terminated": {"exitCode": 3, "reason": "Error"}}}
     site.kubernetes.write_log(site.kubernetes.add_pod(live, {"containerStatuses": [crash]}), "no database")
     live["status"] |= {"observedGeneration": live["metadata"]["generation"], "replicas": 2}
-    assert "exited with code 3" in site.await_status(broken, "Failed")["error"]
+    assert "exit code 3" in site.await_status(broken, "Failed")["error"]
     assert "no database" in log_of(site, broken)
     site.await_object(APPS, "deployments", first)
     assert live_container(site, service)["image"].endswith(site.digest)
