@@ -162,8 +162,9 @@ static void advisory_rule_advise(struct http_request *req, const json_t *repo)
     if (!advisory_rule_refuses(&rule))
         return;
     if (type_is_proxy(type) && !advisories_cover(r, type))
-        reply_warn(req,
-                   "no advisory source covers this format, so the rule will not block vulnerable versions");
+        reply_warn(
+            req,
+            "no advisory source covers this format, so the advisory rule will not block vulnerable versions");
     struct findings sample = findings_of_family(r, &req->arena, type, "", SAMPLE_PACKAGES);
     for (unsigned i = 0; i < sample.count; i++)
         unrated += sample.items[i].severity == SEVERITY_UNKNOWN && !sample.items[i].is_informational;

@@ -60,7 +60,7 @@ void auth_bootstrap(struct worker *w,
 static void first_password_warn(const char *name)
 {
     log_warn("main",
-             "PANTERA_USER_PASS is ignored: it only applies when the cluster first starts, and it is not the "
+             "PANTERA_USER_PASS is ignored after the cluster's first start, and does not match the current "
              "password of user '%s'. To reset a lost password, run `panterad --reset-admin`",
              name);
 }

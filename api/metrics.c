@@ -210,7 +210,7 @@ static void render_cluster(struct buf *b, const struct cluster *cluster)
     cluster_figures(cluster, &f);
     one(b, "pantera_cluster_state", "gauge", "0 unavailable, 1 follower, 2 candidate, 3 leader.",
         (uint64_t)f.state);
-    one(b, "pantera_cluster_current", "gauge", "1 if this node has confirmed that it is up to date.",
+    one(b, "pantera_cluster_current", "gauge", "1 if this node has confirmed that its data is up to date.",
         cluster_current(cluster));
     one(b, "pantera_cluster_leader_id", "gauge", "ID of the leader, or 0 if unknown.",
         f.leader_id > 0 ? (uint64_t)f.leader_id : 0);
@@ -223,7 +223,7 @@ static void render_cluster(struct buf *b, const struct cluster *cluster)
     one(b, "pantera_cluster_members", "gauge", "Number of cluster members.", f.members);
     one(b, "pantera_cluster_reachable", "gauge", "Members that this node can reach.", f.reachable);
     one(b, "pantera_cluster_slow_members", "gauge",
-        "Number of nodes that are denied a read lease for slowing down writes.", f.slow);
+        "Number of nodes that cannot serve reads because they apply writes too slowly.", f.slow);
     head(b, "pantera_cluster_lag_seconds", "gauge",
          "Age of the oldest write that this node has not applied.");
     buf_printf(b, "pantera_cluster_lag_seconds %.3f\n", (double)f.lag_us / 1e6);
@@ -237,23 +237,25 @@ static void render_cluster(struct buf *b, const struct cluster *cluster)
     one(b, "pantera_replica_compared_rows_total", "counter",
         "Number of rows compared with other members' replicas.", f.compared_rows);
     one(b, "pantera_replica_compared_timestamp_seconds", "gauge",
-        "When this node last completed a full replica comparison as the leader.",
+        "Unix time of the last full replica comparison that this node ran as the leader.",
         past_seconds(f.compared_ms));
     one(b, "pantera_replica_replaced_timestamp_seconds", "gauge",
-        "When this node last discarded its replica to fetch a new copy.", (uint64_t)f.set_aside_ms / 1000);
+        "Unix time when this node last discarded its replica to fetch a new copy.",
+        (uint64_t)f.set_aside_ms / 1000);
     one(b, "pantera_cluster_batches_total", "counter", "Batches committed.", f.batches);
     one(b, "pantera_cluster_operations_total", "counter", "Operations run on this node.", f.ops);
     one(b, "pantera_cluster_snapshots_total", "counter", "Snapshots taken.", f.snapshots);
     one(b, "pantera_cluster_elections_total", "counter", "Elections started by this node.", f.elections);
     one(b, "pantera_cluster_lease_waits_total", "counter",
-        "Acknowledgements that waited for a lease to expire.", f.lease_waits);
+        "Number of write acknowledgements that were delayed until a node's read lease expired.",
+        f.lease_waits);
     head(b, "pantera_cluster_requests_waited_total", "counter",
          "Requests that waited for this node to catch up, by outcome.");
     for (unsigned i = 0; i < 2; i++)
         buf_printf(b, "pantera_cluster_requests_waited_total{outcome=\"%s\"} %llu\n",
                    i ? "current" : "refused",
                    (unsigned long long)sum(offsetof(struct counters, waited) + i * sizeof(uint64_t)));
-    one(b, "pantera_cluster_log_bytes", "gauge", "Size of the log on disk.", f.log_bytes);
+    one(b, "pantera_cluster_log_bytes", "gauge", "Size of the Raft log on disk, in bytes.", f.log_bytes);
     head(b, "pantera_cluster_commit_duration_seconds", "histogram",
          "Time for a majority to store a batch, as measured by the leader.");
     histogram_put(b, "pantera_cluster_commit_duration_seconds", "", f.commit_times);
@@ -271,12 +273,12 @@ static void render_jobs(struct buf *b, struct meta_reader *r)
     for (unsigned i = 0; i < SERIES; i++)
         job_outcome(r, series[i], &last[i]);
     head(b, "pantera_job_last_end_timestamp_seconds", "gauge",
-         "When the last job of each kind ended, or 0 if none has.");
+         "Unix time when a job of each kind last finished, or 0 if never.");
     for (unsigned i = 0; i < SERIES; i++)
         buf_printf(b, "pantera_job_last_end_timestamp_seconds{kind=\"%s\"} %lld\n", series[i],
                    (long long)past_seconds(last[i].ended_ms));
     head(b, "pantera_job_last_success_timestamp_seconds", "gauge",
-         "When a job of each kind last succeeded, or 0 if none has.");
+         "Unix time when a job of each kind last succeeded, or 0 if never.");
     for (unsigned i = 0; i < SERIES; i++)
         buf_printf(b, "pantera_job_last_success_timestamp_seconds{kind=\"%s\"} %lld\n", series[i],
                    (long long)(last[i].succeeded_ms / 1000));
@@ -361,14 +363,16 @@ static void metrics_render(struct http_request *req, bool names)
         "Log lines that were dropped because standard output was not read in time.", log_dropped());
     one(&b, "pantera_sign_in_failures_total", "counter", "Rejected sign-in attempts.",
         audit_failed_sign_ins());
-    head(&b, "pantera_certificate_expires_seconds", "gauge", "When a certificate expires, in Unix time.");
+    head(&b, "pantera_certificate_expires_seconds", "gauge",
+         "Expiry time of each certificate, as a Unix timestamp.");
     tls_each_certificate(render_certificate, &b);
     render_cluster(&b, worker_of(req)->cluster);
-    one(&b, "pantera_cluster_schema", "gauge", "Schema version of the replica, which is the cluster version.",
+    one(&b, "pantera_cluster_schema", "gauge",
+        "Cluster version (the schema version of the metadata database).",
         (uint64_t)meta_reader_schema(worker_of(req)->reader));
     one(&b, "pantera_program_schema", "gauge", "Newest schema version that this node supports.",
         (uint64_t)meta_schema_known());
-    one(&b, "pantera_store_garbage_objects", "gauge", "Objects waiting to be deleted.",
+    one(&b, "pantera_store_garbage_objects", "gauge", "Number of stored objects awaiting garbage collection.",
         garbage_count(worker_of(req)->reader));
     one(&b, "pantera_replica_bytes", "gauge", "Size of the metadata on disk, including its write-ahead log.",
         meta_bytes(worker_of(req)->reader) + meta_wal_bytes());

@@ -49,7 +49,7 @@ static json_t *schema_of(const json_t *written)
 
 static const char *const permissions[PERM_COUNT] = {
     [PERM_PUBLIC] = "public",
-    [PERM_NAMED] = "any user, including with a limited token",
+    [PERM_NAMED] = "any user (scoped tokens are accepted)",
     [PERM_ANYONE] = "any",
     [PERM_MEMBER] = "a signed-in user with access to at least one repository",
     [PERM_RESCUE] = "api_admin_permissions:admin",
@@ -162,7 +162,7 @@ static const char *const reasons[][2] = {
     { "403", "permission denied" },
     { "404", "not found" },
     { "405", "method not allowed" },
-    { "409", "conflicts with the current state" },
+    { "409", "the request conflicts with the current state of the resource" },
     { "412", "precondition failed" },
     { "413", "the request body is too large" },
     { "414", "the path is too long" },

@@ -389,7 +389,7 @@ static void section_unknown(struct http_request *req, const char *section)
         { "version", "the server version is read-only" },
         { "credentials", "use PUT /api/v1/auth-providers/ID/config" },
         { "database", "the database is built in and has no settings" },
-        { "caches", "there are no caches to configure" },
+        { "caches", "caches are managed automatically and have no settings" },
     };
     for (size_t i = 0; i < sizeof elsewhere / sizeof *elsewhere; i++)
         if (strcmp(section, elsewhere[i][0]) == 0) {

@@ -72,8 +72,8 @@ void api_on_shared_request(struct http_request *req)
         api_on_request(req);
     } else if (loads_code_into_our_origin(req)) {
         api_on_refused(req, ERR_FORBIDDEN,
-                       "pages on the console's origin cannot load stored files as scripts or styles; use a "
-                       "different host name for these files");
+                       "repository files cannot be loaded as scripts or styles from the same origin as the "
+                       "web console; serve them from a different host name");
     } else {
         api_on_repository_request(req);
     }

@@ -38,8 +38,9 @@ enum err session_cookies_check(struct http_request *req, struct why *why)
     bool from_browser = http_header(req, "sec-fetch-site") || http_header(req, "origin");
     if (!from_browser || !wants_cookies(req) || auth_own_page(worker_of(req)->auth, req))
         return OK;
-    return fail(why, ERR_FORBIDDEN,
-                "cookie sessions can only be requested from this server's own pages; remove ?cookie=true");
+    return fail(
+        why, ERR_FORBIDDEN,
+        "cookie sessions can only be requested from pages served by this server; remove ?cookie=true");
 }
 
 /* What the client gets of a new session. With ?cookie=true the tokens are in cookies only, so that scripts in

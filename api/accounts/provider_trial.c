@@ -19,7 +19,7 @@ static void on_discovered(struct http_request *req, enum err e, const struct why
                           const struct sso_start *start)
 {
     const struct trial *t = req->context;
-    const char *detail = e ? why_text(why, e) : "the provider's endpoints were found";
+    const char *detail = e ? why_text(why, e) : "discovered the provider's endpoints";
     if (!e)
         json_decref(start->operation); /* the test ends here: no browser is sent to the provider */
     t->done(req, !e,

@@ -90,7 +90,7 @@ static void answered(struct http_request *req, enum err e, const struct why *why
         sso_fail(req, e, why);
     } else {
         c->unreachable = c->unreachable || e != ERR_UNAUTHORIZED;
-        log_warn("auth", "request %s: provider %s did not sign in '%s': %s", req->id,
+        log_warn("auth", "request %s: provider %s could not authenticate the user '%s': %s", req->id,
                  c->attempt.provider.type, c->given.name, why_text(why, e));
         ask(req);
     }

@@ -44,9 +44,10 @@ static enum err replaced_read(struct http_request *req, const json_t *body, cons
         return fail_input(why, "replaces", "'replaces': token '%.70s' not found", asked->replaces);
     (void)token_use_get(r, &req->arena, user, old.id, &use);
     if (!use.scope)
-        return fail_input(why, "replaces",
-                          "'replaces': this token cannot be replaced, because an earlier release created it "
-                          "without recording its scope; create a new token and revoke the old one");
+        return fail_input(
+            why, "replaces",
+            "'replaces': this token cannot be replaced, because it was created by an older release that did "
+            "not record token scopes; create a new token and revoke the old one");
     asked->label = old.label;
     asked->scope = *use.scope ? use.scope : NULL;
     asked->days = old.expires_ms ? (old.expires_ms - old.created_ms + DAY / 2) / DAY : DAYS_FOR_EVER;

@@ -91,8 +91,7 @@ static void record_gaps(struct affected *f)
         gap_add(f, "related", "related advisories (query each one separately): %s",
                 json_keys_text(f->arena, related, RECORDS_SHOWN));
     else if (!advisory_relations_ready(f->reader))
-        gap_add(f, "related",
-                "related advisories, which are not recorded until the cluster upgrade is finished");
+        gap_add(f, "related", "related advisories (not recorded until the cluster upgrade is finished)");
     if (json_object_size(left_out))
         gap_add(f, "entries", "these parts of the advisory: %s", names_text(f, left_out));
 }
@@ -216,11 +215,11 @@ static void download_gaps(struct affected *f)
     json_t *nodes = json_in(f->arena, json_object());
 
     if (!f->sees_downloads) {
-        gap_add(f, "downloads", "downloads, because you lack 'read' in api_download_permissions");
+        gap_add(f, "downloads", "downloads (requires 'read' in api_download_permissions)");
         return;
     }
     if (!json_is_object(f->period)) {
-        gap_add(f, "downloads", "downloads, which are not recorded until the cluster upgrade is finished");
+        gap_add(f, "downloads", "downloads (not recorded until the cluster upgrade is finished)");
         return;
     }
     gap_add(f, "period", "downloads before %s and after %s", json_get_text(f->period, "from"),
@@ -241,7 +240,7 @@ static void fleet_gaps(struct affected *f)
     size_t count = json_array_size(f->inventory_problems);
 
     if (f->inventories && !f->sees_fleet) {
-        gap_add(f, "agents", "running workloads, because you lack 'read' in api_agent_permissions");
+        gap_add(f, "agents", "running workloads (requires 'read' in api_agent_permissions)");
         return;
     }
     const char *by_tag = f->inventories ? agent_without_digests(f->reader, f->arena) : NULL;

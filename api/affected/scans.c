@@ -53,8 +53,8 @@ static const char *part_due_reason(const struct due_search *s, const struct cont
     if (contents_part_lacks_base(h, part))
         return CONTENTS_NO_BASE;
     if (pull_rules_need_scans(&s->pull_rules, h->repo_id))
-        return "pulls are rejected until it is scanned";
-    return s->wants_vulnerabilities ? "it has not been scanned for vulnerabilities" : NULL;
+        return "pulls are rejected until the image is scanned";
+    return s->wants_vulnerabilities ? "the image has not been scanned for vulnerabilities" : NULL;
 }
 
 static void on_image(const struct contents_holder *h, void *arg)
@@ -251,7 +251,7 @@ static void on_chunk(struct http_request *req, const void *data, size_t size, en
         e = ERR_UNAVAILABLE;
     upload->size += size;
     if (e != OK)
-        reply_fail_text(req, e, "the report is incomplete or exceeds the size limit of %zu bytes",
+        reply_fail_text(req, e, "the scan report is incomplete or exceeds the size limit of %zu bytes",
                         route->body_limit);
     if (e != OK || size)
         return;

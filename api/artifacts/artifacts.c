@@ -435,8 +435,8 @@ static void delete_unless_part(struct http_request *req, enum err e, const char 
     else if (whole)
         reply_refuse(req,
                      fail(&why, ERR_CONFLICT,
-                          "%.100s references this file and would break without it; delete the referencing "
-                          "item first, or send \"force\": true",
+                          "cannot delete this file, because %.100s references it; delete that first, or send "
+                          "\"force\": true",
                           whole),
                      &why);
     else

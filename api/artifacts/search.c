@@ -56,7 +56,8 @@ static enum err marker_read(struct search_job *j, const char *marker)
     if (text && size > 2 && text[0] == '0' + (int)q->sort && text[1] == '.')
         q->after.doc = strtoll(text + 2, &key, 10);
     if (q->after.doc <= 0 || *key != '.')
-        return fail_input(&j->why, "marker", "'marker' must come from a response with the same 'sort'");
+        return fail_input(&j->why, "marker",
+                          "invalid 'marker'; use the value from the previous page, and keep 'sort' the same");
     q->after.key = q->sort == SEARCH_BY_CREATED ? "" : key + 1;
     return OK;
 }

@@ -64,7 +64,7 @@ void tag_history_get(struct http_request *req)
         return;
     }
     if (marker && !api_number(marker, &query.before_id)) {
-        reply_fail_input(req, "marker", "'marker' must come from the previous page");
+        reply_fail_input(req, "marker", "invalid 'marker'; use the value from the previous page");
         return;
     }
     bool may_read = reach_has(req->reach, image_reference_path(a, query.package, "latest"), query.package);

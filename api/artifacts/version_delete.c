@@ -152,10 +152,8 @@ static void remove_unless_part(struct http_request *req, enum err e, const char 
     struct why why = { "" };
 
     if (!e && whole)
-        e = fail(
-            &why, ERR_CONFLICT,
-            "%.100s references this version and would break without it; delete the referencing item first",
-            whole);
+        e = fail(&why, ERR_CONFLICT,
+                 "cannot delete this version, because %.100s references it; delete that first", whole);
     on_removed(req, e, &why);
 }
 

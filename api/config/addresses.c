@@ -52,9 +52,9 @@ enum err addresses_unmask(struct arena *a, json_t *items, const json_t *stored, 
             continue;
         json_t *candidates = mask_candidates(a, url, items, stored);
         if (json_array_size(candidates) != address_count(items, url))
-            return fail_input(
-                why, "url",
-                "the masked 'url' %.100s does not identify exactly one stored URL; send the full URL", url);
+            return fail_input(why, "url",
+                              "cannot match the masked 'url' %.100s to a single saved URL; send the full URL",
+                              url);
         json_object_set(item, "url", json_array_get(candidates, 0));
     }
     return OK;

@@ -130,8 +130,8 @@ void config_plan_post(struct http_request *req)
     }
     if (!is_preview && !may_change_objects(req->principal)) {
         fail(&why, ERR_FORBIDDEN,
-             "permission denied: a plan requires permission to change the configuration. For a preview, "
-             "you only need 'read' in 'api_config_permissions'");
+             "permission denied: you are not allowed to change the configuration. Previewing a plan only "
+             "requires 'read' in 'api_config_permissions'");
         reply_refuse(req, ERR_FORBIDDEN, &why);
         return;
     }

@@ -93,7 +93,7 @@ bool build_has_succeeded(struct flow *f, const char **ret_obstacle)
     if (number_at(job, "status.succeeded") > 0)
         return true;
     if (!job)
-        flow_error(f, ERR_BAD_REQUEST, "the build's Job was deleted");
+        flow_error(f, ERR_BAD_REQUEST, "the Kubernetes Job for this build was deleted");
     else if (strcmp(text_at(failure, "reason"), "DeadlineExceeded") == 0)
         flow_error(f, ERR_BAD_REQUEST, "the build did not finish within %d minutes", BUILD_SECONDS / 60);
     else if (failure)

@@ -75,7 +75,7 @@ static const char *hostname_read(struct flow *f, const json_t *value)
         flow_error(f, ERR_BAD_REQUEST,
                    "a domain must be a host name such as shop.example.com, without a port or a wildcard");
     else if (is_panteras_host(f, hostname))
-        flow_error(f, ERR_CONFLICT, "%.200s is one of Pantera's own addresses", hostname);
+        flow_error(f, ERR_CONFLICT, "%.200s is reserved for the Pantera server", hostname);
     else if (owner && strcmp(owner, f->project) != 0)
         flow_error(f, ERR_CONFLICT, "%.200s is reserved for another project", hostname);
     return hostname;
@@ -259,7 +259,7 @@ static void challenge_find(struct flow *f)
     const json_t *claim = f->project ? claim_get(f, domain_id(f, hostname)) : NULL;
     if (!claim || !object_is_ours(f, claim, "domain") ||
         strcmp(text_at(record_of(f, claim), "challenge_token"), f->item) != 0)
-        flow_error(f, ERR_NOT_FOUND, "challenge not found for this host");
+        flow_error(f, ERR_NOT_FOUND, "domain verification challenge not found for this host");
 }
 
 static void challenge_respond(struct flow *f)
@@ -290,7 +290,7 @@ static json_t *own_claim_get(struct flow *f)
     json_t *claim = claim_get(f, f->item);
 
     if (!is_of_this_service(f, claim))
-        flow_error(f, ERR_NOT_FOUND, "the service has no such domain");
+        flow_error(f, ERR_NOT_FOUND, "domain not found for this service");
     return claim;
 }
 

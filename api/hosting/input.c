@@ -133,8 +133,8 @@ void git_source_check(struct flow *f, const char *repo_url, const char *git_ref)
         flow_error(f, ERR_BAD_REQUEST, "'repo_url' must look like https://HOST/PATH or git@HOST:PATH");
     else if (*repo_url == 'h' && host && memchr(host + 3, '@', strcspn(host + 3, "/")))
         flow_error(f, ERR_BAD_REQUEST,
-                   "'repo_url' must not contain credentials, because viewers can read it; use SSH with a "
-                   "deploy key");
+                   "'repo_url' must not contain credentials, because project viewers can see the URL; use "
+                   "SSH with a deploy key");
     if (*git_ref == '-' || *git_ref == '+' || git_ref[strspn(git_ref, ALPHANUMERIC "-._/+@")])
         flow_error(f, ERR_BAD_REQUEST, "'git_ref' must be a branch, a tag or a commit");
 }

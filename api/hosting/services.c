@@ -236,7 +236,8 @@ static void service_store(struct flow *f)
     const json_t *existing = object_get(f, SERVICES, f->namespace, f->name);
 
     if (existing && !object_is_ours(f, existing, "service"))
-        flow_error(f, ERR_CONFLICT, "the namespace has a Service '%s' that Pantera did not create", f->name);
+        flow_error(f, ERR_CONFLICT,
+                   "a Kubernetes Service named '%s' already exists and is not managed by Pantera", f->name);
     domains_check(f, hostnames);
 
     const json_t *service = object_apply(f, object);

@@ -34,8 +34,8 @@ void takeover_post(struct http_request *req)
 void restore_hold_delete(struct http_request *req)
 {
     if (takeover_get(worker_of(req)->reader).is_copy)
-        reply_warn(req, "this cluster is still a copy of another cluster, so it sends no webhooks or email, "
-                        "and its backups have lower priority in a restore. To make this cluster replace the "
+        reply_warn(req, "this cluster is still a copy of another cluster, so it sends no webhooks or email. "
+                        "Restores prefer the original cluster's backups. To make this cluster replace the "
                         "original, run `pantera backup take-over` (POST /api/v1/backups/take-over)");
     deletions_allow(req, NULL);
 }

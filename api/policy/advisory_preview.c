@@ -121,7 +121,7 @@ void advisory_preview_get(struct http_request *req)
     const struct repo *repo = registry_repo(worker_of(req)->registry, req->params[0]);
     if (repo && repository_kind(repo) == REPO_GROUP) {
         reply_fail_text(req, ERR_BAD_REQUEST,
-                        "a group has no advisory rule of its own; specify one of its proxies");
+                        "advisory rules cannot be set on a group; specify one of its proxy repositories");
         return;
     }
     struct search_job *j = search_job_new(req, (const char *const[]){ NULL });

@@ -360,8 +360,8 @@ static enum err rename_check(struct http_request *req, const char *name, const c
         return fail(why, ERR_CONFLICT, "Repository '%.100s' already exists", new_name);
     if (name_was_given_up(r, new_name))
         return fail(why, ERR_FORBIDDEN,
-                    "'%.100s' was the name of another repository, and clients may still use it; reusing the "
-                    "name requires 'write' permission on it",
+                    "'%.100s' was the name of another repository, and clients may still use it. To reuse the "
+                    "name, you need 'write' permission on it",
                     new_name);
     return OK;
 }

@@ -47,8 +47,8 @@ static void attempt_fail(const char *reason)
 {
     if (rotation.change)
         log_warn("storage",
-                 "the access key '%s' in meta.storage is not in use yet: %s. The storage 'default' keeps its "
-                 "current key, and this node will try again",
+                 "cannot switch to the access key '%s' from meta.storage: %s. The storage 'default' keeps "
+                 "its current key, and this node will try again",
                  new_key_id(), reason);
     attempt_end();
     rotation.is_due = true;

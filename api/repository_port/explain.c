@@ -344,7 +344,7 @@ void explain_get(struct http_request *req)
     bool is_other_user = user && strcmp(user, principal_of(req)->name) != 0;
     if (user && principal_of(req)->scope)
         e = fail(&why, ERR_FORBIDDEN,
-                 "permission denied: a limited token can only be used to explain its own requests");
+                 "permission denied: a scoped token can only be used to explain its own requests");
     else if (is_other_user && !may_everything(principal_of(req)))
         e = fail(&why, ERR_FORBIDDEN,
                  "permission denied: only an administrator can explain another user's requests");
@@ -358,7 +358,7 @@ void explain_get(struct http_request *req)
     if (by_name)
         url = index_url(req, repository, package);
     if (!url || !*url || strlen(url) > LIMIT_PATH * 3) {
-        reply_fail_text(req, ERR_BAD_REQUEST, "either 'url', or 'repository' and 'package', is required");
+        reply_fail_text(req, ERR_BAD_REQUEST, "specify either 'url' or both 'repository' and 'package'");
         return;
     }
     asked = arena_alloc(&req->arena, sizeof *asked);

@@ -69,7 +69,7 @@ static const char *error_summary(struct http_request *req, int status, const cha
     if (status == 403 && has_step(req->explanation, "policy", EXPLAIN_REFUSED))
         return arena_printf(a, "The request is rejected: %s.", error); /* it has the end and the contact */
     if (status == 404)
-        return arena_printf(a, "Nothing was found (%s); check the name, or ask an administrator.", error);
+        return arena_printf(a, "Not found (%s); check the name, or ask an administrator.", error);
     if (status == 429 || status >= 500)
         return arena_printf(a, "The request is currently failing (%s); try again, or ask an administrator.",
                             error);

@@ -290,7 +290,7 @@ static enum err courier_problem(const struct courier *c, const struct webhook *h
     if (hook->failures)
         return fail(why, ERR_UPSTREAM, "webhook '%s': %s", hook->name, hook->problem);
     if (c->report_err)
-        return fail(why, c->report_err, "webhook '%s': cannot record the deliveries: %s", hook->name,
+        return fail(why, c->report_err, "webhook '%s': cannot save the delivery status: %s", hook->name,
                     why_text(NULL, c->report_err));
     return OK;
 }

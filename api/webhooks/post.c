@@ -70,10 +70,10 @@ static void failure_note(struct post *p, enum err e, const struct why *why)
 {
     p->forbidden = e == ERR_FORBIDDEN;
     if (p->forbidden)
-        (void)snprintf(p->message, sizeof p->message, "the receiver is blocked: %s",
+        (void)snprintf(p->message, sizeof p->message, "the webhook URL is blocked: %s",
                        client_refusal(&p->request, &(struct why){ "" }));
     else
-        (void)snprintf(p->message, sizeof p->message, "the receiver is unreachable: %.300s",
+        (void)snprintf(p->message, sizeof p->message, "the webhook URL is unreachable: %.300s",
                        why_text(why, e));
 }
 

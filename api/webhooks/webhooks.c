@@ -72,7 +72,7 @@ static json_t *webhook_json(struct http_request *req, const struct webhook *hook
     if (!may(req->principal, PERM_ADMIN)) {
         url = url_mask(&req->arena, url);
         if (problem) /* the receiver's refusal often repeats the path */
-            problem = "a delivery failed; an administrator can see why";
+            problem = "a delivery failed; ask an administrator for details";
     }
     return json_pack("{s:s, s:s*, s:s, s:O, s:O, s:b, s:I, s:I, s:s?, s:o}", "name", hook->name, "format",
                      format, "url", url, "events", hook->events, "repositories", hook->repositories,

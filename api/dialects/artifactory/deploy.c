@@ -205,9 +205,9 @@ static void refuse_link(struct http_request *req)
 {
     struct why why;
 
-    reply_refuse(
-        req, fail(&why, ERR_NOT_FOUND, "no file that you can read has this checksum; upload the file itself"),
-        &why);
+    reply_refuse(req,
+                 fail(&why, ERR_NOT_FOUND, "no readable file matches this checksum; upload the file itself"),
+                 &why);
 }
 
 static void on_linked(enum err e, const struct why *why, void *arg)

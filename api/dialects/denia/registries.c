@@ -129,7 +129,9 @@ static enum err credentials_read(const json_t *body, unsigned kind, json_t *remo
     for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
         json_object_del(remote, keys[i]);
     if (kind == ANONYMOUS_KIND)
-        return given ? fail(why, ERR_BAD_REQUEST, "'anonymous' does not accept credentials") : OK;
+        return given
+                   ? fail(why, ERR_BAD_REQUEST, "credentials are not allowed when 'auth_kind' is 'anonymous'")
+                   : OK;
     if (bad || (kind == BASIC_KIND ? !user || !password || token : !token || user || password))
         return fail(why, ERR_BAD_REQUEST, "'%s' requires %s", kinds[kind].name,
                     kind == BASIC_KIND ? "a 'username' and a 'password'" : "a 'token'");

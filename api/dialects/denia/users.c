@@ -38,7 +38,7 @@ static void login(struct http_request *req, json_t *body)
 void denia_login(struct http_request *req)
 {
     if (http_header(req, "authorization"))
-        reply_fail_text(req, ERR_BAD_REQUEST, "remove the Authorization header to sign in");
+        reply_fail_text(req, ERR_BAD_REQUEST, "a sign-in request must not include an Authorization header");
     else
         api_body(req, login);
 }

@@ -111,7 +111,7 @@ void panguard_logout(struct http_request *req)
                     signed_out);
     else
         reply_fail_text(req, ERR_BAD_REQUEST,
-                        "this request has no session; send the token returned by /api/auth/login");
+                        "a session token is required; send the token returned by /api/auth/login");
 }
 
 /* --- registration: the user's name is the address --- */
@@ -273,7 +273,9 @@ static void prove(struct http_request *req, const json_t *body, void (*then)(str
     const char *code = either(body, "totpCode", "backupCode");
 
     if (!code && mfa_required(worker_of(req)->reader, principal_of(req)->name))
-        reply_refuse(req, ERR_UNAUTHORIZED, &(struct why){ "'totpCode' or 'backupCode' is also required" });
+        reply_refuse(
+            req, ERR_UNAUTHORIZED,
+            &(struct why){ "two-factor authentication is enabled; send 'totpCode' or 'backupCode'" });
     else
         account_prove(req, panguard_text(body, "password"), code, then);
 }

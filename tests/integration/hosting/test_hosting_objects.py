@@ -250,7 +250,7 @@ def test_bad_input_is_explained_and_changes_nothing(site):
     cases = [
         *(("/services", site.service_body() | bad, text) for bad, text in BAD_FOR_BOTH + BAD_SERVICES),
         *(("/jobs", site.job_body() | bad, text) for bad, text in BAD_FOR_BOTH + BAD_JOBS),
-        ("/services", site.service_body(domains=["pantera.example.com"]), "Pantera's own addresses"),
+        ("/services", site.service_body(domains=["pantera.example.com"]), "reserved for the Pantera"),
         ("/deployments", deployment | {"source": "zip"}, "'source' must be"),
         ("/deployments", deployment | {"image": "shop/app:none"}, "does not exist"),
         ("/deployments", deployment | {"source": "git"}, "'repo_url' is required"),
