@@ -159,7 +159,7 @@ void agreement_step(struct cluster *c)
             continue;
         struct witnesses opponents = chain_witnesses(c, p->chain.chain);
         if (witnesses_outvote(&opponents, c, c->options->id))
-            history_diverged(c, "this node is the leader, but most members have different data");
+            history_diverged(c, "this node is the leader, but its data differs from that of most members");
         if (p->up && fork_is_outvoted(c, p) && clock_mono_us() >= c->agreement.judge_at_us &&
             2 * voters_answering_but(c, p->id) > voters_count(c)) {
             c->agreement.judge_at_us = clock_mono_us() + (uint64_t)JUDGE_EVERY_MS * 1000;

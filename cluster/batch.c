@@ -159,8 +159,8 @@ static void on_applied(struct raft_apply *req, int status, void *result)
         to_fence(c, b);
         return;
     }
-    log_warn("cluster", "cannot confirm a batch of %u operations: %s; its outcome is unknown", b->count,
-             raft_strerror(status));
+    log_warn("cluster", "cannot confirm that a batch of %u writes was committed: %s; its outcome is unknown",
+             b->count, raft_strerror(status));
     answer(c, b, ERR_OUTCOME_UNKNOWN);
 }
 
@@ -282,7 +282,7 @@ void batch_abandon(struct cluster *c)
     b->is_abandoned = true;
     /* The operation that hangs here could do the same to each further leader. */
     unsigned hanging = progress_is_stalled(c) ? atomic_load(&b->executed) : b->count;
-    fail(&why, ERR_UNAVAILABLE, "the write took too long and was not stored");
+    fail(&why, ERR_UNAVAILABLE, "the write timed out and was not saved");
     for (unsigned i = b->count; i-- > 0;) {
         if (i == hanging)
             proposal_finish(c, b->outcomes[i].proposal, ERR_UNAVAILABLE, &why, NULL, 0);

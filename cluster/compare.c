@@ -320,7 +320,8 @@ static void ballots_evaluate(struct cluster *c, struct round *round)
             ballot->skipped = ballot->skipped || cmp->hurries;
         else if (!majority && ballot->digest != cmp->own.digest)
             snprintf(round->dispute, DISPUTE_BYTES,
-                     "the replicas of nodes %d and %d differ in the table '%s', and there is no majority",
+                     "the replicas of nodes %d and %d differ in the table '%s', and there is no majority to "
+                     "decide which is correct",
                      c->options->id, p->id, table);
         else if (majority && ballot->digest != majority->digest && !witnesses_outvote(&witnesses, c, p->id))
             snprintf(round->dispute, DISPUTE_BYTES,

@@ -77,7 +77,7 @@ void handover_step(struct cluster *c)
     } else if (!batch_is_under_way(c)) {
         transfer_begin(c);
     } else if (is_overdue) {
-        handover_end(c, fail(&why, ERR_CONFLICT, "a write in progress did not finish in time"), &why);
+        handover_end(c, fail(&why, ERR_CONFLICT, "timed out waiting for a pending write to finish"), &why);
     }
 }
 

@@ -259,8 +259,8 @@ static void dispute_note(struct cluster *c)
                  c->options->id, opponent);
     else if (dissenter)
         snprintf(text, sizeof text,
-                 "nodes %d and %d have applied different changes; another node cannot break the tie, because "
-                 "its replica was copied from a peer and is not verified yet",
+                 "nodes %d and %d have applied different changes; a third node could break the tie, but its "
+                 "replica is a copy that is not verified yet",
                  c->options->id, dissenter);
     else if (c->leader)
         snprintf(text, sizeof text, "%s", compare_dispute(c));

@@ -195,9 +195,10 @@ void history_greeted(struct cluster *c, const struct hello *h)
     }
     if (!h->in_charge || h->claim.applied >= c->applied_at_start)
         return;
-    snprintf(text, sizeof text,
-             "the replica contains entry %llu, but the leader, node %d, has only applied entries up to %llu",
-             (unsigned long long)c->applied_at_start, h->id, (unsigned long long)h->claim.applied);
+    snprintf(
+        text, sizeof text,
+        "this node has applied log entry %llu, but the leader, node %d, has only applied entries up to %llu",
+        (unsigned long long)c->applied_at_start, h->id, (unsigned long long)h->claim.applied);
     history_diverged(c, text);
 }
 

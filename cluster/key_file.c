@@ -55,7 +55,7 @@ static const char *key_line_add(struct key_list *list, const char *line)
     if (key_is_in(list, &key))
         return NULL;
     if (key_find(list, key.id))
-        return "an earlier line has a different key with this id";
+        return "this key ID is already used by a different key earlier in the file";
     if (list->count == MOST_KEYS)
         return "the file has too many keys";
     list->keys[list->count++] = key;

@@ -23,7 +23,7 @@ static enum err library_functions_check(struct why *why)
         if (!dlsym(RTLD_DEFAULT, names[i]))
             return fail(why, ERR_UNAVAILABLE,
                         "this program requires libraft 0.22.1, but a different version is installed, which "
-                        "could lose writes. Install the required version, or use the portable archive");
+                        "could cause data loss. Install the required version, or use the portable archive");
     return OK;
 }
 
@@ -36,8 +36,8 @@ enum err cluster_check_library(struct why *why)
     if (found == RAFT_VERSION_NUMBER)
         return OK;
     return fail(why, ERR_UNAVAILABLE,
-                "this program requires libraft %d.%d.%d, but %d.%d.%d is installed, which could lose writes. "
-                "Install the required version, or use the portable archive",
+                "this program requires libraft %d.%d.%d, but %d.%d.%d is installed, which could cause data "
+                "loss. Install the required version, or use the portable archive",
                 RAFT_VERSION_MAJOR, RAFT_VERSION_MINOR, RAFT_VERSION_RELEASE, found / 10000,
                 found / 100 % 100, found % 100);
 }
@@ -68,8 +68,8 @@ enum err cluster_check_library(struct why *why)
     if (!found)
         return OK;
     return fail(why, ERR_UNAVAILABLE,
-                "this program requires libraft 0.15.0, but %s version is installed, which could lose writes. "
-                "Install the required version, or use the portable archive",
+                "this program requires libraft 0.15.0, but %s version is installed, which could cause data "
+                "loss. Install the required version, or use the portable archive",
                 found);
 }
 

@@ -347,7 +347,7 @@ static void read_some(struct link *l)
     while (l->state == LINK_OPEN) { /* read all: TLS may hold bytes that poll does not report */
         char *at;
         if (buf_reserve(&l->in, READ_PIECE, &at)) {
-            link_close(l, "a frame is too large");
+            link_close(l, "the peer sent a message that is too large");
             return;
         }
         ssize_t n = tls_read(l->tls, at, READ_PIECE);
@@ -565,7 +565,7 @@ static void make_room(struct cluster *c)
             count++;
         }
     if (count >= MOST_STRANGERS)
-        link_close(oldest, "too many unidentified connections; closed the oldest");
+        link_close(oldest, "too many connections from unidentified peers; closed the oldest one");
 }
 
 static void on_accept(uv_poll_t *poll, int status, int events)
@@ -597,7 +597,8 @@ enum err link_listen(struct cluster *c, struct why *why)
 {
     struct endpoint at;
     if (!endpoint_parse(c->options->listen, &at))
-        return fail(why, ERR_BAD_REQUEST, "cluster.listen '%s' is not host:port", c->options->listen);
+        return fail(why, ERR_BAD_REQUEST, "invalid cluster.listen '%s'; expected host:port",
+                    c->options->listen);
     enum err e = endpoint_listen(at.host, (int)strtol(at.port, NULL, 10), 0, &c->listen_fd, why);
     if (e)
         return e;

@@ -455,7 +455,7 @@ void node_start_raft(struct cluster *c)
     lease_started(c);
     check_loaded(c, damage_load_log(c), "raft_start");
     if (c->alone && raft_last_index(&c->raft) < c->replica.applied)
-        history_diverged(c, "the Raft log ends before the replica's last change");
+        history_diverged(c, "the Raft log is missing entries that the replica has already applied");
     if (has_others && raft_state(&c->raft) == RAFT_LEADER && history_log_is_behind(c))
         history_leave(c); /* libraft asks nobody before it elects an only member at the start */
     guard_started(&c->guard);

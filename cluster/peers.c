@@ -158,7 +158,7 @@ bool hello_accept(struct cluster *c, struct peer *p, const struct hello *h)
         return false;
     }
     if (c->running && !c->diverged && h->recoveries > c->recoveries && node_is_member(c, h->id, NULL))
-        history_diverged(c, "the cluster was recovered without this node");
+        history_diverged(c, "this node was left out when the cluster was recovered");
     history_greeted(c, h);
     p->hello = *h;
     p->greeted = true;

@@ -141,7 +141,7 @@ static void send_end(struct cluster *c, struct serve *s)
     buf_u64(&b, s->term);
     peer_send(c, s->to, FRAME_FETCH_END, b.data, b.length);
     buf_free(&b);
-    log_info("cluster", "sent a copy of the replica at entry %llu to node %d",
+    log_info("cluster", "sent a copy of the replica (up to log entry %llu) to node %d",
              (unsigned long long)s->copy.applied, s->to);
 }
 
@@ -337,7 +337,7 @@ bool resync_end(struct cluster *c, int from, const void *data, size_t size)
         log_fatal("cluster", "cannot move '%s' into place: %s", path, strerror(errno));
     folder_drop(c->options, "resync");
     folder_sync(c->options);
-    log_info("cluster", "received a copy of the replica at entry %llu, %llu bytes",
+    log_info("cluster", "received a copy of the replica at log entry %llu (%llu bytes)",
              (unsigned long long)applied, (unsigned long long)r->bytes);
     node_restart("with the new copy");
 }

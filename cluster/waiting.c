@@ -31,7 +31,8 @@ static const char *waiting_advice(struct cluster *c)
         return "Start the other members. If their data is permanently lost, run `panterad --recover` on this "
                "node";
     if (c->suspect.has_failed_again)
-        return "Repair the volume, or start a member with a good replica. If there is none, restore a backup";
+        return "Repair the volume, or start a member with a healthy replica. If there is none, restore a "
+               "backup";
     if (c->suspect.is_kept && !c->suspect.is_outvoted)
         return "Wait for the result";
     if (members_peer_leads(c))

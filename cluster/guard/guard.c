@@ -102,7 +102,7 @@ static void open_term(struct guard *g)
     if (rv == RAFT_NOTLEADER)
         return; /* a transfer of an earlier term has not expired yet: try again at the next tick */
     if (rv != 0) {
-        fatal_status(g, "cannot append the first entry of a term", rv);
+        fatal_status(g, "cannot append the first Raft log entry of the new term", rv);
         return;
     }
     g->led = current_term(g);
@@ -424,7 +424,7 @@ static int guarded_append(struct raft_io *io, struct raft_io_append *req, const 
         /* libraft pads entries to 8 on disk and on its wire, but does not count
          * the padding. */
         if (entries[i].buf.len % 8 != 0)
-            fatal(g, "an entry's length is not a multiple of 8");
+            fatal(g, "the length of a Raft log entry is not a multiple of 8");
     }
     struct guarded_append *a = malloc(sizeof *a);
     if (a == NULL) {
@@ -539,7 +539,7 @@ static void interpose_disk(struct guard *g, struct raft_io *io)
     bool known = false;
     dl_iterate_phdr(look_for_libraft, &known);
     if (!known)
-        fatal(g, "the loaded libraft is not libraft.so.2, which this program was built for");
+        fatal(g, "this program requires libraft.so.2, but a different libraft was loaded");
     io->load = guarded_load;
     io->truncate = guarded_truncate;
     io->snapshot_put = guarded_put;
@@ -695,7 +695,7 @@ int guard_remove(struct guard *g, struct raft_change *req, raft_id id, raft_chan
 int guard_assign(struct guard *g, struct raft_change *req, raft_id id, int role, raft_change_cb cb)
 {
     view_rearm_probes(g);
-    return changed(g, "changing a member's role failed", raft_assign(g->raft, req, id, role, cb));
+    return changed(g, "cannot change a member's Raft role", raft_assign(g->raft, req, id, role, cb));
 }
 
 int guard_transfer(struct guard *g, raft_id id, raft_transfer_cb cb)
