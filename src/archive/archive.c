@@ -168,7 +168,7 @@ static la_int64_t on_seek(struct archive *a, void *arg, la_int64_t offset, int w
     int64_t from = whence == SEEK_SET ? 0 : whence == SEEK_CUR ? w->at : w->size;
 
     if (offset < -from || offset > w->size - from) {
-        archive_set_error(a, EINVAL, "cannot seek outside the file");
+        archive_set_error(a, EINVAL, "the archive contains an offset that is outside the file");
         return ARCHIVE_FATAL;
     }
     w->at = from + offset;
@@ -513,9 +513,10 @@ void archive_unpack_input(struct input *in)
     w->why = &in->why;
     ssize_t n = input_next(w, &first);
     int filter = n > 0 ? filter_of(first, (size_t)n) : 0;
-    in->err = n < 0    ? fail(w->why, ERR_IO, "cannot read the compressed file: %s", strerror(errno))
-              : filter ? open_packed(w, filter, w->why)
-                       : fail(w->why, ERR_BAD_REQUEST, "not compressed with gzip, bzip2, xz or zstd");
+    in->err = n < 0 ? fail(w->why, ERR_IO, "cannot read the compressed file: %s", strerror(errno))
+              : filter
+                  ? open_packed(w, filter, w->why)
+                  : fail(w->why, ERR_BAD_REQUEST, "the file is not compressed with gzip, bzip2, xz or zstd");
 }
 
 enum err archive_unpack(const void *data, size_t size, struct buf *ret, struct why *why)

@@ -195,7 +195,8 @@ static enum err judge_link(const struct change *c, const struct rule *r, struct 
     json_array_foreach (roles, i, role)
         if (role_exceeds(c, json_string_value(role)))
             return fail(why, ERR_FORBIDDEN,
-                        "'%.60s' can assign the role '%.100s', which has permissions that you don't have",
+                        "the provider '%.60s' can assign the role '%.100s', which has permissions that you "
+                        "don't have",
                         type, json_string_value(role));
     return OK;
 }
@@ -297,7 +298,7 @@ enum err account_change_check(struct http_request *req, const char *op, const js
         return refusal(p, PERM_ANYONE, why);
     if (principal_proof(p) == PROOF_LIMITED)
         return fail(why, ERR_FORBIDDEN,
-                    "permission denied: limited tokens and subscription keys cannot change account settings");
+                    "permission denied: scoped tokens and subscription keys cannot change account settings");
     struct change c = { req, worker_of(req)->reader, p, args, user, strcmp(user, p->name) == 0 };
     enum err e = r->judge(&c, r, why);
     /* The roles of another user came from the replica, which counts only while this node is current. */

@@ -161,7 +161,7 @@ void grants_add(struct grants *g, const char *text)
     const char *key;
     json_t *value, *role = json_loads(text, 0, NULL);
     if (!json_is_object(role))
-        log_warn("auth", "a role's permissions are not a JSON object, so the role grants nothing");
+        log_warn("auth", "ignoring a role whose stored permissions are not a valid JSON object");
     json_object_foreach (role, key, value) {
         const char *domain = permission_domain(key);
         if (strcmp(key, "all_permission") == 0)

@@ -32,7 +32,7 @@ const char *pattern_mistake(const char *pattern)
     if (*pattern == ' ' || pattern[length - 1] == ' ')
         return "a pattern cannot start or end with a space";
     if (*pattern == '!')
-        return "a pattern cannot exclude names; list the allowed names instead";
+        return "negated patterns ('!') are not supported; list the allowed names instead";
     if (strpbrk(pattern, "?[]{}\\|^$,") || strstr(pattern, "***"))
         return "the only wildcards are * (any text except a slash) and ** (any text); put each pattern in "
                "its own entry";

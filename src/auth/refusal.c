@@ -19,12 +19,13 @@ enum err refusal(const struct principal *p, enum permission need, struct why *wh
         return unknown(why);
     if (scope_names_repositories(p))
         return fail(why, ERR_FORBIDDEN,
-                    "permission denied: this token is limited to the files of specific repositories");
+                    "permission denied: this token can only access files in specific repositories");
     if (p->scope)
         return fail(why, ERR_FORBIDDEN, "permission denied: this token is limited to container images");
     if (*p->name == ':')
         return fail(why, ERR_FORBIDDEN,
-                    "permission denied: a subscription key can only download its own component");
+                    "permission denied: a subscription key can only be used to download the component that "
+                    "it was issued for");
     if (p->only)
         return fail(why, ERR_FORBIDDEN,
                     "permission denied: a signed URL is only valid for the request that it was created for");

@@ -122,7 +122,7 @@ static void add_block(struct arena *a, size_t least)
         size = least;
     struct arena_block *block = malloc(sizeof *block + size);
     if (!block)
-        log_fatal("base", "out of memory while allocating %zu bytes for an arena", size);
+        log_fatal("base", "out of memory while allocating %zu bytes", size);
     budget_take(size);
     block->older = a->head;
     block->size = size;

@@ -367,9 +367,9 @@ void cache_metrics(struct buf *b)
                      "# TYPE pantera_memory_cache_limit_bytes gauge\npantera_memory_cache_limit_bytes %llu\n",
                      (unsigned long long)budget);
     metric_write(b, "pantera_memory_cache_bytes", "gauge", "Memory that a cache uses.", bytes);
-    metric_write(b, "pantera_memory_cache_hits_total", "counter", "Lookups that found an entry.", hits);
+    metric_write(b, "pantera_memory_cache_hits_total", "counter", "Number of cache hits.", hits);
     metric_write(b, "pantera_memory_cache_loads_total", "counter",
-                 "Entries that were added after a miss or a change.", loads);
+                 "Number of entries loaded into the cache after a miss or an update.", loads);
     metric_write(b, "pantera_memory_cache_evictions_total", "counter",
                  "Entries that were evicted to free memory.", evictions);
 }

@@ -46,7 +46,7 @@ struct digester *digester_new(unsigned kinds)
         if (kinds & 1u << i) {
             d->contexts[i] = EVP_MD_CTX_new();
             if (!d->contexts[i] || !EVP_DigestInit_ex(d->contexts[i], algorithm(i), NULL))
-                log_fatal("base", "libcrypto does not provide digest %u", i);
+                log_fatal("base", "cannot initialize hash algorithm %u in libcrypto", i);
         }
     return d;
 }
@@ -275,7 +275,8 @@ enum err unseal(struct arena *a, const struct seal_key *key, const char *aad, co
         return fail(why, ERR_BAD_REQUEST, "invalid encrypted value");
     size -= SEAL_HEAD_BYTES;
     if (!unseal_in_place(key, aad, raw, size))
-        return fail(why, ERR_FORBIDDEN, "the encrypted value was tampered with or belongs to another record");
+        return fail(why, ERR_FORBIDDEN,
+                    "cannot decrypt the value: it was tampered with or copied from another record");
     *ret = memcpy(arena_alloc(a, size + 1), raw + SEAL_HEAD_BYTES, size);
     *ret_size = size;
     return OK;

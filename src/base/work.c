@@ -176,7 +176,7 @@ void work_pool_start(unsigned threads)
             q->threads_most = threads;
         while (i == WORK_SHORT && q->threads < q->threads_most)
             if (!thread_start(q))
-                log_fatal("base", "cannot start the work pool");
+                log_fatal("base", "cannot start the worker threads");
         pthread_mutex_unlock(&q->lock);
     }
 }

@@ -226,7 +226,7 @@ static void answer_print(struct cli *cli, const json_t *answer)
                                           "WORKLOAD:workload", "RUNNING:running", "IMAGE:image", NULL });
     list_print(answer, "stored", "Stored", columns);
     if (json_array_size(items_of(answer, "hosted")))
-        list_print(answer, "hosted", "Hosted under the same name", columns);
+        list_print(answer, "hosted", "Hosted packages with the same name", columns);
     downloads_print(cli, answer);
     contained_print(cli, answer);
     if (!cli_option(cli, "from"))

@@ -106,8 +106,8 @@ static int entry_block(struct package_list *list, const struct list_entry *entry
     if (fix) {
         package_list_problem(
             list, entry->line,
-            arena_printf(&cli->arena, "this would also block the fixed version %s; write a range without it",
-                         fix));
+            arena_printf(&cli->arena,
+                         "this would also block the fixed version %s; use a range that excludes it", fix));
         return CLI_OK;
     }
     json_t *body = block_body(cli, entry->versions);

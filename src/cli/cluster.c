@@ -31,7 +31,7 @@ static void print_upgrade(const json_t *status)
     json_array_foreach (obstacles, i, obstacle)
         printf("  %s\n", json_get_text(obstacle, "message"));
     if (json_is_true(json_object_get(rewrite, "failed")))
-        printf("rewriting %s failed and will be retried; see `pantera job list`\n",
+        printf("the job that rewrites %s failed and will be retried; see `pantera job list`\n",
                json_get_text(rewrite, "name"));
     else if (rewrite)
         printf("rewriting %s: %lld rows, %lld %%\n", json_get_text(rewrite, "name"),

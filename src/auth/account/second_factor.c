@@ -73,7 +73,8 @@ void account_second_factor(struct http_request *req, const char *code, account_d
                      ? auth_attempt(req, name, &why)
                      : fail_because(&why, ERR_UNAUTHORIZED, CAUSE_SECOND_FACTOR, "mfa_code required");
     if (!e && (mfa_get(worker_of(req)->reader, &req->arena, name, &mfa) || !mfa.confirmed))
-        e = fail(&why, ERR_UNAUTHORIZED, "your second factor was removed; sign in again");
+        e = fail(&why, ERR_UNAUTHORIZED,
+                 "two-factor authentication was turned off for your account; sign in again");
     if (e)
         ask_refuse(req, e, &why);
     else if (backup_code_shaped(code))

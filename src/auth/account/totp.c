@@ -79,7 +79,8 @@ enum err totp_check(struct arena *a, const struct seal_key *key, const char *use
     size_t size;
     enum err e = unseal(a, key, mfa_aad(a, user), sealed, &secret, &size, why);
     if (e)
-        return fail(why, ERR_INTERNAL, "cannot decrypt the second factor of '%.100s'", user);
+        return fail(why, ERR_INTERNAL, "cannot decrypt the two-factor authentication secret of user '%.100s'",
+                    user);
     int64_t step = totp_step(secret, size, code, clock_wall_ms());
     explicit_bzero(secret, size);
     if (!step)

@@ -257,7 +257,7 @@ enum err directory_visit(struct connection *c, directory_talk *talk, void *arg, 
     const struct directory *d = c->directory;
     const struct directory_server *order[DIRECTORY_LIST] = { NULL };
     unsigned front = 0, back = d->server_count;
-    enum err e = fail(why, ERR_UNAVAILABLE, "'url' does not contain a server");
+    enum err e = fail(why, ERR_UNAVAILABLE, "'url' does not specify an LDAP server");
     for (unsigned i = 0; i < d->server_count; i++)
         order[!c->steps && clock_mono_ms() < *shunned_of(&d->servers[i]) ? --back : front++] = &d->servers[i];
     for (unsigned i = 0; i < DIRECTORY_LIST && order[i] && e == ERR_UNAVAILABLE; i++) {
@@ -374,5 +374,6 @@ enum err connection_search(struct connection *c, const struct search *s, struct 
         if (e || !cookie.bv_len)
             return e;
     }
-    return fail(why, ERR_UPSTREAM, "search in %.150s: more than %d pages", s->base, PAGES);
+    return fail(why, ERR_UPSTREAM, "the LDAP search in %.150s returned more than %d pages of results",
+                s->base, PAGES);
 }

@@ -127,11 +127,11 @@ static void ask(struct auth *a, struct remote_question *q, const char *name, con
     t->password = arena_strdup(&t->arena, password);
     enum err e = directory_read(a, &t->arena, &t->directory, &t->why);
     if (!e && !utf8_valid(name, strlen(name)))
-        e = fail(&t->why, ERR_BAD_REQUEST, "the name is not valid UTF-8");
+        e = fail(&t->why, ERR_BAD_REQUEST, "the user name is not valid UTF-8");
     if (!e && user_meant(a, &t->arena, name, &user))
         t->id = provider_subject_of(a->o.reader, &t->arena, t->directory.provider.issuer, user.name);
     if (!e && !work_try_submit(WORK_DIRECTORY, &t->work, a->o.loop, attempt_run, on_ran))
-        e = fail(&t->why, ERR_UNAVAILABLE, "too many sign-ins are waiting for the directory");
+        e = fail(&t->why, ERR_UNAVAILABLE, "too many sign-ins are waiting for the LDAP server");
     if (e)
         attempt_end(t, e, &t->why, NULL);
 }

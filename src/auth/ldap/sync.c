@@ -283,7 +283,8 @@ static void batch_run(struct work *work)
     p->is_stuck = false;
     p->err = directory_visit(&c, talk, p, &p->why);
     if (p->err && p->is_stuck && p->unanswered++ < UNANSWERED_MAX) {
-        problem_note(p, "the search for '%s' got no response: %s", p->links[p->looked++].user, p->why.text);
+        problem_note(p, "the LDAP server did not respond to the search for user '%s': %s",
+                     p->links[p->looked++].user, p->why.text);
         p->err = OK;
     }
     arena_release(&scratch);
@@ -316,7 +317,7 @@ static void batch_next(struct periodic_run *run)
     else if (p->looked == p->count)
         apply_begin(p);
     else if (!work_try_submit(WORK_DIRECTORY, &p->work, p->auth->o.loop, batch_run, on_batch_done))
-        pass_end(p, fail(&p->why, ERR_UNAVAILABLE, "too many sign-ins are waiting for the directory"),
+        pass_end(p, fail(&p->why, ERR_UNAVAILABLE, "too many sign-ins are waiting for the LDAP server"),
                  &p->why);
 }
 

@@ -126,6 +126,6 @@ void directory_test(struct http_request *req, const struct provider *p, const ch
     if (work_try_submit(WORK_DIRECTORY, &t->work, &worker_of(req)->loop, trial_run, trial_end))
         return;
     step_note(&(struct connection){ .steps = t->steps }, "connect", ERR_UNAVAILABLE,
-              &(struct why){ "too many sign-ins are waiting for the directory" }, NULL);
+              &(struct why){ "too many sign-ins are waiting for the LDAP server" }, NULL);
     trial_end(&t->work);
 }

@@ -178,7 +178,7 @@ void sso_exchange(struct auth *a, struct client *c, struct http_request *req, co
     enum err e =
         sealed && nonce && callback && state
             ? unseal(&req->arena, cluster_seal_key(a->o.cluster), state, sealed, &verifier, &size, &why)
-            : fail(&why, ERR_INTERNAL, "sso.take returned an incomplete result");
+            : fail(&why, ERR_INTERNAL, "the saved sign-in state is incomplete; sign in again");
     if (e) {
         done(req, e, &why, NULL);
         return;

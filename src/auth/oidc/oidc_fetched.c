@@ -122,11 +122,12 @@ static void on_discovery(struct flow *f, json_t *doc)
     size_t n = strlen(f->provider.issuer);
     if (!issuer || strncmp(issuer, f->provider.issuer, n) != 0 ||
         (issuer[n] && strcmp(issuer + n, "/") != 0)) {
-        fail(&why, ERR_UPSTREAM, "discovery: the document is for the issuer '%.80s', not '%.80s'",
+        fail(&why, ERR_UPSTREAM, "the OIDC discovery document is for the issuer '%.80s', not '%.80s'",
              issuer ? issuer : "", f->provider.issuer);
         flow_fail(f, ERR_UPSTREAM, &why);
     } else if (!authorize || !token || !keys) {
-        fail(&why, ERR_UPSTREAM, "discovery: an endpoint is missing or does not use https");
+        fail(&why, ERR_UPSTREAM,
+             "an endpoint in the OIDC discovery document is missing or does not use https");
         flow_fail(f, ERR_UPSTREAM, &why);
     } else {
         replace(&d->iss, issuer); /* as in the provider's tokens: perhaps with a slash at the end */

@@ -49,7 +49,10 @@ static void on_userinfo(struct flow *f, json_t *body)
         else
             flow_fail(f, ERR_UPSTREAM, &why);
     } else if (!json_equal(json_object_get(body, "sub"), json_object_get(f->claims, "sub"))) { /* §5.3.2 */
-        flow_fail(f, fail(&why, ERR_UNAUTHORIZED, "userinfo: the subject differs from the id_token's"), &why);
+        flow_fail(
+            f,
+            fail(&why, ERR_UNAUTHORIZED, "userinfo: the subject does not match the subject of the id_token"),
+            &why);
     } else {
         finish(f, body);
     }

@@ -167,7 +167,7 @@ static enum err login_refuse(const struct login *l, struct why *why)
     bool same = now && then ? strcmp(now, then) == 0 : !now && !then;
     identity_unref(i);
     return same ? fail(why, ERR_UNAUTHORIZED, "Invalid credentials")
-                : fail(why, ERR_AGAIN, "the user was modified during the password check; try again");
+                : fail(why, ERR_AGAIN, "the account was modified during the password check; try again");
 }
 
 /* For the audit log. A new colleague may have the name of somebody who has left. */

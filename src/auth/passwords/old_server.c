@@ -136,7 +136,7 @@ static void on_asked(struct client_request *r)
     else
         attempt_end(t,
                     fail(&t->why, r->status == 401 || r->status == 403 ? ERR_UNAUTHORIZED : ERR_UNAVAILABLE,
-                         "the old server responded with %d", r->status));
+                         "the old server responded with HTTP %d", r->status));
 }
 
 static void on_probed(struct client_request *r)
@@ -147,8 +147,8 @@ static void on_probed(struct client_request *r)
         attempt_end(t, fail(&t->why, ERR_UNAVAILABLE, "the old server: %s", why_text(&r->why, r->err)));
     else if (r->status != 401)
         attempt_end(t, fail(&t->why, ERR_UNAVAILABLE,
-                            "the old server responded with %d instead of 401 for a nonexistent user, so it "
-                            "cannot be used to verify passwords",
+                            "the old server responded with HTTP %d instead of 401 for a nonexistent user, so "
+                            "it cannot be used to verify passwords",
                             r->status));
     else
         request_send(t, t->name, t->hash.password, on_asked);

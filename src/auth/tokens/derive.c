@@ -42,7 +42,8 @@ static enum err copy_derive(struct arena *a, const struct principal *parent, str
                             struct why *why)
 {
     if (parent->only || parent->via == TOKEN_REFRESH)
-        return fail(why, ERR_FORBIDDEN, "a signed URL or a refresh token cannot be exchanged for this token");
+        return fail(why, ERR_FORBIDDEN,
+                    "this type of token cannot be created with a signed URL or a refresh token");
     if (!o->scope)
         o->scope = parent->scope;
     else if (parent->scope && !scope_within(a, o->scope, parent->scope))

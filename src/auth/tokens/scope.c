@@ -133,5 +133,6 @@ enum err token_scope_read(struct arena *a, const json_t *repositories, const cha
     return scope.length && scope.length <= SCOPE_MOST
                ? OK
                : fail_input(why, "repositories",
-                            "'repositories' is empty, or lists too many repositories for one token");
+                            "'repositories' must list at least one repository and fit within the token's "
+                            "size limit");
 }

@@ -145,7 +145,7 @@ unsigned conditions_failing(struct arena *a, const json_t *conditions, const jso
             fail(why, ERR_UNAUTHORIZED, "the claim '%.40s' is '%.60s', but must be %.60s", name, text,
                  json_text(a, json_incref(patterns)));
         else if (json_is_array(value))
-            fail(why, ERR_UNAUTHORIZED, "the list '%.40s' does not contain any of %.100s", name,
+            fail(why, ERR_UNAUTHORIZED, "the claim '%.40s' does not contain any of %.100s", name,
                  json_text(a, json_incref(patterns)));
         else
             fail(why, ERR_UNAUTHORIZED, "the claim '%.60s' is missing", name);

@@ -217,7 +217,7 @@ static unsigned failing_of(struct arena *a, const struct exchange *x, const stru
     unsigned failing = conditions_failing(a, json_object_get(rule->config, "claims"), x->claims, why);
 
     if (!key_fits(x, json_object_get(rule->config, "keys")) && !failing++)
-        fail(why, ERR_UNAUTHORIZED, "the key '%.60s' is not in the rule's 'keys'", x->kid);
+        fail(why, ERR_UNAUTHORIZED, "the token's signing key '%.60s' is not in the rule's 'keys'", x->kid);
     if (audience_fits(a, x, wanted))
         return failing;
     fail(why, ERR_UNAUTHORIZED, "the audience is %.80s, but must be %.80s",

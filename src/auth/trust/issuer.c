@@ -147,9 +147,10 @@ static enum err discovery_read(struct issuer *i, struct arena *a)
     size_t length = strlen(i->url);
 
     if (strncmp(issuer, i->url, length) != 0 || issuer[length + strspn(issuer + length, "/")])
-        return fail(&i->problem, ERR_UPSTREAM, "its discovery document is for the issuer '%.100s'", issuer);
+        return fail(&i->problem, ERR_UPSTREAM, "the discovery document is for a different issuer, '%.100s'",
+                    issuer);
     if (!issuer_address_good(a, keys))
-        return fail(&i->problem, ERR_UPSTREAM, "its discovery document has no https jwks_uri");
+        return fail(&i->problem, ERR_UPSTREAM, "the issuer's discovery document has no https jwks_uri");
     check((i->keys_url = strdup(keys)) != NULL);
     return OK;
 }

@@ -95,7 +95,7 @@ static int report_send(struct agent *agent, const struct inventory_report *repor
                                    .path = arena_printf(&cli->arena, "/agents/%s/inventory", agent->id),
                                    .text = report->body.data });
     if (code == CLI_OK)
-        cli_say("reported %zu images in use for agent '%s'", report->count, agent->name);
+        cli_say("reported %zu images in use (agent name: '%s')", report->count, agent->name);
     return code;
 }
 

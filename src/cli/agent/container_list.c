@@ -150,9 +150,8 @@ enum err container_list_collect(struct arena *a, const char *text, struct invent
         if (e != OK || id_read(a, &use, &reason) != OK)
             return fail(why, ERR_BAD_REQUEST, "line %u of the list: %s; " ADVICE, number, reason.text);
         if (row_is_truncated(a, line, &columns))
-            ret->warning =
-                "the input shortens NAME:TAG@DIGEST to NAME:TAG, so images pinned by digest may not "
-                "be protected from retention; " ADVICE;
+            ret->warning = "the input omits the digest from NAME:TAG@DIGEST, so retention rules may delete "
+                           "images that are pinned by digest; " ADVICE;
         if (!use.name)
             use.name = use.image;
         inventory_add(ret, &use);

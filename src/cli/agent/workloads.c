@@ -164,7 +164,7 @@ static enum err page_collect(struct collector *c, struct arena *a, const struct 
     if (!json_is_array(items)) {
         json_decref(page);
         return fail(why, ERR_UPSTREAM, "cannot list %s: %s", path_file_name(resource->path),
-                    page ? "the response is not a list" : c->request.why.text);
+                    page ? "the Kubernetes API response is not a list" : c->request.why.text);
     }
     json_array_foreach (items, i, object)
         object_add(c, resource, object);
