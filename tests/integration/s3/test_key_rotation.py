@@ -154,7 +154,7 @@ def test_a_running_upload_switches_to_the_new_key(make_node, keyed):
 
 def test_a_key_in_the_settings_is_applied_once_it_works(make_node, keyed):
     node, _ = started(make_node, keyed)
-    restart(node, keyed.with_key("late"), "'late' in meta.storage is not in use yet")
+    restart(node, keyed.with_key("late"), "cannot switch to the access key 'late'")
     assert key_in_use(node) == "old"
     keyed.keys.add("late")
     wait_until("the retry", lambda: key_in_use(node) == "late")
@@ -165,7 +165,7 @@ def test_a_key_in_the_settings_is_applied_once_it_works(make_node, keyed):
 def test_a_key_that_never_took_effect_blocks_no_other(make_node, keyed):
     node, _ = started(make_node, keyed)
     for key in "late", "later":
-        restart(node, keyed.with_key(key), f"'{key}' in meta.storage is not in use yet")
+        restart(node, keyed.with_key(key), f"cannot switch to the access key '{key}'")
     keyed.keys |= {"late", "later"}
     for key in "late", "later":
         restart(node, keyed.with_key(key), f"now uses the access key '{key}'")
