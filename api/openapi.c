@@ -49,7 +49,7 @@ static json_t *schema_of(const json_t *written)
 
 static const char *const permissions[PERM_COUNT] = {
     [PERM_PUBLIC] = "public",
-    [PERM_NAMED] = "any user (scoped tokens are accepted)",
+    [PERM_NAMED] = "any user (limited tokens are accepted)",
     [PERM_ANYONE] = "any",
     [PERM_MEMBER] = "a signed-in user with access to at least one repository",
     [PERM_RESCUE] = "api_admin_permissions:admin",

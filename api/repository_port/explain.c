@@ -344,7 +344,7 @@ void explain_get(struct http_request *req)
     bool is_other_user = user && strcmp(user, principal_of(req)->name) != 0;
     if (user && principal_of(req)->scope)
         e = fail(&why, ERR_FORBIDDEN,
-                 "permission denied: a scoped token can only be used to explain its own requests");
+                 "permission denied: a limited token can only be used to explain its own requests");
     else if (is_other_user && !may_everything(principal_of(req)))
         e = fail(&why, ERR_FORBIDDEN,
                  "permission denied: only an administrator can explain another user's requests");

@@ -298,7 +298,7 @@ enum err account_change_check(struct http_request *req, const char *op, const js
         return refusal(p, PERM_ANYONE, why);
     if (principal_proof(p) == PROOF_LIMITED)
         return fail(why, ERR_FORBIDDEN,
-                    "permission denied: scoped tokens and subscription keys cannot change account settings");
+                    "permission denied: limited tokens and subscription keys cannot change account settings");
     struct change c = { req, worker_of(req)->reader, p, args, user, strcmp(user, p->name) == 0 };
     enum err e = r->judge(&c, r, why);
     /* The roles of another user came from the replica, which counts only while this node is current. */

@@ -126,13 +126,13 @@ def generated(suite):
         body = "requestBody" in operation
         if permission != "public":
             yield route, "401 without", without_credentials(method, filled(path))
-        if permission in ("any", "any user (scoped tokens are accepted)") and path != "/auth/me":
+        if permission in ("any", "any user (limited tokens are accepted)") and path != "/auth/me":
             yield route, "403 before the password is changed", must_change(method, filled(path), body)
         if "414" in operation["responses"]:
             yield route, "414", too_long(method, filled(path))
         if "400" in operation["responses"]:
             yield route, "400 bad query", bad_query(method, filled(path))
-        if permission not in ("public", "any", "any user (scoped tokens are accepted)"):
+        if permission not in ("public", "any", "any user (limited tokens are accepted)"):
             yield route, "403 with too little", with_too_little(method, filled(path), body)
         if "413" in operation["responses"]:
             yield route, "413", too_large(method, filled(path))
