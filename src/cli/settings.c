@@ -305,7 +305,7 @@ int cli_provider_test(struct cli *cli, int argc, char **argv)
              (const char *const[]){ "STEP:step", "OK:ok", "DETAIL:detail", NULL });
     if (json_is_true(json_object_get(answer, "ok")))
         return CLI_OK;
-    cli_say("one of the test steps failed");
+    cli_say("the test failed; see the table for the step that failed");
     return CLI_FAILED;
 }
 

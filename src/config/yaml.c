@@ -120,9 +120,9 @@ static enum err read_peer(struct reader *r, const struct key *k, struct config_p
                           : strcmp(name, "address") == 0 ? &address
                                                          : NULL;
         if (!to)
-            return refuse(r, k->path, "unknown key in a peer; expected id and address");
+            return refuse(r, k->path, "unknown key in a peer entry; expected id and address");
         if (*to)
-            return refuse(r, k->path, "duplicate key in a peer");
+            return refuse(r, k->path, "duplicate key in a peer entry");
         e = next(r);
         if (!e)
             e = value(r, k->path, to);

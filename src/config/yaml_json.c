@@ -225,7 +225,7 @@ static enum err mapping(struct convert *c, json_t *object)
         if (key.type != YAML_SCALAR_EVENT) {
             bool over = key.type == YAML_MAPPING_END_EVENT;
             yaml_event_delete(&key);
-            return over ? OK : bad(c, "a key is not a string");
+            return over ? OK : bad(c, "mapping keys must be strings");
         }
         if ((e = next(c, &event))) {
             yaml_event_delete(&key);

@@ -78,7 +78,7 @@ static void object_read(struct config_run *run, struct config_item found)
     o->written = found.written;
     if (o->listed && kind->is_configuration && !kind->is_configuration(o->listed)) {
         config_mistake(run, o, NULL,
-                       "its type on the server is '%s', which cannot be managed in this section of the file",
+                       "it exists on the server with type '%s', which this section of the file cannot manage",
                        json_get_text(o->listed, "type"));
         return;
     }
@@ -306,7 +306,7 @@ void config_read(struct config_run *run, const json_t *paths)
         else
             path_read(&reader, json_string_value(path), true);
     if (!*run->source || strlen(run->source) > LIMIT_PATH)
-        config_mistake_at(run, first, 0, "'source' must be a short name");
+        config_mistake_at(run, first, 0, "'source' is empty or too long; use a short name");
     if (!reader.has_section && !json_array_size(run->mistakes))
         config_mistake_at(run, first, 0,
                           "no configuration found; expected YAML or JSON with keys such as 'repositories'");

@@ -77,7 +77,7 @@ static void leaver_plan(struct config_run *run, struct config_item *o)
     if (!prunes || !is_prunable)
         cli_say("warning: %s is no longer in the configuration files but is still in effect; %s to remove it",
                 config_title(run, o),
-                is_prunable ? "use --prune" : "it was not created from these files, so use --prune --adopt");
+                is_prunable ? "use --prune" : "because these files did not create it, use --prune --adopt");
     if (!prunes)
         return;
     o->change = config_mark_change(run, o);

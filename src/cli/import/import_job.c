@@ -436,7 +436,7 @@ static void target_done(struct client_request *r)
     if (!r->err && r->status == 200 && etag_sha256(r, there) && memcmp(there, job->etag, 32) == 0)
         job_end(job, IMPORT_PRESENT, NULL);
     else if (!r->err && (r->status == 503 || r->status == 429))
-        job_retry(job, true, "the repository is not available");
+        job_retry(job, true, "the target repository is temporarily unavailable");
     else
         job_fetch(job); /* other errors will show up at the PUT */
 }

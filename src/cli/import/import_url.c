@@ -73,7 +73,8 @@ static void on_link(void *arg, enum listing_link kind, const char *text)
         s->has_next_page = true;
     else
         import_skip(&s->source, arena_printf(&s->cli->arena, "%s in %s", text, s->reading_url),
-                    kind == LINK_UNUSABLE ? "its name is not valid" : "the link points outside the folder");
+                    kind == LINK_UNUSABLE ? "the link's target is not a valid file or folder name"
+                                          : "the link points outside the folder");
 }
 
 struct fetch {

@@ -261,7 +261,7 @@ int cli_migrate_run(struct cli *cli, int argc, char **argv)
     groups_create(&m);
     /* After an error, a name in a role might mean a repository that the plan did not make. */
     if (m.failed)
-        cli_say("roles and users will be created once all repositories exist as planned");
+        cli_say("skipped roles and users; they will be created once all repositories in the plan exist");
     else if (!cli_option(cli, "repo"))
         accounts_create(&m);
     json_array_foreach (ready, i, entry) {
@@ -342,7 +342,7 @@ int cli_migrate_passwords(struct cli *cli, int argc, char **argv)
     }
     json_t *now = json_in(&cli->arena, cli_must(cli, "GET", "/old-server", NULL, &code));
     if (!code && period && !*json_get_text(now, "url")) {
-        cli_say("password checks against the source server are not set up yet; in the plan, set "
+        cli_say("Pantera is not set up to accept passwords from the source server. In the plan, set "
                 "\"passwords\" to a duration, then run `pantera migrate run`");
         return CLI_NOT_FOUND;
     }

@@ -192,8 +192,8 @@ static bool passwords_begin(struct migration *m)
     if (taken)
         migration_fail(
             m,
-            "users from an earlier migration still have their passwords checked by %s; run `pantera migrate "
-            "passwords --end`, then set passwords for the remaining users or disable them",
+            "users from an earlier migration still sign in with their passwords from %s. Run `pantera "
+            "migrate passwords --end`, then set passwords for the remaining users or disable them",
             json_get_text(now, "url"));
     else if (!now || (!same && period && passwords_period_set(m->cli, url, period) != CLI_OK))
         m->failed++;

@@ -81,7 +81,7 @@ static const char *file_write(struct export_run *x, const struct exported *e, co
     char hex[65] = "";
 
     if (strstr(arena_printf(&x->arena, "/%s/", e->path), "/../"))
-        return "the path points outside the folder";
+        return "the path points outside the export folder";
     cli_folders_make(&x->m.cli->arena, path);
     FILE *file = fopen(partial, "w+e");
     if (!file)

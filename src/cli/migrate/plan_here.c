@@ -34,7 +34,8 @@ static void dry_run(struct migration *m, const char *collection, const char *nam
 
     if (r.status != 200)
         migration_fail(m, "%s: %s", name,
-                       answer ? json_get_text(answer, "message") : "it could not be checked");
+                       answer ? json_get_text(answer, "message")
+                              : "the server could not validate this plan entry");
 }
 
 static void repository_check_here(struct migration *m, const json_t *entry, bool has_dry_runs)

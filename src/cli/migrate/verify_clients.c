@@ -89,7 +89,7 @@ static json_t *listed_get(struct migration *m, struct arena *a, const json_t *en
     else if (m->server->files)
         listed_remember(m, entry, m->server->files(&optional, a, entry));
     if (optional.failed > m->failed)
-        verify_skips(m, "proxy caches and group members whose content the source server does not list", 1);
+        verify_skips(m, "proxy caches and group members that cannot be listed on the source server", 1);
     return json_object_get(m->listed, name);
 }
 

@@ -69,7 +69,7 @@ static json_t *as_planned(struct migration *m, json_t *now)
     json_object_foreach (planned, name, value)
         if (json_object_get(now, name))
             json_object_set(then, name, value);
-    verify_skips(m, "source repository settings that this plan did not record",
+    verify_skips(m, "source repository settings that are not recorded in the plan",
                  json_array_size(json_object_get(m->plan, "repositories")));
     return then;
 }

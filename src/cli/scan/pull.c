@@ -110,7 +110,7 @@ enum err scan_targets_resolve(struct cli *cli, const char *name, json_t *targets
     const char *reference = digest ? digest : tag;
     enum err e = platforms_add(&p, reference ? reference : "latest", NULL, 0, targets, why);
     if (e == OK && json_array_size(targets) == 0)
-        return fail(why, ERR_NOT_FOUND, "the index lists no platforms");
+        return fail(why, ERR_NOT_FOUND, "the image index lists no platforms");
     return e;
 }
 
@@ -184,7 +184,7 @@ enum err scan_pull(struct cli *cli, struct arena *a, const json_t *target, const
     const json_t *config = json_object_get(manifest.json, "config");
     const json_t *layers = json_object_get(manifest.json, "layers");
     if (!config)
-        return fail(why, ERR_BAD_REQUEST, "the manifest has no configuration, so it is not an image");
+        return fail(why, ERR_BAD_REQUEST, "not a container image: the manifest has no image configuration");
     e = manifest_write(&p, &manifest, layout, why);
     if (e == OK)
         e = blob_pull(&p, config, layout, why);

@@ -171,8 +171,8 @@ int cli_convert(struct cli *cli, int argc, char **argv)
                             .relocks = json_in(a, json_object()) };
     const json_t *notes = notes_of_all_clients(a, answer);
     if (json_array_size(notes) == 0)
-        cli_say("'%s' has no conversion rules. This command works only with proxies and groups whose format "
-                "uses lock files.",
+        cli_say("Cannot convert lock files for '%s'. This command works only with proxies and groups whose "
+                "format uses lock files.",
                 argv[0]);
     json_t *files = setup_locks_find(a, notes);
     json_object_foreach (files, key, value) {

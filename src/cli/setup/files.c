@@ -72,7 +72,8 @@ const char *setup_file_find(struct arena *a, const json_t *step)
         path = setup_path_expand(a, usual);
     if (*path == '/')
         return path;
-    cli_say("invalid path '%s' for the client's file; HOME and the client's variables must be absolute paths",
+    cli_say("invalid configuration file path '%s'; HOME and the package client's environment variables must "
+            "contain absolute paths",
             path);
     return NULL;
 }

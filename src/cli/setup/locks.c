@@ -32,7 +32,7 @@ const char *setup_lock_read(struct arena *a, const char *path)
         size_t size = fread(text, 1, (size_t)about.st_size, file);
         (void)fclose(file);
         if (strlen(text) != size)
-            problem = "it seems to be in UTF-16. Save it as UTF-8";
+            problem = "it appears to be encoded as UTF-16. Save it as UTF-8";
         else if (strchr(text, '\r') && !strchr(text, '\n'))
             problem = "it uses CR line endings. Save it with LF or CRLF";
         else if (size == (size_t)about.st_size)
@@ -123,7 +123,8 @@ const char *setup_lock_destination(struct arena *a, const char *text, const json
     regex_t mark;
 
     if (regcomp(&mark, json_get_text(note, "mark"), REG_EXTENDED | REG_NEWLINE) != 0) {
-        cli_say("warning: some lock files were not checked, because the server's pattern is invalid");
+        cli_say(
+            "warning: some lock files were not checked, because the server sent an invalid search pattern");
         return NULL;
     }
     const char *destination = destination_find(a, lock_simplify(a, text), &mark, own_site);

@@ -77,7 +77,8 @@ const char *merge_json(const struct merge *m, const char *old)
     if (!members_set(m, all, ours))
         return NULL;
     dump = json_dumps(all, JSON_INDENT(2) | JSON_REAL_PRECISION(DIGITS));
-    text = dump ? arena_printf(m->arena, "%s\n", dump) : merge_refuse(m, "it cannot be written as JSON");
+    text = dump ? arena_printf(m->arena, "%s\n", dump)
+                : merge_refuse(m, "the updated configuration cannot be encoded as JSON");
     free(dump);
     return text;
 }

@@ -131,8 +131,9 @@ static bool find(const struct merge *m, const struct dialect *d, const char *tex
         const char *table =
             e.kind == ENTRY_KEY && e.is_table ? arena_printf(m->arena, "%s%s", now, e.name) : NULL;
         if (table && strncmp(section, table, strlen(table)) == 0)
-            return merge_refuse(m, "'%.*s' is an inline table or has dotted keys", (int)strlen(e.name) - 1,
-                                e.name);
+            return merge_refuse(
+                m, "'%.*s' is written as a TOML inline table or with dotted keys, which setup cannot edit",
+                (int)strlen(e.name) - 1, e.name);
         if (strcmp(now, section) != 0)
             continue;
         ret->last = e;

@@ -170,7 +170,7 @@ const char *merge_xml(const struct merge *m, const char *old)
         return NULL;
     if (!element_read(m->arena, m->entries, &ours) || !element_read(m->arena, old, &root) ||
         strcmp(root.name, ours.name) != 0)
-        return merge_refuse(m, "its root element is not the one that the client expects");
+        return merge_refuse(m, "the file has the wrong XML root element for this package client");
     text = children_set(m, old, &root, &ours);
     return is_xml(m, text) ? text : NULL;
 }
