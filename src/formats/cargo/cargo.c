@@ -326,7 +326,8 @@ static void cargo_import(struct imported *m)
 
 static const struct repo_field cargo_fields[] = {
     { "default_registry", FIELD_TEXT, IN_LOCAL, .since = V0_3,
-      .help = "The index URL of cargo's default registry, used for imports" },
+      .help =
+          "The index URL of cargo's default registry. Used to resolve the dependencies of imported crates" },
     { 0 },
 };
 

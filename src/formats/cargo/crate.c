@@ -68,7 +68,8 @@ static enum err names_check(const char *name, const char *version, const char *f
     const char *sent_name = string_of(sent, "name"), *sent_version = string_of(sent, "vers");
     if (sent &&
         (!sent_name || !sent_version || strcmp(sent_name, name) != 0 || strcmp(sent_version, version) != 0))
-        return fail(why, ERR_BAD_REQUEST, "the request is for '%.64s %.64s', but the crate is %.64s %.64s",
+        return fail(why, ERR_BAD_REQUEST,
+                    "the publish request is for '%.64s %.64s', but the crate is %.64s %.64s",
                     sent_name ? sent_name : "", sent_version ? sent_version : "", name, version);
     return OK;
 }
@@ -108,7 +109,8 @@ enum err crate_amend(struct release *r, struct arena *a, struct why *why)
     json_t *line = json_loads(r->entry, 0, NULL);
 
     if (!line)
-        return fail(why, ERR_INTERNAL, "the stored index entry for %.60s is damaged", r->version);
+        return fail(why, ERR_INTERNAL, "cannot update version %.60s: its entry in the crate index is corrupt",
+                    r->version);
     json_object_set_new(line, "yanked", json_boolean(r->state == RELEASE_YANKED));
     r->entry = json_text(a, line);
     return OK;

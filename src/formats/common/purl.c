@@ -201,8 +201,7 @@ static enum err purl_written(struct arena *a, const char *format, const char *pu
     if (e)
         return e;
     if (format && !types_fit(format, type))
-        return fail(why, ERR_BAD_REQUEST, "the package URL has the format %s, but %s was expected", type,
-                    format);
+        return fail(why, ERR_BAD_REQUEST, "the package URL is for the %s format, not %s", type, format);
     if (strcmp(json_string_value(json_object_get(*ret, "versions")), "*") == 0)
         json_object_del(*ret, "versions");
     return OK;

@@ -112,7 +112,7 @@ static bool is_sentence(const struct response *r)
 enum err validate_text(const struct response *r, struct why *why)
 {
     if (!response_first(r) || !response_is_text(r) || is_web_page(r) || is_sentence(r))
-        return response_reject(r, "it does not have the expected content", why);
+        return response_reject(r, "it is not the expected kind of text file", why);
     if (begins_with(r, "-----BEGIN ") && r->text_size == r->body.size && !contains(r, "-----END "))
         return response_reject(r, "it is truncated", why);
     return response_first(r) == '{' ? validate_json(r, why) : OK;

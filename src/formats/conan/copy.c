@@ -13,7 +13,8 @@ static enum err infos_merge(struct upload *u, const char *data, size_t size, str
     json_t *all = json_in(&u->arena, data ? json_read(data, size, 0, NULL) : json_object());
 
     if (json_object_update_missing(all, json_in(&u->arena, json_read(r->before, r->before_size, 0, NULL))))
-        return fail(why, ERR_INTERNAL, "the stored list of packages is damaged");
+        return fail(why, ERR_INTERNAL,
+                    "cannot update the recipe: the stored list of its binary packages is corrupt");
     return json_write(ret, all, 0);
 }
 

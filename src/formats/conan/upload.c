@@ -186,7 +186,8 @@ static enum err info_add(struct upload *u, const char *data, size_t size, struct
     struct document_answer unused = { 0 };
 
     if (!all)
-        return fail(why, ERR_INTERNAL, "the stored list of packages is damaged");
+        return fail(why, ERR_INTERNAL,
+                    "cannot add the binary package: the recipe's stored package list is corrupt");
     json_object_set_new(all, f->p.package_id, json_pack("{s:s}", "content", f->info));
     return document_json(all, ret, &unused);
 }

@@ -134,7 +134,8 @@ static enum err shard_compose(const struct document_request *q, const struct doc
         else
             msgpack_map(&judged, 0);
         if (c.bad)
-            e = fail(why, ERR_UPSTREAM, "a shard of '%.60s' is not valid MessagePack", sources->repo);
+            e = fail(why, ERR_UPSTREAM, "a repodata shard from '%.60s' is not valid MessagePack",
+                     sources->repo);
     }
     msgpack_text(&judged, "removed");
     msgpack_array(&judged, 0);
@@ -192,7 +193,8 @@ static void on_places(struct http_request *req, enum err e, const struct why *wh
     if (e)
         reply_fail(req, e, why);
     else if (!url || !conda_shard_document(a, &shard_kind, wanted->folder, url, hex, &shard))
-        reply_fail_text(req, ERR_NOT_FOUND, "the package for this shard is no longer in the channel");
+        reply_fail_text(req, ERR_NOT_FOUND,
+                        "repodata shard not found: its package is no longer in the channel");
     else
         registry_document(req, repo, &shard, reply_fail);
 }

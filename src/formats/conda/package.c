@@ -63,7 +63,8 @@ static enum err index_check(struct upload *u, const struct conda_file *f, json_t
     if (!*subdir && wanted) /* very old packages do not say it */
         json_object_set_new(index, "subdir", json_string(subdir = wanted));
     if (!conda_subdir(subdir) || (wanted && strcmp(wanted, subdir) != 0))
-        return fail(why, ERR_BAD_REQUEST, "the package belongs to the subdir '%.64s'", subdir);
+        return fail(why, ERR_BAD_REQUEST,
+                    "the package's subdir '%.64s' is invalid or does not match the upload path", subdir);
     return OK;
 }
 

@@ -123,10 +123,10 @@ static enum err joint_parts(const struct document_source *root, const char *path
     }
     for (i = 0; i < ret->count; i++)
         if (!ranks[i])
-            return fail(
-                why, ERR_UPSTREAM,
-                "'%.100s' has no valid checksum, or uses a compression other than gzip, xz, bzip2 or zstd",
-                ret->list[i].index);
+            return fail(why, ERR_UPSTREAM,
+                        "cannot use the index '%.100s': it needs a valid checksum and, if compressed, must "
+                        "use gzip, xz, bzip2 or zstd",
+                        ret->list[i].index);
     return OK;
 }
 

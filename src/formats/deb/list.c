@@ -22,7 +22,7 @@ static enum err text_read(int fd, bool packed, struct buf *ret, struct why *why)
         e = archive_unpack(file.data, file.length, ret, why);
     buf_free(&file);
     if (!e && (!ret->length || strlen(ret->data) != ret->length || !utf8_valid(ret->data, ret->length)))
-        e = fail(why, ERR_BAD_REQUEST, "the list must be non-empty UTF-8 text");
+        e = fail(why, ERR_BAD_REQUEST, "the uploaded index file must be non-empty UTF-8 text");
     return e;
 }
 
@@ -38,8 +38,9 @@ static enum err translation_check(const char *text, struct why *why)
         end = end ? end : text + strlen(text) - 1;
         if (*end != '\n' || strncmp(text, "Package: ", 9) != 0 ||
             !deb_is_name(arena_strndup(&a, text + 9, strcspn(text + 9, "\n"))))
-            e = fail(why, ERR_BAD_REQUEST,
-                     "each stanza of a translation must begin with 'Package: NAME' and end with a line feed");
+            e = fail(
+                why, ERR_BAD_REQUEST,
+                "each stanza of a Translation file must begin with 'Package: NAME' and end with a newline");
         else
             e = deb_stanza_check(&a, arena_strndup(&a, text, (size_t)(end + 1 - text)), why);
         text = end;

@@ -350,7 +350,9 @@ static enum err deb_render(const struct suite *s, struct suite_documents *ret, s
         add_file(&b, x->packed_sha256, x->packed_size, file, ".gz");
     }
     add_others(&b, s);
-    enum err e = buf_err(&b) ? fail(why, ERR_TOO_BIG, "the suite has too many indexes") : OK;
+    enum err e = buf_err(&b) ? fail(why, ERR_TOO_BIG,
+                                    "cannot generate the Release file: the suite has too many indexes")
+                             : OK;
     if (!e) {
         suite_document(ret, arena_printf(a, "%sRelease", folder), "text/plain", b.data, b.length);
         e = signer_detached(s->signer, b.data, b.length, s->now_ms / 1000, true, &signature);

@@ -200,7 +200,7 @@ enum err deb_source_compare(struct upload *u, struct worker *w, const struct rep
         for (unsigned n = deb_files_with(u, w, repo, &file->digests, paths, PLACES_MOST); n-- > 0;)
             if (registry_allowed(w->registry, repo, paths[n], &reason))
                 return fail(why, ERR_FORBIDDEN,
-                            "upload %.80s first, because the stored file cannot be used: %.120s", name,
+                            "upload %.80s first; the existing copy cannot be reused: %.120s", name,
                             reason.text);
     }
     return OK;

@@ -111,7 +111,7 @@ static void field_read(struct arena *a, const char *line, const char *end, struc
         return;
     }
     if (deb_is_relation_field(line, n) && !deb_relations_valid(value_copy(a, line + n + 1, end)))
-        s->damage = "a package relationship is malformed";
+        s->damage = "a dependency field, such as Depends, is malformed";
     for (unsigned i = 0; i < FIELDS; i++) {
         if (strncasecmp(line, field_names[i], n) != 0 || field_names[i][n])
             continue;

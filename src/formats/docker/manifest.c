@@ -166,7 +166,7 @@ static enum err read_their_type(struct parse *p, const json_t *root, const char 
     else if (n && n <= 100 && strncasecmp(content_type, "application/vnd.", 16) == 0)
         p->m->media_type = arena_strndup(p->arena, content_type, n);
     else if (!json_is_integer(json_object_get(root, "schemaVersion")))
-        return fail(p->why, ERR_BAD_REQUEST, "it has neither a media type nor a schemaVersion");
+        return fail(p->why, ERR_BAD_REQUEST, "the manifest has neither a media type nor a schemaVersion");
     else if (json_object_get(root, "manifests"))
         p->m->media_type = TYPE_OCI_INDEX;
     else if (json_object_get(root, "fsLayers"))

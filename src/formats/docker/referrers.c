@@ -24,7 +24,9 @@ static enum err list_write(json_t *root, struct buf *ret, struct why *why)
     enum err e = json_write(ret, root, 0);
 
     json_decref(root);
-    return e ? fail(why, ERR_TOO_BIG, "this digest has too many referrers") : OK;
+    return e ? fail(why, ERR_TOO_BIG,
+                    "too many referrers (such as signatures or SBOMs) are attached to this manifest")
+             : OK;
 }
 
 /* True: the digest was in the list. */

@@ -403,7 +403,7 @@ static void answer(struct ask *q)
     if (!repo)
         return;
     if (!member || !oci_digest_parse(q->digest, &c->digest)) {
-        oci_fail(c->req, 503, "UNAVAILABLE", "the group changed during the request; try again");
+        oci_fail(c->req, 503, "UNAVAILABLE", "the group's members changed during the request; try again");
         return;
     }
     enum layers_verdict verdict =

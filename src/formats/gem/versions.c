@@ -78,7 +78,7 @@ static enum err versions_tell(const struct releases *all, bool is_addition, cons
 
     const char *state = info_digest(all, is_addition ? saved : NULL, md5);
     if (!state)
-        return fail(why, ERR_INTERNAL, "the stored state of the gem '%.200s' is damaged", package);
+        return fail(why, ERR_INTERNAL, "the stored index data for the gem '%.200s' is corrupt", package);
     buf_init(&changes, GEM_LIST_MOST);
     add_new(&changes, numbers, is_addition ? "" : told, "");
     if (!is_addition)
@@ -433,8 +433,9 @@ static enum err specs_compose(const struct document_request *q, const struct doc
     lines_free(&all);
     gem_marshal_list(&whole, s.count);
     (void)buf_add(&whole, s.list.data, s.list.length);
-    e = buf_err(&s.list) || buf_err(&whole) ? fail(why, ERR_TOO_BIG, "the list of all gems is too large")
-                                            : gzip_pack(whole.data, whole.length, ret);
+    e = buf_err(&s.list) || buf_err(&whole)
+            ? fail(why, ERR_TOO_BIG, "cannot generate the specs index: the repository has too many gems")
+            : gzip_pack(whole.data, whole.length, ret);
     buf_free(&s.list);
     buf_free(&whole);
     answer->content_type = "application/gzip";

@@ -77,12 +77,12 @@ enum err go_zip_without_folders(int fd, size_t size, const char *mod, struct are
     char *zip = size <= REWRITTEN_MAX ? arena_alloc(a, size + 1) : NULL;
 
     if (zip && spool_read(&(struct spool){ .fd = fd, .size = size }, zip) != OK)
-        return fail(why, ERR_IO, "the upload cannot be read");
+        return fail(why, ERR_IO, "cannot read the uploaded zip file");
     *ret = zip;
     *ret_size = zip ? folders_drop(a, zip, size, go_mod_minor_version(mod)) : 0;
     if (!*ret_size)
         return fail(why, ERR_BAD_REQUEST,
-                    "directory entries would give this large module the wrong checksum; remove them with zip "
-                    "-d module.zip '*/'");
+                    "the zip file contains directory entries, which would give the module the wrong "
+                    "checksum; remove them with zip -d module.zip '*/'");
     return OK;
 }

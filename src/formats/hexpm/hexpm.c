@@ -339,7 +339,8 @@ static void on_reason(struct http_request *req, char *data, size_t size, enum er
         state_set(req, arg, RELEASE_YANKED,
                   arena_printf(&req->arena, "%s: %s", reason, message ? message : ""));
     else
-        reply_fail_text(req, e ? e : ERR_BAD_REQUEST, "expected a map with 'reason' and 'message'");
+        reply_fail_text(req, e ? e : ERR_BAD_REQUEST,
+                        "to retire a release, send a map with 'reason' and 'message'");
 }
 
 static void retire(struct http_request *req, const struct repo *repo, const char *const *values)
@@ -433,7 +434,8 @@ static enum err hexpm_check(const json_t *config, struct why *why)
 
     if (!name || name_valid(name))
         return OK;
-    return fail_input(why, "repository", "'repository' must be the repository name that clients use");
+    return fail_input(why, "repository",
+                      "'repository' must be a valid Hex repository name, as configured in your clients");
 }
 
 static void hexpm_import(struct imported *m)

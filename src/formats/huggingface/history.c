@@ -102,9 +102,10 @@ enum err history_change(struct upload *u, const char *data, size_t size, history
 
 enum err history_too_many_files(struct why *why)
 {
-    return fail(why, ERR_TOO_BIG,
-                "a hosted commit can have at most %d files; combine small files into archives",
-                HOSTED_FILES_MAX);
+    return fail(
+        why, ERR_TOO_BIG,
+        "a commit in a hosted repository can have at most %d files; combine small files into archives",
+        HOSTED_FILES_MAX);
 }
 
 struct hub_commit *history_find(const struct history *h, const char *revision)

@@ -232,8 +232,10 @@ static enum err checksum_compare(struct upload *u, struct worker *w, const struc
     if (u->already)
         return OK;
     if (lenient) {
-        log_warn("maven", "'%s': the client uploaded the checksum %s%s as %s, but the actual checksum is %s",
-                 u->repo, p->file, maven_suffix(p->checksum), c->hex, hex);
+        log_warn(
+            "maven",
+            "repository '%s': the uploaded checksum file %s%s contains %s, but the actual checksum is %s",
+            u->repo, p->file, maven_suffix(p->checksum), c->hex, hex);
         u->already = c->wrong = true;
         return OK;
     }

@@ -109,7 +109,8 @@ static enum err tags_inspect(struct upload *u, int fd, struct why *why)
     if (path.word ? json_is_string(edit->body) : json_is_object(edit->body))
         return OK;
     return fail(why, ERR_BAD_REQUEST,
-                path.word ? "expected a version as a JSON string" : "expected {tag: version}");
+                path.word ? "the request body must be a JSON string containing a version"
+                          : "expected {tag: version}");
 }
 
 static void tags_from_inspect(struct parcel *p, struct upload *u)

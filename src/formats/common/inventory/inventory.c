@@ -93,7 +93,7 @@ static enum err dependencies_read(struct file_inventory *v, struct why *why)
     size_t i;
 
     if (!declared)
-        return fail(why, ERR_BAD_REQUEST, "the file has no readable manifest");
+        return fail(why, ERR_BAD_REQUEST, "cannot list dependencies: the package has no readable manifest");
     v->kind = INVENTORY_PACKAGE;
     json_array_foreach (declared, i, pair) {
         struct written w = { json_string_value(json_array_get(pair, 0)),
@@ -114,10 +114,10 @@ static enum err dependencies_read(struct file_inventory *v, struct why *why)
 static enum err document_read(struct file_inventory *v, struct why *why)
 {
     if (v->size > DOCUMENT_MAX)
-        return fail(why, ERR_TOO_BIG, "the document is larger than 64 MiB");
+        return fail(why, ERR_TOO_BIG, "cannot analyze the file: it is larger than 64 MiB");
     char *text = arena_alloc(v->arena, v->size + 1);
     if (pread(v->fd, text, v->size, 0) != (ssize_t)v->size)
-        return fail(why, ERR_IO, "the stored file is incomplete");
+        return fail(why, ERR_IO, "cannot analyze the file: the stored copy is incomplete");
     struct file_identity identity = { 0 };
     if (format_has_images(v->format))
         format_rules(v->format)->identify(v->arena, v->path, &identity);
@@ -153,9 +153,10 @@ static enum err inventory_run(void *call, struct why *why)
     budget_begin(v->size);
     enum err e = is_document ? document_read(v, why) : dependencies_read(v, why);
     if (e == OK && (json_array_size(v->items) > ITEMS_MAX || json_array_size(v->links) > LINKS_MAX))
-        e = fail(why, ERR_TOO_BIG,
-                 "the file exceeds the limit of %d packages and findings, or of %d linked files", ITEMS_MAX,
-                 LINKS_MAX);
+        e = fail(
+            why, ERR_TOO_BIG,
+            "the file lists too many items; the limits are %d packages and findings, and %d linked files",
+            ITEMS_MAX, LINKS_MAX);
     return budget_end(e, "the file", why);
 }
 

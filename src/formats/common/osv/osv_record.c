@@ -200,14 +200,14 @@ static json_t *packages_read(struct arena *a, struct osv_reading *reading, json_
                  (names_commits(entry) && !reading->is_malware))
             reading->foreign++;
         else
-            reading->problem = "an entry has no package or no versions";
+            reading->problem = "an 'affected' entry is missing its package or versions";
         if (json_is_string(json_get_nested(entry, "database_specific.informational")))
             json_object_set_new(advisory, "informational", json_true());
         json_array_extend(packages, subjects);
         json_decref(subjects);
     }
     if (json_array_size(packages) == 0 && reading->is_malware)
-        reading->problem = "the record does not list a package";
+        reading->problem = "the OSV record does not list a package";
     return packages;
 }
 
@@ -247,7 +247,7 @@ static void result_make(struct arena *a, struct osv_reading *reading)
     bool is_withdrawn = *withdrawn && strcmp(withdrawn, "0001-01-01T00:00:00Z") != 0;
 
     if (json_dumpb(record, NULL, 0, JSON_COMPACT) > OSV_RECORD_MAX) {
-        reading->problem = "the record has too many versions";
+        reading->problem = "the OSV record has too many versions";
         return;
     }
     json_t *advisory = is_withdrawn ? json_pack("{s:b}", "withdrawn", true) : advisory_read(a, reading);

@@ -114,7 +114,7 @@ enum err inventory_layer_read(int fd, size_t size, bool *ret_is_archive, struct 
     size_t wanted = size < sizeof head ? size : sizeof head;
 
     if (pread(fd, head, wanted, 0) != (ssize_t)wanted)
-        return fail(why, ERR_IO, "a stored layer is incomplete");
+        return fail(why, ERR_IO, "cannot analyze the image: a stored layer is incomplete");
     *ret_is_archive = oci_layer_is_archive(head, wanted);
     return OK;
 }

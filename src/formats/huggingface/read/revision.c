@@ -58,7 +58,9 @@ enum err hub_pages_read(const struct document_source *s, void (*each)(const json
             each(json_array_get(page, i), arg);
         json_decref(page);
         if (!is_list)
-            return fail(why, ERR_UPSTREAM, "the upstream of '%.60s' did not return a JSON list", s->repo);
+            return fail(why, ERR_UPSTREAM,
+                        "the upstream of '%.60s' returned an invalid response; expected a JSON list",
+                        s->repo);
         at += (size_t)end.position;
         while (at < s->size && isspace((unsigned char)s->data[at]))
             at++;

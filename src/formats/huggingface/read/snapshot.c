@@ -145,7 +145,9 @@ static enum err upstream_files_add(struct snapshot_builder *b, const struct docu
                     s->repo);
     if (b->upstream_files < json_array_size(json_object_get(info, "siblings")) ||
         b->upstream_items >= ITEMS_MAX)
-        return fail(why, ERR_UPSTREAM, "the upstream file list is incomplete or too long (%d pages or more)",
+        return fail(why, ERR_UPSTREAM,
+                    "cannot fetch the complete file list from the upstream; it may have reached the limit of "
+                    "%d pages",
                     DOCUMENT_PAGES);
     return OK;
 }

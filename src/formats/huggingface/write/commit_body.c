@@ -148,8 +148,8 @@ enum err draft_read(struct upload *u, const char *body, struct why *why)
         line = line_take(&u->arena, &body);
         enum edit_kind kind = edit_kind_of(line);
         if (kind == EDIT_KINDS)
-            return fail(why, ERR_BAD_REQUEST, "line %u of the commit is truncated or has an unknown key",
-                        number);
+            return fail(why, ERR_BAD_REQUEST,
+                        "line %u of the commit request is truncated or has an unknown key", number);
         if (kind == EDIT_INLINE || kind == EDIT_LFS) /* The last line about a path counts. */
             json_object_set(files, json_get_text(json_object_get(line, "value"), "path"), line);
         else

@@ -40,7 +40,7 @@ static json_t *object_answer(struct hub_call *call, const struct repo *repo, con
     const struct digest_values digests = digests_of_sha256(oid);
 
     if (!hub_is_sha256(oid) || size < 0)
-        error = "each object requires a SHA-256 digest and a size";
+        error = "each LFS object requires a SHA-256 digest and a size";
     else if (repo->content_length_max && size > repo->content_length_max)
         error = "the file is larger than the repository's content-length-max";
     if (error)
@@ -58,7 +58,8 @@ void hub_lfs_batch(struct hub_call *call, const struct repo *repo)
 
     if (strcmp(json_get_text(call->json, "operation"), "upload") != 0 || !json_is_array(objects) ||
         json_array_size(objects) > OBJECTS_MAX) {
-        reply_fail_text(call->req, ERR_BAD_REQUEST, "expected the operation 'upload' with at most %d objects",
+        reply_fail_text(call->req, ERR_BAD_REQUEST,
+                        "an LFS batch request must use the operation 'upload' and list at most %d objects",
                         OBJECTS_MAX);
         return;
     }
@@ -87,7 +88,8 @@ static enum err object_inspect(struct upload *u, int fd, struct why *why)
 
     hex_encode(u->digests->sha256, sizeof u->digests->sha256, hex);
     if (strcmp(hex, u->path) != 0)
-        return fail(why, ERR_DIGEST_MISMATCH, "the file's SHA-256 is %s, not %.64s", hex, u->path);
+        return fail(why, ERR_DIGEST_MISMATCH, "checksum mismatch: the file's SHA-256 is %s, not %.64s", hex,
+                    u->path);
     sha256(identity, strlen(identity), name);
     hex_encode(name, sizeof name, hex);
     upload_put(u, &(struct upload_file){ .path = arena_printf(&u->arena, LFS_WAITING "/%s", hex),

@@ -89,7 +89,7 @@ static void audit_read(struct work *work)
     if (a->list.length > 1 && memcmp(a->list.data, "\x1f\x8b", 2) == 0)
         a->err = unpack(&a->list, &a->why);
     if (!a->err && is_dense(&a->list))
-        a->err = fail(&a->why, ERR_TOO_BIG, "the list has too many entries");
+        a->err = fail(&a->why, ERR_TOO_BIG, "the audit request has too many entries");
     if (a->err)
         return;
     a->json = json_read(a->list.data ? a->list.data : "", a->list.length, 0, NULL);
@@ -169,7 +169,8 @@ static void audit_written(struct work *work)
     const struct repo *proxy = a->task.req && repo ? npm_upstream(a->task.req, repo) : NULL;
 
     if (a->task.req && !proxy)
-        a->err = fail(&a->why, ERR_NOT_FOUND, "'%.200s' no longer has an upstream", a->task.repo.name);
+        a->err = fail(&a->why, ERR_NOT_FOUND, "cannot run the audit: '%.200s' no longer has an upstream",
+                      a->task.repo.name);
     else if (a->task.req && !a->text)
         reply_done(a->task.req, 200, json_object());
     else if (a->task.req)
@@ -187,7 +188,7 @@ static void audit_judge(struct task *task)
         return;
     }
     if (++a->turns > TURNS) {
-        audit_end(a, fail(&a->why, ERR_TOO_BIG, "the list contains too many packages"));
+        audit_end(a, fail(&a->why, ERR_TOO_BIG, "the audit request contains too many packages"));
         return;
     }
     a->judged += registry_findings(a->task.req, repo, a->name + a->judged, a->count - a->judged,
