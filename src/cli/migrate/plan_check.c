@@ -13,7 +13,7 @@ enum kind { TEXT, NAME, PERIOD, SWITCH, NUMBER, OBJECT, LIST, TEXTS };
 
 static const char *const expected[] = {
     [TEXT] = "a quoted string",
-    [NAME] = "a quoted, non-empty name that does not contain / \\ % ? # :",
+    [NAME] = "a non-empty name in quotes that does not contain / \\ % ? # :",
     [PERIOD] = "a duration like \"30d\", or null",
     [SWITCH] = "true or false, without quotes",
     [NUMBER] = "a whole number",
