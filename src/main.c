@@ -514,7 +514,7 @@ static void stop(struct program *p)
     cluster_retire(p->cluster, 3000);
     shipping_stop();
     if (!settled(p)) {
-        log_info("main", "stopped without waiting for unfinished work");
+        log_info("main", "shutting down without waiting for unfinished work");
         log_flush(1000);
         _exit(0);
     }

@@ -190,7 +190,7 @@ static bool begin(struct exchange *ex, int status, const void *body, int64_t len
         return false;
     }
     if (ex->begun) {
-        log_error("http", "request %s got two responses; the second one (%d) was dropped", req->id, status);
+        log_error("http", "dropped a second response to request %s (status %d)", req->id, status);
         return false;
     }
     check(ex->upgraded || (status >= 200 && status <= 599));

@@ -315,7 +315,8 @@ static enum err check_store(struct check *c, unsigned first, struct why *why)
     if (!e)
         return OK;
     if (e != ERR_CANCELED && store_may_be_skipped(c)) {
-        job_warn(c->job, "storage '%.60s' has no artifacts, and was not checked: %s", c->name, why->text);
+        job_warn(c->job, "skipped storage '%.60s', which has no artifacts and could not be checked: %s",
+                 c->name, why->text);
         return OK;
     }
     struct why cause = *why;

@@ -163,7 +163,8 @@ static void file_end(enum err e, const struct why *why)
         bool is_gone = e == ERR_NOT_FOUND && file->was_read;
         bool retry = e != ERR_BAD_REQUEST && e != ERR_TOO_BIG && !is_gone;
         const char *problem = retry ? "a file is temporarily unavailable" : why_text(why, e);
-        log_info("jobs", "the contents of %s/%s are unknown: %s", file->repo, file->path, why_text(why, e));
+        log_info("jobs", "cannot determine which packages %s/%s contains: %s", file->repo, file->path,
+                 why_text(why, e));
         batch_add(json_pack("{s:s, s:o, s:b}", "kind", CONTENT_UNREAD, "problem",
                             json_text_foreign(problem, strlen(problem)), "retry", retry),
                   1);

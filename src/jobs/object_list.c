@@ -25,7 +25,8 @@ enum err object_list_map(int fd, struct object_list *ret, struct why *why)
         return OK;
     at = mmap(NULL, (size_t)size, PROT_READ, MAP_SHARED, fd, 0);
     if (at == MAP_FAILED)
-        return fail(why, ERR_UNAVAILABLE, "cannot map an object list into memory: %s", strerror(errno));
+        return fail(why, ERR_UNAVAILABLE, "cannot map the list of stored files into memory: %s",
+                    strerror(errno));
     ret->records = at;
     return OK;
 }
@@ -52,7 +53,7 @@ static enum err flush_records(struct making *m, struct why *why)
     m->pending_count = 0;
     if (write(m->fd, m->pending, size) == (ssize_t)size)
         return OK;
-    return fail(why, ERR_NO_SPACE, "not enough space in the data folder for the object list");
+    return fail(why, ERR_NO_SPACE, "not enough space in the data folder to write the list of stored files");
 }
 
 static enum err store_index(struct making *m, const char *name, uint32_t *ret, struct why *why)
@@ -63,8 +64,8 @@ static enum err store_index(struct making *m, const char *name, uint32_t *ret, s
         if (strcmp(stores->names[*ret], name) == 0)
             return OK;
     if (stores->count == LIST_STORES)
-        return fail(why, ERR_NOT_IMPLEMENTED, "objects are spread over more than %d storage locations",
-                    LIST_STORES);
+        return fail(why, ERR_NOT_IMPLEMENTED,
+                    "cannot process files from more than %d storage locations in one job", LIST_STORES);
     stores->names[stores->count++] = arena_strdup(&m->job->arena, name);
     return OK;
 }

@@ -142,7 +142,7 @@ static void put_places(struct buf *b)
         { FIGURE_KEPT, "pantera_proxy_vanished_total",
           "Evictions skipped because the file no longer exists upstream." },
         { FIGURE_STALE_ANSWERS, "pantera_proxy_stale_answers_total",
-          "Stale responses that could not be revalidated upstream." },
+          "Responses served from an expired cache entry that could not be revalidated upstream." },
         { FIGURE_INVALID, "pantera_proxy_invalid_responses_total",
           "Upstream responses rejected as invalid for the format." },
         { FIGURE_REQUESTS, "pantera_repository_requests_total", "Requests by repository." },

@@ -122,7 +122,7 @@ static struct search_job *job_new(struct http_request *req, const char *const *o
     }
     if (!l->busy && !lane_reader(l, cluster_data_dir(w->cluster), &why)) {
         log_error("search", "cannot open a database connection for searches: %s", why.text);
-        reply_fail_text(req, ERR_UNAVAILABLE, "the index could not be opened; try again");
+        reply_fail_text(req, ERR_UNAVAILABLE, "the search index could not be opened; try again");
         return NULL;
     }
     j = tether_new(sizeof *j);

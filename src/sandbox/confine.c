@@ -80,7 +80,7 @@ static void on_forbidden_call(int number, siginfo_t *info, void *context)
 {
     const char *name = seccomp_syscall_resolve_num_arch(info->si_arch, info->si_syscall);
     char line[128];
-    int length = snprintf(line, sizeof line, "a helper attempted the forbidden system call %.60s (%d)\n",
+    int length = snprintf(line, sizeof line, "the parser attempted the forbidden system call %.60s (%d)\n",
                           name ? name : "unknown", info->si_syscall);
     ssize_t written = write(STDERR_FILENO, line, (size_t)length);
 

@@ -21,7 +21,8 @@ static const struct {
     [FAILURE_MEMORY] = { "memory", "it needs too much memory" },
     [FAILURE_SYSTEM_CALL] = { "system_call", "the parser made a forbidden system call" },
     [FAILURE_RESULT] = { "result", "the parser returned a path or value that is not allowed" },
-    [FAILURE_KILLED] = { "killed", "the parser was killed, or the system is low on resources; try again" },
+    [FAILURE_KILLED] = { "killed", "the parser process was killed or could not get enough system resources; "
+                                   "try again" },
 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;

@@ -341,7 +341,7 @@ static void blocked(struct upstream_private *p)
 {
     const struct client_request *call = &p->call;
     log_event(LOG_WARN, "upstream",
-              p->led ? "an upstream points to an address that is not allowed"
+              p->led ? "an upstream redirects or links to an address that is not allowed"
                      : "the address is not in meta.http_client.allow_upstreams",
               "url", "s", url_mask(&p->arena, call->url), "address", "s", call->refused, "remote", "s",
               url_mask(&p->arena, p->remote_url), NULL);
@@ -626,7 +626,7 @@ static void copy_inputs(struct upstream_private *p)
 enum err upstream_submit(struct upstream *u, struct upstream_request *r, struct why *why)
 {
     if (u->closed)
-        return fail(why, ERR_CANCELED, "this worker is shutting down");
+        return fail(why, ERR_CANCELED, "the server is shutting down");
     if (r->remote->is_offline)
         return fail(why, ERR_UNAVAILABLE, "the proxy is offline and serves only cached content");
     struct upstream_private *p = calloc(1, sizeof *p);

@@ -208,11 +208,13 @@ void signin_fetch(struct upstream_private *p)
         return;
     }
     if (!may_sign_in(p, url.host)) {
-        request_end(p, UPSTREAM_REFUSED, ERR_UPSTREAM_REFUSED,
-                    arena_printf(&p->arena,
-                                 "it asks for the username and password to be sent to %.100s; to allow that, "
-                                 "set the remote's \"auth_host\" to that host",
-                                 url.host));
+        request_end(
+            p, UPSTREAM_REFUSED, ERR_UPSTREAM_REFUSED,
+            arena_printf(
+                &p->arena,
+                "the upstream asks for the username and password to be sent to %.100s; to allow that, "
+                "set the remote's \"auth_host\" to that host",
+                url.host));
         return;
     }
     p->token_fetched = true;

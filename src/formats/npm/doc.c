@@ -429,7 +429,7 @@ enum err npm_doc_replace(json_t *doc, const json_t *wanted, const char *revision
     enum err e = npm_doc_revision(doc, read_at, why);
 
     if (!e && !json_is_object(json_object_get(wanted, "versions")))
-        e = fail(why, ERR_BAD_REQUEST, "the request body has no versions");
+        e = fail(why, ERR_BAD_REQUEST, "the request body must contain a 'versions' object");
     if (!e && revision)
         e = remove_missing(doc, wanted, may_remove, removed, why);
     if (e)

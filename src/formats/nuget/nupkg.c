@@ -246,7 +246,7 @@ enum err nupkg_inspect(struct upload *u, int fd, struct why *why)
         return e;
     if (is_symbols(u, entry, u->package, u->release.version))
         return fail(why, ERR_BAD_REQUEST,
-                    "this is the symbols package of %.100s, and would overwrite the main package; push "
+                    "this file contains symbols for %.100s and would overwrite the main package; push "
                     "symbols as a .snupkg file",
                     nuget_text(entry, "id"));
     e = dependencies_check(a, entry, why);

@@ -353,7 +353,7 @@ enum err nuget_amend(struct release *r, struct arena *a, struct why *why)
     json_t *entry = json_loads(r->entry, 0, NULL);
 
     if (!entry)
-        return fail(why, ERR_INTERNAL, "the stored entry for %.60s is damaged", r->version);
+        return fail(why, ERR_INTERNAL, "the stored metadata for version %.60s is damaged", r->version);
     json_object_set_new(entry, "listed", json_boolean(r->state == RELEASE_LISTED));
     r->entry = json_text(a, entry);
     return OK;

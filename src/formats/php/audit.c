@@ -256,7 +256,7 @@ static enum err form_read(json_t *names, struct arena *a, char *form, struct why
         if (!php_name_valid(name))
             continue;
         if (json_object_size(names) == NAMES_MAX)
-            return fail(why, ERR_TOO_BIG, "the form can list at most %d packages", NAMES_MAX);
+            return fail(why, ERR_TOO_BIG, "an audit request can list at most %d packages", NAMES_MAX);
         json_object_set_new(names, name, json_true());
     }
     return OK;

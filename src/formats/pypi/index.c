@@ -111,7 +111,7 @@ enum err pypi_validate(const struct response *r, struct why *why)
         return validate_file(r, why);
     if ((response_first(r) != '{' && !has_page_mark(r->text)) ||
         page_open(&page, r->text, r->text_size, r->body.content_type, NULL, why) != OK)
-        return response_reject(r, "it is not a project page", why);
+        return response_reject(r, "the response is not a PyPI project page", why);
     page_close(&page);
     return OK;
 }

@@ -27,10 +27,11 @@ static void audience_get(struct http_request *req, const struct repo *repo, cons
     if (audience)
         reply_json(req, 200, json_pack("{s:s}", "audience", audience));
     else
-        reply_refuse(req,
-                     fail(&why, ERR_NOT_FOUND,
-                          "trusted publishing is not set up: no trust rule covers a PyPI repository"),
-                     &why);
+        reply_refuse(
+            req,
+            fail(&why, ERR_NOT_FOUND,
+                 "trusted publishing is not set up: no trust rule grants access to a PyPI repository"),
+            &why);
 }
 
 static void on_minted(struct http_request *req, enum err e, const struct why *why,

@@ -179,8 +179,10 @@ bool rpm_entry_next(struct arena *a, const char *index, const char **at, struct 
         *ret = (struct suite_entry){ .damage = arena_printf(a, "'%.60s' is %s", f.name, why.text) };
     else if (!is_token(f.name) || !is_token(f.version) || (*f.release && !is_token(f.release)) ||
              f.epoch[strspn(f.epoch, "0123456789")] || (strcmp(index, "primary") == 0 && !*f.href))
-        *ret = (struct suite_entry){ .damage = arena_printf(
-                                         a, "'%.60s' has no valid name, version or location", f.name) };
+        *ret = (struct suite_entry){
+            .damage =
+                arena_printf(a, "package '%.60s' has a missing or invalid name, version or location", f.name)
+        };
     else
         entry_describe(&f, ret);
     return true;

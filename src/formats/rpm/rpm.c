@@ -94,7 +94,7 @@ static void rpm_handle(struct http_request *req, const struct repo *repo, const 
 
 static const struct repo_field rpm_fields[] = {
     { "depth", FIELD_NUMBER, IN_ALL, .since = V0_2, .standard = "0", .most = DEPTH_MOST,
-      .help = "How many folder levels below the repository root the repodata folder is located" },
+      .help = "The depth of the repodata folder, in levels below the repository root" },
     SUITE_SIGNATURE_FIELD,
     REVALIDATION_FIELD,
     { 0 },

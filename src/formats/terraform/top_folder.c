@@ -94,8 +94,8 @@ static void search_run(struct work *work)
     /* The name becomes part of an address, in which clients decode nothing. */
     const char *folder = s->reading.folder;
     if (s->err != ERR_UNAVAILABLE && (s->err || !folder || strpbrk(folder, "?#*%\r\n")))
-        s->err = fail(&s->why, ERR_UPSTREAM, "the upstream archive '%.150s' has no usable top-level folder",
-                      s->path);
+        s->err = fail(&s->why, ERR_UPSTREAM,
+                      "cannot determine the top-level folder of the upstream archive '%.150s'", s->path);
 }
 
 static void search_end(struct work *work)

@@ -127,7 +127,7 @@ static enum err unpacked_store(struct follower *f, FILE *file, struct why *why)
     buf_free(&name);
     buf_free(&text);
     if (e == OK && !feof(file))
-        return fail(why, ERR_IO, "cannot read the unpacked records");
+        return fail(why, ERR_IO, "cannot read the advisories extracted from the archive");
     return e == OK ? batch_store(f, why) : e;
 }
 

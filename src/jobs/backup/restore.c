@@ -213,7 +213,7 @@ static enum err first_stores_open(struct restore *r, struct why *why)
         if (e == OK)
             object_sources_add(&r->sources, (struct place){ s->source->store, NULL });
         else if ((s->source->is_inherited || e == ERR_NOT_FOUND) && has_backup_with_artifacts(r))
-            job_warn(r->job, "using only the backups to restore files, because of a problem with %s",
+            job_warn(r->job, "files will be restored from backups only, because of a problem with %s",
                      why->text);
         else
             return e;

@@ -145,7 +145,7 @@ enum err storage_source_open(const struct storage_map *m, const struct mapped_st
         return e;
     e = has_object_of(m, s->source, s, &has_object, why);
     if (e == OK && !has_object)
-        e = fail(why, ERR_NOT_FOUND, "it contains none of the artifacts");
+        e = fail(why, ERR_NOT_FOUND, "none of the backup's artifacts were found there");
     return storage_place_fail(s->source, e, why);
 }
 

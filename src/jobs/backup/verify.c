@@ -77,10 +77,9 @@ enum err backups_mark_lost(const struct copying *c, struct catalog *catalog, str
             continue;
         e = backup_objects(c->job, c->to.store, b, &needed, why);
         if (err_is_archived(e, why)) {
-            job_warn(
-                c->job,
-                "the archived backup %s could not be checked, and may also be affected by the lost objects",
-                b->name);
+            job_warn(c->job,
+                     "the archived backup %s could not be checked, and may also depend on the lost objects",
+                     b->name);
             e = OK;
         } else if (err_is_loss(e) || (!e && needs_lost(&needed, c))) {
             e = backup_mark(c->job, c->to.store, b, true, why);

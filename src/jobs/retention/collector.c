@@ -122,8 +122,9 @@ static enum err collect(struct job *job, const struct parts_order *order, struct
         run_packages_each(&r, false, package_collect);
     judge_release(&r.judge);
     if (r.stopped)
-        return fail(why, ERR_UNAVAILABLE,
-                    "the node is shutting down, or the repository has become read-only");
+        return fail(
+            why, ERR_UNAVAILABLE,
+            "cleanup stopped because the node is shutting down or the repository has become read-only");
     return r.failed ? fail(why, ERR_UNAVAILABLE, "%s", r.why.text) : OK;
 }
 

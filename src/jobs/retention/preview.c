@@ -156,7 +156,7 @@ static void package_add(struct preview *p, struct judge *judge, const char *pack
     (void)verdicts_of(judge, &a, package, &all, &why); /* the verdicts show a doubt as their reason */
     if (parts_plan_make(&plan, judge, &a, package, &all, &why) != OK)
         json_array_append_new(p->page.warnings,
-                              json_sprintf("all parts of '%s' are kept: %s", package, why.text));
+                              json_sprintf("retention keeps all files of '%s': %s", package, why.text));
     for (unsigned i = 0; i < all.count; i++) {
         const struct verdict *v = &all.list[i];
         if (v->goes)

@@ -439,9 +439,9 @@ static void spare(struct trial *t, struct verdict *v, const char *reason)
 
 static void spare_in_doubt(struct trial *t, struct verdict *v)
 {
-    spare(
-        t, v,
-        "this version may be in use, but Pantera cannot read a file needed to check; see the job's message");
+    spare(t, v,
+          "this version may be in use: Pantera cannot read a file that might refer to it; see the job's "
+          "message");
 }
 
 static void rules_apply(struct trial *t, struct verdict *v)

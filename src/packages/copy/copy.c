@@ -326,7 +326,7 @@ static enum err file_compare(struct copying *c, struct step *s, const struct rep
     if (e)
         return e;
     if (strlen(s->item.to) > LIMIT_PATH)
-        return fail(&c->why, ERR_BAD_REQUEST, "a new path would be longer than %d bytes", LIMIT_PATH);
+        return fail(&c->why, ERR_BAD_REQUEST, "a destination path would be longer than %d bytes", LIMIT_PATH);
     if (to->content_length_max > 0 && s->file.size > to->content_length_max)
         return fail(&c->why, ERR_TOO_BIG, "'%.60s' only accepts files of up to %lld bytes", to->name,
                     (long long)to->content_length_max);
@@ -372,8 +372,8 @@ static enum err listed_check(struct copying *c)
     for (unsigned i = 0; c->listed && i < c->plan.count; i++)
         if (!step_at(c, i)->item.document && !step_at(c, i)->held)
             return fail(&c->why, ERR_CONFLICT,
-                        "'%.60s' already has %.80s %.60s with different files. Upload extra files, such as "
-                        "symbols, there directly",
+                        "'%.60s' already has %.80s %.60s with different files. Upload extra files (such as "
+                        "symbols) directly to that repository",
                         c->to.name, c->plan.order.package, c->plan.order.version);
     return OK;
 }

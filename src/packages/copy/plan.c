@@ -113,7 +113,7 @@ static enum err path_add(struct copying *c)
     o->to_path = o->to_path ? o->to_path : o->path;
     if (!stored_file_get(c->task.worker, plan->arena, plan->from->id, o->path, &file)) {
         if (!*o->to_path)
-            return fail(&c->why, ERR_BAD_REQUEST, "the new path of a file cannot be empty");
+            return fail(&c->why, ERR_BAD_REQUEST, "the destination path cannot be empty when copying a file");
         copy_add(plan, &(struct copy_item){ .path = o->path, .to = o->to_path });
         return OK;
     }

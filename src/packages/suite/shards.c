@@ -295,7 +295,8 @@ static enum err replace_all(struct shard_work *c, struct why *why)
     c->replaced = arena_alloc(&c->arena, s->count + 1);
     for (unsigned i = 0; i < s->count; i++)
         if (files[i] && !replace(c, &s->list[i], ends[i], files[i], &c->replaced[i]))
-            return fail(why, ERR_INTERNAL, "shard %s of an index is damaged", s->list[i].file);
+            return fail(why, ERR_INTERNAL, "cannot read the package index: shard %s is damaged",
+                        s->list[i].file);
     if (!s->count) {
         struct entries all = { 0 };
         if (add_new(c, "", NULL, &all))
@@ -331,7 +332,7 @@ static enum err hash_old(struct shard_work *c, struct shard *s, struct why *why)
     }
     buf_free(&text);
     c->files->done(c->files, s->file);
-    return good ? OK : fail(why, ERR_INTERNAL, "shard %s of an index is damaged", s->file);
+    return good ? OK : fail(why, ERR_INTERNAL, "cannot read the package index: shard %s is damaged", s->file);
 }
 
 /* Calculates the digests of the shards that stay, from the first change on. AGAIN: files were requested. */
@@ -452,7 +453,8 @@ enum err shards_entries(const struct shards *s, struct shard_files *files, struc
         }
         buf_free(&text);
         if (!good)
-            return fail(why, ERR_INTERNAL, "shard %s of an index is damaged", s->list[i].file);
+            return fail(why, ERR_INTERNAL, "cannot read the package index: shard %s is damaged",
+                        s->list[i].file);
     }
     *ret = all.list;
     *ret_count = all.count;
@@ -550,7 +552,8 @@ enum err shards_read(struct shards *s, struct arena *a, const char *data, size_t
         good = sha256_restore(&shard->packed_until, a, words[5], packed) &&
                sha256_restore(&shard->plain_until, a, words[6], plain);
     }
-    return good ? OK : fail(why, ERR_INTERNAL, "the shard list of an index is damaged");
+    return good ? OK
+                : fail(why, ERR_INTERNAL, "cannot read the package index: its list of shards is damaged");
 }
 
 enum err shards_write(const struct shards *s, struct buf *ret)

@@ -356,7 +356,8 @@ static enum err join_indexes(struct join *j, struct why *why)
             if (is_known(j, name))
                 continue;
             if (j->index_count == SUITE_PARTS)
-                return fail(why, ERR_TOO_BIG, "the members have more than %d indexes in one suite",
+                return fail(why, ERR_TOO_BIG,
+                            "cannot merge the group's members: one suite has more than %d indexes",
                             SUITE_PARTS);
             e = join_index(j, name, why);
         }

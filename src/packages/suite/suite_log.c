@@ -111,7 +111,8 @@ static enum err piece_write(struct suite_make *m, json_t *log, struct why *why)
     for (size_t i = first; i < count; i++) {
         (void)suite_read(m, piece_path(log, i), &piece);
         if (!piece->data)
-            return fail(why, ERR_INTERNAL, "'%s' of repository '%s' is missing", piece_path(log, i), m->repo);
+            return fail(why, ERR_INTERNAL, "index file '%s' is missing from repository '%s'",
+                        piece_path(log, i), m->repo);
         (void)buf_add(text, piece->data, piece->length);
         suite_retire(m, piece_path(log, i));
     }

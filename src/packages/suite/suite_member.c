@@ -151,7 +151,7 @@ enum err suite_member_read(const struct suite_joint *j, const struct document_so
     enum err e = j->parts(root, path, wanted, a, &ret->parts, why);
 
     if (!e && ret->parts.count > root->part_count)
-        e = fail(why, ERR_UPSTREAM, "not all indexes of '%.150s' were loaded", path);
+        e = fail(why, ERR_UPSTREAM, "some of the indexes listed in '%.150s' could not be loaded", path);
     if (!e)
         e = absent_parts_remove(ret, a, why);
     if (e)

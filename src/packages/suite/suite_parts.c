@@ -39,7 +39,7 @@ enum err suite_index_read(const struct document_source *s, struct arena *a, stru
         buf_init(&text, (size_t)shard->plain + KIB(128));
         if ((int64_t)s->parts[i].size != shard->size ||
             !gzip_unpack(s->parts[i].data, (size_t)shard->packed, &text))
-            e = fail(why, ERR_INTERNAL, "shard %s of an index is damaged", shard->file);
+            e = fail(why, ERR_INTERNAL, "cannot read the package index: shard %s is damaged", shard->file);
         else if (buf_add(ret, text.data, text.length))
             e = fail(why, ERR_TOO_BIG, "the index of '%.60s' is too large to serve as a single file",
                      s->repo);

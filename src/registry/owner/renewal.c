@@ -187,7 +187,7 @@ static void on_deleted(struct blob_delete *deletion, enum err e, const struct wh
 
     r->deletion_failures = e == OK ? 0 : r->deletion_failures + 1;
     if (r->deletion_failures == DELETION_FAILURES_MAX)
-        log_warn("registry", "storage '%s' cannot delete old ownership markers, so they remain in '%s/': %s",
+        log_warn("registry", "cannot delete old ownership markers from storage '%s' (folder '%s/'): %s",
                  r->store_name, MARKER_FOLDER, why_text(why, e));
     if (r->deletion_failures >= DELETION_FAILURES_MAX)
         r->deletions_resume_ms = clock_mono_ms() + DELETION_PAUSE_MS;

@@ -174,8 +174,8 @@ static void page_note(struct flight *f)
 
     f->next_page = url_next(&f->arena, r->url, upstream_header(r, "link"));
     if (f->next_page && f->page + 1 == DOCUMENT_PAGES) {
-        log_warn("registry", "'%s' from '%s' was truncated after %d pages", f->order.file.path, f->repo.name,
-                 DOCUMENT_PAGES);
+        log_warn("registry", "the upstream index '%s' in repository '%s' was truncated after %d pages",
+                 f->order.file.path, f->repo.name, DOCUMENT_PAGES);
         f->next_page = NULL;
     }
     if (f->next_page)

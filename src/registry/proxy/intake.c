@@ -72,8 +72,8 @@ void intake_begin(struct flight *f, const char *text)
         scratch_begin(f, length);
     else if (!f->order.document)
         log_warn("registry",
-                 "no space for a temporary copy of '%s' in '%s', so clients must wait until the whole file "
-                 "is in storage",
+                 "no space for a temporary copy of '%s' (repository '%s'), so clients must wait until the "
+                 "whole file is in storage",
                  f->order.file.path, f->repo.name);
     if (text) {
         f->room = stage_write(f->stage, text, strlen(text), on_room, f);
@@ -100,7 +100,8 @@ static enum err unstored_admit(const struct flight *f, size_t more, struct why *
         return fail(why, ERR_UPSTREAM, "the upstream response is larger than %lld bytes",
                     (long long)f->stage->limit);
     if (cluster_disk(f->worker->cluster) != DISK_OK)
-        return fail(why, ERR_STORE_DOWN, "the storage is failing, and this node has no space for the file");
+        return fail(why, ERR_STORE_DOWN,
+                    "the storage backend is failing, and this node has no disk space to buffer the file");
     return OK;
 }
 

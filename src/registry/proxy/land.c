@@ -119,7 +119,7 @@ static enum err land_compare(struct flight *f, const struct digest_values *got, 
     if (!e)
         e = announced_compare(&f->facts.digests, got, why);
     if (!e && f->facts.size > 0 && f->facts.size != f->received)
-        e = fail(why, ERR_DIGEST_MISMATCH, "the index lists %lld bytes, but %lld were received",
+        e = fail(why, ERR_DIGEST_MISMATCH, "the index lists a size of %lld bytes, but %lld were received",
                  (long long)f->facts.size, (long long)f->received);
     return e ? e : announced_compare(&f->announced, got, why);
 }

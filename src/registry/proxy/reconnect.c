@@ -181,6 +181,7 @@ void end_confirm(struct flight *f)
     else if (!may_read || !reconnect_later(f))
         flight_again(f,
                      fail(&why, ERR_UPSTREAM,
-                          "the upstream sends no Content-Length, and the size differs on each attempt"),
+                          "cannot verify the download: the upstream sends no Content-Length, and the size "
+                          "differs on each attempt"),
                      &why);
 }

@@ -64,10 +64,9 @@ static void on_written(struct proposal *p)
     struct note_write *n = container_of(p, struct note_write, proposal);
 
     if (p->err != OK)
-        log_warn(
-            "registry",
-            "cannot record that a download of '%s' is unverified, so clients may be able to resume it: %s",
-            n->file_name, why_text(&p->why, p->err));
+        log_warn("registry",
+                 "cannot mark a download of '%s' as unverified, so clients may resume a corrupt download: %s",
+                 n->file_name, why_text(&p->why, p->err));
     json_decref(p->result);
     n->done(n->arg);
     free(n);

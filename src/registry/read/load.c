@@ -237,7 +237,7 @@ static void on_piece_written(struct work *work)
     struct load *l = container_of(work, struct load, work);
 
     if (l->write_err)
-        load_end(l, l->write_err, &(struct why){ "cannot write a temporary copy for inspection" });
+        load_end(l, l->write_err, &(struct why){ "cannot write a temporary copy of the file to inspect it" });
     else
         blob_get_more(&l->get);
 }
@@ -333,7 +333,7 @@ static void load_open(struct load *l)
         return;
     }
     if (l->want_fd && (l->fd = nameless(l->worker)) < 0)
-        e = fail(&l->why, ERR_NO_SPACE, "cannot create a temporary copy for inspection");
+        e = fail(&l->why, ERR_NO_SPACE, "cannot create a temporary copy of the file to inspect it");
     if (!e) {
         e = blob_get_by_digest(l->store->blobs, &l->get, l->key, l->digests.sha256, l->size, 0, l->size,
                                &sink, l, &l->why);

@@ -62,7 +62,8 @@ static enum err expect_base64(struct arena *a, const char *text, size_t length, 
     if (!raw || n != size)
         return fail(why, ERR_BAD_REQUEST, "%s must be %zu bytes encoded as base64", header, size);
     if (*kinds & kind && memcmp(ret, raw, size) != 0)
-        return fail(why, ERR_BAD_REQUEST, "%s conflicts with another header", header);
+        return fail(why, ERR_BAD_REQUEST, "the checksum in %s conflicts with the one in another header",
+                    header);
     memcpy(ret, raw, size);
     *kinds |= kind;
     return OK;

@@ -372,7 +372,8 @@ void commit_run(struct commit *c, commit_cb *done, void *arg)
     c->arg = arg;
     if (c->bad)
         c->err = fail(&c->why, ERR_BAD_REQUEST,
-                      "the request has more than %d names, or contains a name that is not valid UTF-8",
+                      "the request changes too many items (the limit is %d), or contains a name that is not "
+                      "valid UTF-8",
                       COMMIT_ITEMS);
     if (c->err != OK) {
         c->task.run = on_refused;

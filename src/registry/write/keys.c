@@ -212,10 +212,9 @@ static void on_reserved(struct proposal *proposal)
         }
     } else if (e == ERR_CONFLICT) {
         /* The leader knows another start of this node. Only a delayed message can cause that. */
-        log_warn(
-            "registry",
-            "the leader has an outdated startup record for this node, so this node is registering again: %s",
-            proposal->why.text);
+        log_warn("registry",
+                 "registering this node with the leader again, because its registration is out of date: %s",
+                 proposal->why.text);
         if (all.state == START_KNOWN)
             all.state = START_NEW;
         ask_start(proposal->home);

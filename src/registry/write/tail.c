@@ -124,7 +124,7 @@ enum err tail_merge(const char *type, struct buf *document, const struct buf *ta
     }
     if (e != OK || buf_err(&merged) != OK) {
         buf_free(&merged);
-        return fail(why, ERR_INTERNAL, "the newest entries of the stored index are damaged");
+        return fail(why, ERR_INTERNAL, "cannot read the package index: its most recent entries are damaged");
     }
     buf_free(document);
     *document = merged;

@@ -54,7 +54,7 @@ static enum err baseless_line_check(struct job *j, struct blob_store *s, const s
     if (e != OK || !piece_ends_after(&last, line, plain))
         return e;
     return fail(why, ERR_NOT_FOUND,
-                "the log continues until %s, but its base backup is missing or unreadable",
+                "the backup log continues until %s, but its base backup is missing or unreadable",
                 clock_rfc3339(last.first_ms, time));
 }
 

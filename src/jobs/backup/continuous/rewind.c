@@ -276,10 +276,11 @@ static enum err log_end_report(struct rewind *r, const struct walk *w, const cha
         return e;
     clock_rfc3339_ms(r->log_end_ms, time);
     if (end.has_moved && r->until_ms == NEWEST)
-        return fail(why, ERR_CONFLICT,
-                    "%s: restore from there. Nothing was changed. To restore only the data from before the "
-                    "move, use `--time %s`",
-                    end.reason, time);
+        return fail(
+            why, ERR_CONFLICT,
+            "%s: restore from that storage. Nothing was changed. To restore only the data from before the "
+            "move, use `--time %s`",
+            end.reason, time);
     job_lose(r->job, "all changes and revocations after %s, when %s", time, end.reason);
     return OK;
 }
