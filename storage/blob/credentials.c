@@ -122,7 +122,7 @@ static void finish_keys(struct credentials *c, const char *access, const char *s
                         int64_t expires_ms)
 {
     if (!access || !*access || !secret || !*secret) {
-        finish_failed(c, ERR_STORE_DOWN, "the credential source returned no keys");
+        finish_failed(c, ERR_STORE_DOWN, "the credential source returned no access key or secret key");
         return;
     }
     keys_free(c);
@@ -160,7 +160,8 @@ static void on_done(struct client_request *r)
     else if (r->err != OK)
         finish_failed(c, c->source_exists ? ERR_AGAIN : ERR_STORE_DOWN, r->why.text);
     else if (r->status == 429 || (r->status >= 500 && r->status != 501))
-        finish_failed(c, ERR_AGAIN, arena_printf(&c->arena, "the credential source returned %d", r->status));
+        finish_failed(c, ERR_AGAIN,
+                      arena_printf(&c->arena, "the credential source returned HTTP %d", r->status));
     else if (buf_err(&c->answer) != OK)
         finish_failed(c, ERR_STORE_DOWN, "the response is too large");
     else
@@ -241,7 +242,7 @@ static void on_imds_role(struct credentials *c, int status)
     char *role = arena_strndup(&c->arena, c->answer.data ? c->answer.data : "", c->answer.length);
     role[strcspn(role, "\r\n")] = 0;
     if (status != 200 || !name_valid(role)) {
-        finish_failed(c, ERR_STORE_DOWN, "the metadata service returned no role");
+        finish_failed(c, ERR_STORE_DOWN, "the instance metadata service returned no IAM role");
         return;
     }
     ask(c, "GET", imds_url(c, arena_printf(&c->arena, "/latest/meta-data/iam/security-credentials/%s", role)),
@@ -251,7 +252,7 @@ static void on_imds_role(struct credentials *c, int status)
 static void on_imds_token(struct credentials *c, int status)
 {
     if (status != 200 || c->answer.length == 0 || memchr(c->answer.data, '\n', c->answer.length)) {
-        finish_failed(c, ERR_STORE_DOWN, "the metadata service returned no session token");
+        finish_failed(c, ERR_STORE_DOWN, "the instance metadata service returned no session token");
         return;
     }
     c->imds_token =

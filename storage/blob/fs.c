@@ -143,8 +143,8 @@ static enum err read_fail(struct fs_store *s, int errno_value, const char *key, 
 
 static enum err size_fail(const char *key, int64_t is, int64_t expected, struct why *why)
 {
-    return fail(why, ERR_NOT_FOUND, "'%s' has %lld bytes instead of %lld", key, (long long)is,
-                (long long)expected);
+    return fail(why, ERR_NOT_FOUND, "the stored object '%s' has %lld bytes instead of %lld", key,
+                (long long)is, (long long)expected);
 }
 
 static void fs_object_check(struct blob_store *s, struct blob_check *c)

@@ -203,7 +203,7 @@ static struct part *part_to_fill(struct s3_put *u)
         return NULL;
     if (u->last_number == S3_PARTS_MOST) {
         put_fail_text(u, ERR_TOO_BIG,
-                      "more than 10,000 parts; send Content-Length, or raise the "
+                      "the upload needs more than 10,000 parts; send Content-Length, or raise the "
                       "storage's multipart.part-size");
         return NULL;
     }
@@ -568,7 +568,7 @@ static void store_complete(struct s3_put *u)
     unsigned char digest[32];
     parts->join_body(&u->xml, u->etags, u->last_number);
     if (buf_err(&u->xml) != OK) {
-        put_fail_text(u, ERR_IO, "the part list is too large");
+        put_fail_text(u, ERR_IO, "cannot complete the multipart upload: the part list is too large");
         put_step(u);
         return;
     }

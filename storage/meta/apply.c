@@ -181,7 +181,9 @@ static bool pass(struct connection *c, const void *data, size_t size, bool inser
         else if (op != SQLITE_UPDATE && (op == SQLITE_INSERT) == inserts)
             fits = run(c, prepare(c, t, change, op));
         if (!fits)
-            log_error("storage", "changeset does not match the replica: table %s, operation %d", table, op);
+            log_error("storage",
+                      "cannot apply a change to this node's database replica (table %s, operation %d)", table,
+                      op);
     }
     return sqlite3changeset_finalize(change) == SQLITE_OK && fits;
 }

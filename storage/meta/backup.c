@@ -72,7 +72,7 @@ enum err meta_objects(struct meta_reader *frozen, bool only_indexes,
         if (sql_digest(q, 3, row.sha256, sizeof row.sha256))
             e = each(&row, arg, why);
         else
-            e = fail(why, ERR_DIGEST_MISMATCH, "the replica is damaged: an object has no digest");
+            e = fail(why, ERR_DIGEST_MISMATCH, "the replica is damaged: a stored file has no digest");
     }
     sql_end(q);
     return e;

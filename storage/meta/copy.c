@@ -131,7 +131,7 @@ static int checkpoint(sqlite3 *db, int mode, int *ret_pages, int *ret_done)
     if (failed && sqlite3_extended_errcode(db) == SQLITE_IOERR_FSYNC)
         log_fatal("storage", "cannot sync the replica: %s", sqlite3_errmsg(db));
     if (!atomic_exchange(&failing, failed) && failed)
-        log_error("storage", "cannot checkpoint the WAL into the replica: %s", sqlite3_errmsg(db));
+        log_error("storage", "cannot checkpoint the database's write-ahead log: %s", sqlite3_errmsg(db));
     return status;
 }
 
@@ -219,7 +219,7 @@ enum err meta_copy_open(const char *dir, struct meta_copy *ret, struct why *why)
     pthread_mutex_unlock(&of->copying);
     pthread_mutex_unlock(&of->inspecting);
     if (!good)
-        return fail(why, ERR_IO, "cannot read the replica in '%s' as a file", dir);
+        return fail(why, ERR_IO, "cannot read the database file in '%s'", dir);
     copy.size_bytes = (uint64_t)st.st_size;
     *ret = copy;
     return OK;
@@ -274,7 +274,7 @@ void checkpointer_open(struct checkpointer *c, const char *dir)
 {
     *c = (struct checkpointer){ .db = open_plain(dir, SQLITE_OPEN_READWRITE), .shared = shared_of(dir) };
     if (!c->db)
-        log_fatal("storage", "the checkpointer cannot open the replica");
+        log_fatal("storage", "cannot open the database replica to run a checkpoint");
     connection_exec(c->db, "PRAGMA wal_autocheckpoint = 0");
     sqlite3_busy_timeout(c->db, WRITER_WAITS_MS);
     /* A connection that has read nothing does not know of the WAL, and its checkpoints do nothing. */

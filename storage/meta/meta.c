@@ -366,9 +366,8 @@ void meta_apply_changeset(struct meta *m, uint64_t index, const void *data, size
     int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     if (fd >= 0)
         close(fd);
-    log_fatal(
-        "storage",
-        "the replica does not match the log; a cluster member will fetch a new copy when it is restarted");
+    log_fatal("storage", "the replica does not match the log; if this node is part of a cluster, restart it "
+                         "to fetch a new copy");
 }
 
 bool meta_apply_chained(struct meta *m, uint64_t index, uint64_t chain, const void *data, size_t size)

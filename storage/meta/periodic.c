@@ -47,7 +47,7 @@ enum err op_periodic_report(struct txn *t, const json_t *args, json_t **ret_resu
     json_array_foreach (json_object_get(args, "rows"), i, row) {
         const char *name = arg_text(row, "name");
         if (!name)
-            return fail(why, ERR_BAD_REQUEST, "periodic.report: a row has no name");
+            return fail(why, ERR_BAD_REQUEST, "periodic.report: each row must have a 'name'");
         check(sql_do(t,
                      "INSERT INTO periodic_work (name, " COLUMNS ") VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7) "
                      "ON CONFLICT DO UPDATE SET (" COLUMNS ") = (?2, ?3, ?4, ?5, ?6, ?7)",

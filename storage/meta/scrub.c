@@ -134,7 +134,7 @@ enum err meta_inspect(struct meta_reader *r, bool (*goes_on)(void *arg), void *a
     else if (!report && (connection_is_damaged(db) || sqlite3_errcode(db) == SQLITE_ERROR))
         e = damage_found(sqlite3_errmsg(db), why);
     else if (!report)
-        e = fail(why, ERR_CANCELED, "the replica could not be read completely: %s", sqlite3_errmsg(db));
+        e = fail(why, ERR_CANCELED, "cannot read part of the database replica: %s", sqlite3_errmsg(db));
     sqlite3_finalize(stmt);
     sqlite3_progress_handler(db, 0, NULL, NULL);
     return e;

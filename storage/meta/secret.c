@@ -185,9 +185,10 @@ static enum err secret_keep(const struct walk *w, const char *name, const char *
 
     if (!sealed || open_one(w->arena, w->key, w->aad, sealed, &clear, NULL) ||
         strcmp(secret_mask(w->arena, clear), mask) != 0)
-        return fail_input(w->why, name,
-                          "'%s' is masked, but no secret is stored for this address; enter the secret again",
-                          name);
+        return fail_input(
+            w->why, name,
+            "'%s' is a masked placeholder, but no secret is stored for this address; enter the secret again",
+            name);
     if (old.moved)
         return fail_input(
             w->why, old.moved,

@@ -49,7 +49,7 @@ enum err op_setting_put(struct txn *t, const json_t *args, json_t **ret_result, 
     const char *name = arg_text(args, "name");
     const json_t *value = json_object_get(args, "value");
     if (!name || !value)
-        return fail(why, ERR_BAD_REQUEST, "name or value is missing");
+        return fail(why, ERR_BAD_REQUEST, "a setting requires 'name' and 'value'");
     char *text = json_dumps(value, JSON_COMPACT | JSON_ENCODE_ANY);
     check(text != NULL);
     enum err e = sql_do(t,

@@ -100,7 +100,8 @@ enum err op_bootstrap(struct txn *t, const json_t *args, json_t **ret_result, st
         return signing_key_add(t, json_object_get(args, "signing_key"), why);
     }
     if ((admin && (!name_valid(admin) || !password)) || !json_is_object(storage))
-        return fail(why, ERR_BAD_REQUEST, "admin, password or storage is missing");
+        return fail(why, ERR_BAD_REQUEST,
+                    "cannot initialize the cluster: 'admin', 'password' or 'storage' is missing or invalid");
     enum err e = roles_found(t);
     if (!e && admin)
         e = admin_add(t, admin, password);

@@ -153,7 +153,7 @@ enum err op_mfa_backup(struct txn *t, const json_t *args, json_t **ret_result, s
 {
     const char *user = arg_text(args, "user"), *hash = arg_text(args, "hash");
     if (!user || !hash)
-        return fail(why, ERR_BAD_REQUEST, "user or hash is missing");
+        return fail(why, ERR_BAD_REQUEST, "'user' and 'hash' are required");
     enum err e = sql_do(t, "DELETE FROM user_mfa_code WHERE user = ? AND hash = ?", "ss", user, hash);
     if (!e && sql_changes(t) == 0)
         e = fail_because(why, ERR_UNAUTHORIZED, CAUSE_SECOND_FACTOR,

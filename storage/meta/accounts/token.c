@@ -152,7 +152,7 @@ static enum err ids_arg(const json_t *args, const char **ret_user, const char **
     *ret_user = arg_text(args, "user");
     *ret_id = arg_text(args, "id");
     if (!*ret_user || !*ret_id || strlen(*ret_id) > 64)
-        return fail(why, ERR_BAD_REQUEST, "user or id is missing");
+        return fail(why, ERR_BAD_REQUEST, "'user' and a valid 'id' are required");
     return OK;
 }
 
@@ -459,7 +459,7 @@ enum err sessions_replace(struct txn *t, const char *user, const json_t *args, j
     if (!session)
         return sessions_end(t, user, why);
     if (!id || strlen(id) > 64)
-        return fail(why, ERR_BAD_REQUEST, "the session has no id");
+        return fail(why, ERR_BAD_REQUEST, "the session ID is missing or too long");
     enum err e = epoch_get(t, user, &old, why);
     if (!e && epoch_ms <= old)
         e = fail(why, ERR_AGAIN, "the account was modified by another request; try again");

@@ -233,7 +233,7 @@ static enum err records_import(struct import *im, const json_t *args, struct why
     json_array_foreach (json_object_get(args, "records"), i, record) {
         const json_t *blocks = json_object_get(record, "blocks");
         if (!arg_text(record, "id"))
-            return fail(why, ERR_BAD_REQUEST, "each record needs an id");
+            return fail(why, ERR_BAD_REQUEST, "each advisory record must have an 'id'");
         im->invalid += (int)(json_array_size(blocks) - packages_usable(im->txn, blocks));
         if (has_tables && json_object_get(record, "advisory") && !record_store(im, record))
             continue;

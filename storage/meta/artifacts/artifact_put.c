@@ -222,7 +222,9 @@ static enum err put_check(struct txn *t, struct put *p, const struct current *c,
         !(p->restored = !c->exists && deleted_holds(t, p->key, p->store))) {
         /* The first try stored this key, or found the same bytes there. */
         *ret_done = c->exists && (c->same_key || c->same_bytes);
-        return *ret_done ? OK : fail(why, ERR_UNAVAILABLE, "the upload was abandoned; try again");
+        return *ret_done ? OK
+                         : fail(why, ERR_UNAVAILABLE,
+                                "the server discarded the upload before it was saved; try again");
     }
     return conditions_check(p, c, why);
 }
@@ -517,7 +519,7 @@ static enum err item_restore(struct txn *t, struct put *p, int64_t deleted_id, s
     }
     sql_end(q);
     if (!blob)
-        return fail(why, ERR_NOT_FOUND, "'%.200s' is no longer stored", p->path);
+        return fail(why, ERR_NOT_FOUND, "the content of '%.200s' is no longer in storage", p->path);
     if ((e = place_check(t, p, why)))
         return e;
     check(!sql_do(t, "UPDATE blob SET refs = refs + 1 WHERE id = ?", "i", blob));

@@ -82,6 +82,6 @@ enum err file_use_check(struct txn *t, int64_t repo_id, const json_t *item, stru
         return OK;
     struct file_dates dates = dates_read(sql_txn(t, SELECT_DATES), repo_id, path);
     if (dates.exists && (dates.modified_ms != modified_ms || (used_ms >= 0 && dates.used_ms != used_ms)))
-        return fail(why, ERR_PRECONDITION, "'%.200s' was modified or used before it could be deleted", path);
+        return fail(why, ERR_PRECONDITION, "'%.200s' was not deleted: it was just modified or used", path);
     return OK;
 }

@@ -105,7 +105,7 @@ enum err op_object_park(struct txn *t, const json_t *args, json_t **ret_result, 
     if (!key || !data)
         return fail(why, ERR_BAD_REQUEST, "object.park: bad arguments");
     if (!sql_exists(t, "SELECT 1 FROM upload WHERE key = ?", "s", key, NULL))
-        return fail(why, ERR_UNAVAILABLE, "the upload was abandoned; try again");
+        return fail(why, ERR_UNAVAILABLE, "the server discarded the upload before it was saved; try again");
     if (!has_room(t, size))
         return fail(why, ERR_NO_SPACE,
                     "the bucket is full, and the database has no room for more index changes. Raise the "

@@ -367,7 +367,7 @@ enum err op_pin_free(struct txn *t, const json_t *args, json_t **ret_result, str
     sql_end(q);
     if (files == 0)
         return fail(why, ERR_NOT_FOUND,
-                    "no deleted or promoted content with this name was found in '%.100s'. To reuse the name "
+                    "this name is not reserved by a deleted or promoted file in '%.100s'. To reuse the name "
                     "of an existing file or version, delete the file or version first",
                     policy.repo);
     *ret_result = json_pack("{s:I, s:b}", "files", (json_int_t)files, "more", more);

@@ -99,8 +99,8 @@ static enum err rule_read(const json_t *rule, struct retention_rule *ret, struct
         known += json_object_get(rule, key->name) != NULL;
     if (known != json_object_size(rule) || known == selectors)
         return fail(why, ERR_BAD_REQUEST,
-                    "a rule requires older_than, unused_for or keep_versions; the only other keys are match, "
-                    "except and prerelease");
+                    "a rule requires older_than, unused_for or keep_versions. The only other keys allowed "
+                    "are match, except and prerelease");
     if (prerelease && !json_is_boolean(prerelease))
         return fail_input(why, "prerelease", "prerelease must be true or false");
     if (prerelease)

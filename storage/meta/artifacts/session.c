@@ -130,7 +130,7 @@ enum err op_session_open(struct txn *t, const json_t *args, json_t **ret_result,
         return OK; /* a retry, or the same claim once more */
     if (sql_exists(t, "SELECT 1 FROM upload_session WHERE id = ?", "s", id, NULL))
         return fail(why, ERR_CONFLICT,
-                    "another client has just started this upload with different values; try again");
+                    "another client has just started the same upload with different parameters; try again");
     if ((e = owner_check(t, repo_id, arg_text(args, "owner"), why)))
         return e;
     if (repository_has(t, "SELECT 1 FROM upload_session WHERE repo_id = ? LIMIT 1 OFFSET 9999", repo_id))
@@ -192,7 +192,8 @@ static enum err append_check(struct txn *t, const struct append *p, bool *ret_do
     if (chunks >= SESSION_CHUNKS)
         return fail(why, ERR_TOO_BIG, "an upload can have at most %d chunks", SESSION_CHUNKS);
     if (!sql_exists(t, "SELECT 1 FROM upload WHERE key = ? AND store = ?", "ss", p->key, p->store))
-        return fail(why, ERR_UNAVAILABLE, "the chunk was abandoned; try again");
+        return fail(why, ERR_UNAVAILABLE,
+                    "the server discarded the upload chunk before it was saved; try again");
     return OK;
 }
 

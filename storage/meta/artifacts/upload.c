@@ -19,7 +19,7 @@ static enum err reserve_one(struct txn *t, const char *key, const char *store, i
                "INSERT INTO upload (key, store, node, incarnation, created_ms) "
                "VALUES (?, ?, ?, ?, ?)",
                "ssisi", key, store, node, incarnation, txn_now(t)))
-        return fail(why, ERR_CONFLICT, "key %s has already been reserved", key);
+        return fail(why, ERR_CONFLICT, "the object key %s is already reserved for another upload", key);
     return OK;
 }
 
@@ -49,7 +49,7 @@ enum err op_upload_reserve(struct txn *t, const json_t *args, json_t **ret_resul
         return fail(why, ERR_NOT_FOUND, "storage '%s' not found", store);
     json_array_foreach (keys, i, key) {
         if (!json_is_string(key))
-            return fail(why, ERR_BAD_REQUEST, "upload.reserve: a key is not a string");
+            return fail(why, ERR_BAD_REQUEST, "upload.reserve: 'keys' must be an array of strings");
         e = reserve_one(t, json_string_value(key), store, node, incarnation, why);
         if (e)
             return e;

@@ -272,20 +272,20 @@ static void row_check(struct audit_check *c, const struct audit_row *row, const 
     unsigned char hash[32];
     bool skips_numbers = row->seq > c->next_seq && strcmp(row->action, AUDIT_RESTORE) == 0;
     if (row->seq != c->next_seq && !skips_numbers) {
-        bad(c, c->next_seq, "the row is missing");
+        bad(c, c->next_seq, "the audit log entry is missing");
         return;
     }
     if (prev_size != 32 || memcmp(prev, c->hash, 32) != 0) {
-        bad(c, row->seq, "the row is not linked to the previous one");
+        bad(c, row->seq, "the audit log entry is not linked to the previous one");
         return;
     }
     audit_hash(row, c->hash, hash);
     if (memcmp(hash, row->hash, 32) != 0) {
-        bad(c, row->seq, "the row was modified after it was written");
+        bad(c, row->seq, "the audit log entry was modified after it was written");
         return;
     }
     if (row->time_ms < c->time_ms) {
-        bad(c, row->seq, "the row's timestamp is earlier than the previous row's");
+        bad(c, row->seq, "the audit log entry has an earlier timestamp than the previous one");
         return;
     }
     memcpy(c->hash, row->hash, 32);

@@ -535,7 +535,9 @@ enum err op_cooldown_unrelease(struct txn *t, const json_t *args, json_t **ret_r
     sql_end(q);
     for (size_t i = 0; i < count; i++)
         check(!sql_do(t, "DELETE" ONE_DECISION, "iss", id, key, found[i]));
-    return count ? OK : fail(why, ERR_NOT_FOUND, "%.100s %.60s has not been unblocked", w.name, w.versions);
+    return count ? OK
+                 : fail(why, ERR_NOT_FOUND, "no unblock decision was found for %.100s %.60s", w.name,
+                        w.versions);
 }
 
 enum err op_cooldown_unblock_all(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)

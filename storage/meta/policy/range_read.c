@@ -437,7 +437,9 @@ enum err range_read(struct arena *a, const struct meta_format *rules, const char
     if (!alternatives_read(&r, text)) {
         if (r.needs_order)
             return fail(why, ERR_BAD_REQUEST,
-                        "these versions cannot be ordered; list them individually, such as %s", example);
+                        "cannot use a range, because these versions cannot be ordered; list them "
+                        "individually, such as %s",
+                        example);
         return fail_input(why, text,
                           "'%.80s' is not a valid version or range for this format%s%.30s%s; use %s", text,
                           *r.bad ? " (at '" : "", r.bad, *r.bad ? "')" : "", example);

@@ -284,7 +284,7 @@ enum err op_threat_report(struct txn *t, const json_t *args, json_t **ret_result
     size_t n;
 
     if (!reporter)
-        return fail(why, ERR_BAD_REQUEST, "threat.report: the reporter is missing");
+        return fail(why, ERR_BAD_REQUEST, "threat.report: 'reporter' is required");
     json_t *ids = json_in(txn_arena(t), json_array());
     json_array_foreach (json_object_get(args, "reports"), n, report) {
         struct indicator i = { 0 };

@@ -169,7 +169,7 @@ static enum err upload_to_check(struct txn *t, const char *self, const char *typ
         sql_exists(t, "SELECT 1 FROM repository WHERE json_extract(config, '$.repo.upload_to') = ?", "s",
                    self, NULL))
         return fail(why, ERR_CONFLICT,
-                    "Cannot change the type of '%s': a group sends its uploads there ('upload_to')", self);
+                    "Cannot change the type of '%s': it receives a group's uploads ('upload_to')", self);
     if (!name)
         return OK;
     json_array_foreach (members_of(config), i, member)

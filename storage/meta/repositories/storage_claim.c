@@ -120,7 +120,7 @@ enum err op_storage_claim(struct txn *t, const json_t *args, json_t **ret_result
     int64_t subject = arg_int(args, "subject", 0), created_ms = arg_int(args, "alias_created_ms", 0);
 
     if (!store || !marker)
-        return fail(why, ERR_BAD_REQUEST, "storage.claim: store or marker is missing");
+        return fail(why, ERR_BAD_REQUEST, "storage.claim: 'store' and 'marker' are required");
     struct sql *q = sql_txn(t, "SELECT 1" OF_CLAIM " AND marker <> ?");
     sql_bind(q, "siis", store, subject, created_ms, json_get_text(args, "previous"));
     bool is_outdated = sql_row(q);

@@ -214,7 +214,8 @@ static enum err file_change(struct change *c, const char *path, struct why *why)
     if (too_many)
         return fail_input(why, path, "'%.150s' would have more than %d values", path, PROPERTY_VALUES);
     if (c->bytes > PROPERTY_CHANGE_BYTES)
-        return fail(why, ERR_BAD_REQUEST, "too many files for one change; choose smaller folders");
+        return fail(why, ERR_BAD_REQUEST,
+                    "cannot change the properties of this many files at once; choose smaller folders");
     return OK;
 }
 

@@ -46,7 +46,7 @@ enum err search_properties_take(struct meta_reader *r, struct arena *a, const st
         return schema_too_old(why);
     if (!divide(ret, *root, &rest))
         return fail(why, ERR_BAD_REQUEST,
-                    "properties can be joined to other terms only with AND, "
+                    "property filters can only be combined with other terms using AND, "
                     "as in: lib (property:os=linux OR property:os=mac)");
     *root = rest ? rest : search_also(a, NULL, SEARCH_TYPE, ""); /* every type begins with "" */
     return OK;
