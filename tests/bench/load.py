@@ -124,8 +124,8 @@ def alternate(rivals):
 
 
 def beside(rival, ours, theirs):
-    """Both in turn; the ratio of their rates."""
+    """Both in turn. The machine's speed drifts, so the ratio is the median of the pairs' ratios."""
     pairs = [(ours(), theirs()) for _ in range(RUNS)]
     r = {"pantera": median([a for a, _ in pairs]), rival: median([b for _, b in pairs])}
-    return {**r, "ratio": round(r["pantera"]["per_s"] / r[rival]["per_s"], 3),
-            "ratios": [round(a["per_s"] / b["per_s"], 3) for a, b in pairs]}
+    ratios = [round(a["per_s"] / b["per_s"], 3) for a, b in pairs]
+    return {**r, "ratio": sorted(ratios)[len(ratios) // 2], "ratios": ratios}

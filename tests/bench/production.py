@@ -85,6 +85,8 @@ def measure(workload, node, token, nginx):
 
 def production():
     cluster, folder, result = direct_cluster("production"), pathlib.Path(DIR, "production-nginx"), {}
+    for member in cluster.nodes:
+        member.config["log"] = {"access": True}  # as in nginx
     try:
         receiver, node, _ = cluster.start().nodes
         fill(receiver, folder / "builds")
