@@ -51,10 +51,10 @@ def test_only_doubtful_patterns_get_warnings(site, kind):
 @pytest.mark.parametrize(
     ("name", "good", "odd", "hint"),
     [
-        ("npm", "@acme/*", "@acme", "'@acme/*' does"),
+        ("npm", "@acme/*", "@acme", "use '@acme/*'"),
         ("npm", "@acme*", "pad@1.0.0", "left-pad"),
         ("maven", "com.acme.*", "com/acme/**", "org.example:lib"),
-        ("maven", "com.acme:*", "com.acme", "'com.acme.*' does"),
+        ("maven", "com.acme:*", "com.acme", "use 'com.acme.*'"),
         ("pypi", "Acme_*", "Acme/*", "packages 'acme/*'"),
         ("php", "acme/*", "acme", "monolog/monolog"),
         ("conan", "acme/*", "acme", "NAME/VERSION"),

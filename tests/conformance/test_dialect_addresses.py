@@ -111,7 +111,7 @@ def test_a_repository_with_the_name_of_a_root_is_reported(admin):
     admin.put("/api/repository/a/b", b"x")
     admin.get("/repository/a/b", 404)
     assert admin.get("/repository/repository/a/b").body == b"x"
-    assert "use /api/repository/ to reach it" in str(admin.node.log())
+    assert "access the repository through /api/repository/" in str(admin.node.log())
 
 
 def test_nothing_changes_while_the_dialects_are_off(make_node):

@@ -60,7 +60,7 @@ def test_a_chunked_upload_is_rejected_with_the_limit(site):
     assert status == 413 and "1000 bytes" in text, text
 
 
-@pytest.mark.parametrize("files, limit", [({f"templates/{n}": "" for n in range(20001)}, "20000 members"),
+@pytest.mark.parametrize("files, limit", [({f"templates/{n}": "" for n in range(20001)}, "20000 entries"),
                                           ({"zeros": "0" * (20 << 20)}, "200 times")],
                          ids=["members", "ratio"])
 def test_the_limits_apply_to_the_whole_chart(site, files, limit):

@@ -81,7 +81,7 @@ def test_parents_and_dependencies_go_first(cli, maven_build):
         moved = cli.json("package", "move", staging, "com.acme:*", "1.4", target, *flags)
         assert packages_in(moved) == ["com.acme:root", "com.acme:lib", "com.acme:app"]
         sibling, bom = (line for line in cli.err.splitlines() if "warning" in line)
-        assert "com.acme.tools:plugin 1.4 does not match" in sibling and "needs com.acme:bom 7" in bom
+        assert "com.acme.tools:plugin 1.4 does not match" in sibling and "depends on com.acme:bom 7" in bom
 
 
 def test_a_single_module_names_what_it_leaves_behind(place, maven_build):

@@ -158,7 +158,7 @@ def test_a_slow_receiver_delays_nobody_else(admin, receiver):
 @pytest.mark.parametrize(("answer", "problem", "enabled"), [
     ((307, {"Location": "/elsewhere"}), "redirects are not followed", True),
     ((410, {}), "disables the webhook", False),
-    ((429, {"Retry-After": "600"}), "answered 429", True),
+    ((429, {"Retry-After": "600"}), "returned 429", True),
 ], ids=["redirect", "gone", "busy"])
 def test_answers_have_the_meaning_of_the_specification(admin, receiver, answer, problem, enabled):
     receiver.answer = lambda event: answer
@@ -173,7 +173,7 @@ def test_answers_have_the_meaning_of_the_specification(admin, receiver, answer, 
 @pytest.mark.parametrize(("order", "advice"), [
     ({"url": "ftp://localhost/"}, "'url'"),
     ({"url": "http://user:password@localhost/"}, "'url'"),
-    ({"events": ["push"]}, "'events': 'push'"),
+    ({"events": ["push"]}, "unknown event type 'push'"),
     ({"events": ["client_connected"]}, "'events'"),
     ({"events": "artifact_published"}, "'events' must be a list"),
     ({"repositories": ["nowhere"]}, "'repositories'"),

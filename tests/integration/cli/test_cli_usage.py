@@ -181,7 +181,7 @@ def test_misspelled_commands_and_options(cli, stub, step):
         for option in row["options"]:
             refuses(cli, [*words, f"--{option['name']}x"], f"did you mean --{option['name']}?")
     refuses(cli, ["reop", "list"], "did you mean 'repo'?")
-    refuses(cli, ["help", "repo", "nonsense"], "repo has: list, ")
+    refuses(cli, ["help", "repo", "nonsense"], "repo commands are: list, ")
     assert not stub.requests
 
 

@@ -96,7 +96,7 @@ def test_a_failed_scan_leaves_its_image_due_and_the_others_go_on(bench, cli):
     push_index(bench.admin, f"{repo}/web", amd64=report("intel"), arm64=report("arm"))
     wait_due(cli, repo, ["crash", "garbage", "web", "web"])
     cli("scan", "--repository", repo, code=FAILED)
-    for said in "[4/4]", "syft: no database", "exited with 1", "CycloneDX", "2 of 4 scanned":
+    for said in "[4/4]", "syft: no database", "exited with status 1", "CycloneDX", "2 of 4 scanned":
         assert said in cli.err
     wait_found(bench.admin, "npm:arm", repo)
     wait_due(cli, repo, ["crash", "garbage"])

@@ -248,7 +248,7 @@ def test_refused(make_node, tmp_path):
             ("helm", "lib-1.0.0.tgz.prov", b"nothing", "does not list a chart"),
             ("go", "example.com/m/@v/v1.0.0.zip", b"not an archive", ""),
             ("go", "example.com/m/@v/v1.0.0.mod", b"go 1.19\n", "go.mod needs"),
-            ("go", "example.com/m/@v/v1.0.0.info", b"{}", "Version v1.0.0"),
+            ("go", "example.com/m/@v/v1.0.0.info", b"{}", "Version set to v1.0.0"),
             ("go", "example.com/m/@v/list", b"v1.0.0\n", "generated"),
             ("go", "something.txt", b"x", "must be MODULE"),
             ("docker", "blobs/sha256/aa/data", b"x", "skopeo")]:

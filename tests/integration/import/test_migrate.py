@@ -306,7 +306,7 @@ ACCOUNT = {"name": "dora", "roles": []}
     (REGISTRY | {"repositories": [IMAGES | {"image_names": []}]}, '"image_names" is empty'),
     ({"repositories": [ENTRY | {"image_names": ["app"]}]}, '"image_names" has no effect'),
     ({"repositories": [ENTRY | {"name": "My Images"}]}, "for example 'my-images'"),
-    ({"repositories": [ENTRY | {"repo": FILES | {"write_polcy": "once"}}]}, "a: 'write_polcy'"),
+    ({"repositories": [ENTRY | {"repo": FILES | {"write_polcy": "once"}}]}, "a: unknown key 'write_polcy'"),
     ({"repositories": [ENTRY | {"repo": FILES | {"write_policy": "one"}}]}, "one of: allow once never"),
     ({"repositories": [ENTRY | {"repo": FILES | {"storage": "fast"}}]}, "'fast' does not exist"),
     ({"repositories": [ENTRY | {"repo": {"type": "file"}}]}, "'storage' is required"),

@@ -25,7 +25,7 @@ def test_status_without_a_majority(make_cluster, tmp_path):
 
     for out, err in (status_by(signed_in), status_by(new, PANTERA_TOKEN=token),
                      status_by(new, PANTERA_USER_NAME=USER, PANTERA_USER_PASS=PASSWORD)):
-        assert "reaches 1 of 3 members" in err
+        assert "can reach 1 of 3 members" in err
         assert [member["reachable"] for member in json.loads(out)["members"]] == [True, False, False]
     out, err = status_by(new, PANTERA_USER_NAME="nobody", PANTERA_USER_PASS=PASSWORD)
     assert out == "" and "provide an administrator's password" in err

@@ -43,7 +43,7 @@ static bool context_exists(aio_context_t context)
 
 static void libraft_gets_our_function(void **state)
 {
-    Dl_info program, function;
+    Dl_info program = { 0 }, function = { 0 };
 
     assert_true(dladdr(&gate, &program) && dladdr(dlsym(RTLD_DEFAULT, "syscall"), &function));
     assert_ptr_equal(function.dli_fbase, program.dli_fbase);
