@@ -62,7 +62,10 @@ class Nuget:
             check=False,
             timeout=300,
         )
-        assert (r.returncode == 0) == ok, r.stdout + r.stderr
+        # Under load, Mono sometimes aborts while it shuts down its threads, which loses nuget's exit status.
+        # The tests then depend on their checks of the output and of the repository.
+        has_lost_status = "Assertion at mono-threads.c" in r.stdout + r.stderr
+        assert has_lost_status or (r.returncode == 0) == ok, r.stdout + r.stderr
         return r.stdout + r.stderr
 
     def push(self, package, version, more="", content="x", ok=True):
