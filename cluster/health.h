@@ -113,6 +113,8 @@ struct suspect {
 };
 void suspect_on_failure(const char *dir) __attribute__((noreturn)); /* any thread */
 void suspect_outvoted(struct cluster *c) __attribute__((noreturn));
+/* Call it before the log begins at a snapshot with this index. Any thread; blocks. */
+void suspect_note_snapshot(const struct cluster_options *o, uint64_t index);
 void suspect_begin(struct cluster *c); /* before the replica is opened */
 void suspect_step(struct cluster *c);
 /* Can a node that waits for a copy go on with a replica of its own? Blocks. */

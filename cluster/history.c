@@ -59,6 +59,7 @@ void history_leave(struct cluster *c)
 void history_drop_log(const struct cluster *c)
 {
     char path[4096], file[4400];
+    folder_drop(c->options, SNAPSHOT_INDEX_FILE);
     folder_path(c->options, "raft", path);
     DIR *dir = opendir(path);
     for (struct dirent *e; dir && (e = readdir(dir));) {

@@ -467,6 +467,7 @@ void admission_step(struct cluster *c);
 void admission_record(struct cluster *c, bool add, int id, const char *address, struct proposal *command);
 
 /* history.c: does this node's data belong to the cluster's history? */
+#define SNAPSHOT_INDEX_FILE "snapshot-index" /* for a node that cannot run raft to ask it (suspect.c) */
 #define ASIDE_FILE "replica.diverged.db"
 #define LEFT_FILE "node.left.json" /* the former node.json, until a copy has replaced ASIDE_FILE */
 void history_begin(struct cluster *c);

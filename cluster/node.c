@@ -106,7 +106,9 @@ static int fsm_snapshot(struct raft_fsm *fsm, struct raft_buffer *bufs[], unsign
 static int fsm_snapshot_async(struct raft_fsm *fsm, struct raft_buffer *bufs[], unsigned *count)
 {
     struct cluster *c = fsm->data;
+    const struct manifest *m = (*bufs)[0].base;
     meta_make_durable(c->options->data_dir);
+    suspect_note_snapshot(c->options, m->applied);
     return 0;
 }
 
@@ -133,6 +135,7 @@ static int fsm_restore(struct raft_fsm *fsm, struct raft_buffer *buf)
         damage_in_log(c, "the snapshot is not a valid Pantera snapshot");
     if (strncmp(m.cluster_id, c->cluster_id, sizeof c->cluster_id) != 0)
         damage_in_log(c, "the snapshot belongs to another cluster");
+    suspect_note_snapshot(c->options, m.applied);
     if (m.applied > c->replica.applied && !c->diverged) {
         resync_mark(c, m.applied);
         node_restart(

@@ -57,11 +57,25 @@ void suspect_outvoted(struct cluster *c)
 
 /* --- at the start --- */
 
-/* Returns the lowest index that a new copy must have. This node's log can bring any copy up to date that
- * is not older than the node's previous copy. */
-static uint64_t oldest_useful_index(const struct cluster *c)
+void suspect_note_snapshot(const struct cluster_options *o, uint64_t index)
+{
+    if (folder_number(o, SNAPSHOT_INDEX_FILE) != index)
+        folder_write_number(o, SNAPSHOT_INDEX_FILE, index);
+}
+
+static uint64_t previous_copy_index(const struct cluster *c)
 {
     return c->copied.index ? c->copied.index : 1;
+}
+
+/* Returns the lowest index that a new copy must have. This node's log can bring a copy up to date only if it
+ * is as new as the node's previous copy and its last snapshot. An older one would replace the suspect, which
+ * may be the last replica with the entries between them. */
+static uint64_t oldest_useful_index(const struct cluster *c)
+{
+    uint64_t copied = previous_copy_index(c), snapshot = folder_number(c->options, SNAPSHOT_INDEX_FILE);
+
+    return snapshot > copied ? snapshot : copied;
 }
 
 /* Release 0.4.0 renamed a replica to ASIDE_FILE before it had a copy. */
@@ -125,7 +139,7 @@ void suspect_begin(struct cluster *c)
 {
     const struct cluster_options *o = c->options;
 
-    if (was_set_aside_early(o) && identity_load(c) && folder_number(o, "resync") == oldest_useful_index(c)) {
+    if (was_set_aside_early(o) && identity_load(c) && folder_number(o, "resync") == previous_copy_index(c)) {
         folder_write_number(o, RETURNS_FILE, RETURNS_UNTIL_DISTRUST); /* it may have been outvoted */
         suspect_move_in(c, ASIDE_FILE);
     }
