@@ -39,8 +39,8 @@ static enum err repo_check(struct http_request *req, const char *kind, const jso
     if (format && format->component && strcmp(format->component, kind) == 0)
         return OK;
     return fail(why, ERR_BAD_REQUEST,
-                "invalid field '%.60s'; use \"visibility\", or a package format (such as \"rpm\") set to the "
-                "name of a repository in that format",
+                "invalid field '%.60s'; use \"visibility\", or a package format set to the name of a "
+                "repository in that format",
                 kind);
 }
 
