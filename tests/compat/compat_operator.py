@@ -59,7 +59,7 @@ def offered_options(site):
         for row in described["commands"]:
             name = f"pantera {row['name']}"
             found |= {name, *(f"{name} --{o['name']}" + " VALUE" * bool(o["value"]) for o in row["options"])}
-    without_examples = re.sub(r"\n\n.*(?=\noptions of all)", "", text, flags=re.S)
+    without_examples = re.sub(r"\n\n.*(?=\noptions (?:of|for) all)", "", text, flags=re.S)
     for line in without_examples.splitlines():
         if row := re.match(r"  (pantera(?: completion|(?: [a-z][a-z-]*(?= |$))+))", line):
             command = row[1]

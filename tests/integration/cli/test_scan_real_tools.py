@@ -100,7 +100,7 @@ def test_fixes_are_found_under_both_names_and_with_epochs(bench, scanner):
     assert (fixes(image), gaps(image)) == (FIXES, "")
     target = bench.repository("docker", advisories={"refuse_from": "high", "only_fixed": True})
     scanner.cli("package", "copy", scanner.repo, "web", "1", target, code=FAILED)
-    assert "refuses 3 findings" in scanner.cli.err
+    assert "does not accept 3 findings" in scanner.cli.err
 
 
 def test_no_file_and_no_variable_shortens_a_report(scanner, tmp_path):

@@ -134,7 +134,7 @@ BAD_FILES = {
     "dot-in-id": ("." + LINE[1:], "line 1: expected"),
     "cut": (LINE + LINE[:50], "line 2: expected"),
     "joined": (LINE.strip() + LINE, "line 1: expected"),
-    "same-id": (LINE + LINE.replace("5e", "6f"), "line 2: an earlier line"),
+    "same-id": (LINE + LINE.replace("5e", "6f"), "line 2: this key ID is already used"),
     "too-many": ("".join(f"{n:08x}{LINE[8:]}" for n in range(201)), "line 201: the file has too many"),
 }
 

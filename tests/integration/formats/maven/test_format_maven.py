@@ -73,7 +73,7 @@ def test_refusals_have_their_reason(make_node, mvn, tmp_path):
     out = deploy_file(mvn, node, file, "2.0", user="reader", ok=False)
     assert "no permission to write to repository 'maven'" in out, out
     out = deploy_file(mvn, node, file, "1.1-SNAPSHOT", ok=False)
-    assert "takes no snapshots" in out, out
+    assert "accepts no snapshots" in out, out
 
 
 PROJECT = """<project><modelVersion>4.0.0</modelVersion><groupId>org.example</groupId>
