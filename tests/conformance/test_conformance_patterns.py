@@ -326,7 +326,7 @@ def test_pages_of_a_list_name_nothing_else(site):
         ("libs/../b", "'..'"),
         ("libs/{a,b}", "only wildcards"),
         ("libs/***", "only wildcards"),
-        ("libs/!secret", "exclude"),
+        ("libs/!secret", "negated patterns"),
         ("libs/a\tb", "control"),
         ("libs/" + "a" * 256, "255"),
         ("/team/*", "REPOSITORY/PATTERN"),

@@ -161,7 +161,7 @@ roles:
     permissions:
       own: [raed]  # raed
 users:
-  ci: {}  # on the server is 'service'
+  ci: {}  # with type 'service'
   new: {}  # initial_password
   unset: {initial_password: "${UNSET}"}  # UNSET is not set
   empty: {initial_password: "${EMPTY}"}  # EMPTY is empty
