@@ -167,7 +167,7 @@ users:
   empty: {initial_password: "${EMPTY}"}  # EMPTY is empty
   twin: {initial_password: "${SECRET}"}
 service_accounts:
-  twin:  # the name of a person
+  twin:  # the name of a user
   tagged: {description: !vault abc}  # tags are not supported
 blocks:
   - {package: "npm:a", reason: r, expires: 30d}  # durations are not allowed
