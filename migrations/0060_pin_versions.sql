@@ -10,3 +10,9 @@ CREATE TABLE pin (
     PRIMARY KEY (repo_id, path)
 ) WITHOUT ROWID;
 CREATE INDEX pin_by_version ON pin (repo_id, package, version_pattern, version);
+
+-- Earlier releases let people delete a version and publish it again, so installations that may rely on it keep that.
+INSERT INTO rewrite (name, subject, statement, condition) VALUES ('reuse of versions', 'repository',
+    'INSERT OR IGNORE INTO setting (name, value, updated_ms)
+         SELECT ''publishing'', ''{"reuse_versions":true}'', updated_ms FROM repository',
+    'config ->> ''$.repo.write_policy'' = ''once'' OR config ->> ''$.repo.keep_deleted'' IS NOT NULL');

@@ -16,14 +16,16 @@ struct pin_policy {
     const char *repo, *type;
     const struct meta_format *rules;
     bool is_once, allows_overwrites, has_pins;
-    bool promises; /* that versions keep their bytes */
+    bool promises;     /* that versions keep their bytes */
+    bool allows_reuse; /* the setting publishing.reuse_versions: pins are neither written nor enforced */
 };
 
 #define POLICY_SQL                                                                                           \
     "SELECT name, type, coalesce(config ->> '$.repo.write_policy', ''), "                                    \
     "config ->> '$.repo.redeploy' IS 'allow', config ->> '$.repo.keep_deleted' IS NOT NULL, "                \
-    "EXISTS (SELECT 1 FROM pin WHERE repo_id = ?1) FROM repository WHERE id = ?1 AND type NOT LIKE "         \
-    "'%-proxy'"
+    "EXISTS (SELECT 1 FROM pin WHERE repo_id = ?1), "                                                        \
+    "(SELECT value ->> '$.reuse_versions' FROM setting WHERE name = 'publishing') "                          \
+    "FROM repository WHERE id = ?1 AND type NOT LIKE '%-proxy'"
 
 /* Ends `q`, which is POLICY_SQL. False: the repository cannot have pins. */
 static bool policy_parse(struct sql *q, struct arena *a, int64_t repo_id, struct pin_policy *ret)
@@ -39,6 +41,7 @@ static bool policy_parse(struct sql *q, struct arena *a, int64_t repo_id, struct
         ret->allows_overwrites = !ret->is_once && (strcmp(policy, "allow") == 0 || sql_int(q, 3));
         ret->promises = !ret->allows_overwrites && (*policy || sql_int(q, 4));
         ret->has_pins = sql_int(q, 5) != 0;
+        ret->allows_reuse = sql_int(q, 6) != 0;
     }
     sql_end(q);
     return ret->rules != NULL;
@@ -107,6 +110,8 @@ static void pin_write(struct txn *t, const struct pin_policy *policy, const stru
 {
     struct arena *a = txn_arena(t);
 
+    if (policy->allows_reuse)
+        return;
     check(sql_do(t,
                  "INSERT INTO pin (repo_id, path, package, version, version_pattern, sha256, is_promoted) "
                  "VALUES (?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO UPDATE SET package = excluded.package, "
@@ -276,6 +281,8 @@ enum err pin_refuses(struct txn *t, const struct written_file *file, struct why 
                             "'%.150s' already exists with different content, and the two file names are "
                             "equivalent. Publish a new version",
                             path_file_name(holder.path));
+    if (policy.allows_reuse)
+        return OK;
     holder = pin_find(t, &policy, file, pattern);
     return holder.path && !holder.has_same_bytes ? pin_refusal(a, &policy, &holder, why) : OK;
 }
@@ -287,7 +294,7 @@ enum err pin_preview(struct meta_reader *r, struct arena *a, int64_t repo_id, co
     enum err e = OK;
 
     if (!reader_has(r, "pin") || !policy_parse(sql_read(r, POLICY_SQL), a, repo_id, &policy) ||
-        policy.allows_overwrites)
+        policy.allows_overwrites || policy.allows_reuse)
         return OK;
     struct sql *q = sql_read(r, "SELECT version, package FROM pin WHERE repo_id = ? AND path = ? "
                                 "AND sha256 <> ? AND (is_promoted OR ?)");
