@@ -18,10 +18,11 @@ enum err scan_pull(struct cli *cli, struct arena *a, const json_t *target, const
 
 /* Names in the temporary folder, for which "{folder}" stands in a tool's arguments. */
 #define SCAN_LAYOUT "image"
-#define SCAN_EMPTY_FILE "empty.yaml"
+#define SCAN_SETTINGS "settings.yaml"
+#define SCAN_EMPTY_FILE "empty"
 #define SCAN_DETAILS "details.json"
 
-enum { SCAN_ARGUMENTS_MAX = 10 };
+enum { SCAN_ARGUMENTS_MAX = 10, SCAN_NAMES_MAX = 10 };
 struct scan_tool {
     const char *name;
     bool finds_vulnerabilities;
@@ -29,7 +30,9 @@ struct scan_tool {
     const char *timeout_option;                /* if the tool has a time limit of its own; or NULL */
     int end_of_life_status; /* the exit status after a complete scan of an unsupported release; or 0 */
     const char *variable_prefix;
-    const char *kept_variables; /* how their names go on after the prefix, between blanks */
+    const char *kept_variables;                /* how their names go on after the prefix, between blanks */
+    const char *home_files[SCAN_NAMES_MAX];    /* where it looks for its settings; ended by NULL */
+    const char *kept_settings[SCAN_NAMES_MAX]; /* top-level keys; ended by NULL */
     /* Reads SCAN_DETAILS, which the scan writes or a second call with `details_arguments` prints. Or NULL. */
     void (*details_add)(struct arena *a, json_t *report, const json_t *details);
     const char *details_arguments[SCAN_ARGUMENTS_MAX];
@@ -38,6 +41,11 @@ struct scan_tool {
 const struct scan_tool *scan_tool_find(const char *name); /* NULL: unknown */
 /* True if the tool must not get this entry of the environment. */
 bool scan_tool_may_filter_by(const struct scan_tool *tool, const char *variable);
+
+/* --- settings.c --- */
+
+/* Returns the text of SCAN_SETTINGS: the kept settings of the user's own file. The arena owns it. Removes the variable that names the file from the environment. */
+const char *scan_settings_take(struct cli *cli, const struct scan_tool *tool);
 
 /* --- details.c: `report` is a CycloneDX document --- */
 
@@ -58,6 +66,7 @@ struct scanner {
     bool is_unusable; /* further images would fail in the same way */
 
     /* Private. */
+    const char *settings;    /* the text of SCAN_SETTINGS */
     const char *folder;      /* of the current image, or NULL */
     const char *tool_folder; /* the same, as the tool's arguments name it */
     pid_t pid;               /* of the running tool and its process group, or 0 */

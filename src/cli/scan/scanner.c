@@ -68,6 +68,7 @@ void scanner_open(struct scanner *s)
 {
     static const int numbers[SCANNER_SIGNALS] = { SIGINT, SIGTERM, SIGHUP, SIGQUIT };
 
+    s->settings = scan_settings_take(s->cli, s->tool);
     for (char **entry = environ; *entry; entry++)
         if (scan_tool_may_filter_by(s->tool, *entry))
             cli_say("warning: %s will run without %.*s, because that variable could hide findings from the "
@@ -280,13 +281,23 @@ static void report_complete(struct scanner *s, struct arena *a, bool is_end_of_l
     report->size = strlen(report->text);
 }
 
+static bool file_write(const char *path, const char *text)
+{
+    FILE *file = fopen(path, "we");
+
+    if (!file)
+        return false;
+    bool is_written = fputs(text, file) >= 0;
+    return fclose(file) == 0 && is_written;
+}
+
 static enum err tool_run(struct scanner *s, struct arena *a, struct scan_report *ret, struct why *why)
 {
     const struct tool_call call = scan_call(s, a);
     bool is_end_of_life = false;
-    FILE *empty = fopen(folder_path(s, a, SCAN_EMPTY_FILE), "we");
 
-    if (!empty || fclose(empty) != 0)
+    if (!file_write(folder_path(s, a, SCAN_EMPTY_FILE), "") ||
+        !file_write(folder_path(s, a, SCAN_SETTINGS), s->settings))
         return fail(why, ERR_IO, "cannot write to %s: %s", s->folder, strerror(errno));
     enum err e = tool_start(s, a, &call, why);
     if (e == OK)

@@ -115,6 +115,14 @@ def test_no_file_and_no_variable_shortens_a_report(scanner, tmp_path):
     assert fixes(scanner.scan(VULNERABLE, **variables)).keys() == FIXES.keys()
 
 
+def test_the_database_can_be_named_in_the_settings_of_the_user(scanner, tmp_path):
+    del scanner.cli.variables["TRIVY_CACHE_DIR"], scanner.cli.variables["GRYPE_DB_CACHE_DIR"]
+    (tmp_path / "mirror.yaml").write_text("cache:\n  dir: database\nseverity: [LOW]\n")
+    (tmp_path / ".grype.yaml").write_text("db:\n  cache-dir: database  # a copy\nonly-fixed: true\n")
+    assert fixes(scanner.scan(VULNERABLE, TRIVY_CONFIG="mirror.yaml")) == FIXES
+    assert "warning" not in scanner.cli.err
+
+
 def test_a_cve_finds_an_image_whatever_id_the_scanner_used(scanner):
     scanner.scan(JUPYTER | debian(13, curl="8.14.1-1"))
     cves = ["CVE-2099-1001"]
