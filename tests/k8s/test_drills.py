@@ -183,6 +183,9 @@ def test_a_single_node_with_tls(site):
     wait_until("the refusal", lambda: "not in the list" in site.shell(f"kubectl logs {NAME}-2", check=False))
     status = site.ask("cluster status --ca /etc/pantera/tls/ca.crt")
     assert status["current"] and [m["id"] for m in status["members"] if m["role"] == "voter"] == [1]
+    address = site.shell(f"kubectl get pod {NAME}-1 -o jsonpath={{.status.podIP}}")
+    run("curl", "-sSfk", "-X", "PUT", "-d", "precious", "-u", f"admin:{site.stored_password()}",
+        f"https://{address}:8080/files/kept")
 
 
 def test_two_lost_volumes(site):

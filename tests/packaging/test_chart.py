@@ -112,6 +112,13 @@ def test_a_node_accepts_the_storage(render, make_node, values, expected):
     assert stored.items() >= (expected | {"endpoint": f"http://{nowhere}", "prefix": "team"}).items()
 
 
+@pytest.mark.parametrize("claim", ["", "artifacts"])
+def test_a_folder_is_marked_as_shared(render, claim):
+    """Even a single pod is a cluster, which opens no other folder."""
+    objects = render("replicas=1", "storage.type=fs", f"storage.existingClaim={claim}")
+    assert settings(objects)["storage"]["shared"] is True
+
+
 def test_only_a_cluster_takes_further_pods(render):
     assert "advertise" not in settings(render("replicas=1", *S3))["cluster"]
     assert settings(render(*S3))["cluster"]["advertise"].startswith("r-pantera-${PANTERA_CLUSTER_ID}.")

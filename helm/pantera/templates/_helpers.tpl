@@ -156,6 +156,7 @@ shared: true
 {{- else }}
 type: fs
 path: /var/lib/pantera/artifacts
+shared: true {{- /* The chart always forms a cluster, and its only node mounts this folder. */}}
 {{- end }}
 {{- end -}}
 
