@@ -32,3 +32,19 @@ void hosting_projects_delete(struct http_request *req)
     else
         denia_projects_delete(req);
 }
+
+enum err hosting_check_name_release(struct http_request *req, const char *repository, struct why *why)
+{
+    struct worker *w = worker_of(req);
+    struct repository_row row;
+
+    if (!namespace_of(&w->config->hosting, repository) ||
+        repository_get(w->reader, &req->arena, repository, &row) != OK ||
+        strcmp(row.type, denia_type(req, false)) != 0)
+        return OK;
+    return fail(
+        why, ERR_CONFLICT,
+        "'%.64s' is a project with a Kubernetes namespace, and its services belong to that name. Delete it "
+        "with DELETE /denia/v1/projects/NAME, or first remove it from meta.hosting.projects",
+        repository);
+}

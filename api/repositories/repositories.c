@@ -18,6 +18,7 @@
 #include "pantera/registry/document.h"
 #include "api/advice.h"
 #include "api/config/addresses.h"
+#include "api/hosting/hooks.h"
 #include "api/config/plan.h"
 #include "api/internal.h"
 #include "api/repositories/remotes.h"
@@ -335,8 +336,14 @@ void repositories_patch(struct http_request *req)
 void repositories_delete(struct http_request *req)
 {
     const struct principal *p = req->principal;
-    json_t *args = json_pack("{s:s, s:s}", "name", req->params[0], "by", p->name);
+    struct why why;
+    enum err e = hosting_check_name_release(req, req->params[0], &why);
 
+    if (e) {
+        reply_refuse(req, e, &why);
+        return;
+    }
+    json_t *args = json_pack("{s:s, s:s}", "name", req->params[0], "by", p->name);
     advise_images_in_use(req, req->params[0]);
     if (req->call->is_dry_run)
         advise_repository_deletion(req, req->params[0]);
@@ -354,11 +361,13 @@ static enum err rename_check(struct http_request *req, const char *name, const c
 
     if (grants_cover_rename(req->principal, name, new_name, why) != OK)
         return ERR_FORBIDDEN;
+    if (hosting_check_name_release(req, name, why) != OK)
+        return ERR_CONFLICT;
     if (may_repo(req->principal, new_name, REPO_WRITE) || repository_get(r, &req->arena, name, &row) != OK)
         return OK;
     if (repository_get(r, &req->arena, new_name, &row) == OK)
         return fail(why, ERR_CONFLICT, "Repository '%.100s' already exists", new_name);
-    if (name_was_given_up(r, new_name))
+    if (name_was_given_up(r, new_name, NULL))
         return fail(why, ERR_FORBIDDEN,
                     "'%.100s' was the name of another repository, and clients may still use it. To reuse the "
                     "name, you need 'write' permission on it",

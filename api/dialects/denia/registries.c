@@ -11,6 +11,7 @@
 #include "pantera/base/endpoint.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/accounts/name_uses.h"
 #include "pantera/meta/secret.h"
 #include "pantera/upstream.h"
 
@@ -45,6 +46,15 @@ static const char *endpoint_of(const json_t *remote)
     return url && strstr(url, "://") ? strstr(url, "://") + 3 : "";
 }
 
+/* A registry's repository is created as PROJECT-NAME, but either repository can be renamed later. */
+static const char *name_within(const char *project, const char *repository)
+{
+    size_t length = strlen(project);
+    bool has_prefix = strncmp(repository, project, length) == 0 && repository[length] == '-';
+
+    return has_prefix ? repository + length + 1 : repository;
+}
+
 static json_t *described(struct http_request *req, const struct repository_row *row)
 {
     const char *project = req->params[0];
@@ -53,7 +63,7 @@ static json_t *described(struct http_request *req, const struct repository_row *
     unsigned kind = kind_of(remote);
     json_t *registry = json_pack(
         "{s:s, s:s, s:s, s:s, s:s, s:s?}", "id", row->name, "project_id", project, "name",
-        row->name + strlen(project) + 1, "endpoint", endpoint_of(remote), "auth_kind", kinds[kind].name,
+        name_within(project, row->name), "endpoint", endpoint_of(remote), "auth_kind", kinds[kind].name,
         "credential_ref",
         kind == ANONYMOUS_KIND ? NULL : arena_printf(&req->arena, "registry-%lld", (long long)row->id));
     json_decref(config);
@@ -185,6 +195,22 @@ static void added(struct http_request *req, json_t *result)
     reply_saved(req, 201);
 }
 
+/* An operator may not create other repositories, so a registry must not get the clients of one. */
+static enum err name_check(struct http_request *req, const char *project, const char *repository,
+                           struct why *why)
+{
+    if (!name_valid(repository))
+        return fail(why, ERR_BAD_REQUEST, "'%.100s' is not a valid repository name; choose another 'name'",
+                    repository);
+    if (!may_repo(req->principal, repository, REPO_WRITE) &&
+        name_was_given_up(worker_of(req)->reader, repository, project))
+        return fail(why, ERR_FORBIDDEN,
+                    "'%.100s' was the name of another repository, and clients may still use it. Choose "
+                    "another name, or ask an administrator to add the registry",
+                    repository);
+    return OK;
+}
+
 static void add(struct http_request *req, json_t *body)
 {
     bool bad = false;
@@ -197,12 +223,14 @@ static void add(struct http_request *req, json_t *body)
                                                   "storage", "default", "remotes"));
     enum err e = name && *name ? registry_read(req, body, repo, &why)
                                : fail(&why, ERR_BAD_REQUEST, "'name' must be a string");
-    if (e) {
-        reply_fail(req, e, &why);
-        return;
+    if (e == OK) {
+        req->context = arena_printf(&req->arena, "%s-%s", project.name, name);
+        e = name_check(req, project.name, req->context, &why);
     }
-    req->context = arena_printf(&req->arena, "%s-%s", project.name, name);
-    denia_repo_put(req, req->context, json_incref(repo), "create", project.name, added);
+    if (e)
+        reply_fail(req, e, &why);
+    else
+        denia_repo_put(req, req->context, json_incref(repo), "create", project.name, added);
 }
 
 void denia_registries_post(struct http_request *req)
@@ -226,7 +254,7 @@ static void change(struct http_request *req, json_t *body)
     const char *name = json_string_value(json_object_get(body, "name"));
     secrets_mask(&req->arena, cluster_seal_key(worker_of(req)->cluster), repository_aad(&req->arena, row.id),
                  config);
-    enum err e = name && strcmp(name, row.name + strlen(req->params[0]) + 1) != 0
+    enum err e = name && strcmp(name, name_within(req->params[0], row.name)) != 0
                      ? fail(&why, ERR_BAD_REQUEST, "a registry cannot be renamed")
                      : registry_read(req, body, repo, &why);
     req->context = (void *)(uintptr_t)row.name;

@@ -36,11 +36,12 @@ struct name_uses name_uses_count(struct meta_reader *r, const char *name, int64_
     return uses;
 }
 
-bool name_was_given_up(struct meta_reader *r, const char *name)
+bool name_was_given_up(struct meta_reader *r, const char *name, const char *except_project)
 {
     struct sql *q = sql_read(r, "SELECT 1 FROM audit INDEXED BY audit_by_resource WHERE resource = ?"
-                                " AND action IN ('repo.move', 'repo.delete') LIMIT 1");
+                                " AND action IN ('repo.move', 'repo.delete')"
+                                " AND (old_value ->> '$.project' = ?) IS NOT TRUE LIMIT 1");
 
-    sql_bind(q, "s", name);
+    sql_bind(q, "ss", name, except_project);
     return count_read(q) != 0;
 }

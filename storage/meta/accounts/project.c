@@ -91,6 +91,19 @@ const char **project_repositories(struct meta_reader *r, struct arena *a, const 
     return list;
 }
 
+const char *project_of_registry(struct txn *t, const char *repo)
+{
+    struct sql *q =
+        sql_txn(t, "SELECT role.name FROM role, json_each(role.permissions, '$." REPOS "') j"
+                   " WHERE role.name > '" PREFIX "' AND role.name < '" PREFIX_END "' AND j.key = ?");
+    struct project_member member = { 0 };
+
+    sql_bind(q, "s", repo);
+    bool found = sql_row(q) && project_of_role(txn_arena(t), sql_str(q, 0, NULL), &member);
+    sql_end(q);
+    return found && strcmp(member.project, repo) != 0 ? member.project : NULL;
+}
+
 /* --- the roles --- */
 
 static json_t *actions(enum project_level level, bool own)

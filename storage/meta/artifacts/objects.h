@@ -103,6 +103,7 @@ enum err package_unchanged(struct txn *t, int64_t repo_id, const char *package, 
 enum err users_erase_due(struct txn *t, int64_t now, struct why *why);
 /* project.c: the members of a project can read `repo` too; a repository was renamed, or deleted (NULL). */
 enum err project_repo_add(struct txn *t, const char *project, const char *repo, struct why *why);
+const char *project_of_registry(struct txn *t, const char *repo); /* NULL: it is no registry */
 void project_repo_renamed(struct txn *t, const char *name, const char *new_name);
 /* quota.c. NO_SPACE: the operation has made the repository larger than it may be. `before`: what
  * quota_used gave before the operation. */

@@ -10,6 +10,7 @@
 #include "pantera/base/url_mask.h"
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/secret.h"
+#include "storage/meta/artifacts/objects.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/sql.h"
@@ -240,12 +241,16 @@ static json_t *repository_read(struct txn *t, const json_t *args, bool after)
     const char *name = arg_text(args, "name"), *moved = arg_text(args, "new_name");
     json_t *repository = NULL;
     struct sql *q = sql_txn(t, "SELECT name, type, storage, config FROM repository WHERE name = ?");
-    sql_bind(q, "s", after && moved ? moved : name);
+    const char *current = after && moved ? moved : name;
+    sql_bind(q, "s", current);
     if (sql_row(q))
         repository =
             json_pack("{s:s, s:s, s:s?, s:o}", "name", sql_str(q, 0, NULL), "type", sql_str(q, 1, NULL),
                       "storage", sql_str(q, 2, NULL), "config", audit_parsed(q, 3));
     sql_end(q);
+    const char *project = repository ? project_of_registry(t, current) : NULL;
+    if (project)
+        json_object_set_new(repository, "project", json_string(project));
     return repository;
 }
 const struct audit_family audit_family_repository = { named, repository_read };

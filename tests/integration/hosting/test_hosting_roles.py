@@ -165,6 +165,45 @@ def test_a_project_without_a_namespace_is_told_so(site):
     assert response.status == 409 and b"meta.hosting.projects" in response.body
 
 
+def test_no_other_route_frees_the_name_of_a_project(site):
+    """A later project of that name would get its services and their secrets."""
+    for request in (
+        ("DELETE", "/repositories/shop"),
+        ("DELETE", "/repositories/shop?dry_run=true"),
+        ("PUT", "/repositories/shop/move", {"new_name": "store"}),
+    ):
+        response = site.admin.api(*request)
+        assert response.status == 409 and b"meta.hosting.projects" in response.body, request
+    site.admin.must("PUT", "/repositories/unlisted/move", {"new_name": "renamed"})
+    site.admin.must("PUT", "/repositories/renamed/move", {"new_name": "unlisted"})
+
+
+def test_registries_keep_a_name_when_their_project_is_renamed(site):
+    site.must("POST", "/projects", {"name": "ab"}, "admin")
+    registry = {"name": "hub", "endpoint": "registry.example", "auth_kind": "anonymous"}
+    assert site.must("POST", "/projects/ab/registries", registry, "admin")["name"] == "hub"
+    name = "a-name-that-is-longer-than-that-of-its-registry"
+    site.admin.must("PUT", "/repositories/ab/move", {"new_name": name})
+    [listed] = site.must("GET", f"/projects/{name}/registries", user="admin")
+    assert listed["name"] == "ab-hub"
+    site.must("PUT", f"/projects/{name}/registries/ab-hub", listed, "admin")
+
+
+def test_a_registry_gets_no_name_that_another_repository_has_had(site):
+    def add(name, user="operator"):
+        registry = {"name": name, "endpoint": "registry.example", "auth_kind": "anonymous"}
+        return site.ask("POST", "/projects/shop/registries", registry, user).status
+
+    for name in ("moved", "deleted"):
+        site.admin.put_repo(f"shop-{name}")
+    site.admin.must("PUT", "/repositories/shop-moved/move", {"new_name": "production"})
+    site.admin.must("DELETE", "/repositories/shop-deleted")
+    assert [add("moved"), add("deleted"), add("a,b")] == [403, 403, 400]
+    for name, user in (("own", "operator"), ("own", "operator"), ("moved", "admin")):
+        assert add(name, user) == 201
+        site.must("DELETE", f"/projects/shop/registries/shop-{name}")
+
+
 def test_only_these_routes_fail_while_kubernetes_is_down(site):
     requests = [request_for(site, route) for route in NEEDS]
     site.kubernetes.outage = 500
