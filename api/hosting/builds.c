@@ -98,7 +98,11 @@ bool build_has_succeeded(struct flow *f, const char **ret_obstacle)
         flow_error(f, ERR_BAD_REQUEST, "the build did not finish within %d minutes", BUILD_SECONDS / 60);
     else if (failure)
         flow_error(f, ERR_BAD_REQUEST, "the build failed; see the deployment's log");
-    *ret_obstacle = pod_obstacle(json_array_get(build_pods(f), 0));
+    const json_t *pod = json_array_get(build_pods(f), 0);
+    if (pod)
+        *ret_obstacle = pod_obstacle(pod);
+    else if (value_at(job, "status.startTime")) /* Kubernetes has tried to create one. */
+        *ret_obstacle = "the build has no pod yet; other builds may have used up the build namespace's quota";
     return false;
 }
 

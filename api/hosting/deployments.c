@@ -27,6 +27,12 @@ json_t *deployments_list(struct flow *f)
     return objects_list(f, CONFIG_MAPS, f->config->build_namespace, selector_of(f, "deployment"));
 }
 
+json_t *deployments_unfinished(struct flow *f)
+{
+    return objects_list(f, CONFIG_MAPS, f->config->build_namespace,
+                        flow_printf(f, LABEL_ACTIVE "=true," LABEL_PROJECT "=%s", f->project));
+}
+
 json_t *deployment_get(struct flow *f)
 {
     json_t *deployment =
@@ -163,10 +169,7 @@ static json_t *plan_read(struct flow *f, const json_t *settings)
 
 static void queue_check(struct flow *f)
 {
-    const char *selector = flow_printf(f, LABEL_ACTIVE "=true," LABEL_PROJECT "=%s", f->project);
-
-    if (json_array_size(objects_list(f, CONFIG_MAPS, f->config->build_namespace, selector)) >=
-        ACTIVE_PER_PROJECT_MAX)
+    if (json_array_size(deployments_unfinished(f)) >= ACTIVE_PER_PROJECT_MAX)
         flow_error(f, ERR_TOO_MANY, "the project has %d unfinished deployments; wait for one to finish",
                    ACTIVE_PER_PROJECT_MAX);
 }

@@ -135,8 +135,9 @@ void domains_update(struct flow *f, const json_t *service, const json_t *hostnam
 
 #define LABEL_ACTIVE "pantera/active" /* of a deployment that needs further steps (rollout.c) */
 const char *deployment_object_name(struct flow *f, const char *key);
-json_t *deployments_list(struct flow *f); /* the ConfigMaps of f->name's deployments, oldest first */
-json_t *deployment_get(struct flow *f);   /* the ConfigMap of f->item. NOT_FOUND */
+json_t *deployments_list(struct flow *f);       /* the ConfigMaps of f->name's deployments, oldest first */
+json_t *deployments_unfinished(struct flow *f); /* those of the whole project that need further steps */
+json_t *deployment_get(struct flow *f);         /* the ConfigMap of f->item. NOT_FOUND */
 /* The record of the deployment that serves the service, among those of deployments_list; or NULL. */
 json_t *deployment_serving(struct flow *f, const json_t *deployments);
 bool status_is(const json_t *record, const char *status);

@@ -12,6 +12,7 @@
 #include "pantera/base/clock.h"
 
 enum {
+    BUILDS_PER_PROJECT_MAX = 2, /* All projects share the quota of the build namespace. */
     HISTORY_MAX = 20,
     LOG_LINES_MAX = 100,
     LOG_LINE_BYTES_MAX = 500,
@@ -101,10 +102,31 @@ static void rollout_prepare(struct flow *f, json_t *record, const char *image)
     status_set(f, record, "Starting", flow_printf(f, "Starting %s", pinned));
 }
 
+/* Counts older builds that are pending too, because their steps can run at the same time as this one. */
+static unsigned builds_ahead(struct flow *f)
+{
+    const json_t *unfinished = deployments_unfinished(f), *other;
+    unsigned count = 0;
+    size_t i;
+
+    json_array_foreach (unfinished, i, other) {
+        const json_t *record = record_of(f, other);
+        bool is_older = strcmp(object_label(other, LABEL_DEPLOYMENT), f->item) < 0;
+        if (status_is(record, "Building") ||
+            (is_older && status_is(record, "Pending") && value_at(record, "build")))
+            count++;
+    }
+    return count;
+}
+
 static void pending_step(struct flow *f, json_t *record)
 {
     if (!value_at(record, "build")) {
         rollout_prepare(f, record, text_at(record, "image"));
+        return;
+    }
+    if (builds_ahead(f) >= BUILDS_PER_PROJECT_MAX) {
+        log_add(f, record, "Waiting: other builds of this project must finish first");
         return;
     }
     build_start(f, f->input, value_at(record, "build"));

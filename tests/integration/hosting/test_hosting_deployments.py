@@ -254,6 +254,26 @@ def test_a_git_source_gets_its_deploy_key_and_a_failed_build_deploys_nothing(sit
     assert (APPS, "deployments", service["name"]) not in site.kubernetes.objects
 
 
+@pytest.mark.long
+def test_a_project_runs_only_two_builds_and_the_others_say_why_they_wait(site):
+    def wait_for_line(deployment, words):
+        wait_until(words, lambda: words in json.dumps(site.await_object(BUILDS, "configmaps", deployment)))
+
+    def fail(deployment):
+        job = site.await_object(BUILDS, "jobs", deployment)
+        job["status"] = {"conditions": [{"type": "Failed", "status": "True"}]}
+        site.await_status(deployment, "Failed")
+
+    builds = [site.deploy(site.service(source=GIT | {"credential": None}), "git") for _ in range(3)]
+    site.await_status(builds[1], "Building")
+    wait_for_line(builds[2], "other builds of this project")
+    site.await_status(builds[2], "Pending")
+    site.await_object(BUILDS, "jobs", builds[0])["status"] = {"startTime": "2020-01-01T00:00:00Z"}
+    wait_for_line(builds[0], "quota")
+    for deployment in builds:
+        fail(deployment)
+
+
 def test_a_long_build_log_is_sent_to_its_end(site):
     deployment = site.deploy(site.service(source=GIT | {"credential": None}), "git")
     job = site.await_object(BUILDS, "jobs", deployment)
