@@ -3,6 +3,7 @@
  * and sends its hash in a heartbeat. The inventory itself follows only if the server has another one. */
 #include "agent.h"
 
+#include <glob.h>
 #include <signal.h>
 #include <string.h>
 #include <unistd.h>
@@ -101,7 +102,21 @@ static int report_send(struct agent *agent, const struct inventory_report *repor
 
 /* --- a round --- */
 
-/* A machine's id must not leave it, so the origin is a hash. */
+/* The address of the first network card, which virtual interfaces are not; "" if there is none. */
+static const char *hardware_address(struct cli *cli)
+{
+    const char *address = "";
+    glob_t cards;
+
+    if (glob("/sys/class/net/*/device", 0, NULL, &cards) != 0)
+        return "";
+    const char *path = text_replace(&cli->arena, cards.gl_pathv[0], "/device", "/address");
+    globfree(&cards);
+    return cli_file_text(cli, path, &address, &(struct why){ "" }) == OK ? address : "";
+}
+
+/* Clones of a virtual machine often share its id, but not its network card. The id must not leave the machine,
+ * so the origin is a hash. */
 static void machine_identify(struct cli *cli, struct inventory *ret)
 {
     unsigned char digest[32];
@@ -109,7 +124,8 @@ static void machine_identify(struct cli *cli, struct inventory *ret)
 
     if (cli_file_text(cli, "/etc/machine-id", &id, &(struct why){ "" }) != OK || !*id)
         return;
-    hmac_sha256(id, strlen(id), "pantera agent", strlen("pantera agent"), digest);
+    const char *message = arena_printf(&cli->arena, "pantera agent %s", hardware_address(cli));
+    hmac_sha256(id, strlen(id), message, strlen(message), digest);
     hex_encode(digest, sizeof digest / 2, ret->origin);
 }
 

@@ -11,6 +11,7 @@
 
 #define ADVICE "use the output of `docker ps --no-trunc`"
 #define BLANKS " \t\r"
+#define IMAGE_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._:/@-"
 
 enum { NO_COLUMN = -1, SHORT_ID_DIGITS = 12, ID_DIGITS = 64 };
 
@@ -44,8 +45,8 @@ static struct columns columns_find(const char *header)
     return columns;
 }
 
-/* The word that begins in this column. NULL: the row is shorter, or is not aligned with the header. */
-static const char *cell_word(struct arena *a, const char *row, int column)
+/* Where this column begins in the row. NULL: the row is shorter, or is not aligned with the header. */
+static const char *cell_start(const char *row, int column)
 {
     const char *at = row;
 
@@ -55,7 +56,14 @@ static const char *cell_word(struct arena *a, const char *row, int column)
     }
     if (column == NO_COLUMN || strchr(BLANKS, *at) || (at > row && at[-1] != ' '))
         return NULL;
-    return arena_strndup(a, at, strcspn(at, BLANKS));
+    return at;
+}
+
+static const char *cell_word(struct arena *a, const char *row, int column)
+{
+    const char *at = cell_start(row, column);
+
+    return at ? arena_strndup(a, at, strcspn(at, BLANKS)) : NULL;
 }
 
 /* A table with short container ids also cuts the digests off its images. */
@@ -76,6 +84,9 @@ static enum err row_read(struct arena *a, const char *row, const struct columns 
     ret->is_running = !status || (strcmp(status, "Exited") != 0 && strcmp(status, "Created") != 0);
     if (!ret->image)
         return fail(why, ERR_BAD_REQUEST, "the IMAGE column is empty");
+    const char *after = cell_start(row, columns->image) + strlen(ret->image);
+    if (after[0] == ' ' && !strchr(BLANKS, after[1])) /* Two blanks end a cell. */
+        return fail(why, ERR_BAD_REQUEST, "the IMAGE column has more than one word");
     if (row_is_truncated(a, row, columns) && !strchr(path_file_name(ret->image), ':'))
         return fail(why, ERR_BAD_REQUEST, "'%.80s' has no tag, and its digest may be truncated", ret->image);
     return OK;
@@ -101,12 +112,23 @@ static enum err words_read(char *line, struct image_use *ret, struct why *why)
     if (ret->name && ret->name[0] == '/')
         ret->name++;
     bool has_bad_id = ret->image_id && !image_id_digest(ret->image_id);
-    if (has_bad_id || strtok_r(NULL, BLANKS, &rest) || strpbrk(ret->image, "{[\","))
+    if (has_bad_id || strtok_r(NULL, BLANKS, &rest))
         return fail(why, ERR_BAD_REQUEST,
                     "expected an image, optionally followed by a name and a full image ID");
     if (are_swapped(ret->image, ret->name))
         return fail(why, ERR_BAD_REQUEST,
                     "'%.80s' looks like a container name, but the image must come first", ret->image);
+    if (ret->name && strpbrk(ret->name, ":@"))
+        return fail(why, ERR_BAD_REQUEST, "'%.80s' looks like a second image, but each needs its own line",
+                    ret->name);
+    return OK;
+}
+
+/* Rejects what tools print around or between images, such as quotes, brackets and commas. */
+static enum err image_check(const char *image, struct why *why)
+{
+    if (image[strspn(image, IMAGE_CHARACTERS)])
+        return fail(why, ERR_BAD_REQUEST, "expected an image, but found '%.80s'", image);
     return OK;
 }
 
@@ -147,7 +169,7 @@ enum err container_list_collect(struct arena *a, const char *text, struct invent
         }
         enum err e = columns.image == NO_COLUMN ? words_read(line, &use, &reason)
                                                 : row_read(a, line, &columns, &use, &reason);
-        if (e != OK || id_read(a, &use, &reason) != OK)
+        if (e != OK || id_read(a, &use, &reason) != OK || image_check(use.image, &reason) != OK)
             return fail(why, ERR_BAD_REQUEST, "line %u of the list: %s; " ADVICE, number, reason.text);
         if (row_is_truncated(a, line, &columns))
             ret->warning = "the input omits the digest from NAME:TAG@DIGEST, so retention rules may delete "

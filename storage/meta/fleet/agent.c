@@ -213,10 +213,10 @@ enum err op_agent_register(struct txn *t, const json_t *args, json_t **ret_resul
 
 /* --- agent.heartbeat --- */
 
-/* Two clusters with one name would replace each other's inventory, so the first one keeps the name. */
+/* Two clusters with one name would replace each other's inventory, so the first one keeps the name. `origin` may be NULL. */
 static enum err origin_claim(struct txn *t, const struct agent *agent, const char *origin, struct why *why)
 {
-    struct sql *q = sql_txn(t, "SELECT 1 FROM agent WHERE id = ? AND origin <> ?");
+    struct sql *q = sql_txn(t, "SELECT 1 FROM agent WHERE id = ? AND origin <> ifnull(?, '')");
 
     sql_bind(q, "is", agent->id, origin);
     bool is_taken = sql_row(q);
@@ -238,7 +238,7 @@ enum err op_agent_heartbeat(struct txn *t, const json_t *args, json_t **ret_resu
     if (!json_is_object(load))
         return fail(why, ERR_BAD_REQUEST, "agent.heartbeat: bad arguments");
     enum err e = agent_of_report(t, args, &agent, why);
-    if (e == OK && arg_text(args, "origin"))
+    if (e == OK && (hash || arg_text(args, "origin")))
         e = origin_claim(t, &agent, arg_text(args, "origin"), why);
     if (e != OK)
         return e;
@@ -282,13 +282,16 @@ void agents_forget_account(struct txn *t, const char *account)
 
 #define SELECT_DELETED "SELECT id FROM agent WHERE uuid IS NULL LIMIT 1"
 #define IS_NEWLY_OFFLINE "announced_online AND offline_ms <= ?1"
+/* The server's clock has been set back since, so these deadlines would not pass for a long time. */
+#define IS_DATED_AHEAD "max(heartbeat_ms, confirmed_ms) > ?1 + 60000"
 #define IS_OLD_EVENT "id = (SELECT min(id) FROM agent_event) AND received_ms < ?2"
 
 bool agent_sweep_due(struct meta_reader *r, int64_t now_ms, bool announces)
 {
     if (!agents_ready(r))
         return false;
-    struct sql *q = sql_read(r, "SELECT 1 FROM agent WHERE uuid IS NULL OR (?3 AND " IS_NEWLY_OFFLINE ") "
+    struct sql *q = sql_read(r, "SELECT 1 FROM agent WHERE uuid IS NULL OR " IS_DATED_AHEAD
+                                " OR (?3 AND " IS_NEWLY_OFFLINE ") "
                                 "UNION ALL SELECT 1 FROM agent_event WHERE " IS_OLD_EVENT);
     sql_bind(q, "iii", now_ms, time_settled(r) - EVENT_KEPT_MS, (int64_t)announces);
     bool is_due = sql_row(q);
@@ -296,7 +299,18 @@ bool agent_sweep_due(struct meta_reader *r, int64_t now_ms, bool announces)
     return is_due;
 }
 
-/* These two return true if the budget has ended the work. */
+/* These three return true if the budget has ended the work. */
+static bool future_dates_expire(struct txn *t)
+{
+    return sql_repeat(
+        t,
+        "UPDATE agent SET stale_ms = iif(heartbeat_ms > ?1, ?1, stale_ms), "
+        "offline_ms = iif(heartbeat_ms > ?1, ?1, offline_ms), heartbeat_ms = min(heartbeat_ms, ?1), "
+        "confirmed_ms = min(confirmed_ms, ?1), outdated_ms = min(outdated_ms, ?1) "
+        "WHERE id = (SELECT id FROM agent WHERE " IS_DATED_AHEAD ")",
+        "i", txn_now(t));
+}
+
 static bool offline_agents_announce(struct txn *t)
 {
     struct agent agent;
@@ -337,8 +351,9 @@ static bool deleted_agents_sweep(struct txn *t)
 
 enum err op_agent_sweep(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
-    bool is_spent = json_flag_at(args, "announces") && offline_agents_announce(t);
+    bool is_spent = future_dates_expire(t);
 
+    is_spent = is_spent || (json_flag_at(args, "announces") && offline_agents_announce(t));
     is_spent = is_spent || deleted_agents_sweep(t);
     is_spent = is_spent || sql_repeat(t, "DELETE FROM agent_event WHERE " IS_OLD_EVENT, "ni",
                                       txn_settled(t) - EVENT_KEPT_MS);

@@ -104,6 +104,23 @@ def test_a_second_cluster_cannot_take_the_name(admin, cli, kubernetes):
     cli("agent", "--once", "--name", "twin", *kubernetes.options)
 
 
+@pytest.mark.long
+def test_a_clone_of_a_machine_cannot_take_the_name(cli, tmp_path):
+    """Each run gets a mount namespace with the same machine ID, but the given network card."""
+    (tmp_path / "machine-id").write_text("0123456789abcdef\n")
+    script = f"""mount -t tmpfs none /sys/class/net && mkdir -p /sys/class/net/eth0/device &&
+        echo "$1" > /sys/class/net/eth0/address && cp -a /etc "{tmp_path}/etc-$$" &&
+        mount --bind "{tmp_path}/etc-$$" /etc && cp --remove-destination "{tmp_path}/machine-id" /etc &&
+        echo app:1 | pantera agent --from - --name clone"""
+
+    def report(address):
+        command = ["unshare", "--mount", "sh", "-c", script, "sh", address]
+        return subprocess.run(command, env=cli.environment({}), capture_output=True, text=True, check=False)
+
+    assert [report("52:54:00:00:00:01").returncode for _ in range(2)] == [0, 0]
+    assert "already uses the agent name" in report("52:54:00:00:00:02").stderr
+
+
 def test_affected_says_that_a_tag_alone_does_not_tell_the_build(make_node, tmp_path):
     """The agent also needs neither a second port nor the dialect's prefix."""
     node = make_node({"single_port": True, "dialects": {"panguard": {"path": "/other"}}})
@@ -137,6 +154,11 @@ def test_lists_of_other_hosts(admin, cli):
         ("web team/app\n", "the image must come first"),
         (f"/web app {ONE}\n", "the image must come first"),
         ('{"Image":"web:1"}\n', "expected an image"),
+        ("NAME  IMAGE\nweb   app:1,app:2\n", "expected an image"),
+        ("NAME  IMAGE\nweb   [app:1]\n", "expected an image"),
+        ("NAME  IMAGE\nweb   app:1 app:2\n", "more than one word"),
+        ("'app:1'\n", "expected an image"),
+        ("app:1 app:2\n", "second image"),
         ("Cannot connect to the daemon\n", "expected an image"),
     ]:
         cli("agent", "--from", "-", "--name", "host", stdin=text, code=FAILED)

@@ -6,9 +6,10 @@ import sqlite3
 
 import pytest
 
+from fake_clock import Clock
 from fleet import Agent, agent_account, inventory, workload
 from panguard import ask
-from pantera import Node
+from pantera import Node, wait_until
 
 DIGEST = "sha256:" + "a" * 64
 
@@ -103,3 +104,25 @@ def test_untidy_references_are_accepted(admin):
     for image, parts in references.items():
         query = "SELECT path, tag, pinned_digest FROM workload_image WHERE reference = ?"
         assert select(admin, query, image) == [parts], image
+
+
+def test_an_inventory_without_an_origin_cannot_take_a_name_that_has_one(admin):
+    agent = Agent(agent_account(admin), "claimed")
+    agent.report(workload("web", "app:1"))
+    agent.heartbeat(inventoryHash=agent.hash, origin="first")
+    agent.heartbeat(error="the cluster cannot be read")
+    response = ask(agent.client, "POST", f"/agents/{agent.id}/heartbeat", {"inventoryHash": agent.hash})
+    assert response.status == 409, response
+
+
+@pytest.mark.long
+def test_a_report_from_the_future_does_not_stay_current(make_node, tmp_path):
+    clock = Clock(tmp_path)
+    node = make_node(env=clock.env)
+    clock.set("+20d")
+    Agent(agent_account(node.admin()), "ahead").report(workload("web", "app:1"))
+    admin = node.admin()
+    ahead = "SELECT 1 FROM agent WHERE max(offline_ms, outdated_ms) > unixepoch() * 1000 + 1000"
+    assert select(admin, ahead)
+    clock.set("+0")
+    wait_until("the deadlines", lambda: not select(admin, ahead))
