@@ -1,9 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """Images that 0.5.0 has stored count once, and the layers that its deletions left behind are collected."""
+import contextlib
+import shutil
+
+import pytest
+
+import slow_bucket
 from backups import wait_job
 from fake_clock import backdate
 from image_site import QUICK_GARBAGE, ImageSite, image_of
-from oci import sha
+from oci import make_repo, sha
 from pantera import wait_until
 from upgrades import TODAY, replace, run_release, wait_state
 
@@ -36,3 +42,25 @@ def test_shared_and_abandoned_layers(make_node):
     for number in (0, *range(2, 30)):
         site.delete(f"images/app{number}", shared.digest)
     site.wait_empty()
+
+
+@pytest.mark.long
+def test_a_promotion_does_not_wait_until_all_manifests_are_read_again(make_node, monkeypatch):
+    with contextlib.closing(slow_bucket.SlowBucket()) as bucket:
+        node = make_node({"storage": bucket.storage()}, start=False)
+        run_release(node, "0.5.0")
+        site = ImageSite([node.start()], node.dir, "images")
+        make_repo(site.client, "prod", advisories={"refuse_from": "high"})
+        for number in range(100):
+            site.push("images/app", image_of(f"build {number}", b"layer"), str(number))
+        read = "SELECT 1 FROM content_file WHERE due_ms IS NULL AND instr(path, '_manifests')"
+        wait_until("0.5.0 has read them", lambda: len(site.select(read)) == 100, 120)
+
+        node.stop()
+        shutil.rmtree(f"{node.data}/cache")
+        monkeypatch.setattr(slow_bucket, "READ_DELAY_SECONDS", 1)
+        node.program = TODAY
+        admin = node.start().admin()
+        wait_until("the rewrites", lambda: not site.select("SELECT 1 FROM rewrite"))
+        admin.must("POST", "/repositories/images/copy", {"to": "prod", "package": "app", "version": "0"})
+        assert len(site.select(read)) < 100

@@ -74,14 +74,19 @@ const char *contents_source(struct meta_reader *r, struct arena *a, const struct
     return path ? path : file->path;
 }
 
+/* An upgrade queues all manifests again, which can take hours. Those with known contents still count as read. */
 enum contents_state contents_state_of(struct meta_reader *r, int64_t repo_id, const char *path)
 {
-    struct sql *q = sql_read(r, "SELECT due_ms FROM content_file WHERE repo_id = ? AND path = ?");
+    struct sql *q =
+        sql_read(r, reader_has(r, "content_image")
+                        ? "SELECT due_ms IS NULL OR (due_ms < 0 AND families NOT NULL) FROM content_file "
+                          "WHERE repo_id = ? AND path = ?"
+                        : "SELECT due_ms IS NULL FROM content_file WHERE repo_id = ? AND path = ?");
     enum contents_state state = CONTENTS_NOT_QUEUED;
 
     sql_bind(q, "is", repo_id, path);
     if (sql_row(q))
-        state = sql_null(q, 0) ? CONTENTS_READ : CONTENTS_QUEUED;
+        state = sql_int(q, 0) ? CONTENTS_READ : CONTENTS_QUEUED;
     sql_end(q);
     return state;
 }
