@@ -63,6 +63,8 @@ static void versions_print(struct cli *cli, const json_t *rows, const char *cons
 
     json_array_foreach (rows, i, row) {
         json_object_set_new(row, "found", findings_text(row));
+        if (json_flag_at(row, "incomplete"))
+            json_object_set_new(row, "state", json_string("incomplete"));
         if (json_is_object(json_object_get(row, "blocked")))
             json_object_set_new(row, "blocked", blocked_text(json_object_get(row, "blocked")));
         json_array_foreach (json_get_nested(row, "contents.unchecked"), k, gap)

@@ -141,12 +141,15 @@ enum err op_summary_put(struct txn *t, const json_t *args, json_t **ret_result, 
 
     json_array_foreach (json_object_get(args, "packages"), i, package) {
         int64_t repo_id = arg_int(package, "repo_id", 0);
-        json_array_foreach (json_object_get(package, "yanked"), k, path)
+        if (arg_text(package, "path"))
+            summary_write(t, repo_id, package);
+        json_array_foreach (json_object_get(package, "yanked"), k, path) {
             check(sql_do(t,
                          "UPDATE artifact SET yanked = 1 WHERE repo_id = ? AND path = ? AND yanked IS NULL",
                          "is", repo_id, json_string_value(path)) == OK);
-        if (arg_text(package, "path"))
-            summary_write(t, repo_id, package);
+            if (sql_changes(t) > 0) /* The summary may have come from this file. */
+                summary_file_changed(t, repo_id, json_string_value(path));
+        }
     }
     return sql_do(t,
                   "INSERT INTO counter (name, value) VALUES ('summaries_cursor', ?1) "

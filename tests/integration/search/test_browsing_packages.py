@@ -140,6 +140,7 @@ def test_packages_of_the_previous_release_get_descriptions_and_yanks(tmp_path):
         admin.must("PUT", "/repositories/crates", {"repo": {"type": "cargo", "storage": "default"}})
         for version in "1.0.0", "2.0.0":
             manifest = f'[package]\nname = "pad"\nversion = "{version}"\nkeywords = ["margin"]\n'
+            manifest += f'description = "Release {version}"\n'
             body = frames("pad", version, crate("pad", version, {"Cargo.toml": manifest}))
             assert admin.repo("PUT", "/crates/api/v1/crates/new", body).status == 200
         admin.must("POST", "/cargo/crates/pad/2.0.0/yank", {})
@@ -147,6 +148,7 @@ def test_packages_of_the_previous_release_get_descriptions_and_yanks(tmp_path):
         admin = node.admin()
         wait_until("it is read", lambda: found(admin, "margin") == ["pad"])
         assert listed(admin, "crates")["items"][0]["latest"] == "1.0.0"
+        wait_until("its description", lambda: "Release 1.0.0" in str(listed(admin, "crates")))
     finally:
         node.stop()
 
