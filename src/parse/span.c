@@ -11,7 +11,7 @@
 
 struct reader {
     const char *at, *end;
-    char *mendable; /* the same text, if unpaired surrogates are to be replaced; or NULL */
+    char *mendable; /* the same text, if unpaired surrogates and NaN are to be replaced; or NULL */
     unsigned depth, levels;
     bool object[SPAN_DEPTH]; /* per level: object or array */
 };
@@ -195,6 +195,15 @@ static bool read_after(struct reader *r, bool *ret_over)
     return true;
 }
 
+/* Python writes NaN, which is not JSON. */
+static bool mend_nan(struct reader *r)
+{
+    if (!r->mendable || !read_word(r, "NaN"))
+        return false;
+    memcpy(r->mendable + (r->at - r->mendable) - 3, "0.0", 3);
+    return true;
+}
+
 static bool read_value(struct reader *r, bool *ret_whole)
 {
     *ret_whole = true;
@@ -205,6 +214,7 @@ static bool read_value(struct reader *r, bool *ret_whole)
     case 't': return read_word(r, "true");
     case 'f': return read_word(r, "false");
     case 'n': return read_word(r, "null");
+    case 'N': return mend_nan(r);
     default: return read_number(r);
     }
 }

@@ -16,7 +16,7 @@
 
 struct span_stream {
     struct input *in;
-    bool mend; /* replace unpaired surrogates by U+FFFD, instead of refusing them */
+    bool mend; /* replace unpaired surrogates by U+FFFD and NaN by 0.0, instead of refusing them */
     bool bad;
     /* private */
     unsigned depth;

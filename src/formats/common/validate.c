@@ -164,6 +164,19 @@ static void on_element_end(void *last_path, const char *path, const char *text)
     snprintf(last_path, KIB(1), "%s", path);
 }
 
+/* "</project.name>" does not close <project>. */
+static bool has_closing_tag(const struct response *r, const char *name)
+{
+    const char *tag = arena_printf(r->arena, "</%s", name), *end = r->text + r->text_size;
+
+    for (const char *at = r->text; (at = memmem(at, (size_t)(end - at), tag, strlen(tag)));) {
+        at += strlen(tag);
+        if (at[strspn(at, " \t\r\n")] == '>')
+            return true;
+    }
+    return false;
+}
+
 enum err validate_xml(const struct response *r, const char *root, struct why *why)
 {
     char last_path[KIB(1)] = "";
@@ -174,7 +187,7 @@ enum err validate_xml(const struct response *r, const char *root, struct why *wh
     if (!r->arena)
         return is_web_page(r) ? response_reject(r, "", why) : ERR_AGAIN;
     /* Clients cope with many mistakes, so the closing tag is enough. */
-    if (r->text_size < r->body.size || contains(r, arena_printf(r->arena, "</%s", root)))
+    if (r->text_size < r->body.size || has_closing_tag(r, root))
         return OK;
     if (xml_read(r->text, r->text_size, &reader, why) == OK && strcmp(last_path, root) == 0)
         return OK;
@@ -211,8 +224,8 @@ enum err validate_archive(const struct response *r, struct why *why)
 
 bool is_archive_name(const char *path)
 {
-    static const char *const endings[] = { ".jar", ".war", ".aar", ".zip", ".gz",  ".tgz",
-                                           ".xz",  ".bz2", ".zst", ".apk", ".whl", ".nupkg" };
+    static const char *const endings[] = { ".jar", ".war", ".aar", ".zip",   ".gz",  ".tgz", ".xz",  ".bz2",
+                                           ".zst", ".apk", ".whl", ".nupkg", ".ear", ".aab", ".hpi", ".txz" };
 
     for (size_t i = 0; i < sizeof endings / sizeof *endings; i++)
         if (text_has_suffix(path, endings[i]))
@@ -230,7 +243,7 @@ enum err validate_file(const struct response *r, struct why *why)
     }
     if (is_archive(r))
         return validate_archive(r, why);
-    if (begins_with(r, "#!")) /* A jar can have a launch script. */
+    if (begins_with(r, "#!") || begins_with(r, "@")) /* A jar can have a launch script. */
         return OK;
     /* Some servers send "table.json.gz" and "table.csv.gz" unpacked. */
     if (text_has_suffix(name, ".json.gz"))
@@ -241,10 +254,18 @@ enum err validate_file(const struct response *r, struct why *why)
     return is_message || response_has_markup(r) ? response_reject(r, "it is not an archive", why) : OK;
 }
 
+/* Ignores parameters, such as the character set. */
+static bool is_same_media_type(const char *a, const char *b)
+{
+    size_t length = strcspn(a, "; ");
+
+    return length == strcspn(b, "; ") && strncasecmp(a, b, length) == 0;
+}
+
 enum err validate_replacement(const struct response *r, struct why *why)
 {
     const char *type = r->body.content_type;
-    bool has_other_type = *type ? strcasecmp(type, r->copy_type) != 0 : r->text_size == 0;
+    bool has_other_type = *type ? !is_same_media_type(type, r->copy_type) : r->text_size == 0;
 
     if (has_other_type && r->copy_has_bytes && (r->text_size == 0 || is_web_page(r)))
         return response_reject(r, "", why);

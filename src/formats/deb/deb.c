@@ -193,9 +193,13 @@ static const char *const aliases[] = { "debian", NULL };
 static enum err deb_validate(const struct response *r, struct why *why)
 {
     bool is_blank = r->body.size == 0 || (r->body.size == 1 && *r->text == '\n');
+    const char *name = path_file_name(r->path);
+    /* A list can be empty even under a compressed name, and so can the Release of a flat repository. */
+    bool may_be_blank = deb_is_index(name) ||
+                        (!r->copy_has_bytes && strcmp(name, "Release") == 0 && !strstr(r->path, "dists/"));
 
-    if (is_blank && deb_is_index(path_file_name(r->path)))
-        return validate_file(r, why);
+    if (is_blank && may_be_blank)
+        return strcasestr(r->body.content_type, "text/html") ? response_reject(r, "it is empty", why) : OK;
     return r->body.kind && r->body.kind->content ? validate_text(r, why) : validate_mixed_format(r, why);
 }
 

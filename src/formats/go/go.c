@@ -141,16 +141,28 @@ static void go_handle(struct http_request *req, const struct repo *repo, const c
 
 static const char *const go_aliases[] = { "go", NULL };
 
+/* go ignores the lines that are not versions. A module without tags has an empty list, which some servers call text/html. */
+static enum err list_validate(const struct response *r, struct why *why)
+{
+    char first = response_first(r);
+
+    if (r->text_size == 0 && !r->copy_has_bytes)
+        return OK;
+    if (first && first != 'v' &&
+        (response_has_markup(r) || !response_is_text(r) || !memmem(r->text, r->text_size, "\nv", 2)))
+        return response_reject(r, "it is not a list of versions", why);
+    return validate_file(r, why);
+}
+
 static enum err go_validate(const struct response *r, struct why *why)
 {
     char first = response_first(r);
 
     if (text_has_suffix(r->path, ".zip"))
         return validate_archive(r, why);
-    /* A list begins with a version, and a go.mod with a directive or a comment. Both can be empty. */
     if (text_has_suffix(r->path, "/@v/list"))
-        return first && first != 'v' ? response_reject(r, "it is not a list of versions", why)
-                                     : validate_file(r, why);
+        return list_validate(r, why);
+    /* A go.mod is empty, or begins with a directive or a comment. */
     if (text_has_suffix(r->path, ".mod") && first && first != '/' && !islower((unsigned char)first))
         return response_reject(r, "it is not a go.mod file", why);
     return validate_json_format(r, why);

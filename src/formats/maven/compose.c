@@ -167,7 +167,7 @@ enum err maven_validate(const struct response *r, struct why *why)
         return validate_xml(r, "metadata", why);
     if (text_has_suffix(r->path, ".pom")) /* Some that were converted from Maven 1 have another root. */
         return validate_xml(
-            r, memmem(r->text, r->text_size, "<model>", strlen("<model>")) ? "model" : "project", why);
+            r, memmem(r->text, r->text_size, "<project", strlen("<project")) ? "project" : "model", why);
     if (!text_has_suffix(r->path, ".module") || !response_is_text(r))
         return validate_file(r, why);
     /* Gradle writes JSON, but other tools write XML. */

@@ -290,6 +290,16 @@ const struct format_clients php_clients = {
     .generated = ".* packages.json p/* p2/*",
 };
 
+/* A root that only says where the packages are is short, and must not be taken for an error message. */
+static enum err php_validate(const struct response *r, struct why *why)
+{
+    const json_t *root = r->arena && r->text_size < KIB(1)
+                             ? json_in(r->arena, json_read(r->text, r->text_size, 0, NULL))
+                             : NULL;
+
+    return json_string_at(root, "metadata-url") ? OK : validate_json_format(r, why);
+}
+
 static const struct repo_field php_fields[] = { INCOMPLETE_AUDITS_FIELD, { 0 } };
 
 const struct format php_format = {
@@ -300,7 +310,7 @@ const struct format php_format = {
     .rules.identify = identify_php,
     .rules.variant = variant_php,
     .rules.model = &php_model,
-    .rules.validate = validate_json_format,
+    .rules.validate = php_validate,
     .rules.notation = &php_notation,
     .rules.version_valid = any_version_valid,
     .rules.package_key = lower_case_key,

@@ -8,7 +8,7 @@ import json
 import pytest
 
 from format_bench import bench_fixture, shared_node  # noqa: F401
-from pantera import figure_of
+from pantera import figure_of, wait_until
 
 pytestmark = pytest.mark.long
 
@@ -81,10 +81,36 @@ def test_a_file_that_upstream_has_unpacked_is_served(bench):
 @pytest.mark.parametrize("kind, path, text", [
     ("deb", "flat/Packages", b"\n"),
     ("maven", "g/a/1/a-1.pom", b"<model><artifactId>a</artifactId></model>"),
-], ids=["no packages", "converted POM"])
+    ("deb", "flat/Packages.xz", b""),
+    ("deb", "flat/Release", b""),
+    ("conda", "noarch/repodata.json", b'{"info": {"weight": NaN}, "packages": {}}'),
+], ids=["no packages", "converted POM", "no packed packages", "empty Release", "NaN"])
 def test_what_clients_tolerate_is_served(bench, kind, path, text):
     bench.up.files[path] = text
     assert current(bench, bench.proxy(kind), path) == text
+
+
+@pytest.mark.parametrize("kind, path, text, content_type, expected", [
+    ("go", "a.example/b/@v/list", b"", "text/html", b""),
+    ("go", "a.example/b/@v/list", b"master\nv1.0.0\n", "text/plain", b"v1.0.0"),
+    ("maven", "g/a/1/a-1.jar", b"@echo off\r\njava -jar %0\r\n", "text/plain", b"@echo"),
+], ids=["no tags", "a branch", "launcher"])
+def test_unusual_text_is_served(bench, kind, path, text, content_type, expected):
+    bench.up.files[path], bench.up.headers[path] = text, {"Content-Type": content_type}
+    assert expected in current(bench, bench.proxy(kind), path)
+
+
+def test_a_status_does_not_make_a_document_an_error(bench):
+    bench.up.files["packages.json"] = b'{"packages": [], "metadata-url": "/p2/%package%.json", "status": "ok"}'
+    bench.up.files["p2/a/b.json"] = b'{"packages": {"a/b": [{"name": "a/b", "version": "1.0.0"}]}}'
+    assert b"1.0.0" in current(bench, bench.proxy("php"), "p2/a/b.json")
+
+    proxy = bench.repository("file-proxy", remotes=[{"url": bench.up.url}], expiring_paths=["*.json"],
+                             cache={"metadata": {"ttl": "0s"}})
+    for number, content_type in enumerate(("application/json", "application/json; charset=utf-8")):
+        bench.up.files["now.json"] = text = b'{"version": "%d", "status": "stable"}' % number
+        bench.up.headers["now.json"] = {"Content-Type": content_type}
+        wait_until("the new content", lambda text=text: bench.admin.get(f"/{proxy}/now.json").body == text)
 
 
 def test_a_module_can_be_xml(bench):

@@ -85,6 +85,16 @@ def test_a_notice_does_not_outlast_the_outage(bench, kind, path, data):
     assert bench.admin.get(f"/{proxy}/{path}").body == data
 
 
+def test_a_pom_is_not_kept_wherever_it_is_cut(bench):
+    proxy, path = bench.proxy("maven"), "g/a/1/a-1.pom"
+    pom = b"<project><modelVersion>4</modelVersion><project.name>a</project.name><model>b</model></project\n>"
+    for end in (b"</modelVersion>", b"</project.name>", b"</model>", b"</project\n"):
+        bench.up.files[path] = pom[:pom.index(end) + len(end)]
+        bench.admin.get(f"/{proxy}/{path}", 502)
+    bench.up.files[path] = pom
+    assert bench.admin.get(f"/{proxy}/{path}").body == pom
+
+
 def test_a_pom_that_is_called_html_is_kept(bench):
     path, pom = "g/a/1/a-1.pom", b"<?xml version='1.0'?><!-- <html> --><project/>"
     bench.up.files[path], bench.up.headers[path] = pom, HTML
