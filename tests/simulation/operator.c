@@ -88,7 +88,10 @@ static bool as_wanted(struct machine *m, struct cluster *c)
     int role = RAFT_SPARE;
     bool member = node_is_member(c, m->id, &role);
     const struct peer *p = peer_find(c, m->id);
-    if (m->wanted && !member && (m->id > FOUNDERS || (p && p->excluded)))
+    /* A founder joins by itself, unless it was removed. An add with an unknown outcome can have ended the
+     * exclusion and nothing more, so it is repeated until the node is a member. */
+    m->needs_adding = !member && (m->needs_adding || m->id > FOUNDERS || (p && p->excluded));
+    if (m->wanted && m->needs_adding)
         command("cluster.add", m->id);
     else if (m->wanted && !m->runs)
         machine_start(m);
