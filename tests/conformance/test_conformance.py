@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What every format promises, one test a rule. A format adds a driver (drivers.py) and gets all of them."""
+import functools
 import re
 import socket
 import uuid
@@ -8,7 +9,7 @@ from urllib.parse import quote, unquote
 import pytest
 
 from drivers import FORMATS, TEXT
-from pantera import PASSWORD, ROOT, import_file, wait_until
+from pantera import PASSWORD, ROOT, figure_of, import_file, wait_until
 
 DEFAULT_CONDITION = "one node"
 every_format = pytest.mark.parametrize("kind", FORMATS, ids=str)
@@ -119,20 +120,43 @@ def test_a_deleted_version_is_gone(place, kind):
     assert kind.delete(place.admin, repo, package, "1.0.0").status == 404
 
 
+def unless_stale(place, check):
+    """A proxy serves its old copy if the upstream needs over two seconds, as it can on a busy machine. Only
+    such a failure is repeated."""
+    def stale_answers():
+        return sum(figure_of(client, "pantera_proxy_stale_answers_total") for client in place.admin.clients)
+
+    def passes():
+        before = stale_answers()
+        try:
+            check()
+        except AssertionError:
+            if stale_answers() == before:
+                raise
+            return False
+        return True
+
+    wait_until("a fresh answer", passes, 120, 0.2)
+
+
 @every_format
 def test_a_proxy_has_what_its_upstream_has(place, kind):
     """Versions and bytes are the upstream's; a new version is there once the index may be asked for again."""
     hosted = place.repository(kind)
     proxy = place.proxy(kind, hosted)
-    for package in kind.packages:
+
+    def check(package, version, count):
         there = kind.proxied(hosted, package)
+        if kind.has_index:
+            assert len(kind.versions(place.admin, proxy, there)) == count, package
+        got = kind.download(place.admin, proxy, there, version)
+        assert got.status == 200, (package, got)
+        assert got.body == kind.download(place.admin, hosted, package, version).body
+
+    for package in kind.packages:
         for count, version in enumerate(("1.0.0", "1.1.0"), 1):
             published(place, kind, hosted, package, version)
-            if kind.has_index:
-                assert len(kind.versions(place.admin, proxy, there)) == count, package
-            got = kind.download(place.admin, proxy, there, version)
-            assert got.status == 200, (package, got)
-            assert got.body == kind.download(place.admin, hosted, package, version).body
+            unless_stale(place, functools.partial(check, package, version, count))
 
 
 @every_format

@@ -396,7 +396,13 @@ def test_pushes_during_a_run_get_all_their_layers_or_are_refused(registry, kind)
     registry.push_many(layers)
     registry.push("latest")
     registry.age()
-    waiting, accepted, is_over = layers[:], [], threading.Event()
+    waiting, accepted, is_over = layers[::20], [], threading.Event()
+
+    def wait_for_deletions():
+        """Each push that saves a file costs the run a new plan, so a few are spread over its steps."""
+        before = len(registry.paths())
+        while not is_over.wait(0.005) and len(registry.paths()) == before:
+            pass
 
     def push():
         client = registry.client.at(registry.node)
@@ -406,6 +412,7 @@ def test_pushes_during_a_run_get_all_their_layers_or_are_refused(registry, kind)
             if call(client, "PUT", f"/v2/images/app/manifests/{sha(data)}", data,
                     {"Content-Type": kind}).status == 201:
                 accepted.append(layer)
+            wait_for_deletions()
 
     with ThreadPoolExecutor(1) as pool:
         pushing = pool.submit(push)
