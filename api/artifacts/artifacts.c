@@ -380,7 +380,7 @@ void artifacts_pull(struct http_request *req)
     if (is_there(req, repo, path))
         reply_json(req, 200,
                    json_pack("{s:s, s:o}", "type", repo->type, "instructions",
-                             artifacts_install(req, repo, path, NULL, NULL)));
+                             artifacts_instructions(req, repo, path)));
     else
         artifacts_missing(req, path);
 }

@@ -44,7 +44,9 @@ const struct repo *install_source(struct http_request *req, const struct repo *r
  * release `name` `version`, of which no file is here yet. */
 json_t *artifacts_install(struct http_request *req, const struct repo *repo, const char *path,
                           const char *name, const char *version);
-/* The same for a tag or a digest. `image` comes from format_images. */
+/* The same, but always through `repo` itself. */
+json_t *artifacts_instructions(struct http_request *req, const struct repo *repo, const char *path);
+/* As artifacts_install, for a tag or a digest. `image` comes from format_images. */
 json_t *artifacts_image_install(struct http_request *req, const struct repo *repo, const char *name,
                                 const char *version, const json_t *image);
 

@@ -51,10 +51,9 @@ static bool is_hosted_file(struct http_request *req, const struct repo *repo, co
 }
 
 /* `package` has only the name, version and image, as far as they are known. */
-static json_t *commands_list(struct http_request *req, const struct repo *asked, const char *path,
-                             const struct pull_place *package)
+static json_t *commands_list(struct http_request *req, const struct repo *asked, const struct repo *repo,
+                             const char *path, const struct pull_place *package)
 {
-    const struct repo *repo = install_source(req, asked, path, package->name);
     struct pull_place place = place_of(req, repo);
     const char *lines[PULL_LINES];
     json_t *list = json_array();
@@ -69,16 +68,24 @@ static json_t *commands_list(struct http_request *req, const struct repo *asked,
     return list;
 }
 
+json_t *artifacts_instructions(struct http_request *req, const struct repo *repo, const char *path)
+{
+    return commands_list(req, repo, repo, path, &(struct pull_place){ 0 });
+}
+
 json_t *artifacts_install(struct http_request *req, const struct repo *repo, const char *path,
                           const char *name, const char *version)
 {
-    return commands_list(req, repo, path, &(struct pull_place){ .name = name, .version = version });
+    return commands_list(req, repo, install_source(req, repo, path, name), path,
+                         &(struct pull_place){ .name = name, .version = version });
 }
 
 json_t *artifacts_image_install(struct http_request *req, const struct repo *repo, const char *name,
                                 const char *version, const json_t *image)
 {
-    return commands_list(req, repo, image_reference_path(&req->arena, name, version),
+    const char *path = image_reference_path(&req->arena, name, version);
+
+    return commands_list(req, repo, install_source(req, repo, path, name), path,
                          &(struct pull_place){ .name = name, .version = version, .image = image });
 }
 

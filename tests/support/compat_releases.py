@@ -99,8 +99,6 @@ ACCEPTED = [
              "/referrers/DIGEST"),
     Accepted("0.2.0", r"/docker-hosted/packages\.items\[\]\.latest was 'sha256:",
              "`latest` of an image is a tag"),
-    Accepted("0.5.0", r"-hosted/artifact/pull\S+\.instructions\[\] was .*-hosted/.*, is .*-group/",
-             "`install` and `instructions`"),
     Accepted("0.5.0", r"/packages(\?q=mixed-name)?\.items\[\]\.latest was '1\.1\.0', is '1\.0\.0'",
              "`latest` skips yanked versions"),
 ]

@@ -316,7 +316,7 @@ def test_install_commands_name_a_group_that_the_reader_can_access(shared, tmp_pa
     if kind.has_versions:
         assert commands == install_commands(admin, kind, f"{name}-group")
     else:
-        assert f"/{name}-group/" in commands[0]
+        assert f"/{name}/" in commands[0]  # The route of a file stays with the repository that it names.
     assert f"{name}-group" not in " ".join(own) and "--extra-index-url" not in " ".join(own)
 
 
