@@ -213,7 +213,8 @@ enum err op_agent_register(struct txn *t, const json_t *args, json_t **ret_resul
 
 /* --- agent.heartbeat --- */
 
-/* Two clusters with one name would replace each other's inventory, so the first one keeps the name. `origin` may be NULL. */
+/* Two clusters with one name would replace each other's inventory, so the first one keeps the name.
+ * `origin` may be NULL. */
 static enum err origin_claim(struct txn *t, const struct agent *agent, const char *origin, struct why *why)
 {
     struct sql *q = sql_txn(t, "SELECT 1 FROM agent WHERE id = ? AND origin <> ifnull(?, '')");

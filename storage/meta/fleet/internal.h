@@ -67,6 +67,8 @@ struct workload_search {
 void workload_search_init(struct workload_search *s);
 /* Adds a proxy's tag or manifest and, for an attachment such as a signature, the image that it belongs to. */
 void search_with_subjects(struct workload_search *s, int64_t repo_id, const char *path);
+/* For a signature's tag, adds the signed image, unless that is stored under the same name. */
+void search_distant_subject(struct workload_search *s, int64_t repo_id, const char *path);
 struct sql *search_sql(struct workload_search *s, const char *text);
 const json_t *search_prefixes(struct workload_search *s, int64_t repo_id);
 /* Adds the manifests of a proxy that list the blob. */

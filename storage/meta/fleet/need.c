@@ -120,6 +120,7 @@ static struct image_need need_find(struct workload_search *s, int64_t repo_id, c
         search_with_subjects(s, repo_id, path);
     else
         workload_search_file(s, repo_id, path);
+    search_distant_subject(s, repo_id, path);
     struct image_need need = need_of_matches(s);
     return need.detail || scope == NEED_REPORTED ? need : pause_of(s);
 }

@@ -83,12 +83,33 @@ const json_t *search_prefixes(struct workload_search *s, int64_t repo_id)
     return names;
 }
 
+/* The cache of another registry can put any folders before a name. A name without a folder would then fit
+ * every namesake, so it stands for the official image. */
+static bool path_ends_with_name(struct arena *a, const char *path, const char *name)
+{
+    const char *full_name = strchr(name, '/') ? name : arena_printf(a, "library/%s", name);
+
+    return strcmp(path, full_name) == 0 || text_has_suffix(path, arena_printf(a, "/%s", full_name));
+}
+
+/* True if the folder before the name is one of our repositories. */
+static bool path_names_repository(struct workload_search *s, const char *path, const char *name)
+{
+    struct sql *q = search_sql(s, "SELECT 1 FROM repository WHERE '/' || ?1 GLOB '*/' || name || '/' || ?2");
+
+    sql_bind(q, "ss", path, name);
+    bool found = sql_row(q);
+    sql_end(q);
+    return found;
+}
+
 static bool path_reaches(struct workload_search *s, const char *path, int64_t repo_id, const char *name)
 {
     struct arena a;
 
     arena_init(&a);
-    bool reaches = json_object_get(reference_names(&a, path, search_prefixes(s, repo_id)), name) != NULL;
+    bool reaches = json_object_get(reference_names(&a, path, search_prefixes(s, repo_id)), name) ||
+                   (path_ends_with_name(&a, path, name) && !path_names_repository(s, path, name));
     arena_release(&a);
     return reaches;
 }
@@ -246,16 +267,38 @@ void workload_search_digest(struct workload_search *s, const char *digest)
     sql_end(q);
 }
 
-/* A tag like cosign's "sha256-HEX.sig" belongs to the manifest with that digest. False: it is another tag. */
+/* A tag like cosign's "sha256-HEX.sig" belongs to the manifest with that digest. NULL: it is another tag. */
+static const char *tag_subject(struct arena *a, const char *tag)
+{
+    if (strncmp(tag, "sha256-", strlen("sha256-")) != 0)
+        return NULL;
+    return arena_printf(a, "sha256:%.64s", tag + strlen("sha256-"));
+}
+
+/* False: the tag has no subject. */
 static bool tag_subject_add(struct arena *a, const char *tag_path, json_t *subjects)
 {
     struct image_reference tag = image_reference_at(a, tag_path);
+    const char *digest = tag_subject(a, tag.version);
 
-    if (strncmp(tag.version, "sha256-", strlen("sha256-")) != 0)
-        return false;
-    const char *digest = arena_printf(a, "sha256:%.64s", tag.version + strlen("sha256-"));
-    json_object_set_new(subjects, image_reference_path(a, tag.package, digest), json_null());
-    return true;
+    if (digest)
+        json_object_set_new(subjects, image_reference_path(a, tag.package, digest), json_null());
+    return digest != NULL;
+}
+
+void search_distant_subject(struct workload_search *s, int64_t repo_id, const char *path)
+{
+    struct image_reference tag = image_reference_at(s->arena, path);
+    const char *digest = !s->is_idle && tag.is_tag ? tag_subject(s->arena, tag.version) : NULL;
+
+    if (!digest)
+        return;
+    struct sql *q = search_sql(s, "SELECT 1 FROM artifact WHERE repo_id = ? AND path = ?");
+    sql_bind(q, "is", repo_id, image_reference_path(s->arena, tag.package, digest));
+    bool is_beside_it = sql_row(q);
+    sql_end(q);
+    if (!is_beside_it)
+        workload_search_digest(s, digest);
 }
 
 static bool is_attachment(struct workload_search *s, int64_t repo_id, const char *manifest)
@@ -325,14 +368,9 @@ void search_blob(struct workload_search *s, int64_t repo_id, const char *name, c
     sql_end(q);
 }
 
-/* The cache of another registry can put any folders before a name. A name without a folder would then fit
- * every namesake, so it stands for the official image. */
 static bool path_has_name(struct arena *a, const char *path, const char *name, const json_t *repos)
 {
-    const char *full_name = strchr(name, '/') ? name : arena_printf(a, "library/%s", name);
-
-    return strcmp(path, full_name) == 0 || text_has_suffix(path, arena_printf(a, "/%s", full_name)) ||
-           json_object_get(reference_names(a, path, repos), name);
+    return path_ends_with_name(a, path, name) || json_object_get(reference_names(a, path, repos), name);
 }
 
 bool workload_search_package(struct workload_search *s, const struct block_subject *wanted)

@@ -7,7 +7,7 @@ import pytest
 
 from command_line import Cli
 from fake_clock import backdate, stopped_replica
-from fleet import Agent, FleetSite, events_of, workload
+from fleet import Agent, FleetSite, agent_account, events_of, workload
 from image_group import ImageGroup, referrer, signature
 from image_site import image_of, index_of
 from oci import OCI_INDEX, sha
@@ -27,7 +27,7 @@ def test_retention_keeps_what_workloads_need(make_node):
     """Each way in which a cluster can name an image protects it, and only while the workload exists."""
     site = FleetSite(make_node())
     names = ["tag", "group", "root", "digest", "pinned", "config", "platform", "template",
-             "elsewhere", "foreign", "unused", "newest"]
+             "elsewhere", "cached", "unused", "newest"]
     images = {name: image_of(name, name.encode()) for name in names}
     arm = site.push("prod/team/app", image_of("arm", b"arm"))
     images["platform"] = index_of(arm)
@@ -47,22 +47,42 @@ def test_retention_keeps_what_workloads_need(make_node):
         workload("platform", f"registry.example/prod/team/app@{arm.digest}"),
         workload("nightly", "registry.example/prod/team/app:template", running=False, kind="CronJob"),
         workload("elsewhere", "registry.example/dev/team/app:elsewhere"),
-        workload("foreign", "quay.example/someone/team/app:foreign"),
+        workload("cached", "cache.example/central/team/app:cached", running=False),
     )
     site.configure("prod", retention=KEEP_ONE)
     preview = site.preview()
-    assert sorted(item["version"] for item in preview["items"]) == ["elsewhere", "foreign", "unused"]
+    assert sorted(item["version"] for item in preview["items"]) == ["elsewhere", "unused"]
     kept = {item["version"]: item["reason"] for item in preview["kept"]}
     assert kept["template"] == "in use by CronJob shop/nightly in eu"
     assert "in use by 1 workload" in {item["reason"] for item in site.preview(client=site.reader())["kept"]}
 
     site.run_retention()
-    assert site.tags("prod/team/app") == sorted(set(names) - {"elsewhere", "foreign", "unused"})
+    assert site.tags("prod/team/app") == sorted(set(names) - {"elsewhere", "unused"})
     for name in [*site.tags("prod/team/app"), untagged.digest]:
         site.pull("prod/team/app", name)
     site.agent.report()
     site.run_retention()
     assert len(site.tags("prod/team/app")) <= 2  # the newest by publication, and by its last change
+
+
+@pytest.mark.long
+def test_signatures_stay_if_their_image_is_stored_elsewhere(make_node):
+    site = FleetSite(make_node())
+    used, idle = (site.push("dev/app", image_of(name, name.encode()), name) for name in ("used", "idle"))
+    notes = [site.push("prod/app", referrer(image)) for image in (used, idle)]
+    for name, image in (("used", used), ("idle", idle)):
+        site.push("prod/app", signature(name), image.sig)
+    site.wait_read(used, idle)
+    site.run_retention()
+    backdate(site.nodes[0], 10)
+    site.client = site.nodes[0].admin()
+    agent = Agent(agent_account(site.client, "later"), "us")
+    agent.report(workload("web", "host.example/dev/app:used", running=False))
+    site.configure("prod", retention=[{"older_than": "7d"}])
+    site.run_retention()
+    assert site.tags("prod/app") == [used.sig]
+    for reference in (used.sig, *(note.digest for note in notes)):
+        site.pull("prod/app", reference)
 
 
 def test_a_deletion_warns_and_leaves_the_platform_that_runs(make_node):

@@ -219,3 +219,12 @@ def test_a_block_by_name_reaches_images_behind_a_prefix(make_node):
         site.client.must("POST", "/blocks", block)
     site.agent.report(*(workload(f"w{n}", image) for n, image in enumerate(blocked + others)))
     wait_raised(site, "eu", *((image, "blocked") for image in blocked))
+
+
+@pytest.mark.long
+def test_a_cron_job_raises_events_between_its_runs(make_node):
+    site = FleetSite(make_node())
+    site.client.must("POST", "/blocks", {"format": "docker", "package": "app", "reason": "backdoor"})
+    site.agent.report(workload("nightly", "app:1", running=False, kind="CronJob"),
+                      workload("replaced", "app:2", running=False))
+    wait_raised(site, "eu", ("app:1", "blocked"))
