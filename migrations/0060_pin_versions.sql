@@ -11,7 +11,7 @@ CREATE TABLE pin (
 ) WITHOUT ROWID;
 CREATE INDEX pin_by_version ON pin (repo_id, package, version_pattern, version);
 
--- Earlier releases let people delete a version and publish it again, so installations that may rely on it keep that.
+-- Earlier releases let people delete a version and publish it again. Those who may rely on that keep it.
 INSERT INTO rewrite (name, subject, statement, condition) VALUES ('reuse of versions', 'repository',
     'INSERT OR IGNORE INTO setting (name, value, updated_ms)
          SELECT ''publishing'', ''{"reuse_versions":true}'', updated_ms FROM repository',

@@ -44,3 +44,9 @@ CREATE TABLE collected_part (
     PRIMARY KEY (repo_id, path)
 ) WITHOUT ROWID;
 CREATE INDEX collected_part_by_age ON collected_part (collected_ms);
+
+-- Earlier releases deleted no blob without a rule, so their users may fetch blobs that no manifest names.
+INSERT INTO rewrite (name, subject, statement, condition) VALUES ('orphaned layers', 'repository',
+    'INSERT OR IGNORE INTO setting (name, value, updated_ms)
+         SELECT ''retention'', ''{"delete_orphaned_layers":false}'', updated_ms FROM repository',
+    'type = ''docker''');

@@ -189,6 +189,8 @@ def written(address):
         ("setting", ["rate_limit per_account", "rate_limit per_anonymous_address"], "PUT",
          "/settings/rate_limit", {"per_account": 0, "per_anonymous_address": 0}),
         ("setting", ["publishing reuse_versions"], "PUT", "/settings/publishing", {"reuse_versions": False}),
+        ("setting", ["retention delete_orphaned_layers"], "PUT", "/settings/retention",
+         {"delete_orphaned_layers": True}),
         ("stored setting", ["account_rate_limits"], "PUT", "/rate-limits/admin", {"requests_per_minute": 0}),
         ("setting", ["password min_length"], "PUT", "/settings/password", {"min_length": 9}),
         ("stored setting", ["old_server"], "PUT", "/old-server", {"url": url, "period": "1d"}),

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Images that 0.5.0 has stored count once, and the layers that its deletions left behind are collected."""
+"""Images that 0.5.0 has stored count once, and the layers that its deletions left behind go on request."""
 import contextlib
 import shutil
 
@@ -12,6 +12,11 @@ from image_site import QUICK_GARBAGE, ImageSite, image_of
 from oci import make_repo, sha
 from pantera import wait_until
 from upgrades import TODAY, replace, run_release, wait_state
+
+
+def run_retention(site):
+    job = site.client.must("POST", "/retention", status=(202,))["id"]
+    assert wait_job(site.nodes, job, site.client.authorization)["state"] == "done"
 
 
 def test_shared_and_abandoned_layers(make_node):
@@ -35,8 +40,16 @@ def test_shared_and_abandoned_layers(make_node):
     site.client = node.admin()
     wait_state(site.client, "done")
     wait_until("the rewrites", lambda: not site.select("SELECT 1 FROM rewrite"))
-    job = site.client.must("POST", "/retention", status=(202,))["id"]
-    assert wait_job([node], job, site.client.authorization)["state"] == "done"
+    left_behind = sha(b"left behind").removeprefix("sha256:")
+    for rules in ([{"match": "pr-*", "older_than": "1d"}], []):
+        site.client.must("PATCH", "/repositories/images", {"repo": {"retention": rules}})
+        run_retention(site)
+        assert site.select(f"SELECT 1 FROM artifact WHERE instr(path, '{left_behind}')")
+
+    site.client.must("PUT", "/settings/retention", {"delete_orphaned_layers": True})
+    preview = site.client.must("GET", "/repositories/images/retention")
+    assert left_behind in str(preview["items"]) and preview["next_run"]
+    run_retention(site)
     assert site.used() == len(shared.data) + sum(map(len, shared.blobs))
     site.pull("images/app0", "1")
     for number in (0, *range(2, 30)):

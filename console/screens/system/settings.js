@@ -21,6 +21,7 @@ const SECTIONS = {
   http_server: {request_timeout: 'text', idle_timeout: 'text'},
   rate_limit: {per_account: 'number', per_anonymous_address: 'number'},
   publishing: {reuse_versions: 'switch'},
+  retention: {delete_orphaned_layers: 'switch'},
   advisories: {sources: 'list', interval: 'text'},
   backup: {period: 'text', storage: 'text'},
   downloads: {keep_days: 'number', max_rows: 'number', addresses: 'switch'},

@@ -115,8 +115,8 @@ static const char *hardware_address(struct cli *cli)
     return cli_file_text(cli, path, &address, &(struct why){ "" }) == OK ? address : "";
 }
 
-/* Clones of a virtual machine often share its id, but not its network card. The id must not leave the machine,
- * so the origin is a hash. */
+/* Clones of a virtual machine often share its id, but not its network card. The id must not leave the
+ * machine, so the origin is a hash. */
 static void machine_identify(struct cli *cli, struct inventory *ret)
 {
     unsigned char digest[32];

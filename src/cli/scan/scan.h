@@ -44,7 +44,8 @@ bool scan_tool_may_filter_by(const struct scan_tool *tool, const char *variable)
 
 /* --- settings.c --- */
 
-/* Returns the text of SCAN_SETTINGS: the kept settings of the user's own file. The arena owns it. Removes the variable that names the file from the environment. */
+/* Returns the text of SCAN_SETTINGS, which the arena owns: the kept settings of the user's own file. Removes
+ * the variable that names that file from the environment. */
 const char *scan_settings_take(struct cli *cli, const struct scan_tool *tool);
 
 /* --- details.c: `report` is a CycloneDX document --- */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Carries over what a scanner needs from the user's own settings, such as the mirror of its database. Files in
- * the current folder are never read: they belong to a project, which must not choose what it is checked against. */
+/* Carries over what a scanner needs from the user's own settings, such as the mirror of its database. Files
+ * in the current folder are never read: they belong to a project, which must not choose what it is checked
+ * against. */
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>

@@ -141,7 +141,8 @@ static void go_handle(struct http_request *req, const struct repo *repo, const c
 
 static const char *const go_aliases[] = { "go", NULL };
 
-/* go ignores the lines that are not versions. A module without tags has an empty list, which some servers call text/html. */
+/* go ignores the lines that are not versions. A module without tags has an empty list, which some servers
+ * call text/html. */
 static enum err list_validate(const struct response *r, struct why *why)
 {
     char first = response_first(r);

@@ -92,6 +92,7 @@ static void own_add(struct parts_plan *plan, struct part_node *owner, struct par
 static void subject_set(struct parts_plan *plan, struct part_node *companion, const char *subject_path)
 {
     companion->subject = parts_graph_find(plan, subject_path);
+    companion->lacks_subject = subject_path && !companion->subject;
     if (!companion->subject)
         return;
     node_list_add(plan->arena, &companion->subject->companions, companion);

@@ -110,7 +110,10 @@ static bool is_just_marked(const struct part_node *node)
 
 static bool must_stay(const struct part_node *node)
 {
-    return !node->is_candidate || node->is_spared || node->need;
+    bool may_sign_an_image_elsewhere =
+        node->lacks_subject && !node->part.version && !is_in(node, PART_RELEASED);
+
+    return !node->is_candidate || node->is_spared || node->need || may_sign_an_image_elsewhere;
 }
 
 static bool holds_parts(const struct part_node *node)
@@ -251,7 +254,7 @@ static bool is_unused_hidden(const struct judge *j, const struct retention_part 
     if (!part->hidden)
         return false;
     if (parts_have_claims(j))
-        return part->rested || part->changed_ms < j->unnamed_before_ms;
+        return (part->rested && j->deletes_orphans) || part->changed_ms < j->unnamed_before_ms;
     return part->rested && part->changed_ms < j->unnamed_before_ms;
 }
 

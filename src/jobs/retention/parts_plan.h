@@ -7,7 +7,8 @@
  *     that is still being pulled waits for a day, unless a user has just asked for the deletion.
  *   - after a day of rest, those that a rule matches, and all hidden ones, which nobody can pull by name.
  * A candidate is deleted unless a workload needs it, or a remaining part or version refers to it. A
- * companion, such as a signature, is kept or deleted together with its subject.
+ * companion, such as a signature, is kept or deleted together with its subject. A referrer whose subject is
+ * stored elsewhere is kept.
  * Threads: a job's, because reading waits for the stores. */
 #ifndef JOBS_RETENTION_PARTS_PLAN_H
 #define JOBS_RETENTION_PARTS_PLAN_H
@@ -32,6 +33,7 @@ struct part_node { /* a part or a version */
     struct node_list needs, users, companions;
     struct node_list own; /* the needs that go with it: not its subject, or parts that it only mentions */
     struct part_node *subject; /* of a companion; or NULL */
+    bool lacks_subject;        /* it names a subject that the package does not have */
     const char *list;          /* a hidden file that goes with it; or NULL */
     bool is_gone;              /* it is deleted, and at most its mark is left */
     bool is_marked, is_claimed;

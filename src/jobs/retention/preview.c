@@ -172,7 +172,8 @@ static void page_fill(struct preview *p)
 {
     struct meta_reader *reader = p->job.worker.reader;
     struct arena *a = &p->job.arena;
-    const struct retention *rules = retention_with(reader, a, p->repo, p->draft);
+    const struct retention *rules =
+        p->draft ? retention_with(reader, a, p->repo, p->draft) : retention_in_effect(reader, a, p->repo);
     struct judge judge;
     unsigned done = 0;
 

@@ -228,9 +228,7 @@ enum err job_retention(struct job *j, struct why *why)
         unsigned failed = r.failed;
         arena_init(&a);
         r.failed = 0;
-        r.rules = retention_of(j->worker.reader, &a, all.names[i]);
-        if (!r.rules)
-            r.rules = retention_without_rules(j->worker.reader, &a, all.names[i]);
+        r.rules = retention_in_effect(j->worker.reader, &a, all.names[i]);
         if (r.rules)
             e = repository_run(&r, why);
         r.failed += failed;

@@ -36,6 +36,7 @@ void judge_init(struct judge *j, struct job *job, const struct retention *rules,
     const struct format *format = format_find(rules->type); /* NULL for a proxy, which can fetch again */
 
     *j = (struct judge){ .job = job, .rules = rules, .now_ms = now_ms, .format = format };
+    j->deletes_orphans = retention_deletes_orphans(job->worker.reader);
     j->model = format ? format->rules.model : &plain;
     arena_init(&j->arena);
     j->doomed = json_in(&j->arena, json_object());

@@ -51,6 +51,7 @@ struct judge { /* of one repository */
     /* private */
     const struct format *format;
     const struct package_model *model;
+    bool deletes_orphans; /* retention_deletes_orphans */
     struct arena arena;
     struct blob_store *store; /* the one that was read last */
     const char *store_name;

@@ -248,6 +248,26 @@ const struct retention *retention_without_rules(struct meta_reader *r, struct ar
     return t;
 }
 
+/* Until the migration's rewrite has run, an older installation does not have its value yet. */
+bool retention_deletes_orphans(struct meta_reader *r)
+{
+    if (!reader_has(r, "part_claim"))
+        return false;
+    struct sql *q = sql_read(r, "SELECT 1 FROM rewrite WHERE name = 'orphaned layers' UNION ALL "
+                                "SELECT 1 FROM setting WHERE name = 'retention' "
+                                "AND NOT value ->> '$.delete_orphaned_layers'");
+    bool keeps = sql_row(q);
+    sql_end(q);
+    return !keeps;
+}
+
+const struct retention *retention_in_effect(struct meta_reader *r, struct arena *a, const char *repo)
+{
+    const struct retention *rules = retention_of(r, a, repo);
+
+    return rules || !retention_deletes_orphans(r) ? rules : retention_without_rules(r, a, repo);
+}
+
 const char *retention_reason(struct arena *a, const struct retention_rule *rule)
 {
     const char *text = rule->maturity == MATURITY_PRERELEASE ? "a prerelease" : "";
@@ -568,10 +588,10 @@ int64_t retention_waits_until(struct meta_reader *r, int64_t repo_id)
 
 int64_t retention_next_run(struct meta_reader *r, struct arena *a, const char *repo, int64_t wall_ms)
 {
-    const struct retention *t = retention_of(r, a, repo);
+    const struct retention *t = retention_in_effect(r, a, repo);
     struct why ignored;
 
-    if (!t || !t->count || deletions_held(r) || read_only_check(r, t->repo_id, &ignored) != OK)
+    if (!t || (t->text && !t->count) || deletions_held(r) || read_only_check(r, t->repo_id, &ignored) != OK)
         return 0;
     int64_t next_ms = job_latest(r, "retention") + DAY_MS, until_ms = retention_waits_until(r, t->repo_id);
     if (next_ms < wall_ms)

@@ -74,7 +74,7 @@ const char *contents_source(struct meta_reader *r, struct arena *a, const struct
     return path ? path : file->path;
 }
 
-/* An upgrade queues all manifests again, which can take hours. Those with known contents still count as read. */
+/* An upgrade queues all manifests again, which can take hours. Those with known contents count as read. */
 enum contents_state contents_state_of(struct meta_reader *r, int64_t repo_id, const char *path)
 {
     struct sql *q =

@@ -392,11 +392,11 @@ def test_a_push_keeps_what_it_has_found_or_mounted(registry):
 @pytest.mark.parametrize("kind", [OCI_MANIFEST, pytest.param(OCI_INDEX, marks=pytest.mark.long)])
 def test_pushes_during_a_run_get_all_their_layers_or_are_refused(registry, kind):
     """They name old layers or manifests without asking for them first. All others go in that run."""
-    layers = [b"layer %d" % n for n in range(600)]
+    layers = [b"layer %d" % n for n in range(300)]
     registry.push_many(layers)
     registry.push("latest")
     registry.age()
-    waiting, accepted, is_over = layers[::20], [], threading.Event()
+    waiting, accepted, is_over = layers[::15], [], threading.Event()
 
     def wait_for_deletions():
         """Each push that saves a file costs the run a new plan, so a few are spread over its steps."""

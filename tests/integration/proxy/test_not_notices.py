@@ -101,7 +101,7 @@ def test_unusual_text_is_served(bench, kind, path, text, content_type, expected)
 
 
 def test_a_status_does_not_make_a_document_an_error(bench):
-    bench.up.files["packages.json"] = b'{"packages": [], "metadata-url": "/p2/%package%.json", "status": "ok"}'
+    bench.offer("packages.json", {"packages": [], "metadata-url": "/p2/%package%.json", "status": "ok"})
     bench.up.files["p2/a/b.json"] = b'{"packages": {"a/b": [{"name": "a/b", "version": "1.0.0"}]}}'
     assert b"1.0.0" in current(bench, bench.proxy("php"), "p2/a/b.json")
 

@@ -96,6 +96,10 @@ const struct retention *retention_with(struct meta_reader *r, struct arena *a, c
                                        json_t *draft);
 /* For collecting the parts that nothing needs. NULL: the repository is gone, or its type has no parts. */
 const struct retention *retention_without_rules(struct meta_reader *r, struct arena *a, const char *repo);
+/* The setting retention.delete_orphaned_layers: parts that nothing names go even if no rule matches them. */
+bool retention_deletes_orphans(struct meta_reader *r);
+/* What the job applies: the repository's rules, or retention_without_rules if orphans go; or NULL. */
+const struct retention *retention_in_effect(struct meta_reader *r, struct arena *a, const char *repo);
 /* The run at `now_ms` needs only the packages that have changed since this time; 0: all. */
 int64_t retention_done(struct meta_reader *r, const struct retention *t, int64_t now_ms);
 /* The first `limit` packages after the name `after` (""): all of them, page by page. */
