@@ -329,6 +329,18 @@ static void get_ready(struct http_request *req)
     reply_text(req, 503, status);
 }
 
+/* A client would take any success for that of its upload. */
+static void root_reply(struct http_request *req)
+{
+    if (req->method & (HTTP_M_PUT | HTTP_M_POST | HTTP_M_PATCH | HTTP_M_DELETE)) {
+        http_set_header(req, "Allow", "GET, HEAD, OPTIONS");
+        reply_fail_text(req, ERR_METHOD,
+                        "this is the server's root; add the name of a repository to the URL");
+    } else if (!console_redirect(req)) {
+        http_reply(req, 204, NULL, "", 0);
+    }
+}
+
 /* Handles the public paths. They do no I/O, except for /.ready during the first start. */
 static bool special(struct http_request *req)
 {
@@ -337,8 +349,7 @@ static bool special(struct http_request *req)
     if (strcmp(t, "/.health") == 0) {
         reply_text(req, 200, "{\"status\":\"ok\"}");
     } else if (strcmp(t, "/") == 0 || strcmp(t, "*") == 0 || !*t) {
-        if (!console_redirect(req))
-            http_reply(req, 204, NULL, "", 0);
+        root_reply(req);
     } else if (strcmp(t, "/.ready") != 0 && strcmp(t, "/.version") != 0) {
         return false;
     } else if (!get) {
