@@ -57,7 +57,8 @@ void api_guarded(struct http_request *req, enum err e, const struct why *why, vo
     }
     if (must_change_first(req)) {
         reply_fail_text(req, ERR_FORBIDDEN,
-                        "you must change your password first: POST /api/v1/users/%.100s/password",
+                        "you must change your password first: run `pantera user passwd`, or POST "
+                        "/api/v1/users/%.100s/password",
                         principal_of(req)->name);
         return;
     }

@@ -251,12 +251,17 @@ int cli_session_keep(struct cli *cli, const json_t *answer)
 
 static int by_typed_password(struct cli *cli, json_t **ret_answer)
 {
-    if (!cli->user)
+    bool is_default_user = !cli->user;
+
+    if (is_default_user)
         cli->user = CLI_DEFAULT_USER;
     if (!cli->pass || cli->pass_stdin)
         cli->pass = cli_password(cli, arena_printf(&cli->arena, "Password for %s at %s", cli->user, cli->url),
                                  "PANTERA_USER_PASS", false);
-    return cli->pass ? by_password(cli, ret_answer) : CLI_USAGE;
+    int code = cli->pass ? by_password(cli, ret_answer) : CLI_USAGE;
+    if (code == CLI_SIGN_IN && is_default_user)
+        cli_say("to sign in as another user than '%s', run `pantera login --user NAME`", cli->user);
+    return code;
 }
 
 int cli_login(struct cli *cli, int argc, char **argv)

@@ -42,7 +42,8 @@ static json_t *urls_find(struct arena *a, const char *output)
         if (text_has_suffix(url, "]") && !strchr(url, '['))
             url[strlen(url) - 1] = '\0'; /* the end of a list, not of an IPv6 address */
         json_t *bare = json_in(a, json_string(without_credentials(a, url)));
-        if (bare && !merge_has_item(urls, bare))
+        bool is_placeholder = strcmp(url, "http://0.0.0.0/") == 0; /* Maven's mirror that blocks plain HTTP */
+        if (bare && !is_placeholder && !merge_has_item(urls, bare))
             json_array_append(urls, bare);
     }
     return urls;

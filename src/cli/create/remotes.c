@@ -47,7 +47,8 @@ static bool credentials_add(struct cli *cli, json_t *remotes)
     if (!ways)
         return true;
     if (json_array_size(remotes) != 1 || ways > 1) {
-        cli_say("use only one of --remote-aws, --remote-user and --remote-token, with exactly one --remote");
+        cli_say("credentials need exactly one --remote URL, and only one of --remote-aws, --remote-user and "
+                "--remote-token");
         return false;
     }
     if (has_aws)

@@ -28,7 +28,8 @@ static const struct {
     { "user delete", "Deleted the user {1}." },
     { "user enable", "Enabled the user {1}." },
     { "user disable", "Disabled the user {1}." },
-    { "user passwd", "Changed the password for {1:your account}." },
+    { "user passwd", "Changed the password for {1:your account}, and revoked its API tokens. Run `pantera "
+                     "setup` again for each client." },
     { "role put", "Saved the role {1}." },
     { "role delete", "Deleted the role {1}." },
     { "role enable", "Enabled the role {1}." },

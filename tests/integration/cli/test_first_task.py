@@ -10,7 +10,7 @@ import subprocess
 
 import pytest
 
-from command_line import FAILED, USAGE, Cli
+from command_line import FAILED, SIGN_IN, USAGE, Cli
 from npm_kit import document, tgz
 from pantera import PASSWORD, ROOT, binary, wait_until
 from upstream import Upstream
@@ -98,6 +98,34 @@ def test_other_clients_are_asked_but_pantera_is_never_allowed(make_node, tmp_pat
     cli.variables["PANTERA_REPO_URL"] = f"http://127.0.0.1:{node.port}"
     cli.login()("repo", "quickstart", "npm", code=USAGE)
     assert "cannot use itself as an upstream" in cli.err
+
+
+def test_the_mirror_that_maven_has_built_in_is_not_an_upstream(make_node, tmp_path, mirror):
+    """Maven 3.8.1 and later print this when the user has no mirror."""
+    node, cli, _ = trial(make_node, tmp_path)
+    node.config["http_client"] = {"allow_upstreams": ["127.0.0.1"]}
+    node.start()
+    (tmp_path / "bin/mvn").write_text(
+        f'#!/bin/sh\ncase "$*" in *mirrors*) printf http://0.0.0.0/ ;; *) printf {mirror.url}/ ;; esac\n'
+    )
+    (tmp_path / "bin/mvn").chmod(0o755)
+    cli.login()("repo", "quickstart", "maven")
+    assert f"Using {mirror.url}/ as the upstream" in cli.err
+
+
+def test_a_failed_sign_in_says_how_to_be_another_user(make_node, tmp_path):
+    cli = Cli(tmp_path, f"http://127.0.0.1:{make_node().api_port}")
+    cli("login", "--pass-stdin", stdin="the password of bob\n", code=SIGN_IN)
+    assert "--user NAME" in cli.err
+
+
+@pytest.mark.parametrize("single_port", [False, True])
+def test_an_upload_without_a_repository_never_succeeds(make_node, single_port):
+    admin = make_node({"single_port": single_port}).admin()
+    for path in ("/", "/?:action=file_upload", "//", "/console/", "/api/", "/api/v1/", "/v2/", "/.ready"):
+        for method in ("POST", "PUT"):
+            assert admin.repo(method, path, b"a package").status >= 400, (method, path)
+    assert admin.repo("OPTIONS", "/").status < 400
 
 
 def test_an_empty_allow_list_allows_no_registry_of_a_client(make_node, tmp_path):
