@@ -13,7 +13,7 @@ await run(async () => {
   await fill('Service account password', order.settings['bind-password']);
   await fill('User search base', 'people');
   await press('Test');
-  await page.locator('.field:has([name=user-base]) .error', { hasText: 'must be a whole DN' }).waitFor();
+  await page.locator('.field:has([name=user-base]) .error', { hasText: 'must be a full DN' }).waitFor();
   await fill('User search base', order.settings['user-base']);
   await press('Test');
   await see('TLS failed');

@@ -20,7 +20,7 @@ await run(async () => {
   const [download] = await Promise.all([page.waitForEvent('download'), press('Export as CSV')]);
   await download.saveAs(order.csv);
   await page.getByRole('link', { name: 'staging-web' }).first().click();
-  for (const text of ['npm:shown 1.0.0', 'fixed in 2.0.0', 'Tool: grype 1 · Scanned', 'covers: apk']) await see(text);
+  for (const text of ['npm:shown 1.0.0', 'fixed in 2.0.0', 'Tool: grype 1 · Scanned', 'source or scan: apk']) await see(text);
   await see('Pulls are rejected. VULNERABLE');
   await inspect('image-findings');
   await waive(order.advisory);

@@ -85,7 +85,7 @@ async function colleague() {
   await open('/system/storages/bucket');
   await field('credentials.accessKeyId').fill('rotated');
   await press('Test');
-  await see(/storing files fails/);
+  await see(/storing files failed/);
   await page.getByLabel('Ignore a failed test').check();
   await inspect('bucket');
   await save();

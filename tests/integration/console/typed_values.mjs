@@ -13,7 +13,7 @@ await run(async () => {
 
   await type('older_than', '6m');
   await page.getByText('Storage and limits').click();
-  for (const [size, complaint] of [['10G', 'can mean 1000 or 1024'], ['1,5', 'a size like "10GB"']]) {
+  for (const [size, complaint] of [['10G', 'can mean decimal or binary units'], ['1,5', 'a size like "10GB"']]) {
     await type('quota', size);
     await press('Save');
     await page.locator('.field:has([name=quota]) .error', { hasText: complaint }).waitFor();
