@@ -57,11 +57,12 @@ static enum err on_read(struct transfers *all, const struct transfer *t, enum er
 
     job_add(c->job, "objects", 1);
     job_add(c->job, "bytes", e ? 0 : t->size);
-    if (e != ERR_NOT_FOUND && e != ERR_DIGEST_MISMATCH)
+    if (!err_is_loss(e) && !err_is_archived(e, why))
         return e;
     bad = arena_alloc(&c->arena, sizeof *bad);
     bad->size = t->size;
     bad->damaged = e == ERR_DIGEST_MISMATCH;
+    bad->archived = err_is_archived(e, why);
     memcpy(bad->sha256, t->expected, sizeof bad->sha256);
     snprintf(bad->name, sizeof bad->name, "%.32s", t->from_key + strlen(c->folder) + 1);
     bad->next = c->bad;
@@ -126,7 +127,7 @@ static const char *first_user(struct check *c, struct arena *a, const struct bad
 static void note_problem(struct check *c, const struct bad_object *bad, const char *user, const char *from)
 {
     json_t *shown = json_object_get(c->job->progress, "problems");
-    const char *what = bad->damaged ? "damaged" : "missing";
+    const char *what = bad->damaged ? "damaged" : bad->archived ? "archived" : "missing";
 
     job_add(c->job, what, 1);
     if (from)
@@ -175,7 +176,7 @@ static enum err handle_bad(struct check *c, struct why *why)
             damage_note(c, arena_printf(&c->arena, "%s/%s", c->folder, bad->name));
         if (c->repairs)
             e = repair_object(&c->repair, c->store, c->name, bad, &from, why);
-        if (!e && !from && c->repairs)
+        if (!e && !from && c->repairs && !bad->archived)
             rebuild_later(c, bad);
         else if (!e)
             note_problem(c, bad, user, from);

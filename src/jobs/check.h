@@ -11,7 +11,7 @@ struct bad_object {
     char name[33]; /* 32 hex digits; the key is blobs/<2 hex>/<name> */
     int64_t size;
     unsigned char sha256[32];
-    bool damaged; /* otherwise the store does not have it */
+    bool damaged, archived; /* neither: the store does not have it */
 };
 
 /* Where good copies may be. */

@@ -57,6 +57,13 @@ static inline bool err_is_loss(enum err e)
     return e == ERR_NOT_FOUND || e == ERR_DIGEST_MISMATCH;
 }
 
+/* True if a read failed because the bucket has moved the object to an archive. Downloads must treat that like
+ * a store that is down, so only the cause tells them apart. The object is intact, so never drop it. */
+static inline bool err_is_archived(enum err e, const struct why *why)
+{
+    return e == ERR_STORE_DOWN && why_cause(why) == CAUSE_ARCHIVED;
+}
+
 /* --- transfer.c: moves the bytes of one object --- */
 struct transfer {
     /* in: where from: a store, or a descriptor of a file that begins at 0 */
@@ -93,7 +100,7 @@ struct transfer {
 void transfer_start(struct transfer *t, struct loop *loop);                /* on_done comes later, once */
 enum err transfer_run(struct job *j, struct transfer *t, struct why *why); /* waits */
 
-/* Several transfers at a time. */
+/* Several transfers at a time. Each archived source becomes a warning of the job. */
 enum { TRANSFERS = 16 };
 struct transfers {
     struct job *job;

@@ -69,9 +69,9 @@ struct copying {
     /* private */
     unsigned char *states; /* one for each record */
 };
-/* An object without a good source does not end the copying, because the others are worth it: it goes to
- * job_lose, unless only proxies have it. Notes in the job's progress: copied, copied_bytes, verified,
- * replaced, left_to_upstream, percent. */
+/* An object that has no good source, is archived or cannot be replaced does not end the copying, because the
+ * others are worth it: it goes to job_lose, unless only proxies have it. Notes in the job's progress: copied,
+ * copied_bytes, verified, replaced, left_to_upstream, percent. */
 enum err objects_copy(struct copying *c, struct why *why);
 bool copying_lost(const struct copying *c, const struct object_record *r);
 void copying_release(struct copying *c); /* after each objects_copy */

@@ -97,6 +97,10 @@ static enum err on_ended(struct transfers *all, const struct transfer *t, enum e
     struct copying *c = p->copying;
     const struct object_record *r = t->arg;
 
+    if (err_is_archived(e, why)) { /* It is not damaged, so it must not be deleted for a new copy. */
+        lose(c, r, why);
+        return OK;
+    }
     if (e && !err_is_loss(e))
         return e;
     if (!*t->to_key) {
@@ -150,8 +154,16 @@ static enum err copy_one(struct pass *p, const struct object_record *r, struct w
     }
     t.to = c->is_dry_run ? NULL : c->to.store;
     place_key(&c->to, r->id, t.to_key);
-    if (!e && t.to && *state_of(c, r) == DAMAGED)
+    if (e)
+        return e;
+    if (t.to && *state_of(c, r) == DAMAGED)
         e = store_delete(c->job, t.to, t.to_key, why);
+    if (e && e != ERR_CANCELED) {
+        job_warn(c->job, "object '%s' is damaged, and cannot be replaced until it is deleted: %s", t.to_key,
+                 why_text(why, e));
+        lose(c, r, why);
+        return OK;
+    }
     return e ? e : transfers_add(&p->transfers, &t, why);
 }
 

@@ -64,7 +64,7 @@ static enum err on_copied(struct transfers *all, const struct transfer *t, enum 
     struct relocation *r = all->arg;
     unsigned i = 0;
 
-    if (e == ERR_NOT_FOUND || e == ERR_DIGEST_MISMATCH) { /* perhaps its files were just deleted */
+    if (err_is_loss(e) || err_is_archived(e, why)) { /* perhaps its files were just deleted */
         log_warn("jobs", "relocate: object %s: %s", t->from_key, why->text);
         return OK;
     }

@@ -159,7 +159,9 @@ enum err repair_object(struct repair *r, struct blob_store *to, const char *stor
     const char *from = from_other_store(r, to, store, bad);
 
     from = from ? from : from_backup(r, to, store, bad);
-    *ret_from = from ? from : from_upstream(r, store, bad);
+    if (!from && !bad->archived) /* An archived object may be the last copy. */
+        from = from_upstream(r, store, bad);
+    *ret_from = from;
     return job_step(r->job, why);
 }
 

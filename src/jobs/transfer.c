@@ -44,12 +44,24 @@ static void end(struct transfer *t, enum err e, const struct why *why)
     loop_post(t->loop, &t->task);
 }
 
+/* Ends with the result of a store, whose errors do not always say which object they are about. */
+static void end_at(struct transfer *t, const char *key, enum err e, const struct why *why)
+{
+    struct why named;
+
+    if (e && !strstr(why->text, key)) {
+        fail_because(&named, e, why_cause(why), "object '%s': %s", key, why_text(why, e));
+        why = &named;
+    }
+    end(t, e, why);
+}
+
 static void on_finished(struct blob_put *p, enum err e, const struct why *why, void *arg)
 {
     struct transfer *t = arg;
 
     t->putting = false;
-    end(t, e, why);
+    end_at(t, t->to_key, e, why);
 }
 
 /* Compares before the target keeps anything. */
@@ -85,7 +97,7 @@ static void on_written(struct blob_put *p, enum err e, const struct why *why, vo
     struct transfer *t = arg;
 
     if (e)
-        end(t, e, why);
+        end_at(t, t->to_key, e, why);
     else
         taken(t, 0);
 }
@@ -177,7 +189,7 @@ static void on_end(struct blob_get *g, enum err e, const struct why *why, void *
     struct transfer *t = arg;
 
     if (e)
-        end(t, e, why);
+        end_at(t, t->from_key, e, why);
     else
         source_ended(t);
 }
@@ -203,7 +215,7 @@ void transfer_start(struct transfer *t, struct loop *loop)
         t->getting = e == OK;
     }
     if (e)
-        end(t, e, &why);
+        end_at(t, t->to && !t->putting ? t->to_key : t->from_key, e, &why);
     else if (!t->from)
         read_file(t, t->from_fd);
 }
@@ -246,6 +258,9 @@ static void on_slot_done(struct transfer *t, enum err e, const struct why *why)
     struct transfers *all = slot->all;
     struct why text = *why;
 
+    if (err_is_archived(e, why))
+        job_warn(all->job, "object '%s' is archived; retrieve it from the archive and try again",
+                 t->from_key);
     e = all->ended(all, t, e, &text);
     if (e && !all->err) {
         all->err = e;

@@ -164,11 +164,12 @@ struct s3_call {
     uint64_t started_ms, tried_ms; /* tried_ms: when the last attempt began */
     enum cause cause;              /* of the last refusal */
     struct why head_why;           /* why a GET's head was refused */
+    int64_t reported_size;         /* of the whole object, according to that head; or -1 */
     struct work md5_work;
     char md5[25];                 /* of the body, in base64; "": not computed */
     char region[S3_REGION_BYTES]; /* for which this attempt was signed */
     uint64_t sent_us;             /* when this attempt began; 0: it was answered */
-    bool in_flight, waiting, canceled, renewed_keys, redirected, wrong_head, last_try;
+    bool in_flight, waiting, canceled, renewed_keys, redirected, resent, wrong_head, last_try;
 };
 
 /* Clears the call and sets what every call needs. The key "" is the bucket. */
@@ -187,6 +188,9 @@ void s3_watch(struct blob_store *store, bool is_watched); /* s3_probe.c */
 
 /* s3_denied.c: the server has denied a GET. Calls `done` later: is the object missing? */
 void s3_denied_inquire(struct s3_call *denied, void (*done)(struct s3_call *denied, bool missing));
+
+/* s3_size.c: calls `done` later: does the bucket list the object with the download's `reported_size`? */
+void s3_size_confirm(struct s3_call *download, void (*done)(struct s3_call *download, bool is_confirmed));
 
 /* s3_test.c: a sample is a small object that shows what we may do. Its calls are tried only once. */
 void s3_test(struct blob_store *s, struct blob_test *test);

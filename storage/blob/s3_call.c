@@ -52,7 +52,7 @@ static void outcome_note(const struct s3_call *c, enum err e, const struct why *
 
     if (c->optional || e == ERR_CANCELED || c->cause == CAUSE_ARCHIVED)
         return;
-    if (e == OK || e == ERR_NOT_FOUND || e == ERR_CONFLICT)
+    if (e == OK || e == ERR_NOT_FOUND || e == ERR_CONFLICT || e == ERR_DIGEST_MISMATCH)
         blob_health_worked(store->health, op_of(c));
     else if (!gave_up_early)
         blob_health_failed(store->health, op_of(c), s3_failure_reason(c, e), why_text(why, e));
@@ -248,6 +248,8 @@ static bool refusal_mended(struct s3_call *c, const char *code)
         c->redirected = true;
     } else if (lacks_md5(c) && (code_is(code, "InvalidRequest") || code_is(code, "MissingContentMD5"))) {
         s->wants_md5 = true;
+    } else if (!c->resent && (code_is(code, "BadDigest") || code_is(code, "Md5Mismatch"))) {
+        c->resent = true; /* The body was corrupted in transit. */
     } else {
         return false;
     }
@@ -321,6 +323,28 @@ static void judge_unanswered(struct s3_call *c)
         call_again(c, ERR_STORE_DOWN, text);
 }
 
+static void on_size_confirmed(struct s3_call *c, bool is_confirmed)
+{
+    if (c->canceled)
+        call_fail(c, ERR_CANCELED, "canceled");
+    else if (is_confirmed)
+        call_fail(c, ERR_DIGEST_MISMATCH,
+                  arena_printf(&c->arena, "the stored object has %lld bytes instead of %lld",
+                               (long long)c->reported_size, (long long)c->object_size));
+    else
+        call_fail(c, ERR_IO, c->head_why.text);
+}
+
+static void judge_wrong_head(struct s3_call *c)
+{
+    bool knows_size = c->object_size || (!c->ranged && c->length == 0);
+
+    if (knows_size && c->reported_size >= 0 && c->reported_size != c->object_size)
+        s3_size_confirm(c, on_size_confirmed);
+    else
+        call_fail(c, ERR_IO, c->head_why.text);
+}
+
 /* Servers end the root's name differently: "...Result" at AWS, "...Response" in moto. */
 static bool lacks_result(struct s3_call *c)
 {
@@ -341,7 +365,7 @@ static void on_answered(struct client_request *r)
     c->answer_length = r->length;
     c->etag = arena_strdup_or_null(&c->arena, etag);
     if (c->wrong_head && !c->canceled)
-        call_fail(c, ERR_IO, c->head_why.text);
+        judge_wrong_head(c);
     else if (c->canceled || r->err == ERR_CANCELED)
         call_fail(c, ERR_CANCELED, "canceled");
     else if (r->err != OK && !has_all_bytes)
@@ -360,13 +384,20 @@ static void on_answered(struct client_request *r)
 
 /* --- a try --- */
 
+/* The size of the whole object according to a response's head, or -1 if it does not say. */
+static int64_t size_reported(const struct client_request *r, const char *range)
+{
+    const char *slash = range ? strchr(range, '/') : NULL;
+    if (r->status == 200)
+        return r->length;
+    return slash && slash[1] >= '0' && slash[1] <= '9' ? strtoll(slash + 1, NULL, 10) : -1;
+}
+
 /* A gateway's cache can answer with another range of the same length, and an object can be overwritten. */
 static bool content_range_fits(const struct s3_call *c, const char *range)
 {
     int64_t first = strtoll(range + strcspn(range, "0123456789"), NULL, 10);
-    const char *slash = strchr(range, '/');
-    int64_t size = slash ? strtoll(slash + 1, NULL, 10) : 0; /* 0 for "*" */
-    if (size && c->object_size && size != c->object_size)
+    if (c->reported_size > 0 && c->object_size && c->reported_size != c->object_size)
         return false;
     return first == c->offset + c->received;
 }
@@ -387,6 +418,7 @@ static void on_head(struct client_request *r)
     blob_outage_end(c->store->base.health);
     bool partial = asks_for_range(c);
     const char *range = client_header(r, "content-range");
+    c->reported_size = size_reported(r, range);
     if (r->status != (partial ? 206 : 200) || (r->length >= 0 && r->length != expected)) {
         c->wrong_head = true;
         fail(&c->head_why, ERR_IO, "requested %lld bytes, but the server returned %lld with status %d",
@@ -494,6 +526,7 @@ static void call_send(struct s3_call *c, const struct sigv4_keys *keys)
     if (c->brief && stall > S3_BRIEF_MS)
         stall = S3_BRIEF_MS;
     stall = stall > STALL_LEAST_MS ? stall : STALL_LEAST_MS;
+    bool has_bearer_token = s->protocol->role && keys->token;
     c->request = (struct client_request){
         .method = c->method,
         .url = arena_printf(&c->arena, "%s%s%s%s", s->origin, path, c->query[0] ? "?" : "", c->query),
@@ -503,6 +536,7 @@ static void call_send(struct s3_call *c, const struct sigv4_keys *keys)
         .connect_timeout_ms = s->connect_ms,
         .stall_timeout_ms = (unsigned)stall,
         .ca_file = s->ca_file,
+        .direct = has_bearer_token && strncmp(s->origin, "http:", 5) == 0, /* A proxy could read it. */
         .on_head = on_head,
         .on_data = on_data,
         .on_done = on_answered,

@@ -52,17 +52,19 @@ class Azurite:
             return http.client.HTTPSConnection("127.0.0.1", self.port, timeout=60, context=self.context)
         return http.client.HTTPConnection("127.0.0.1", self.port, timeout=60)
 
-    def call(self, method, key=None, **query):
-        """Sends a request without a body, signed with the shared key."""
+    def call(self, method, key=None, data=b"", **query):
+        """Sends a request, signed with the shared key."""
         path = f"/{ACCOUNT}/{CONTAINER}" + (f"/{quote(key)}" if key else "")
         headers = {"x-ms-date": email.utils.formatdate(usegmt=True), "x-ms-version": "2021-08-06"}
-        lines = [method, *[""] * 11, *(f"{name}:{value}" for name, value in headers.items())]
+        headers = {"x-ms-blob-type": "BlockBlob"} | headers if data else headers
+        lines = [method, "", "", str(len(data) or ""), *[""] * 8]
+        lines += [f"{name}:{value}" for name, value in headers.items()]
         lines += [f"/{ACCOUNT}{path}", *(f"{name}:{value}" for name, value in sorted(query.items()))]
         signature = hmac.digest(base64.b64decode(KEY), "\n".join(lines).encode(), hashlib.sha256)
         headers["Authorization"] = f"SharedKey {ACCOUNT}:{base64.b64encode(signature).decode()}"
         connection = self.connection()
         try:
-            connection.request(method, f"{path}?{urlencode(query)}", headers=headers)
+            connection.request(method, f"{path}?{urlencode(query)}", data or None, headers)
             response = connection.getresponse()
             return response.status, response.read().decode()
         finally:
@@ -81,6 +83,9 @@ class Azurite:
 
     def delete(self, key):
         assert self.call("DELETE", key)[0] == 202
+
+    def replace(self, key, data):
+        assert self.call("PUT", key, data)[0] == 201
 
 
 class RelayHandler(BucketHandler):

@@ -167,3 +167,6 @@ class GoogleBucket(Mock):
 
     def delete(self, key):
         del self.objects[key]
+
+    def replace(self, key, data):
+        self.objects[key] = data

@@ -43,7 +43,7 @@ class BucketHandler(http.server.BaseHTTPRequestHandler):
     def listing(self, prefix):
         entries = "".join(f"<Contents><Key>{key}</Key><Size>{len(data)}</Size></Contents>"
                           for key, data in sorted(self.server.objects.copy().items())
-                          if key.rpartition("/")[0] == prefix.rstrip("/"))
+                          if key == prefix or key.rpartition("/")[0] == prefix.rstrip("/"))
         return f"<ListBucketResult><IsTruncated>false</IsTruncated>{entries}</ListBucketResult>".encode()
 
     def do_GET(self):

@@ -14,7 +14,7 @@ from s3 import S3
 
 @dataclasses.dataclass
 class Store:
-    server: object  # has storage(prefix, endpoint), keys(prefix) and delete(key)
+    server: object  # has storage(prefix, endpoint), keys(prefix), delete(key) and replace(key, data)
     port: int | None  # None: it is a folder
     settings: dict = dataclasses.field(default_factory=dict)
     env: dict = dataclasses.field(default_factory=dict)
@@ -41,13 +41,24 @@ class Folder:
     def delete(self, key):
         (self.path / key).unlink()
 
+    def replace(self, key, data):
+        self.delete(key)
+        (self.path / key).write_bytes(data)
+
 
 class Bucket(S3):
-    def delete(self, key):
+    def send(self, method, key, data=b""):
         user = f"{self.values['S3_ACCESS_KEY']}:{self.values['S3_SECRET_KEY']}"
-        command = ["curl", "-sSf", "--aws-sigv4", "aws:amz:us-east-1:s3", "--user", user, "-X", "DELETE"]
+        command = ["curl", "-sSf", "--aws-sigv4", "aws:amz:us-east-1:s3", "--user", user, "-X", method]
         command += ["-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD", f"{self.endpoint}/{self.bucket}/{key}"]
-        subprocess.run(command, check=True)
+        command += ["-H", "Content-Type: application/octet-stream", "--data-binary", "@-"] if data else []
+        subprocess.run(command, input=data, check=True)
+
+    def delete(self, key):
+        self.send("DELETE", key)
+
+    def replace(self, key, data):
+        self.send("PUT", key, data)
 
 
 @contextlib.contextmanager

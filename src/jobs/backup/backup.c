@@ -241,6 +241,27 @@ static unsigned verify_folder(const struct backup *b)
     return 0;
 }
 
+/* Backups share their objects, and a listing does not show that one of them is unreadable. */
+static void unverified_warn(struct backup *b)
+{
+    const json_t *progress = b->job->progress;
+    int64_t known_good = json_integer_value(json_object_get(progress, "verified")) +
+                         json_integer_value(json_object_get(progress, "copied"));
+
+    if (b->copying.lost_count || known_good >= (int64_t)b->objects.count)
+        return;
+    for (size_t i = b->earlier.count; i--;) {
+        const struct backup_entry *other = &b->earlier.entries[i];
+        if (!other->marked || other->is_base || strcmp(other->cluster, b->cluster) != 0)
+            continue;
+        job_warn(b->job,
+                 "backup %s is damaged, and this backup may share the damaged files; run `pantera backup "
+                 "verify` to find out",
+                 other->name);
+        return;
+    }
+}
+
 static enum err copy_objects(struct backup *b, struct why *why)
 {
     const json_t *share = json_object_get(b->job->args, "verify");
@@ -258,6 +279,8 @@ static enum err copy_objects(struct backup *b, struct why *why)
         .verify_folder = verify_folder(b),
     };
     e = e ? e : objects_copy(&b->copying, why);
+    if (e == OK)
+        unverified_warn(b);
     return e ? e : backups_mark_lost(&b->copying, &b->earlier, why);
 }
 

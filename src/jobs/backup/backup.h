@@ -26,8 +26,6 @@ struct line;
 enum err backup_make(struct job *j, const struct line *line, struct why *why);
 
 /* --- backup_read.c --- */
-/* True if a read failed because the bucket has moved the object to an archive. */
-bool err_is_archived(enum err e, const struct why *why);
 /* Waits for catalog_read, and warns of archived backups. Release the catalog always. */
 enum err catalog_load(struct job *j, struct blob_store *s, struct catalog *ret, struct why *why);
 /* Reads only the bases, and gives no warning. */

@@ -12,12 +12,6 @@
 #include "pantera/meta/scrub.h"
 #include "src/jobs/backup/backup.h"
 
-/* Downloads must treat an archived object like a store that is down, so only the cause tells them apart. */
-bool err_is_archived(enum err e, const struct why *why)
-{
-    return e == ERR_STORE_DOWN && why_cause(why) == CAUSE_ARCHIVED;
-}
-
 struct loading {
     struct catalog catalog;
     volatile bool done;

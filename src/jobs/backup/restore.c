@@ -19,6 +19,7 @@
 #include "pantera/cluster/key.h"
 #include "pantera/meta/backup.h"
 #include "pantera/registry.h"
+#include "pantera/registry/shipping.h"
 #include "src/jobs/backup/continuous/rewind.h"
 #include "src/jobs/backup/equal_copies.h"
 #include "src/jobs/backup/object_sources.h"
@@ -338,6 +339,16 @@ static enum err copy_objects(struct restore *r, struct why *why)
     return e;
 }
 
+/* A period from the first cluster's configuration file is not part of the restored metadata. */
+static void continuous_backup_warn(struct restore *r)
+{
+    const struct worker restored = { .reader = r->metadata, .config = r->job->worker.config };
+
+    if (!shipping_period_ms(&restored))
+        job_warn(r->job, "the continuous backup is off on this cluster; to continue it, set "
+                         "meta.backup.period, or run `pantera settings set backup period=7d`");
+}
+
 /* The list of objects comes from the metadata, because the backup's own list may have only the indexes. */
 static enum err restore_storages(struct restore *r, struct why *why)
 {
@@ -361,6 +372,8 @@ static enum err restore_storages(struct restore *r, struct why *why)
     e = e ? e : copy_objects(r, why);
     if (e == OK && r->rewind.log_cluster)
         e = log_outage_report(&r->map, r->source, r->rewind.log_cluster, r->rewind.log_end_ms, why);
+    if (e == OK && r->rewind.log_cluster && !r->is_dry_run)
+        continuous_backup_warn(r);
     meta_reader_close(r->metadata);
     return e;
 }

@@ -6,9 +6,10 @@ import time
 import pytest
 
 from backup_site import Site
-from backups import put_storage
+from backups import check, put_storage
 from fake_clock import Clock
 from pantera import wait_until
+from shared_folder import SharedFolder, restore
 from shipping import moment, shipping_status, wait_shipped
 from slow_bucket import BucketHandler, SlowBucket
 
@@ -83,6 +84,76 @@ def test_a_restore_warns_of_archived_backups(make_node, vault):
     site.back_up()
     vault.refusals = {f"GET backups/{old}": "InvalidObjectState"}
     assert f"warning: backup {old} is archived" in vault.site(make_node()).restore(site)
+
+
+def key_of(vault, data, folder):
+    (key,) = (key for key in vault.matching(f"^{folder}/") if vault.objects[key] == data)
+    return key
+
+
+@pytest.mark.long
+def test_an_archived_artifact_is_named_and_stops_no_job(make_node, vault, tmp_path):
+    site = Site(make_node({"storage": vault.storage(), "cache": {"bytes": 0}}), tmp_path / "backups")
+    site.admin.put("/files/cold", b"cold")
+    site.admin.put("/files/warm", b"warm")
+    site.back_up()
+    key = key_of(vault, b"cold", "blobs")
+    vault.refusals = {f"GET {key}": "InvalidObjectState"}
+    put_storage(site.admin, "other", {"type": "fs", "path": str(tmp_path / "other")})
+    for path, order in (
+        ("/check", {"repair": True}),
+        ("/backups", {"storage": "other"}),
+        ("/repositories/files/relocate", {"storage": "other"}),
+    ):
+        row = site.job(path, **order)
+        assert row["state"] == "failed" and row["progress"]["lost_names"] == ["files/cold"], row
+        assert f"'{key}' is archived" in " ".join(row["progress"]["warnings"])
+    assert vault.objects[key] == b"cold"
+    assert check(site.admin, [site.node], repair=True, backups="backups")["repaired"] == 1
+    assert site.admin.get("/files/cold").body == b"cold"
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("problem", ["archived", "damaged"])
+def test_an_unusable_copy_that_stays_makes_backups_incomplete(make_node, vault, problem):
+    site = vault.site(make_node())
+    site.admin.put("/files/bad", b"bad")
+    site.admin.put("/files/good", b"good")
+    first = site.back_up()
+    key = key_of(vault, b"bad", "backups")
+    if problem == "archived":
+        vault.refusals = {f"GET {key}": "InvalidObjectState"}
+    else:
+        vault.objects[key], vault.refusals = b"BAD", {"DELETE": "AccessDenied"}
+    warning, row = f"'{key}' is {problem}", site.verify()
+    assert row["progress"]["lost_names"] == ["files/bad"] and warning in " ".join(row["progress"]["warnings"])
+    second = site.back_up(state="failed")
+    assert site.listed() == {first: False, second: False}
+    assert key in vault.objects
+    unverified = site.job("/backups", storage="backups", verify=0)
+    assert f"backup {first} is damaged" in " ".join(unverified["progress"]["warnings"])
+
+    new = vault.site(make_node())
+    said = new.restore(site, code=1)
+    assert "files/bad" in said and (problem == "damaged" or warning in said)
+    assert new.admin.get("/files/good").body == b"good"
+
+    vault.refusals = {}
+    assert site.verify(backup=first)["state"] == "done"
+    assert site.listed()[first]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("period_in", ["old file", "both files", "settings"])
+def test_a_restore_warns_if_the_continuous_backup_ends(make_node, tmp_path, period_in):
+    folder, off = SharedFolder(make_node, tmp_path), {"backup": {"period": "0s"}}
+    old = folder.shipping_site()
+    if period_in == "settings":
+        old.admin.must("PUT", "/settings/backup", {"period": "2h"})
+    folder.write(old, "a")
+    old.node.kill()
+    said = restore(folder.site() if period_in == "both files" else folder.site(**off), "--keep-storages")
+    assert ("the continuous backup is off" in said) == (period_in == "old file")
 
 
 @pytest.mark.long

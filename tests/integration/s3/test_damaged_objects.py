@@ -92,6 +92,20 @@ def test_a_new_fetch_does_not_complete_the_download_of_a_damaged_copy(site, size
 
 
 @pytest.mark.long
+def test_a_proxy_fetches_a_copy_of_the_wrong_size_again(make_node):
+    with closing(SlowBucket()) as store:
+        node = make_node({"storage": store.storage(), "cache": {"bytes": 0}})
+        with closing(Bench(node, node.admin())) as bench:
+            good = bench.up.files["a.bin"] = os.urandom(1000)
+            path = f"/{bench.group('file')[0]}/a.bin"
+            assert node.admin().get(path).body == good
+            key = Site(store, [node], pathlib.Path(node.dir)).damage(good)
+            store.objects[key] = b"short"
+            wait_until("a second fetch", lambda: node.admin().get(path) and bench.up.count("a.bin") > 1)
+            assert node.admin().get(path).body == good
+
+
+@pytest.mark.long
 def test_ranges_work_again_when_the_object_is_restored_in_the_bucket(site):
     good = os.urandom(1000)
     site.admin.put("/files/a", good)

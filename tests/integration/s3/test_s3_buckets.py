@@ -254,6 +254,13 @@ def test_object_lock_gets_checksums(admin, mock, size):
     stores(admin, mock, size)
 
 
+@pytest.mark.parametrize("code", ["BadDigest", "Md5Mismatch"])
+def test_a_body_that_was_corrupted_in_transit_is_sent_again(admin, mock, code):
+    left = mock.once(lambda r: r.command == "PUT" and len(r.body) == 100, error(400, code))
+    stores(admin, mock, 100)
+    assert not left
+
+
 @pytest.mark.parametrize("size", [100, 5 * MIB + 1])
 def test_encryption_headers_go_with_the_requests_that_create_an_object(admin, mock, size):
     wanted = {"x-amz-server-side-encryption": "aws:kms",

@@ -7,6 +7,7 @@ from contextlib import closing
 
 import pytest
 
+from backups import wait_job
 from large_files import MIB, Download
 from pantera import figure_of, wait_until
 from slow_bucket import BucketHandler, SlowBucket
@@ -73,6 +74,21 @@ def test_an_object_of_another_size_is_refused_before_its_first_byte(admin, store
     key = next(key for key, data in store.objects.copy().items() if data == content)
     store.objects[key] = bytes(size)
     assert admin.repo("GET", "/files/a").status == 500
+
+
+def test_a_wrong_length_from_a_gateway_is_no_damage(admin, store, content):
+    def cut_short(request, _data, _first, _last):
+        request.answer(200, b"short")
+        return True
+
+    store.fault = cut_short
+    job = admin.must("POST", "/check", {"repair": True}, status=(202,))
+    row = wait_job([admin.node], job["id"], admin.authorization)
+    key = next(key for key, data in store.objects.copy().items() if data == content)
+    assert row["state"] == "failed" and key in row["message"]
+    assert not {"damaged", "missing", "lost"} & set(row["progress"])
+    store.fault = None
+    assert arrives(Download(admin, "/files/a"), content)
 
 
 def test_a_bucket_without_ranges_serves_whole_files(admin, store, content):

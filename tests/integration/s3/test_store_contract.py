@@ -98,6 +98,29 @@ def test_a_lost_object_is_reported_and_repaired(admin, repo, store):
     assert admin.get(f"/{name}/lost").body == b"lost"
 
 
+@pytest.mark.long
+def test_objects_of_the_wrong_size_are_reported_and_repaired(make_node, store, s3_prefix, tmp_path):
+    site = Site(make_node({"cache": {"bytes": 0}}, store.env), tmp_path / "backups")
+    admin, files, spoiled = site.admin, {}, {}
+    admin.must("PUT", "/storages/main", store.storage(s3_prefix))
+    admin.put_repo("sized", "main")
+    for size, stored in ((1000, 5), (1001, 200_000), (0, 5), (2 * MIB, 3 * MIB), (2 * MIB + 1, MIB + 1)):
+        files[f"/sized/{size}"] = os.urandom(size)
+        admin.put(f"/sized/{size}", files[f"/sized/{size}"])
+        (key,) = set(blobs(store, s3_prefix)) - set(spoiled)
+        spoiled[key] = bytes(stored)
+    site.back_up()
+    for key, data in spoiled.items():
+        store.server.replace(key, data)
+    assert check(admin, [site.node], quick=True)["lost"] == len(files)
+    admin.must("PUT", "/storages/second", {"type": "fs", "path": str(tmp_path / "second")})
+    assert back_up(admin, [site.node], "second", state="failed")["progress"]["lost"] == len(files)
+    assert site.job("/repositories/sized/relocate", storage="default")["progress"]["lost"] == len(files)
+    assert check(admin, [site.node], repair=True, backups="backups")["repaired"] == len(files)
+    assert all(admin.get(path).body == data for path, data in files.items())
+    assert b"is failing" not in site.node.log()
+
+
 @pytest.mark.parametrize("store", WITH_LINKS, indirect=True)
 def test_a_link_opens_only_its_object(admin, repo, store):
     name, data = repo(redirect={"min-size": MIB}), os.urandom(MIB)

@@ -37,6 +37,15 @@ def test_a_rejected_token_is_replaced_although_its_service_fails_at_first(make_n
 
 
 @pytest.mark.long
+def test_a_proxy_never_sees_the_token(make_node, tokens, google):
+    with closing(GoogleBucket(tokens)) as proxy:
+        env = tokens.env | {"http_proxy": f"http://127.0.0.1:{proxy.port}", "no_proxy": "", "NO_PROXY": ""}
+        make_node({"storage": google.storage("p")}, env).admin().put("/files/a", b"a")
+        assert b"a" in google.objects.values()
+        assert not proxy.objects and not proxy.reads
+
+
+@pytest.mark.long
 def test_a_token_is_renewed_before_it_expires(make_node, tokens, google):
     tokens.lifetime = 240
     admin = make_node(
