@@ -50,3 +50,6 @@ INSERT INTO rewrite (name, subject, statement, condition) VALUES ('orphaned laye
     'INSERT OR IGNORE INTO setting (name, value, updated_ms)
          SELECT ''retention'', ''{"delete_orphaned_layers":false}'', updated_ms FROM repository',
     'type = ''docker''');
+
+-- Earlier releases also left a deletion unfinished once its rule was removed (retention_marks_since).
+INSERT INTO counter (name, value) SELECT 'marks_since_ms', value FROM counter WHERE name = 'settled_ms';

@@ -146,8 +146,13 @@ static void raise_add(struct threat_scan *s, const char *key, int64_t agent_id, 
     json_integer_set(count, json_integer_value(count) + 1);
 }
 
-/* A template keeps a threat from ending. That of a CronJob also raises it, because a report rarely comes
- * while one of its pods runs. */
+/* A report rarely comes while a short job runs. */
+static bool may_run_unseen(const struct inventory_entry *entry)
+{
+    return strcmp(entry->kind, "CronJob") == 0 || strcmp(entry->kind, "Job") == 0;
+}
+
+/* A template keeps a threat from ending, so that each new pod does not raise it again. */
 static void on_workload(int64_t agent_id, const struct inventory_entry *entry, void *scan)
 {
     struct threat_scan *s = scan;
@@ -158,7 +163,7 @@ static void on_workload(int64_t agent_id, const struct inventory_entry *entry, v
         const char *key = threat_key(&s->scratch, agent_id, type_names[type], s->image->reference);
         if (json_object_get(s->stored, key))
             json_object_set_new(s->stored, key, json_null());
-        else if (entry->is_running || strcmp(entry->kind, "CronJob") == 0)
+        else if (entry->is_running || may_run_unseen(entry))
             raise_add(s, key, agent_id, type, entry);
     }
 }

@@ -39,7 +39,7 @@ void retention_schedule(struct periodic_run *run)
     struct meta_reader *r = run->worker->reader;
     bool is_day_over = clock_wall_ms() - job_latest(r, "retention") >= DAY_MS;
     /* Collecting unused layers is not urgent, so it leaves the first minute of a leader to other work. */
-    bool has_parts = is_day_over && run->elapsed_ms > 0 && retention_deletes_orphans(r) &&
+    bool has_parts = is_day_over && run->elapsed_ms > 0 && meta_reader_schema(r) >= V0_6 &&
                      retention_parts_exist(r, clock_wall_ms() - DAY_MS);
 
     job_order(run, "retention", is_day_over && (has_parts || retention_wanted(r)) && !deletions_held(r));

@@ -77,3 +77,31 @@ def test_a_promotion_does_not_wait_until_all_manifests_are_read_again(make_node,
         wait_until("the rewrites", lambda: not site.select("SELECT 1 FROM rewrite"))
         admin.must("POST", "/repositories/images/copy", {"to": "prod", "package": "app", "version": "0"})
         assert len(site.select(read)) < 100
+
+
+@pytest.mark.long
+def test_an_image_whose_rule_was_removed_stays(make_node):
+    """The rule deleted its tag, but 0.5.0 kept the image, because it was still being pulled."""
+    node = make_node(start=False)
+    run_release(node, "0.5.0")
+    site = ImageSite([node.start()], node.dir, "images", retention=[{"keep_versions": 1}])
+    old, new = (site.push("images/app", image_of(tag, tag.encode()), tag) for tag in ("1", "2"))
+    wait_until("the cluster's time", lambda: site.select("SELECT 1 FROM counter WHERE name = 'settled_ms'"))
+    backdate(node, 10)
+    site.client = node.admin()
+    site.pull("images/app", old.digest)
+    wait_until("the download", lambda: site.select("SELECT 1 FROM download"))
+    wait_until("no other job", lambda: not site.select("SELECT 1 FROM job WHERE state = 'running'"))
+    run_retention(site)
+    assert "app/_tags/1" not in site.paths()
+    site.client.must("PATCH", "/repositories/images", {"repo": {"retention": []}})
+    backdate(node, 3)
+
+    replace(node, TODAY)
+    site.client = node.admin()
+    wait_until("the rewrites", lambda: not site.select("SELECT 1 FROM rewrite"))
+    site.client.must("PUT", "/settings/retention", {"delete_orphaned_layers": True})
+    site.delete("images/app", new.digest)
+    run_retention(site)
+    assert not site.has("images/app", "blobs", sha(b"2"))
+    site.pull("images/app", old.digest)

@@ -66,7 +66,7 @@ void parts_graph_list(struct parts_plan *plan)
             node->part.hidden = false;
         }
         node->is_newer_than_mark = node->part.changed_ms > marks[i].changed_ms;
-        node->is_marked = !node->is_newer_than_mark;
+        node->is_marked = !node->is_newer_than_mark && marks[i].changed_ms >= j->marks_since_ms;
         node->marked_ms = marks[i].changed_ms;
     }
     plan->count = plan->listed_count = count;

@@ -296,6 +296,16 @@ static void candidates_find_by_graph(struct parts_plan *plan)
             plan->nodes[i].is_candidate = true;
 }
 
+/* Through a group, a signature here also serves the copies of its subject in other repositories. */
+static const char *need_of(struct parts_plan *plan, const struct part_node *node)
+{
+    const char *need = node->part.hidden ? NULL : judge_need(plan->judge, plan->arena, node->part.path);
+
+    if (!need && node->subject && !node->subject->is_gone)
+        return judge_need_anywhere(plan->judge, plan->arena, node->subject->part.path);
+    return need;
+}
+
 /* Returns true if workloads keep a part that the plan would have deleted. */
 static bool needed_parts_keep(struct parts_plan *plan)
 {
@@ -303,7 +313,7 @@ static bool needed_parts_keep(struct parts_plan *plan)
 
     for (unsigned i = 0; i < plan->doomed_count; i++) {
         struct part_node *node = plan->doomed[i];
-        node->need = node->part.hidden ? NULL : judge_need(plan->judge, plan->arena, node->part.path);
+        node->need = need_of(plan, node);
         has_any = has_any || node->need;
     }
     if (has_any)

@@ -37,6 +37,7 @@ void judge_init(struct judge *j, struct job *job, const struct retention *rules,
 
     *j = (struct judge){ .job = job, .rules = rules, .now_ms = now_ms, .format = format };
     j->deletes_orphans = retention_deletes_orphans(job->worker.reader);
+    j->marks_since_ms = rules->keeping ? 0 : retention_marks_since(job->worker.reader);
     j->model = format ? format->rules.model : &plain;
     arena_init(&j->arena);
     j->doomed = json_in(&j->arena, json_object());
@@ -124,6 +125,13 @@ const char *judge_belongs_to(struct judge *j, struct arena *a, const char *path)
 const char *judge_need(const struct judge *j, struct arena *a, const char *path)
 {
     struct image_need need = image_need_of(j->job->worker.reader, a, j->rules->repo_id, path, NEED_POSSIBLE);
+
+    return j->names_workloads ? need.detail : need.summary;
+}
+
+const char *judge_need_anywhere(const struct judge *j, struct arena *a, const char *path)
+{
+    struct image_need need = image_need_anywhere(j->job->worker.reader, a, path);
 
     return j->names_workloads ? need.detail : need.summary;
 }

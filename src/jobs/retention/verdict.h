@@ -51,7 +51,8 @@ struct judge { /* of one repository */
     /* private */
     const struct format *format;
     const struct package_model *model;
-    bool deletes_orphans; /* retention_deletes_orphans */
+    bool deletes_orphans;   /* retention_deletes_orphans */
+    int64_t marks_since_ms; /* older marks release nothing */
     struct arena arena;
     struct blob_store *store; /* the one that was read last */
     const char *store_name;
@@ -84,6 +85,8 @@ enum err judge_read(struct judge *j, const char *path, const struct artifact_row
 const char *judge_belongs_to(struct judge *j, struct arena *a, const char *path);
 /* Why a file must stay for the sake of workloads (meta/fleet/need.h), or NULL. */
 const char *judge_need(const struct judge *j, struct arena *a, const char *path);
+/* The same for any copy of a manifest, in any repository. */
+const char *judge_need_anywhere(const struct judge *j, struct arena *a, const char *path);
 /* True if this file of the judged repository goes, unless another package needs it. */
 bool judge_deletes(struct judge *j, const char *package, const char *path);
 

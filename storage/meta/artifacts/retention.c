@@ -261,11 +261,21 @@ bool retention_deletes_orphans(struct meta_reader *r)
     return !keeps;
 }
 
+int64_t retention_marks_since(struct meta_reader *r)
+{
+    struct sql *q = sql_read(r, "SELECT value FROM counter WHERE name = ?");
+
+    sql_bind(q, "s", reader_has(r, "part_claim") ? "marks_since_ms" : "settled_ms");
+    int64_t since_ms = sql_row(q) ? sql_int(q, 0) : 0;
+    sql_end(q);
+    return since_ms;
+}
+
 const struct retention *retention_in_effect(struct meta_reader *r, struct arena *a, const char *repo)
 {
     const struct retention *rules = retention_of(r, a, repo);
 
-    return rules || !retention_deletes_orphans(r) ? rules : retention_without_rules(r, a, repo);
+    return rules ? rules : retention_without_rules(r, a, repo);
 }
 
 const char *retention_reason(struct arena *a, const struct retention_rule *rule)

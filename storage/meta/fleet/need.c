@@ -79,6 +79,15 @@ struct image_need image_retention_pause(struct meta_reader *r, struct arena *a)
                            : (struct image_need){ 0 };
 }
 
+/* Every pod of Kubernetes also runs the sandbox image, which no workload names. */
+static struct image_need sandbox_need_of(struct workload_search *s, const char *path)
+{
+    static const char reason[] = "it may be the sandbox image of a cluster that has an agent";
+    bool is_sandbox = strncmp(path, "pause/_", strlen("pause/_")) == 0 || strstr(path, "/pause/_");
+
+    return is_sandbox && !s->is_idle ? (struct image_need){ reason, reason } : (struct image_need){ 0 };
+}
+
 /* --- the question --- */
 
 /* NULL: the repository has no images. */
@@ -122,7 +131,10 @@ static struct image_need need_find(struct workload_search *s, int64_t repo_id, c
         workload_search_file(s, repo_id, path);
     search_distant_subject(s, repo_id, path);
     struct image_need need = need_of_matches(s);
-    return need.detail || scope == NEED_REPORTED ? need : pause_of(s);
+    if (need.detail || scope == NEED_REPORTED)
+        return need;
+    need = sandbox_need_of(s, path);
+    return need.detail ? need : pause_of(s);
 }
 
 struct image_need image_need_of(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
@@ -137,6 +149,16 @@ struct image_need image_need_of(struct meta_reader *r, struct arena *a, int64_t 
     need = (struct image_need){ arena_strdup_or_null(a, need.detail), arena_strdup_or_null(a, need.summary) };
     arena_release(&scratch);
     return need;
+}
+
+struct image_need image_need_anywhere(struct meta_reader *r, struct arena *a, const char *path)
+{
+    struct workload_search *s = workload_search_new(r, a);
+    struct image_reference image = image_reference_at(a, path);
+
+    if (image.package && !image.is_tag)
+        workload_search_digest(s, image.version);
+    return need_of_matches(s);
 }
 
 struct image_need image_need_below(struct meta_reader *r, struct arena *a, int64_t repo_id,

@@ -92,10 +92,11 @@ static bool path_ends_with_name(struct arena *a, const char *path, const char *n
     return strcmp(path, full_name) == 0 || text_has_suffix(path, arena_printf(a, "/%s", full_name));
 }
 
-/* True if the folder before the name is one of our repositories. */
+/* True if the folder before the name is one of our repositories of images. */
 static bool path_names_repository(struct workload_search *s, const char *path, const char *name)
 {
-    struct sql *q = search_sql(s, "SELECT 1 FROM repository WHERE '/' || ?1 GLOB '*/' || name || '/' || ?2");
+    struct sql *q = search_sql(s, "SELECT 1 FROM repository WHERE type GLOB 'docker*' "
+                                  "AND '/' || ?1 GLOB '*/' || name || '/' || ?2");
 
     sql_bind(q, "ss", path, name);
     bool found = sql_row(q);

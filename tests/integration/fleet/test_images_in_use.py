@@ -37,6 +37,7 @@ def test_retention_keeps_what_workloads_need(make_node):
     site.push("prod/team/app", images["tag"], "tag")
     site.push("prod/team/app", images["newest"], "newest")
     site.wait_read(*images.values(), arm)
+    site.client.put_repo("central")  # It has no images, so it cannot be what a path names.
     site.agent.report(
         workload("tag", "registry.example:8080/prod/team/app:tag", untagged.digest),
         workload("group", "registry.example/all/team/app:group"),
@@ -83,6 +84,26 @@ def test_signatures_stay_if_their_image_is_stored_elsewhere(make_node):
     assert site.tags("prod/app") == [used.sig]
     for reference in (used.sig, *(note.digest for note in notes)):
         site.pull("prod/app", reference)
+
+
+@pytest.mark.long
+def test_a_signature_stays_for_a_promoted_copy_and_so_does_the_sandbox_image(make_node):
+    site = FleetSite(make_node())
+    image = site.push("dev/app", image_of("promoted", b"layer"), "1.4")
+    site.push("prod/app", image, "rc1")
+    note = site.push("prod/app", referrer(image))
+    for name in ("pause", "k8s/pause", "unpause"):
+        site.push(f"prod/{name}", image_of(name, b"pause"), "3")
+    wait_until("the manifests", lambda: len(site.select("SELECT 1 FROM content_image")) >= 5)
+    site.run_retention()
+    backdate(site.nodes[0], 10)
+    site.client = site.nodes[0].admin()
+    agent = Agent(agent_account(site.client, "later"), "us")
+    agent.report(workload("web", "host.example/dev/app:1.4", running=False))
+    site.configure("prod", retention=[{"older_than": "7d"}])
+    site.run_retention()
+    site.pull("prod/app", note.digest)
+    assert {path for path in site.paths() if path.endswith("/3")} == {"pause/_tags/3", "k8s/pause/_tags/3"}
 
 
 def test_a_deletion_warns_and_leaves_the_platform_that_runs(make_node):

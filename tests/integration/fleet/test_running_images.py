@@ -222,9 +222,10 @@ def test_a_block_by_name_reaches_images_behind_a_prefix(make_node):
 
 
 @pytest.mark.long
-def test_a_cron_job_raises_events_between_its_runs(make_node):
+def test_jobs_raise_events_between_their_runs(make_node):
     site = FleetSite(make_node())
     site.client.must("POST", "/blocks", {"format": "docker", "package": "app", "reason": "backdoor"})
     site.agent.report(workload("nightly", "app:1", running=False, kind="CronJob"),
-                      workload("replaced", "app:2", running=False))
-    wait_raised(site, "eu", ("app:1", "blocked"))
+                      workload("replaced", "app:2", running=False),
+                      workload("hook", "app:3", running=False, kind="Job"))
+    wait_raised(site, "eu", ("app:1", "blocked"), ("app:3", "blocked"))

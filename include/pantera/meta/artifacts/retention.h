@@ -98,7 +98,9 @@ const struct retention *retention_with(struct meta_reader *r, struct arena *a, c
 const struct retention *retention_without_rules(struct meta_reader *r, struct arena *a, const char *repo);
 /* The setting retention.delete_orphaned_layers: parts that nothing names go even if no rule matches them. */
 bool retention_deletes_orphans(struct meta_reader *r);
-/* What the job applies: the repository's rules, or retention_without_rules if orphans go; or NULL. */
+/* Older marks count only in a repository with rules. Before 0.6.0, removing the rules kept their parts. */
+int64_t retention_marks_since(struct meta_reader *r);
+/* What the job applies: the repository's rules, or else retention_without_rules; or NULL. */
 const struct retention *retention_in_effect(struct meta_reader *r, struct arena *a, const char *repo);
 /* The run at `now_ms` needs only the packages that have changed since this time; 0: all. */
 int64_t retention_done(struct meta_reader *r, const struct retention *t, int64_t now_ms);
