@@ -261,13 +261,21 @@ static const char *session_cookie(struct http_request *req)
     return auth_own_page(worker_of(req)->auth, req) ? auth_cookie(req, TOKEN_REFRESH) : NULL;
 }
 
+/* NULL: the request has none. */
+static const char *bearer_token(struct http_request *req)
+{
+    const char *header = http_header(req, "authorization");
+
+    return header && strncasecmp(header, "Bearer ", 7) == 0 ? header + 7 + strspn(header + 7, " ") : NULL;
+}
+
 void auth_refresh_post(struct http_request *req)
 {
-    const char *header = http_header(req, "authorization"), *cookie;
+    const char *bearer = bearer_token(req), *cookie;
     const char *token = json_string_at(req->call->body, "refresh_token");
     /* Many clients send their access token with every request, also with this one. */
-    if (header && strncasecmp(header, "Bearer ", 7) == 0)
-        refresh(req, header + 7 + strspn(header + 7, " "), token);
+    if (bearer)
+        refresh(req, bearer, token);
     else if (!req->has_body && wants_cookies(req))
         refresh(req, (cookie = session_cookie(req)) ? cookie : "", NULL);
     else if (token)
@@ -276,7 +284,7 @@ void auth_refresh_post(struct http_request *req)
         reply_fail_missing(req, "refresh_token", "'refresh_token' is required");
 }
 
-/* --- signing out of the console --- */
+/* --- signing out --- */
 
 static void session_ended(struct http_request *req, enum err e, const struct why *why, json_t *result,
                           void *arg)
@@ -293,9 +301,11 @@ static void session_ended(struct http_request *req, enum err e, const struct why
 /* Anybody may ask, because the access token may have expired. It ends with the session. */
 void auth_session_delete(struct http_request *req)
 {
-    const char *cookie = session_cookie(req);
+    const char *token = session_cookie(req);
     const struct principal *p;
-    if (!cookie || auth_check_refresh(worker_of(req)->auth, req, cookie, &p, NULL)) {
+    if (!token)
+        token = bearer_token(req);
+    if (!token || auth_check_refresh(worker_of(req)->auth, req, token, &p, NULL)) {
         session_ended(req, OK, NULL, NULL, NULL);
         return;
     }

@@ -327,13 +327,32 @@ int cli_sign_in_or_ask(struct cli *cli)
     return cli_login(cli, 0, NULL);
 }
 
+/* Ends the session on the server, and with it the shells, streams and registry tokens that it has opened. */
+static void session_end(struct cli *cli, const json_t *session)
+{
+    struct cli_request request = {
+        .method = "DELETE",
+        .url = arena_printf(&cli->arena, "%s/api/v1/auth/session", cli->url),
+        .headers = { arena_printf(&cli->arena, "Authorization: Bearer %s",
+                                  json_get_text(session, "refresh_token")) },
+    };
+
+    json_decref(cli_send(cli, &request));
+    if (request.status != 204)
+        cli_say("warning: the session may still be valid on the server; you can end it on the console's "
+                "account page");
+}
+
 int cli_logout(struct cli *cli, int argc, char **argv)
 {
     const char *path = store_path(cli);
     int lock = path ? store_lock(cli, path) : -1;
     json_t *store = store_read(path);
     api_choose(cli, store);
-    bool had = json_object_del(json_object_get(store, "servers"), cli->url) == 0;
+    json_t *sessions = json_object_get(store, "servers");
+    if (json_object_get(sessions, cli->url))
+        session_end(cli, json_object_get(sessions, cli->url));
+    bool had = json_object_del(sessions, cli->url) == 0;
     int code = !had ? CLI_OK : lock >= 0 && store_write(cli, path, store) ? CLI_OK : CLI_FAILED;
     if (!had)
         cli_say("you were not signed in to %s", cli->url);

@@ -87,8 +87,14 @@ def test_login_keeps_a_session_that_nobody_else_reads(new):
     assert cli.json("whoami")["name"] == USER
     cli("whoami", "--user", "somebody-else", code=SIGN_IN)
     assert "not as somebody-else" in cli.err
+    with open(cli.store, encoding="utf-8") as store:
+        (session,) = json.load(store)["servers"].values()
+    other = new().login()
     cli("logout")
+    assert "warning" not in cli.err
     cli("whoami", code=SIGN_IN)
+    cli("whoami", env={"PANTERA_TOKEN": session["token"]}, code=SIGN_IN)
+    other("whoami")
 
 
 def test_refusals_to_sign_in(new):
