@@ -45,6 +45,15 @@ static struct columns columns_find(const char *header)
     return columns;
 }
 
+/* The tags would be lost, and so would the images of a second column. */
+static bool header_is_ambiguous(const char *header)
+{
+    const char *second = strstr(strstr(header, "IMAGE") + 1, "IMAGE");
+
+    return column_find(header, "TAG") != NO_COLUMN ||
+           (second && strncmp(second, "IMAGE ID", strlen("IMAGE ID")) != 0);
+}
+
 /* Where this column begins in the row. NULL: the row is shorter, or is not aligned with the header. */
 static const char *cell_start(const char *row, int column)
 {
@@ -101,6 +110,14 @@ static bool are_swapped(const char *image, const char *name)
     return name && !strpbrk(image, ":/@") && strpbrk(name, ":/@") && !strchr(name, ',');
 }
 
+static bool looks_like_tag(const char *word)
+{
+    const char *number = word + (*word == 'v');
+    size_t digits = strspn(number, "0123456789");
+
+    return strcmp(word, "latest") == 0 || (digits && (!number[digits] || number[digits] == '.'));
+}
+
 static enum err words_read(char *line, struct image_use *ret, struct why *why)
 {
     char *rest = NULL;
@@ -118,6 +135,8 @@ static enum err words_read(char *line, struct image_use *ret, struct why *why)
     if (are_swapped(ret->image, ret->name))
         return fail(why, ERR_BAD_REQUEST,
                     "'%.80s' looks like a container name, but the image must come first", ret->image);
+    if (ret->name && looks_like_tag(ret->name) && !strpbrk(path_file_name(ret->image), ":@"))
+        return fail(why, ERR_BAD_REQUEST, "'%.80s' looks like a tag; write IMAGE:TAG", ret->name);
     if (ret->name && strpbrk(ret->name, ":@"))
         return fail(why, ERR_BAD_REQUEST, "'%.80s' looks like a second image, but each needs its own line",
                     ret->name);
@@ -135,6 +154,10 @@ static enum err image_check(const char *image, struct why *why)
 /* Once a tag has moved, a runtime shows the image's id instead. */
 static enum err id_read(struct arena *a, struct image_use *use, struct why *why)
 {
+    const char *scheme_end = strstr(use->image, "://"); /* as in "docker://sha256:ID" */
+
+    if (scheme_end)
+        use->image = scheme_end + strlen("://");
     const char *hex =
         use->image + (strncmp(use->image, "sha256:", strlen("sha256:")) == 0 ? strlen("sha256:") : 0);
     size_t digits = strspn(hex, "0123456789abcdef");
@@ -164,6 +187,11 @@ enum err container_list_collect(struct arena *a, const char *text, struct invent
         if (!line[strspn(line, BLANKS)] || *line == '#')
             continue;
         if (column_find(line, "IMAGE") != NO_COLUMN) {
+            if (header_is_ambiguous(line))
+                return fail(why, ERR_BAD_REQUEST,
+                            "line %u of the list: the table must have one IMAGE column that includes the "
+                            "tag; " ADVICE,
+                            number);
             columns = columns_find(line);
             continue;
         }

@@ -159,12 +159,17 @@ def test_lists_of_other_hosts(admin, cli):
         ("NAME  IMAGE\nweb   app:1 app:2\n", "more than one word"),
         ("'app:1'\n", "expected an image"),
         ("app:1 app:2\n", "second image"),
+        ("team/app 1.4\n", "looks like a tag"),
+        ("IMAGE  TAG  IMAGE ID\napp    1    0123\n", "one IMAGE column"),
+        ("IMAGE  INIT-IMAGE\napp:1  app:2\n", "one IMAGE column"),
         ("Cannot connect to the daemon\n", "expected an image"),
     ]:
         cli("agent", "--from", "-", "--name", "host", stdin=text, code=FAILED)
         assert message in cli.err and stored(admin, "host") == expected, text
     cli("agent", "--from", "-", "--name", "host", stdin="# by hand\r\na:1\r\n\r\nb:1\tsecond\r\n")
     assert stored(admin, "host") == {("Container/a:1", "a:1", "", 1), ("Container/second", "b:1", "", 1)}
+    cli("agent", "--from", "-", "--name", "host", stdin=f"docker://{ONE} web\n")
+    assert stored(admin, "host") == {("Container/web", ONE, ONE, 1)}
     cli("agent", "--from", "-", "--name", "host", stdin=table())
     assert not stored(admin, "host")
 
