@@ -163,6 +163,9 @@ static json_t *step_container(const struct build_order *order, const struct buil
                                "/build", "name", step->name, "-tmp", "mountPath", "/tmp", "name", step->name,
                                "-keys", "mountPath", "/keys", "readOnly", true);
     json_array_append_new(step->env, variable("TMPDIR", "/tmp"));
+    /* Buildah sometimes ignores TMPDIR. */
+    json_array_append_new(mounts,
+                          json_pack("{s:s+, s:s}", "name", step->name, "-tmp", "mountPath", "/var/tmp"));
     return json_pack("{s:s, s:s, s:[s,s,o], s:o, s:o, s:o, s:o, s:s}", "name", step->name, "image",
                      order->builder_image, "command", "/bin/sh", "-euc", without_expansion(step->script),
                      "env", step->env, "volumeMounts", mounts, "securityContext", step->security, "resources",

@@ -101,7 +101,8 @@ bool build_has_succeeded(struct flow *f, const char **ret_obstacle)
     const json_t *pod = json_array_get(build_pods(f), 0);
     if (pod)
         *ret_obstacle = pod_obstacle(pod);
-    else if (value_at(job, "status.startTime")) /* Kubernetes has tried to create one. */
+    else if (value_at(job, "status.startTime") && !flow_is_stopped(f) &&
+             !value_at(job, "status.failed")) /* Kubernetes has tried to create one. */
         *ret_obstacle = "the build has no pod yet; other builds may have used up the build namespace's quota";
     return false;
 }

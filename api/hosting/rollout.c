@@ -102,11 +102,12 @@ static void rollout_prepare(struct flow *f, json_t *record, const char *image)
     status_set(f, record, "Starting", flow_printf(f, "Starting %s", pinned));
 }
 
-/* Counts older builds that are pending too, because their steps can run at the same time as this one. */
-static unsigned builds_ahead(struct flow *f)
+/* A service builds one image at a time. Older builds that are pending count too, because their steps can run at
+ * the same time as this one. */
+static size_t builds_ahead(struct flow *f)
 {
     const json_t *unfinished = deployments_unfinished(f), *other;
-    unsigned count = 0;
+    json_t *services = flow_json(f, json_object());
     size_t i;
 
     json_array_foreach (unfinished, i, other) {
@@ -114,9 +115,9 @@ static unsigned builds_ahead(struct flow *f)
         bool is_older = strcmp(object_label(other, LABEL_DEPLOYMENT), f->item) < 0;
         if (status_is(record, "Building") ||
             (is_older && status_is(record, "Pending") && value_at(record, "build")))
-            count++;
+            json_object_set_new(services, text_at(record, "service_id"), json_null());
     }
-    return count;
+    return json_object_size(services);
 }
 
 static void pending_step(struct flow *f, json_t *record)

@@ -5,16 +5,25 @@
 
 #include "api/hosting/hosting.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/repositories/storage_claim.h"
 
 enum { NAME_BYTES_MAX = 40, KEY_DIGITS = 16 };
 
 bool hosting_is_on(struct http_request *req)
 {
-    if (worker_of(req)->config->hosting.project_count)
+    struct worker *w = worker_of(req);
+
+    if (!w->config->hosting.project_count)
+        reply_fail_text(
+            req, ERR_NOT_IMPLEMENTED,
+            "services, deployments and jobs need a Kubernetes cluster, and none is configured; to "
+            "enable them, set meta.hosting.projects (see docs/guide/hosting.md)");
+    else if (cluster_may_be_copy(w->reader))
+        reply_fail_text(req, ERR_CONFLICT,
+                        "this cluster may be a copy of the one that runs the services; if it replaces that "
+                        "one, run `pantera backup take-over`");
+    else
         return true;
-    reply_fail_text(req, ERR_NOT_IMPLEMENTED,
-                    "services, deployments and jobs need a Kubernetes cluster, and none is configured; to "
-                    "enable them, set meta.hosting.projects (see docs/guide/hosting.md)");
     return false;
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "api/hosting/hosting.h"
+#include "pantera/meta/repositories/storage_claim.h"
 
 /* The flows of one run. */
 struct round {
@@ -54,6 +55,17 @@ static void on_flow_end(struct flow *f)
     round_leave(round);
 }
 
+/* A rehearsal of a restore can have production's settings, first with an empty registry and then as a copy. A
+ * project can also have left the configuration. */
+static bool project_is_ours(struct flow *f)
+{
+    struct meta_reader *r = f->worker->reader;
+    struct repository_row row;
+
+    return f->namespace && !flow_is_stopped(f) && !cluster_may_be_copy(r) &&
+           repository_get(r, &f->scratch, f->project, &row) == OK;
+}
+
 /* --- deployments --- */
 
 static void active_list(struct flow *f)
@@ -81,7 +93,7 @@ static json_t *next_of_each_service(struct flow *f, const json_t *active)
 static void deployment_step(struct flow *f)
 {
     subject_read(f, SUBJECT_DEPLOYMENT, text_at(record_of(f, f->input), "id"));
-    if (f->namespace && !flow_is_stopped(f)) /* The project may have left the configuration. */
+    if (project_is_ours(f))
         deployment_advance(f);
 }
 
@@ -111,6 +123,12 @@ void deployments_advance(struct periodic_run *run)
 
 /* --- pull secrets --- */
 
+static void pull_secret_step(struct flow *f)
+{
+    if (project_is_ours(f))
+        pull_secret_apply(f);
+}
+
 void pull_secrets_renew(struct periodic_run *run)
 {
     const struct config_hosting *config = &run->worker->config->hosting;
@@ -119,7 +137,7 @@ void pull_secrets_renew(struct periodic_run *run)
     for (unsigned i = 0; i < config->project_count; i++) {
         struct flow *f = round_flow(round);
         subject_read(f, SUBJECT_PROJECT, config->projects[i].name);
-        flow_run(f, pull_secret_apply, on_flow_end);
+        flow_run(f, pull_secret_step, on_flow_end);
     }
     round_leave(round);
 }

@@ -237,6 +237,16 @@ static enum err remotes_unmask(struct http_request *req, json_t *body, struct wh
     return addresses_unmask(a, remotes, json_get_nested(stored, "repo.remotes"), why);
 }
 
+static enum err type_change_check(struct http_request *req, const char *type, struct why *why)
+{
+    struct repository_row row;
+
+    if (repository_get(worker_of(req)->reader, &req->arena, req->params[0], &row) != OK ||
+        strcmp(row.type, type) == 0)
+        return OK;
+    return hosting_check_name_release(req, row.name, why);
+}
+
 static void put_body(struct http_request *req, json_t *body)
 {
     struct put *put = req->context;
@@ -248,6 +258,8 @@ static void put_body(struct http_request *req, json_t *body)
 
     if (e == OK)
         e = repository_body_check(&req->arena, body, &type, &why);
+    if (e == OK)
+        e = type_change_check(req, type, &why);
     if (e && !is_emptied_group(req, body)) {
         reply_fail(req, e, &why);
         return;

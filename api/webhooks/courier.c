@@ -295,13 +295,10 @@ static enum err courier_problem(const struct courier *c, const struct webhook *h
     return OK;
 }
 
-/* The receivers may be another cluster's. Even a restore at the first cluster's addresses can be a rehearsal
- * on another machine, until the operator allows deletions. Restores of earlier releases have no takeover. */
+/* The receivers may be another cluster's. */
 static bool events_must_wait(const struct worker *w)
 {
-    struct takeover takeover = takeover_get(w->reader);
-
-    return takeover.is_copy || (takeover.id && deletions_held(w->reader)) || owner_is_undecided(w);
+    return cluster_may_be_copy(w->reader) || owner_is_undecided(w);
 }
 
 void webhooks_deliver(struct periodic_run *run)

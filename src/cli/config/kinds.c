@@ -115,6 +115,12 @@ static void repository_prepare(struct config_run *run, struct config_item *o)
         json_object_set_new(o->wanted, "storage", json_string("default"));
 }
 
+/* Pantera itself maintains the roles of a project's members. */
+static bool role_is_configuration(const json_t *listed)
+{
+    return strncmp(json_get_text(listed, "name"), "project/", strlen("project/")) != 0;
+}
+
 static bool user_is_configuration(const json_t *listed)
 {
     return strcmp(json_get_text(listed, "type"), "plain") == 0;
@@ -178,6 +184,7 @@ const struct config_kind config_kinds[CONFIG_KINDS] = {
     [CONFIG_ROLE] = {
         "role", "roles", "roles", .paged = true, .defaults = "{\"permissions\": {}, \"enabled\": true}",
         .links = { { "permissions", CONFIG_REPOSITORY, .by_keys = true, .optional = true } },
+        .is_configuration = role_is_configuration,
     },
     [CONFIG_USER] = {
         "user", "users", "users", .paged = true, .has_secrets = true, .unseen_secret = CONFIG_PASSWORD,

@@ -11,6 +11,7 @@
 
 #include "pantera/base/ids.h"
 #include "pantera/base/json.h"
+#include "pantera/meta/backup.h"
 #include "pantera/meta/repositories/alias.h"
 #include "pantera/meta/setting.h"
 #include "storage/meta/artifacts/objects.h"
@@ -144,6 +145,13 @@ struct takeover takeover_get(struct meta_reader *r)
 
     json_decref(value);
     return takeover;
+}
+
+bool cluster_may_be_copy(struct meta_reader *r)
+{
+    struct takeover takeover = takeover_get(r);
+
+    return takeover.is_copy || (takeover.id && deletions_held(r));
 }
 
 json_t *takeover_order(bool is_copy)

@@ -264,13 +264,15 @@ def test_a_project_runs_only_two_builds_and_the_others_say_why_they_wait(site):
         job["status"] = {"conditions": [{"type": "Failed", "status": "True"}]}
         site.await_status(deployment, "Failed")
 
-    builds = [site.deploy(site.service(source=GIT | {"credential": None}), "git") for _ in range(3)]
+    first, second, third = (site.service(source=GIT | {"credential": None}) for _ in range(3))
+    queued = [site.deploy(first, "git") for _ in range(2)]
+    builds = [queued[0], site.deploy(second, "git"), site.deploy(third, "git")]
     site.await_status(builds[1], "Building")
     wait_for_line(builds[2], "other builds of this project")
     site.await_status(builds[2], "Pending")
     site.await_object(BUILDS, "jobs", builds[0])["status"] = {"startTime": "2020-01-01T00:00:00Z"}
     wait_for_line(builds[0], "quota")
-    for deployment in builds:
+    for deployment in (*queued, *builds[1:]):
         fail(deployment)
 
 

@@ -1,13 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """Every hosting route with every role, as a member of another project, and while Kubernetes is down."""
 
+import contextlib
 import re
+import sqlite3
+from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
 
-from hosting_site import CONTEXT, PRIVATE_KEY, hosting_site
-from pantera import ROOT
+from command_line import Cli
+from hosting_site import CONTEXT, PRIVATE_KEY, hosting_site, secret_values
+from pantera import ROOT, Node, wait_until
 
 TABLE = Path(ROOT, "api/dialects/denia/routes.def").read_text(encoding="utf-8")
 ROUTES = {
@@ -170,12 +174,49 @@ def test_no_other_route_frees_the_name_of_a_project(site):
     for request in (
         ("DELETE", "/repositories/shop"),
         ("DELETE", "/repositories/shop?dry_run=true"),
+        ("PUT", "/repositories/shop", {"repo": {"type": "file", "storage": "default"}}),
         ("PUT", "/repositories/shop/move", {"new_name": "store"}),
     ):
         response = site.admin.api(*request)
         assert response.status == 409 and b"meta.hosting.projects" in response.body, request
     site.admin.must("PUT", "/repositories/unlisted/move", {"new_name": "renamed"})
     site.admin.must("PUT", "/repositories/renamed/move", {"new_name": "unlisted"})
+
+
+def test_projects_do_not_disturb_the_configuration_document(site, tmp_path):
+    cli = Cli(tmp_path, f"http://127.0.0.1:{site.nodes[0].api_port}").login()
+    (tmp_path / "all.yaml").write_text(cli("config", "export"))
+    cli("config", "diff", "-f", "all.yaml")
+
+
+@pytest.mark.long
+def test_a_rehearsal_leaves_kubernetes_alone(tmp_path):
+    def pull_secret():
+        return secret_values(site.kubernetes.all("shop-apps", "secrets", "pantera/kind=pull")[0])
+
+    def start_and_wait_for_renewal(node):
+        started, admin = datetime.now(UTC), node.start().admin()
+
+        def is_renewed():
+            rows = {row["name"]: row for row in admin.must("GET", "/periodic-work")["items"]}
+            time = rows["pull_secrets"]["last_success"]
+            return time and datetime.fromisoformat(time) > started
+
+        wait_until("the renewal", is_renewed, 90, 0.2)
+
+    with hosting_site(tmp_path) as site:
+        service, (node,) = site.service(), site.nodes
+        site.complete(site.deploy(service))
+        before = pull_secret()
+        spare = Node(str(tmp_path / "spare"), config={"hosting": node.config["hosting"]})
+        start_and_wait_for_renewal(spare)
+        spare.stop()
+        node.stop()
+        with contextlib.closing(sqlite3.connect(f"{node.data}/replica.db", isolation_level=None)) as db:
+            db.execute("REPLACE INTO setting VALUES ('takeover', ?, 0, '')", ['{"id": 1, "copy": true}'])
+        start_and_wait_for_renewal(node)
+        assert pull_secret() == before
+        assert site.ask("DELETE", f"/services/{service['id']}").status == 409
 
 
 def test_registries_keep_a_name_when_their_project_is_renamed(site):
