@@ -436,8 +436,7 @@ const struct format_clients cargo_clients = {
     .purl = "cargo",
     .osv = "crates",
     .purl_separator = "/",
-    .pull =
-        "cargo add {name}@{version} --registry {word}{if_hosted}\ncargo add {name}@{version}{if_upstream}",
+    .pull = "cargo add {name}@{version} --registry {word}{if_own}\ncargo add {name}@{version}{if_foreign}",
     .upstream_command = "grep -o '^[^#]*sparse+http[^\"]*' \"${CARGO_HOME:-$HOME/.cargo}/config.toml\"",
     .upstream = { .indexes = { { "config.json", { "\"dl\"" } } },
                   .usual_end = "/index",

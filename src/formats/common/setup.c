@@ -169,11 +169,13 @@ enum err format_setup(struct arena *a, const struct pull_place *place, const str
         json_t *aliases = json_object_get(client, "aliases");
         json_t *publish = r->no_uploads ? json_pack("[{s:s, s:s}]", "type", "note", "text", r->no_uploads)
                                         : steps_fill(&s, json_object_get(client, "publish"));
-        json_array_append_new(
-            clients, json_pack("{s:s, s:o, s:o, s:o, s:o}", "name", name, "aliases",
-                               aliases ? json_incref(aliases) : json_array(), "configure",
-                               steps_fill(&s, json_object_get(client, "configure")), "install",
-                               steps_fill(&s, json_object_get(client, "install")), "publish", publish));
+        bool is_usual = strcmp(name, r->repo->format) == 0; /* The first client is the default. */
+        json_array_insert_new(clients, is_usual ? 0 : json_array_size(clients),
+                              json_pack("{s:s, s:o, s:o, s:o, s:o}", "name", name, "aliases",
+                                        aliases ? json_incref(aliases) : json_array(), "configure",
+                                        steps_fill(&s, json_object_get(client, "configure")), "install",
+                                        steps_fill(&s, json_object_get(client, "install")), "publish",
+                                        publish));
     }
     *ret = clients;
     return OK;

@@ -92,7 +92,8 @@ const struct format_clients go_clients = {
     .purl_respell = go_purl_respell,
     .purl_separator = "/",
     .osv_omits = "v",
-    .pull = "env GONOSUMDB={name} go get {name}@{version}{if_own}\ngo get {name}@{version}{if_foreign}",
+    .pull = "env GONOSUMDB=\"$(go env GONOSUMDB)\",{name} go get {name}@{version}{if_own}\n"
+            "go get {name}@{version}{if_foreign}",
     .upstream_command = "go env GOPROXY",
     .upstream = { .indexes = { { .path = "rsc.io/quote/@v/list" } }, .may_lack_indexes = true },
     .nexus = "go",

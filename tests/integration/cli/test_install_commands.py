@@ -85,5 +85,24 @@ def test_the_command_of_a_hosted_package_works(sites, tmp_path, format_name, sub
     trial.run_page_command_on(trial.workstation(), "hosted", "lib")
 
 
+def test_a_command_for_our_own_package_cannot_fetch_a_public_namesake(sites, tmp_path):
+    admin = QuickStart(sites(""), "cargo", tmp_path).admin("hosted")
+    kind = next(kind for kind in FORMATS if kind.name == "cargo")
+    admin.must("PUT", "/repositories/own", {"repo": {"type": "cargo", "storage": "default"}})
+    remote = {"type": "cargo-proxy", "storage": "default", "remotes": [{"url": "http://127.0.0.1:1"}]}
+    admin.must("PUT", "/repositories/public", {"repo": remote})
+    admin.must("PUT", "/repositories/both", {"repo": {"type": "cargo-group", "members": ["own", "public"]}})
+    assert kind.publish(admin, "own", "ours", "1.0.0").status < 300
+    (version,) = admin.must("GET", "/repositories/own/packages/ours?version=1.0.0")["versions"]
+    assert version["install"] == ["cargo add ours@1.0.0 --registry both"]
+
+
+@pytest.mark.parametrize("name", ["gradle", "maven"])
+def test_the_default_client_is_the_one_that_is_named_like_the_format(sites, tmp_path, name):
+    admin = QuickStart(sites(""), name, tmp_path).admin("hosted")
+    admin.must("PUT", f"/repositories/plain-{name}", {"repo": {"type": name, "storage": "default"}})
+    assert admin.must("GET", f"/repositories/plain-{name}/setup")["clients"][0]["name"] == name
+
+
 def test_every_format_is_tried():
     assert set(CLIENTS) | NOT_RUN == {kind.name for kind in FORMATS}

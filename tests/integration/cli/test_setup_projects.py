@@ -130,7 +130,9 @@ def test_a_project_of_an_npm_client_is_converted(project, client, file, settings
     project.write(file, settings.format(f"{project.old.url}/npm/"))
     project.write(".yarnrc", "disable-self-update-check true\n")
     project.run(f"{program} install")
-    project.convert({"berry": "yarn", "yarn": "npm"}.get(client, client), "npm", "/npm")
+    if client == "yarn":  # The set-up must make Yarn 1 send its token.
+        project.write(file, settings.format(f"{project.old.url}/npm/").replace("always-auth=true\n", ""))
+    project.convert({"berry": "yarn"}.get(client, client), "npm", "/npm")
     install = (f"rm -rf node_modules .yarn cache ~/.npm ~/.bun ~/.yarn ~/.cache ~/.local && "
                f"YARN_CACHE_FOLDER=cache {program} {FROZEN.get(client, 'install --frozen-lockfile')}")
     project.obeys_block(install, "npm:@acme/right")

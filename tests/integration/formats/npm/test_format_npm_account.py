@@ -53,7 +53,7 @@ def tokens(home, pat, nodes):
     assert len(json.loads(home.npm("token", "list", "--json").stdout)) == 1
     assert "Unknown token" in home.npm("token", "revoke", key[:8], ok=False).said
     status, said = typed(home, "token", "create", "--cidr=10.0.0.0/8", answers=[("assword:", PASSWORD)])
-    assert status != 0 and "by 'cidr_whitelist' is not supported" in said, said
+    assert status != 0 and "restriction 'cidr_whitelist' is not supported" in said, said
 
 
 def profile(home, node):
