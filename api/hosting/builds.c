@@ -99,10 +99,10 @@ bool build_has_succeeded(struct flow *f, const char **ret_obstacle)
     else if (failure)
         flow_error(f, ERR_BAD_REQUEST, "the build failed; see the deployment's log");
     const json_t *pod = json_array_get(build_pods(f), 0);
+    bool is_overdue = value_at(job, "status.startTime") && !value_at(job, "status.failed");
     if (pod)
         *ret_obstacle = pod_obstacle(pod);
-    else if (value_at(job, "status.startTime") && !flow_is_stopped(f) &&
-             !value_at(job, "status.failed")) /* Kubernetes has tried to create one. */
+    else if (is_overdue && !flow_is_stopped(f))
         *ret_obstacle = "the build has no pod yet; other builds may have used up the build namespace's quota";
     return false;
 }

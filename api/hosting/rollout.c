@@ -102,8 +102,8 @@ static void rollout_prepare(struct flow *f, json_t *record, const char *image)
     status_set(f, record, "Starting", flow_printf(f, "Starting %s", pinned));
 }
 
-/* A service builds one image at a time. Older builds that are pending count too, because their steps can run at
- * the same time as this one. */
+/* A service builds one image at a time. Older builds that are pending count too, because their steps can
+ * run at the same time as this one. */
 static size_t builds_ahead(struct flow *f)
 {
     const json_t *unfinished = deployments_unfinished(f), *other;
