@@ -115,7 +115,8 @@ def ctest(preset: str, units: Sequence[pathlib.Path], before: Sequence[str] = ()
 
 
 def unit(units: Sequence[pathlib.Path] = ()) -> list[Result]:
-    return ctest("debug", units, ASAN_OPTIONS="detect_leaks=1")
+    # Filling the default quarantine of 256 MiB costs a program about a second in page faults.
+    return ctest("debug", units, ASAN_OPTIONS="detect_leaks=1:quarantine_size_mb=32")
 
 
 def tsan() -> list[Result]:
@@ -157,8 +158,8 @@ def quick(selection: Selection) -> list[Result]:
 
 
 def worker_count() -> int:
-    """A test waits about half of its time, so each core gets two workers."""
-    return int(os.environ.get("PANTERA_TEST_WORKERS", 2 * CORES))
+    """A test waits about two thirds of its time, so each core gets three workers."""
+    return int(os.environ.get("PANTERA_TEST_WORKERS", 3 * CORES))
 
 
 def processes(name: str, selection: Selection, tier: Tier) -> list[Result]:
