@@ -125,7 +125,8 @@ export async function setup([name], query, reader) {
           },
           stepList(client[part], (step) => stepContent(step, token, unlock)));
     }));
-    byCommand.replaceChildren(command(`pantera login ${serverUrl()} --browser\npantera setup ${client.name} ${name}`));
+    byCommand.replaceChildren(
+        command(`pantera login ${serverUrl()} --browser\npantera setup ${client.name} ${name}`));
   }
   if (!anonymous) {
     await listen((/** @type {Json} */ {type, data}) => {

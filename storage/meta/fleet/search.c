@@ -95,11 +95,11 @@ static bool path_ends_with_name(struct arena *a, const char *path, const char *n
 /* True if the folder before the name is one of our repositories of images. */
 static bool path_names_repository(struct workload_search *s, const char *path, const char *name)
 {
-    struct sql *q = search_sql(s, "SELECT 1 FROM repository WHERE type GLOB 'docker*' "
-                                  "AND '/' || ?1 GLOB '*/' || name || '/' || ?2");
+    struct sql *q =
+        search_sql(s, "SELECT type FROM repository WHERE '/' || ?1 GLOB '*/' || name || '/' || ?2");
 
     sql_bind(q, "ss", path, name);
-    bool found = sql_row(q);
+    bool found = sql_row(q) && *type_versions(sql_str(q, 0, NULL));
     sql_end(q);
     return found;
 }

@@ -37,7 +37,7 @@ class Stub(http.server.BaseHTTPRequestHandler):
         self.server.requests.append((self.command, self.path, self.headers))
         value = {"id": 1, "name": "x", "state": "done", "ok": True, "delivered": True, "url": self.server.url,
                  "token": "t", "refresh_token": "r", "secret": "s", "backup_codes": ["1"], "type": "pypi",
-                 "roles": ["readers"], "items": [], "providers": [], "versions": [], "steps": [], "tags": [],
+                 "roles": ["reader"], "items": [], "providers": [], "versions": [], "steps": [], "tags": [],
                  "clients": [{"name": "npm"}], "scopes": {"publish": {}}, "warnings": self.server.warnings,
                  "fields": [], "presets": [], "tokens": [], "data": {"id": "1"}}
         if self.command == "GET" and self.path.split("?")[0].endswith(LISTS):

@@ -53,6 +53,13 @@ class QuickStart(Trial):
         )
         return w
 
+    def page_commands(self, role, package):
+        """Files have no page. Their instructions name the repository that is asked, here the group."""
+        if self.client != "file":
+            return super().page_commands(role, package)
+        path = f"/repositories/file/artifact/pull?path={package}.txt"
+        return self.admin(role).must("GET", path)["instructions"][:1]
+
     def publish_through_group(self, package):
         w, name = self.workstation("--publish"), self.habits.format
         group = f"{name}-all" if name in ("deb", "rpm") else name

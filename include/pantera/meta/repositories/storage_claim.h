@@ -47,8 +47,8 @@ struct takeover {
     bool is_copy; /* A copy sends no webhooks or mail, and continues no other cluster's log. */
 };
 struct takeover takeover_get(struct meta_reader *r);
-/* True for a copy. Even a restore at the first cluster's addresses can be a rehearsal on another machine, until
- * the operator allows deletions. Restores of earlier releases have no takeover. */
+/* True for a copy. Even a restore at the first cluster's addresses can be a rehearsal on another machine,
+ * until the operator allows deletions. Restores of earlier releases have no takeover. */
 bool cluster_may_be_copy(struct meta_reader *r);
 json_t *takeover_order(bool is_copy); /* a value for the setting, with a new id */
 
