@@ -568,8 +568,9 @@ bool archive_packed_is_cut(const char *data, int fd, size_t size)
     }
     budget_return(w->held);
     /* libarchive tells a cut from other damage only in words. */
-    bool is_cut = strcasestr(in.why.text, "truncated") ||
-                  (strstr(in.why.text, "No progress") && !xz_footer_is_near_end(w));
+    const char *words = w->packed ? archive_error_string(w->packed) : NULL;
+    bool is_cut = words && (strcasestr(words, "truncated") ||
+                            (strstr(words, "No progress") && !xz_footer_is_near_end(w)));
     return budget_end(input_end(&in, OK, &why), "the archive", &why) == ERR_BAD_REQUEST && is_cut;
 }
 
