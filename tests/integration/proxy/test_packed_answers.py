@@ -133,7 +133,7 @@ def test_a_file_proxy_serves_a_doubtful_file_but_does_not_keep_it(make_node, tmp
 
 def test_a_copy_that_is_damaged_in_the_bucket_is_fetched_again(make_node, tmp_path, up):
     with contextlib.closing(SlowBucket()) as bucket:
-        node, data = make_node({"storage": bucket.storage()}), NOISE[:500]
+        node, data = make_node({"storage": bucket.storage()}, env={"PANTERA_CACHE_BYTES": "0"}), NOISE[:500]
         proxy, admin = Place([node], tmp_path).proxy_of(KINDS["file"], [{"url": up.url}]), node.admin()
         up.files["a"] = data
         admin.get(f"/{proxy}/a")
