@@ -102,7 +102,8 @@ static int report_send(struct agent *agent, const struct inventory_report *repor
 
 /* --- a round --- */
 
-/* The address of the first network card, which virtual interfaces are not; "" if there is none. */
+/* Returns the MAC address of the first network card, or "" if there is none. Bridges and other virtual
+ * interfaces have no `device`, so they are skipped. */
 static const char *hardware_address(struct cli *cli)
 {
     const char *address = "";
