@@ -146,7 +146,7 @@ static enum err words_read(char *line, struct image_use *ret, struct why *why)
 /* Rejects what tools print around or between images, such as quotes, brackets and commas. */
 static enum err image_check(const char *image, struct why *why)
 {
-    if (image[strspn(image, IMAGE_CHARACTERS)])
+    if (image[strspn(image, IMAGE_CHARACTERS)] || text_has_suffix(image, ":"))
         return fail(why, ERR_BAD_REQUEST, "expected an image, but found '%.80s'", image);
     return OK;
 }
@@ -171,10 +171,17 @@ static enum err id_read(struct arena *a, struct image_use *use, struct why *why)
     return OK;
 }
 
+/* A bare word can also be a container's ID or a word of an error message. */
+static bool is_surely_image(const struct image_use *use)
+{
+    return use->image_id || strpbrk(use->image, ":@");
+}
+
 enum err container_list_collect(struct arena *a, const char *text, struct inventory *ret, struct why *why)
 {
     struct columns columns = { NO_COLUMN, NO_COLUMN, NO_COLUMN, NO_COLUMN };
     char *rest = arena_strdup(a, text), *line;
+    bool is_doubtful = true;
     struct why reason;
 
     if (!text[strspn(text, BLANKS "\n")])
@@ -197,6 +204,8 @@ enum err container_list_collect(struct arena *a, const char *text, struct invent
         }
         enum err e = columns.image == NO_COLUMN ? words_read(line, &use, &reason)
                                                 : row_read(a, line, &columns, &use, &reason);
+        if (e == OK && (columns.image != NO_COLUMN || is_surely_image(&use)))
+            is_doubtful = false;
         if (e != OK || id_read(a, &use, &reason) != OK || image_check(use.image, &reason) != OK)
             return fail(why, ERR_BAD_REQUEST, "line %u of the list: %s; " ADVICE, number, reason.text);
         if (row_is_truncated(a, line, &columns))
@@ -206,5 +215,9 @@ enum err container_list_collect(struct arena *a, const char *text, struct invent
             use.name = use.image;
         inventory_add(ret, &use);
     }
+    if (is_doubtful && json_object_size(ret->uses) > 0)
+        return fail(why, ERR_BAD_REQUEST,
+                    "no line has a tag, a digest or an image ID, so this may not be a list of images; write "
+                    "NAME:TAG, or " ADVICE);
     return OK;
 }

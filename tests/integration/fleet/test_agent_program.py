@@ -163,6 +163,9 @@ def test_lists_of_other_hosts(admin, cli):
         ("IMAGE  TAG  IMAGE ID\napp    1    0123\n", "one IMAGE column"),
         ("IMAGE  INIT-IMAGE\napp:1  app:2\n", "one IMAGE column"),
         ("Cannot connect to the daemon\n", "expected an image"),
+        ("Error: timeout\n", "expected an image"),
+        ("permission denied\n", "may not be a list of images"),
+        (f"{'a' * 64}\n{'b' * 64}\n", "may not be a list of images"),
     ]:
         cli("agent", "--from", "-", "--name", "host", stdin=text, code=FAILED)
         assert message in cli.err and stored(admin, "host") == expected, text
