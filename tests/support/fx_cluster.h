@@ -15,7 +15,7 @@ static inline bool fx_cluster_await_schema(const char *data_dir)
 {
     struct why why = { "" };
 
-    for (int ms = 0; ms < 120000; ms += 20) {
+    for (int ms = 0; ms < 120000; ms += 100) {
         struct meta_reader *r = meta_reader_open(data_dir, &why);
         bool is_complete = r && meta_reader_schema(r) == meta_schema_known();
 
@@ -23,7 +23,7 @@ static inline bool fx_cluster_await_schema(const char *data_dir)
             meta_reader_close(r);
         if (is_complete)
             return true;
-        usleep(20000);
+        usleep(100000);
     }
     return false;
 }

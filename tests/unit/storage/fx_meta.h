@@ -16,6 +16,7 @@
 #include "pantera/base/digest.h"
 #include "pantera/meta.h"
 #include "storage/meta/internal.h"
+#include "tests/unit/storage/fx_schema.h"
 
 #include <cmocka.h> /* after our headers: its fail() is a macro */
 #undef fail
@@ -43,7 +44,8 @@ static inline void fx_meta_open_at(struct fx_meta *fx, int schema)
     memset(fx, 0, sizeof *fx);
     snprintf(fx->dir, sizeof fx->dir, "/tmp/fx_meta.XXXXXX");
     assert_non_null(mkdtemp(fx->dir));
-    fx->meta = meta_open(fx->dir);
+    fx->meta = schema == meta_schema_known() ? fx_schema_open(fx->dir) : meta_open(fx->dir);
+    fx->index = meta_applied(fx->meta);
     fx->meta->budget.time_us = UINT64_MAX; /* the size of a step must not depend on the machine */
     fx_meta_migrate(fx, schema);
     fx->reader = meta_reader_open(fx->dir, &fx->why);

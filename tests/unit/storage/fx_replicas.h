@@ -16,6 +16,7 @@
 
 #include "pantera/base/buf.h"
 #include "pantera/meta/migrations.h"
+#include "tests/unit/storage/fx_schema.h"
 
 #include <stdarg.h>
 #include <stddef.h>
@@ -38,11 +39,16 @@ struct pair {
     struct seal_key key;
 };
 
-static inline void node_up(struct node *n)
+static inline const char *node_folder(struct node *n)
 {
     snprintf(n->dir, sizeof n->dir, "/tmp/pantera-meta-XXXXXX");
     assert_non_null(mkdtemp(n->dir));
-    n->meta = meta_open(n->dir);
+    return n->dir;
+}
+
+static inline void node_up(struct node *n)
+{
+    n->meta = meta_open(node_folder(n));
 }
 
 static inline void node_reopen(struct node *n)
@@ -72,11 +78,9 @@ static inline void migrate(struct meta *m, uint64_t *index)
 static inline int pair_up(void **state)
 {
     struct pair *p = calloc(1, sizeof *p);
-    uint64_t same = 0;
-    node_up(&p->leader);
-    node_up(&p->follower);
-    migrate(p->leader.meta, &p->index);
-    migrate(p->follower.meta, &same);
+    p->leader.meta = fx_schema_open(node_folder(&p->leader));
+    p->follower.meta = fx_schema_open(node_folder(&p->follower));
+    p->index = meta_applied(p->leader.meta);
     seal_key_new(&p->key);
     *state = p;
     return 0;
