@@ -24,6 +24,7 @@ CREATE TABLE agent (
     outdated_ms INTEGER NOT NULL DEFAULT 0, -- when the inventory is outdated without another confirmation
     revision INTEGER NOT NULL DEFAULT 0,    -- rises with each step that changes its workloads
     workload_count INTEGER NOT NULL DEFAULT 0,
+    former_use_count INTEGER NOT NULL DEFAULT 0,
     event_count INTEGER NOT NULL DEFAULT 0
 );
 CREATE INDEX agent_by_account ON agent (account);
@@ -55,6 +56,17 @@ CREATE TABLE workload (
     PRIMARY KEY (image_id, agent_id, namespace, kind, name)
 ) WITHOUT ROWID;
 CREATE INDEX workload_by_agent ON workload (agent_id, namespace, kind, name);
+
+-- The images that have left an agent's inventory, but that a rollback may need (pantera/meta/fleet/need.h).
+CREATE TABLE former_use (
+    image_id INTEGER NOT NULL,
+    agent_id INTEGER NOT NULL,
+    workload TEXT NOT NULL,                 -- the last one that had the image, such as 'CronJob shop/report'
+    kept_until_ms INTEGER NOT NULL,
+    PRIMARY KEY (image_id, agent_id)
+) WITHOUT ROWID;
+CREATE INDEX former_use_by_agent ON former_use (agent_id, kept_until_ms);
+CREATE INDEX former_use_by_end ON former_use (kept_until_ms);
 
 -- The dangerous images in use for which an event has been raised (pantera/meta/fleet/threat.h).
 CREATE TABLE workload_threat (

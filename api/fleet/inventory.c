@@ -265,12 +265,15 @@ static json_t *change_json(const struct change *change)
 static void step_propose(struct inventory_upload *u)
 {
     json_t *args = agent_report_args(u->task.req, u->agent.uuid), *changes = json_array();
+    const struct config *config = worker_of(u->task.req)->config;
     unsigned end = u->done;
 
     while (end < u->change_count && end - u->done < CHANGES_AT_ONCE)
         json_array_append_new(changes, change_json(&u->changes[end++]));
     json_object_set_new(args, "changes", changes);
     json_object_set_new(args, "revision", json_integer(u->agent.revision));
+    json_object_set_new(args, "rollback_window_ms",
+                        json_integer((json_int_t)config->agent_rollback_window_ms));
     if (end == u->change_count)
         json_object_set_new(args, "hash", json_string(u->hash));
     api_propose(u->task.req, "agent.inventory", args, on_step);

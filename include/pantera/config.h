@@ -105,7 +105,7 @@ struct config {
     uint64_t gc_grace_ms;           /* default 10 min: how long the object of a deleted blob stays */
     uint64_t gc_interval_ms;        /* default 30 s */
     uint64_t dashboard_interval_ms; /* default 10 s */
-    uint64_t agent_stale_ms, agent_offline_ms; /* meta.agents */
+    uint64_t agent_stale_ms, agent_offline_ms, agent_rollback_window_ms; /* meta.agents */
     /* meta.docker: "PLACE=REPOSITORY"; NULL-terminated, or NULL */
     const char **root_ports, **root_hosts, **root_mirrors;
     int image_token_s;

@@ -94,7 +94,7 @@ static const struct watched {
     UNCACHED("repository_blob"), UNCACHED("part_claim"), UNCACHED("collected_part"),
     UNCACHED("store_usage"), UNCACHED("parked_piece"),
     UNCACHED("agent"), UNCACHED("agent_event"), UNCACHED("agent_policy"), UNCACHED("content_blob"),
-    UNCACHED("workload"), UNCACHED("workload_image"), UNCACHED("workload_threat"),
+    UNCACHED("workload"), UNCACHED("workload_image"), UNCACHED("workload_threat"), UNCACHED("former_use"),
     /* clang-format on */
 };
 

@@ -58,6 +58,7 @@ class Site:
 def _site(values_file, tmp_path):
     site = Site(tmp_path)
     kubectl("create", "namespace", NAMESPACE)
+    create_pull_secret()
     yield site
     print(kubectl("-n", "pantera-agent", "logs", "deployment/pantera-agent", check=False))
     run("helm", "uninstall", "pantera-agent", "-n", "pantera-agent", check=False)
@@ -66,8 +67,7 @@ def _site(values_file, tmp_path):
     site.process.wait()
 
 
-def start_workloads():
-    """A Deployment runs the tag 1, and a suspended CronJob would run the tag 2."""
+def create_pull_secret():
     login = [
         f"--docker-server=localhost:{PORT}",
         f"--docker-username={USER}",
@@ -75,20 +75,28 @@ def start_workloads():
     ]
     kubectl("-n", NAMESPACE, "create", "secret", "docker-registry", "pull", *login)
 
-    def pod(tag, **spec):
-        container = {"name": "app", "image": f"{IMAGE}:{tag}", "imagePullPolicy": "Always"}
-        spec |= {"containers": [container], "imagePullSecrets": [{"name": "pull"}]}
-        return {"template": {"metadata": {"labels": {"tag": tag}}, "spec": spec}}
 
+def pod(tag, **spec):
+    container = {"name": "app", "image": f"{IMAGE}:{tag}", "imagePullPolicy": "Always"}
+    spec |= {"containers": [container], "imagePullSecrets": [{"name": "pull"}]}
+    return {"template": {"metadata": {"labels": {"tag": tag}}, "spec": spec}}
+
+
+def suspended_cron_job(tag):
+    return {"schedule": "0 0 1 * *", "suspend": True, "jobTemplate": {"spec": pod(tag, restartPolicy="Never")}}
+
+
+def run_report_now():
+    kubectl("-n", NAMESPACE, "create", "job", "now", "--from=cronjob/report")
+    kubectl("-n", NAMESPACE, "wait", "--for=jsonpath={.status.ready}=1", "job/now", "--timeout=120s")
+
+
+def start_workloads():
+    """A Deployment runs the tag 1, and a suspended CronJob would run the tag 2."""
     web = pod("1") | {"selector": {"matchLabels": {"tag": "1"}}}
-    report = {
-        "schedule": "0 0 1 * *",
-        "suspend": True,
-        "jobTemplate": {"spec": pod("2", restartPolicy="Never")},
-    }
     for version, kind, name, spec in (
         ("apps/v1", "Deployment", "web", web),
-        ("batch/v1", "CronJob", "report", report),
+        ("batch/v1", "CronJob", "report", suspended_cron_job("2")),
     ):
         manifest = json.dumps({"apiVersion": version, "kind": kind, "metadata": {"name": name}, "spec": spec})
         command = [f"{K8S}/cluster", "run", "kubectl", "-n", NAMESPACE, "apply", "-f", "-"]
@@ -123,8 +131,7 @@ def test_retention_keeps_what_runs_and_a_block_finds_it(site):
     assert site.tags() == {"1", "2", "4"}
     kubectl("-n", NAMESPACE, "rollout", "restart", "deployment/web")
     kubectl("-n", NAMESPACE, "rollout", "status", "deployment/web", "--timeout=120s")
-    kubectl("-n", NAMESPACE, "create", "job", "now", "--from=cronjob/report")
-    kubectl("-n", NAMESPACE, "wait", "--for=jsonpath={.status.ready}=1", "job/now", "--timeout=120s")
+    run_report_now()
 
     site.shell("pantera block add docker:app@1 --reason INC-4711")
     wait_until("the event", lambda: "running_image_blocked" in json.dumps(site.get("/events")))
@@ -139,3 +146,29 @@ def test_retention_keeps_what_runs_and_a_block_finds_it(site):
     assert "prod" in site.shell("pantera retention run || true")
     assert site.tags() == {"1", "2", "4", "5"}
     assert re.search("Not checked.*'prod' is offline", site.shell("pantera affected docker:app@1"))
+
+
+def test_helm_rolls_a_cron_job_back_after_retention(site, tmp_path):
+    """Only Helm's own history still has the earlier image."""
+    site.shell("""pantera repo create images docker --set 'retention=[{"keep_versions": 1}]'""")
+    for tag in "123":
+        site.push(tag)
+    chart = tmp_path / "chart"
+    (chart / "templates").mkdir(parents=True)
+    (chart / "Chart.yaml").write_text("{apiVersion: v2, name: report, version: 1.0.0}")
+    cron_job = {"apiVersion": "batch/v1", "kind": "CronJob", "metadata": {"name": "report"}}
+    cron_job["spec"] = suspended_cron_job("{{ .Values.tag }}")
+    (chart / "templates/report.yaml").write_text(json.dumps(cron_job))
+    install_agent(site)
+
+    def reported_images():
+        return [item["image"] for item in site.get("/repositories/images/workloads?package=app")["items"]]
+
+    for tag in "13":
+        run("helm", "upgrade", "--install", "report", str(chart), "-n", NAMESPACE, "--set", f"tag={tag}")
+        wait_until("the inventory", lambda tag=tag: reported_images() == [f"{IMAGE}:{tag}"], 30)
+    assert "a rollback may need it" in site.shell("pantera retention show images")
+    site.shell("pantera retention run")
+    assert site.tags() == {"1", "3"}
+    run("helm", "rollback", "report", "1", "-n", NAMESPACE)
+    run_report_now()

@@ -297,7 +297,7 @@ bool agent_sweep_due(struct meta_reader *r, int64_t now_ms, bool announces)
     sql_bind(q, "iii", now_ms, time_settled(r) - EVENT_KEPT_MS, (int64_t)announces);
     bool is_due = sql_row(q);
     sql_end(q);
-    return is_due;
+    return is_due || former_uses_have_expired(r);
 }
 
 /* These three return true if the budget has ended the work. */
@@ -338,7 +338,7 @@ static bool deleted_agents_sweep(struct txn *t)
         sql_end(q);
         if (!id)
             return false;
-        if (inventory_drop(t, id) ||
+        if (inventory_drop(t, id) || former_uses_drop(t, id) ||
             sql_repeat(t,
                        "DELETE FROM workload_threat WHERE (agent_id, reference, type) = "
                        "(SELECT agent_id, reference, type FROM workload_threat WHERE agent_id = ?)",
@@ -356,6 +356,7 @@ enum err op_agent_sweep(struct txn *t, const json_t *args, json_t **ret_result, 
 
     is_spent = is_spent || (json_flag_at(args, "announces") && offline_agents_announce(t));
     is_spent = is_spent || deleted_agents_sweep(t);
+    is_spent = is_spent || former_uses_expire(t);
     is_spent = is_spent || sql_repeat(t, "DELETE FROM agent_event WHERE " IS_OLD_EVENT, "ni",
                                       txn_settled(t) - EVENT_KEPT_MS);
     *ret_result = json_pack("{s:b}", "more", is_spent);

@@ -12,6 +12,9 @@
 #define FLEET_SCHEMA "agent"
 #define EVENT_KEPT_MS (90ll * 24 * 3600 * 1000)
 
+/* For the rows of workload_image, which also has the images of former uses. */
+#define IS_IN_USE "EXISTS (SELECT 1 FROM workload WHERE image_id = workload_image.id)"
+
 /* --- agent.c --- */
 
 /* For agent_from_row. Deleted agents are left out. */
@@ -33,10 +36,22 @@ void agent_audit(struct txn *t, const char *action, const struct agent *agent, j
 /* Stores an event as agent.events takes it, and returns its id. */
 int64_t agent_event_add(struct txn *t, const struct agent *agent, const json_t *event, bool is_from_server);
 
+/* --- former_use.c --- */
+
+/* A workload no longer has this image. If it was the agent's last one, the image is kept for `kept_ms`. */
+void former_use_note(struct txn *t, int64_t agent_id, int64_t image_id, const char *workload,
+                     int64_t kept_ms);
+bool former_uses_have_expired(struct meta_reader *r);
+/* These two delete uses, and return true if the budget has ended the work. */
+bool former_uses_expire(struct txn *t);
+bool former_uses_drop(struct txn *t, int64_t agent_id);
+
 /* --- inventory.c --- */
 
 /* Deletes workloads of the agent. True: the budget has ended the work. */
 bool inventory_drop(struct txn *t, int64_t agent_id);
+/* Deletes the row of workload_image, unless a workload or a former use still refers to it. */
+void workload_image_release(struct txn *t, int64_t image_id);
 
 /* --- reference.c --- */
 
@@ -58,7 +73,7 @@ struct workload_search {
     struct meta_reader *reader;
     struct txn *txn;
     struct arena *arena;
-    bool is_idle;     /* there are no workloads */
+    bool is_idle;     /* there are no workloads, and no former uses */
     json_t *prefixes; /* {repository id: prefixes for reference_names}, as far as they were needed */
     json_t *repos;    /* locate.c */
     json_t *label;
@@ -76,6 +91,13 @@ void search_blob(struct workload_search *s, int64_t repo_id, const char *name, c
 
 /* workload.c: lists up to page->limit workloads of the matches, in any order. */
 void search_sample(struct workload_search *s, const struct workload_page *page);
+
+struct former_use {
+    const char *workload, *hostname; /* NULL: there is no such use */
+    int64_t kept_until_ms;
+};
+/* workload.c: the former use that keeps the matches for the longest time. */
+struct former_use search_former_use(struct workload_search *s);
 
 /* What identifies a manifest. All three are objects with these texts as keys. */
 struct image_identity {

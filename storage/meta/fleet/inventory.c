@@ -61,6 +61,14 @@ static int64_t image_insert(struct txn *t, const struct inventory_entry *entry)
     return id;
 }
 
+void workload_image_release(struct txn *t, int64_t image_id)
+{
+    check(sql_do(t,
+                 "DELETE FROM workload_image WHERE id = ?1 AND NOT " IS_IN_USE
+                 " AND NOT EXISTS (SELECT 1 FROM former_use WHERE image_id = ?1)",
+                 "i", image_id) == OK);
+}
+
 #define IS_ENTRY "image_id = ?1 AND agent_id = ?2 AND namespace = ?3 AND kind = ?4 AND name = ?5"
 
 /* These two return the number of rows that they have added or removed. */
@@ -82,17 +90,17 @@ static int64_t entry_put(struct txn *t, int64_t agent_id, const struct inventory
     return 1;
 }
 
-static int64_t entry_remove(struct txn *t, int64_t agent_id, const struct inventory_entry *entry)
+static int64_t entry_remove(struct txn *t, int64_t agent_id, const struct inventory_entry *entry,
+                            int64_t kept_ms)
 {
     int64_t image_id = image_find(t, entry);
 
     check(sql_do(t, "DELETE FROM workload WHERE " IS_ENTRY, "iisss", image_id, agent_id, entry->namespace,
                  entry->kind, entry->name) == OK);
     int64_t removed = sql_changes(t);
-    check(sql_do(t,
-                 "DELETE FROM workload_image WHERE id = ?1 "
-                 "AND NOT EXISTS (SELECT 1 FROM workload WHERE image_id = ?1)",
-                 "i", image_id) == OK);
+    if (removed)
+        former_use_note(t, agent_id, image_id, workload_title(txn_arena(t), entry), kept_ms);
+    workload_image_release(t, image_id);
     return removed;
 }
 
@@ -107,14 +115,15 @@ bool inventory_drop(struct txn *t, int64_t agent_id)
         sql_end(q);
         if (!entry.image)
             return false;
-        entry_remove(t, agent_id, &entry);
+        entry_remove(t, agent_id, &entry, 0);
     } while (!txn_spent(t));
     return true;
 }
 
 /* --- agent.inventory --- */
 
-static enum err change_apply(struct txn *t, struct agent *agent, const json_t *change, struct why *why)
+static enum err change_apply(struct txn *t, struct agent *agent, const json_t *change, int64_t kept_ms,
+                             struct why *why)
 {
     const json_t *running = json_array_get(change, RUNNING);
     const struct inventory_entry entry = { .namespace = json_string_value(json_array_get(change, NAMESPACE)),
@@ -127,7 +136,7 @@ static enum err change_apply(struct txn *t, struct agent *agent, const json_t *c
     if (!entry.namespace || !entry.kind || !entry.name || !entry.image || !entry.digest || !running)
         return fail(why, ERR_BAD_REQUEST, "agent.inventory: bad change");
     if (json_is_null(running))
-        agent->workload_count -= entry_remove(t, agent->id, &entry);
+        agent->workload_count -= entry_remove(t, agent->id, &entry, kept_ms);
     else
         agent->workload_count += entry_put(t, agent->id, &entry);
     return OK;
@@ -146,6 +155,7 @@ static bool account_is_full(struct txn *t, const char *account)
 enum err op_agent_inventory(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const json_t *changes = json_object_get(args, "changes");
+    int64_t kept_ms = arg_int(args, "rollback_window_ms", 0);
     struct agent agent;
     size_t done = 0;
     enum err e = agent_of_report(t, args, &agent, why);
@@ -160,7 +170,7 @@ enum err op_agent_inventory(struct txn *t, const json_t *args, json_t **ret_resu
                     "agents have the same name");
     int64_t count_before = agent.workload_count;
     while (done < json_array_size(changes) && (done == 0 || !txn_spent(t)))
-        if ((e = change_apply(t, &agent, json_array_get(changes, done++), why)) != OK)
+        if ((e = change_apply(t, &agent, json_array_get(changes, done++), kept_ms, why)) != OK)
             return e;
 
     const char *hash = done == json_array_size(changes) ? arg_text(args, "hash") : NULL;

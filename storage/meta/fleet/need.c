@@ -52,6 +52,20 @@ static struct image_need need_of_matches(struct workload_search *s)
     };
 }
 
+static struct image_need rollback_need_of(struct workload_search *s)
+{
+    struct former_use use = search_former_use(s);
+    char date[32];
+
+    if (!use.workload)
+        return (struct image_need){ 0 };
+    const char *summary =
+        arena_printf(s->arena, "a rollback may need it until %.10s", clock_rfc3339(use.kept_until_ms, date));
+    return (struct image_need){
+        arena_printf(s->arena, "%s; it was used by %s in %s", summary, use.workload, use.hostname), summary
+    };
+}
+
 /* --- outdated inventories --- */
 
 static struct image_need pause_of(struct workload_search *s)
@@ -133,7 +147,9 @@ static struct image_need need_find(struct workload_search *s, int64_t repo_id, c
     struct image_need need = need_of_matches(s);
     if (need.detail || scope == NEED_REPORTED)
         return need;
-    need = sandbox_need_of(s, path);
+    need = rollback_need_of(s);
+    if (!need.detail)
+        need = sandbox_need_of(s, path);
     return need.detail ? need : pause_of(s);
 }
 
@@ -158,7 +174,8 @@ struct image_need image_need_anywhere(struct meta_reader *r, struct arena *a, co
 
     if (image.package && !image.is_tag)
         workload_search_digest(s, image.version);
-    return need_of_matches(s);
+    struct image_need need = need_of_matches(s);
+    return need.detail ? need : rollback_need_of(s);
 }
 
 struct image_need image_need_below(struct meta_reader *r, struct arena *a, int64_t repo_id,

@@ -385,8 +385,8 @@ bool workload_search_package(struct workload_search *s, const struct block_subje
     const struct meta_format *rules = package_rules(s->arena, wanted->kind, wanted->key);
     json_t *repos = json_in(s->arena, json_object());
     keys_take(search_sql(s, "SELECT name FROM repository"), repos);
-    struct sql *q =
-        search_sql(s, "SELECT id, path, tag, digest, pinned_digest FROM workload_image WHERE leaf = ?");
+    struct sql *q = search_sql(s, "SELECT id, path, tag, digest, pinned_digest FROM workload_image "
+                                  "WHERE leaf = ? AND " IS_IN_USE);
     sql_bind(q, "s", path_file_name(wanted->key));
     for (arena_init(&a); sql_row(q); arena_reset(&a)) {
         if (!path_has_name(&a, sql_str(q, PATH, NULL), wanted->key, repos))

@@ -53,7 +53,8 @@ void used_images_each(struct meta_reader *r, void (*each)(const struct used_imag
 {
     enum { ID, REFERENCE, DIGEST, PATH, TAG, PINNED_DIGEST, WAS_HOSTED };
     struct sql *q =
-        sql_read(r, "SELECT id, reference, digest, path, tag, pinned_digest, was_hosted FROM workload_image");
+        sql_read(r, "SELECT id, reference, digest, path, tag, pinned_digest, was_hosted FROM workload_image "
+                    "WHERE " IS_IN_USE);
 
     while (sql_row(q))
         each(&(struct used_image){ .id = sql_int(q, ID),

@@ -80,6 +80,23 @@ void search_sample(struct workload_search *s, const struct workload_page *page)
     page_read(q, s->matches, page);
 }
 
+struct former_use search_former_use(struct workload_search *s)
+{
+    struct former_use use = { 0 };
+
+    if (json_object_size(s->matches) == 0)
+        return use;
+    struct sql *q = search_sql(s, "SELECT f.workload, a.hostname, f.kept_until_ms FROM json_each(?) m "
+                                  "CROSS JOIN former_use f ON f.image_id = CAST(m.key AS INTEGER) "
+                                  "CROSS JOIN agent a ON a.id = f.agent_id AND a.uuid NOT NULL "
+                                  "ORDER BY f.kept_until_ms DESC LIMIT 1");
+    sql_bind(q, "s", matches_text(s));
+    if (sql_row(q))
+        use = (struct former_use){ sql_str(q, 0, s->arena), sql_str(q, 1, s->arena), sql_int(q, 2) };
+    sql_end(q);
+    return use;
+}
+
 #define OF_AGENT                                                                                             \
     "FROM agent a CROSS JOIN workload w ON w.agent_id = a.id CROSS JOIN workload_image i "                   \
     "ON i.id = w.image_id WHERE a.id = ?1 "                                                                  \

@@ -58,7 +58,8 @@ def test_only_the_difference_is_written(admin):
     assert stored(admin, agent)[:2] == [("w0000", "app:0", 0), ("w0001", "app:1", 1)]
     agent.report()
     assert not stored(admin, agent)
-    assert not select(admin, "SELECT 1 FROM workload_image WHERE digest = ?", DIGEST)
+    remembered = "SELECT 1 FROM former_use f, workload_image i WHERE i.id = f.image_id AND i.digest = ?"
+    assert len(select(admin, remembered, DIGEST)) == 7
 
 
 def test_a_bad_report_changes_nothing(admin):

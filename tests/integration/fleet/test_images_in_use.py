@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Nothing deletes an image that is in use."""
 import contextlib
+import datetime
 import json
+import re
 
 import pytest
 
@@ -15,6 +17,7 @@ from pantera import figure_of, wait_until
 from upstream import Upstream
 
 KEEP_ONE = [{"keep_versions": 1}]
+NO_ROLLBACKS = {"agents": {"rollback_window": "0s"}}
 
 
 def stored_parts(site, image):
@@ -25,7 +28,7 @@ def stored_parts(site, image):
 
 def test_retention_keeps_what_workloads_need(make_node):
     """Each way in which a cluster can name an image protects it, and only while the workload exists."""
-    site = FleetSite(make_node())
+    site = FleetSite(make_node(NO_ROLLBACKS))
     names = ["tag", "group", "root", "digest", "pinned", "config", "platform", "template",
              "elsewhere", "cached", "unused", "newest"]
     images = {name: image_of(name, name.encode()) for name in names}
@@ -64,6 +67,56 @@ def test_retention_keeps_what_workloads_need(make_node):
     site.agent.report()
     site.run_retention()
     assert len(site.tags("prod/team/app")) <= 2  # the newest by publication, and by its last change
+
+
+def test_an_image_stays_for_a_rollback_after_its_last_use(make_node):
+    """Helm replaces the image of a CronJob, and Kubernetes keeps no trace of the old one."""
+    site = FleetSite(make_node())
+    for tag in "1234":
+        site.push("prod/app", image_of(tag, tag.encode()), tag)
+    gone = Agent(site.agent.client, "gone")
+    for agent, tag in (site.agent, "1"), (site.agent, "4"), (gone, "2"), (gone, "4"):
+        agent.report(workload("report", f"host.example/prod/app:{tag}", running=False, kind="CronJob"))
+    site.client.must("DELETE", "/agents/gone")
+    site.configure("prod", retention=KEEP_ONE)
+
+    (kept,) = [item["reason"] for item in site.preview()["kept"] if item["version"] == "1"]
+    until = re.fullmatch(r"a rollback may need it until (.*); it was used by CronJob shop/report in eu", kept)
+    assert (datetime.date.fromisoformat(until[1]) - datetime.date.today()).days in (13, 14, 15)
+    assert "shop" not in str(site.preview(client=site.reader()))
+    assert site.client.must("GET", "/affected?q=docker:app@1")["running"]["items"] == []
+    site.run_retention()
+    assert site.tags("prod/app") == ["1", "4"]
+    site.pull("prod/app", "1")
+
+    with stopped_replica(site.nodes[0]) as db:
+        db.execute("UPDATE former_use SET kept_until_ms = kept_until_ms - 15 * 86400000")
+    site.client = site.nodes[0].admin()
+    wait_until("the sweep", lambda: site.select("SELECT tag FROM workload_image") == [("4",)])
+    assert site.select("SELECT former_use_count FROM agent") == [(0,)]
+    site.run_retention()
+    assert site.tags("prod/app") == ["4"]
+
+
+def test_two_lists_under_one_name_protect_the_images_of_both(make_node):
+    site = FleetSite(make_node())
+    for tag in ("docker", "podman", "unused", "newest"):
+        site.push("prod/app", image_of(tag, tag.encode()), tag)
+    site.configure("prod", retention=KEEP_ONE)
+    for tag in ("docker", "podman") * 2:
+        site.agent.report(workload(tag, f"host.example/prod/app:{tag}"))
+    site.run_retention()
+    assert site.tags("prod/app") == ["docker", "newest", "podman"]
+
+
+@pytest.mark.long
+def test_an_agent_keeps_a_limited_number_of_images_for_rollbacks(make_node):
+    site = FleetSite(make_node())
+    site.agent.report(workload("first", "first:1"))
+    site.agent.report(*(workload("web", f"app:{n}") for n in range(10000)))
+    site.agent.report()
+    assert site.select("SELECT leaf, count(*) FROM workload_image GROUP BY leaf") == [("app", 10000)]
+    assert site.select("SELECT former_use_count FROM agent") == site.select("SELECT count(*) FROM former_use")
 
 
 @pytest.mark.long
@@ -107,7 +160,7 @@ def test_a_signature_stays_for_a_promoted_copy_and_so_does_the_sandbox_image(mak
 
 
 def test_a_deletion_warns_and_leaves_the_platform_that_runs(make_node):
-    site = FleetSite(make_node())
+    site = FleetSite(make_node(NO_ROLLBACKS))
     amd, arm = (site.push("prod/app", image_of(name, name.encode())) for name in ("amd", "arm"))
     index = site.push("prod/app", index_of(amd, arm), "1")
     site.push("prod/app", image_of("idle", b"idle"), "idle")

@@ -2,8 +2,10 @@
 /* An agent's inventory has one entry for each workload, image and digest. workload.h has the questions about
  * it; this file is for replacing it.
  * Op:      agent.inventory {uuid, account, revision, changes: [[namespace, kind, name, image, digest,
- *            running]], hash?, stale_after_ms, offline_after_ms} → {revision, done}
+ *            running]], hash?, stale_after_ms, offline_after_ms, rollback_window_ms}
+ *            → {revision, done}
  *          Applies changes until the budget is spent; `done` counts them. `running` null removes the entry.
+ *          An image that leaves the inventory is still needed for `rollback_window_ms` (need.h).
  *          The stored hash is cleared until a step with `hash` has applied all its changes. So a caller that
  *          adds before it removes leaves a superset of a complete inventory, whenever it stops.
  *          CONFLICT: another report has changed the inventory since `revision`, or the account has too many

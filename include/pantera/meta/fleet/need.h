@@ -17,19 +17,21 @@ struct image_need {
 
 enum need_scope {
     NEED_REPORTED, /* by the last inventories, however old they are */
-    NEED_POSSIBLE, /* also every image while an inventory is outdated, and sandbox images */
+    /* also the images that have recently left an inventory, sandbox images, and every image while an
+     * inventory is outdated */
+    NEED_POSSIBLE,
 };
 
 /* `path` is a tag, a manifest, or a proxy's blob or list of referrers. In a proxy, an image's attachments are
  * needed with it. Other files never are: a hosted blob stays as long as a manifest names it. */
 struct image_need image_need_of(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
                                 enum need_scope scope);
-/* NEED_REPORTED for the manifest at this path, and for its copies under any name in any repository. */
+/* The present or recent use of the manifest at this path, or of a copy under any name in any repository. */
 struct image_need image_need_anywhere(struct meta_reader *r, struct arena *a, const char *path);
 /* NEED_REPORTED for all images in a folder; "" is the whole repository. */
 struct image_need image_need_below(struct meta_reader *r, struct arena *a, int64_t repo_id,
                                    const char *folder);
-/* The need that NEED_POSSIBLE adds: "image retention is paused: agent 'prod' is offline; ...". */
+/* The need during a pause: "image retention is paused: agent 'prod' is offline; ...". */
 struct image_need image_retention_pause(struct meta_reader *r, struct arena *a);
 
 /* For operations. PRECONDITION: the file is needed. */
