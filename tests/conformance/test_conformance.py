@@ -373,6 +373,7 @@ def pages(place, repo, version):
                 yield place.admin.must("GET", f"{path}?version={quote(known['version'])}")
 
 
+@pytest.mark.costly
 @every_format
 def test_packages_have_a_page(place, kind):
     """People find a package by its name, with its versions, files and how to install it, on every node and in
@@ -420,6 +421,7 @@ def test_cooldown_holds_back_what_is_new(place, kind):
         assert kind.versions(place.admin, proxy, there) == {*old, "1.1.0"}
 
 
+@pytest.mark.costly
 @every_format
 def test_an_explanation_tells_the_real_answer(place, kind):
     """For files that are served, missing, forbidden or blocked, before anything is cached and afterwards."""

@@ -77,6 +77,7 @@ def block(site, kind, package, version):
     return f"/blocks/{site.admin.must('POST', '/blocks', body)['id']}"
 
 
+@pytest.mark.costly
 @every_role
 @formats(lambda kind: kind.name not in PLAIN)
 def test_an_index_is_compressed_once(site, chain, kind, role):

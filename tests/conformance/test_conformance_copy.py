@@ -51,6 +51,7 @@ def elsewhere(place, kind):
     return name
 
 
+@pytest.mark.costly
 @every_format
 def test_a_move_changes_the_indexes_of_both_sides(place, kind):
     admin, package = place.admin, kind.packages[0]

@@ -108,6 +108,7 @@ def rename_in_indexes(scene):
     scene.relay.change, scene.relay.real_path = change, lambda path: path.replace(new, old)
 
 
+@pytest.mark.costly
 @formats()
 def test_an_unusual_file_name_escapes_no_policy(scene, kind):
     """Blocks, the cooldown and ownership judge the package that the index names, cached or not."""
@@ -146,6 +147,7 @@ def assert_refuses_wrong_bytes(scene, spoil):
         scene.assert_serves(repo)
 
 
+@pytest.mark.costly
 @formats(lambda kind: kind.has_versions)
 def test_a_web_page_is_not_served_as_a_package(scene):
     assert_refuses_wrong_bytes(scene, lambda answer: answer.become_web_page())
@@ -251,6 +253,7 @@ def assert_error_or_warning(scene, bad, status):
     assert scene.versions(partial) == {"1.0.0"}
 
 
+@pytest.mark.costly
 @formats(lambda kind: kind.has_index)
 def test_wrong_credentials_of_a_member_stay_visible(scene):
     scene.relay.token = "right"
@@ -263,6 +266,7 @@ def test_an_outage_of_a_member_stays_visible(scene):
     assert_error_or_warning(scene, scene.proxy(), 502)
 
 
+@pytest.mark.costly
 @formats(lambda kind: kind.has_index)
 @pytest.mark.parametrize("spoil", [Answer.become_web_page, Answer.become_noise])
 def test_an_unreadable_member_does_not_vanish_silently(scene, spoil):
@@ -272,6 +276,7 @@ def test_an_unreadable_member_does_not_vanish_silently(scene, spoil):
 
 # --- one bad entry harms only itself ---
 
+@pytest.mark.costly
 @formats(lambda kind: kind.has_index)
 def test_a_bad_entry_of_upstream_harms_only_itself(scene):
     def spoil(answer):

@@ -200,6 +200,7 @@ def change_over_lost_indexes(site, kind, harm):
     return repo
 
 
+@pytest.mark.costly
 @every_harm
 @every_format
 def test_a_lost_index_prevents_no_change(site, kind, harm):
@@ -346,6 +347,7 @@ def relisted(tmp_path_factory):
     assert node.stop() == 0
 
 
+@pytest.mark.costly
 @every_format
 def test_versions_are_listed_again_when_their_objects_arrive(relisted, kind):
     site, meanwhile = relisted

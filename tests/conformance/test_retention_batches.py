@@ -46,6 +46,7 @@ def test_many_versions_cost_no_more_documents_than_one(site, name):
     assert site.versions() == {VERSIONS[-1]}
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("name", [name for name in VERSIONED if name != "docker"])  # layers must rest first
 def test_hidden_files_go_with_their_versions_and_come_back(site, name):
     kind = KINDS[name]
@@ -117,6 +118,7 @@ def stop_by_kill(site, job):
     wait_job([site.node], job, site.client.authorization)
 
 
+@pytest.mark.long
 @pytest.mark.costly
 @pytest.mark.parametrize("name", WITH_DOCUMENTS)
 def test_an_interrupted_run_leaves_each_version_whole_or_restorable(site, name):

@@ -139,6 +139,7 @@ def test_ranges_are_read_in_the_notation_of_the_client(site, kind):
     assert versions[2] in item["latest"], "the latest version is the highest, not the last upload"
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("kind", [k for k in FORMATS if k.has_versions and k.proxy_has_versions], ids=str)
 @pytest.mark.parametrize("how", ["unblock", pytest.param("exempt", marks=pytest.mark.long)])
 def test_decisions_read_the_same_spellings(site, kind, how):
@@ -202,6 +203,7 @@ def block_bodies(scene, page, version):
             yield {"digest": "sha256:" + file["checksums"]["sha256"]}
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("kind", [k for k in FORMATS if k.has_versions], ids=str)
 @pytest.mark.parametrize("where", ["hosted", pytest.param("proxy", marks=pytest.mark.long)])
 @pytest.mark.parametrize("place", ["one node"], indirect=True)

@@ -34,6 +34,7 @@ def send(site, repo, *files):
         assert site.admin.repo("PUT", f"/{repo}/{path}", data).status == 201
 
 
+@pytest.mark.costly
 @every_format
 def test_a_version_is_announced_once_in_each_repository(site, kind):
     admin, package = site.admin, kind.packages[0]

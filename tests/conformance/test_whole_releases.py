@@ -21,6 +21,7 @@ def packages_in(rows):
     return [row["package"] for row in rows]
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("kind", VERSIONED, ids=str)
 def test_a_release_is_moved_and_deleted(place, cli, kind):
     staging, target = place.repository(kind), place.repository(kind)

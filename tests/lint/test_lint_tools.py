@@ -125,6 +125,7 @@ def test_the_deep_run_finds_a_reserved_identifier(tree):
     assert "bugprone-reserved-identifier" in lint(tree, "--deep", "src/base/new.c").stdout
 
 
+@pytest.mark.long
 def test_a_clean_result_is_reused_until_a_header_or_the_configuration_changes(tree):
     header = C + "enum { PARTS = %d };\n"
     write(tree, {"src/base/old.h": header % 2,

@@ -187,6 +187,7 @@ def publish(admin, kind, tmp_path):
     return ("/v2/{}/" if kind == "docker" else "/{}/") + paths[kind]
 
 
+@pytest.mark.long
 def test_anonymous_read_access(admin, tmp_path):
     """The role `anonymous`, once it is enabled, lets everybody read what it names, in every format and in the
     management API. Whatever it does not grant is answered as before: 401 with a challenge."""

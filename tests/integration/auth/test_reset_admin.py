@@ -25,6 +25,7 @@ def signs_in(node, name, password):
     return Client(node).api("POST", "/auth/token", {"name": name, "pass": password}).status == 200
 
 
+@pytest.mark.long
 def test_a_follower_resets_the_password_and_the_second_factor(cluster):
     admin = cluster.leader().admin()
     follower = next(node for node in cluster.nodes if node is not admin.node)

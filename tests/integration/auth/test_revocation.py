@@ -117,6 +117,7 @@ def test_revoked_while_a_node_is_killed(cluster):
     figure(f"revocation, a node killed: {done} probes after {rounds} acknowledgements, none accepted")
 
 
+@pytest.mark.long
 def test_revoked_while_a_node_is_cut_off(cluster):
     done, rounds = total(cluster, scale(20000, 1500), cluster.cut, lambda n: cluster.heal())
     figure(f"revocation, a node cut off: {done} probes after {rounds} acknowledgements, none accepted")

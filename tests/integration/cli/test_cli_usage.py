@@ -128,11 +128,13 @@ def examples(cli, stub, tmp_path):
         yield [*words, "--pass-stdin"], stdin
 
 
+@pytest.mark.long
 def test_each_example_runs_and_prints_json(cli, stub, tmp_path):
     for words, stdin in examples(cli, stub, tmp_path):
         assert isinstance(cli.json(*words, stdin=stdin), (dict, list)), words
 
 
+@pytest.mark.long
 def test_no_command_is_silent_at_a_terminal(cli, stub, tmp_path):
     need_a_real_server = (["repo", "quickstart"], ["cluster", "status"])
     results = {" ".join(words): cli.at_terminal(*words, stdin=stdin)
@@ -146,6 +148,7 @@ def test_no_command_is_silent_at_a_terminal(cli, stub, tmp_path):
     assert "Deleted" not in cli.at_terminal("repo", "delete", "a", "--dry-run")[1]
 
 
+@pytest.mark.long
 def test_the_usual_verbs_work_for_every_kind_of_object(cli):
     """A verb that cannot work says what to do instead."""
     names = {row["name"] for row, _ in commands(cli)}
@@ -173,6 +176,7 @@ def test_a_verb_in_the_first_place_gets_a_suggestion(cli):
         refuses(cli, typed.split(), f"did you mean '{meant}'?")
 
 
+@pytest.mark.long
 @SOME_OR_ALL_ROWS
 def test_misspelled_commands_and_options(cli, stub, step):
     for row, words in commands(cli)[::step]:
@@ -196,6 +200,7 @@ def test_empty_arguments(cli, stub):
     assert not stub.requests
 
 
+@pytest.mark.long
 @SOME_OR_ALL_ROWS
 def test_mistyped_empty_and_repeated_options(cli, stub, step):
     for row, _ in commands(cli)[::step]:

@@ -31,6 +31,7 @@ def _cli(make_node, tmp_path):
     return cli
 
 
+@pytest.mark.long
 def test_each_kind_of_object_is_created_shown_listed_and_deleted(cli):
     for noun, (arguments, key) in OBJECTS.items():
         before = {str(row[key]) for row in cli.json(noun, "ls")}

@@ -27,6 +27,7 @@ def variables_of(text):
 # --- export and schema ---
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "words, encoding, line_end",
     [((), "utf-8", "\n"), ((), "utf-8-sig", "\r\n"), ((), "utf-16", "\r\n"), (("--json",), "utf-16", "\r\n")],

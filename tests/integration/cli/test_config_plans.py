@@ -162,6 +162,7 @@ def random_document(rng, source):
     }
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "seed, rounds", [(0, 10), *(pytest.param(seed, 50, marks=pytest.mark.long) for seed in range(1, 5))]
 )

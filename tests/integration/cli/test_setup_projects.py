@@ -338,6 +338,7 @@ def proxy_url(project, kind):
     return project.admin.must("GET", f"/repositories/all-{kind}/setup")["url"].rstrip("/")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("old, mark, line_end", [(OLD, "", "\n"), ("http://old.example", "\ufeff", "\r\n")])
 def test_convert_replaces_only_the_addresses_of_registries(project, old, mark, line_end):
     for kind, name, text in CONVERSIONS:

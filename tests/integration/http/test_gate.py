@@ -6,6 +6,8 @@ import re
 import socket
 import threading
 
+import pytest
+
 from pantera import PASSWORD, USER, Client, wait_until
 
 
@@ -18,6 +20,7 @@ def waited(node, outcome):
     return metric(node, f'pantera_cluster_requests_waited_total{{outcome="{outcome}"}}')
 
 
+@pytest.mark.long
 def test_an_election_is_not_seen(cluster):
     """The leader stops dead; whoever asks the others waits for its successor."""
     leader = cluster.leader()

@@ -251,6 +251,7 @@ def test_memory_stays_flat(node):
     assert node.memory("VmHWM") - before < 24 << 20  # the sanitizer's quarantine is in it
 
 
+@pytest.mark.long
 def test_any_node_of_a_cluster(cluster):
     nodes = cluster.nodes
     admin = nodes[0].admin()

@@ -102,6 +102,7 @@ def indexes_of(data):
     }
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("server", "driver"), [(s, d) for s in LAYOUTS for d in FORMATS if d.name in LAYOUTS[s]], ids=str
 )

@@ -28,6 +28,7 @@ def site(make_site):
     return made
 
 
+@pytest.mark.long
 def test_metadata_backup_has_the_indexes_of_every_format(make_site):
     """Each publication after the backup replaces an index, which the garbage collector deletes."""
     first = make_site()

@@ -4,6 +4,8 @@ import json
 import os
 import sqlite3
 
+import pytest
+
 from pantera import wait_until
 from command_line import Cli
 from backups import keys
@@ -27,6 +29,7 @@ def packyard(client, method, path, value=None):
     return client.request(client.node.api_port, method, "/packyard/api/v1" + path, body).json()
 
 
+@pytest.mark.long
 def test_new_key(cluster, tmp_path):
     admin = cluster.leader().admin()
     admin.must("PUT", "/repositories/far", PROXY)

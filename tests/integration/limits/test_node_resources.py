@@ -65,6 +65,7 @@ def test_an_upload_without_memory_and_disk_is_told_to_return(make_node, s3, s3_p
     admin.put("/files/second", bytes(200_000))
 
 
+@pytest.mark.long
 def test_large_indexes_take_turns_and_stall_nothing(make_node, upstream):
     node = make_node({"memory": "256MiB"})
     admin = node.admin(timeout=120)

@@ -101,6 +101,7 @@ def webhook(world, _request):
     return lambda _: world.send("POST", "/api/v1/webhooks/far/test")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("depend_on", [name_server, s3_store, upstream, directory, oidc, mail, webhook])
 def test_a_node_answers_while_a_party_hangs(world, request, depend_on):
     admin = world.admin

@@ -103,6 +103,7 @@ def shorten_open_segment(node):
     segment.unlink()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("spoil", [
     pytest.param(lambda node: change_root_page(node, "artifact", zeros), id="table"),
     pytest.param(spoil_log, id="log"),

@@ -176,6 +176,7 @@ def test_two_of_three_lost(cluster):
     put_roles(cluster.leader(), "with-two")
 
 
+@pytest.mark.long
 def test_recover_by_command(cluster):
     """The same with one command to the node that is left; it refuses while the others are there."""
     survivor, *lost = cluster.nodes

@@ -8,6 +8,8 @@ import threading
 import time
 from datetime import datetime
 
+import pytest
+
 from oci import EMPTY, OCI_INDEX, OCI_MANIFEST, expect, make_repo, manifest, push_blob, push_manifest, sha
 from pantera import Client, scale, wait_until
 from backups import wait_job
@@ -50,6 +52,7 @@ class Publisher:
         self.thread.join()
 
 
+@pytest.mark.long
 def test_the_leader_is_killed_during_the_job(cluster):
     """Another node finishes the job. What the rules keep stays, also of packages that grow meanwhile."""
     admin = cluster.leader().admin()

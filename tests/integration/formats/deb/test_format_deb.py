@@ -172,6 +172,7 @@ def test_a_date_never_hides_a_change(make_node, tmp_path):
     wait_until("the date is enough", unchanged)
 
 
+@pytest.mark.long
 def test_every_node_has_the_new_index(cluster, tmp_path):
     """Publishers on all nodes at once: when an upload is answered, each node's index contains it, and apt
     accepts the set of any node."""

@@ -93,6 +93,7 @@ def test_a_source_package_is_whole_or_refused(make_node, tmp_path):
     refused(dsc + b"Homepage: http://example.com\n", "immutable", 409)
 
 
+@pytest.mark.long
 def test_apt_reads_translations_and_contents(make_site, tmp_path):
     """Two lists with equal contents share a folder of digests, and still change one without the other."""
     site = make_site()

@@ -65,6 +65,7 @@ def upload_in_chunks(clients, name, chunks, digest, last=b""):
     return call(turn(), "PUT", f"{url}?digest={digest}", last, {"Content-Length": str(len(last)), **headers})
 
 
+@pytest.mark.long
 def test_chunks_may_go_to_different_nodes(cluster, request):
     clients = [n.admin() for n in cluster.nodes]
     make_repo(clients[0], "images")

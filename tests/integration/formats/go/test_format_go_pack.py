@@ -105,6 +105,7 @@ LAYOUTS = {  # the files, the tag, the end of the module's path, the version, an
 }  # fmt: skip
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("layout", LAYOUTS)
 def test_the_checksums_are_those_of_go(w, layout):
     files, tag, suffix, version, words = LAYOUTS[layout]

@@ -34,6 +34,7 @@ def listed(client, module, repo):
     return client.get(f"/{repo}/{escape(module)}/@v/list").body.decode().split()
 
 
+@pytest.mark.long
 def test_group_over_another_node(make_node, make_cluster, go, front):  # noqa: F811
     """Another registry's modules come through a group of three nodes; a hosted module is only ours."""
     other = make_node()

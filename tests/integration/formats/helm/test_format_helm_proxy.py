@@ -30,6 +30,7 @@ def entries(client, repo):
     return {name: [e["version"] for e in list_] for name, list_ in index["entries"].items()}
 
 
+@pytest.mark.long
 def test_group_over_another_node(make_node, make_cluster, sdk, tmp_path):  # noqa: F811
     """Another registry's charts come through a group of three nodes, once; a chart of a hosted member is only
     ours, from the very next answer on."""

@@ -121,6 +121,7 @@ print("exists:", repo_exists(M))
 """
 
 
+@pytest.mark.long
 @every_client
 def test_branches_tags_and_pull_requests(place, hf):
     assert "exists: False" in hf(place.repository(KIND), HF_HUB_DISABLE_XET="1").python(LIFE_OF_A_MODEL)

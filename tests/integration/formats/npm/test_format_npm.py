@@ -267,6 +267,7 @@ def test_bare_tarball(make_node):
     assert admin.repo("PUT", "/npm/x.tgz", b"nothing").status == 400
 
 
+@pytest.mark.long
 def test_large_tarball_streams(make_node):
     """40 MiB in a JSON body: memory stays far below."""
     node = make_node()
@@ -375,6 +376,7 @@ def test_management_deletes(make_node):
 # --- who may, and signing in ---
 
 
+@pytest.mark.long
 def test_login_and_out(make_node):
     node = make_node()
     admin = node.admin()

@@ -100,6 +100,7 @@ def test_a_tree_through_proxy_and_group(cluster, tmp_path, closing):
         assert "publish to a hosted repository" in failed, failed
 
 
+@pytest.mark.long
 def test_cooldown(cluster, tmp_path, closing):
     up = closing(Upstream())
     old_and_new(up, "lib", {"1.0.0": OLD, "1.1.0": OLD, "2.0.0-rc.1": OLD, "2.0.0": now()})
@@ -138,6 +139,7 @@ def test_cooldown(cluster, tmp_path, closing):
     assert packument(admin.at(cluster.node(2)), "lib", "all")["dist-tags"]["latest"] == "2.0.0"
 
 
+@pytest.mark.long
 def test_passed_on(make_node, tmp_path, closing):
     """What only upstream knows: advisories, search, keys, attestations."""
     up = closing(Upstream())

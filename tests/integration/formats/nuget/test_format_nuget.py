@@ -4,6 +4,7 @@
 import json
 import os
 
+import pytest
 
 from pantera import import_file
 from upstream import Upstream
@@ -53,6 +54,7 @@ def test_nuget_pushes_installs_and_deletes(make_site, nuget_exe, tmp_path):
     assert "no permission to write" in reader.push("Pantera.Lib", "3.0.0", ok=False)
 
 
+@pytest.mark.long
 def test_nuget_installs_an_older_version_during_a_cooldown(make_node, nuget_exe, tmp_path):
     node = make_node()
     admin = node.admin()

@@ -142,6 +142,7 @@ def offer(up, tmp_path, name, versions):
     up.headers[f"simple/{name}/"] = {"Content-Type": JSON}
 
 
+@pytest.mark.long
 def test_cooldown(admin, tools, up, tmp_path):
     """What is too young isn't chosen; pinned, it is refused in words; unblocked, it is there at once."""
     offer(up, tmp_path, "lib", {"1.0": 100, "1.1": 20, "1.2": 1})

@@ -175,6 +175,7 @@ def test_folders_with_repodata(make_node):
     assert packages(client, "rpms", "el10/x86_64/") == [("demo", "2")]
 
 
+@pytest.mark.long
 def test_every_node_has_the_new_index(cluster):
     """Publishers on all nodes at once: when an upload is answered, each node's index contains it."""
     clients = [node.client() for node in cluster.nodes]
@@ -221,6 +222,7 @@ def test_dnf_through_a_proxy_and_a_group(make_site, tmp_path):
         assert (dnf.root / f"usr/share/{name}/version").exists()
 
 
+@pytest.mark.long
 def test_dnf_installs_an_older_version_during_a_cooldown(make_node, tmp_path):
     """The proxy leaves out the young version and signs the metadata itself. Other types of data stay."""
     node, up, folder = make_node(), Upstream(), tmp_path / "files"
@@ -251,6 +253,7 @@ def test_dnf_installs_an_older_version_during_a_cooldown(make_node, tmp_path):
         up.close()
 
 
+@pytest.mark.long
 def test_a_group_joins_the_metadata_of_its_members(make_node, tmp_path):
     """Packages, groups and modules of all members; upstream's packages with names of ours are left out."""
     node = make_node()
