@@ -47,7 +47,7 @@ def local_pantera(values_file, dist, tmp_path):
 def test_every_file_has_a_checksum_and_the_packages_have_the_manual(dist):
     checked = call("env", "-C", str(dist), "sha256sum", "--check", "SHA256SUMS").splitlines()
     assert sorted(checked) == sorted(f"{file.name}: OK" for file in dist.glob("pantera*"))
-    assert len(checked) == 6
+    assert len(checked) == 7
     for archive in dist.glob("*.tar.gz"):
         with tarfile.open(archive) as tar:
             assert any(name.endswith("/docs/tutorial.md") for name in tar.getnames()), archive
