@@ -83,7 +83,8 @@ def pod(tag, **spec):
 
 
 def suspended_cron_job(tag):
-    return {"schedule": "0 0 1 * *", "suspend": True, "jobTemplate": {"spec": pod(tag, restartPolicy="Never")}}
+    job = {"spec": pod(tag, restartPolicy="Never")}
+    return {"schedule": "0 0 1 * *", "suspend": True, "jobTemplate": job}
 
 
 def run_report_now():

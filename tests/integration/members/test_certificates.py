@@ -68,7 +68,8 @@ def test_certificates_are_replaced(make_cluster, tmp_path):
     wait_until("its own view", lambda: logged(three, own_view))
     # A node connects to its peers before it opens its HTTP ports.
     client = Client(three)
-    metrics = wait_until("the port", lambda: client.request(three.metrics_port, "GET", "/metrics")).body.decode()
+    answer = wait_until("the metrics port", lambda: client.request(three.metrics_port, "GET", "/metrics"))
+    metrics = answer.body.decode()
     expiry = re.findall(r'^pantera_certificate_expires_seconds{use="cluster",file=".*node-3.pem"} (\d+)$',
                         metrics, re.M)
     assert len(expiry) == 1 and int(expiry[0]) < os.path.getmtime(three.config["cluster"]["cert"])
