@@ -169,6 +169,14 @@ def test_failures_leave_the_old_version_serving(denia, visitor, tmp_path):
     assert statuses == ["Failed", "Failed", "Healthy"]
 
 
+def test_a_dockerfile_with_only_a_base_image_is_built(denia, tmp_path):
+    """Buildah then writes to /var/tmp. The image has no command, so only its start fails."""
+    (tmp_path / "Dockerfile").write_text(f"FROM {REGISTRY}/shop/base:1\n")
+    deployment = deploy_folder(denia, tmp_path)
+    log = denia.finish(deployment, expect="Failed")
+    assert denia("GET", f"/deployments/{deployment}")["artifact"]["digest"].startswith("sha256:"), log
+
+
 def test_a_git_repository_is_built_with_a_deploy_key(denia, visitor, git):
     def store_key(key, **fields):
         body = {"name": "site", "kind": "SshDeployKey", "private_key": key, **fields}
