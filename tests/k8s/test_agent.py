@@ -168,7 +168,7 @@ def test_helm_rolls_a_cron_job_back_after_retention(site, tmp_path):
     for tag in "13":
         run("helm", "upgrade", "--install", "report", str(chart), "-n", NAMESPACE, "--set", f"tag={tag}")
         wait_until("the inventory", lambda tag=tag: reported_images() == [f"{IMAGE}:{tag}"], 30)
-    assert "a rollback may need it" in site.shell("pantera retention show images")
+    assert "needed for rollbacks" in site.shell("pantera retention show images")
     site.shell("pantera retention run")
     assert site.tags() == {"1", "3"}
     run("helm", "rollback", "report", "1", "-n", NAMESPACE)

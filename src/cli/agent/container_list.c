@@ -118,7 +118,12 @@ static bool looks_like_tag(const char *word)
     return strcmp(word, "latest") == 0 || (digits && (!number[digits] || number[digits] == '.'));
 }
 
-static enum err words_read(char *line, struct image_use *ret, struct why *why)
+static bool is_bare_id(const char *word)
+{
+    return strlen(word) == ID_DIGITS && strspn(word, "0123456789abcdef") == ID_DIGITS;
+}
+
+static enum err words_read(struct arena *a, char *line, struct image_use *ret, struct why *why)
 {
     char *rest = NULL;
 
@@ -128,6 +133,8 @@ static enum err words_read(char *line, struct image_use *ret, struct why *why)
     ret->is_running = true;
     if (ret->name && ret->name[0] == '/')
         ret->name++;
+    if (ret->image_id && is_bare_id(ret->image_id)) /* as Podman prints it */
+        ret->image_id = arena_printf(a, "sha256:%s", ret->image_id);
     bool has_bad_id = ret->image_id && !image_id_digest(ret->image_id);
     if (has_bad_id || strtok_r(NULL, BLANKS, &rest))
         return fail(why, ERR_BAD_REQUEST,
@@ -171,10 +178,16 @@ static enum err id_read(struct arena *a, struct image_use *use, struct why *why)
     return OK;
 }
 
-/* A bare word can also be a container's ID or a word of an error message. */
-static bool is_surely_image(const struct image_use *use)
+/* True for NAME:TAG, NAME@DIGEST and HOST.DOMAIN/NAME. Other text can also be a container's ID, or a part of an
+ * error message. */
+static bool is_surely_image(const char *image)
 {
-    return use->image_id || strpbrk(use->image, ":@");
+    const char *name = path_file_name(image), *version = strpbrk(name, ":@");
+    const char *letter = strpbrk(name, "abcdefghijklmnopqrstuvwxyz"), *slash = strchr(image, '/');
+
+    if (version)
+        return letter && letter < version;
+    return slash && memchr(image, '.', (size_t)(slash - image));
 }
 
 enum err container_list_collect(struct arena *a, const char *text, struct inventory *ret, struct why *why)
@@ -202,12 +215,13 @@ enum err container_list_collect(struct arena *a, const char *text, struct invent
             columns = columns_find(line);
             continue;
         }
-        enum err e = columns.image == NO_COLUMN ? words_read(line, &use, &reason)
+        enum err e = columns.image == NO_COLUMN ? words_read(a, line, &use, &reason)
                                                 : row_read(a, line, &columns, &use, &reason);
-        if (e == OK && (columns.image != NO_COLUMN || is_surely_image(&use)))
-            is_doubtful = false;
+        bool has_id_column = use.image_id != NULL;
         if (e != OK || id_read(a, &use, &reason) != OK || image_check(use.image, &reason) != OK)
             return fail(why, ERR_BAD_REQUEST, "line %u of the list: %s; " ADVICE, number, reason.text);
+        if (columns.image != NO_COLUMN || has_id_column || is_surely_image(use.image))
+            is_doubtful = false;
         if (row_is_truncated(a, line, &columns))
             ret->warning = "the input omits the digest from NAME:TAG@DIGEST, so retention rules may delete "
                            "images that are pinned by digest; " ADVICE;
@@ -216,8 +230,9 @@ enum err container_list_collect(struct arena *a, const char *text, struct invent
         inventory_add(ret, &use);
     }
     if (is_doubtful && json_object_size(ret->uses) > 0)
-        return fail(why, ERR_BAD_REQUEST,
-                    "no line has a tag, a digest or an image ID, so this may not be a list of images; write "
-                    "NAME:TAG, or " ADVICE);
+        return fail(
+            why, ERR_BAD_REQUEST,
+            "no line has a tag, digest, registry or image ID, so this may not be a list of images; write "
+            "NAME:TAG, or " ADVICE);
     return OK;
 }

@@ -418,7 +418,7 @@ static struct path_rules source_rules(struct source *s, const struct repo *repo)
  * ask only when upstream has not given the document. */
 static bool is_in_use(struct source *s)
 {
-    return image_need_of(s->worker->reader, &s->arena, s->repo.id, s->path, NEED_REPORTED).summary != NULL;
+    return image_need_of(s->worker->reader, &s->arena, s->repo.id, s->path, NEED_RECENT).summary != NULL;
 }
 
 /* Upstream does not give the document: opens the next form of it, or ends with `o`. Object stores refuse a

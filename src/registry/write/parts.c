@@ -48,7 +48,7 @@ void registry_warn_if_needed(struct http_request *req, const struct repo *repo, 
         registry_warn_of_need(req, arena_printf(a, "the blob may be part of %s, and that image", image),
                               image_need_below(reader, a, repo->id, arena_printf(a, "%s/_blobs", image)));
     } else {
-        registry_warn_of_need(req, subject, image_need_of(reader, a, repo->id, path, NEED_REPORTED));
+        registry_warn_of_need(req, subject, image_need_of(reader, a, repo->id, path, NEED_RECENT));
     }
 }
 

@@ -60,14 +60,14 @@ void former_use_note(struct txn *t, int64_t agent_id, int64_t image_id, const ch
     struct sql *q = sql_txn(t, "SELECT 1 FROM workload WHERE image_id = ? AND agent_id = ?");
 
     sql_bind(q, "ii", image_id, agent_id);
-    if (has_row(q) || kept_ms <= 0)
+    if (has_row(q))
         return;
     int64_t until_ms = txn_date(t) + kept_ms;
     check(sql_do(t,
                  "UPDATE former_use SET workload = ?3, kept_until_ms = ?4 "
                  "WHERE image_id = ?1 AND agent_id = ?2",
                  "iisi", image_id, agent_id, workload, until_ms) == OK);
-    if (sql_changes(t) > 0)
+    if (sql_changes(t) > 0 || kept_ms <= 0)
         return;
     room_make(t, agent_id);
     check(sql_do(t,

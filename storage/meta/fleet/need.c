@@ -52,18 +52,21 @@ static struct image_need need_of_matches(struct workload_search *s)
     };
 }
 
-static struct image_need rollback_need_of(struct workload_search *s)
+static struct image_need recent_need_of_matches(struct workload_search *s)
 {
-    struct former_use use = search_former_use(s);
+    struct image_need need = need_of_matches(s);
     char date[32];
 
+    if (need.detail)
+        return need;
+    struct former_use use = search_former_use(s);
     if (!use.workload)
-        return (struct image_need){ 0 };
-    const char *summary =
-        arena_printf(s->arena, "a rollback may need it until %.10s", clock_rfc3339(use.kept_until_ms, date));
-    return (struct image_need){
-        arena_printf(s->arena, "%s; it was used by %s in %s", summary, use.workload, use.hostname), summary
-    };
+        return need;
+    need.summary =
+        arena_printf(s->arena, "needed for rollbacks until %.10s", clock_rfc3339(use.kept_until_ms, date));
+    need.detail =
+        arena_printf(s->arena, "%s (last used by %s in %s)", need.summary, use.workload, use.hostname);
+    return need;
 }
 
 /* --- outdated inventories --- */
@@ -144,12 +147,10 @@ static struct image_need need_find(struct workload_search *s, int64_t repo_id, c
     else
         workload_search_file(s, repo_id, path);
     search_distant_subject(s, repo_id, path);
-    struct image_need need = need_of_matches(s);
-    if (need.detail || scope == NEED_REPORTED)
+    struct image_need need = scope == NEED_REPORTED ? need_of_matches(s) : recent_need_of_matches(s);
+    if (need.detail || scope != NEED_POSSIBLE)
         return need;
-    need = rollback_need_of(s);
-    if (!need.detail)
-        need = sandbox_need_of(s, path);
+    need = sandbox_need_of(s, path);
     return need.detail ? need : pause_of(s);
 }
 
@@ -174,8 +175,7 @@ struct image_need image_need_anywhere(struct meta_reader *r, struct arena *a, co
 
     if (image.package && !image.is_tag)
         workload_search_digest(s, image.version);
-    struct image_need need = need_of_matches(s);
-    return need.detail ? need : rollback_need_of(s);
+    return recent_need_of_matches(s);
 }
 
 struct image_need image_need_below(struct meta_reader *r, struct arena *a, int64_t repo_id,
@@ -185,7 +185,7 @@ struct image_need image_need_below(struct meta_reader *r, struct arena *a, int64
 
     if (!s->is_idle && image_repository_type(s, repo_id))
         workload_search_folder(s, repo_id, folder);
-    return need_of_matches(s);
+    return recent_need_of_matches(s);
 }
 
 enum err needed_image_refuses(struct txn *t, int64_t repo_id, const char *path, enum need_scope scope,

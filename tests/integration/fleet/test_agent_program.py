@@ -164,6 +164,9 @@ def test_lists_of_other_hosts(admin, cli):
         ("IMAGE  INIT-IMAGE\napp:1  app:2\n", "one IMAGE column"),
         ("Cannot connect to the daemon\n", "expected an image"),
         ("Error: timeout\n", "expected an image"),
+        ("12:00:01 timeout\n", "may not be a list of images"),
+        ("unix:///var/run/docker.sock unreachable\n", "may not be a list of images"),
+        (f"containerd://{'a' * 64}\n", "may not be a list of images"),
         ("permission denied\n", "may not be a list of images"),
         (f"{'a' * 64}\n{'b' * 64}\n", "may not be a list of images"),
     ]:
@@ -173,6 +176,10 @@ def test_lists_of_other_hosts(admin, cli):
     assert stored(admin, "host") == {("Container/a:1", "a:1", "", 1), ("Container/second", "b:1", "", 1)}
     cli("agent", "--from", "-", "--name", "host", stdin=f"docker://{ONE} web\n")
     assert stored(admin, "host") == {("Container/web", ONE, ONE, 1)}
+    cli("agent", "--from", "-", "--name", "host", stdin=f"app web {ONE.removeprefix('sha256:')}\n")
+    assert stored(admin, "host") == {("Container/web", "app", ONE, 1)}
+    cli("agent", "--from", "-", "--name", "host", stdin="host.example/team/app web\n")
+    assert stored(admin, "host") == {("Container/web", "host.example/team/app", "", 1)}
     cli("agent", "--from", "-", "--name", "host", stdin=table())
     assert not stored(admin, "host")
 

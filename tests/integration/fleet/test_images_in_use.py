@@ -81,10 +81,12 @@ def test_an_image_stays_for_a_rollback_after_its_last_use(make_node):
     site.configure("prod", retention=KEEP_ONE)
 
     (kept,) = [item["reason"] for item in site.preview()["kept"] if item["version"] == "1"]
-    until = re.fullmatch(r"a rollback may need it until (.*); it was used by CronJob shop/report in eu", kept)
+    until = re.fullmatch(r"needed for rollbacks until (.*) \(last used by CronJob shop/report in eu\)", kept)
     assert (datetime.date.fromisoformat(until[1]) - datetime.date.today()).days in (13, 14, 15)
     assert "shop" not in str(site.preview(client=site.reader()))
     assert site.client.must("GET", "/affected?q=docker:app@1")["running"]["items"] == []
+    move = {"to": "dev", "package": "app", "version": "1", "move": True, "dry_run": True}
+    assert kept in site.client.must("POST", "/repositories/prod/copy", move)["warnings"][0]
     site.run_retention()
     assert site.tags("prod/app") == ["1", "4"]
     site.pull("prod/app", "1")
@@ -273,6 +275,8 @@ def test_a_proxy_keeps_a_tag_in_use_that_upstream_has_removed(make_node):
         wait_until("another expiry", lambda: group.status("library/web", "clock") == 404, pause=0.1)
         site.pull("all/library/web", "used")
         site.agent.report()
+        site.pull("all/library/web", "used")  # for a rollback
+        site.client.must("DELETE", "/agents/eu")
         wait_until("the tag is gone", lambda: group.status("library/web", "used") == 404, pause=0.1)
 
 

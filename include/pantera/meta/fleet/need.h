@@ -17,18 +17,17 @@ struct image_need {
 
 enum need_scope {
     NEED_REPORTED, /* by the last inventories, however old they are */
-    /* also the images that have recently left an inventory, sandbox images, and every image while an
-     * inventory is outdated */
-    NEED_POSSIBLE,
+    NEED_RECENT,   /* also the images that have recently left an inventory, which a rollback may need */
+    NEED_POSSIBLE, /* also every image while an inventory is outdated, and sandbox images */
 };
 
 /* `path` is a tag, a manifest, or a proxy's blob or list of referrers. In a proxy, an image's attachments are
  * needed with it. Other files never are: a hosted blob stays as long as a manifest names it. */
 struct image_need image_need_of(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
                                 enum need_scope scope);
-/* The present or recent use of the manifest at this path, or of a copy under any name in any repository. */
+/* NEED_RECENT for the manifest at this path, and for its copies under any name in any repository. */
 struct image_need image_need_anywhere(struct meta_reader *r, struct arena *a, const char *path);
-/* NEED_REPORTED for all images in a folder; "" is the whole repository. */
+/* NEED_RECENT for all images in a folder; "" is the whole repository. */
 struct image_need image_need_below(struct meta_reader *r, struct arena *a, int64_t repo_id,
                                    const char *folder);
 /* The need during a pause: "image retention is paused: agent 'prod' is offline; ...". */
