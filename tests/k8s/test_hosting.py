@@ -170,11 +170,10 @@ def test_failures_leave_the_old_version_serving(denia, visitor, tmp_path):
 
 
 def test_a_dockerfile_with_only_a_base_image_is_built(denia, tmp_path):
-    """Buildah then writes to /var/tmp. The image has no command, so only its start fails."""
-    (tmp_path / "Dockerfile").write_text(f"FROM {REGISTRY}/shop/base:1\n")
-    deployment = deploy_folder(denia, tmp_path)
-    log = denia.finish(deployment, expect="Failed")
-    assert denia("GET", f"/deployments/{deployment}")["artifact"]["digest"].startswith("sha256:"), log
+    """Buildah then has no layer to add, and writes to /var/tmp."""
+    first = denia("GET", f"/services/{WEB}/deployments")[-1]
+    (tmp_path / "Dockerfile").write_text(f"FROM {first['artifact']['image']}\n")
+    denia.finish(deploy_folder(denia, tmp_path))
 
 
 def test_a_git_repository_is_built_with_a_deploy_key(denia, visitor, git):
