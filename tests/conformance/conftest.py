@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Every case runs under every condition of conditions.py. The default tier has one of them for each file,
 and a sample of the formats for the cases that are marked costly."""
+import shutil
+
 import pytest
 
 from conditions import CONDITIONS
@@ -11,8 +13,12 @@ SAMPLE_FORMATS = ("docker", "maven", "npm", "deb")
 
 @pytest.fixture(scope="module", params=CONDITIONS)
 def place(request, tmp_path_factory):
-    with CONDITIONS[request.param].place(tmp_path_factory.mktemp("conformance")) as running:
+    """Keeps the nodes' folders only after a failure, because the long tier would fill tens of gigabytes."""
+    folder, failures = tmp_path_factory.mktemp("conformance"), request.session.testsfailed
+    with CONDITIONS[request.param].place(folder) as running:
         yield running
+    if request.session.testsfailed == failures:
+        shutil.rmtree(folder, ignore_errors=True)
 
 
 def condition_of(item):
@@ -37,9 +43,11 @@ def pytest_itemcollected(item):
 
 
 def needs_upgraded_cluster(item):
-    """A cluster with a node of the last release refuses a new format, as tests/compat shows."""
-    is_mixed = (condition_of(item) or "").startswith("mixed")
-    return is_mixed and not getattr(item.callspec.params.get("kind"), "is_released", True)
+    """A node of the last release does not keep new rules, and its cluster refuses a new format."""
+    if not (condition_of(item) or "").startswith("mixed"):
+        return False
+    is_new_format = not getattr(item.callspec.params.get("kind"), "is_released", True)
+    return is_new_format or item.get_closest_marker("upgraded") is not None
 
 
 def pytest_collection_modifyitems(config, items):

@@ -8,7 +8,6 @@ import pytest
 
 from browser import use
 from command_line import Cli
-from conditions import UPGRADED
 from drivers import FORMATS
 from pantera import PASSWORD, wait_until
 
@@ -32,8 +31,6 @@ HIGH = [{"type": "CVSS_V3", "score": "CVSS:3.1/AV:N/AC:L/PR:N/UI:N/S:U/C:H/I:N/A
 FIXED = [{"introduced": "0"}, {"fixed": "1.4.0"}]
 ALL, ONLY_THE_FIX = [200, 200, 200], [403, 403, 200]
 numbers = itertools.count(1000)
-# A cluster with nodes of the last release stores no advisories.
-upgraded = pytest.mark.parametrize("place", UPGRADED, indirect=True, scope="module")
 one_node = pytest.mark.parametrize("place", [DEFAULT_CONDITION], indirect=True, scope="module")
 
 
@@ -88,7 +85,7 @@ class Scene:
 
 
 @pytest.mark.parametrize("name", ECOSYSTEMS)
-@upgraded
+@pytest.mark.upgraded
 def test_every_answer_follows_the_rule_and_its_waiver(place, name):
     s = Scene(place, name)
     assert s.statuses() == s.statuses() == ALL
@@ -109,7 +106,7 @@ def test_every_answer_follows_the_rule_and_its_waiver(place, name):
     assert s.statuses() == ONLY_THE_FIX
 
 
-@upgraded
+@pytest.mark.upgraded
 def test_the_choices_of_the_rule(place):
     s = Scene(place)
     s.rule(refuse_from="critical", refuse_unknown=True)
@@ -131,7 +128,7 @@ def test_the_choices_of_the_rule(place):
 
 
 @pytest.mark.parametrize("name", ["npm", pytest.param("go", marks=pytest.mark.long)])
-@upgraded
+@pytest.mark.upgraded
 def test_used_versions_are_previewed_and_can_be_spared(place, name):
     s = Scene(place, name)
     assert s.statuses(versions=["1.2.0"]) == [200]

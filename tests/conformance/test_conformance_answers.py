@@ -5,7 +5,6 @@ import hashlib
 
 import pytest
 
-from conditions import UPGRADED
 from drivers import FORMATS
 from large_files import MIB, Download
 from large_packages import Heading, LargeRelay, content_of, download_large
@@ -42,7 +41,7 @@ def assert_all_refused(admin, path, file, blocks):
 
 
 @pytest.mark.parametrize("kind", KINDS, ids=str)
-@pytest.mark.parametrize("place", UPGRADED, indirect=True, scope="module")
+@pytest.mark.upgraded
 def test_all_answers_obey_a_block(place, kind):
     admin, hosted, package = place.admin, place.repository(kind), kind.packages[0]
     assert kind.publish(admin, hosted, package, "1.0.0", content_of(kind)).status < 300

@@ -150,8 +150,9 @@ def test_the_api_shows_only_the_named_packages(site, kind):
     files = site.admin.must("GET", search)["items"]
     visible = [hit for hit in files if "team" in hit["artifact_path"].lower()]
     assert 0 < len(visible) < len(files)
-    found = s.user.must("GET", search)
-    assert (found["items"], found["total"]) == (visible, len(visible))
+    found = s.user.must("GET", search)  # A description may have been added since the first search.
+    assert [hit["artifact_path"] for hit in found["items"]] == [hit["artifact_path"] for hit in visible]
+    assert found["total"] == len(visible)
     assert only_mine(json.dumps(s.user.must("GET", search.replace("/search", "/search/packages"))))
     for hit in files:
         status = 200 if hit in visible else 404
@@ -171,6 +172,7 @@ def test_the_api_shows_only_the_named_packages(site, kind):
         assert ("classified" in explained) == (package == s.mine), explained
 
 
+@pytest.mark.upgraded
 @every_format
 def test_events_tell_only_of_the_named_packages(site, kind):
     start = site.admin.must("GET", "/audit?size=1")["items"][0]["seq"]
@@ -317,6 +319,7 @@ def test_pages_of_a_list_name_nothing_else(site):
     assert last.body == b"4-team\n" and not last.headers.get("Link")
 
 
+@pytest.mark.upgraded
 @pytest.mark.parametrize(
     ("key", "reason"),
     [

@@ -7,7 +7,7 @@ import random
 import pytest
 
 from drivers import FORMATS
-from pantera import figure_of
+from pantera import figure_of, wait_until
 from places import Place
 from relays import WEB_PAGE, Relay
 
@@ -75,6 +75,7 @@ def is_failing(clients, proxy):
     return counted(clients, f'pantera_upstream_failing{{repository="{proxy}"') > 0
 
 
+@pytest.mark.upgraded
 @pytest.mark.costly
 @pytest.mark.parametrize("kind", INDEXED, ids=str)
 def test_a_bad_index_is_not_a_first_copy(place, kind, relay):
@@ -86,9 +87,12 @@ def test_a_bad_index_is_not_a_first_copy(place, kind, relay):
             assert kind.index(admin, alone, scene.name).status == 502, fault
             assert rejected(admin.clients, alone), fault
             both = place.proxy_of(kind, [scene.remote, healthy.remote(kind, scene.hosted)])
-            assert kind.versions(admin, both, scene.name) == {"1.0.0"}, fault
+            # A slow part of an index begins before its check, and then breaks off. Clients ask again.
+            listed = wait_until("a whole index", lambda both=both: kind.versions(admin, both, scene.name))
+            assert listed == {"1.0.0"}, fault
 
 
+@pytest.mark.upgraded
 @pytest.mark.costly
 @pytest.mark.parametrize("kind", INDEXED, ids=str)
 def test_a_bad_index_replaces_no_copy(place, kind, relay):

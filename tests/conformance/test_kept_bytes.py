@@ -8,7 +8,6 @@ import uuid
 
 import pytest
 
-from conditions import UPGRADED
 from drivers import FORMATS
 from pydist import wheel
 from pypi_kit import form
@@ -20,7 +19,7 @@ PINNED = [kind for kind in FORMATS if kind.name != "huggingface"]
 IMMUTABLE = [kind for kind in PINNED if kind.immutable]
 ONCE, KEEP = {"write_policy": "once"}, {"keep_deleted": "7d"}
 
-pytestmark = pytest.mark.parametrize("place", UPGRADED, indirect=True)
+pytestmark = pytest.mark.upgraded
 
 
 class Releases:

@@ -270,5 +270,3 @@ CONDITIONS = {
     "leaving_clients": Condition((Sanitized, LeavingClients)),
     "harsh": Condition((Sanitized, SlowS3, SmallCaches, RepeatedGets, LeavingClients)),
 }
-# For rules that a node of the last release does not keep.
-UPGRADED = [name for name in CONDITIONS if not name.startswith("mixed")]
