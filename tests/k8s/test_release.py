@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """From packaging/release to running pods. The release's own portable archive serves its image and chart."""
 import json
-import os
 import re
 import secrets
 import subprocess
@@ -28,9 +27,11 @@ def dist(tmp_path_factory):
 def local_pantera(values_file, dist, tmp_path):
     call("tar", "-xf", *map(str, dist.glob("*-linux-*")), "-C", str(tmp_path))
     (programs,) = tmp_path.glob("pantera-*/bin")
-    variables = {**os.environ, "PANTERA_USER_NAME": "admin", "PANTERA_USER_PASS": PASSWORD}
-    command = [f"{K8S}/cluster", "run", "sh", "-c", 'echo $$; exec "$0" >log 2>&1', programs / "panterad"]
-    with subprocess.Popen(command, cwd=tmp_path, env=variables, stdout=subprocess.PIPE, text=True) as server:
+    # panterad would reject the tests' own PANTERA_ variables.
+    clean = ["env", "-i", "PATH=/usr/bin:/bin", "PANTERA_USER_NAME=admin", f"PANTERA_USER_PASS={PASSWORD}"]
+    start = ["sh", "-c", 'echo $$; exec "$0" >log 2>&1', programs / "panterad"]
+    command = [f"{K8S}/cluster", "run", *clean, *start]
+    with subprocess.Popen(command, cwd=tmp_path, stdout=subprocess.PIPE, text=True) as server:
         pid = server.stdout.readline().strip()
         try:
             wait_until("the local Pantera", lambda: run("curl", "-sfI", f"http://{HOST}/.ready", check=False))
