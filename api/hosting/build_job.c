@@ -58,7 +58,8 @@ static const char clone_script[] =
 
 /* Builds /build/source into /build/image.tar. Overlay mounts in a user namespace need Linux 5.11; the driver
  * vfs works everywhere, but copies each layer. Docker's format keeps SHELL and HEALTHCHECK, which the OCI
- * format lacks. Only a failed pull of a base image is retried. */
+ * format lacks. The label makes Buildah commit a stage that has only FROM, which it could not export otherwise.
+ * Only a failed pull of a base image is retried. */
 static const char build_script[] =
     "if [ \"$REGISTRY_TLS\" = false ]; then\n"
     "    mkdir -p /tmp/.config/containers/registries.conf.d\n"
@@ -73,6 +74,7 @@ static const char build_script[] =
     "context=/build/source/$CONTEXT_PATH\n"
     "attempt() {\n"
     "    { buildah $storage build --isolation chroot --format docker --authfile /keys/pull.json \\\n"
+    "        --label io.pantera.builder=buildah \\\n"
     "        --file \"$context/$DOCKERFILE_PATH\" --tag docker-archive:/build/image.tar \"$context\" \\\n"
     "        2>&1 && touch /tmp/built; } | tee /tmp/log\n"
     "    [ -e /tmp/built ] && return\n"

@@ -170,7 +170,7 @@ def test_failures_leave_the_old_version_serving(denia, visitor, tmp_path):
 
 
 def test_a_dockerfile_with_only_a_base_image_is_built(denia, tmp_path):
-    """Buildah then has no layer to add, and writes to /var/tmp."""
+    """Buildah then has nothing to commit, and takes another path."""
     first = denia("GET", f"/services/{WEB}/deployments")[-1]
     (tmp_path / "Dockerfile").write_text(f"FROM {first['artifact']['image']}\n")
     denia.finish(deploy_folder(denia, tmp_path))
