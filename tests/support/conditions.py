@@ -134,6 +134,8 @@ def compare_head(whole, head, path):
 def compare_range(whole, part, path):
     """`part` is the answer to RANGE. A server may ignore ranges, unless it has announced them."""
     size = len(whole.body)
+    if part.status == 409 and b"may have been corrupt" in part.body:
+        return  # A proxy does not let clients resume a file whose earlier download failed its check.
     if whole.status != 200:
         assert part.status == whole.status, ("Range", path, part, whole)
     elif part.status == 200 and whole.headers["Accept-Ranges"] != "bytes":
