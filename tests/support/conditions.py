@@ -63,7 +63,7 @@ class Sanitized(Trait):
     def prepare(self, node):
         node.program = sanitized_binary()
         # Filling the default quarantine of 256 MiB costs more in page faults than most cases do.
-        node.env["ASAN_OPTIONS"] = "quarantine_size_mb=32"
+        node.env["ASAN_OPTIONS"] = node.env.get("ASAN_OPTIONS", "") + ":quarantine_size_mb=32"
 
     def prove(self, place):
         """test_sanitizer.c shows that the option works. PANTERA_TEST_BINARY may name any build."""
