@@ -95,6 +95,7 @@ def story_fixture(place, kind):
         yield Story(place, kind, relay)
 
 
+@pytest.mark.upgraded
 @pytest.mark.costly
 @every_format
 def test_a_served_version_stays_until_its_successor_is_allowed(story):
@@ -113,6 +114,7 @@ def test_a_served_version_stays_until_its_successor_is_allowed(story):
     assert story.download(story.group, "1.0.0").body == story.contents["1.0.0"]  # for lock files
 
 
+@pytest.mark.upgraded
 @pytest.mark.long
 @every_format
 def test_a_blocked_or_deleted_copy_is_not_listed(story):
