@@ -132,7 +132,8 @@ def ordinary_work(mixed, release, address):
     admin.must("PATCH", "/repositories/target", {"repo": {"description": "Copies"}})
     config_status = 200 if release.at_least("0.4.0") else 409  # after 409, clients try no dry run
     assert admin.api("GET", "/config/objects").status == config_status
-    assert admin.api("POST", "/config/plan", {"steps": []}).status == 409
+    plan_status = 200 if release.at_least("0.5.0") else 409
+    assert admin.api("POST", "/config/plan", {"steps": []}).status == plan_status
     for tag, status in ('"another"', 412), (admin.api("GET", "/roles/idle").headers["ETag"], 201):
         assert mixed.send(Request("PUT", "/roles/idle", {}, {"If-Match": tag})).status == status
     put_npm(admin)
