@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Fixtures: nodes, clusters and S3 servers that end with their test, whatever became of it. The
 conftest.py at the root loads this plugin for the tests of every folder."""
+import gc
 import os
 import shutil
 import uuid
@@ -17,6 +18,16 @@ from spread import Site
 
 def pytest_sessionstart(session):
     Node.common_env = cheap_crypto()
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_collection():
+    """Hides the collected tests from Python's garbage collector. Walking through them would stop the relays
+    between the nodes, which are threads of this process, for long enough to cause an election."""
+    gc.disable()
+    yield
+    gc.freeze()
+    gc.enable()
 
 
 @pytest.hookimpl(hookwrapper=True)
