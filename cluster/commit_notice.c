@@ -6,6 +6,7 @@
  * heartbeat. Raft answers every heartbeat, but this answer only repeats what the follower has just confirmed.
  * It would wake the leader once more for each write, so the follower leaves it out. */
 #include "cluster/internal.h"
+#include "cluster/wire.h"
 #include "pantera/base/clock.h"
 
 /* A follower that has not stored an entry learns nothing from a notice of its commit, so the notice waits. */
