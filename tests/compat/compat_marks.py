@@ -106,7 +106,7 @@ def generated(row, name, address):
 
 
 def written(address):
-    """(table, name): request. `address` refuses connections."""
+    """(table, name): request. `address` refuses connections. A default value would change nothing."""
     url = f"http://{address}"
     azure = {"type": "azure", "account": "account", "container": "container", "endpoint": url,
              "http": {"retry-timeout": 100}, "credentials": {"type": "shared-key", "accountKey": "YQ=="}}
@@ -187,20 +187,20 @@ def written(address):
         ("setting", ["downloads keep_days", "downloads max_rows", "downloads addresses"], "PUT",
          "/settings/downloads", {"keep_days": 30, "max_rows": 1000, "addresses": False}),
         ("setting", ["rate_limit per_account", "rate_limit per_anonymous_address"], "PUT",
-         "/settings/rate_limit", {"per_account": 0, "per_anonymous_address": 0}),
-        ("setting", ["publishing reuse_versions"], "PUT", "/settings/publishing", {"reuse_versions": False}),
+         "/settings/rate_limit", {"per_account": 10000, "per_anonymous_address": 10000}),
+        ("setting", ["publishing reuse_versions"], "PUT", "/settings/publishing", {"reuse_versions": True}),
         ("setting", ["retention delete_orphaned_layers"], "PUT", "/settings/retention",
-         {"delete_orphaned_layers": True}),
+         {"delete_orphaned_layers": False}),
         ("stored setting", ["account_rate_limits"], "PUT", "/rate-limits/admin", {"requests_per_minute": 0}),
         ("setting", ["password min_length"], "PUT", "/settings/password", {"min_length": 9}),
         ("stored setting", ["old_server"], "PUT", "/old-server", {"url": url, "period": "1d"}),
         ("storage key", ["encryption", *encryption], "PUT", "/storages/s3", s3 | {"encryption": encryption}),
-        ("storage key", ["redirect", "min-size", "seconds"], "PUT", "/storages/s3",
+        ("storage key", ["min-size", "seconds"], "PUT", "/storages/s3",
          s3 | {"redirect": {"min-size": 1 << 30, "seconds": 30}}),
         ("storage key", ["sign-parts"], "PUT", "/storages/s3", s3 | {"multipart": {"sign-parts": True}}),
         ("storage key", ["client"], "PUT", "/storages/s3", s3 | {"client": "builtin"}),
         # The keys of a new type are refused together with that type.
-        ("storage key", [*azure, "bucket", "accountKey", "prefix", "ca-file", "multipart"], "PUT",
+        ("storage key", [*azure, "bucket", "accountKey", "prefix", "ca-file", "multipart", "redirect"], "PUT",
          "/storages/azure", azure),
         ("credentials", ["shared-key"], "PUT", "/storages/azure", azure),
         ("credentials", ["workload-identity"], "PUT", "/storages/gcs?dry_run=true",
