@@ -166,6 +166,7 @@ static const char *const reasons[][2] = {
     { "412", "precondition failed" },
     { "413", "the request body is too large" },
     { "414", "the path is too long" },
+    { "415", "the request body has the wrong content type" },
     { "416", "range not satisfiable" },
     { "429", "too many requests; see Retry-After" },
     { "501", "not implemented" },
