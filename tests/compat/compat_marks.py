@@ -28,7 +28,7 @@ WITHOUT_REQUEST = {
     "it needs a service account: test_config_plans.py has the request": [
         "trust.put config.read_configuration"],
     "it needs something that the older cluster cannot store": [
-        "agent.heartbeat", "agent.inventory", "agent.delete", "agent.events", "agent.threats",
+        "agent.heartbeat", "agent.inventory", "agent.delete", "agent.events", "agent.threats", "pin.free",
         "trust.put", "trust.delete", "trust.exchange", "trust.end", "token.add replaces",
         "user.first_password", "webhook.retry", "threat.remove", "job.cancel",
         "repo_key.add", "repo_key.delete", "project.member", "repo.put project", "repo.delete if_empty",
@@ -129,7 +129,6 @@ def written(address):
         ("operation", ["preset.delete"], "DELETE", "/presets/office"),
         ("operation", ["property.change"], "PATCH", "/repositories/files/properties?path=a.txt",
          {"set": {"stage": ["tested"]}}),
-        ("operation", ["pin.free"], "POST", "/repositories/files/free", {"path": "a.txt"}),
         ("operation", ["webhook.put"], "PUT", "/webhooks/ci", {"url": url, "enabled": False}),
         ("argument", ["webhook.put format"], "PUT", "/webhooks/chat",
          {"url": url, "enabled": False, "format": "slack"}),
