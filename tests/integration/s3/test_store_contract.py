@@ -86,8 +86,11 @@ def test_a_deleted_file_leaves_the_store(admin, repo, store):
 
 
 @pytest.mark.long
-def test_a_lost_object_is_reported_and_repaired(admin, repo, store):
-    name = repo()
+def test_a_lost_object_is_reported_and_repaired(make_node, store, s3_prefix):
+    """On the shared node, the check would also list the storages of all earlier tests."""
+    admin, name = make_node(EAGER, store.env).admin(), s3_prefix
+    admin.must("PUT", f"/storages/{name}", store.storage(name))
+    admin.put_repo(name, name)
     admin.put(f"/{name}/lost", b"lost")
     (key,) = blobs(store, name)
     admin.put(f"/{name}/kept", b"kept")
