@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A follower leaves out only those answers that tell the leader nothing new. */
 #include "cluster/internal.h" /* ahead of cmocka.h, whose fail() is a macro */
+#include "cluster/wire.h"
 
 #include <stdarg.h>
 #include <stddef.h>
