@@ -58,8 +58,8 @@ static const char clone_script[] =
 
 /* Builds /build/source into /build/image.tar. Overlay mounts in a user namespace need Linux 5.11; the driver
  * vfs works everywhere, but copies each layer. Docker's format keeps SHELL and HEALTHCHECK, which the OCI
- * format lacks. The label makes Buildah commit a stage that has only FROM, which it could not export otherwise.
- * Only a failed pull of a base image is retried. */
+ * format lacks. The label makes Buildah commit a stage that has only FROM, which it could not export
+ * otherwise. Only a failed pull of a base image is retried. */
 static const char build_script[] =
     "if [ \"$REGISTRY_TLS\" = false ]; then\n"
     "    mkdir -p /tmp/.config/containers/registries.conf.d\n"

@@ -178,8 +178,8 @@ static enum err id_read(struct arena *a, struct image_use *use, struct why *why)
     return OK;
 }
 
-/* True for NAME:TAG, NAME@DIGEST and HOST.DOMAIN/NAME. Other text can also be a container's ID, or a part of an
- * error message. */
+/* True for NAME:TAG, NAME@DIGEST and HOST.DOMAIN/NAME. Other text can also be a container's ID, or a part of
+ * an error message. */
 static bool is_surely_image(const char *image)
 {
     const char *name = path_file_name(image), *version = strpbrk(name, ":@");
