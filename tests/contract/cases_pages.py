@@ -72,7 +72,7 @@ def _(s):
     s.expect(404, "GET", f"/repositories/{s.repo()}/tag-history?package=app")
 
 
-@case("POST /repositories/:name/components", "204, 400, 404, 409, 413, permission on the repository")
+@case("POST /repositories/:name/components", "204, 400, 404, 409, 413, 415, permission on the repository")
 def _(s):
     repo, headers = s.repo(), {"Content-Type": "multipart/form-data; boundary=b"}
     form = b'--b\r\nContent-Disposition: form-data; name="raw.asset1"; filename="f"\r\n\r\nx\r\n--b--\r\n'
@@ -85,5 +85,6 @@ def _(s):
     small = s.repo(**{"content-length-max": 9})
     s.expect(413, "POST", f"/repositories/{small}/components", headers=headers,
              body=form.replace(b"\nx\r", b"\n0123456789\r"))
+    s.expect(415, "POST", url, body=b"x", headers={"Content-Type": "text/plain"})
     s.expect(404, "POST", "/repositories/none/components", body=form, headers=headers)
     s.expect((403, 404), "POST", url, body=form, headers=headers, as_=no_right_on_it(s, repo))
