@@ -11,7 +11,7 @@ enum { AGENT_FORMER_USES_MAX = 10000 };
 #define SELECT_USES "SELECT image_id, agent_id FROM former_use "
 #define OLDEST_OF_AGENT SELECT_USES "WHERE agent_id = ? ORDER BY kept_until_ms LIMIT 1"
 
-/* Deletes the use that `select` finds for `parameter`. False: there is none. */
+/* Deletes the use that `select` finds for `parameter`. Returns false if it finds no row. */
 static bool use_delete(struct txn *t, const char *select, int64_t parameter)
 {
     struct sql *q = sql_txn(t, select);
