@@ -90,15 +90,17 @@ def clang_tidy(name: str, depth: str) -> list[Finding]:
     # -H prints the headers that the file includes, for the cache.
     arguments = ["--quiet", "--config-file=.clang-tidy", name, "--", "-xc", "-H", *flags]
     version = output_of(CLANG_TIDY, "--version").splitlines()[0]
-    key, usual_key = (cache.key([version, *DEPTHS[each], *arguments], [name, ".clang-tidy"])
-                      for each in (depth, "usual"))
-    if cache.is_clean(key) or (depth == "fast" and cache.is_clean(usual_key)):
+    # A file that has passed at a greater depth needs no second look.
+    depths = list(DEPTHS)
+    keys = [cache.key([version, *DEPTHS[each], *arguments], [name, ".clang-tidy"])
+            for each in depths[depths.index(depth):]]
+    if any(map(cache.is_clean, keys)):
         return []
     result = run(CLANG_TIDY, *DEPTHS[depth], *arguments)
     findings = parse("clang-tidy", GCC_FORMAT, result)
     if not findings:
         headers = re.findall(r"^\.+ (.*)$", result.stderr, re.M)
-        cache.remember_clean(key, [name, *(header.removeprefix(f"{ROOT}/") for header in headers)])
+        cache.remember_clean(keys[0], [name, *(header.removeprefix(f"{ROOT}/") for header in headers)])
     return findings
 
 

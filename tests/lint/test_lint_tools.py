@@ -149,6 +149,10 @@ def test_a_clean_result_is_reused_until_a_header_or_the_configuration_changes(tr
     write(tree, {".clang-tidy": "Checks: 'clang-analyzer-*'\n"})
     assert status_and_runs() == (0, 4)
     assert status_and_runs("--deep") == (0, 5)
+    write(tree, {"src/base/old.h": header % 3})
+    assert status_and_runs("--deep") == (0, 6)
+    assert status_and_runs() == (0, 6)
+    assert status_and_runs("--fast") == (0, 6)
 
 
 @pytest.mark.parametrize(("configuration", "name", "text"), [
