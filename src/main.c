@@ -344,7 +344,8 @@ static void on_ready_poll(uv_timer_t *timer)
     if (look.bootstrapped && !p->bootstrapping) {
         uv_timer_stop(timer);
         announce(p);
-    } else if (!look.busy && !p->stopping) {
+    } else if (!look.busy && !p->bootstrapping && !p->stopping) {
+        /* The bootstrap waits for all migrations. A look after each would parse the whole schema again. */
         look.busy = true;
         look.task.run = on_look;
         loop_post(&p->workers[0]->worker.loop, &look.task);
