@@ -206,12 +206,26 @@ static const char *replica_path(struct fx_meta *fx)
     return arena_printf(&fx->arena, "%s/" META_FILE, fx->dir);
 }
 
+/* Copies pages, which is much faster than VACUUM INTO, because that creates every table again. */
+static void replica_copy(struct fx_meta *fx, const char *path)
+{
+    sqlite3 *from, *to;
+
+    unlink(path);
+    assert_int_equal(sqlite3_open(replica_path(fx), &from), SQLITE_OK);
+    assert_int_equal(sqlite3_open(path, &to), SQLITE_OK);
+    sqlite3_backup *backup = sqlite3_backup_init(to, "main", from, "main");
+    assert_int_equal(sqlite3_backup_step(backup, -1), SQLITE_DONE);
+    sqlite3_backup_finish(backup);
+    sqlite3_close(to);
+    sqlite3_close(from);
+}
+
 static const char *copy_make(struct fx_meta *fx, const char *earlier, const char *later)
 {
     const char *path = arena_printf(&fx->arena, "%s/copy", fx->dir);
 
-    unlink(path);
-    file_query(fx, replica_path(fx), arena_printf(&fx->arena, "VACUUM INTO '%s'", path));
+    replica_copy(fx, path);
     file_query(fx, path,
                arena_printf(&fx->arena, "PRAGMA journal_mode = WAL; %s %s; %s", moment,
                             earlier ? earlier : "", later));

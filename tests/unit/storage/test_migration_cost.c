@@ -36,23 +36,33 @@ static void table_fill(sqlite3 *db, const char *table, const char *values, int r
     sqlite3_free(sql);
 }
 
-/* Every table gets rows, without the triggers, which expect real ones. */
 /* However large the registry is, there is one row for each kind of id, and for each sign-in provider. */
 static bool stays_small(const char *table)
 {
     return strcmp(table, "counter") == 0 || strcmp(table, "auth_provider") == 0;
 }
 
-static sqlite3 *replica_make(int schema, int rows, json_t *ret_tables)
+static sqlite3 *empty_replica(int schema)
 {
     sqlite3 *db;
-    const char *table;
-    json_t *values;
 
     assert_int_equal(sqlite3_open(":memory:", &db), SQLITE_OK);
     execute(db, "PRAGMA page_size = 512");
     for (int i = 0; i < schema; i++)
         execute(db, migrations[i].sql);
+    return db;
+}
+
+/* Every table gets rows, without the triggers, which expect real ones. */
+static sqlite3 *filled_copy(sqlite3 *empty, int rows, json_t *ret_tables)
+{
+    sqlite3 *db = empty_replica(0);
+    sqlite3_backup *backup = sqlite3_backup_init(db, "main", empty, "main");
+    const char *table;
+    json_t *values;
+
+    assert_int_equal(sqlite3_backup_step(backup, -1), SQLITE_DONE);
+    sqlite3_backup_finish(backup);
     assert_int_equal(
         sqlite3_exec(db,
                      "SELECT t.name, group_concat('n') FROM pragma_table_list t, pragma_table_info(t.name) "
@@ -85,10 +95,10 @@ static int on_access(void *arg, int action, const char *table, const char *colum
     return SQLITE_OK;
 }
 
-static struct cost cost_of(const char *sql, int schema, int rows)
+static struct cost cost_of(const char *sql, sqlite3 *empty, int rows)
 {
     struct cost cost = { .old_tables = json_object() };
-    sqlite3 *db = replica_make(schema, rows, cost.old_tables);
+    sqlite3 *db = filled_copy(empty, rows, cost.old_tables);
     int ignored;
 
     sqlite3_db_status(db, SQLITE_DBSTATUS_CACHE_HIT, &cost.pages, &ignored, true);
@@ -101,9 +111,9 @@ static struct cost cost_of(const char *sql, int schema, int rows)
     return cost;
 }
 
-static const char *verdict_on(const char *sql, int schema)
+static const char *verdict_on(const char *sql, sqlite3 *empty)
 {
-    struct cost small = cost_of(sql, schema, FEW_ROWS), large = cost_of(sql, schema, MANY_ROWS);
+    struct cost small = cost_of(sql, empty, FEW_ROWS), large = cost_of(sql, empty, MANY_ROWS);
 
     if (large.steps != small.steps)
         return "more steps";
@@ -114,10 +124,14 @@ static const char *verdict_on(const char *sql, int schema)
 
 static void new_migrations_do_constant_work(void **state)
 {
+    sqlite3 *empty = empty_replica(V0_3);
+
     for (int schema = V0_3; schema < meta_schema_known(); schema++) {
         print_message("%s\n", migrations[schema].name);
-        assert_string_equal(verdict_on(migrations[schema].sql, schema), "constant");
+        assert_string_equal(verdict_on(migrations[schema].sql, empty), "constant");
+        execute(empty, migrations[schema].sql);
     }
+    sqlite3_close(empty);
 }
 
 static void growing_work_is_noticed(void **state)
@@ -131,9 +145,11 @@ static void growing_work_is_noticed(void **state)
           "VALUES ('depth', 'artifact', 'UPDATE artifact SET depth = 1')",
           "constant" },
     };
+    sqlite3 *empty = empty_replica(V0_4);
 
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
-        assert_string_equal(verdict_on(cases[i][0], V0_4), cases[i][1]);
+        assert_string_equal(verdict_on(cases[i][0], empty), cases[i][1]);
+    sqlite3_close(empty);
 }
 
 static void the_last_release_has_the_last_migration(void **state)
