@@ -47,28 +47,6 @@ static long next_turn(const char *path)
     return turn % PREPARED_KEYS;
 }
 
-static EVP_PKEY *key_generate(size_t bits)
-{
-    EVP_PKEY *key = NULL;
-    EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_name(NULL, "RSA", NULL);
-    if (!context || EVP_PKEY_keygen_init(context) != 1 ||
-        EVP_PKEY_CTX_set_rsa_keygen_bits(context, (int)bits) != 1 || EVP_PKEY_generate(context, &key) != 1)
-        abort();
-    EVP_PKEY_CTX_free(context);
-    return key;
-}
-
-/* Writes under another name first, because other nodes may read the key at any moment. */
-static void key_save(EVP_PKEY *key, const char *path)
-{
-    char draft[PATH_MAX + 16];
-    (void)snprintf(draft, sizeof draft, "%s.%d", path, gettid());
-    FILE *file = fopen(draft, "we");
-    if (!file || PEM_write_PrivateKey(file, key, NULL, NULL, 0, NULL, NULL) != 1 || fclose(file) != 0 ||
-        rename(draft, path) != 0)
-        abort();
-}
-
 /* EVP_RSA_gen is a macro for this function. OpenSSL 3.5 also calls it, for the keys of a TLS handshake. */
 EVP_PKEY *EVP_PKEY_Q_keygen(OSSL_LIB_CTX *libctx, const char *propq, const char *type, ...)
 {
@@ -89,10 +67,11 @@ EVP_PKEY *EVP_PKEY_Q_keygen(OSSL_LIB_CTX *libctx, const char *propq, const char 
     char path[PATH_MAX];
     (void)snprintf(path, sizeof path, "%s/%zu-%ld.pem", folder, bits, next_turn(turns));
     FILE *file = fopen(path, "re");
-    EVP_PKEY *key = file ? PEM_read_PrivateKey(file, NULL, NULL, NULL) : key_generate(bits);
-    if (file)
-        (void)fclose(file);
-    else
-        key_save(key, path);
+    if (!file) {
+        perror(path); /* a new size belongs in KEY_BITS of cheap_crypto.py */
+        abort();
+    }
+    EVP_PKEY *key = PEM_read_PrivateKey(file, NULL, NULL, NULL);
+    (void)fclose(file);
     return key;
 }

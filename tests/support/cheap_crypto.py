@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The environment in which a node has cheap password hashes and prepared RSA keys (cheap_crypto.c)."""
+import concurrent.futures
 import functools
 import hashlib
 import os
@@ -10,6 +11,8 @@ import tempfile
 from tools import TOOLS, locked
 
 SOURCE = pathlib.Path(__file__).with_suffix(".c")
+KEY_BITS = (2048, 3072)  # for tokens, and for the signatures of repositories
+KEYS_OF_EACH_SIZE = 32  # PREPARED_KEYS in the library
 # For make_node(env=...) in a test whose subject is the cost of a hash.
 REAL_CRYPTO = {"LD_PRELOAD": ""}
 
@@ -18,6 +21,22 @@ REAL_CRYPTO = {"LD_PRELOAD": ""}
 def turns():
     """The file that counts the keys of this process's nodes. It is deleted when the process ends."""
     return tempfile.NamedTemporaryFile(prefix="pantera-key-turns-")
+
+
+def generate_key(path, bits):
+    draft = path.with_suffix(".draft")
+    subprocess.run(["openssl", "genrsa", "-out", draft, str(bits)], check=True)
+    draft.rename(path)
+
+
+def prepare_keys(folder):
+    """On a busy machine, generating one key can take longer than a proxy waits for its upstream. So all keys
+    exist before the first node starts."""
+    keys = [(folder / f"{bits}-{n}.pem", bits) for bits in KEY_BITS for n in range(KEYS_OF_EACH_SIZE)]
+    with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
+        jobs = [pool.submit(generate_key, path, bits) for path, bits in keys if not path.exists()]
+    for job in jobs:
+        job.result()
 
 
 @functools.cache
@@ -30,6 +49,7 @@ def cheap_crypto():
             subprocess.run(["cc", "-D_GNU_SOURCE", "-O2", "-shared", "-fPIC", "-o", draft, SOURCE, "-largon2",
                             "-lcrypto"], check=True)
             draft.rename(library)
+        prepare_keys(folder)
     # AddressSanitizer refuses to start behind a preloaded library, unless it is told that this is meant.
     sanitizer = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
     return {"LD_PRELOAD": str(library), "CHEAP_KEYS": str(folder), "CHEAP_TURN": turns().name,
