@@ -64,17 +64,7 @@ def recover(node, client):
     return ended[0] if ended else None
 
 
-@pytest.mark.parametrize("kind, store", [("disk", "fs"), ("network", "s3")] +
-                         [pytest.param("memory", store, marks=pytest.mark.long) for store in ("fs", "s3")])
-def test_each_call_fails_once(make_node, make_cluster, tmp_path, bucket, s3_prefix, kind, store):
-    """The network fails on a member of a cluster, so that the calls between the nodes count too."""
-    injector = Injector(tmp_path)
-    config = {"storage": bucket.storage(s3_prefix)} if store == "s3" else {}
-    if kind == "network":
-        cluster = make_cluster(**config, prepare=lambda n: n.env.update(injector.env if n.id == 1 else {}))
-        node = cluster.node(1)
-    else:
-        node = make_node({"workers": 1, **config}, injector.env)
+def fail_each_call(injector, node, kind):
     client, statuses, outcomes = Client(node, timeout=60), {}, collections.Counter()
     patient = Patient(node).login()
     patient.put_repo("files")
@@ -100,4 +90,26 @@ def test_each_call_fails_once(make_node, make_cluster, tmp_path, bucket, s3_pref
     found = check(client, [node])
     assert not any(found.get(bad) for bad in ("surplus", "missing", "damaged")), found
     assert len(statuses) > 2 and (kind == "network" or outcomes["restart"]), "nothing was injected"
-    figure(f"{kind}, {store}: {len(statuses)} calls failed in turn: {dict(outcomes)}")
+    return f"{len(statuses)} calls failed in turn: {dict(outcomes)}"
+
+
+@pytest.mark.parametrize("kind", ["disk", pytest.param("memory", marks=pytest.mark.long)])
+def test_each_call_fails_once_with_a_folder(make_node, tmp_path, kind):
+    injector = Injector(tmp_path)
+    node = make_node({"workers": 1}, injector.env)
+    figure(f"{kind}, fs: {fail_each_call(injector, node, kind)}")
+
+
+@pytest.mark.long
+def test_each_allocation_fails_once_with_a_bucket(make_node, tmp_path, bucket, s3_prefix):
+    injector = Injector(tmp_path)
+    node = make_node({"workers": 1, "storage": bucket.storage(s3_prefix)}, injector.env)
+    figure(f"memory, s3: {fail_each_call(injector, node, 'memory')}")
+
+
+def test_each_network_call_fails_once(make_cluster, tmp_path, bucket, s3_prefix):
+    """The network fails on a member of a cluster, so that the calls between the nodes count too."""
+    injector = Injector(tmp_path)
+    cluster = make_cluster(bucket.storage(s3_prefix),
+                           prepare=lambda node: node.env.update(injector.env if node.id == 1 else {}))
+    figure(f"network, s3: {fail_each_call(injector, cluster.node(1), 'network')}")
