@@ -5,6 +5,7 @@ import contextlib
 import dataclasses
 import http.client
 import os
+import shutil
 import signal
 import ssl
 import subprocess
@@ -12,13 +13,13 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from disks import fill
 from pantera import Client, Cluster, Patient, wait_until
 from proxy_recipes import node_settings, proxy_start
 from sick_parts import NodeBucket, give_own_key
 
 SLOW_DEVICE_SECONDS = 0.5
 WRITE_EVERY_SECONDS = 0.1
+LEFT_WHEN_FULL = 12 << 20  # enough until the node next measures its volume
 
 
 def run(*words):
@@ -66,7 +67,11 @@ class Device:
 
     @contextlib.contextmanager
     def full(self):
-        filler = fill(self.path)
+        """Takes nearly all free space in one step. A program that kept writing would also take the space
+        that the node releases, and the node would exit (test_survival.py has that fault)."""
+        filler = os.path.join(self.path, "filler")
+        with open(filler, "wb") as file:
+            os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(self.path).free - LEFT_WHEN_FULL)
         try:
             yield
         finally:
