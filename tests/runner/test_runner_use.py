@@ -119,7 +119,7 @@ def packages_of(*groups):
 
 
 @pytest.mark.parametrize(("name", "more"), [
-    ("quick", {"libcmocka-dev", "python3-pytest"}),
+    ("quick", {"libcmocka-dev", "openssl", "python3-pytest"}),
     ("unit", {"libcmocka-dev", "gpg", "gpg-agent", "gpgv", "mold"}),
     ("simulation", set())])
 def test_a_part_installs_only_what_it_needs(name, more):
