@@ -2,6 +2,7 @@
 /* Claims, rows that expire: which node does the work for a path. */
 #include <stdlib.h>
 
+#include "pantera/meta/artifacts/upstream.h"
 #include "src/registry/write/staging.h"
 
 struct claim {
@@ -47,6 +48,14 @@ void registry_claim(struct worker *w, int64_t repo_id, const char *path, const c
                     registry_claim_cb *done, void *arg)
 {
     propose(w, "fetch.claim", claim_args(w, repo_id, path, token, ttl_ms), done, arg);
+}
+
+void registry_note(struct worker *w, int64_t repo_id, const char *name, unsigned ttl_ms)
+{
+    json_t *args = claim_args(w, repo_id, name, "note", ttl_ms);
+
+    json_object_set_new(args, "node", json_integer(CLAIM_OF_NO_NODE));
+    propose(w, "fetch.claim", args, NULL, NULL);
 }
 
 void registry_release(struct worker *w, int64_t repo_id, const char *path, const char *token)

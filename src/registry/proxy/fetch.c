@@ -19,6 +19,7 @@
 #include "src/registry/proxy/flying.h"
 #include "src/registry/proxy/lifetime.h"
 #include "src/registry/proxy/remote_health.h"
+#include "src/registry/proxy/suspicion.h"
 
 #define HEAD_TEXT_MOST 1024
 
@@ -309,6 +310,8 @@ static void remote_give_up(struct flight *f, struct outcome outcome)
     if (!intake_forget(f)) {
         log_warn("registry", "the upstream of '%s' interrupted the download of '%s': %s", f->repo.name,
                  f->order.file.path, why_text(&outcome.why, outcome.err));
+        if (f->state == FLIGHT_SEAL || f->state == FLIGHT_STAGED) /* The whole file has arrived. */
+            suspicion_raise(f);
         flight_end(f, outcome.err == ERR_NOT_FOUND ? ERR_UPSTREAM : outcome.err, &outcome.why);
         return;
     }
@@ -622,10 +625,10 @@ static bool wants_gzip(const struct flight *f)
            !kind->resumed && upstream_decodes(url_at_remote(f));
 }
 
-static void change_asked(struct flight *f, void *arg)
+static void change_asked(struct flight *f, void *is_suspected)
 {
-    (void)arg;
     f->view.asked_url = f->remote_url;
+    f->withholds_bytes = *(bool *)is_suspected;
 }
 
 void flight_next(struct flight *f)
@@ -652,7 +655,7 @@ void flight_next(struct flight *f)
     if (f->reconnect.active && strcmp(f->remote_url, remote->url) != 0)
         f->reconnect.validator = NULL;
     f->remote_url = arena_strdup(&f->arena, remote->url);
-    flight_changed(f, change_asked, NULL);
+    flight_changed(f, change_asked, &(bool){ suspicion_applies(f) });
     f->comparing = may_compare(f);
     if (f->order.file.accept)
         headers[n++] = arena_printf(&f->arena, "Accept: %s", f->order.file.accept);

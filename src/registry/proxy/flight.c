@@ -207,7 +207,8 @@ bool flight_commits(struct follower *f, struct flight_view *ret)
     struct flight *flight = f->flight;
 
     uv_mutex_lock(&lock);
-    bool good = !f->late && view_has_bytes(&flight->view) && (!flight->view.over || flight->view.good);
+    bool may_send = flight->view.good || (!flight->view.over && !flight->withholds_bytes);
+    bool good = !f->late && view_has_bytes(&flight->view) && may_send;
     if (good)
         flight->begun = true;
     *ret = flight->view;

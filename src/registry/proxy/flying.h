@@ -107,7 +107,8 @@ struct flight {
     struct flight *next; /* in its bucket */
     unsigned refs;
     struct follower *followers;
-    bool begun; /* a client has got bytes */
+    bool begun;           /* a client has got bytes */
+    bool withholds_bytes; /* No download begins before the bytes are verified (suspicion.h). */
     struct flight_view view;
     bool is_overdue; /* Upstream is silent, so followers that have another answer stop waiting. */
 

@@ -57,8 +57,9 @@ bool reconnect_later(struct flight *f)
 {
     struct reconnect *r = &f->reconnect;
     int64_t pause_ms = f->request.retry_after_ms;
+    bool is_worth_resuming = f->received >= LARGE_FILE_BYTES || f->withholds_bytes || flight_has_begun(f);
 
-    if (f->order.document || !f->received || (f->received < LARGE_FILE_BYTES && !flight_has_begun(f)))
+    if (f->order.document || !f->received || !is_worth_resuming)
         return false;
     r->fruitless = f->received > r->received ? 0 : r->fruitless + 1;
     r->received = f->received;

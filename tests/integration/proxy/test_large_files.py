@@ -4,6 +4,7 @@ import hashlib
 import http.client
 import itertools
 import os
+import select
 
 import pytest
 
@@ -121,6 +122,64 @@ def test_nobody_completes_wrong_bytes(admin, up):
         assert (rest.status, rest.body) == (200, DATA)
     for rest in (f"{MIB}-", f"{MIB}-{2 * MIB}", f"{len(DATA)}-"):
         assert admin.repo("GET", path, headers={"Range": f"bytes={rest}"}).status == 409
+
+
+def break_download(admin, up, remotes, fault):
+    """The first remote fails after the download has begun. Afterwards, its answers pause in the middle."""
+    name = f"mirror{next(NUMBERS)}"
+    put_proxy(admin, name, *[up.url, f"{up.url}/second"][:remotes])
+    up.files["second/x"] = DATA
+    file = up.faults["x"] = LargeFile(DATA, 2 * MIB, digest=True)
+    file.data = OTHER if fault == "corrupt" else DATA
+    broken = Download(admin, f"/{name}/x").read(MIB)
+    if fault == "corrupt":
+        file.allow()
+    else:
+        up.faults["x"] = up.status(404)
+        file.cut()
+    with pytest.raises(http.client.IncompleteRead):
+        broken.finish()
+    up.faults["x"] = file
+    file.allow(2 * MIB)
+    return file, f"/{name}/x"
+
+
+@pytest.mark.parametrize("recovers", [False, True])
+def test_the_next_remote_can_answer_after_a_corrupt_download(admin, up, recovers):
+    file, path = break_download(admin, up, 2, "corrupt")
+    file.data = DATA if recovers else OTHER
+    retry = Download(admin, path)
+    wait_until("the second fetch", lambda: len(file.starts) == 2)
+    assert not select.select([retry.connection.sock], [], [], 0.5)[0], "unverified bytes were sent"
+    file.allow()
+    assert retry.finish() == DATA
+    assert up.count("second/x") == (0 if recovers else 1)
+
+
+def test_a_fetch_that_is_held_back_resumes_like_any_other(admin, up):
+    file, path = break_download(admin, up, 2, "corrupt")
+    file.data = DATA
+    file.allow()
+
+    def break_early(request):
+        up.faults["x"] = file
+        request.send_response(200)
+        for name, value in {**file.headers, "Content-Length": len(DATA), "Connection": "close"}.items():
+            request.send_header(name, value)
+        request.end_headers()
+        request.wfile.write(DATA[:MIB // 2])
+
+    up.faults["x"] = break_early
+    assert admin.get(path).body == DATA and not up.count("second/x")
+
+
+@pytest.mark.parametrize("remotes, fault", [(1, "corrupt"), (2, "cut")])
+def test_other_broken_downloads_begin_again_at_once(admin, up, remotes, fault):
+    file, path = break_download(admin, up, remotes, fault)
+    file.data = DATA
+    retry = Download(admin, path).read(MIB)
+    file.allow()
+    assert retry.finish() == DATA
 
 
 @pytest.mark.parametrize("sent, status", [(DATA, 206), (OTHER, 409)], ids=["same", "other"])

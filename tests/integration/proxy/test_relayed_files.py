@@ -5,6 +5,7 @@ import hashlib
 import http.client
 import os
 import pathlib
+import select
 import sqlite3
 import struct
 
@@ -42,6 +43,26 @@ def assert_all_break(downloads):
     for download in downloads:
         with pytest.raises(http.client.IncompleteRead):
             download.finish()
+
+
+@pytest.mark.long
+def test_all_nodes_turn_to_the_next_remote_after_wrong_bytes(cluster, up):
+    admin = cluster.node(1).admin()
+    put_proxy(admin, "mirror", up.url, f"{up.url}/second")
+    up.files["second/x"] = DATA
+    file = up.faults["x"] = LargeFile(DATA, 2 * MIB, digest=True)
+    file.data = b"other" + DATA[5:]
+    downloads = downloads_of(admin, cluster.nodes[:1])
+    file.allow()
+    assert_all_break(downloads)
+
+    file.allow(2 * MIB)
+    retries = [Download(admin.at(node), "/mirror/x") for node in cluster.nodes[1:]]
+    wait_until("the second fetch", lambda: len(file.starts) >= 2)
+    sockets = [retry.connection.sock for retry in retries]
+    assert not select.select(sockets, [], [], 1)[0], "unverified bytes were sent"
+    file.allow()
+    assert [retry.finish() for retry in retries] == [DATA] * 2
 
 
 def test_relayed_files_are_stored_once_and_judged_everywhere(cluster, up):
