@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 """One node for a whole file of tests, each of which gets repositories and an upstream of its own."""
-import http.client
 import uuid
 
 from pantera import Node
@@ -36,14 +35,6 @@ class Place:
         answer = self.admin.repo("GET", f"/{repo}/{path}")
         assert answer.status == status, answer
         return answer
-
-    def is_withheld(self, repo, path):
-        """True if a download gets 502, or breaks off because a slow proxy had begun to send it."""
-        try:
-            return self.admin.repo("GET", f"/{repo}/{path}").status == 502
-        except http.client.IncompleteRead:
-            self.admin.close()
-            return True
 
     def block(self, package, versions):
         keys = {"format": self.kind, "package": package, "versions": versions, "reason": "a known fault"}

@@ -62,7 +62,7 @@ class Provider:
 
     def control(self, **order):
         address = urllib.parse.urlsplit(self.issuer)
-        c = http.client.HTTPConnection(address.hostname, address.port, timeout=10)
+        c = http.client.HTTPConnection(address.hostname, address.port, timeout=120)  # It may generate keys.
         c.request("POST", "/control", json.dumps(order))
         assert c.getresponse().status == 200
         c.close()

@@ -232,6 +232,13 @@ class Client:
         assert r.status == status, f"GET {path} on node {self.node.id}: {r}"
         return r
 
+    def is_withheld(self, path):
+        """True if a download gets 502, or breaks off because a slow proxy had begun to send it."""
+        try:
+            return self.repo("GET", path).status == 502
+        except http.client.IncompleteRead:
+            return True
+
 
 def import_file(client, kind, path, data, created_ms=None):
     """Imports a file of another registry, which has had it since `created_ms`. `path` begins with the

@@ -184,7 +184,7 @@ def test_an_accepted_digest_replaces_a_wrong_one(bench, kind, path):
     fetch(bench, proxy, "index.yaml")
     assert (fetch(bench, proxy, path).body, bench.up.count("lib-1.0.0.tgz")) == (data, 1)
     for keys in ({}, {"accept_files": {path: "1" * 64}}):
-        assert status(bench, bench.proxy(kind, **keys), path) == 502
+        assert bench.admin.is_withheld(f"/{bench.proxy(kind, **keys)}/{path}")
 
 
 @pytest.mark.parametrize("path", ["simple/lib/", f"lib/1.0/{WHEEL}"])

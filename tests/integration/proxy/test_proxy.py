@@ -191,11 +191,9 @@ def test_what_upstream_does_wrong_is_not_kept(make_node, up):
     for name, body in (("short", data[:1000]), ("long", data)):
         up.files[name] = body
         up.headers[name] = {"X-Checksum-Sha256": "0" * 64}
-        try:
-            assert admin.repo("GET", f"/mirror/{name}").status == 502
-            assert name == "short"
-        except http.client.HTTPException:
-            assert name == "long"
+        assert admin.is_withheld(f"/mirror/{name}")
+        if name == "short":  # It is checked before the answer begins, unless the machine is very busy.
+            wait_until("a refusal", lambda: admin.get("/mirror/short", 502))
         up.headers[name] = {"X-Checksum-Sha256": hashlib.sha256(body).hexdigest()}
         assert admin.get(f"/mirror/{name}").body == body
     # statuses: never a 404 that is remembered

@@ -15,6 +15,7 @@ import pydist
 from deb_kit import small_deb
 from gem_kit import gem
 from helm_kit import chart
+from hexpm_kit import NO_BUSY_WAITING
 from hexpm_kit import package as hex_package
 from maven_kit import QUICK
 from npm_clients import COMMANDS, installed
@@ -497,7 +498,7 @@ class Rebar3(Habits):
     schemes = ("http", "http")
 
     def prepare(self, w):
-        w.env["ERL_FLAGS"] = "+S 1 +sbwt none +sbwtdcpu none +sbwtdio none"  # its busy waiting starves others
+        w.env["ERL_FLAGS"] = NO_BUSY_WAITING
 
     def package(self, w, package):
         w.write("package.file", hex_package(package, VERSION))

@@ -10,6 +10,8 @@ import tarfile
 import uuid
 import zipfile
 
+# On a busy machine, the spinning schedulers of Erlang starve its own work and that of other tests.
+NO_BUSY_WAITING = "+S 1 +sbwt none +sbwtdcpu none +sbwtdio none"
 PUBLISH = """
 main([Url, Key, Name, Version | Needs]) ->
     code:add_patha("beams"),
@@ -88,7 +90,7 @@ class Hex:
 
     def __init__(self, folder, admin, host):
         self.folder, self.admin, self.host, self.key = str(folder), admin, host, token_of(admin)
-        self.env = {**os.environ, "HOME": self.folder, "LANG": "C.UTF-8"}
+        self.env = {**os.environ, "HOME": self.folder, "LANG": "C.UTF-8", "ERL_FLAGS": NO_BUSY_WAITING}
         os.makedirs(f"{folder}/beams")
         os.makedirs(f"{folder}/.config/rebar3")
         with zipfile.ZipFile("/usr/bin/rebar3") as z:

@@ -52,7 +52,7 @@ def test_bytes_that_differ_from_the_record_are_not_kept(place, form):
     file, data, _ = one = build("tool", "1.0")
     publish(place.up, [one], form)
     place.up.files[f"noarch/{file}"] = b"x" * len(data)
-    assert place.is_withheld(place.proxy, f"noarch/{file}")
+    assert place.admin.is_withheld(f"/{place.proxy}/noarch/{file}")
     place.up.files[f"noarch/{file}"] = data
     assert place.get(place.proxy, f"noarch/{file}").body == data
 
@@ -61,7 +61,7 @@ def test_a_record_with_only_md5_is_checked_too(place):
     file, data, record = build("tool", "1.0")
     del record["sha256"]
     publish(place.up, [(file, b"x" * len(data), {**record, "md5": hashlib.md5(data).hexdigest()})])
-    assert place.is_withheld(place.proxy, f"noarch/{file}")
+    assert place.admin.is_withheld(f"/{place.proxy}/noarch/{file}")
     place.up.files[f"noarch/{file}"] = data
     assert place.get(place.proxy, f"noarch/{file}").body == data
 

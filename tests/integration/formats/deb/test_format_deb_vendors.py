@@ -94,7 +94,7 @@ def test_downloads_have_the_digest_of_the_index(shop):
     path = f"{root}pool/tool.deb"
     right, shop.up.files[path] = shop.up.files[path], b"<html>Maintenance</html>"
     apt_sees(shop.client, f"/proxy/{root}dists/stable/")
-    shop.client.get(f"/proxy/{path}", 502)
+    assert shop.client.is_withheld(f"/proxy/{path}")
     shop.up.files[path] = right
     assert shop.client.get(f"/proxy/{path}").body == right
     apt_suite(

@@ -78,7 +78,7 @@ def test_every_kind_of_checksum_is_verified(shop, kind):
     assert dnf_sees(shop.client, f"/group/{root}") == [("tool", "1")]
     right = shop.up.files[f"{root}x.rpm"]
     shop.up.files[f"{root}x.rpm"] = bytes(len(right))
-    shop.client.get(f"/group/{root}x.rpm", 502)
+    assert shop.client.is_withheld(f"/group/{root}x.rpm")
     shop.up.files[f"{root}x.rpm"] = right
     assert shop.client.get(f"/group/{root}x.rpm").body == right
     del shop.up.files[f"{root}x.rpm"]

@@ -91,7 +91,7 @@ def test_an_archive_keeps_its_type_and_upstream_gets_no_options(place, location,
 def test_the_checksum_in_an_address_is_checked(place):
     offer(place.up, {"1.0.0": "/m.zip?checksum=md5:" + hashlib.md5(b"right").hexdigest()})
     place.up.files["m.zip"] = b"wrong"
-    assert place.is_withheld(place.group, "modules/up/net/aws/1.0.0/net-aws-1.0.0.zip")
+    assert place.admin.is_withheld(f"/{place.group}/modules/up/net/aws/1.0.0/net-aws-1.0.0.zip")
     place.up.files["m.zip"] = b"right"
     assert download(place)[1].body == b"right"
 
