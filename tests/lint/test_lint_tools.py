@@ -120,6 +120,17 @@ def test_a_clean_fast_run_does_not_hide_the_analyzers_finding(tree):
     assert "NullDereference" in lint(tree, "src/base/new.c").stdout
 
 
+def test_a_clean_result_hides_no_later_fault_of_layout_or_includes(tree):
+    header, included = "include/pantera/base/new.h", "include/pantera/base/sizes.h"
+    write(tree, {header: C + '#include "pantera/base/sizes.h"\nextern size_t count;\n',
+                 included: C + "#include <stddef.h>\n", ".lint-exempt": header})
+    assert lint(tree, header).returncode == 0
+    write(tree, {included: C})
+    assert f"{header}:1: alone: " in lint(tree, header).stdout
+    write(tree, {header: C + "extern  int count;\n"})
+    assert f"{header}:3: format: " in lint(tree, header).stdout
+
+
 def test_the_deep_run_finds_a_reserved_identifier(tree):
     write(tree, {"src/base/new.c": C + "int __count;\n"})
     assert "bugprone-reserved-identifier" in lint(tree, "--deep", "src/base/new.c").stdout
