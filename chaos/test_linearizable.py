@@ -177,7 +177,7 @@ def checker(tmp_path_factory):
     return binary
 
 
-@pytest.mark.parametrize("count", (3, 5))
+@pytest.mark.parametrize("count", (3, pytest.param(5, marks=pytest.mark.long)))
 def test_as_one_server(small_disk, make_cluster, tmp_path, s3, s3_prefix, s3_proxy, checker, count):
     seed, seconds = seconds_of(0.15)
     faults, history = Faults(seed, seconds, tmp_path, small_disk, s3_proxy), History(tmp_path / "history")

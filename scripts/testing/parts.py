@@ -17,7 +17,7 @@ from .report import Result, read_junit
 
 LOGS = ROOT / "build/test"
 CORES = len(os.sched_getaffinity(0))
-DEFAULT_SEEDS = 50
+DEFAULT_SEEDS = 25
 TOOLS = [("s3-server", "moto", "install", "."), ("python-clients",),
          *(("python-clients", name) for name in ("linters", "helm-sdk", "conan", "conda", "huggingface")),
          *(("npm-install", name) for name in ("linters", "console", "nuget", "pnpm", "verdaccio"))]

@@ -72,6 +72,7 @@ def test_without_a_hold_the_upgrade_finishes(make_cluster):
     assert (traffic.failures, traffic.lost()) == ([], [])
 
 
+@pytest.mark.long
 def test_a_hold_under_an_old_leader_lasts_until_all_nodes_are_new_and_present(make_cluster):
     first, second, last = make_cluster(prepare=run_previous).nodes
     admin, cli = first.admin(), cli_at(first)
@@ -190,6 +191,7 @@ def test_a_backup_during_a_hold_has_the_old_version(held_node, tmp_path):
     assert [b["version"] for b in backups] == [PREVIOUS.version]
 
 
+@pytest.mark.long
 def test_the_variable_does_not_hold_a_new_installation_back(make_node, make_cluster):
     hold = {HOLD_VARIABLE: "true"}
     for node in [make_node(env=hold), *make_cluster(prepare=lambda node: node.env.update(hold)).nodes]:

@@ -95,8 +95,8 @@ def story_fixture(place, kind):
         yield Story(place, kind, relay)
 
 
+@pytest.mark.long
 @pytest.mark.upgraded
-@pytest.mark.costly
 @every_format
 def test_a_served_version_stays_until_its_successor_is_allowed(story):
     story.replace_served()

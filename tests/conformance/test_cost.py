@@ -125,7 +125,7 @@ def test_every_format_has_inputs():
     assert sorted(INPUTS) == sorted(FORMATS)
 
 
-@pytest.mark.costly
+@pytest.mark.long
 @every_format
 def test_an_upload_costs_in_proportion(hosted, name):
     meter, inputs = hosted(name), INPUTS[name]
@@ -133,7 +133,7 @@ def test_an_upload_costs_in_proportion(hosted, name):
     assert_linear(meter.send(*inputs.upload("1.0.1", USUAL)), meter.send(*inputs.upload("1.0.2", 10 * USUAL)))
 
 
-@pytest.mark.costly
+@pytest.mark.long
 @every_format
 def test_an_index_costs_in_proportion(proxy, upstream, name):
     meter, costs = proxy(name), []

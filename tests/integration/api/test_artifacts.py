@@ -232,6 +232,7 @@ def test_permissions(admin):
     admin.get("/files/f")
 
 
+@pytest.mark.long
 def test_any_node(make_cluster):
     """Put on one, seen on the next in the very next request; tokens of one are good on all."""
     nodes = make_cluster().nodes

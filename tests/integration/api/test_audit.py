@@ -262,6 +262,7 @@ def test_an_edited_row_is_named(make_node, edit, bad):
     assert not result["ok"] and result["first_bad"]["seq"] == bad
 
 
+@pytest.mark.long
 def test_any_node_of_a_cluster_shows_it(cluster):
     admin = cluster.nodes[0].admin()
     for n in range(30):
@@ -273,6 +274,7 @@ def test_any_node_of_a_cluster_shows_it(cluster):
     assert all(h["ok"] for h in heads) and len({h["head"] for h in heads}) == 1
 
 
+@pytest.mark.long
 def test_a_killed_leader_does_not_fork_it(make_cluster):
     """Writers on all nodes while the leader dies: what was acknowledged is in the log, once, and the
     survivors and the one that comes back have one chain."""

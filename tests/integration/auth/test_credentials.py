@@ -173,6 +173,7 @@ def test_signed_urls_need_the_permission(admin):
     assert nobody.repo("GET", url).status == 401
 
 
+@pytest.mark.long
 def test_signed_urls_work_on_every_node_until_the_user_is_disabled(cluster):
     """Made on one node, used on another; ended on the third, by disabling the user or revoking the token."""
     one, two, three = (node.admin() for node in cluster.nodes)

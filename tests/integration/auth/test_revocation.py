@@ -123,6 +123,7 @@ def test_revoked_while_a_node_is_cut_off(cluster):
     figure(f"revocation, a node cut off: {done} probes after {rounds} acknowledgements, none accepted")
 
 
+@pytest.mark.long
 def test_request_sent_to_a_paused_node_is_refused(cluster):
     """The request that began after the acknowledgement waits in a stopped process's socket: when the process
     goes on, its lease has run out, and it must know."""

@@ -249,6 +249,7 @@ def test_diff_shows_keys_but_no_secrets(full):
     assert "the file contains a plaintext secret" in full.err
 
 
+@pytest.mark.long
 def test_a_removed_key_returns_to_its_default(new_site):
     least = """\
 settings: {prefixes: [], http_server: {}, password: {}, auth-settings: {}, cooldown: {}}

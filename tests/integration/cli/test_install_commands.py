@@ -85,6 +85,7 @@ def _sites(tmp_path_factory):
         each.close()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("format_name", "sub_path"), CASES)
 def test_the_command_of_a_hosted_package_works(sites, tmp_path, format_name, sub_path):
     trial = QuickStart(sites(sub_path), format_name, tmp_path)

@@ -86,6 +86,7 @@ def on_all_at_once(nodes, path, body_for):
         return sorted(pool.map(lambda n: ask(Client(n), "POST", path, body_for(n)).status, nodes))
 
 
+@pytest.mark.long
 def test_once_in_a_cluster(make_cluster):
     """A registration, a one-time password and a token from a mail, each on three nodes at the same time."""
     with Mailbox() as box:

@@ -52,6 +52,7 @@ def test_an_election_is_not_seen(cluster):
     assert len(refused) <= len(threads) and {s for _, s in refused} <= {503}, refused[:10]
 
 
+@pytest.mark.long
 def test_what_it_waited_for(make_cluster):
     """A request that waited is served by what holds then, not by what held when it came."""
     cluster = make_cluster(config={"cluster": {"wait_ms": 30000}})
@@ -75,6 +76,7 @@ def test_what_it_waited_for(make_cluster):
     assert waited(victim, "current") == 1
 
 
+@pytest.mark.long
 def test_no_end_of_it(make_cluster):
     """Cut off for longer than that: 503. Probes don't wait; nor does it matter who has gone meanwhile."""
     cluster = make_cluster(config={"cluster": {"wait_ms": 700}})

@@ -146,6 +146,7 @@ def test_folders(make_cluster, tools, sdk, tmp_path):  # noqa: F811
     spread.close()
 
 
+@pytest.mark.long
 def test_at_once(make_cluster, tmp_path):
     """Versions of one package through three nodes at the same moment: all in the index, each once; the same
     one by several: written once."""

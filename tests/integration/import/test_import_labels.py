@@ -167,6 +167,7 @@ def test_pages_mix_labels_and_files(admin):
         assert names == sorted((f"firmware{n}" for n in range(9)), reverse=direction == "desc")
 
 
+@pytest.mark.long
 def test_every_node_indexes_a_replaced_label(make_cluster):
     nodes = make_cluster().nodes
     admin = nodes[0].admin()

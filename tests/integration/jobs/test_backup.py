@@ -288,6 +288,7 @@ def test_restore_where_the_store_survived(make_cluster, cluster, tmp_path):
     assert {gap["reason"] for gap in period["gaps"]} == {"unreported"}  # the downloads after the backup
 
 
+@pytest.mark.long
 def test_restore_refuses(cluster, make_node, tmp_path):
     """A cluster in use stays as it is; a wrong key is named, and changes nothing."""
     admin = cluster.leader().admin()

@@ -67,6 +67,7 @@ def test_new_key(cluster, tmp_path):
         assert packyard(node.admin(), "GET", "/keys") == [subscription]
 
 
+@pytest.mark.long
 def test_returning_member(cluster):
     """A member that was removed before a rotation, and comes back with its old folder, gets the new key."""
     admin = cluster.leader().admin()

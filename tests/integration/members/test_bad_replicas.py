@@ -47,6 +47,7 @@ def check_repaired(cluster, admin, *victims):
     check_replicas(cluster)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("leads", [True, pytest.param(False, marks=LONG)])
 def test_a_write_meets_a_changed_row(cluster, admin, leads):
     leader = cluster.leader()
@@ -57,6 +58,7 @@ def test_a_write_meets_a_changed_row(cluster, admin, leads):
     admin.at(victim).get("/files/other", 404 if status == 204 else 200)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("leads", [True, pytest.param(False, marks=LONG)])
 def test_a_lost_block_is_noticed_without_a_write(cluster, admin, leads):
     victim = cluster.leader() if leads else cluster.others(cluster.leader())[0]

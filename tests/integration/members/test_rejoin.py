@@ -66,6 +66,7 @@ def test_copy_needs_no_room(make_cluster, small_disk):
     assert os.path.getsize(os.path.join(victim.data, "replica.db")) > 250 << 20
 
 
+@pytest.mark.long
 def test_wiped_leader_rejoins(cluster):
     leader = cluster.leader()
     admin = cluster.others(leader)[0].admin()

@@ -136,6 +136,7 @@ def test_the_log_waits_for_a_copy(make_cluster, cut_before):
     assert figure_of(admin, "pantera_cluster_snapshots_total") == before
 
 
+@pytest.mark.long
 def test_a_copy_needs_no_leader(cluster):
     """The leader has told a member to fetch a copy, and fails. The other two are still a majority."""
     leader = cluster.leader()
@@ -241,6 +242,7 @@ def test_recovery_beside_empty_nodes(make_cluster, tmp_path, way):
         assert "kept" in roles(node)
 
 
+@pytest.mark.long
 def test_replaced_keys(cluster):
     """Nobody can use, or make, a token of the old signing key; users and everything else stay."""
     one, *others = cluster.nodes

@@ -59,6 +59,7 @@ def test_a_digest_is_blocked_under_every_name(nodes, up):
             assert client.repo("GET", path).body == data
 
 
+@pytest.mark.long
 def test_an_upstream_is_blocked_with_its_copies(nodes, up):
     a, b, c = nodes
     up.files = {"old.bin": b"old", "new.bin": b"new"}
@@ -109,6 +110,7 @@ def test_unblocking_overrules_older_blocks_only(nodes):
     refused(c, path)
 
 
+@pytest.mark.long
 def test_a_block_ends_by_itself(nodes):
     a, b, c = nodes
     a.put("/files/tool", b"x")

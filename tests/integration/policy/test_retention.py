@@ -80,6 +80,7 @@ def test_the_leader_is_killed_during_the_job(cluster):
             client.get(path_of("live", number))
 
 
+@pytest.mark.long
 def test_the_command_line(cluster, tmp_path):
     """Shows what goes, deletes it, lists it and restores it."""
     cli = Cli(tmp_path / "home", f"http://127.0.0.1:{cluster.node(2).api_port}").login()

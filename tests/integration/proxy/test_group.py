@@ -236,6 +236,7 @@ def test_nested_and_circular(make_node, up):
     assert ann.repo("GET", "/g1/a").status == 404
 
 
+@pytest.mark.long
 def test_a_deploy_is_in_the_group_at_once_everywhere(cluster, up):
     admin = cluster.node(1).admin()
     clients = [admin.at(n) for n in cluster.nodes]

@@ -54,6 +54,7 @@ def digest(path):
     return h.hexdigest()
 
 
+@pytest.mark.long
 def test_roundtrip_of_every_size(server, tmp_path):
     """What was put comes back: empty, small, one part exactly, a byte more, unknown sizes, ranges."""
     config = server.storage(prefix="some/prefix")

@@ -196,6 +196,7 @@ def test_reindex(admin):
     assert after["generation"] == before["generation"] + 2 and after["total_documents"] == 315
 
 
+@pytest.mark.long
 def test_any_node(make_cluster):
     """Put on one, searched for on another in the very next request; and reindex reaches every node."""
     nodes = make_cluster().nodes

@@ -17,9 +17,8 @@ def put_repo(client, name="conan", suffix="", **keys):
     client.must("PUT", f"/repositories/{name}", {"repo": {"type": f"conan{suffix}", **keys}})
 
 
-def test_conan_uploads_installs_and_removes(make_site, tmp_path):
-    """Through the hosted repository, a proxy of it and a group of both."""
-    site = make_site()
+def publish_packages(site, tmp_path):
+    """Makes a hosted repository, a proxy of it and a group of both. Returns the client that has uploaded."""
     admin = site.admin()
     token = admin.must("POST", "/auth/token/generate", {"label": "conan"})["token"]
     put_repo(admin)
@@ -31,16 +30,32 @@ def test_conan_uploads_installs_and_removes(make_site, tmp_path):
     author.create("lib", "1.0")
     author.create("app", "2.0", ["lib/1.0"], "from app")
     author.run("upload", "*", "-r", "pantera", "--confirm")
+    return author
+
+
+def assert_installs(site, tmp_path, repo):
+    Conan(tmp_path / repo, site, repo).run("install", "--requires=app/2.0", "-r", "pantera")
+    packages = glob.glob(f"{tmp_path}/{repo}/cache/p/*/p/text.txt")
+    assert {open(path, encoding="ascii").read() for path in packages} == {"x", "from app"}
+
+
+def test_conan_uploads_and_installs(make_site, tmp_path):
+    site = make_site()
+    publish_packages(site, tmp_path)
+    assert_installs(site, tmp_path, "all")
+
+
+@pytest.mark.long
+def test_conan_lists_installs_and_removes(make_site, tmp_path):
+    site = make_site()
+    admin, author = site.admin(), publish_packages(site, tmp_path)
     assert "app/2.0" in author.run("list", "ap*", "-r", "pantera")
     assert admin.get("/conan/v2/conans/search?q=app*").json() == {"results": ["app/2.0"]}
     listed = json.loads(author.run("list", "lib/1.0:*", "-r", "pantera", "--format=json"))
     revision = next(iter(listed["pantera"]["lib/1.0"]["revisions"].values()))
     assert next(iter(revision["packages"].values()))["info"]["settings"]["os"] == "Linux"
-    for repo in ("conan", "mirror", "all"):
-        user = Conan(tmp_path / repo, site, repo)
-        user.run("install", "--requires=app/2.0", "-r", "pantera")
-        packages = glob.glob(f"{tmp_path}/{repo}/cache/p/*/p/text.txt")
-        assert {open(path, encoding="ascii").read() for path in packages} == {"x", "from app"}
+    for repo in ("conan", "mirror"):
+        assert_installs(site, tmp_path, repo)
     author.run("remove", "lib/1.0", "-r", "pantera", "-c")
     assert author.run("search", "lib", "-r", "pantera").count("lib/1.0") == 0
     with open(f"{author.run('cache', 'path', 'app/2.0').strip()}/conanfile.py", "a", encoding="ascii") as f:

@@ -267,6 +267,7 @@ def test_unusual_versions(make_node, tmp_path, version):
     assert list(apt.download("g++-demo").values()) == [data]
 
 
+@pytest.mark.long
 def test_apt_through_a_proxy_and_a_group(make_site, tmp_path):
     """Through a proxy, apt verifies upstream's own signature; through a group, the group's."""
     site = make_site()

@@ -175,6 +175,7 @@ class Sequence:
         self.site.wait_empty()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("seed", "steps"), [
     (0, 80), *(pytest.param(seed, 300, marks=pytest.mark.long) for seed in range(1, 21))])
 def test_one_node(make_node, seed, steps):

@@ -237,6 +237,7 @@ def test_lists_come_in_pages(make_node):
     assert expect(c, "GET", "/v2/_catalog", 200).json()["repositories"] == ["images-2/a", *seen]
 
 
+@pytest.mark.long
 def test_referrers_pushed_at_once_are_all_listed(cluster):
     clients = [n.admin() for n in cluster.nodes]
     make_repo(clients[0], "images")

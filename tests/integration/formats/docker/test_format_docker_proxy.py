@@ -158,6 +158,7 @@ def held(client, name, reference, reason):
     return r
 
 
+@pytest.mark.long
 def test_cooldown_holds_for_tags_and_digests(cluster, upstream, tmp_path):
     """skopeo through a proxy of docker-registry; each change is made on one node and seen on another."""
     a, b, c = (n.admin() for n in cluster.nodes)

@@ -23,8 +23,8 @@ def text(client, path, **headers):
     return r.body.decode()
 
 
-def test_gem_and_bundler_install(make_site, tmp_path):
-    site = make_site()
+def publish_packages(site, tmp_path):
+    """Returns the client that has pushed, and the addresses for pushing and for installing."""
     admin = site.admin()
     put_repo(admin)
     key = token_of(admin)
@@ -33,10 +33,22 @@ def test_gem_and_bundler_install(make_site, tmp_path):
     for version in ("1.0.0", "1.1.0"):
         assert "Successfully registered" in ruby.push(host, "base", version)
     ruby.push(host, "demo", "0.1.0", "'base', '~> 1.0'")
+    return ruby, host, source
+
+
+def test_gem_and_bundler_install(make_site, tmp_path):
+    ruby, _, source = publish_packages(make_site(), tmp_path)
     ruby.run("gem", "install", "--no-document", "--clear-sources", "--source", source, "demo")
     assert os.path.isdir(f"{tmp_path}/ruby/gems/gems/base-1.1.0")
     assert ruby.bundle(source, "'demo'") == {"demo": "0.1.0", "base": "1.1.0"}
     assert ruby.run("bundle", "exec", "ruby", "-e", "require 'base'; puts Base::V") == "1.1.0\n"
+
+
+@pytest.mark.long
+def test_gem_and_bundler_follow_pushes_and_yanks(make_site, tmp_path):
+    site = make_site()
+    ruby, host, source = publish_packages(site, tmp_path)
+    assert ruby.bundle(source, "'demo'") == {"demo": "0.1.0", "base": "1.1.0"}
     assert "base (1.1.0)" in ruby.run("gem", "list", "-r", "--clear-sources", "--source", source)
     ruby.push(host, "base", "1.2.0")
     assert "base 1.2.0" in ruby.run("bundle", "update")  # has the beginning of /versions already
@@ -153,6 +165,7 @@ puts 'equal'
 """
 
 
+@pytest.mark.long
 def test_old_indexes_are_those_of_gem_generate_index(admin, tmp_path):
     put_repo(admin, "old")
     ruby, made, files = Gem(tmp_path / "ruby"), tmp_path / "made", []

@@ -105,6 +105,7 @@ def test_upstream_is_down(make_node, go, front, up):  # noqa: F811
     go(front(admin.node), "install", f"{tool}/cmd/hello@v1.0.0", repo="all")
 
 
+@pytest.mark.long
 def test_cooldown(make_cluster, go, front, upstream):  # noqa: F811
     """Too young versions are not listed, and are refused with the reason; go takes the older one. What is
     released on one node is there on another, at once."""

@@ -79,6 +79,7 @@ def cool(upstream):  # noqa: F811
     return charts
 
 
+@pytest.mark.long
 def test_yaml_upstream_with_cooldown(make_cluster, sdk, upstream, tmp_path):  # noqa: F811
     """Digests are compared; what is too young is not in the index, and is refused; what is unblocked is, on
     another node at once."""

@@ -70,6 +70,7 @@ for repo in (os.environ["HIDDEN"], "missing"):
 """
 
 
+@pytest.mark.long
 @every_client
 def test_the_client_shows_what_is_wrong_with_its_token(place, hf):
     hosted, hidden = place.repository(KIND), place.repository(KIND)

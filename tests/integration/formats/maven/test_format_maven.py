@@ -28,7 +28,7 @@ def check_checksums(client, path):
 
 
 def test_deploy_and_get(make_node, mvn, plugins, tmp_path):
-    """deploy-file of a release; what comes back is what went up; refusals whose reason mvn shows."""
+    """deploy-file of a release; what comes back is what went up."""
     node = make_node()
     c = node.admin()
     put_repo(c, "maven")
@@ -49,6 +49,16 @@ def test_deploy_and_get(make_node, mvn, plugins, tmp_path):
     mvn(GET, f"-DremoteRepositories=pantera::default::{url(node)}", "-Dartifact=org.example:lib:RELEASE")
     got = os.path.join(plugins, "org/example/lib/1.10/lib-1.10.jar")
     assert open(got, "rb").read() == data
+
+
+@pytest.mark.long
+def test_mvn_shows_why_a_deploy_is_refused(make_node, mvn, tmp_path):
+    node = make_node()
+    c = node.admin()
+    put_repo(c, "maven")
+    file = jar(tmp_path / "lib.jar")
+    data = (tmp_path / "lib.jar").read_bytes()
+    deploy_file(mvn, node, file, "1.10")
     # A release again: refused, and mvn says why. The same bytes again are no redeploy.
     out = deploy_file(mvn, node, jar(tmp_path / "other.jar", "other"), "1.10", ok=False)
     assert "BUILD FAILURE" in out and "does not allow redeploying a release" in out
@@ -56,7 +66,7 @@ def test_deploy_and_get(make_node, mvn, plugins, tmp_path):
     assert c.repo("PUT", "/maven/org/example/lib/1.10/lib-1.10.jar", data).status == 201
     out = deploy_file(mvn, node, file, "2.0", password="wrong", ok=False)
     assert "BUILD FAILURE" in out and "401" in out
-    assert versions(c) == ["1.0", "1.9", "1.10"]
+    assert versions(c) == ["1.10"]
 
 
 @pytest.mark.long
@@ -216,6 +226,7 @@ def test_rules(make_node):
     assert b"org/" in listing.body and b".maven" not in listing.body
 
 
+@pytest.mark.long
 def test_checksums_before_their_file(cluster):
     """Bazel sends a file and its checksums at once, in any order: each is compared when the file is complete,
     through whatever nodes they come."""

@@ -120,6 +120,7 @@ def test_upstream_that_lies_or_fails(make_node, upstream):
     upstream.version("lib", "4.0", 100)
 
 
+@pytest.mark.long
 def test_checksums_that_upstream_has_not(make_cluster, upstream):  # noqa: F811
     """.sha256 and .sha512 of what is not here yet, while others fetch it, through any node: the right ones,
     and the file comes once. What may not be had has none."""

@@ -70,11 +70,20 @@ def age(home, name):
     assert "E404" in home.npm("view", name, ok=False).said
 
 
-def test_npm_one_node(make_node):
-    node = make_node()
+def home_at(node):
     admin = node.admin()
     put_npm(admin)
-    home = Home(node.dir + "/home", f"http://127.0.0.1:{node.port}/npm", api_token(admin))
+    return Home(node.dir + "/home", f"http://127.0.0.1:{node.port}/npm", api_token(admin))
+
+
+def test_npm_publishes_and_installs(make_node):
+    life(home_at(make_node()), "plain", "@acme/needs-plain")
+
+
+@pytest.mark.long
+def test_npm_one_node(make_node):
+    node = make_node()
+    admin, home = node.admin(), home_at(node)
     life(home, "plain", "@acme/needs-plain")
     age(home, "plain")
     assert home.npm("whoami").stdout.strip() == USER
@@ -396,6 +405,7 @@ def test_login_and_out(make_node):
     assert b"/-/user/token/self" in node.log()
 
 
+@pytest.mark.long
 def test_who_may(make_node):
     """A wrong token, and permissions of each kind, in words that npm shows."""
     node = make_node()

@@ -23,9 +23,9 @@ DEPENDS = (
 )
 
 
-def test_nuget_pushes_installs_and_deletes(make_site, nuget_exe, tmp_path):
-    """Through the hosted repository, a proxy of it and a group of both."""
-    site = make_site()
+def publish_packages(site, nuget_exe, tmp_path):
+    """Makes a hosted repository, a proxy of it and a group of both. Returns the client that has pushed, and
+    its token."""
     admin = site.admin()
     token = admin.must("POST", "/auth/token/generate", {"label": "nuget"})["token"]
     put_repo(admin)
@@ -36,13 +36,31 @@ def test_nuget_pushes_installs_and_deletes(make_site, nuget_exe, tmp_path):
     nuget = Nuget(nuget_exe, tmp_path, site, "packages", token)
     nuget.push("Pantera.Lib", "1.0.0")
     nuget.push("Pantera.App", "2.0.0-beta.1", DEPENDS)
+    return nuget, token
+
+
+def assert_installs(site, nuget_exe, tmp_path, repo, token):
+    os.makedirs(tmp_path / repo)
+    client = Nuget(nuget_exe, tmp_path / repo, site, repo, token)
+    client.run("install", "Pantera.App", "-Prerelease", "-Framework", "net45", "-OutputDirectory", "out")
+    with open(tmp_path / repo / "out/Pantera.Lib.1.0.0/Pantera.Lib.1.0.0.nupkg", "rb") as f:
+        assert f.read() == nupkg("Pantera.Lib", "1.0.0")
+
+
+def test_nuget_pushes_and_installs(make_site, nuget_exe, tmp_path):
+    site = make_site()
+    _, token = publish_packages(site, nuget_exe, tmp_path)
+    assert_installs(site, nuget_exe, tmp_path, "all", token)
+
+
+@pytest.mark.long
+def test_nuget_installs_deletes_and_shows_refusals(make_site, nuget_exe, tmp_path):
+    site = make_site()
+    admin = site.admin()
+    nuget, token = publish_packages(site, nuget_exe, tmp_path)
     assert "409" in nuget.push("Pantera.Lib", "1.0.0", content="other", ok=False)
-    for repo in ("packages", "mirror", "all"):
-        os.makedirs(tmp_path / repo)
-        client = Nuget(nuget_exe, tmp_path / repo, site, repo, token)
-        client.run("install", "Pantera.App", "-Prerelease", "-Framework", "net45", "-OutputDirectory", "out")
-        with open(tmp_path / repo / "out/Pantera.Lib.1.0.0/Pantera.Lib.1.0.0.nupkg", "rb") as f:
-            assert f.read() == nupkg("Pantera.Lib", "1.0.0")
+    for repo in ("packages", "mirror"):
+        assert_installs(site, nuget_exe, tmp_path, repo, token)
     found = admin.repo("GET", "/packages/query?q=lib&take=5").json()
     assert [p["id"] for p in found["data"]] == ["Pantera.Lib"] and found["totalHits"] == 1
     nuget.run("delete", "Pantera.Lib", "1.0.0", token, "-Source", nuget.url)

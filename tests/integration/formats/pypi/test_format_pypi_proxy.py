@@ -94,6 +94,7 @@ def test_second_server(admin, tools, tmp_path, make_node):
     tools.uv("g3", index(admin.node, "mirror"), "lib-a")
 
 
+@pytest.mark.long
 def test_html_index(admin, tools, up, tmp_path):
     """An index that speaks PEP 503 only, with links of every kind and names cut off as nginx does; wrong
     bytes are not given on."""
