@@ -52,7 +52,7 @@ def test_a_head_comes_from_the_tree(place, hub):
 def test_wrong_bytes_of_the_right_size_are_refused(place, hub, path):
     hub.commit(FILES)
     proxy, hub.spoil = proxy_of(place, hub), lambda data: bytes(len(data))
-    assert place.admin.is_withheld(f"/{proxy}/acme/lib/resolve/main/{path}")
+    assert place.admin.clients[0].is_withheld(f"/{proxy}/acme/lib/resolve/main/{path}")
     hub.spoil = lambda data: data
     assert get(place, proxy, path).body == FILES[path]
 
