@@ -139,8 +139,10 @@ void keys_unref(void);
 /* claim.c: the arguments of fetch.claim. */
 json_t *claim_args(const struct worker *w, int64_t repo_id, const char *path, const char *token,
                    unsigned ttl_ms);
-/* Writes a claim of no node, and does not wait for it. */
-void registry_note(struct worker *w, int64_t repo_id, const char *name, unsigned ttl_ms);
+/* A note is a claim of no node: it is replicated, outlasts restarts and expires. */
+json_t *note_args(int64_t repo_id, const char *name, const char *token, int life_ms); /* for fetch.claim */
+void note_submit(struct worker *w, int64_t repo_id, const char *name, int life_ms);   /* does not wait */
+bool note_exists(struct worker *w, int64_t repo_id, const char *name);
 /* Set w->home and w->done first. True: w->key is filled. False: w->done runs once, later. */
 bool keys_take(const char *store, struct key_wait *w);
 void keys_give_back(const char *store, const char *key); /* nothing was written under it */

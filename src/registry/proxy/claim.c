@@ -2,6 +2,7 @@
 /* Claims, rows that expire: which node does the work for a path. */
 #include <stdlib.h>
 
+#include "pantera/base/clock.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "src/registry/write/staging.h"
 
@@ -50,12 +51,20 @@ void registry_claim(struct worker *w, int64_t repo_id, const char *path, const c
     propose(w, "fetch.claim", claim_args(w, repo_id, path, token, ttl_ms), done, arg);
 }
 
-void registry_note(struct worker *w, int64_t repo_id, const char *name, unsigned ttl_ms)
+json_t *note_args(int64_t repo_id, const char *name, const char *token, int life_ms)
 {
-    json_t *args = claim_args(w, repo_id, name, "note", ttl_ms);
+    return json_pack("{s:I, s:s, s:i, s:s, s:s, s:i}", "repo_id", (json_int_t)repo_id, "path", name, "node",
+                     CLAIM_OF_NO_NODE, "incarnation", "", "token", token, "ttl_ms", life_ms);
+}
 
-    json_object_set_new(args, "node", json_integer(CLAIM_OF_NO_NODE));
-    propose(w, "fetch.claim", args, NULL, NULL);
+void note_submit(struct worker *w, int64_t repo_id, const char *name, int life_ms)
+{
+    propose(w, "fetch.claim", note_args(repo_id, name, "note", life_ms), NULL, NULL);
+}
+
+bool note_exists(struct worker *w, int64_t repo_id, const char *name)
+{
+    return fetch_claim_node(w->reader, repo_id, name, clock_wall_ms()) == CLAIM_OF_NO_NODE;
 }
 
 void registry_release(struct worker *w, int64_t repo_id, const char *path, const char *token)

@@ -2,8 +2,6 @@
 /* Keeps the suspicions of suspicion.h as claims of no node, like the notes of unverified.c. */
 #include "src/registry/proxy/suspicion.h"
 
-#include "pantera/base/clock.h"
-#include "pantera/meta/artifacts/upstream.h"
 #include "src/registry/proxy/flying.h"
 
 enum { SUSPICION_MS = 3600 * 1000 };
@@ -25,11 +23,10 @@ static bool has_next_remote(struct flight *f)
 void suspicion_raise(struct flight *f)
 {
     if (has_next_remote(f))
-        registry_note(f->worker, f->repo.id, note_name(f), SUSPICION_MS);
+        note_submit(f->worker, f->repo.id, note_name(f), SUSPICION_MS);
 }
 
 bool suspicion_applies(struct flight *f)
 {
-    return has_next_remote(f) && !flight_has_begun(f) &&
-           fetch_claim_node(f->worker->reader, f->repo.id, note_name(f), clock_wall_ms()) == CLAIM_OF_NO_NODE;
+    return has_next_remote(f) && !flight_has_begun(f) && note_exists(f->worker, f->repo.id, note_name(f));
 }

@@ -80,9 +80,8 @@ static void on_digested(struct work *work)
     arena_init(&a);
     const char *key =
         arena_printf(&a, KEY_PREFIX "%lld\t%s", n->file_name, (long long)n->prefix.size, n->prefix.sha256);
-    json_t *args = claim_args(n->worker, n->repo_id, key, NOTE_TOKEN, NOTE_LIFE_MS);
+    json_t *args = note_args(n->repo_id, key, NOTE_TOKEN, NOTE_LIFE_MS);
     arena_release(&a);
-    json_object_set_new(args, "node", json_integer(CLAIM_OF_NO_NODE));
     n->proposal = (struct proposal){
         .op = "fetch.claim", .args = args, .home = &n->worker->loop, .on_done = on_written
     };

@@ -5,7 +5,6 @@
 
 #include <stdio.h>
 
-#include "pantera/base/clock.h"
 #include "pantera/base/log.h"
 #include "pantera/http/tether.h"
 #include "pantera/meta/artifacts/upstream.h"
@@ -20,17 +19,6 @@ enum {
     /* Clients resume within minutes. A longer time would hinder readers of ranges after a repair. */
     DOWNLOAD_NOTE_MS = 3600 * 1000,
 };
-
-static json_t *note_args(int64_t repo_id, const char *name, int life_ms)
-{
-    return json_pack("{s:I, s:s, s:i, s:s, s:s, s:i}", "repo_id", (json_int_t)repo_id, "path", name, "node",
-                     CLAIM_OF_NO_NODE, "incarnation", "", "token", NOTE_TOKEN, "ttl_ms", life_ms);
-}
-
-static bool note_exists(struct worker *w, int64_t repo_id, const char *name)
-{
-    return fetch_claim_node(w->reader, repo_id, name, clock_wall_ms()) == CLAIM_OF_NO_NODE;
-}
 
 /* --- objects --- */
 
@@ -54,7 +42,7 @@ void object_note_damaged(const char *key)
 
 json_t *object_damage_claim(const char *key)
 {
-    return note_args(NO_REPOSITORY, key, OBJECT_NOTE_MS);
+    return note_args(NO_REPOSITORY, key, NOTE_TOKEN, OBJECT_NOTE_MS);
 }
 
 bool object_is_damaged(struct worker *w, const char *key)
@@ -140,7 +128,7 @@ void damaged_download_note(struct http_request *req, int64_t repo_id, const char
     note->done = done;
     note->arg = arg;
     tether_tie(note, req, &note->req);
-    note_propose(note, note_args(repo_id, name, DOWNLOAD_NOTE_MS), on_download_noted);
+    note_propose(note, note_args(repo_id, name, NOTE_TOKEN, DOWNLOAD_NOTE_MS), on_download_noted);
 }
 
 bool damaged_download_is_resumed(struct http_request *req, int64_t repo_id, const char *path)
