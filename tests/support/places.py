@@ -8,7 +8,8 @@ from pantera import Client, wait_until
 from relays import SOURCES
 
 REQUESTS_OF_ONE_ADDRESS = 12  # a condition can turn each into four
-SANITIZER_REPORT = re.compile(r"(ERROR: \w+Sanitizer|\S+: runtime error: ).{,6000}", re.S)
+# The anchor matters: without it, the search takes quadratic time in each line of the access log.
+SANITIZER_REPORT = re.compile(r"^[^\n]*(ERROR: \w+Sanitizer|: runtime error: ).{,6000}", re.S | re.M)
 
 
 class Rotating:
