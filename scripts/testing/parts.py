@@ -163,10 +163,12 @@ def worker_count() -> int:
 
 
 def processes(name: str, selection: Selection, tier: Tier) -> list[Result]:
-    """The tests of a file stay in one worker, where they can share a node."""
-    workers = in_workers(min(worker_count(), len(selection.files)))
+    """The tests of a file stay in one worker, where they can share a node. The many short files of
+    `integration` come last, so that all workers finish at about the same time."""
+    files = sorted(selection.files, key=lambda path: "integration" in path.parts)
+    workers = in_workers(min(worker_count(), len(files)))
     return pytest(name, ["--tier", tier.name, *workers, "--dist", "loadfile", "-k", selection.keywords,
-                         *selection.files])
+                         *files])
 
 
 def chaos(tier: Tier) -> list[Result]:

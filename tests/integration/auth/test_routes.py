@@ -111,7 +111,7 @@ BEYOND_THE_PATTERNS = re.compile(r"dir/f|lts-basic")
 # --- credentials in answers ---
 
 TOKEN = r"eyJ[\w-]+\.[\w-]+\.[\w-]+|\b(?:[a-z0-9]+_)*[0-9a-f]{64}\b"
-SIGNATURE = r"[\w-]{20,}\.[\w-]{43}(?![\w-])"
+SIGNATURE = r"(?<![\w-])[\w-]{20,}\.[\w-]{43}(?![\w-])"
 
 
 def powers(caller, signature=""):
