@@ -12,6 +12,8 @@ from ownership import EAGER, clone_of, give_time_for_harm, is_copy, wait_claim
 from pantera import wait_until
 from shipping import moment, wait_shipped
 
+pytestmark = pytest.mark.long  # the release must be built
+
 (RELEASE,) = [release for release in RELEASES if release.version == "0.4.0"]
 BACKUP, CONTINUOUS = "docs/operate/backup.md", "docs/operate/continuous-backup.md"
 
@@ -85,7 +87,6 @@ def test_an_upgrade_on_a_cloned_volume_deletes_no_newer_file(old, make_node):
     assert not old.lacks(old.files)
 
 
-@pytest.mark.long
 def test_the_newest_state_of_the_log(old, make_node):
     old.ship()
     old.node.kill()
@@ -95,7 +96,6 @@ def test_the_newest_state_of_the_log(old, make_node):
     wait_shipped(new.admin)
 
 
-@pytest.mark.long
 def test_an_earlier_moment_on_a_spare_node(old, make_node):
     old.ship()
     time = moment()
@@ -111,7 +111,6 @@ def test_an_earlier_moment_on_a_spare_node(old, make_node):
     wait_shipped(old.admin)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("keeps_storage", [False, True], ids=["full", "metadata"])
 def test_a_backup(old, make_node, tmp_path, keeps_storage):
     old.admin.must("PUT", "/storages/backups", folder(tmp_path / "backups"))
@@ -125,7 +124,6 @@ def test_a_backup(old, make_node, tmp_path, keeps_storage):
     assert_collects(new, old.store if keeps_storage else tmp_path / "new")
 
 
-@pytest.mark.long
 def test_the_old_command_line_shows_that_a_cluster_is_a_copy(old, make_node, tmp_path):
     """Its manual knows no takeover, so a second restore passes over the backups that were made since."""
     def restored(name):

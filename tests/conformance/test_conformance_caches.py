@@ -104,6 +104,7 @@ def test_an_index_is_compressed_once(site, chain, kind, role):
     assert work_of(site.admin.clients[0]) == before
 
 
+@pytest.mark.costly
 @formats(lambda kind: kind.name not in NOT_TEXT and not kind.index_is_catalog)
 def test_another_package_composes_nothing_again(site, chain, kind):
     def work_of_reading():

@@ -183,6 +183,7 @@ def test_a_new_version_needs_an_old_date_from_the_registry(scene, kind):
                 assert scene.versions(repo) == set(), repo
 
 
+@pytest.mark.costly
 @formats(lambda kind: kind.dated_by and kind.keeps_age)
 def test_an_old_version_passes_without_an_old_last_modified(scene, kind):
     """Mirrors send the time of their copy, or none. In go the publisher chooses the other date, so it only
@@ -260,6 +261,7 @@ def test_wrong_credentials_of_a_member_stay_visible(scene):
     assert_error_or_warning(scene, scene.proxy({"token": "expired"}), 403)
 
 
+@pytest.mark.costly
 @formats(lambda kind: kind.has_index)
 def test_an_outage_of_a_member_stays_visible(scene):
     scene.relay.every = scene.relay.status(400)  # a 5xx would also pause the remote, which changes the status
@@ -344,6 +346,7 @@ LARGE_PACKAGES = {
 }
 
 
+@pytest.mark.costly
 @formats(lambda kind: kind.reads_uploads and kind.name != "docker")
 def test_a_large_upload_that_is_cut_off_is_refused(scene, kind):
     """Its manifest is complete, and so is the first block that the server reads."""

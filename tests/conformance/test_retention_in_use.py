@@ -575,6 +575,7 @@ def test_the_folder_decides_about_blocks_and_retention(site, folder, file):
 
 # --- the latest version ---
 
+@pytest.mark.costly
 @pytest.mark.parametrize("name", [name for name, kind in KINDS.items() if kind.has_versions])
 def test_the_last_version_that_is_not_blocked_stays(site, name):
     site.create(name, retention=[{"keep_versions": 1}])

@@ -684,7 +684,8 @@ complete -C (string join ' ' -- $argv[2..-1]) | string replace -r '\t.*' ''; or 
 START = {"bash": ["bash", "--norc", "-c"], "zsh": ["zsh", "-f", "-c"], "fish": ["fish", "--no-config", "-c"]}
 
 
-@pytest.mark.parametrize("shell", sorted(COMPLETE))
+@pytest.mark.parametrize("shell", [pytest.param(shell, marks=[] if shell == "bash" else pytest.mark.long)
+                                   for shell in sorted(COMPLETE)])
 def test_completion(new, shell):
     """In a real shell: nouns, verbs, options of the command, nothing for a value."""
     cli = new()
