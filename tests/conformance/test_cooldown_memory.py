@@ -32,8 +32,8 @@ class DatingRelay(Relay):
 class Story:
     """An upstream, a proxy of it with a cooldown, and a group of that proxy."""
 
-    def __init__(self, place, kind, relay):
-        self.kind, self.admin = kind, place.admin
+    def __init__(self, place, kind, relay, build="x"):
+        self.kind, self.admin, self.build = kind, place.admin, build
         self.hosted, self.package = place.repository(kind), kind.packages[0]
         self.name = kind.proxied(self.hosted, self.package)
         self.proxy = place.proxy_of(kind, [relay.remote(kind, self.hosted)], cooldown={"duration": "P7D"})
@@ -42,12 +42,12 @@ class Story:
 
     def publish(self, version):
         kind = self.kind
+        assert kind.publish(self.admin, self.hosted, self.package, version, self.build).status < 300
         if version in OLD and kind.keeps_age:
-            data = kind.archive(self.admin, self.package, version)
+            data = kind.download(self.admin, self.hosted, self.package, version).body
+            self.remove(version)
             path = f"{self.hosted}/{kind.file(self.package, version)}"
             import_file(self.admin, kind.name, path, data, LONG_AGO_MS)
-        else:
-            assert kind.publish(self.admin, self.hosted, self.package, version).status < 300
         if version in OLD and not kind.keeps_age and kind.dated_by == "index":
             self.unblock(version)  # An upload cannot choose the date in this format's index.
         self.contents[version] = kind.download(self.admin, self.hosted, self.package, version).body
@@ -145,3 +145,16 @@ def test_a_removed_version_needs_a_successor_in_cooldown(story):
     story.publish("1.1.0")
     story.remove("1.0.0")
     story.assert_offers("1.0.5")
+
+
+@pytest.mark.costly
+@pytest.mark.upgraded
+@every_format
+def test_a_group_serves_the_first_of_two_recalled_builds(place, kind, story):
+    with contextlib.closing(DatingRelay(place)) as relay:
+        rival = Story(place, kind, relay, "another")
+        story.replace_served()
+        rival.replace_served()
+        assert story.contents["1.0.0"] != rival.contents["1.0.0"]
+        story.group = place.repository(kind, "-group", members=[story.proxy, rival.proxy])
+        story.assert_offers("1.0.0")

@@ -54,6 +54,7 @@ struct serve { /* the request's memory */
     struct candidate *candidates; /* one for each member */
     enum serve_round round;
     unsigned at;
+    bool has_deferred_copy; /* An earlier member's stored file waits for the last round. */
     /* The digests that the group's index shows, if their member has failed. No other bytes may answer. */
     const struct digest_values *promised;
     struct chase *chase;
