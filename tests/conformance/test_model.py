@@ -129,6 +129,13 @@ class World:
     def winner(self, group, version):
         return next((m for m in self.holders(group, version) if not self.refuses(m, version)), None)
 
+    def may_recall(self, group, version):
+        """cooldown.md: a cached version stays listed while its successor is in cooldown."""
+        return any(
+            version in m.removed and any(later >= version and self.is_young(m, later) for later in m.builds)
+            for m in self.members(group)
+        )
+
     def hides_a_block(self, group, version):
         """The index of one package knows a blocked digest only by a stored file."""
         builds = [(m.builds[version], m) for m in self.holders(group, version) if m.relay]
@@ -309,7 +316,8 @@ def check_index(world, group, version, listed):
     if world.kind.name == "conda":  # all records of a package come from one member
         first = next((member for member in world.members(group) if member.builds), None)
         winner = winner if winner is first else None
-    assert (version in listed) == bool(winner), "index"
+    if winner or not world.may_recall(group, version):
+        assert (version in listed) == bool(winner), "index"
 
 
 def check_explanation(world, group, version):
