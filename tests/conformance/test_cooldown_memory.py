@@ -158,3 +158,18 @@ def test_a_group_serves_the_first_of_two_recalled_builds(place, kind, story):
         assert story.contents["1.0.0"] != rival.contents["1.0.0"]
         story.group = place.repository(kind, "-group", members=[story.proxy, rival.proxy])
         story.assert_offers("1.0.0")
+
+
+@pytest.mark.upgraded
+@pytest.mark.parametrize("kind", [k for k in FORMATS if k.name in ("conda", "deb", "rpm")], ids=str)
+def test_an_unlisted_copy_answers_before_an_unlisted_fetch(place, kind, story):
+    """In these formats, a proxy also asks its upstream for a file that no index lists."""
+    with contextlib.closing(DatingRelay(place)) as relay:
+        stranger = Story(place, kind, relay)
+        stranger.publish("1.9.0")
+        story.replace_served()
+        last = place.proxy(kind, stranger.hosted)
+        story.group = place.repository(kind, "-group", members=[stranger.proxy, story.proxy, last])
+        story.listed(story.group)
+        assert story.download(story.group, "1.0.0").body == story.contents["1.0.0"]
+        assert [path for _, path, _ in relay.log if "1.0.0" in path] == []

@@ -281,7 +281,7 @@ static void on_request_end(void *arg)
 
 static bool has_later_members(const struct serve *s)
 {
-    return s->round != ROUND_DEFERRED && s->at + 1 < s->members.count;
+    return s->round < ROUND_COPIES && s->at + 1 < s->members.count;
 }
 
 /* Whether another member may answer if the current one fails. */
@@ -293,11 +293,23 @@ static bool has_rivals(const struct serve *s)
     return has_later_members(s);
 }
 
-/* Lets the later members answer first. False: there are none. */
-bool serve_defer(struct serve *s)
+static bool follows_deferred_copy(const struct serve *s)
 {
-    s->candidates[s->at].deferred = has_later_members(s);
-    return s->candidates[s->at].deferred;
+    for (unsigned i = 0; i < s->at; i++)
+        if (s->candidates[i].deferred && s->candidates[i].has_copy)
+            return true;
+    return false;
+}
+
+/* Lets the later members answer first. Unlisted copies keep the order of their members, as they do when a
+ * cooldown recalls them into the group's index. False: it is the current member's turn. */
+bool serve_defer(struct serve *s, bool has_copy)
+{
+    struct candidate *c = &s->candidates[s->at];
+
+    c->has_copy = has_copy;
+    c->deferred = has_later_members(s) || (has_copy && follows_deferred_copy(s));
+    return c->deferred;
 }
 
 /* Has a block or an earlier verdict refused the version? Then upstream need not be asked. A file outside of
@@ -365,7 +377,7 @@ static bool serve_upstream(struct serve *s, const struct repo *proxy)
         return false;
     }
     bool unlisted = c->asked ? c->err == ERR_NOT_FOUND : serve_known_unlisted(s);
-    if (unlisted && serve_defer(s))
+    if (unlisted && serve_defer(s, false))
         return false;
     if (want->named_by_index && c->asked && !serve_identify(s))
         return false;
@@ -408,9 +420,13 @@ static void round_next(struct serve *s)
 {
     s->round++;
     s->at = 0;
-    for (unsigned i = 0; s->round == ROUND_DEFERRED && i < s->members.count; i++) {
-        s->candidates[i].withheld = !s->candidates[i].deferred;
-        s->candidates[i].deferred = false;
+    for (unsigned i = 0; s->round >= ROUND_COPIES && i < s->members.count; i++) {
+        struct candidate *c = &s->candidates[i];
+        bool has_turn = c->deferred && (c->has_copy || s->round == ROUND_DEFERRED);
+
+        c->withheld = !has_turn;
+        if (has_turn)
+            c->deferred = false;
     }
 }
 

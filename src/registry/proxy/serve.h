@@ -20,6 +20,7 @@ struct candidate {    /* what the download has learned about one member */
     bool looked;      /* its stored file was looked for */
     bool withheld;    /* its copy was refused, so its upstream is not asked either */
     bool deferred;    /* its index lacks the file, so it answers only if no other member does */
+    bool has_copy;    /* it was deferred with a stored file */
     bool refreshed;   /* upstream was asked whether its copy has changed */
     bool twin_sought; /* its other versions were searched for the same bytes */
     bool sized;       /* Upstream was asked for the length, and that did not answer the HEAD. */
@@ -32,7 +33,8 @@ struct candidate {    /* what the download has learned about one member */
 enum serve_round {
     ROUND_STORED,   /* the path names the bytes, so any stored file saves a fetch */
     ROUND_IN_ORDER, /* each member in turn, with its upstream */
-    ROUND_DEFERRED,
+    ROUND_COPIES,   /* the deferred members that have a stored file */
+    ROUND_DEFERRED, /* the others, whose upstreams may have the file without listing it */
 };
 
 struct resume_check {            /* the state of serve_resume.c */
@@ -54,7 +56,6 @@ struct serve { /* the request's memory */
     struct candidate *candidates; /* one for each member */
     enum serve_round round;
     unsigned at;
-    bool has_deferred_copy; /* An earlier member's stored file waits for the last round. */
     /* The digests that the group's index shows, if their member has failed. No other bytes may answer. */
     const struct digest_values *promised;
     struct chase *chase;
@@ -110,7 +111,7 @@ void serve_ask_index(struct serve *s, bool stored, void (*resume)(struct serve *
 int64_t serve_reported_date(const struct serve *s);
 bool serve_as(struct serve *s, const char *package, const char *version);
 bool serve_identify(struct serve *s);
-bool serve_defer(struct serve *s);
+bool serve_defer(struct serve *s, bool has_copy);
 bool serve_known_unlisted(const struct serve *s);
 void serve_note_unlisted(const struct serve *s);
 

@@ -130,17 +130,6 @@ static enum stored refusal_note(struct serve *s, const struct why *why, int64_t 
     return STORED_BLOCKED;
 }
 
-/* An unlisted copy waits for the other members. Several such copies keep the order of their members, as they
- * do when a cooldown recalls them into the group's index. False: it is this copy's turn. */
-static bool copy_defer(struct serve *s)
-{
-    struct candidate *c = &s->candidates[s->at];
-
-    c->deferred = serve_defer(s) || (s->has_deferred_copy && s->round != ROUND_DEFERRED);
-    s->has_deferred_copy |= c->deferred;
-    return c->deferred;
-}
-
 /* Upstream's index no longer names the copy, so it is evaluated by its stored name and date. That name can be
  * a guess, if no index has ever named it. */
 static enum stored copy_keep_identity(struct serve *s, const struct repo *proxy,
@@ -169,7 +158,7 @@ static enum stored copy_identify(struct serve *s, const struct repo *proxy, stru
         serve_ask_index(s, false, serve_members);
         return STORED_WAITS;
     }
-    if (c->err == ERR_NOT_FOUND && copy_defer(s))
+    if (c->err == ERR_NOT_FOUND && serve_defer(s, true))
         return STORED_NONE;
     /* The row of an unnamed file may be from an earlier index, so it counts too. */
     if (!c->facts &&
@@ -204,7 +193,7 @@ static enum stored copy_compare(struct serve *s, const struct repo *proxy, struc
     if (!s->want.locate || s->want.index_optional || s->want.expected.kinds)
         return STORED_GOOD;
     if (c->err == ERR_NOT_FOUND || serve_known_unlisted(s))
-        return copy_defer(s) ? STORED_NONE : STORED_GOOD;
+        return serve_defer(s, true) ? STORED_NONE : STORED_GOOD;
     if (c->asked ||
         !(identity_index_is_newer(s->worker->registry, entry, s->want.index) || may_have_vanished(s, proxy)))
         return STORED_GOOD;
