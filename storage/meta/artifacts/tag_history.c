@@ -13,7 +13,7 @@
 #include "storage/meta/ops.h"
 #include "storage/meta/sql.h"
 
-#define KEPT_MS (2ll * 365 * 24 * 3600 * 1000)
+#define KEPT_MS (2LL * 365 * 24 * 3600 * 1000)
 enum { EXPIRED_AT_ONCE = 2 }; /* more than a change adds, so that the table can shrink */
 enum { SHA256_BYTES = 32 };
 
