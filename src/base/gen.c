@@ -15,6 +15,9 @@ static _Atomic uint64_t counters[GEN_KINDS * GEN_BUCKETS];
 _Static_assert(sizeof counters / sizeof *counters - 1 <= UINT16_MAX,
                "counter indexes must fit in the 16 bits that gen_held reserves");
 
+/* A part of every counter's value, so that one increment changes them all. */
+static _Atomic uint64_t epoch;
+
 uint16_t gen_number(enum gen_kind kind, uint64_t hash)
 {
     check(kind < GEN_KINDS);
@@ -25,7 +28,7 @@ static uint64_t counter_get(uint16_t number)
 {
     _Atomic uint64_t *counter = &counters[number];
     uint64_t value = atomic_load(counter);
-    return (value & HELD ? atomic_fetch_add(counter, ONE) + ONE : value) / ONE;
+    return (value & HELD ? atomic_fetch_add(counter, ONE) + ONE : value) / ONE + atomic_load(&epoch);
 }
 
 uint64_t gen_get(enum gen_kind kind, uint64_t hash)
@@ -68,9 +71,7 @@ void gen_release(struct gen_held *h)
 
 void gen_bump_all(void)
 {
-    for (unsigned kind = 0; kind < GEN_KINDS; kind++)
-        for (unsigned i = 0; i < GEN_BUCKETS; i++)
-            gen_bump((enum gen_kind)kind, i);
+    atomic_fetch_add(&epoch, 1);
 }
 
 uint64_t gen_artifact_hash(int64_t repo_id, const char *path)
