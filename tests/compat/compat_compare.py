@@ -15,6 +15,8 @@ CHANGING = re.compile(r"\.(remaining_hours|last_used_at|downloads|last_download|
                       r"|^GET /(roles|audit)\S*\.total$|^GET /settings\.(version|port|metrics\.port)$")
 # Members that appear only after a node has saved its counters, which it does on a timer.
 LATE_MEMBERS = {"body.items[].upstream.time"}
+# Dates that are null until the node has recorded a download, which takes about a second.
+LATE_DATES = {"body.items[].lastDownloaded", "body.items[].assets[].lastDownloaded"}
 
 
 def changed_values(old, new, at=""):
@@ -60,6 +62,7 @@ def lost_members(old, new):
     """The members of the JSON value `old` that `new` lacks, or has with another type."""
     now = set(members(new))
     paths = {path for path, _ in now}
+    now |= {(path, "string") for path in LATE_DATES if (path, "null") in now}
     return [f"{path} is no {kind} any more" if path in paths else f"{path} is gone"
             for path, kind in sorted(set(members(old)) - now)
             if (kind != "null" if path in paths else path not in LATE_MEMBERS)]

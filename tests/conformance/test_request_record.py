@@ -17,7 +17,7 @@ import pytest
 
 from conditions import CONDITIONS, KINDS, SlowBucket
 from drivers import FORMATS
-from pantera import ROOT, Client, Node, wait_until
+from pantera import ROOT, Client, Node, process_stat, wait_until
 from upstream import Upstream
 
 DELAY = 0.6
@@ -230,12 +230,20 @@ def test_waiting_for_upstream(site, up, kind):
     fetch_together([traced(site), traced(site)], up, kind)
 
 
+def sandbox_stopped(node):
+    """The starter stops first, or else it could start a helper that is missing from the list."""
+    starter = node.descendants()[0]
+    os.kill(starter, signal.SIGSTOP)
+    wait_until("the starter has stopped", lambda: process_stat(starter)[0] == "T")
+    return stopped(node.descendants())
+
+
 def test_waiting_for_the_sandbox(site):
     repo, package = site.repository(NPM), NPM.packages[0]
     writer, *readers = (traced(site) for _ in range(3))
-    with stopped(writer.node.descendants()):
+    with sandbox_stopped(writer.node):
         NPM.publish(writer, repo, package, "1.0.0")
-    with stopped(writer.node.descendants()), ThreadPoolExecutor() as pool:
+    with sandbox_stopped(writer.node), ThreadPoolExecutor() as pool:
         list(pool.map(lambda reader: NPM.index(reader, repo, package), readers))
     for client in (writer, *readers):
         client.assert_waited("sandbox")

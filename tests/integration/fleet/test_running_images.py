@@ -41,7 +41,7 @@ def wait_raised(site, cluster, *expected):
 def test_affected_says_where_it_runs(site):
     """Only the platform with the package counts, and a workload on another build is not running it."""
     amd, arm = (site.push("prod/shop", image_of(name, name.encode())) for name in ("amd", "arm"))
-    site.wait_read(site.push("prod/shop", index_of(amd, arm), "1"))
+    site.wait_read(site.push("prod/shop", index_of(amd, arm), "1"), amd, arm)
     scan(site, amd, "pkg:npm/weak@1.0.0")
     scan(site, arm, "pkg:npm/weak@2.0.0")
     Agent(site.agent.client, "us").report(
