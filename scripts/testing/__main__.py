@@ -51,7 +51,7 @@ def quick_plan() -> list[Step]:
 
 def fixed_steps(tier: Tier) -> dict[str, Step]:
     steps = [Step("lint", lambda: parts.lint(tier), ("lint",), background=True),
-             Step("unit", parts.unit, ("unit",)),
+             Step("unit", lambda: parts.unit(tier.units_among(names.unit_files())), ("unit",)),
              Step("simulation", lambda: parts.simulation(tier), ("build",), background=True),
              Step("libraft", lambda: parts.second_libraft(tier), ("unit", "libraft"), background=True),
              Step("chaos", lambda: parts.chaos(tier), ("test",)),
@@ -65,8 +65,9 @@ def whole_plan(tier: Tier) -> list[Step]:
     steps = fixed_steps(tier)
     steps["build"] = Step("build", build_and_fetch, ("clang", "libraft") if tier.has_long else ("unit",))
     steps["processes"] = Step("processes", lambda: parts.processes("processes", everything, tier))
-    order = ["build", "lint", "unit", "simulation", "libraft", "processes", "chaos", "tsan", "fuzz"]
-    left_out = {"default": ("libraft", "tsan", "fuzz"), "long": ("unit",), "all": ()}[tier.name]
+    # The chaos tests mostly wait, so they come early, when the background steps can use the idle cores.
+    order = ["build", "lint", "simulation", "libraft", "chaos", "unit", "processes", "tsan", "fuzz"]
+    left_out = () if tier.has_long else ("libraft", "tsan", "fuzz")
     return [steps[name] for name in order if name not in left_out]
 
 
@@ -83,9 +84,12 @@ def named_plan(name: str, tier: Tier) -> list[Step]:
     selection, steps = names.selection(name), []
     if not selection.units and not selection.files:
         refuse(f"no test belongs to '{name}'")
+    units = tier.units_among(selection.units)
+    if not units and not selection.files:
+        refuse(f"this tier has no test of '{name}'; try scripts/test all {name}")
     name = pathlib.Path(name).stem  # it also names the log, so it must not be a path
-    if selection.units and tier.name != "long":
-        steps.append(Step(f"{name}, unit", functools.partial(parts.unit, selection.units), ("unit",)))
+    if units:
+        steps.append(Step(f"{name}, unit", functools.partial(parts.unit, units), ("unit",)))
     if selection.files:
         steps.append(Step(name, functools.partial(parts.processes, name, selection, tier), ("test",)))
     return steps

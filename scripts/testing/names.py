@@ -18,6 +18,9 @@ QUICK = ("test_conformance", "test_contract", "test_artifacts", "test_events", "
          "test_gate", "test_check", "test_rotate_key", "test_blocks", "test_cooldown",
          "test_read_only", "test_proxy_faults", "test_format_file_index")
 UNITS_BEYOND_QUICK = ("test_openpgp", "test_blob_fs")  # one runs gpg, the other mounts a volume
+# A C program cannot carry pytest's mark, so those of the long tier are listed here.
+LONG_UNITS = ("test_guard_chaos", "test_migration_cost", "test_restrictions", "test_search_random",
+              "test_store_usage")
 
 
 @dataclasses.dataclass
@@ -70,7 +73,7 @@ def in_folders(*names: str) -> Selection:
 
 
 def quick() -> Selection:
-    units = [path for path in unit_files() if path.stem not in UNITS_BEYOND_QUICK]
+    units = [path for path in unit_files() if path.stem not in UNITS_BEYOND_QUICK + LONG_UNITS]
     return Selection(units, matching(*QUICK).files, "not conda")  # making its packages needs zstd
 
 

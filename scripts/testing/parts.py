@@ -12,7 +12,7 @@ import tempfile
 from collections.abc import Sequence
 
 from . import interrupt, machine
-from .names import ROOT, Selection
+from .names import LONG_UNITS, ROOT, Selection
 from .report import Result, read_junit
 
 LOGS = ROOT / "build/test"
@@ -30,6 +30,9 @@ class Tier:
     @property
     def has_long(self) -> bool:
         return self.name != "default"
+
+    def units_among(self, files: Sequence[pathlib.Path]) -> list[pathlib.Path]:
+        return [path for path in files if self.name == "all" or (path.stem in LONG_UNITS) == self.has_long]
 
     def budget(self, variable: str, default: int, long: int) -> int:
         return int(os.environ.get(f"PANTERA_TEST_{variable}", long if self.has_long else default))
@@ -114,7 +117,7 @@ def ctest(preset: str, units: Sequence[pathlib.Path], before: Sequence[str] = ()
     return run_with_junit(f"ctest-{preset}", command, **variables)
 
 
-def unit(units: Sequence[pathlib.Path] = ()) -> list[Result]:
+def unit(units: Sequence[pathlib.Path]) -> list[Result]:
     # Filling the default quarantine of 256 MiB costs a program about a second in page faults.
     return ctest("debug", units, ASAN_OPTIONS="detect_leaks=1:quarantine_size_mb=32")
 

@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-from testing import names, report
+from testing import names, parts, report
 
 SAMPLE = """
 import threading
@@ -50,6 +50,13 @@ def test_the_tiers_divide_the_tests(run):
     assert set(run()) == {"test_quick", "test_thread", "test_skipped"}
     assert set(run("--tier", "long")) == {"test_slow"}
     assert len(run("--tier", "all")) == 4
+
+
+def test_the_tiers_divide_the_unit_tests():
+    files = names.unit_files()
+    default, long, both = (parts.Tier(name).units_among(files) for name in ("default", "long", "all"))
+    assert sorted(path.stem for path in long) == sorted(names.LONG_UNITS)
+    assert sorted(default + long) == both == files
 
 
 def test_a_thread_that_raises_and_a_skip_fail_the_run(run):

@@ -46,6 +46,7 @@ def start(folder, sample):
                             stderr=subprocess.STDOUT, process_group=0, env=env)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("send", "number"), [(os.killpg, signal.SIGINT), (os.kill, signal.SIGTERM)],
                          ids=["ctrl-c", "kill"])
 def test_a_signal_ends_the_run_after_the_fixtures_have_cleaned_up(tmp_path, send, number):
@@ -71,6 +72,7 @@ def test_a_runner_without_results_fails_once_and_says_why(tmp_path, sample, word
 
 @pytest.mark.parametrize(("words", "workers", "reason"), [
     (["nosuch"], "2", "no test belongs to 'nosuch'"),
+    (["test_store_usage"], "2", "try scripts/test all test_store_usage"),
     (["all", "long"], "2", "choose either all or long"),
     (["all", "quick"], "2", "quick has no long tests"),
     (["mfa"], "auto", "PANTERA_TEST_WORKERS must be a whole number, not 'auto'")])
