@@ -174,6 +174,7 @@ def test_a_single_node_there_and_back(held_node):
     assert held_node.start().admin().get("/files/new").body == b"new"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", [HOLD_VARIABLE + "S", "PANTERA_NODE_UPGRADEHOLD"])
 def test_a_misspelled_hold_does_not_finish_the_upgrade(held_node, name):
     held_node.stop()
@@ -183,6 +184,7 @@ def test_a_misspelled_hold_does_not_finish_the_upgrade(held_node, name):
     assert settled_schema(held_node.start().admin()) == PREVIOUS.schema
 
 
+@pytest.mark.long
 def test_a_backup_during_a_hold_has_the_old_version(held_node, tmp_path):
     admin = held_node.admin()
     folder_storage(admin, tmp_path)
@@ -199,6 +201,7 @@ def test_the_variable_does_not_hold_a_new_installation_back(make_node, make_clus
         assert (status["schema"], status["upgrade"]["hold"]) == (SCHEMA, True)
 
 
+@pytest.mark.long
 def test_a_newer_backup_does_not_end_a_hold(held_node, make_node, tmp_path):
     newer, admin = make_node(), held_node.admin()
     for client in (newer.admin(), admin):

@@ -9,6 +9,7 @@ from drivers import FORMATS
 from oci import push_blob
 from pantera import PASSWORD
 
+DEFAULT_CONDITION = "one node"
 KINDS = {kind.name: kind for kind in FORMATS}
 every_format = pytest.mark.parametrize("kind", FORMATS, ids=str)
 

@@ -9,6 +9,7 @@ from drivers import FORMATS
 from pantera import import_file
 from relays import Relay, days_ago
 
+DEFAULT_CONDITION = "one node"
 LONG_AGO_MS = 1577934245000
 OLD = ("1.0.0", "1.0.5", "1.9.0")
 

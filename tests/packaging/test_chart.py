@@ -68,11 +68,13 @@ def storage_variables(objects):
             for v in variables if v["name"].startswith("PANTERA_STORAGE_")}
 
 
+@pytest.mark.long
 def test_s3_names_its_client_only_for_libs3(render):
     assert "client" not in settings(render(*S3))["storage"]
     assert settings(render(*S3, "storage.client=libs3"))["storage"]["client"] == "libs3"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("values, annotation, labels", [
     (AZURE, "azure.workload.identity/client-id", {"azure.workload.identity/use": "true"}),
     (GCS, "iam.gke.io/gcp-service-account", {})])
@@ -86,6 +88,7 @@ def test_workload_identity(render, values, annotation, labels):
     assert storage_variables(objects) == {}
 
 
+@pytest.mark.long
 def test_an_account_key_from_an_existing_secret(render):
     objects = render(*AZURE, "storage.existingSecret=keys")
     assert storage_variables(objects) == {"PANTERA_STORAGE_CREDENTIALS_ACCOUNTKEY": ("keys", "accountKey")}
@@ -112,6 +115,7 @@ def test_a_node_accepts_the_storage(render, make_node, values, expected):
     assert stored.items() >= (expected | {"endpoint": f"http://{nowhere}", "prefix": "team"}).items()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("claim", ["", "artifacts"])
 def test_a_folder_is_marked_as_shared(render, claim):
     """Even a single pod is a cluster, which opens no other folder."""
@@ -119,6 +123,7 @@ def test_a_folder_is_marked_as_shared(render, claim):
     assert settings(objects)["storage"]["shared"] is True
 
 
+@pytest.mark.long
 def test_only_a_cluster_takes_further_pods(render):
     assert "advertise" not in settings(render("replicas=1", *S3))["cluster"]
     assert settings(render(*S3))["cluster"]["advertise"].startswith("r-pantera-${PANTERA_CLUSTER_ID}.")
@@ -222,6 +227,7 @@ BACKUP = [*S3, "backup.schedule=0 3 * * *"]
 OWN_SECRETS = ["admin.existingSecret=boss", "certificates.source=existing", "certificates.existingSecret=n"]
 
 
+@pytest.mark.long
 def test_no_fixed_user(render):
     """OpenShift refuses a pod that names a user or a group outside the project's range."""
     assert {pod["securityContext"]["runAsUser"] for pod in pods(render(*BACKUP))} == {10001}
@@ -252,6 +258,7 @@ def test_upgrade_hold(render, value, holds):
     assert ({"name": "PANTERA_NODE_UPGRADE_HOLD", "value": "true"} in variables) == holds
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("values, storage", [([], "default"), (["backup.continuousStorage=far"], "far")])
 def test_continuous_backup(render, values, storage):
     """Release 0.3.0 refuses these settings, so neither the defaults nor the shared file have them."""
@@ -268,6 +275,7 @@ def test_continuous_backup(render, values, storage):
     assert [v["secret"]["secretName"] for v in pod["volumes"] if v["name"] == "cluster-key"] == ["keys"]
 
 
+@pytest.mark.long
 def test_placement(render):
     """Jobs run where the nodes do, unless they have values of their own."""
     common = [*BACKUP, "nodeSelector.pool=registry", "tolerations[0].key=dedicated",
@@ -284,6 +292,7 @@ def test_placement(render):
     assert job["affinity"] == {"podAffinity": {"z": 3}} and nodes["nodeSelector"] == {"pool": "registry"}
 
 
+@pytest.mark.long
 def test_digest_and_name(render, template):
     digest = "sha256:" + "a" * 64
     images = {c["image"] for pod in pods(render(*BACKUP, f"image.digest={digest}")) for c in containers(pod)}
@@ -307,6 +316,7 @@ def test_single_port_is_opt_in(render):
     assert rule["backendRefs"][0]["port"] == 8080
 
 
+@pytest.mark.long
 def test_routes(render):
     """No gateway cuts a long transfer, and proxies learn that the pods speak TLS."""
     routes = [*S3, "ingress.host=a.example", "httpRoute.host=b.example", "httpRoute.parentRefs[0].name=gate",
@@ -363,6 +373,7 @@ def test_the_job_applies_the_document(render, make_node, tmp_path):
     assert node.admin().must("GET", "/repositories/libs")["repo"]["quota"] == 10_000_000_000
 
 
+@pytest.mark.long
 def test_the_document_as_a_text_with_secrets(render):
     objects = render(*S3, "configuration.document=source: 1.10", "configuration.secrets={one,two}",
                      "configuration.existingSecret=applier", "tls.existingSecret=web")

@@ -49,6 +49,7 @@ def test_hosting_is_off_by_default(render):
     assert older["StatefulSet/r-pantera"] == objects["StatefulSet/r-pantera"]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "value, message",
     [
@@ -97,6 +98,7 @@ def test_projects_are_fenced_in(find):
     assert not find("Namespace", "hosting.createNamespaces=false")
 
 
+@pytest.mark.long
 def test_the_nodes_get_a_token_and_answer_the_challenge(render):
     objects = render(*HOSTING, "followScale=false")
     pod = objects["StatefulSet/r-pantera"]["spec"]["template"]["spec"]

@@ -61,6 +61,7 @@ def test_tree(admin):
     assert admin.must("GET", at("empty", "tree")) == {"items": [], "marker": None, "hasMore": False}
 
 
+@pytest.mark.long
 def test_tree_pages(admin):
     """Pages fit together whatever comes and goes."""
     names = [f"d{n:04}/f" if n % 3 else f"f{n:04}" for n in range(210)]

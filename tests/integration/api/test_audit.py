@@ -140,6 +140,7 @@ def totp(secret, step):
     return f"{(struct.unpack('>I', mac[at:at + 4])[0] & 0x7fffffff) % 10**6:06d}"
 
 
+@pytest.mark.long
 def test_second_factors_and_lock_outs_are_recorded(make_node):
     node = make_node()
     admin = node.admin()
@@ -178,6 +179,7 @@ def test_second_factors_and_lock_outs_are_recorded(make_node):
                or any("locked out" in r["after"]["reason"] for r in failed))
 
 
+@pytest.mark.long
 def test_failed_sign_ins_with_a_provider_are_recorded(make_node):
     node = make_node()
     admin = node.admin()
@@ -201,6 +203,7 @@ def cli(node, *words):
                           timeout=60, check=False)
 
 
+@pytest.mark.long
 def test_the_command_line_lists_and_verifies(make_node):
     node = make_node()
     do_everything(node.admin())

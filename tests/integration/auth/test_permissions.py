@@ -314,6 +314,7 @@ def test_metrics_name_nothing_without_credentials(admin):
     assert signed_in(admin, "other", {}).request(node.metrics_port, "GET", "/metrics").status == 403
 
 
+@pytest.mark.long
 def test_misspelled_names_are_told(admin):
     """What is refused says what would be correct; a role for a repository that does not exist is saved, with
     a warning."""

@@ -66,6 +66,7 @@ def test_a_stopped_node_resets_at_its_start_and_warns_of_the_old_variable(make_n
     wait_until("the warning", lambda: b"PANTERA_USER_PASS is ignored" in node.log())
 
 
+@pytest.mark.long
 def test_a_registry_without_a_local_administrator_gets_one(make_node):
     node = make_node()
     change_replica(node, "UPDATE user SET provider = 'okta', password = NULL")
@@ -85,6 +86,7 @@ def test_a_waiting_order_replaces_only_older_passwords(cluster):
         assert signs_in(leader, USER, newer) and not signs_in(leader, USER, older)
 
 
+@pytest.mark.long
 def test_offline_commands_do_not_need_the_variables_of_the_service(make_cluster, tmp_path):
     """As in the manual's installation on three machines, only the service has the bucket's key."""
     bucket = SlowBucket()

@@ -10,6 +10,8 @@ import sqlite3
 import stat
 import subprocess
 
+import pytest
+
 from cheap_crypto import REAL_CRYPTO
 from pantera import Client, Node, binary, wait_until
 
@@ -36,6 +38,7 @@ def test_nobody_reads_standard_output(tmp_path):
         node.kill()
 
 
+@pytest.mark.long
 def test_signals_do_no_harm(make_node):
     """SIGHUP opens a rotated log again; signals that mean nothing here don't end the process."""
     node = make_node()
@@ -69,11 +72,13 @@ def founding(node):
     return b"\npantera_cluster_current 1\n" in metrics
 
 
+@pytest.mark.long
 def test_a_new_database_is_logged_in_one_line(make_node):
     log = make_node().log()
     assert log.count(b"creating a new database") == 1 and b"migrating to" not in log
 
 
+@pytest.mark.long
 def test_stop_during_the_first_start(tmp_path):
     """SIGTERM at any moment of the first start ends the process in order, and the next start completes it."""
     def logged(text):
@@ -114,6 +119,7 @@ def reached(port, *hosts):
     return found
 
 
+@pytest.mark.long
 def test_both_families_of_addresses(tmp_path):
     """By default the ports take IPv6 and IPv4, and a machine without IPv6 starts all the same."""
     node = Node(str(tmp_path / "node"))
@@ -177,6 +183,7 @@ def test_the_binary_is_hardened():
         assert re.search(r"<main>:\n.*endbr64", code)
 
 
+@pytest.mark.long
 def test_members_keep_their_name(cluster):
     """A node that joins executes itself again. ps and pgrep must still find it."""
     for node in cluster.nodes:

@@ -46,6 +46,7 @@ def test_each_kind_of_object_is_created_shown_listed_and_deleted(cli):
     assert cli.json("session", "show", session["id"])["id"] == session["id"]
 
 
+@pytest.mark.long
 def test_create_does_not_replace_what_put_would(cli):
     for noun in ("preset", "role", "service", "webhook", "storage"):
         arguments = OBJECTS[noun][0].format(home=cli.home).split()
@@ -55,6 +56,7 @@ def test_create_does_not_replace_what_put_would(cli):
         cli(noun, "put", *arguments)
 
 
+@pytest.mark.long
 def test_lists_show_addresses_and_descriptions(cli, tmp_path):
     assert cli.at_terminal("repo", "create", "libs", "npm") == (0, "Created the repository 'libs'.\r\n")
     [row] = [line.split() for line in cli("repo", "ls").splitlines() if line.startswith("libs")]

@@ -84,6 +84,7 @@ def test_the_first_task_works_twice_and_can_be_undone(make_node, tmp_path, mirro
     assert (home / ".npmrc").read_text() == original and (home / ".npmrc").stat().st_mode & 0o777 == 0o644
 
 
+@pytest.mark.long
 def test_other_clients_are_asked_but_pantera_is_never_allowed(make_node, tmp_path):
     """The node only lists these addresses. It connects to none of them."""
     node, cli, home = trial(make_node, tmp_path)
@@ -100,6 +101,7 @@ def test_other_clients_are_asked_but_pantera_is_never_allowed(make_node, tmp_pat
     assert "cannot use itself as an upstream" in cli.err
 
 
+@pytest.mark.long
 def test_the_mirror_that_maven_has_built_in_is_not_an_upstream(make_node, tmp_path, mirror):
     """Maven 3.8.1 and later print this when the user has no mirror."""
     node, cli, _ = trial(make_node, tmp_path)
@@ -113,6 +115,7 @@ def test_the_mirror_that_maven_has_built_in_is_not_an_upstream(make_node, tmp_pa
     assert f"Using {mirror.url}/ as the upstream" in cli.err
 
 
+@pytest.mark.long
 def test_a_failed_sign_in_says_how_to_be_another_user(make_node, tmp_path):
     cli = Cli(tmp_path, f"http://127.0.0.1:{make_node().api_port}")
     cli("login", "--pass-stdin", stdin="the password of bob\n", code=SIGN_IN)
@@ -128,6 +131,7 @@ def test_an_upload_without_a_repository_never_succeeds(make_node, single_port):
     assert admin.repo("OPTIONS", "/").status < 400
 
 
+@pytest.mark.long
 def test_an_empty_allow_list_allows_no_registry_of_a_client(make_node, tmp_path):
     node, _, home = trial(make_node, tmp_path)
     (home / ".npmrc").write_text("registry=http://127.0.0.1:11\n")
@@ -149,6 +153,7 @@ def _cli(make_node, tmp_path):
     return cli
 
 
+@pytest.mark.long
 def test_undo_keeps_later_edits(cli, tmp_path):
     npmrc, pip = tmp_path / ".npmrc", tmp_path / ".config/pip/pip.conf"
     npmrc.write_bytes(b"registry=https://old.example/\r\n; J\xfcrgen\r\n")
@@ -170,6 +175,7 @@ def test_undo_keeps_later_edits(cli, tmp_path):
     assert "nothing to undo" in cli.err
 
 
+@pytest.mark.long
 def test_undo_leaves_a_registry_that_the_user_has_chosen_since(cli, tmp_path):
     cli("setup", "npm", "npm")
     (tmp_path / ".npmrc").write_text("registry=https://new.example/\n")

@@ -46,6 +46,7 @@ def test_sources_that_remain_in_the_users_configuration_are_named(cli, tmp_path)
     assert "warning" not in cli.err
 
 
+@pytest.mark.long
 def test_a_neighbour_on_the_same_host_is_another_registry(cli):
     here, lock = cli.url, cli.folder / "yarn.lock"
     for neighbour in (here.replace("/pantera", "/nexus"), f"{here}-old"):

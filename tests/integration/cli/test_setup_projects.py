@@ -354,6 +354,7 @@ def test_convert_replaces_only_the_addresses_of_registries(project, old, mark, l
         path.unlink()
 
 
+@pytest.mark.long
 def test_convert_fails_for_a_file_that_it_cannot_convert(project):
     proxy_url(project, "npm")
     lock, plain = project.folder / "package-lock.json", f'"{OLD}/a/-/a-1.tgz"'
@@ -370,6 +371,7 @@ def test_no_snippet_needs_perl():
     assert not [path for path in Path(ROOT, "src/formats").glob("*/setup.toml") if "perl" in path.read_text()]
 
 
+@pytest.mark.long
 def test_a_pypi_remote_without_its_last_folder_gets_a_warning(project):
     for path, warns in (("/repository/pypi", True), ("/pypi/simple/", False), ("/team/dev/+simple", False)):
         repo = {"type": "pypi-proxy", "storage": "default", "remotes": [{"url": project.old.url + path}]}

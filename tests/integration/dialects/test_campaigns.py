@@ -3,6 +3,8 @@
 answers of each route."""
 import json
 
+import pytest
+
 from command_line import Cli
 from fake_clock import stopped_replica
 from npm_kit import publish, put_npm
@@ -26,6 +28,7 @@ def test_affected_checks_the_campaign_of_a_blocked_list(make_node, tmp_path):
     assert [item["version"] for item in answer["stored"]["items"]] == ["4.4.2"]
 
 
+@pytest.mark.long
 def test_statuses_and_trends_follow_the_age_of_reports(make_node):
     node = make_node()
     ages = {"a": 0, "b": 8, "c": 9, "d": 31}

@@ -117,6 +117,7 @@ def test_registration_and_mail_are_off_by_default(make_node):
         assert r.status == 403 and setting in r.body
 
 
+@pytest.mark.long
 def test_mail_to_another_machine_needs_tls(make_node, tmp_path):
     """127.0.0.2 stands for the other machine. One account gets five mails at most."""
     cert, key, ann = tmp_path / "mail.pem", tmp_path / "mail.key", {"email": "ann@example.org"}
@@ -153,6 +154,7 @@ def record(folder, name, ecosystem, package, events=(), versions=(), **more):
     (folder / f"osv/{name}.json").write_text(json.dumps({"id": name, "affected": [affected], **more}))
 
 
+@pytest.mark.long
 def test_records_become_ranges(make_node, tmp_path):
     node, feed = make_node(), tmp_path / "feed"
     cli = Cli(tmp_path / "home", f"http://127.0.0.1:{node.api_port}").login()

@@ -213,6 +213,7 @@ def test_mistakes_are_explained(cli, kubernetes):
     cli("agent", "--from", "-", stdin="a:1\n", env={"PANTERA_TOKEN": "wrong"}, code=SIGN_IN)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("pods", [10, pytest.param(10000, marks=pytest.mark.long)])
 def test_it_follows_changes_in_little_memory(admin, cli, kubernetes, pods):
     """Each pod is a workload of its own, and is about as large as a real one."""

@@ -109,6 +109,7 @@ def test_not_at_all(make_cluster):
     assert waited(victim, "refused") == waited(victim, "current") == 0
 
 
+@pytest.mark.long
 def test_a_lease_that_comes_back_proves_nothing_about_before(make_cluster):
     """Signing in waits for its body, so the test can bring the lease back in the middle of a request."""
     cluster = make_cluster(config={"cluster": {"wait_ms": 1}})

@@ -66,6 +66,7 @@ def test_without_opting_in_the_repository_port_has_no_management_route(make_node
         assert response.status == 404 and (method == "HEAD" or b"Repository '" in response.body), path
 
 
+@pytest.mark.long
 def test_only_a_new_data_folder_gets_one_port_from_a_launcher(make_node):
     def has_one_port(node):
         return Client(node).repo("GET", "/api/v1/health").status == 200
@@ -140,6 +141,7 @@ def test_no_repository_is_shadowed(make_node, tmp_path):
     assert admin.get("/console/files/a").body == b"behind a prefix"
 
 
+@pytest.mark.long
 def test_a_repository_can_have_the_name_of_the_sub_path(make_node):
     admin = make_node({"base_path": "/pantera"}).admin()
     admin.put_repo("pantera")
@@ -250,6 +252,7 @@ def test_addresses_with_two_ports(make_node):
     assert redirect.headers["Location"] == "https://registry.example/console/"
 
 
+@pytest.mark.long
 def test_setup_warns_once_about_a_mapped_port(make_node, tmp_path):
     node = make_node()
     relay = FaultProxy(node.api_port)
@@ -261,12 +264,14 @@ def test_setup_warns_once_about_a_mapped_port(make_node, tmp_path):
         relay.close()
 
 
+@pytest.mark.long
 def test_addresses_with_one_mapped_port(make_node):
     node = make_node({"single_port": True})
     untrusted = FORWARDED | {"X-Forwarded-Prefix": "/a", "Host": "box:9000"}
     assert setup_address(node.admin(), node.port, untrusted) == ("http://box:9000", False)
 
 
+@pytest.mark.long
 def test_a_proxy_that_removes_the_sub_path_without_saying_so(make_node):
     node = make_node({"single_port": True, "base_url": "https://tools.example/pantera"})
     proxied = Client(node).repo("GET", "/console/", headers={"Host": "tools.example"})

@@ -300,6 +300,7 @@ def test_rules(make_node, tmp_path):
     assert r.status == 400 and "If-None-Match" in r.json()["message"], r
 
 
+@pytest.mark.long
 def test_clients_that_go(make_node, tmp_path):
     """In the middle of their bytes, or before they are answered: what is there is whole, and they may come
     again."""

@@ -243,6 +243,7 @@ def test_files_that_stay_behind_are_named_until_they_are_accepted(node, pantera,
     assert 'has no "items" list' in pantera.differences("--accept", "*")[0]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("old_plan", [False, True])
 def test_changes_after_the_plan_are_named(make_node, nexus, old_plan, tmp_path):
     pantera = Operator(make_node(), tmp_path)

@@ -34,6 +34,7 @@ def fixture_admin(make_node, s3, s3_prefix):
     return admin
 
 
+@pytest.mark.long
 def test_paused_uploads_use_the_disk_and_starve_nobody(admin):
     data = os.urandom(11 * MIB)
     before = admin.node.memory("RssAnon")
@@ -108,6 +109,7 @@ def test_an_index_beyond_the_memory_fails_alone(make_node, upstream):
     assert node.memory("VmHWM") + node.sandbox_peak() < 128 * MIB
 
 
+@pytest.mark.long
 def test_every_loop_shows_its_stall(make_node):
     node = make_node({"workers": 2})
     node.pause()

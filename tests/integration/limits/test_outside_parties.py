@@ -147,6 +147,7 @@ def test_requests_share_a_lookup_and_can_leave_it(world):
     assert "without waiting" not in world.node.tail()
 
 
+@pytest.mark.long
 def test_names_resolve_again_after_an_outage(world):
     name_server(world, None)
     world.send("GET", "/far/file")

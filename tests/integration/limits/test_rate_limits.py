@@ -80,6 +80,7 @@ def crowd(request, make_node):
     made.close()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("is_anonymous", [False, True])
 def test_the_heaviest_caller_makes_room_and_waits_for_its_turn(crowd, is_anonymous):
     if is_anonymous:
@@ -96,6 +97,7 @@ def test_the_heaviest_caller_makes_room_and_waits_for_its_turn(crowd, is_anonymo
     assert [path for _, path, _ in crowd.up.log].index("light") <= 2
 
 
+@pytest.mark.long
 def test_a_shared_fetch_outlasts_the_rejection_of_the_heavy_caller(crowd):
     heavy, light, newcomer = (account(crowd.admin, name) for name in ("heavy", "light", "newcomer"))
     waiting = {f"heavy-{i}": crowd.enter(f"heavy-{i}", heavy) for i in range(QUEUE + 1)}

@@ -175,6 +175,7 @@ def test_a_single_node_reports_its_damage(make_node, tmp_path):
     assert node.admin().get("/files/kept").body == b"kept" and not was_replaced(node)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("fault", ["kill", pytest.param("pause", marks=LONG)])
 def test_no_removal_ends_the_majority(cluster, admin, fault):
     """A paused node still counts when the command arrives, but not when the removal is due."""

@@ -78,6 +78,7 @@ def test_wiped_leader_rejoins(cluster):
     admin.at(leader).must("GET", "/roles/x")
 
 
+@pytest.mark.long
 def test_full_blob_store(make_node, small_disk):
     """507 for what does not fit; the rest goes on; deleting makes room, without a restart, also of a file
     that was just served (no descriptor of it may stay open)."""

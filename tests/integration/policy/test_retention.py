@@ -175,6 +175,7 @@ def test_the_daily_run_waits_a_day_for_changed_rules(make_node, tmp_path):
     assert left_after_daily_run("+48h") == 2
 
 
+@pytest.mark.long
 def test_a_clock_that_is_behind_makes_nothing_old(make_node, tmp_path):
     """Also if the node starts with it: uploads, downloads, deleted files and unfinished uploads."""
     clock = Clock(tmp_path)
@@ -205,6 +206,7 @@ def test_a_clock_that_is_behind_makes_nothing_old(make_node, tmp_path):
         assert value(f"SELECT min({column}) FROM {table}") >= before, table
 
 
+@pytest.mark.long
 def test_rules_that_were_saved_under_a_clock_that_was_ahead_apply_two_days_later(make_node, tmp_path):
     clock = Clock(tmp_path)
     node = make_node({"gc": {"interval": "100ms"}}, env=clock.env)

@@ -155,6 +155,7 @@ def test_what_can_not_be_read_is_no_part_of_a_whole(make_node, up):
         second.close()
 
 
+@pytest.mark.long
 def test_hosted_packages_whatever_their_files_are_called(make_node, up, tmp_path):
     """What belongs to a package that a hosted member has is never asked of upstream, in every format, also if
     the files have names that the format's own tools would not give them, or many others stand before them."""

@@ -58,6 +58,7 @@ def test_a_copy_that_is_not_durable_gets_no_row(make_node, up, point):
     assert not rows_of(node)
 
 
+@pytest.mark.long
 def test_a_download_outlasts_a_sync_that_fails_before_its_validation_ends(make_node, up):
     node = make_node(env={"PANTERA_FAULTS": "blob.fsync=EIO:1+"})
     admin = node.admin()
@@ -80,6 +81,7 @@ def test_the_api_and_the_shutdown_wait_for_the_row(make_node, up):
     assert "large" in rows_of(node)
 
 
+@pytest.mark.long
 def test_a_request_that_waits_for_the_row_asks_the_index_for_the_age(make_node, up):
     """A request for a range is answered from the stored copy, which has no date here."""
     admin = make_node().admin()

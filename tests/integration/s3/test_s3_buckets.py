@@ -339,6 +339,7 @@ def test_keys_come_from_the_containers_agent_with_the_current_token(admin, mock,
     assert not warnings and not agent.failures
 
 
+@pytest.mark.long
 def test_a_passing_failure_of_sts_is_repeated(make_node, mock, agent):
     client = make_node(env=environment(AWS_ENDPOINT_URL_STS=agent.url, AWS_ROLE_ARN="role",
                                        AWS_WEB_IDENTITY_TOKEN_FILE=str(agent.file))).admin()
@@ -391,6 +392,7 @@ def test_a_broken_policy_costs_no_copy(admin, mock, cached, denied):
 
 # --- the node's cache ---
 
+@pytest.mark.long
 @pytest.mark.parametrize("size", [100, MIB + 1], ids=["in memory", "in a scratch file"])
 def test_a_fetched_file_is_served_again_without_the_bucket(make_node, mock, size):
     admin, content, up = make_node().admin(), os.urandom(size), Upstream()

@@ -27,6 +27,7 @@ def warnings_of(admin, storage):
     return " ".join((admin.must("PUT", "/storages/cloud", storage) or {}).get("warnings", []))
 
 
+@pytest.mark.long
 def test_a_rejected_token_is_replaced_although_its_service_fails_at_first(make_node, tokens, google):
     admin = make_node({"storage": google.storage("p"), "cache": {"bytes": 0}}, tokens.env).admin()
     admin.put_repo("files")
@@ -64,6 +65,7 @@ def test_a_missing_role_is_named(make_node, tokens, google):
     )
 
 
+@pytest.mark.long
 def test_azure_reads_the_current_assertion_and_explains_failures(make_node, tokens, google):
     """Any server that takes the token can play the container here."""
     storage, admin = (

@@ -35,6 +35,7 @@ def test_only_runnable_images_are_due_and_need_known_contents(admin):
     image_kinds.check(admin)
 
 
+@pytest.mark.long
 def test_lists_and_pages_show_tags_with_their_kinds(admin, cli):
     make_repo(admin, "d")
     latest = push_platforms(admin, "d/app", "latest")
@@ -104,6 +105,7 @@ def test_a_tag_has_a_history_and_an_audit_trail(admin, cli):
     assert history(admin, "live", "app&tag=stable") == changes and history(admin, "prod") == []
 
 
+@pytest.mark.long
 def test_the_history_has_pages_and_is_only_for_readers_of_the_image(admin, cli):
     for repo in ("dev", "d"):
         make_repo(admin, repo)
@@ -126,6 +128,7 @@ def test_the_history_has_pages_and_is_only_for_readers_of_the_image(admin, cli):
     assert [item["tag"] for item in listed] == [str(n) for n in range(120, -1, -1)]
 
 
+@pytest.mark.long
 def test_old_entries_expire_unless_the_image_that_the_tag_left_is_stored(admin):
     make_repo(admin, "d")
     first, second = (push(admin, "d/app", "main", build=build)["digest"] for build in "12")
@@ -152,6 +155,7 @@ def test_a_backup_has_the_history(admin, make_node, tmp_path):
     assert len(restored) == 2 and restored == history(admin, "d")
 
 
+@pytest.mark.long
 def test_events_name_the_tag_and_a_chat_gets_one_message(admin):
     make_repo(admin, "d")
     with Receiver() as chat, Receiver() as standard:

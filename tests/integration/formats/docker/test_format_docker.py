@@ -99,6 +99,7 @@ def test_chunks_may_go_to_different_nodes(cluster, request):
     assert expect(b, "GET", r.headers["Location"], 200).body == parts[0] + parts[1]
 
 
+@pytest.mark.long
 def test_chunks_are_joined_in_a_bucket(make_node, s3, s3_prefix):
     c = make_node({"storage": s3.storage(s3_prefix)}).admin()
     make_repo(c, "images")
@@ -202,6 +203,7 @@ def test_manifests_are_checked_and_mounts_made(make_node):
     assert code_of(expect(c, "DELETE", f"/v2/images/a/manifests/{digest}", 404)) == "MANIFEST_UNKNOWN"
 
 
+@pytest.mark.long
 def test_lists_come_in_pages(make_node):
     c = make_node().admin()
     make_repo(c, "images")

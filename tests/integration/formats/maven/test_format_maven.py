@@ -156,6 +156,7 @@ def deploy_by_hand(client, version, problems):
         problems.append(e)
 
 
+@pytest.mark.long
 def test_concurrent_deploys_are_all_in_the_metadata(make_cluster):
     """Eight versions of one artifact at the same moment over three nodes; every node knows all of them, and a
     checksum is that of the metadata beside it."""

@@ -185,6 +185,7 @@ def test_cooldown(make_cluster, mvn, plugins, upstream):  # noqa: F811
     assert len(upstream.heads) == 4
 
 
+@pytest.mark.long
 def test_cooldown_of_many_versions(make_node, upstream):  # noqa: F811
     """Of hundreds of versions the newest are asked for, while none of them is old enough the next, and the
     newest of each line; old metadata needs no dates; without a date a version is blocked until it was seen

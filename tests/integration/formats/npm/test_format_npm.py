@@ -151,6 +151,7 @@ def test_documents(make_node):
     assert not [i for i in found if ".npm" in i["artifact_path"]]
 
 
+@pytest.mark.long
 def test_search(make_node):
     node = make_node()
     admin = node.admin()
@@ -300,6 +301,7 @@ def test_large_tarball_streams(make_node):
     assert hashlib.sha256(got).digest() == hashlib.sha256(data).digest()
 
 
+@pytest.mark.long
 def test_a_publisher_who_goes(make_node):
     """Wherever a client hangs up, nothing is published and nothing breaks."""
     node = make_node()
@@ -318,6 +320,7 @@ def test_a_publisher_who_goes(make_node):
     assert publish(admin, "a", "1.0.0").status == 201 and node.alive()
 
 
+@pytest.mark.long
 def test_two_nodes_at_once(cluster):
     """Whatever two nodes publish, tag and delete of one package at the same time: all of it has happened, and
     every node says so in the next request."""

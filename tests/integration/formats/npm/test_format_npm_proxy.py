@@ -216,6 +216,7 @@ def test_audits_name_nothing_of_ours(make_node, closing):
     assert not up.bodies
 
 
+@pytest.mark.long
 def test_a_client_that_waits(make_node, tmp_path, closing):
     """pnpm's own minimum age finds the times it needs, also where no cooldown is."""
     up = closing(Upstream())
@@ -265,6 +266,7 @@ def figure(admin, name):
     return int(next(line for line in text.splitlines() if line.startswith(name + " ")).split()[1])
 
 
+@pytest.mark.long
 def test_a_large_document_is_made_once(make_node, closing):
     """However many ask at once, on whatever worker: it is read and parsed once, and kept for the next."""
     up = closing(Upstream())

@@ -48,6 +48,7 @@ def test_a_promotion_moves_only_the_tag_of_the_publication(admin):
     assert tags(admin, "releases") == {"latest": "2.2.0", "next": "2.2.0"}
 
 
+@pytest.mark.long
 def test_an_older_version_stands_in_until_the_latest_is_restored(admin):
     release(admin, "1.0.0", "1.1.0@beta", "2.0.0@beta", "1.2.0")
     delete(admin, "1.2.0")
@@ -62,6 +63,7 @@ def test_a_blocked_latest_has_the_same_stand_in(admin):
     assert tags(admin) == {"latest": "1.0.0", "beta": "2.0.0"}
 
 
+@pytest.mark.long
 def test_versions_of_other_tags_leave_the_package_without_latest(admin):
     release(admin, "1.0.0", "2.0.0@next")
     delete(admin, "1.0.0")
@@ -71,6 +73,7 @@ def test_versions_of_other_tags_leave_the_package_without_latest(admin):
     assert tags(admin) == {"latest": "1.0.1", "next": "2.1.0"}
 
 
+@pytest.mark.long
 def test_the_second_of_two_simultaneous_deprecations_must_be_repeated(admin):
     def edited(version):
         document = admin.get("/npm/lib?write=true").json()
@@ -98,6 +101,7 @@ def test_a_first_version_is_the_latest_until_a_regular_one_comes(admin):
     assert tags(admin, "all") == {"latest": "1.0.0", "next": "3.0.0-beta.1"}
 
 
+@pytest.mark.long
 def test_a_restore_respects_a_latest_that_somebody_chose(admin):
     release(admin, "1.1.0", "1.2.0", "1.3.0")
     delete(admin, "1.3.0")
@@ -106,6 +110,7 @@ def test_a_restore_respects_a_latest_that_somebody_chose(admin):
     assert tags(admin) == {"latest": "1.1.0"}
 
 
+@pytest.mark.long
 def test_the_same_tarball_under_another_tag_is_refused(admin):
     release(admin, "1.0.0")
     data = tgz("lib", "2.0.0")

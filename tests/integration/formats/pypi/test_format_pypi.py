@@ -264,6 +264,7 @@ def test_removed(admin, tools, tmp_path):
     assert page(admin, "del", "other")["versions"] == ["1.0"]
 
 
+@pytest.mark.long
 def test_status(admin, tools, tmp_path):
     put_repo(admin, "st")
     tools.twine(url(admin, "st"), wheel(tmp_path, "lib", "1.0"))
@@ -279,6 +280,7 @@ def test_status(admin, tools, tmp_path):
     tools.uv("s3", index(admin.node, "st"), "lib")
 
 
+@pytest.mark.long
 def test_attestations(admin, tmp_path):
     put_repo(admin, "att")
     with open(sdist(tmp_path, "lib", "1.0"), "rb") as f:

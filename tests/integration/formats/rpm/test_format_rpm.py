@@ -94,6 +94,7 @@ def plain(element, ignored=()):
             [plain(child, ignored) for child in element])
 
 
+@pytest.mark.long
 def test_repodata_is_that_of_createrepo(make_node, tmp_path):
     """Field by field, apart from where a package is and since when."""
     client = make_node().client()
@@ -164,6 +165,7 @@ def test_metadata_is_replaced_and_deleted(make_node):
     assert set(repodata(client, "rpms")) == {"primary", "filelists", "other", "modules"}
 
 
+@pytest.mark.long
 def test_folders_with_repodata(make_node):
     """With `depth`, each release and architecture has its own repodata."""
     client = make_node().client()
@@ -295,6 +297,7 @@ def test_a_proxy_keeps_repomd_and_its_files_together(make_node, tmp_path):
     assert packages(client, "rpms") == [("demo", version) for version in "1234"]
 
 
+@pytest.mark.long
 def test_a_proxy_of_a_repository_without_digests_in_names(make_node, tmp_path):
     """createrepo_c --simple-md-filenames, unsigned. When upstream has changed, clients get the old set or
     the new one, but never a mixture."""
@@ -339,6 +342,7 @@ def test_a_group_protects_hosted_names_in_folders(make_node):
         up.close()
 
 
+@pytest.mark.long
 def test_imported_packages_are_listed(make_node):
     """With the date that the other registry had, wherever they were there."""
     client = make_node().client()
