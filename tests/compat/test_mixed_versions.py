@@ -58,7 +58,7 @@ def test_there_and_back_and_there_again(make_cluster):
         assert cli_at(nodes[0]).json("cluster", "upgrade", "finalize")["schema"] == SCHEMA
         traffic.wait_for_writes()
     figure(f"there and back: {len(traffic.seconds)} requests, the slowest in {max(traffic.seconds):.2f} s")
-    assert (traffic.failures, traffic.lost()) == ([], [])
+    traffic.assert_undisturbed()
 
 
 @pytest.mark.long
@@ -69,7 +69,7 @@ def test_without_a_hold_the_upgrade_finishes(make_cluster):
         traffic.roll(TODAY)
         assert wait_state(admin, "done")["schema"] == SCHEMA
         traffic.wait_for_writes()
-    assert (traffic.failures, traffic.lost()) == ([], [])
+    traffic.assert_undisturbed()
 
 
 @pytest.mark.long

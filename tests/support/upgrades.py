@@ -14,6 +14,7 @@ PREVIOUS = RELEASES[-1]
 HOLD_VARIABLE = "PANTERA_NODE_UPGRADE_HOLD"
 TODAY = None  # as a node's program
 CHECK_SECONDS = 0.5
+GATE_SECONDS = 3  # the default of meta.cluster.wait_ms
 
 
 def next_release():
@@ -64,13 +65,14 @@ def wait_state(admin, state, seconds=60):
 class Traffic:
     """Clients that upload a file through one node and download it through the next. Like a load balancer,
     they leave out the nodes whose last /.ready failed. No request is repeated, so `failures` has every 5xx
-    and every broken connection."""
+    and every broken connection. `overtaken` has those of them whose node lost its lease after they had
+    passed the gate (ADR 0007)."""
 
     def __init__(self, admin, nodes, clients=2, pause_seconds=0.1):
         self.clients = {node: admin.at(node) for node in nodes}
         self.pause_seconds = pause_seconds
         self.ready, self.drained, self.busy = set(nodes), set(), []
-        self.written, self.failures, self.seconds = [], [], []
+        self.written, self.failures, self.overtaken, self.seconds = [], [], [], []
         self.turns, self.files = itertools.count(), itertools.count()
         self.lock, self.stopped = threading.Lock(), threading.Event()
         self.threads = [threading.Thread(target=work) for work in [self.check] + [self.use] * clients]
@@ -106,12 +108,21 @@ class Traffic:
             self.busy.append(node)
         began = time.monotonic()
         status, body = self.ask(node, method, path, path.encode() if method == "PUT" else None)
-        self.seconds.append(time.monotonic() - began)
+        seconds = time.monotonic() - began
+        self.seconds.append(seconds)
         self.busy.remove(node)
         is_right = status == 201 if method == "PUT" else (status, body) == (200, path.encode())
         if not is_right:
-            self.failures.append(f"{time.strftime('%T')} node {node.id}: {method} {path}: {status} {body}")
+            failure = f"{time.strftime('%T')} node {node.id}: {method} {path}: {status} {body}"
+            self.failures.append(failure)
+            if status == 503 and b"cannot confirm" in body and seconds < GATE_SECONDS:
+                self.overtaken.append(failure)
         return is_right
+
+    def assert_undisturbed(self):
+        """A change of leader rarely overtakes a request, so more than two mean that requests do not wait."""
+        assert sorted(self.failures) == sorted(self.overtaken) and len(self.overtaken) <= 2, self.failures
+        assert self.lost() == []
 
     def use(self):
         while not self.stopped.wait(self.pause_seconds):
