@@ -37,6 +37,18 @@ void connection_close(struct connection *c)
     c->db = NULL;
 }
 
+/* If a name is unknown and the schema has changed meanwhile, SQLite tries again, but only once. That is not
+ * enough while the writer applies one migration after another. */
+static int compile(struct sql *q)
+{
+    int status;
+
+    do
+        status = sqlite3_prepare_v3(q->db, q->text, -1, SQLITE_PREPARE_PERSISTENT, &q->stmt, NULL);
+    while (status == SQLITE_SCHEMA);
+    return status;
+}
+
 static struct sql *prepare(struct connection *c, const char *text)
 {
     struct sql *q = calloc(1, sizeof *q);
@@ -44,7 +56,7 @@ static struct sql *prepare(struct connection *c, const char *text)
         log_fatal("storage", "out of memory: statement");
     q->text = text;
     q->db = c->db;
-    int status = sqlite3_prepare_v3(c->db, text, -1, SQLITE_PREPARE_PERSISTENT, &q->stmt, NULL);
+    int status = compile(q);
     /* Expected before the first migration and while a cluster is being upgraded. */
     if (status == SQLITE_ERROR && connection_schema(c->db) < meta_schema_known())
         log_debug("storage", "statement requires a newer schema: %s", text);
@@ -67,7 +79,7 @@ static struct sql *find(struct connection *c, const char *text)
             fresh->next = *bucket;
             *bucket = q = fresh;
         } else { /* the schema may fit by now */
-            sqlite3_prepare_v3(c->db, text, -1, SQLITE_PREPARE_PERSISTENT, &q->stmt, NULL);
+            (void)compile(q);
         }
     }
     q->in_use = true;
