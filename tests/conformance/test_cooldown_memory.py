@@ -2,6 +2,8 @@
 """Under a cooldown, while upstream adds, replaces and removes versions, whatever the index lists can be
 downloaded, and a version that was served stays while its successor is in cooldown."""
 import contextlib
+import threading
+from unittest import mock
 
 import pytest
 
@@ -11,12 +13,22 @@ from relays import Relay, days_ago
 
 DEFAULT_CONDITION = "one node"
 LONG_AGO_MS = 1577934245000
+HANG_SECONDS = 3.5  # A group waits two seconds before it turns to the next member.
 OLD = ("1.0.0", "1.0.5", "1.9.0")
 
-# Tags, revisions and commits have no successors, and generic files have no cooldown.
-every_format = pytest.mark.parametrize(
-    "kind", [kind for kind in FORMATS if kind.dated_by and kind.orders_versions], ids=str
-)
+
+def formats(is_wanted):
+    """Tags, revisions and commits have no successors, and generic files have no cooldown."""
+    kinds = [kind for kind in FORMATS if kind.dated_by and kind.orders_versions and is_wanted(kind)]
+    return pytest.mark.parametrize("kind", kinds, ids=str)
+
+
+def shares_urls(kind):
+    """Two builds have one URL, and only the index tells them apart. Composer's URLs name the build."""
+    return kind.index_has_digests and kind.notices_new_bytes and kind.name != "php"
+
+
+every_format = formats(lambda kind: True)
 
 
 class DatingRelay(Relay):
@@ -34,7 +46,7 @@ class Story:
     """An upstream, a proxy of it with a cooldown, and a group of that proxy."""
 
     def __init__(self, place, kind, relay, build="x"):
-        self.kind, self.admin, self.build = kind, place.admin, build
+        self.kind, self.admin, self.relay, self.build = kind, place.admin, relay, build
         self.hosted, self.package = place.repository(kind), kind.packages[0]
         self.name = kind.proxied(self.hosted, self.package)
         self.proxy = place.proxy_of(kind, [relay.remote(kind, self.hosted)], cooldown={"duration": "P7D"})
@@ -80,6 +92,13 @@ class Story:
                 got = self.download(repo, version)
                 assert (got.status, got.body) == (200, self.contents[version]), (repo, version, got)
         self.admin.must("GET", f"/repositories/{self.proxy}/tree")  # waits until the files are stored
+
+    def lock(self, version):
+        """Caches the version. Returns the path of its file, which a lock file requests without any index."""
+        self.assert_offers(version)
+        with mock.patch.object(self.admin, "repo", wraps=self.admin.repo) as requests:
+            self.download(self.proxy, version)
+        return requests.call_args.args[1].removeprefix(f"/{self.proxy}/")
 
     def replace_served(self):
         """1.0.0 is served, and then replaced by 1.1.0, which is in cooldown."""
@@ -148,17 +167,64 @@ def test_a_removed_version_needs_a_successor_in_cooldown(story):
     story.assert_offers("1.0.5")
 
 
+@pytest.fixture(name="rival")
+def rival_fixture(place, kind):
+    """Another upstream, with other builds of the same versions."""
+    with contextlib.closing(DatingRelay(place)) as relay:
+        yield Story(place, kind, relay, "another")
+
+
 @pytest.mark.costly
 @pytest.mark.upgraded
 @every_format
-def test_a_group_serves_the_first_of_two_recalled_builds(place, kind, story):
-    with contextlib.closing(DatingRelay(place)) as relay:
-        rival = Story(place, kind, relay, "another")
-        story.replace_served()
-        rival.replace_served()
-        assert story.contents["1.0.0"] != rival.contents["1.0.0"]
-        story.group = place.repository(kind, "-group", members=[story.proxy, rival.proxy])
-        story.assert_offers("1.0.0")
+def test_a_group_serves_the_first_of_two_recalled_builds(place, kind, story, rival):
+    story.replace_served()
+    rival.replace_served()
+    assert story.contents["1.0.0"] != rival.contents["1.0.0"]
+    story.group = place.repository(kind, "-group", members=[story.proxy, rival.proxy])
+    story.assert_offers("1.0.0")
+
+
+@pytest.mark.costly
+@pytest.mark.upgraded
+@every_format
+def test_a_young_build_of_a_later_member_hides_no_recalled_one(place, kind, story, rival):
+    story.replace_served()
+    rival.relay.change = lambda answer: answer.headers.update({"Last-Modified": days_ago(0)})
+    assert kind.publish(place.admin, rival.hosted, rival.package, "1.0.0", rival.build).status < 300
+    story.group = place.repository(kind, "-group", members=[story.proxy, rival.proxy])
+    story.assert_offers("1.0.0")
+
+
+@pytest.mark.costly
+@pytest.mark.upgraded
+@formats(lambda kind: shares_urls(kind) and kind.name != "gem")
+def test_a_copy_of_a_removed_package_hides_no_recalled_build(place, kind, story, rival):
+    """A gem proxy keeps the index of a removed package, so it does not notice that its copy is unlisted."""
+    story.replace_served()
+    rival.publish("1.0.0")
+    path = rival.lock("1.0.0")
+    rival.remove("1.0.0")
+    rival.listed(rival.proxy)
+    group = place.repository(kind, "-group", members=[story.proxy, rival.proxy])
+    got = place.admin.repo("GET", f"/{group}/{path}")
+    assert (got.status, got.body) == (200, story.contents["1.0.0"])
+
+
+@pytest.mark.costly
+@pytest.mark.upgraded
+@formats(shares_urls)
+def test_a_hanging_upstream_lets_no_other_build_answer_for_the_listed_one(place, kind, story, rival):
+    for each in (story, rival):
+        each.publish("1.0.0")
+    path = rival.lock("1.0.0")
+    group = place.repository(kind, "-group", members=[story.proxy, rival.proxy])
+    assert story.listed(group) == {"1.0.0"}
+    is_back = threading.Event()
+    story.relay.change = lambda answer: is_back.wait()
+    threading.Timer(HANG_SECONDS, is_back.set).start()
+    got = place.admin.repo("GET", f"/{group}/{path}")
+    assert (got.status, got.body) == (200, story.contents["1.0.0"])
 
 
 @pytest.mark.upgraded

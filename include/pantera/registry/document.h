@@ -389,6 +389,7 @@ struct document {
         takes_any_copy; /* all members have the same bytes, so if one has stored them, no upstream is asked */
     bool per_remote;    /* as file_facts.next: it must come from the remote that gave the index before it */
     bool forever;       /* its bytes never change, so a cached copy is never revalidated */
+    bool stored_only;   /* a proxy that has no copy fails instead of asking its upstream */
     /* upstream splits it into pages (Link, RFC 8288); a proxy's source is all pages together, at most
      * DOCUMENT_PAGES */
     bool paged;
@@ -458,7 +459,10 @@ enum file_change {
 struct file_want {
     const char *path;              /* where it lives in a repository */
     const char *package, *version; /* for the policy; NULL: no version's file (keys, ...) */
-    bool hidden;                   /* people cannot search or list it */
+    /* Instead of `version`, for a file that only describes one. It is served even if the policy refuses that
+     * version, but the members that allow the version come first, as they do in the group's index. */
+    const char *described_version;
+    bool hidden; /* people cannot search or list it */
     enum file_change change;
     bool in_folder;                /* `package` is a folder; search shows the file's own name */
     const char *url_path;          /* at the remote, encoded; NULL: `path`, encoded */
@@ -478,7 +482,8 @@ struct file_want {
     /* `locate` only looks up a key in a large table that `compose` has made, and checks its bounds. It runs
      * in the server, because copying the table for each file would cost much more than the search. */
     bool looks_up;
-    bool index_optional; /* a missing index is not an error; the facts are then unknown */
+    bool index_optional;      /* a missing index is not an error; the facts are then unknown */
+    bool stored_indexes_only; /* however old they are; upstream is not asked */
     /* Instead of `index`, if the path does not tell which index names the file: writes the candidates of one
      * proxy to `ret`, at most `room`, the most likely first. The first that names the file counts. Runs on
      * the loop and only reads rows (registry_stat, registry_list). Needs `named_by_index`. */

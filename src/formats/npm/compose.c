@@ -24,6 +24,7 @@
 
 struct text { /* a source, and what the first pass has found in it */
     struct input in;
+    const struct document_source *source; /* only of a member */
     json_t *places; /* version → the offset of its manifest; NULL: there is no object "versions" */
     json_t *times, *tags;
 };
@@ -205,20 +206,26 @@ static void notice_set(const struct composing *c, struct document_answer *answer
     answer->headers[2][1] = "no-store";
 }
 
-static bool allowed(struct composing *c, const struct document_source *s, const struct version_of *entry)
+static struct policy_verdict_of verdict_of(const struct composing *c, const struct policy_view *policy,
+                                           const struct version_of *entry)
 {
-    const char *version = entry->name;
     struct digest_values digests = { 0 };
 
-    if (!s->policy)
-        return true;
-    if (policy_knows_files(s->policy, version)) {
+    if (policy_knows_files(policy, entry->name)) {
         json_t *dist = span_json(manifest_read(entry).dist);
         (void)digests_read(c->q->arena, dist, &digests);
         json_decref(dist);
     }
-    struct policy_verdict_of v =
-        policy_judge(s->policy, version, released_ms(entry->text->times, version), &digests);
+    return policy_judge(policy, entry->name, released_ms(entry->text->times, entry->name), &digests);
+}
+
+static bool allowed(struct composing *c, const struct document_source *s, const struct version_of *entry)
+{
+    const char *version = entry->name;
+
+    if (!s->policy)
+        return true;
+    struct policy_verdict_of v = verdict_of(c, s->policy, entry);
     recall_note(s->recall, NULL, version, v);
     if (v.allowed)
         return true;
@@ -273,11 +280,15 @@ static void versions_join(struct composing *c, const struct document_source *s, 
     }
 }
 
-static bool later_member_has(const struct composing *c, const struct text *text, const char *version)
+static bool later_member_offers(const struct composing *c, struct text *text, const char *version)
 {
-    while (++text < c->texts_end)
-        if (json_object_get(text->places, version))
+    while (++text < c->texts_end) {
+        const json_t *offset = json_object_get(text->places, version);
+        const struct version_of entry = { version, text, (size_t)json_integer_value(offset) };
+
+        if (offset && (!text->source->policy || verdict_of(c, text->source->policy, &entry).allowed))
             return true;
+    }
     return false;
 }
 
@@ -289,7 +300,7 @@ static void recalled_text_end(void *text)
 }
 
 /* Each entry is a document with one version (entry_write). */
-static void recalled_join(struct composing *c, const struct document_source *s, const struct text *member)
+static void recalled_join(struct composing *c, const struct document_source *s, struct text *member)
 {
     for (const struct served_entry *entry; (entry = recall_next(s->recall));) {
         const struct document_source source = { .proxied = true,
@@ -298,7 +309,7 @@ static void recalled_join(struct composing *c, const struct document_source *s, 
         struct text *text = arena_alloc(c->q->arena, sizeof *text);
         bool is_read = text_read(text, &source, false, NULL);
         arena_on_release(c->q->arena, recalled_text_end, text);
-        if (is_read && !later_member_has(c, member, entry->version))
+        if (is_read && !later_member_offers(c, member, entry->version))
             versions_join(c, &source, text);
     }
 }
@@ -586,6 +597,7 @@ enum err npm_compose(const struct document_request *q, const struct document_sou
             unread = &sources[i];
         else if (!is_unpublished(&texts[i]))
             joined++;
+        texts[i].source = &sources[i];
     }
     c.texts_end = texts + count;
     for (unsigned i = 0; !unread && i < count; i++)

@@ -260,8 +260,10 @@ void pypi_file(struct http_request *req, const struct repo *repo, const char *pr
         reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", name);
         return;
     }
-    if (of)
-        want.version = NULL; /* metadata is also served for blocked files */
+    if (of) { /* metadata is also served for blocked files */
+        want.described_version = want.version;
+        want.version = NULL;
+    }
     document_of(a, project, NULL, &d);
     want.index = &d;
     if (of &&

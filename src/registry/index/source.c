@@ -556,6 +556,10 @@ static void ask_upstream(struct source *s, const struct repo *repo)
     const struct repo_rules *rules = &repo_entry_of(repo)->rules;
     const struct document *d = s->document;
 
+    if (d->stored_only) {
+        open_instead(s, repo, outcome_of(ERR_UPSTREAM, NULL));
+        return;
+    }
     s->urls = d->link || s->only_remote ? arena_alloc(&s->arena, sizeof *s->urls) : NULL;
     if (d->link) {
         source_links_find(s);

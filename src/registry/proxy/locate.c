@@ -153,7 +153,8 @@ static void locate_next(struct locating *l)
     }
     l->trail.count = (unsigned)(level - l->levels) + 1;
     l->index = level->list[level->tried++];
-    l->index.forever = l->index.forever || l->levels[0].list->forever;
+    l->index.stored_only = l->want.stored_indexes_only;
+    l->index.forever = l->index.forever || l->levels[0].list->forever || l->index.stored_only;
     l->facts = level->facts;
     (void)source_open_at(l->worker, repo, &l->index, l->index.per_remote ? l->facts.remote : NULL,
                          l->is_patient, l->caller, on_index_opened, l);
@@ -257,8 +258,8 @@ struct document document_copy(struct arena *a, const struct document *d)
 struct file_want file_want_copy(struct arena *a, const struct file_want *want)
 {
     struct file_want copy = *want;
-    const char **const texts[] = { &copy.path,     &copy.package, &copy.version,
-                                   &copy.url_path, &copy.accept,  &copy.content_type };
+    const char **const texts[] = { &copy.path,   &copy.package,      &copy.version,          &copy.url_path,
+                                   &copy.accept, &copy.content_type, &copy.described_version };
 
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
         *texts[i] = arena_strdup_or_null(a, *texts[i]);
@@ -292,7 +293,8 @@ void index_locate(struct worker *w, const struct repo *repo, const struct file_w
         l->want.url_path = percent_encode(a, want->path, true);
     const struct document *first = l->want.index;
     l->want.index = &l->index;
-    l->is_patient = !want->index_optional && registry_stat(w->registry, a, repo, want->path, &copy) != OK &&
+    l->is_patient = !want->index_optional && !want->stored_indexes_only &&
+                    registry_stat(w->registry, a, repo, want->path, &copy) != OK &&
                     absence_recall(w, repo, want->path).status == ABSENCE_NONE;
     if (!want->indexes) {
         locate_among(l, first, 1);

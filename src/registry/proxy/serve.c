@@ -108,6 +108,17 @@ static void on_index_answer(enum err e, const struct why *why, const struct file
     q.resume(s);
 }
 
+static void question_ask(struct serve *s, const struct repo *proxy, struct file_want *want, identity_cb *done,
+                         void (*resume)(struct serve *s))
+{
+    s->question = calloc(1, sizeof *s->question);
+    check(s->question != NULL);
+    *s->question = (struct question){ s, resume };
+    want->package = s->guessed_package;
+    want->version = s->guessed_version;
+    identity_learn(s->worker, proxy, want, auth_caller_id(s->req), done, s->question);
+}
+
 void serve_ask_index(struct serve *s, bool stored, void (*resume)(struct serve *s))
 {
     const struct repo *proxy = serve_member(s);
@@ -118,19 +129,14 @@ void serve_ask_index(struct serve *s, bool stored, void (*resume)(struct serve *
         resume(s);
         return;
     }
-    s->question = calloc(1, sizeof *s->question);
-    check(s->question != NULL);
-    *s->question = (struct question){ s, resume };
     s->index_stamp = index_stamp(s);
-    want.package = s->guessed_package;
-    want.version = s->guessed_version;
     if (stored) {
         index = *want.index;
         index.forever = true;
         want.index = &index;
     }
     record_wait(s->req, stored ? WAIT_SANDBOX : WAIT_UPSTREAM);
-    identity_learn(s->worker, proxy, &want, auth_caller_id(s->req), on_index_answer, s->question);
+    question_ask(s, proxy, &want, on_index_answer, resume);
 }
 
 /* The release date from the index of the current member. -1: it has none; 0: it was not asked. */
@@ -223,31 +229,73 @@ void serve_next(struct serve *s, struct outcome o)
 /* Whether a later member has stored bytes that can answer in the place of the current member's. */
 static bool has_substitute(struct serve *s)
 {
-    const struct file_facts *facts = s->candidates[s->at].facts;
+    const struct candidate *c = &s->candidates[s->at];
+    const struct digest_values *listed = c->facts ? &c->facts->digests : c->listed;
     struct warm_entry *entry;
     bool found = false;
 
     for (unsigned i = s->at + 1; i < s->members.count && !found; i++) {
         if (entry_get(s->worker->registry, s->members.list[i].id, s->want.path, &entry) != OK)
             continue;
-        found = !facts || !digests_differ(&facts->digests, &entry->row.digests);
+        found = !listed || !digests_differ(listed, &entry->row.digests);
         warm_release(entry);
     }
     return found;
 }
 
 /* The fetch goes on without this request, so later downloads profit from a late answer. */
+static void member_pass_over(struct serve *s)
+{
+    const struct candidate *c = &s->candidates[s->at];
+    struct why why;
+
+    if (!s->promised && !c->facts && c->listed && c->listed->kinds)
+        s->promised = c->listed;
+    fail(&why, ERR_UPSTREAM_TIMEOUT, "the upstream of '%.100s' is not responding",
+         s->members.list[s->at].name);
+    serve_next(s, outcome_of(ERR_UPSTREAM_TIMEOUT, &why));
+}
+
+static void on_listing_read(enum err e, const struct why *why, const struct file_facts *facts, void *question)
+{
+    struct serve *s = ((struct question *)question)->serve;
+
+    free(question);
+    if (!s)
+        return;
+    s->question = NULL;
+    s->candidates[s->at].listed = arena_memdup(&s->req->arena, &facts->digests, sizeof facts->digests);
+    record_wait(s->req, WAIT_NONE);
+    if (has_substitute(s))
+        member_pass_over(s);
+    else
+        serve_members(s);
+}
+
+/* While upstream does not answer, the group's index shows the stored one, so its digests bind. */
+static void listing_read(struct serve *s, const struct repo *proxy)
+{
+    struct file_want want = s->want;
+
+    waiting_end(s);
+    want.stored_indexes_only = true;
+    record_wait(s->req, WAIT_SANDBOX);
+    question_ask(s, proxy, &want, on_listing_read, NULL);
+}
+
 static void on_patience_over(uv_timer_t *timer)
 {
     struct serve *s = timer->data;
-    struct why why;
 
     if ((!s->chase && !s->question) || s->unreachable || s->refreshing || s->resume.compares ||
         serve_flight_is_answered(s) || !has_substitute(s))
         return;
-    fail(&why, ERR_UPSTREAM_TIMEOUT, "the upstream of '%.100s' is not responding",
-         s->members.list[s->at].name);
-    serve_next(s, outcome_of(ERR_UPSTREAM_TIMEOUT, &why));
+    const struct candidate *c = &s->candidates[s->at];
+    const struct repo *proxy = serve_member(s);
+    if (proxy && s->question && s->want.locate && !c->asked && !c->listed)
+        listing_read(s, proxy);
+    else
+        member_pass_over(s);
 }
 
 static void patience_begin(struct serve *s, const struct repo *proxy)
@@ -293,7 +341,7 @@ static bool has_rivals(const struct serve *s)
     return has_later_members(s);
 }
 
-static bool follows_deferred_copy(const struct serve *s)
+bool serve_follows_deferred_copy(const struct serve *s)
 {
     for (unsigned i = 0; i < s->at; i++)
         if (s->candidates[i].deferred && s->candidates[i].has_copy)
@@ -308,8 +356,20 @@ bool serve_defer(struct serve *s, bool has_copy)
     struct candidate *c = &s->candidates[s->at];
 
     c->has_copy = has_copy;
-    c->deferred = has_later_members(s) || (has_copy && follows_deferred_copy(s));
+    c->deferred = has_later_members(s) || (has_copy && serve_follows_deferred_copy(s));
     return c->deferred;
+}
+
+/* For file_want.described_version. True: the current member is deferred. */
+bool serve_defer_refused(struct serve *s, const struct repo *proxy, int64_t released_ms, bool has_copy)
+{
+    if (!s->want.described_version || !has_later_members(s))
+        return false;
+    struct policy_view *v = policy_view_get(s->worker->registry, proxy, s->want.package);
+    bool is_allowed =
+        policy_verdict_of(v, s->want.described_version, released_ms, NULL, clock_wall_ms()).allowed;
+    policy_view_release(v);
+    return !is_allowed && serve_defer(s, has_copy);
 }
 
 /* Has a block or an earlier verdict refused the version? Then upstream need not be asked. A file outside of
@@ -378,6 +438,8 @@ static bool serve_upstream(struct serve *s, const struct repo *proxy)
     }
     bool unlisted = c->asked ? c->err == ERR_NOT_FOUND : serve_known_unlisted(s);
     if (unlisted && serve_defer(s, false))
+        return false;
+    if (c->asked && !c->err && serve_defer_refused(s, proxy, c->facts->released_ms, false))
         return false;
     if (want->named_by_index && c->asked && !serve_identify(s))
         return false;

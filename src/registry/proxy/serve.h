@@ -28,6 +28,8 @@ struct candidate {    /* what the download has learned about one member */
     enum err err;     /* NOT_FOUND: no index names the file */
     const char *why;
     const struct file_facts *facts; /* NULL after an error */
+    /* The file's digests in the stored index, perhaps none. NULL: that index has not been read. */
+    const struct digest_values *listed;
 };
 
 enum serve_round {
@@ -112,6 +114,8 @@ int64_t serve_reported_date(const struct serve *s);
 bool serve_as(struct serve *s, const char *package, const char *version);
 bool serve_identify(struct serve *s);
 bool serve_defer(struct serve *s, bool has_copy);
+bool serve_follows_deferred_copy(const struct serve *s);
+bool serve_defer_refused(struct serve *s, const struct repo *proxy, int64_t released_ms, bool has_copy);
 bool serve_known_unlisted(const struct serve *s);
 void serve_note_unlisted(const struct serve *s);
 

@@ -174,13 +174,14 @@ static enum stored copy_identify(struct serve *s, const struct repo *proxy, stru
     return STORED_GOOD;
 }
 
-/* Without a stored index, upstream may have removed the package. Then a later member must answer. */
+/* Without a stored index, upstream may have removed the package. Then another member may come first. */
 static bool may_have_vanished(struct serve *s, const struct repo *proxy)
 {
     const struct document *index = s->want.index;
     struct registry_stat row;
 
-    return s->at + 1 < s->members.count && index->package && !index->kind->instead &&
+    return (s->at + 1 < s->members.count || serve_follows_deferred_copy(s)) && index->package &&
+           !index->kind->instead &&
            registry_stat(s->worker->registry, &s->req->arena, proxy, index->path, &row) != OK;
 }
 
@@ -192,7 +193,7 @@ static enum stored copy_compare(struct serve *s, const struct repo *proxy, struc
 
     if (!s->want.locate || s->want.index_optional || s->want.expected.kinds)
         return STORED_GOOD;
-    if (c->err == ERR_NOT_FOUND || serve_known_unlisted(s))
+    if (c->err == ERR_NOT_FOUND || serve_known_unlisted(s) || (c->err && serve_follows_deferred_copy(s)))
         return serve_defer(s, true) ? STORED_NONE : STORED_GOOD;
     if (c->asked ||
         !(identity_index_is_newer(s->worker->registry, entry, s->want.index) || may_have_vanished(s, proxy)))
@@ -216,6 +217,8 @@ static enum stored copy_evaluate(struct serve *s, const struct repo *proxy, stru
                                         .record = !s->req->explanation };
     struct why why;
 
+    if (serve_defer_refused(s, proxy, entry->released_ms, true))
+        return STORED_NONE;
     if (!want->package || !want->version)
         return STORED_GOOD;
     if (!download.released_ms && !told_ms && want->index && want->locate &&

@@ -121,6 +121,24 @@ def test_a_silent_upstream_is_passed_over_only_for_the_listed_bytes(bench, store
     assert (got.body, waited) == (b"first", stored != b"first")
 
 
+@pytest.mark.parametrize("is_cached", [False, True])
+def test_the_metadata_of_a_wheel_comes_from_the_member_that_offers_the_wheel(bench, is_cached):
+    for folder, days in (("young", 1), ("old", 30)):
+        data = f"Metadata-Version: 2.1\nName: lib\nVersion: 1.0\nSummary: {folder}\n".encode()
+        wheel = {"filename": WHEEL, "url": WHEEL, "hashes": {"sha256": sha256(folder.encode())},
+                 "core-metadata": {"sha256": sha256(data)}, "upload-time": ago(days)}
+        bench.offer(f"{folder}/lib/", {"meta": {"api-version": "1.1"}, "name": "lib", "files": [wheel]})
+        bench.up.headers[f"{folder}/lib/"] = {"Content-Type": "application/vnd.pypi.simple.v1+json"}
+        bench.up.files[f"{folder}/lib/{WHEEL}.metadata"] = data
+    young, old = (bench.proxy("pypi", folder, cooldown=WEEK) for folder in ("/young", "/old"))
+    path = f"lib/1.0/{WHEEL}.metadata"
+    if is_cached:
+        fetch(bench, young, path)
+    assert b"Summary: old" in fetch(bench, bench.repository("pypi-group", members=[young, old]), path).body
+    alone = bench.repository("pypi-group", members=[young, bench.proxy("pypi", "/empty")])
+    assert b"Summary: young" in fetch(bench, alone, path).body
+
+
 def test_an_unpublished_name_hides_no_other_member(bench):
     old_and_new(bench.up, "lib", {"1.0.0": ago(30)})
     bench.offer("gone/lib", {"name": "lib", "time": {"unpublished": {"time": ago(8), "versions": ["9.0.0"]}}})
