@@ -48,7 +48,6 @@ def last_downloads(admin, repo):
     return {item["path"]: item for item in items if item["lastDownloaded"]}
 
 
-@pytest.mark.long
 def test_scripts_for_nexus_see_the_last_download(make_node):
     admin = make_node(config=BOTH).admin()
     for path in ("used", "unused"):
