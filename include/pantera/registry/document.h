@@ -459,9 +459,9 @@ enum file_change {
 struct file_want {
     const char *path;              /* where it lives in a repository */
     const char *package, *version; /* for the policy; NULL: no version's file (keys, ...) */
-    /* Instead of `version`, for a file that only describes one. It is served even if the policy refuses that
-     * version, but the members that allow the version come first, as they do in the group's index. */
-    const char *described_version;
+    /* Instead of `version`, for a file that only describes another. It is served even if the policy refuses
+     * that one, but the members that allow it come first, as they do in the group's index. */
+    const char *described_path, *described_version;
     bool hidden; /* people cannot search or list it */
     enum file_change change;
     bool in_folder;                /* `package` is a folder; search shows the file's own name */

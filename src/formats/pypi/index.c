@@ -261,6 +261,7 @@ void pypi_file(struct http_request *req, const struct repo *repo, const char *pr
         return;
     }
     if (of) { /* metadata is also served for blocked files */
+        want.described_path = arena_printf(a, "%s/%s/%s", project, version, of);
         want.described_version = want.version;
         want.version = NULL;
     }

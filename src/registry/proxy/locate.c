@@ -258,8 +258,9 @@ struct document document_copy(struct arena *a, const struct document *d)
 struct file_want file_want_copy(struct arena *a, const struct file_want *want)
 {
     struct file_want copy = *want;
-    const char **const texts[] = { &copy.path,   &copy.package,      &copy.version,          &copy.url_path,
-                                   &copy.accept, &copy.content_type, &copy.described_version };
+    const char **const texts[] = { &copy.path,           &copy.package,          &copy.version,
+                                   &copy.url_path,       &copy.accept,           &copy.content_type,
+                                   &copy.described_path, &copy.described_version };
 
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
         *texts[i] = arena_strdup_or_null(a, *texts[i]);

@@ -360,10 +360,14 @@ bool serve_defer(struct serve *s, bool has_copy)
     return c->deferred;
 }
 
-/* For file_want.described_version. True: the current member is deferred. */
+/* For file_want.described_path. The date of the description only counts while the described file is not
+ * stored, because a stored file keeps its own. True: the current member is deferred. */
 bool serve_defer_refused(struct serve *s, const struct repo *proxy, int64_t released_ms, bool has_copy)
 {
-    if (!s->want.described_version || !has_later_members(s))
+    struct registry_stat row;
+
+    if (!s->want.described_path || !has_later_members(s) || released_ms <= 0 ||
+        registry_stat(s->worker->registry, &s->req->arena, proxy, s->want.described_path, &row) == OK)
         return false;
     struct policy_view *v = policy_view_get(s->worker->registry, proxy, s->want.package);
     bool is_allowed =

@@ -121,22 +121,38 @@ def test_a_silent_upstream_is_passed_over_only_for_the_listed_bytes(bench, store
     assert (got.body, waited) == (b"first", stored != b"first")
 
 
+def offer_described_wheel(bench, folder, days):
+    data = f"Metadata-Version: 2.1\nName: lib\nVersion: 1.0\nSummary: {folder}\n".encode()
+    wheel = {"filename": WHEEL, "url": WHEEL, "hashes": {"sha256": sha256(folder.encode())},
+             "core-metadata": {"sha256": sha256(data)}, "upload-time": ago(days)}
+    bench.offer(f"{folder}/lib/", {"meta": {"api-version": "1.1"}, "name": "lib", "files": [wheel]})
+    bench.up.headers[f"{folder}/lib/"] = {"Content-Type": "application/vnd.pypi.simple.v1+json"}
+    bench.up.files |= {f"{folder}/lib/{WHEEL}": folder.encode(), f"{folder}/lib/{WHEEL}.metadata": data}
+
+
+def summary_from(bench, *members):
+    group = bench.repository("pypi-group", members=members)
+    return fetch(bench, group, f"lib/1.0/{WHEEL}.metadata").body.split()[-1].decode()
+
+
 @pytest.mark.parametrize("is_cached", [False, True])
 def test_the_metadata_of_a_wheel_comes_from_the_member_that_offers_the_wheel(bench, is_cached):
-    for folder, days in (("young", 1), ("old", 30)):
-        data = f"Metadata-Version: 2.1\nName: lib\nVersion: 1.0\nSummary: {folder}\n".encode()
-        wheel = {"filename": WHEEL, "url": WHEEL, "hashes": {"sha256": sha256(folder.encode())},
-                 "core-metadata": {"sha256": sha256(data)}, "upload-time": ago(days)}
-        bench.offer(f"{folder}/lib/", {"meta": {"api-version": "1.1"}, "name": "lib", "files": [wheel]})
-        bench.up.headers[f"{folder}/lib/"] = {"Content-Type": "application/vnd.pypi.simple.v1+json"}
-        bench.up.files[f"{folder}/lib/{WHEEL}.metadata"] = data
+    offer_described_wheel(bench, "young", 1)
+    offer_described_wheel(bench, "old", 30)
     young, old = (bench.proxy("pypi", folder, cooldown=WEEK) for folder in ("/young", "/old"))
-    path = f"lib/1.0/{WHEEL}.metadata"
     if is_cached:
-        fetch(bench, young, path)
-    assert b"Summary: old" in fetch(bench, bench.repository("pypi-group", members=[young, old]), path).body
-    alone = bench.repository("pypi-group", members=[young, bench.proxy("pypi", "/empty")])
-    assert b"Summary: young" in fetch(bench, alone, path).body
+        assert summary_from(bench, young) == "young"
+    assert summary_from(bench, young, old) == "old"
+    assert summary_from(bench, young, bench.proxy("pypi", "/empty")) == "young"
+
+
+def test_a_cached_wheel_keeps_its_metadata_when_upstream_renews_its_date(bench):
+    offer_described_wheel(bench, "first", 30)
+    offer_described_wheel(bench, "second", 30)
+    first, second = (bench.proxy("pypi", folder, cooldown=WEEK) for folder in ("/first", "/second"))
+    fetch(bench, first, f"lib/1.0/{WHEEL}")
+    offer_described_wheel(bench, "first", 1)
+    assert summary_from(bench, first, second) == "first"
 
 
 def test_an_unpublished_name_hides_no_other_member(bench):
