@@ -23,7 +23,7 @@ CROSSINGS = {
     "release": Crossing(INSPECT, "release_parcel", "shared hosted record is_off_latest"),
     "release_file": Crossing(INSPECT, "release_parcel", "url may_miss"),
     "document": Crossing(READERS, "document_parcel given_document_parcel",
-                         "link owns reach digest_folder signs takes_any_copy is_for_scan"),
+                         "link owns reach digest_folder signs takes_any_copy is_for_scan stored_only"),
     "document_source": Crossing(READERS, "source_parcel"),
     "document_date": Crossing(READERS, "date_parcel"),
     "document_request": Crossing(READERS, "compose_arguments", "arena spool"),
@@ -31,7 +31,8 @@ CROSSINGS = {
     "document_file": Crossing(READERS, "answer_parcel"),
     "file_want": Crossing(READERS, "locate_arguments",
                           "hidden in_folder accept content_type digest_kinds looks_up index_optional indexes "
-                          "owns here here_most here_once change"),
+                          "owns here here_most here_once change described_path described_version "
+                          "stored_indexes_only"),
     "file_facts": Crossing(READERS, "facts_parcel locate_arguments locate_results", "scope"),
     "response": Crossing(READERS, "validate_arguments", "text text_size"),
     "reach": Crossing(READERS, "reach_parcel"),
