@@ -366,14 +366,16 @@ bool serve_defer_refused(struct serve *s, const struct repo *proxy, int64_t rele
 {
     struct registry_stat row;
 
-    if (!s->want.described_path || !has_later_members(s) || released_ms <= 0 ||
-        registry_stat(s->worker->registry, &s->req->arena, proxy, s->want.described_path, &row) == OK)
+    if (!s->want.described_path || !has_later_members(s) || released_ms <= 0)
         return false;
     struct policy_view *v = policy_view_get(s->worker->registry, proxy, s->want.package);
     bool is_allowed =
         policy_verdict_of(v, s->want.described_version, released_ms, NULL, clock_wall_ms()).allowed;
     policy_view_release(v);
-    return !is_allowed && serve_defer(s, has_copy);
+    if (is_allowed)
+        return false;
+    return registry_stat(s->worker->registry, &s->req->arena, proxy, s->want.described_path, &row) != OK &&
+           serve_defer(s, has_copy);
 }
 
 /* Has a block or an earlier verdict refused the version? Then upstream need not be asked. A file outside of
