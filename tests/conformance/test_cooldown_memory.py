@@ -16,11 +16,12 @@ LONG_AGO_MS = 1577934245000
 HANG_SECONDS = 3.5  # A group waits two seconds before it turns to the next member.
 OLD = ("1.0.0", "1.0.5", "1.9.0")
 
+# Tags, revisions and commits have no successors, and generic files have no cooldown.
+KINDS = [kind for kind in FORMATS if kind.dated_by and kind.orders_versions]
+
 
 def formats(is_wanted):
-    """Tags, revisions and commits have no successors, and generic files have no cooldown."""
-    kinds = [kind for kind in FORMATS if kind.dated_by and kind.orders_versions and is_wanted(kind)]
-    return pytest.mark.parametrize("kind", kinds, ids=str)
+    return pytest.mark.parametrize("kind", list(filter(is_wanted, KINDS)), ids=str)
 
 
 def shares_urls(kind):
@@ -198,14 +199,20 @@ def test_a_young_build_of_a_later_member_hides_no_recalled_one(place, kind, stor
 
 @pytest.mark.costly
 @pytest.mark.upgraded
-@formats(lambda kind: shares_urls(kind) and kind.name != "gem")
-def test_a_copy_of_a_removed_package_hides_no_recalled_build(place, kind, story, rival):
-    """A gem proxy keeps the index of a removed package, so it does not notice that its copy is unlisted."""
+@pytest.mark.parametrize("kind, then_fails", [
+    pytest.param(kind, then_fails, id=f"{kind}-fails" if then_fails else str(kind))
+    for kind in KINDS if shares_urls(kind) and kind.name != "gem"
+    for then_fails in (False, True) if not (then_fails and kind.name == "conda")])
+def test_a_copy_of_a_removed_package_hides_no_recalled_build(place, kind, story, rival, then_fails):
+    """Two known faults are left out: a gem proxy never notices that its copy is unlisted, and a conda proxy
+    does not while its upstream fails."""
     story.replace_served()
     rival.publish("1.0.0")
     path = rival.lock("1.0.0")
     rival.remove("1.0.0")
     rival.listed(rival.proxy)
+    if then_fails:
+        rival.relay.every = rival.relay.status(500)
     group = place.repository(kind, "-group", members=[story.proxy, rival.proxy])
     got = place.admin.repo("GET", f"/{group}/{path}")
     assert (got.status, got.body) == (200, story.contents["1.0.0"])
