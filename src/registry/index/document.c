@@ -42,6 +42,7 @@ struct gather {
     registry_fail_cb *failed; /* of registry_document */
     document_cb *done;        /* of registry_document_read */
     void *arg;
+    struct members members;
     struct source **sources;
     unsigned count, pending;
     bool may_conceal;
@@ -449,7 +450,7 @@ static void gather_read(struct gather *g)
         signer_get(g->worker, g->repo_id, g->repo_name, on_signer, g);
     }
     for (unsigned i = 0; i < count; i++)
-        source_recall_load(g->sources[i], on_recall_loaded, g);
+        source_recall_load(g->sources[i], &g->members, on_recall_loaded, g);
     on_read(NULL, g);
 }
 
@@ -599,6 +600,7 @@ static void gather_open(struct gather *g, const struct repo *repo)
     }
     registry_read_begin(r);
     members_of(r, &g->arena, repo, g->document.package, g->document.owns, &members);
+    g->members = members;
     members_explain(g->req, repo, &members, g->document.package);
     g->document.is_for_scan = g->req && download_is_for_scan(g->req, repo);
     g->may_conceal = members_may_conceal(repo);

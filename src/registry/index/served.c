@@ -8,6 +8,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/base/work.h"
+#include "pantera/meta/artifacts/artifact.h"
 
 #define ENTRY_MAX KIB(256)
 enum { FORGOTTEN_MAX = 32 }; /* after one `compose` */
@@ -31,16 +32,61 @@ bool served_entry_attach(struct worker *w, const struct repo *proxy, const char 
     return served && json_object_set_new(args, "served", served) == 0;
 }
 
-static struct recall *recall_load(struct meta_reader *r, struct arena *a, int64_t repo_id,
-                                  const struct document *index)
+static void recalled_files_add(struct recalled_files *files, struct arena *a, int64_t repo_id,
+                               const char *path)
 {
+    files->list = arena_grow(a, files->list, files->count, sizeof *files->list);
+    files->list[files->count++] = (struct recalled_file){ repo_id, arena_strdup(a, path) };
+}
+
+/* The member before `repo_id` that has stored other bytes at the entry's path, or NULL. */
+static const struct group_member *rival_find(struct meta_reader *r, const struct members *members,
+                                             int64_t repo_id, const struct served_entry *entry)
+{
+    const struct group_member *rival = NULL;
+    struct artifact_row row;
+    struct arena scratch;
+
+    arena_init(&scratch);
+    for (unsigned i = 0; !rival && i < members->count && members->list[i].id != repo_id; i++)
+        if (artifact_get(r, &scratch, members->list[i].id, entry->path, &row) == OK &&
+            digests_differ(&row.digests, &entry->digests))
+            rival = &members->list[i];
+    arena_release(&scratch);
+    return rival;
+}
+
+/* A download takes the first of the unlisted copies, so a group cannot list a later one with other bytes. */
+static void rivalled_entries_remove(struct meta_reader *r, struct arena *a, const struct members *members,
+                                    int64_t repo_id, struct recall *recall)
+{
+    struct served_entries *entries = &recall->entries;
+    unsigned kept = 0;
+
+    for (unsigned i = 0; i < entries->count; i++) {
+        const struct group_member *rival = rival_find(r, members, repo_id, &entries->list[i]);
+        if (rival)
+            recalled_files_add(&recall->rivals, a, rival->id, entries->list[i].path);
+        else
+            entries->list[kept++] = entries->list[i];
+    }
+    entries->count = kept;
+}
+
+static struct recall *recall_load(struct meta_reader *r, struct source *s, const struct members *members)
+{
+    const struct document *index = s->document;
+    struct arena *a = &s->arena;
+    int64_t repo_id = s->repo.id;
     struct recall recall = { 0 };
 
-    if (index->kind->recalls == RECALLS_VERSIONS && index->package)
+    if (index->kind->recalls == RECALLS_VERSIONS && index->package) {
         recall.entries = served_files_of(r, a, repo_id, index->package);
-    else
+    } else {
         recall.entries = served_entries_of(r, a, repo_id, served_scope(a, index));
-    if (!recall.entries.count)
+        rivalled_entries_remove(r, a, members, repo_id, &recall);
+    }
+    if (!recall.entries.count && !recall.rivals.count)
         return NULL;
     recall.fates = arena_alloc(a, recall.entries.count * sizeof *recall.fates);
     return arena_memdup(a, &recall, sizeof recall);
@@ -49,20 +95,22 @@ static struct recall *recall_load(struct meta_reader *r, struct arena *a, int64_
 struct recall_loading {
     struct work work;
     struct source *source;
+    const struct members *members;
     source_cb *done;
     void *arg;
 };
 
 static void catalog_recall_load(struct work *work)
 {
-    struct source *s = container_of(work, struct recall_loading, work)->source;
+    const struct recall_loading *l = container_of(work, struct recall_loading, work);
+    struct source *s = l->source;
     struct meta_reader *reader = meta_reader_open(cluster_data_dir(s->worker->cluster), &s->outcome.why);
 
     if (!reader) {
         s->outcome.err = ERR_UNAVAILABLE;
         return;
     }
-    s->pub.recall = recall_load(reader, &s->arena, s->repo.id, s->document);
+    s->pub.recall = recall_load(reader, s, l->members);
     meta_reader_close(reader);
 }
 
@@ -74,19 +122,19 @@ static void on_catalog_recall_loaded(struct work *work)
 }
 
 /* A catalog can have too many entries for a loop. */
-void source_recall_load(struct source *s, source_cb *done, void *arg)
+void source_recall_load(struct source *s, const struct members *members, source_cb *done, void *arg)
 {
     bool recalls = s->document->kind->recalls && s->policy && s->policy->rule.enabled;
 
     if (recalls && s->document->kind->catalog) {
         struct recall_loading *l = arena_alloc(&s->arena, sizeof *l);
-        *l = (struct recall_loading){ .source = s, .done = done, .arg = arg };
+        *l = (struct recall_loading){ .source = s, .members = members, .done = done, .arg = arg };
         work_submit_to(WORK_INDEXES, &l->work, &s->worker->loop, catalog_recall_load,
                        on_catalog_recall_loaded);
         return;
     }
     if (recalls)
-        s->pub.recall = recall_load(s->worker->reader, &s->arena, s->repo.id, s->document);
+        s->pub.recall = recall_load(s->worker->reader, s, members);
     done(s, arg);
 }
 
@@ -110,14 +158,14 @@ void recall_end(struct worker *w, int64_t repo_id, const struct document_kind *k
     bool forgets = kind->recalls == RECALLS_ENTRIES && !kind->catalog && !w->registry->closing;
     unsigned forgotten = 0;
 
+    for (unsigned i = 0; r && i < r->rivals.count; i++)
+        recalled_files_add(ret, a, r->rivals.list[i].repo_id, r->rivals.list[i].path);
     for (unsigned i = 0; r && i < r->entries.count; i++) {
         const char *path = r->entries.list[i].path;
-        if (r->fates[i] == SERVED_RECALLED) {
-            ret->list = arena_grow(a, ret->list, ret->count, sizeof *ret->list);
-            ret->list[ret->count++] = (struct recalled_file){ repo_id, arena_strdup(a, path) };
-        } else if (r->fates[i] == SERVED_DROPPED && forgets && forgotten++ < FORGOTTEN_MAX) {
+        if (r->fates[i] == SERVED_RECALLED)
+            recalled_files_add(ret, a, repo_id, path);
+        else if (r->fates[i] == SERVED_DROPPED && forgets && forgotten++ < FORGOTTEN_MAX)
             entry_forget(w, repo_id, path);
-        }
     }
 }
 

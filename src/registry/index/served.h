@@ -5,6 +5,7 @@
 
 #include "pantera/registry/recall.h"
 #include "src/registry/index/source.h"
+#include "src/registry/members.h"
 
 enum served_fate {
     SERVED_IGNORED,  /* the policy refuses the file, or nobody has asked about it */
@@ -14,10 +15,20 @@ enum served_fate {
     SERVED_FATES
 };
 
+/* Stored files that decide what a composed document lists. It is outdated when one of them is deleted. */
+struct recalled_files {
+    struct recalled_file {
+        int64_t repo_id;
+        const char *path;
+    } * list;
+    unsigned count;
+};
+
 struct served_state;
 struct recall {
     struct served_entries entries;
-    enum served_fate *fates; /* of each entry */
+    enum served_fate *fates;      /* of each entry */
+    struct recalled_files rivals; /* copies of earlier members, for which entries were left out */
     /* set by recall_begin */
     const struct document_kind *kind;
     struct arena *arena;
@@ -39,17 +50,10 @@ const char *served_scope(struct arena *a, const struct document *index);
  * Returns whether it did. */
 bool served_entry_attach(struct worker *w, const struct repo *proxy, const char *package,
                          const struct file_facts *facts, json_t *args);
-/* Sets s->pub.recall. `done` runs once, maybe inside the call. */
-void source_recall_load(struct source *s, source_cb *done, void *arg);
+/* Sets s->pub.recall. `members`: of the requested repository, borrowed until `done`, which runs once, maybe
+ * inside the call. */
+void source_recall_load(struct source *s, const struct members *members, source_cb *done, void *arg);
 
-/* The files that a composed document lists only because they are stored. */
-struct recalled_files {
-    struct recalled_file {
-        int64_t repo_id;
-        const char *path;
-    } * list;
-    unsigned count;
-};
 /* After `compose`: adds the recalled files to `ret`, and deletes the entries that must not come back. */
 void recall_end(struct worker *w, int64_t repo_id, const struct document_kind *kind, const struct recall *r,
                 struct arena *a, struct recalled_files *ret);
