@@ -18,6 +18,7 @@
 #include "pantera/meta/fleet/need.h"
 #include "src/registry/index/derived.h"
 #include "src/registry/index/earlier.h"
+#include "src/registry/index/forms.h"
 #include "src/registry/index/memo.h"
 #include "src/registry/index/parts.h"
 #include "src/registry/proxy/absences.h"
@@ -425,11 +426,10 @@ static bool is_in_use(struct source *s)
  * file that they lack. In an outage, only a stored form helps. */
 static void open_instead(struct source *s, const struct repo *repo, struct outcome o)
 {
-    const struct document *d = s->document;
-    struct document other;
+    struct document other = *s->document;
     struct registry_stat row;
 
-    if (!d->kind->instead || !d->kind->instead(d, &s->arena, &other) ||
+    if (!form_next(&s->arena, &other) ||
         (outcome_kind(&o) > OUTCOME_REJECTED &&
          registry_stat(s->worker->registry, &s->arena, repo, other.path, &row) != OK)) {
         source_end(s, o);
@@ -442,7 +442,20 @@ static void open_instead(struct source *s, const struct repo *repo, struct outco
 
 static void on_vanished_forgotten(void *source)
 {
-    source_done(source, ERR_NOT_FOUND, NULL);
+    const struct repo *repo = source_repo(source);
+
+    if (repo)
+        open_instead(source, repo, outcome_of(ERR_NOT_FOUND, NULL));
+    else
+        source_done(source, ERR_NOT_FOUND, NULL);
+}
+
+static bool later_form_shares_copy(struct source *s)
+{
+    for (struct document form = *s->document; form_next(&s->arena, &form);)
+        if (strcmp(form.path, s->document->path) == 0)
+            return true;
+    return false;
 }
 
 /* Deletes the index of a package that upstream has removed. Otherwise downloads on all nodes would go on
@@ -451,7 +464,7 @@ static bool vanished_forget(struct source *s)
 {
     struct warm_entry *entry;
 
-    if (!s->document->package || s->document->kind->instead || s->worker->registry->closing ||
+    if (!s->document->package || later_form_shares_copy(s) || s->worker->registry->closing ||
         entry_get(s->worker->registry, s->repo.id, s->path, &entry) != OK)
         return false;
     const char *key = arena_strdup_or_null(&s->arena, entry->unstored ? NULL : entry->row.key);

@@ -11,6 +11,7 @@
 #include "pantera/base/text.h"
 #include "pantera/base/work.h"
 #include "pantera/meta/artifacts/package.h"
+#include "src/registry/index/forms.h"
 #include "src/registry/index/readers.h"
 #include "src/registry/index/served.h"
 #include "src/registry/index/source.h"
@@ -78,7 +79,7 @@ struct locating {
     struct document index; /* the one that is being read */
     struct file_want want;
     struct candidates levels[LOCATE_DEPTH];
-    struct index_trail trail; /* its count is the number of levels in use */
+    struct index_trail trail; /* during the search, its count is the number of levels in use */
     struct source *source;
     const char *remote; /* source->remote */
     bool stale;         /* upstream does not answer and may have a newer index */
@@ -113,6 +114,8 @@ static void locating_end(struct locating *l, struct outcome o)
         l->facts.scope = served_scope(&l->arena, &l->levels[0].list[l->levels[0].tried - 1]);
     if (repo && o.err == ERR_NOT_FOUND && l->index_lacks && !l->want.named_by_index && !l->index.forever)
         absence_remember(l->worker, repo, l->want.path, ABSENCE_UNLISTED, clock_wall_ms());
+    if (!o.err && l->levels[0].tried)
+        forms_add_to_trail(&l->arena, l->repo.id, &l->levels[0].list[l->levels[0].tried - 1], &l->trail);
     l->done(&(struct located){ o, o.err && l->stale_lacks, &l->facts, &l->trail }, l->arg);
     index_close(l);
     arena_release(&l->arena);
@@ -138,6 +141,16 @@ static void locate_run(struct work *work)
 
 static void on_index_opened(struct source *s, void *arg);
 
+static void index_open(struct locating *l, const struct repo *repo, const struct document *d)
+{
+    l->index = *d;
+    l->index.stored_only = l->want.stored_indexes_only;
+    l->index.forever = l->index.forever || l->levels[0].list->forever || l->index.stored_only;
+    forms_doubt_outdated(l->worker->registry, &l->arena, repo->id, d);
+    (void)source_open_at(l->worker, repo, &l->index, l->index.per_remote ? l->facts.remote : NULL,
+                         l->is_patient, l->caller, on_index_opened, l);
+}
+
 /* Opens the next candidate: the deepest one that has not been tried. */
 static void locate_next(struct locating *l)
 {
@@ -152,12 +165,8 @@ static void locate_next(struct locating *l)
         return;
     }
     l->trail.count = (unsigned)(level - l->levels) + 1;
-    l->index = level->list[level->tried++];
-    l->index.stored_only = l->want.stored_indexes_only;
-    l->index.forever = l->index.forever || l->levels[0].list->forever || l->index.stored_only;
     l->facts = level->facts;
-    (void)source_open_at(l->worker, repo, &l->index, l->index.per_remote ? l->facts.remote : NULL,
-                         l->is_patient, l->caller, on_index_opened, l);
+    index_open(l, repo, &level->list[level->tried++]);
 }
 
 /* This document does not lead to the file. */
@@ -214,12 +223,28 @@ static void on_index_read(struct source *s, void *arg)
     }
 }
 
+/* An outdated form of a catalog cannot be revalidated during an outage, so the search reads the newer one. */
+static bool newer_form_open(struct locating *l)
+{
+    struct registry *r = l->worker->registry;
+    const struct repo *repo = repo_ref_get(r, &l->repo);
+    struct document newer;
+
+    if (!repo || !l->source->stale || !form_find_newer(r, &l->arena, repo->id, l->source->document, &newer))
+        return false;
+    index_close(l);
+    index_open(l, repo, &newer);
+    return true;
+}
+
 static void on_index_opened(struct source *s, void *arg)
 {
     struct locating *l = arg;
     unsigned depth = l->trail.count - 1;
 
     l->source = s;
+    if (newer_form_open(l))
+        return;
     l->remote = arena_strdup_or_null(&l->arena, s->remote);
     l->trail.hashes[depth] = gen_artifact_hash(l->repo.id, s->path);
     l->trail.stamps[depth] = gen_get(GEN_ARTIFACT, l->trail.hashes[depth]);

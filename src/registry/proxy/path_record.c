@@ -131,6 +131,14 @@ static void note_doubt(struct note *note, int64_t until_ms)
         note->record.checked_ms = 0;
 }
 
+void path_doubt(int64_t repo_id, const char *path, int64_t until_ms)
+{
+    struct note note = edit_begin(repo_id, path);
+
+    note_doubt(&note, until_ms);
+    edit_end(repo_id, path, &note);
+}
+
 bool path_doubt_if_listed(struct worker *w, struct arena *a, const struct repo *proxy,
                           const struct document *d, const char *path)
 {
@@ -139,9 +147,7 @@ bool path_doubt_if_listed(struct worker *w, struct arena *a, const struct repo *
 
     if (!list_path || entry_get(w->registry, proxy->id, list_path, &list) != OK)
         return false;
-    struct note note = edit_begin(proxy->id, path);
-    note_doubt(&note, list->row.modified_ms);
-    edit_end(proxy->id, path, &note);
+    path_doubt(proxy->id, path, list->row.modified_ms);
     warm_release(list);
     return true;
 }

@@ -37,6 +37,8 @@ bool path_is_unlisted(const struct repo *proxy, const char *path, uint64_t index
 void path_note_delay(int64_t repo_id, const char *path, uint64_t delay_ms);
 uint64_t path_delay_ms(int64_t repo_id, const char *path);
 
+/* What upstream said about the path until that time no longer saves asking it again. */
+void path_doubt(int64_t repo_id, const char *path, int64_t until_ms);
 /* Applies document_kind.listed_in to `path`, which is that of `d` or of the file that `d` describes.
  * False: the proxy has no such list. */
 bool path_doubt_if_listed(struct worker *w, struct arena *a, const struct repo *proxy,

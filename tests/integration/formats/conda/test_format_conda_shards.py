@@ -95,6 +95,22 @@ def test_a_cooldown_leaves_young_builds_out_of_shards(place):
     assert not any("repodata.json" in path for _, path, _ in place.up.log)
 
 
+@pytest.mark.parametrize("form", ["repodata.json", "repodata.json.zst"])
+def test_a_download_follows_repodata_that_is_newer_than_the_cached_shards(place, form):
+    place.configure_proxy(cache={"metadata": {"ttl": "1h"}})
+    first = build("tool", "1.0")
+    rebuilt = build("tool", "1.0", number="1", file=first[0])
+    publish(place.up, [first], "shards")
+    for _ in range(2):  # The second download confirms the stored copy.
+        assert place.get(place.group, f"noarch/{first[0]}").body == first[1]
+        place.admin.must("GET", f"/repositories/{place.proxy}/tree")
+    for each in ("shards", form):
+        publish(place.up, [rebuilt], each)
+    listed = place.get(place.group, "noarch/repodata.json").json()["packages"][first[0]]["sha256"]
+    assert hashlib.sha256(place.get(place.group, f"noarch/{first[0]}").body).hexdigest() == listed
+    assert listed == rebuilt[2]["sha256"]
+
+
 def test_each_member_judges_its_own_shards(place):
     second = place.name + "-second"
     publish(place.up, [build("tool", "1.0", 300), build("tool", "2.0", 1)], "shards")
