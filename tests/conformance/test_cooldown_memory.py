@@ -199,13 +199,9 @@ def test_a_young_build_of_a_later_member_hides_no_recalled_one(place, kind, stor
 
 @pytest.mark.costly
 @pytest.mark.upgraded
-@pytest.mark.parametrize("kind, then_fails", [
-    pytest.param(kind, then_fails, id=f"{kind}-fails" if then_fails else str(kind))
-    for kind in KINDS if shares_urls(kind) and kind.name != "gem"
-    for then_fails in (False, True) if not (then_fails and kind.name == "conda")])
+@pytest.mark.parametrize("then_fails", [False, True], ids=["answers", "fails"])
+@formats(shares_urls)
 def test_a_copy_of_a_removed_package_hides_no_recalled_build(place, kind, story, rival, then_fails):
-    """Two known faults are left out: a gem proxy never notices that its copy is unlisted, and a conda proxy
-    does not while its upstream fails."""
     story.replace_served()
     rival.publish("1.0.0")
     path = rival.lock("1.0.0")
@@ -216,6 +212,34 @@ def test_a_copy_of_a_removed_package_hides_no_recalled_build(place, kind, story,
     group = place.repository(kind, "-group", members=[story.proxy, rival.proxy])
     got = place.admin.repo("GET", f"/{group}/{path}")
     assert (got.status, got.body) == (200, story.contents["1.0.0"])
+
+
+@pytest.mark.costly
+@pytest.mark.upgraded
+@formats(shares_urls)
+def test_a_copy_of_a_removed_package_hides_no_listed_build(place, kind, story, rival):
+    for each in (story, rival):
+        each.publish("1.0.0")
+    story.lock("1.0.0")
+    story.remove("1.0.0")
+    rival.group = place.repository(kind, "-group", members=[story.proxy, rival.proxy])
+    rival.assert_offers("1.0.0")
+
+
+@pytest.mark.costly
+@pytest.mark.upgraded
+@formats(shares_urls)
+def test_a_group_recalls_no_build_for_which_an_earlier_copy_would_answer(place, kind, story, rival):
+    story.publish("1.0.0")
+    path = story.lock("1.0.0")
+    story.remove("1.0.0")
+    rival.replace_served()
+    rival.group = place.repository(kind, "-group", members=[story.proxy, rival.proxy])
+    assert rival.listed(rival.group) == set()
+    assert place.admin.repo("GET", f"/{rival.group}/{path}").body == story.contents["1.0.0"]
+
+    story.delete_copy("1.0.0")
+    rival.assert_offers("1.0.0")
 
 
 @pytest.mark.costly

@@ -108,8 +108,8 @@ static void on_index_answer(enum err e, const struct why *why, const struct file
     q.resume(s);
 }
 
-static void question_ask(struct serve *s, const struct repo *proxy, struct file_want *want, identity_cb *done,
-                         void (*resume)(struct serve *s))
+void serve_question_ask(struct serve *s, const struct repo *proxy, struct file_want *want, identity_cb *done,
+                        void (*resume)(struct serve *s))
 {
     s->question = calloc(1, sizeof *s->question);
     check(s->question != NULL);
@@ -136,7 +136,7 @@ void serve_ask_index(struct serve *s, bool stored, void (*resume)(struct serve *
         want.index = &index;
     }
     record_wait(s->req, stored ? WAIT_SANDBOX : WAIT_UPSTREAM);
-    question_ask(s, proxy, &want, on_index_answer, resume);
+    serve_question_ask(s, proxy, &want, on_index_answer, resume);
 }
 
 /* The release date from the index of the current member. -1: it has none; 0: it was not asked. */
@@ -202,13 +202,8 @@ static bool stays_listed(const struct serve *s, enum err e)
         return false;
     if (e != ERR_FORBIDDEN)
         return true;
-    if (!member || !s->want.index || !s->want.index->package || !s->want.package || !s->want.version)
-        return false;
-    struct policy_view *v = policy_view_get(s->worker->registry, member, s->want.package);
-    bool listed =
-        policy_verdict_of(v, s->want.version, facts->released_ms, &facts->digests, clock_wall_ms()).allowed;
-    policy_view_release(v);
-    return listed;
+    return member && s->want.index && s->want.index->package && s->want.package && s->want.version &&
+           serve_entry_is_allowed(s, member, s->want.version, facts);
 }
 
 void serve_next(struct serve *s, struct outcome o)
@@ -226,21 +221,29 @@ void serve_next(struct serve *s, struct outcome o)
         serve_members(s);
 }
 
-/* Whether a later member has stored bytes that can answer in the place of the current member's. */
-static bool has_substitute(struct serve *s)
+/* Whether the member has stored these bytes, or has just found them in its index. `wanted` NULL: any. */
+static bool member_has_bytes(const struct serve *s, unsigned member, const struct digest_values *wanted)
+{
+    const struct file_facts *facts = s->candidates[member].facts;
+    struct warm_entry *entry;
+
+    if (entry_get(s->worker->registry, s->members.list[member].id, s->want.path, &entry) != OK)
+        return member < s->at && facts && !(wanted && digests_differ(wanted, &facts->digests));
+    bool has_bytes = !(wanted && digests_differ(wanted, &entry->row.digests));
+    warm_release(entry);
+    return has_bytes;
+}
+
+/* Whether a member that has yet to take its turn can answer in the place of the current one. */
+static bool has_substitute(const struct serve *s)
 {
     const struct candidate *c = &s->candidates[s->at];
     const struct digest_values *listed = c->facts ? &c->facts->digests : c->listed;
-    struct warm_entry *entry;
-    bool found = false;
 
-    for (unsigned i = s->at + 1; i < s->members.count && !found; i++) {
-        if (entry_get(s->worker->registry, s->members.list[i].id, s->want.path, &entry) != OK)
-            continue;
-        found = !listed || !digests_differ(listed, &entry->row.digests);
-        warm_release(entry);
-    }
-    return found;
+    for (unsigned i = 0; i < s->members.count; i++)
+        if ((i > s->at || s->candidates[i].deferred) && member_has_bytes(s, i, listed))
+            return true;
+    return false;
 }
 
 /* The fetch goes on without this request, so later downloads profit from a late answer. */
@@ -264,7 +267,10 @@ static void on_listing_read(enum err e, const struct why *why, const struct file
     if (!s)
         return;
     s->question = NULL;
-    s->candidates[s->at].listed = arena_memdup(&s->req->arena, &facts->digests, sizeof facts->digests);
+    struct digest_values *listed = arena_alloc(&s->req->arena, sizeof *listed);
+    if (e || !serve_entry_is_hidden(s, s->want.version, facts))
+        *listed = facts->digests;
+    s->candidates[s->at].listed = listed;
     record_wait(s->req, WAIT_NONE);
     if (has_substitute(s))
         member_pass_over(s);
@@ -280,7 +286,7 @@ static void listing_read(struct serve *s, const struct repo *proxy)
     waiting_end(s);
     want.stored_indexes_only = true;
     record_wait(s->req, WAIT_SANDBOX);
-    question_ask(s, proxy, &want, on_listing_read, NULL);
+    serve_question_ask(s, proxy, &want, on_listing_read, NULL);
 }
 
 static void on_patience_over(uv_timer_t *timer)
@@ -333,9 +339,9 @@ static bool has_later_members(const struct serve *s)
 }
 
 /* Whether another member may answer if the current one fails. */
-static bool has_rivals(const struct serve *s)
+bool serve_has_rivals(const struct serve *s)
 {
-    for (unsigned i = 0; i < s->at; i++)
+    for (unsigned i = 0; s->round < ROUND_COPIES && i < s->at; i++)
         if (s->candidates[i].deferred)
             return true;
     return has_later_members(s);
@@ -349,33 +355,15 @@ bool serve_follows_deferred_copy(const struct serve *s)
     return false;
 }
 
-/* Lets the later members answer first. Unlisted copies keep the order of their members, as they do when a
- * cooldown recalls them into the group's index. False: it is the current member's turn. */
+/* Lets the members that the group's index shows answer first. Deferred members keep their order, and those
+ * with a copy come first, because a cooldown may have recalled it. False: it is the current member's turn. */
 bool serve_defer(struct serve *s, bool has_copy)
 {
     struct candidate *c = &s->candidates[s->at];
 
     c->has_copy = has_copy;
-    c->deferred = has_later_members(s) || (has_copy && serve_follows_deferred_copy(s));
+    c->deferred = serve_has_rivals(s);
     return c->deferred;
-}
-
-/* For file_want.described_path. The date of the description only counts while the described file is not
- * stored, because a stored file keeps its own. True: the current member is deferred. */
-bool serve_defer_refused(struct serve *s, const struct repo *proxy, int64_t released_ms, bool has_copy)
-{
-    struct registry_stat row;
-
-    if (!s->want.described_path || !has_later_members(s) || released_ms <= 0)
-        return false;
-    struct policy_view *v = policy_view_get(s->worker->registry, proxy, s->want.package);
-    bool is_allowed =
-        policy_verdict_of(v, s->want.described_version, released_ms, NULL, clock_wall_ms()).allowed;
-    policy_view_release(v);
-    if (is_allowed)
-        return false;
-    return registry_stat(s->worker->registry, &s->req->arena, proxy, s->want.described_path, &row) != OK &&
-           serve_defer(s, has_copy);
 }
 
 /* Has a block or an earlier verdict refused the version? Then upstream need not be asked. A file outside of
@@ -445,19 +433,20 @@ static bool serve_upstream(struct serve *s, const struct repo *proxy)
     bool unlisted = c->asked ? c->err == ERR_NOT_FOUND : serve_known_unlisted(s);
     if (unlisted && serve_defer(s, false))
         return false;
-    if (c->asked && !c->err && serve_defer_refused(s, proxy, c->facts->released_ms, false))
-        return false;
     if (want->named_by_index && c->asked && !serve_identify(s))
         return false;
     if (index_failed(s, proxy) || ((c->asked || !want->named_by_index) && serve_blocked(s, proxy)))
         return false;
+    enum turn turn = c->facts ? serve_turn(s, proxy, false) : TURN_NOW;
+    if (turn != TURN_NOW)
+        return turn == TURN_IS_ASKED;
     record_member(s->req, proxy->name, "miss");
     if (serve_twin(s, proxy))
         return true;
-    if (has_later_members(s))
+    if (serve_has_rivals(s))
         patience_begin(s, proxy);
     /* A flight would read the index too, but in a cluster it begins with a write. */
-    bool reads_index = want->named_by_index || (has_rivals(s) && want->locate && !want->index_optional);
+    bool reads_index = want->named_by_index || (serve_has_rivals(s) && want->locate && !want->index_optional);
     s->index_stamp = index_stamp(s);
     if (reads_index && !c->asked)
         serve_ask_index(s, false, serve_members);

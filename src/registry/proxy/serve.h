@@ -5,6 +5,7 @@
 #define REGISTRY_SERVE_H
 
 #include "src/registry/members.h"
+#include "src/registry/policy/identity.h"
 #include "src/registry/proxy/flight.h"
 #include "src/registry/proxy/unverified.h"
 
@@ -19,13 +20,14 @@ struct question {        /* to the index or the store of the current member */
 struct candidate {    /* what the download has learned about one member */
     bool looked;      /* its stored file was looked for */
     bool withheld;    /* its copy was refused, so its upstream is not asked either */
-    bool deferred;    /* its index lacks the file, so it answers only if no other member does */
+    bool deferred;    /* its index does not show the file, so it answers only if no other member does */
     bool has_copy;    /* it was deferred with a stored file */
     bool refreshed;   /* upstream was asked whether its copy has changed */
     bool twin_sought; /* its other versions were searched for the same bytes */
     bool sized;       /* Upstream was asked for the length, and that did not answer the HEAD. */
     bool asked;       /* its index has given the rest */
-    enum err err;     /* NOT_FOUND: no index names the file */
+    bool described_is_known, described_is_hidden; /* whether its index shows file_want.described_path */
+    enum err err;                                 /* NOT_FOUND: no index names the file */
     const char *why;
     const struct file_facts *facts; /* NULL after an error */
     /* The file's digests in the stored index, perhaps none. NULL: that index has not been read. */
@@ -110,14 +112,31 @@ void serve_note_refusal(struct serve *s, const struct why *why, int64_t until_ms
 void serve_fail(struct serve *s);
 /* `stored`: reads the copy of the index that is here, however old it is. */
 void serve_ask_index(struct serve *s, bool stored, void (*resume)(struct serve *s));
+/* `done` gets the struct question, and frees it. */
+void serve_question_ask(struct serve *s, const struct repo *proxy, struct file_want *want, identity_cb *done,
+                        void (*resume)(struct serve *s));
 int64_t serve_reported_date(const struct serve *s);
 bool serve_as(struct serve *s, const char *package, const char *version);
 bool serve_identify(struct serve *s);
 bool serve_defer(struct serve *s, bool has_copy);
 bool serve_follows_deferred_copy(const struct serve *s);
-bool serve_defer_refused(struct serve *s, const struct repo *proxy, int64_t released_ms, bool has_copy);
+bool serve_has_rivals(const struct serve *s);
 bool serve_known_unlisted(const struct serve *s);
 void serve_note_unlisted(const struct serve *s);
+
+/* --- serve_shown.c --- */
+enum turn {
+    TURN_NOW,
+    TURN_LATER,    /* the current member is deferred */
+    TURN_IS_ASKED, /* the download goes on later */
+};
+/* Defers the current member if the group's index leaves its entry out. */
+enum turn serve_turn(struct serve *s, const struct repo *proxy, bool has_copy);
+/* The verdict that an index gives on the entry with these facts. */
+bool serve_entry_is_allowed(const struct serve *s, const struct repo *proxy, const char *version,
+                            const struct file_facts *facts);
+/* True if the group's index certainly leaves this entry of the current member out. */
+bool serve_entry_is_hidden(const struct serve *s, const char *version, const struct file_facts *facts);
 
 /* --- serve_stored.c --- */
 bool serve_stored(struct serve *s, const struct repo *member); /* true: it answers, or goes on later */

@@ -175,13 +175,13 @@ static enum stored copy_identify(struct serve *s, const struct repo *proxy, stru
 }
 
 /* Without a stored index, upstream may have removed the package. Then another member may come first. */
-static bool may_have_vanished(struct serve *s, const struct repo *proxy)
+static bool may_have_vanished(struct serve *s, const struct repo *proxy, const struct warm_entry *entry)
 {
     const struct document *index = s->want.index;
     struct registry_stat row;
 
     return (s->at + 1 < s->members.count || serve_follows_deferred_copy(s)) && index->package &&
-           !index->kind->instead &&
+           !identity_confirmed(proxy, entry) &&
            registry_stat(s->worker->registry, &s->req->arena, proxy, index->path, &row) != OK;
 }
 
@@ -195,11 +195,18 @@ static enum stored copy_compare(struct serve *s, const struct repo *proxy, struc
         return STORED_GOOD;
     if (c->err == ERR_NOT_FOUND || serve_known_unlisted(s) || (c->err && serve_follows_deferred_copy(s)))
         return serve_defer(s, true) ? STORED_NONE : STORED_GOOD;
-    if (c->asked ||
-        !(identity_index_is_newer(s->worker->registry, entry, s->want.index) || may_have_vanished(s, proxy)))
+    if (c->asked || !(identity_index_is_newer(s->worker->registry, entry, s->want.index) ||
+                      may_have_vanished(s, proxy, entry)))
         return STORED_GOOD;
     serve_ask_index(s, true, serve_members);
     return STORED_WAITS;
+}
+
+static enum stored description_place(struct serve *s, const struct repo *proxy)
+{
+    enum turn turn = serve_turn(s, proxy, true);
+
+    return turn == TURN_NOW ? STORED_GOOD : turn == TURN_LATER ? STORED_NONE : STORED_WAITS;
 }
 
 /* --- may it be sent? --- */
@@ -217,8 +224,6 @@ static enum stored copy_evaluate(struct serve *s, const struct repo *proxy, stru
                                         .record = !s->req->explanation };
     struct why why;
 
-    if (serve_defer_refused(s, proxy, entry->released_ms, true))
-        return STORED_NONE;
     if (!want->package || !want->version)
         return STORED_GOOD;
     if (!download.released_ms && !told_ms && want->index && want->locate &&
@@ -257,6 +262,8 @@ static enum stored stored_check(struct serve *s, const struct repo *member, stru
     if (repository_kind(member) == REPO_PROXY) {
         enum stored state =
             s->want.named_by_index ? copy_identify(s, member, entry) : copy_compare(s, member, entry);
+        if (state == STORED_GOOD && s->want.described_path)
+            state = description_place(s, member);
         if (state == STORED_GOOD)
             state = copy_refresh(s, member, entry);
         if (state == STORED_GOOD)

@@ -121,13 +121,43 @@ def test_a_silent_upstream_is_passed_over_only_for_the_listed_bytes(bench, store
     assert (got.body, waited) == (b"first", stored != b"first")
 
 
-def offer_described_wheel(bench, folder, days):
-    data = f"Metadata-Version: 2.1\nName: lib\nVersion: 1.0\nSummary: {folder}\n".encode()
-    wheel = {"filename": WHEEL, "url": WHEEL, "hashes": {"sha256": sha256(folder.encode())},
-             "core-metadata": {"sha256": sha256(data)}, "upload-time": ago(days)}
-    bench.offer(f"{folder}/lib/", {"meta": {"api-version": "1.1"}, "name": "lib", "files": [wheel]})
+@pytest.mark.long
+@pytest.mark.parametrize("first_has", ["an unlisted copy", "an undated entry"])
+def test_a_silent_upstream_that_lacks_the_file_is_passed_over_for_an_earlier_member(bench, first_has):
+    offer_described_wheel(bench, "first", None)
+    offer_page(bench, "second", [])
+    first, second = bench.proxy("pypi", "/first", cooldown=WEEK), bench.proxy("pypi", "/second")
+    group, ended, answered = bench.repository("pypi-group", members=[first, second]), threading.Event(), []
+    if first_has == "an unlisted copy":
+        fetch(bench, first, f"lib/1.0/{WHEEL}")
+        offer_page(bench, "first", [])
+    fetch(bench, group, "simple/lib/")
+
+    def hesitate(request):
+        ended.wait(8)
+        answered.append(True)
+        request.answer(500, b"")
+
+    bench.up.faults["second/lib/"] = hesitate
+    got, waited = bench.admin.get(f"/{group}/lib/1.0/{WHEEL}"), bool(answered)
+    ended.set()
+    assert (got.body, waited) == (b"first", False)
+
+
+def offer_page(bench, folder, files):
+    bench.offer(f"{folder}/lib/", {"meta": {"api-version": "1.1"}, "name": "lib", "files": files})
     bench.up.headers[f"{folder}/lib/"] = {"Content-Type": "application/vnd.pypi.simple.v1+json"}
-    bench.up.files |= {f"{folder}/lib/{WHEEL}": folder.encode(), f"{folder}/lib/{WHEEL}.metadata": data}
+
+
+def offer_described_wheel(bench, folder, days, build=None):
+    """With `days` None, the page has no date. The files always have an old Last-Modified."""
+    build = build or folder
+    data = f"Metadata-Version: 2.1\nName: lib\nVersion: 1.0\nSummary: {build}\n".encode()
+    wheel = {"filename": WHEEL, "url": WHEEL, "hashes": {"sha256": sha256(build.encode())},
+             "core-metadata": {"sha256": sha256(data)}}
+    offer_page(bench, folder, [wheel if days is None else {**wheel, "upload-time": ago(days)}])
+    bench.up.add(f"{folder}/lib/{WHEEL}", build.encode(), days=900)
+    bench.up.add(f"{folder}/lib/{WHEEL}.metadata", data, days=900)
 
 
 def summary_from(bench, *members):
@@ -146,13 +176,34 @@ def test_the_metadata_of_a_wheel_comes_from_the_member_that_offers_the_wheel(ben
     assert summary_from(bench, young, bench.proxy("pypi", "/empty")) == "young"
 
 
-def test_a_cached_wheel_keeps_its_metadata_when_upstream_renews_its_date(bench):
-    offer_described_wheel(bench, "first", 30)
+@pytest.mark.parametrize("days, cached, then, expected", [
+    (None, [], None, "second"),
+    (None, [".metadata"], None, "second"),
+    (None, [""], None, "first"),
+    (30, [""], (1, "first"), "first"),
+    (30, [".metadata"], (1, "first"), "second"),
+    (30, ["", ".metadata"], (1, "rebuilt"), "second"),
+], ids=["undated", "undated metadata", "undated wheel", "redated wheel", "redated metadata", "rebuilt"])
+def test_a_wheel_and_its_metadata_have_the_digests_on_the_page(bench, days, cached, then, expected):
+    offer_described_wheel(bench, "first", days)
     offer_described_wheel(bench, "second", 30)
     first, second = (bench.proxy("pypi", folder, cooldown=WEEK) for folder in ("/first", "/second"))
-    fetch(bench, first, f"lib/1.0/{WHEEL}")
-    offer_described_wheel(bench, "first", 1)
-    assert summary_from(bench, first, second) == "first"
+    for suffix in cached:
+        fetch(bench, first, f"lib/1.0/{WHEEL}{suffix}")
+    if then:
+        offer_described_wheel(bench, "first", *then)
+    group = bench.repository("pypi-group", members=[first, second])
+    page = fetch(bench, group, "simple/lib/").body.decode()
+    metadata, wheel = (fetch(bench, group, f"lib/1.0/{WHEEL}{suffix}").body for suffix in (".metadata", ""))
+    assert (wheel.decode(), metadata.split()[-1].decode()) == (expected, expected)
+    assert sha256(wheel) in page and sha256(metadata) in page
+
+
+def test_the_first_of_two_undated_builds_answers_a_lock_file(bench):
+    for folder in ("first", "second"):
+        offer_described_wheel(bench, folder, None)
+    members = [bench.proxy("pypi", folder, cooldown=WEEK) for folder in ("/first", "/second")]
+    assert fetch(bench, bench.repository("pypi-group", members=members), f"lib/1.0/{WHEEL}").body == b"first"
 
 
 def test_an_unpublished_name_hides_no_other_member(bench):
