@@ -19,6 +19,8 @@
 #include "pantera/packages/suite.h"
 #include "src/formats/gem/gem.h"
 
+enum { MD5_DIGITS = 32 };
+
 /* --- writing --- */
 
 /* Appends the words of `list` that are not in `other`. Lists end at a blank. */
@@ -296,6 +298,49 @@ static enum err add_member(const struct document_request *q, const struct docume
     return e;
 }
 
+static bool is_md5_at_end(const char *line, const char *end)
+{
+    return end - line > MD5_DIGITS && end[-MD5_DIGITS - 1] == ' ';
+}
+
+/* If several members have a gem, Bundler would compare its copy of /info with the last member's digest, and
+ * miss the changes of the others. So that digest is replaced by zeros, which match no copy. */
+static void shared_digests_void(char *lines, const json_t *earlier_names)
+{
+    for (char *line = lines, *end; *line; line = end + (*end != 0)) {
+        end = strchrnul(line, '\n');
+        if (json_object_getn(earlier_names, line, strcspn(line, " \n")) && is_md5_at_end(line, end))
+            memset(end - MD5_DIGITS, '0', MD5_DIGITS);
+    }
+}
+
+static void names_note(const char *lines, json_t *names)
+{
+    for (const char *line = lines, *end; *line && !budget_spent(); line = end + (*end != 0)) {
+        end = strchrnul(line, '\n');
+        json_object_setn_new_nocheck(names, line, strcspn(line, " \n"), json_true());
+    }
+}
+
+static enum err members_add(const struct document_request *q, const struct document_source *sources,
+                            unsigned count, json_t *hosted, struct buf *ret, struct why *why)
+{
+    json_t *names = json_in(q->arena, json_object());
+
+    (void)buf_puts(ret, "---\n");
+    for (unsigned i = 0; i < count; i++) {
+        size_t from = ret->length;
+        enum err e = add_member(q, &sources[i], hosted, ret, why);
+        if (e || buf_err(ret))
+            return e;
+        if (json_object_size(names))
+            shared_digests_void(ret->data + from, names);
+        if (i + 1 < count)
+            names_note(ret->data + from, names);
+    }
+    return OK;
+}
+
 /* `variant`: the name rules of a group. */
 static enum err versions_compose(const struct document_request *q, const struct document_source *sources,
                                  unsigned count, struct buf *ret, struct document_answer *answer,
@@ -307,12 +352,9 @@ static enum err versions_compose(const struct document_request *q, const struct 
     if (!hosted && sources->proxied && !gem_is_classic(sources)) { /* clients have upstream's beginning */
         gem_lines_allowed(sources, sources->data, q->arena, ret);
     } else {
-        (void)buf_puts(ret, "---\n");
-        for (const struct document_source *s = sources; s < sources + count; s++) {
-            enum err e = add_member(q, s, hosted, ret, why);
-            if (e)
-                return e;
-        }
+        enum err e = members_add(q, sources, count, hosted, ret, why);
+        if (e)
+            return e;
     }
     gem_answer_expire(sources, count, answer);
     return buf_err(ret);

@@ -87,6 +87,35 @@ def test_a_classic_upstream_gets_a_compact_index(place, classic):
     place.get(place.proxy, "gems/base-1.5.gem", 403)
 
 
+def add_second_proxy(place):
+    """Its upstream is the folder b."""
+    second = f"{place.name}-second"
+    place.configure_proxy(second, remotes=[{"url": place.up.url + "/b"}])
+    place.configure_group(members=[place.proxy, second])
+
+
+def test_a_cached_gem_of_a_classic_upstream_costs_a_group_no_request(place, classic):
+    place.up.files.update(classic)
+    add_second_proxy(place)
+    place.get(place.group, "gems/base-1.4.gem")
+    place.admin.must("GET", f"/repositories/{place.proxy}/tree")  # waits until the file is stored
+    place.up.log.clear()
+    place.get(place.group, "gems/base-1.4.gem")
+    assert place.up.log == []
+
+
+def test_bundler_notices_when_an_earlier_member_gets_a_gem(place):
+    """Bundler keeps its copy of /info/NAME while the last line in /versions has its digest."""
+    compact(place.up, {"1.0.0": 30})
+    place.up.files.update({f"b/{path}": place.up.files.pop(path) for path in list(place.up.files)})
+    add_second_proxy(place)
+    kept = hashlib.md5(place.get(place.group, "info/tool").body).hexdigest()
+    assert last_digest(place, place.group) == kept
+    compact(place.up, {"2.0.0": 30})
+    assert "2.0.0" in text(place, place.group, "info/tool")
+    assert last_digest(place, place.group) != kept
+
+
 def test_a_bad_specification_harms_only_its_version(place, classic):
     place.up.files.update(classic)
     place.up.files["quick/Marshal.4.8/base-1.0.gemspec.rz"] = b"\x78\x9c\0damaged"
