@@ -8,6 +8,7 @@ from unittest import mock
 import pytest
 
 from drivers import FORMATS
+from listed_digests import digests_text, has_digest
 from pantera import import_file
 from relays import Relay, days_ago
 
@@ -92,6 +93,8 @@ class Story:
             for version in versions:
                 got = self.download(repo, version)
                 assert (got.status, got.body) == (200, self.contents[version]), (repo, version, got)
+                if shares_urls(self.kind):
+                    assert has_digest(digests_text(self.kind, self.admin, repo, self.name, version), got.body)
         self.admin.must("GET", f"/repositories/{self.proxy}/tree")  # waits until the files are stored
 
     def lock(self, version):
@@ -199,6 +202,18 @@ def test_a_young_build_of_a_later_member_hides_no_recalled_one(place, kind, stor
 
 @pytest.mark.costly
 @pytest.mark.upgraded
+@formats(shares_urls)
+def test_a_recalled_build_gives_way_to_a_listed_one_in_index_and_download(place, kind, story, rival):
+    """A conda group takes the whole package from the first member, so there the recalled build stays."""
+    story.replace_served()
+    rival.publish("1.0.0")
+    winner = story if kind.name == "conda" else rival
+    winner.group = place.repository(kind, "-group", members=[story.proxy, rival.proxy])
+    winner.assert_offers("1.0.0")
+
+
+@pytest.mark.costly
+@pytest.mark.upgraded
 @pytest.mark.parametrize("then_fails", [False, True], ids=["answers", "fails"])
 @formats(shares_urls)
 def test_a_copy_of_a_removed_package_hides_no_recalled_build(place, kind, story, rival, then_fails):
@@ -236,7 +251,8 @@ def test_a_group_recalls_no_build_for_which_an_earlier_copy_would_answer(place, 
     rival.replace_served()
     rival.group = place.repository(kind, "-group", members=[story.proxy, rival.proxy])
     assert rival.listed(rival.group) == set()
-    assert place.admin.repo("GET", f"/{rival.group}/{path}").body == story.contents["1.0.0"]
+    answering = rival if kind.name == "conda" else story  # In conda, only the rival still has the package.
+    assert place.admin.repo("GET", f"/{rival.group}/{path}").body == answering.contents["1.0.0"]
 
     story.delete_copy("1.0.0")
     rival.assert_offers("1.0.0")

@@ -4,8 +4,6 @@ search must agree with a model that knows nothing about caches. A failure prints
 
 import contextlib
 import copy
-import gzip
-import hashlib
 import http.client
 import random
 import re
@@ -15,6 +13,7 @@ from urllib.parse import quote, urlencode
 import pytest
 
 from drivers import FORMATS, sha256
+from listed_digests import digests_text, has_digest
 from pantera import PASSWORD, import_file
 from relays import Answer, Relay, days_ago
 
@@ -257,17 +256,6 @@ class World:
             yield step, member, self.random.choice(versions)
 
 
-def digests_text(world, group, version):
-    """The document in which a client reads the digest of a version."""
-    body = world.kind.digests(world.admin, group, world.package, version)
-    return gzip.decompress(body) if body.startswith(b"\x1f\x8b") else body
-
-
-def has_digest(text, build):
-    digests = [hashlib.new(name, build).digest() for name in ("sha1", "sha256")]
-    return any(digest in text or digest.hex().encode() in text for digest in digests)
-
-
 def plain(version):
     """Without go's "v" and rpm's release. The id of a commit has the version's bytes."""
     if re.fullmatch("[0-9a-f]{40}", version):
@@ -293,7 +281,7 @@ def check_download(world, group, version, listed):
         assert got.body in world.all_builds[version]
         assert version not in world.blocks and got.body not in world.blocks
         if listed and version in listed and world.kind.index_has_digests:
-            text = digests_text(world, group, version)
+            text = digests_text(world.kind, world.admin, group, world.package, version)
             assert has_digest(text, got.body) or (fails and b"the member '" in text), "another digest"
     if fails or world.hides_a_block(group, version):
         return False

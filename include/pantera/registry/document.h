@@ -432,6 +432,9 @@ struct file_facts {
     const char *package, *version;
     const char *entry; /* the file's entry, in a form that `compose` can list again (recall.h); or NULL */
     const char *scope; /* set by the registry: which index has that entry */
+    /* For formats in which a group takes a whole package from one member: the index has the package, so
+     * no later member comes before this one's copy. It also counts if `locate` returns NOT_FOUND. */
+    bool has_package;
     /* Further documents to read, if this one only points to them; or NULL. `locate` is called with each in
      * turn, until one call adds to the facts and does not return NOT_FOUND. file_want.index tells the calls
      * apart. A chain has at most LOCATE_DEPTH documents. Their url_path is absolute, or relative to the

@@ -17,6 +17,8 @@
 #include "src/formats/conda/msgpack.h"
 #include "src/formats/conda/text.h"
 
+enum { NAME_COLUMN = 4 }; /* in the table of a repodata.json, counted from 0 */
+
 static const struct document_kind shards_table, packed_table, plain_table;
 static const struct document_kind shard_kind = { .name = "conda-shard",
                                                  .limit = CONDA_LIST_MOST,
@@ -198,15 +200,47 @@ static enum err shard_find(const struct document_source *shard, const struct fil
     return e || found ? e : not_listed(want, why);
 }
 
-/* A copy of what follows the key in its line, or NULL. */
-static char *table_find(struct input *table, const char *key, struct arena *a)
+/* A copy of what follows the key. NULL: the line has another key. */
+static char *line_after_key(const char *line, const char *key, struct arena *a)
 {
     size_t length = strlen(key);
 
-    for (const char *line; (line = input_line(table));)
-        if (strncmp(line, key, length) == 0 && line[length] == '\t')
-            return arena_strdup(a, line + length + 1);
-    return NULL;
+    return strncmp(line, key, length) == 0 && line[length] == '\t' ? arena_strdup(a, line + length + 1)
+                                                                   : NULL;
+}
+
+static char *table_find(struct input *table, const char *key, struct arena *a)
+{
+    char *rest = NULL;
+
+    for (const char *line; !rest && (line = input_line(table));)
+        rest = line_after_key(line, key, a);
+    return rest;
+}
+
+static bool is_record_of(const char *line, const char *package)
+{
+    size_t length = strlen(package);
+
+    if (strncmp(line, package, length) != 0 || line[length] != '-')
+        return false;
+    for (unsigned column = 0; line && column < NAME_COLUMN; column++)
+        line = strchr(line + 1, '\t');
+    return line && strncmp(line + 1, package, length) == 0 && line[length + 1] == '\t';
+}
+
+/* As table_find, for the table of a repodata.json. Notes whether the table has the file's package. */
+static char *record_find(struct input *table, const struct file_want *want, struct arena *a,
+                         struct file_facts *ret)
+{
+    const char *file = path_file_name(want->path);
+    char *rest = NULL;
+
+    for (const char *line; !rest && (line = input_line(table));) {
+        ret->has_package = ret->has_package || (want->package && is_record_of(line, want->package));
+        rest = line_after_key(line, file, a);
+    }
+    return rest;
 }
 
 static const char *line_copy(struct input *table, struct arena *a)
@@ -228,6 +262,7 @@ static void shard_choose(struct input *table, const char *shards_url, const stru
     if (hex && conda_shard_document(a, &shard_kind, folder, shards_url, hex, next))
         count++;
     next[count++] = table_document(a, &packed_table, folder, want->index->variant);
+    ret->has_package = hex != NULL;
     ret->next = next;
     ret->next_count = count;
 }
@@ -262,7 +297,7 @@ enum err conda_locate(const struct document_source *index, const struct file_wan
         return shard_find(index, want, a, ret, why);
     document_input(index, &table);
     const char *base = line_copy(&table, a), *shards_url = line_copy(&table, a);
-    char *line = *shards_url ? NULL : table_find(&table, file, a);
+    char *line = *shards_url ? NULL : record_find(&table, want, a, ret);
 
     if (*shards_url)
         shard_choose(&table, shards_url, want, a, ret);

@@ -94,6 +94,7 @@ static void parts_next(struct parts *p)
     p->starting = true;
     while (!p->err && p->next < p->count && p->flying < AT_ONCE) {
         p->flying++;
+        document_inherit_stored_only(&p->documents[p->next], s->document);
         (void)source_open(s->worker, repo, &p->documents[p->next++], s->caller, on_opened, p);
     }
     p->starting = false;

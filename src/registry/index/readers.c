@@ -455,6 +455,7 @@ static void facts_parcel(struct parcel *p, struct file_facts *facts)
     parcel_text_or_null(p, &facts->version);
     parcel_text_or_null(p, &facts->entry);
     parcel_digests(p, &facts->digests);
+    parcel_bool(p, &facts->has_package);
     PARCEL_NUMBER(p, facts->size);
     PARCEL_NUMBER(p, facts->released_ms);
 }
@@ -489,8 +490,10 @@ static void locate_results(struct parcel *p, void *call, enum err e)
 {
     struct file_facts *facts = &((struct locating *)call)->facts;
 
-    if (e)
+    if (e) {
+        parcel_bool(p, &facts->has_package);
         return;
+    }
     facts_parcel(p, facts);
     parcel_list(p, &facts->next, &facts->next_count, sizeof *facts->next);
     parcel_require(p, facts->next_count <= LOCATE_INDEXES);
@@ -519,6 +522,8 @@ enum err reader_locate(const struct source *s, const struct file_want *want, str
                      : inputs_read(&locate_job, &l.inputs, s->repo.name, want->index->path, s->sha256, why);
     if (!e)
         *facts = l.facts;
+    else if (e == ERR_NOT_FOUND)
+        facts->has_package = l.facts.has_package;
     return e;
 }
 

@@ -430,11 +430,12 @@ static void open_instead(struct source *s, const struct repo *repo, struct outco
     struct registry_stat row;
 
     if (!form_next(&s->arena, &other) ||
-        (outcome_kind(&o) > OUTCOME_REJECTED &&
+        (outcome_kind(&o) > OUTCOME_REJECTED && !s->document->stored_only &&
          registry_stat(s->worker->registry, &s->arena, repo, other.path, &row) != OK)) {
         source_end(s, o);
         return;
     }
+    document_inherit_stored_only(&other, s->document);
     s->document = arena_memdup(&s->arena, &other, sizeof other);
     s->pub.kind = other.kind;
     open_proxy(s, repo);
@@ -554,14 +555,17 @@ void source_ask_linked(struct source *s)
 {
     const struct repo *repo = source_repo(s);
     const struct remote_urls *urls = s->urls;
+    const struct outcome missing = urls->missing.err ? urls->missing : outcome_not_found(s->path);
     bool found = false;
 
     for (unsigned i = 0; i < urls->count; i++)
         found = found || urls->list[i];
     if (repo && found)
         ask_document(s, repo);
+    else if (repo && missing.err == ERR_NOT_FOUND)
+        open_instead(s, repo, missing);
     else
-        source_end(s, urls->missing.err ? urls->missing : outcome_not_found(s->path));
+        source_end(s, missing);
 }
 
 static void ask_upstream(struct source *s, const struct repo *repo)
@@ -570,7 +574,8 @@ static void ask_upstream(struct source *s, const struct repo *repo)
     const struct document *d = s->document;
 
     if (d->stored_only) {
-        open_instead(s, repo, outcome_of(ERR_UPSTREAM, NULL));
+        bool is_absent = absence_recall(s->worker, repo, s->path).status == ABSENCE_BY_404;
+        open_instead(s, repo, outcome_of(is_absent ? ERR_NOT_FOUND : ERR_UPSTREAM, NULL));
         return;
     }
     s->urls = d->link || s->only_remote ? arena_alloc(&s->arena, sizeof *s->urls) : NULL;

@@ -90,6 +90,13 @@ const char *url_next(struct arena *a, const char *base, const char *link);
 /* A copy whose strings are the arena's (locate.c). */
 struct document document_copy(struct arena *a, const struct document *d);
 
+/* For a part or another form of `from`: if upstream must not be asked for that, the same applies to `d`. */
+static inline void document_inherit_stored_only(struct document *d, const struct document *from)
+{
+    if (from->stored_only)
+        d->stored_only = d->forever = true;
+}
+
 size_t source_size(const struct document_source *s); /* with its parts */
 /* Adds the bytes of a source and its parts to the budget of a format's function that reads them. */
 void source_add_to_budget(const struct document_source *s);

@@ -2,7 +2,7 @@
 /* Asks the index what a proxy's file is, and makes the cached copy agree with it.
  *
  *   LOCATE ──not cached, or the copy agrees──→ done
- *      ├──other bytes, which are in cooldown──→ the copy counts as unlisted ──→ done
+ *      ├──other bytes, in cooldown or disputed──→ the copy counts as unlisted ──→ done
  *      ├──other bytes──→ the copy is deleted ──→ done
  *      └──other name, version or date──→ the row is corrected ──→ done
  *
@@ -162,13 +162,14 @@ static json_t *correction_needed(struct learning *l, const struct warm_entry *en
     return NULL;
 }
 
-static void copy_compare(struct learning *l, struct warm_entry *entry, const struct index_trail *trail)
+static void copy_compare(struct learning *l, struct warm_entry *entry, const struct located *found)
 {
+    const struct index_trail *trail = found->trail;
     int64_t released_ms = identity_date(l->named_by_index, l->facts.released_ms, entry->released_ms);
     bool differs = l->index_decides && !same_bytes(&entry->row, &l->facts);
     json_t *correction = differs || entry->unstored ? NULL : correction_needed(l, entry, released_ms);
 
-    if (differs && copy_outlasts(l, entry)) {
+    if (differs && (found->is_disputed || copy_outlasts(l, entry))) {
         learning_end(l, ERR_NOT_FOUND, NULL);
     } else if (differs) {
         log_warn("registry", "'%s' in '%s' does not match the upstream index; fetching it again", l->path,
@@ -212,13 +213,13 @@ static void on_facts(const struct located *found, void *arg)
         e = ERR_NOT_FOUND;
     if (!e)
         l->facts = file_facts_copy(&l->arena, facts);
-    else
-        l->facts.digests = facts->digests; /* an index may have given them before a further document failed */
+    else /* An index may have given these before a further document failed. */
+        l->facts = (struct file_facts){ .digests = facts->digests, .has_package = facts->has_package };
     if (e || r->closing || entry_get(r, l->repo.id, l->path, &entry)) {
         learning_end(l, e, &found->outcome.why);
         return;
     }
-    copy_compare(l, entry, found->trail);
+    copy_compare(l, entry, found);
     warm_release(entry);
 }
 

@@ -275,6 +275,7 @@ struct located {
     bool stale_lacks; /* of an error: an index that cannot be refreshed does not name the file */
     const struct file_facts *facts;
     const struct index_trail *trail;
+    bool is_disputed; /* during an outage, clients may still read an older form of this index */
 };
 typedef void located_cb(const struct located *found, void *arg);
 void index_locate(struct worker *w, const struct repo *repo, const struct file_want *want, uint64_t caller,

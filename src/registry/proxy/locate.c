@@ -83,7 +83,7 @@ struct locating {
     struct source *source;
     const char *remote; /* source->remote */
     bool stale;         /* upstream does not answer and may have a newer index */
-    bool stale_lacks;
+    bool stale_lacks, is_disputed;
     bool index_lacks; /* a current index was read, and does not name the file */
     bool is_patient;  /* nothing but upstream can answer for the file */
     struct file_facts facts;
@@ -116,7 +116,7 @@ static void locating_end(struct locating *l, struct outcome o)
         absence_remember(l->worker, repo, l->want.path, ABSENCE_UNLISTED, clock_wall_ms());
     if (!o.err && l->levels[0].tried)
         forms_add_to_trail(&l->arena, l->repo.id, &l->levels[0].list[l->levels[0].tried - 1], &l->trail);
-    l->done(&(struct located){ o, o.err && l->stale_lacks, &l->facts, &l->trail }, l->arg);
+    l->done(&(struct located){ o, o.err && l->stale_lacks, &l->facts, &l->trail, l->is_disputed }, l->arg);
     index_close(l);
     arena_release(&l->arena);
     free(l);
@@ -232,6 +232,7 @@ static bool newer_form_open(struct locating *l)
 
     if (!repo || !l->source->stale || !form_find_newer(r, &l->arena, repo->id, l->source->document, &newer))
         return false;
+    l->is_disputed = true;
     index_close(l);
     index_open(l, repo, &newer);
     return true;

@@ -21,10 +21,7 @@
 #include "src/registry/policy/identity.h"
 #include "src/registry/policy/policy_view.h"
 #include "src/registry/proxy/flying.h"
-#include "src/registry/proxy/remote_health.h"
 #include "src/registry/proxy/serve.h"
-
-enum { LOOK_UP_MS = 250 }; /* for reading a stored index, whose digest a later member must match */
 
 /* --- errors --- */
 
@@ -56,7 +53,7 @@ void serve_fail(struct serve *s)
 
 /* --- what the index says --- */
 
-static uint64_t index_stamp(const struct serve *s)
+uint64_t serve_index_stamp(const struct serve *s)
 {
     int64_t proxy = s->members.list[s->at].id;
 
@@ -77,11 +74,11 @@ bool serve_known_unlisted(const struct serve *s)
     const struct document *index = s->want.index_optional ? NULL : s->want.index;
     const struct repo *proxy = serve_member(s);
 
-    return proxy && (path_is_unlisted(proxy, s->want.path, index_stamp(s)) ||
+    return proxy && (path_is_unlisted(proxy, s->want.path, serve_index_stamp(s)) ||
                      (index && !index->kind->instead && path_is_absent(proxy, index->path)));
 }
 
-static void on_index_answer(enum err e, const struct why *why, const struct file_facts *facts, void *arg)
+void serve_on_index_answer(enum err e, const struct why *why, const struct file_facts *facts, void *arg)
 {
     struct question q = *(struct question *)arg;
     struct serve *s = q.serve;
@@ -93,6 +90,7 @@ static void on_index_answer(enum err e, const struct why *why, const struct file
     struct arena *a = &s->req->arena;
     s->question = NULL;
     c->asked = true;
+    c->has_package = facts->has_package;
     c->err = e;
     c->why = arena_strdup(a, why_text(why, e));
     if (e == OK) {
@@ -119,24 +117,18 @@ void serve_question_ask(struct serve *s, const struct repo *proxy, struct file_w
     identity_learn(s->worker, proxy, want, auth_caller_id(s->req), done, s->question);
 }
 
-void serve_ask_index(struct serve *s, bool stored, void (*resume)(struct serve *s))
+void serve_ask_index(struct serve *s, void (*resume)(struct serve *s))
 {
     const struct repo *proxy = serve_member(s);
     struct file_want want = s->want;
-    struct document index;
 
     if (!proxy) {
         resume(s);
         return;
     }
-    s->index_stamp = index_stamp(s);
-    if (stored) {
-        index = *want.index;
-        index.forever = true;
-        want.index = &index;
-    }
-    record_wait(s->req, stored ? WAIT_SANDBOX : WAIT_UPSTREAM);
-    serve_question_ask(s, proxy, &want, on_index_answer, resume);
+    s->index_stamp = serve_index_stamp(s);
+    record_wait(s->req, WAIT_UPSTREAM);
+    serve_question_ask(s, proxy, &want, serve_on_index_answer, resume);
 }
 
 /* The release date from the index of the current member. -1: it has none; 0: it was not asked. */
@@ -183,7 +175,7 @@ bool serve_identify(struct serve *s)
 
 /* --- upstreams that fail --- */
 
-static void waiting_end(struct serve *s)
+void serve_waiting_end(struct serve *s)
 {
     chase_end(s);
     if (s->question)
@@ -201,14 +193,14 @@ static bool stays_listed(const struct serve *s, enum err e)
     if (!facts || !facts->digests.kinds)
         return false;
     if (e != ERR_FORBIDDEN)
-        return true;
+        return !serve_entry_is_hidden(s, s->want.version, facts);
     return member && s->want.index && s->want.index->package && s->want.package && s->want.version &&
            serve_entry_is_allowed(s, member, s->want.version, facts);
 }
 
 void serve_next(struct serve *s, struct outcome o)
 {
-    waiting_end(s);
+    serve_waiting_end(s);
     outcome_merge(&s->worst, o);
     explain(s->req, o.err == ERR_FORBIDDEN ? "policy" : "upstream", s->members.list[s->at].name,
             o.err == ERR_NOT_FOUND ? EXPLAIN_SKIPPED : EXPLAIN_REFUSED, "%s", why_text(&o.why, o.err));
@@ -219,116 +211,6 @@ void serve_next(struct serve *s, struct outcome o)
         serve_fail(s);
     else
         serve_members(s);
-}
-
-/* Whether the member has stored these bytes, or has just found them in its index. `wanted` NULL: any. */
-static bool member_has_bytes(const struct serve *s, unsigned member, const struct digest_values *wanted)
-{
-    const struct file_facts *facts = s->candidates[member].facts;
-    struct warm_entry *entry;
-
-    if (entry_get(s->worker->registry, s->members.list[member].id, s->want.path, &entry) != OK)
-        return member < s->at && facts && !(wanted && digests_differ(wanted, &facts->digests));
-    bool has_bytes = !(wanted && digests_differ(wanted, &entry->row.digests));
-    warm_release(entry);
-    return has_bytes;
-}
-
-/* Whether a member that has yet to take its turn can answer in the place of the current one. */
-static bool has_substitute(const struct serve *s)
-{
-    const struct candidate *c = &s->candidates[s->at];
-    const struct digest_values *listed = c->facts ? &c->facts->digests : c->listed;
-
-    for (unsigned i = 0; i < s->members.count; i++)
-        if ((i > s->at || s->candidates[i].deferred) && member_has_bytes(s, i, listed))
-            return true;
-    return false;
-}
-
-/* The fetch goes on without this request, so later downloads profit from a late answer. */
-static void member_pass_over(struct serve *s)
-{
-    const struct candidate *c = &s->candidates[s->at];
-    struct why why;
-
-    if (!s->promised && !c->facts && c->listed && c->listed->kinds)
-        s->promised = c->listed;
-    fail(&why, ERR_UPSTREAM_TIMEOUT, "the upstream of '%.100s' is not responding",
-         s->members.list[s->at].name);
-    serve_next(s, outcome_of(ERR_UPSTREAM_TIMEOUT, &why));
-}
-
-static void on_listing_read(enum err e, const struct why *why, const struct file_facts *facts, void *question)
-{
-    struct serve *s = ((struct question *)question)->serve;
-
-    free(question);
-    if (!s)
-        return;
-    s->question = NULL;
-    struct digest_values *listed = arena_alloc(&s->req->arena, sizeof *listed);
-    if (e || !serve_entry_is_hidden(s, s->want.version, facts))
-        *listed = facts->digests;
-    s->candidates[s->at].listed = listed;
-    record_wait(s->req, WAIT_NONE);
-    if (has_substitute(s))
-        member_pass_over(s);
-    else
-        serve_members(s);
-}
-
-/* While upstream does not answer, the group's index shows the stored one, so its digests bind. */
-static void listing_read(struct serve *s, const struct repo *proxy)
-{
-    struct file_want want = s->want;
-
-    waiting_end(s);
-    want.stored_indexes_only = true;
-    record_wait(s->req, WAIT_SANDBOX);
-    serve_question_ask(s, proxy, &want, on_listing_read, NULL);
-}
-
-static void on_patience_over(uv_timer_t *timer)
-{
-    struct serve *s = timer->data;
-
-    if ((!s->chase && !s->question) || s->unreachable || s->refreshing || s->resume.compares ||
-        serve_flight_is_answered(s) || !has_substitute(s))
-        return;
-    const struct candidate *c = &s->candidates[s->at];
-    const struct repo *proxy = serve_member(s);
-    if (proxy && s->question && s->want.locate && !c->asked && !c->listed)
-        listing_read(s, proxy);
-    else
-        member_pass_over(s);
-}
-
-static void patience_begin(struct serve *s, const struct repo *proxy)
-{
-    const struct repo_rules *rules = &repo_entry_of(proxy)->rules;
-    bool is_silent = rules->remote_count && remote_is_silent(proxy->id, rules->remotes[0].url);
-
-    if (!s->patience) {
-        s->patience = calloc(1, sizeof *s->patience);
-        check(s->patience && uv_timer_init(&s->worker->loop.uv, s->patience) == 0);
-        s->patience->data = s;
-    }
-    check(uv_timer_start(s->patience, on_patience_over, is_silent ? LOOK_UP_MS : SILENCE_MS, 0) == 0);
-}
-
-static void on_patience_closed(uv_handle_t *timer)
-{
-    free(timer);
-}
-
-static void on_request_end(void *arg)
-{
-    struct serve *s = arg;
-
-    waiting_end(s);
-    if (s->patience)
-        uv_close((uv_handle_t *)s->patience, on_patience_closed);
 }
 
 /* --- members --- */
@@ -444,12 +326,12 @@ static bool serve_upstream(struct serve *s, const struct repo *proxy)
     if (serve_twin(s, proxy))
         return true;
     if (serve_has_rivals(s))
-        patience_begin(s, proxy);
+        serve_patience_begin(s, proxy);
     /* A flight would read the index too, but in a cluster it begins with a write. */
     bool reads_index = want->named_by_index || (serve_has_rivals(s) && want->locate && !want->index_optional);
-    s->index_stamp = index_stamp(s);
+    s->index_stamp = serve_index_stamp(s);
     if (reads_index && !c->asked)
-        serve_ask_index(s, false, serve_members);
+        serve_ask_index(s, serve_members);
     else
         serve_join(s, proxy);
     return true;
@@ -523,6 +405,12 @@ void serve_members(struct serve *s)
 }
 
 /* --- entrance --- */
+
+static void on_request_end(void *serve)
+{
+    serve_waiting_end(serve);
+    serve_patience_end(serve);
+}
 
 static struct serve *serve_new(struct http_request *req, const struct repo *repo,
                                const struct file_want *want, registry_fail_cb *failed)

@@ -17,15 +17,23 @@ struct question {        /* to the index or the store of the current member */
     void (*resume)(struct serve *s);
 };
 
+enum comparison { /* the last attempt to find a member's copy in its index */
+                  COMPARED_WITH_NOTHING,
+                  COMPARED_WITH_STORED,   /* the index that is here, however old it is */
+                  COMPARED_WITH_UPSTREAM, /* which gets only SILENCE_MS to answer */
+};
+
 struct candidate {    /* what the download has learned about one member */
     bool looked;      /* its stored file was looked for */
     bool withheld;    /* its copy was refused, so its upstream is not asked either */
-    bool deferred;    /* its index does not show the file, so it answers only if no other member does */
+    bool deferred;    /* it answers only if no other member does: its index lacks the file, or it is slow */
     bool has_copy;    /* it was deferred with a stored file */
     bool refreshed;   /* upstream was asked whether its copy has changed */
     bool twin_sought; /* its other versions were searched for the same bytes */
     bool sized;       /* Upstream was asked for the length, and that did not answer the HEAD. */
+    bool has_package; /* file_facts.has_package */
     bool asked;       /* its index has given the rest */
+    enum comparison comparison;
     bool described_is_known, described_is_hidden; /* whether its index shows file_want.described_path */
     enum err err;                                 /* NOT_FOUND: no index names the file */
     const char *why;
@@ -66,6 +74,7 @@ struct serve { /* the request's memory */
     struct question *question;
     struct resume_check resume;
     uint64_t index_stamp; /* of the current member's index, from before the question */
+    uint64_t shown_stamp; /* the same with its policy, for path_note_shown */
     uv_timer_t *patience; /* or NULL */
     int64_t begun_ms;     /* wall clock */
     bool has_rechecked;   /* the indexes, before a 404 */
@@ -110,11 +119,13 @@ void serve_members(struct serve *s); /* goes on with the current member */
 void serve_next(struct serve *s, struct outcome outcome);
 void serve_note_refusal(struct serve *s, const struct why *why, int64_t until_ms); /* by the policy */
 void serve_fail(struct serve *s);
-/* `stored`: reads the copy of the index that is here, however old it is. */
-void serve_ask_index(struct serve *s, bool stored, void (*resume)(struct serve *s));
+void serve_ask_index(struct serve *s, void (*resume)(struct serve *s));
+identity_cb serve_on_index_answer;       /* notes the answer in the current member's candidate */
+void serve_waiting_end(struct serve *s); /* leaves the flight or the question */
 /* `done` gets the struct question, and frees it. */
 void serve_question_ask(struct serve *s, const struct repo *proxy, struct file_want *want, identity_cb *done,
                         void (*resume)(struct serve *s));
+uint64_t serve_index_stamp(const struct serve *s); /* grows when the stored index changes */
 int64_t serve_reported_date(const struct serve *s);
 bool serve_as(struct serve *s, const char *package, const char *version);
 bool serve_identify(struct serve *s);
@@ -123,6 +134,12 @@ bool serve_follows_deferred_copy(const struct serve *s);
 bool serve_has_rivals(const struct serve *s);
 bool serve_known_unlisted(const struct serve *s);
 void serve_note_unlisted(const struct serve *s);
+
+/* --- serve_patience.c --- */
+void serve_patience_begin(struct serve *s, const struct repo *proxy); /* before its upstream is asked */
+void serve_patience_end(struct serve *s);                             /* with the request */
+/* Looks the current member's copy up, and then goes on with that member. */
+void serve_compare_copy(struct serve *s, const struct repo *proxy, enum comparison with);
 
 /* --- serve_shown.c --- */
 enum turn {

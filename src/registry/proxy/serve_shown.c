@@ -10,6 +10,7 @@
 #include "pantera/http/record.h"
 #include "pantera/reply/explain.h"
 #include "src/registry/policy/policy_view.h"
+#include "src/registry/proxy/path_record.h"
 #include "src/registry/proxy/serve.h"
 
 bool serve_entry_is_allowed(const struct serve *s, const struct repo *proxy, const char *version,
@@ -53,6 +54,8 @@ static void on_described_located(enum err e, const struct why *why, const struct
     c->described_is_known = true;
     c->described_is_hidden =
         e ? e == ERR_NOT_FOUND : serve_entry_is_hidden(s, s->want.described_version, facts);
+    if (!e && !c->described_is_hidden)
+        path_note_shown(s->members.list[s->at].id, s->want.described_path, s->shown_stamp);
     record_wait(s->req, WAIT_NONE);
     q.resume(s);
 }
@@ -67,23 +70,28 @@ static void described_locate(struct serve *s, const struct repo *proxy)
     serve_question_ask(s, proxy, &want, on_described_located, serve_members);
 }
 
-/* False in the usual cases, which saves reading the index: the policy hides nothing, or the later members are
- * known to lack the package. */
-static bool description_is_contested(const struct serve *s, const struct repo *proxy)
+static bool later_member_may_have_package(const struct serve *s)
 {
-    struct registry *r = s->worker->registry;
-    bool has_rival = false;
-
-    for (unsigned i = s->at + 1; i < s->members.count && !has_rival; i++) {
-        const struct repo *member = member_repo(r, &s->members.list[i]);
-        has_rival = member && !(s->members.list[i].proxy && path_is_absent(member, s->want.index->path));
+    for (unsigned i = s->at + 1; i < s->members.count; i++) {
+        const struct repo *member = member_repo(s->worker->registry, &s->members.list[i]);
+        if (member && !(s->members.list[i].proxy && path_is_absent(member, s->want.index->path)))
+            return true;
     }
-    if (!has_rival)
+    return false;
+}
+
+/* False in the usual cases, which saves reading the index. A file only gets older, so it stays shown until
+ * the index or the policy changes, or an exemption ends. */
+static bool described_may_be_hidden(struct serve *s, const struct repo *proxy)
+{
+    if (!later_member_may_have_package(s))
         return false;
-    struct policy_view *v = policy_view_with_files(r, proxy, s->want.package, true);
+    struct policy_view *v = policy_view_with_files(s->worker->registry, proxy, s->want.package, true);
     bool is_idle = policy_view_idle(v);
+    s->shown_stamp =
+        policy_view_until(v, clock_wall_ms()) ? 0 : 1 + serve_index_stamp(s) + policy_view_stamp(v);
     policy_view_release(v);
-    return !is_idle;
+    return !is_idle && !path_is_shown(proxy->id, s->want.described_path, s->shown_stamp);
 }
 
 enum turn serve_turn(struct serve *s, const struct repo *proxy, bool has_copy)
@@ -93,7 +101,7 @@ enum turn serve_turn(struct serve *s, const struct repo *proxy, bool has_copy)
 
     if (!want->index || !serve_has_rivals(s))
         return TURN_NOW;
-    if (want->described_path && !c->described_is_known && description_is_contested(s, proxy)) {
+    if (want->described_path && !c->described_is_known && described_may_be_hidden(s, proxy)) {
         described_locate(s, proxy);
         return TURN_IS_ASKED;
     }

@@ -42,7 +42,7 @@ static void serve_refetch(struct serve *s)
     struct registry_stat row;
 
     if (repo && s->want.named_by_index && !s->candidates[s->at].asked) {
-        serve_ask_index(s, false, serve_refetch);
+        serve_ask_index(s, serve_refetch);
         return;
     }
     if (!repo || (s->want.named_by_index && !serve_identify(s)) ||
@@ -155,10 +155,10 @@ static enum stored copy_identify(struct serve *s, const struct repo *proxy, stru
     int64_t until_ms = 0;
 
     if (!c->asked && !identity_confirmed(proxy, entry)) {
-        serve_ask_index(s, false, serve_members);
+        serve_ask_index(s, serve_members);
         return STORED_WAITS;
     }
-    if (c->err == ERR_NOT_FOUND && serve_defer(s, true))
+    if (c->err == ERR_NOT_FOUND && !c->has_package && serve_defer(s, true))
         return STORED_NONE;
     /* The row of an unnamed file may be from an earlier index, so it counts too. */
     if (!c->facts &&
@@ -186,19 +186,24 @@ static bool may_have_vanished(struct serve *s, const struct repo *proxy, const s
 }
 
 /* Clients get their digests from the stored index. So the copy is compared with that index whenever it has
- * changed, and upstream is not asked. */
+ * changed. Upstream is asked only if no form of the index is stored. */
 static enum stored copy_compare(struct serve *s, const struct repo *proxy, struct warm_entry *entry)
 {
     const struct candidate *c = &s->candidates[s->at];
 
     if (!s->want.locate || s->want.index_optional || s->want.expected.kinds)
         return STORED_GOOD;
-    if (c->err == ERR_NOT_FOUND || serve_known_unlisted(s) || (c->err && serve_follows_deferred_copy(s)))
+    if (c->err == ERR_NOT_FOUND || serve_known_unlisted(s))
         return serve_defer(s, true) ? STORED_NONE : STORED_GOOD;
-    if (c->asked || !(identity_index_is_newer(s->worker->registry, entry, s->want.index) ||
-                      may_have_vanished(s, proxy, entry)))
+    if (c->asked)
         return STORED_GOOD;
-    serve_ask_index(s, true, serve_members);
+    if (c->comparison == COMPARED_WITH_UPSTREAM) /* in vain, so the group's index lacks this member */
+        return serve_follows_deferred_copy(s) && serve_defer(s, true) ? STORED_NONE : STORED_GOOD;
+    bool is_first_try = c->comparison == COMPARED_WITH_NOTHING;
+    bool is_outdated = is_first_try && identity_index_is_newer(s->worker->registry, entry, s->want.index);
+    if (!is_outdated && !may_have_vanished(s, proxy, entry))
+        return STORED_GOOD;
+    serve_compare_copy(s, proxy, is_first_try ? COMPARED_WITH_STORED : COMPARED_WITH_UPSTREAM);
     return STORED_WAITS;
 }
 
@@ -228,7 +233,7 @@ static enum stored copy_evaluate(struct serve *s, const struct repo *proxy, stru
         return STORED_GOOD;
     if (!download.released_ms && !told_ms && want->index && want->locate &&
         policy_has_cooldown(s->worker->registry, proxy, want->package)) {
-        serve_ask_index(s, false, resume);
+        serve_ask_index(s, resume);
         return STORED_WAITS;
     }
     if (entry_enforce(s->worker->registry, proxy, entry, &download, &why, &until_ms) != OK)

@@ -121,27 +121,63 @@ def test_a_silent_upstream_is_passed_over_only_for_the_listed_bytes(bench, store
     assert (got.body, waited) == (b"first", stored != b"first")
 
 
-@pytest.mark.long
-@pytest.mark.parametrize("first_has", ["an unlisted copy", "an undated entry"])
-def test_a_silent_upstream_that_lacks_the_file_is_passed_over_for_an_earlier_member(bench, first_has):
-    offer_described_wheel(bench, "first", None)
-    offer_page(bench, "second", [])
-    first, second = bench.proxy("pypi", "/first", cooldown=WEEK), bench.proxy("pypi", "/second")
-    group, ended, answered = bench.repository("pypi-group", members=[first, second]), threading.Event(), []
-    if first_has == "an unlisted copy":
-        fetch(bench, first, f"lib/1.0/{WHEEL}")
-        offer_page(bench, "first", [])
-    fetch(bench, group, "simple/lib/")
+def download_during_silence(bench, group, silent_path):
+    """The wheel, which must arrive before upstream answers for that path."""
+    ended, answered = threading.Event(), []
 
     def hesitate(request):
         ended.wait(8)
         answered.append(True)
         request.answer(500, b"")
 
-    bench.up.faults["second/lib/"] = hesitate
+    bench.up.faults[silent_path] = hesitate
     got, waited = bench.admin.get(f"/{group}/lib/1.0/{WHEEL}"), bool(answered)
     ended.set()
-    assert (got.body, waited) == (b"first", False)
+    assert not waited
+    return got.body
+
+
+@pytest.mark.long
+def test_a_silent_upstream_that_lacks_the_file_is_passed_over_for_an_unlisted_copy(bench):
+    offer_described_wheel(bench, "first", 30)
+    offer_page(bench, "second", [])
+    first, second = bench.proxy("pypi", "/first", cooldown=WEEK), bench.proxy("pypi", "/second")
+    group = bench.repository("pypi-group", members=[first, second])
+    fetch(bench, first, f"lib/1.0/{WHEEL}")
+    offer_page(bench, "first", [])
+    fetch(bench, group, "simple/lib/")
+    assert download_during_silence(bench, group, "second/lib/") == b"first"
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("refused", ["a young entry before it", "a blocked copy after it"])
+def test_a_slow_member_answers_if_the_policy_refuses_the_other(bench, refused):
+    offer_described_wheel(bench, "slow", 30, "same")
+    offer_described_wheel(bench, "other", 1, "same")
+    slow = bench.proxy("pypi", "/slow")
+    if refused == "a young entry before it":
+        members = [bench.proxy("pypi", "/other", cooldown=WEEK), slow]
+    else:
+        members = [slow, bench.proxy("pypi", "/other")]
+        fetch(bench, members[1], f"lib/1.0/{WHEEL}")
+        bench.block(format="pypi", package="lib", versions="1.0", exempt=[slow])
+
+    def hesitate(request):
+        time.sleep(3)
+        request.answer(200, b"same")
+
+    bench.up.faults[f"slow/lib/{WHEEL}"] = hesitate
+    assert fetch(bench, bench.repository("pypi-group", members=members), f"lib/1.0/{WHEEL}").body == b"same"
+
+
+@pytest.mark.long
+def test_a_cached_file_outlasts_a_silent_upstream_when_its_index_has_left_the_cache(bench):
+    offer_described_wheel(bench, "first", 30)
+    first = bench.proxy("pypi", "/first")
+    group = bench.repository("pypi-group", members=[first, bench.proxy("pypi", "/second")])
+    fetch(bench, group, f"lib/1.0/{WHEEL}")
+    bench.admin.must("DELETE", f"/repositories/{first}/cache?path=.pypi/lib.json")
+    assert download_during_silence(bench, group, "first/lib/") == b"first"
 
 
 def offer_page(bench, folder, files):
@@ -199,11 +235,25 @@ def test_a_wheel_and_its_metadata_have_the_digests_on_the_page(bench, days, cach
     assert sha256(wheel) in page and sha256(metadata) in page
 
 
-def test_the_first_of_two_undated_builds_answers_a_lock_file(bench):
+@pytest.mark.parametrize("expected", ["first", "second"])
+def test_the_first_available_of_two_undated_builds_answers_a_lock_file(bench, expected):
     for folder in ("first", "second"):
         offer_described_wheel(bench, folder, None)
+    if expected == "second":
+        bench.up.faults[f"first/lib/{WHEEL}"] = bench.up.status(500)
     members = [bench.proxy("pypi", folder, cooldown=WEEK) for folder in ("/first", "/second")]
-    assert fetch(bench, bench.repository("pypi-group", members=members), f"lib/1.0/{WHEEL}").body == b"first"
+    group = bench.repository("pypi-group", members=members)
+    assert fetch(bench, group, f"lib/1.0/{WHEEL}").body.decode() == expected
+
+
+def test_cached_metadata_follows_a_later_change_of_the_page(bench):
+    for folder in ("first", "second"):
+        offer_described_wheel(bench, folder, 30)
+    members = [bench.proxy("pypi", folder, cooldown=WEEK) for folder in ("/first", "/second")]
+    assert [summary_from(bench, *members) for _ in range(2)] == ["first", "first"]
+    offer_described_wheel(bench, "first", 1)
+    fetch(bench, members[0], "simple/lib/")
+    assert summary_from(bench, *members) == "second"
 
 
 def test_an_unpublished_name_hides_no_other_member(bench):

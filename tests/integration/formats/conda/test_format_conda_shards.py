@@ -111,6 +111,38 @@ def test_a_download_follows_repodata_that_is_newer_than_the_cached_shards(place,
     assert listed == rebuilt[2]["sha256"]
 
 
+def test_an_outage_keeps_a_copy_that_only_the_cached_shards_list(place):
+    first = build("tool", "1.0")
+    publish(place.up, [first], "shards")
+    place.get(place.group, f"noarch/{first[0]}")
+    place.admin.must("GET", f"/repositories/{place.proxy}/tree")
+    publish(place.up, [build("tool", "1.0", number="1", file=first[0])], "repodata.json.zst")
+    place.get(place.group, "noarch/repodata.json")
+    place.up.every = place.up.status(500)
+    assert place.get(place.group, f"noarch/{first[0]}").body == first[1]
+
+
+@pytest.mark.parametrize("form", ["shards", "repodata.json"])
+@pytest.mark.parametrize("then", ["a successor", "a rebuild", "another package"])
+def test_the_member_that_has_the_package_answers_with_its_unlisted_copy(place, form, then):
+    first = build("tool", "1.0")
+    other = build("tool", "1.0", number="1", file=first[0])
+    second = f"{place.name}-second"
+    place.configure_proxy(cooldown=WEEK)
+    place.configure_proxy(second, remotes=[{"url": place.up.url + "/b"}])
+    place.configure_group(members=[place.proxy, second])
+    publish(place.up, [first], form)
+    publish(place.up, [other], form, "b/noarch")
+    place.get(place.group, f"noarch/{first[0]}")
+    place.admin.must("GET", f"/repositories/{place.proxy}/tree")
+    replacements = {"a successor": build("tool", "2.0", 1),
+                    "a rebuild": build("tool", "1.0", 1, number="2", file=first[0]),
+                    "another package": build("tool-extra", "1.0")}
+    publish(place.up, [replacements[then]], form)
+    expected = other if then == "another package" else first
+    assert place.get(place.group, f"noarch/{first[0]}").body == expected[1]
+
+
 def test_each_member_judges_its_own_shards(place):
     second = place.name + "-second"
     publish(place.up, [build("tool", "1.0", 300), build("tool", "2.0", 1)], "shards")

@@ -1,14 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """An upstream that has a package in its "package content" resource, but no registration of it."""
 
+import pytest
+
 from format_bench import bench_fixture, shared_node
 from nuget_kit import nupkg
 
 __all__ = ["bench_fixture", "shared_node"]
 
 
-def test_a_restore_needs_no_registration(bench):
-    folders = {"PackageBaseAddress/3.0.0": "flat", "RegistrationsBaseUrl/3.6.0": "registration"}
+@pytest.mark.parametrize("others", [{"RegistrationsBaseUrl/3.6.0": "registration"}, {}],
+                         ids=["an empty resource", "no such resource"])
+def test_a_restore_needs_no_registration(bench, others):
+    folders = {"PackageBaseAddress/3.0.0": "flat", **others}
     resources = [{"@type": kind, "@id": f"{bench.up.url}/{folder}/"} for kind, folder in folders.items()]
     bench.offer("index.json", {"version": "3.0.0", "resources": resources})
     bench.offer("flat/lib/index.json", {"versions": ["1.0.0", "2.0.0"]})
