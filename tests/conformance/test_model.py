@@ -135,6 +135,11 @@ class World:
             for m in self.members(group)
         )
 
+    def owner_may_have_copy(self, group, version):
+        """conda takes a whole package from one member, whose copy of a removed version keeps its place."""
+        owner = next((member for member in self.members(group) if member.builds), None)
+        return self.kind.name == "conda" and owner and version in owner.removed - owner.builds.keys()
+
     def hides_a_block(self, group, version):
         """The index of one package knows a blocked digest only by a stored file."""
         builds = [(m.builds[version], m) for m in self.holders(group, version) if m.relay]
@@ -283,7 +288,7 @@ def check_download(world, group, version, listed):
         if listed and version in listed and world.kind.index_has_digests:
             text = digests_text(world.kind, world.admin, group, world.package, version)
             assert has_digest(text, got.body) or (fails and b"the member '" in text), "another digest"
-    if fails or world.hides_a_block(group, version):
+    if fails or world.hides_a_block(group, version) or world.owner_may_have_copy(group, version):
         return False
     if world.kind.name == "docker" and any(member.builds.get(version) in world.blocks for member in members):
         assert got.status == 403, got  # docker.md: a block never gives a tag another image

@@ -421,6 +421,8 @@ void registry_document_read(struct http_request *req, const struct repo *repo, c
  * Returns `url` unchanged if `base` is not absolute. Memory: `a`. Pure; any thread. */
 const char *url_resolve(struct arena *a, const char *base, const char *url);
 
+enum package_presence { PACKAGE_UNKNOWN, PACKAGE_PRESENT, PACKAGE_ABSENT, PACKAGE_PRESENCES };
+
 /* What an index says about a file. */
 struct file_facts {
     const char *url;              /* absolute, or relative to the index; NULL: file_want.url_path */
@@ -432,9 +434,9 @@ struct file_facts {
     const char *package, *version;
     const char *entry; /* the file's entry, in a form that `compose` can list again (recall.h); or NULL */
     const char *scope; /* set by the registry: which index has that entry */
-    /* For formats in which a group takes a whole package from one member: the index has the package, so
-     * no later member comes before this one's copy. It also counts if `locate` returns NOT_FOUND. */
-    bool has_package;
+    /* For formats in which a group takes a whole package from one member. If the index has the package, no
+     * later member comes before this one's copy. It also counts if `locate` returns NOT_FOUND. */
+    enum package_presence presence;
     /* Further documents to read, if this one only points to them; or NULL. `locate` is called with each in
      * turn, until one call adds to the facts and does not return NOT_FOUND. file_want.index tells the calls
      * apart. A chain has at most LOCATE_DEPTH documents. Their url_path is absolute, or relative to the

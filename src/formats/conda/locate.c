@@ -177,6 +177,17 @@ static void facts_set(const struct conda_record *r, struct arena *a, struct file
     ret->released_ms = r->released_ms;
 }
 
+/* A channel can keep the shard of a package after it has removed all builds. */
+static bool shard_has_records(const struct buf *text)
+{
+    for (const char *const *map = conda_record_maps; *map; map++) {
+        struct cursor c = cursor_of(text->data, text->length);
+        if (msgpack_enter(&c, *map) && msgpack_next(&c).size > 0)
+            return true;
+    }
+    return false;
+}
+
 static enum err shard_find(const struct document_source *shard, const struct file_want *want, struct arena *a,
                            struct file_facts *ret, struct why *why)
 {
@@ -186,6 +197,8 @@ static enum err shard_find(const struct document_source *shard, const struct fil
 
     buf_init(&text, CONDA_SHARD_MOST);
     enum err e = archive_unpack(shard->data, shard->size, &text, why);
+    if (!e)
+        ret->presence = shard_has_records(&text) ? PACKAGE_PRESENT : PACKAGE_ABSENT;
     for (const char *const *map = conda_record_maps; !e && !found && *map; map++) {
         struct cursor c = cursor_of(text.data, text.length);
         found = msgpack_enter(&c, *map) && msgpack_enter(&c, path_file_name(want->path));
@@ -237,7 +250,8 @@ static char *record_find(struct input *table, const struct file_want *want, stru
     char *rest = NULL;
 
     for (const char *line; !rest && (line = input_line(table));) {
-        ret->has_package = ret->has_package || (want->package && is_record_of(line, want->package));
+        if (want->package && is_record_of(line, want->package))
+            ret->presence = PACKAGE_PRESENT;
         rest = line_after_key(line, file, a);
     }
     return rest;
@@ -262,7 +276,8 @@ static void shard_choose(struct input *table, const char *shards_url, const stru
     if (hex && conda_shard_document(a, &shard_kind, folder, shards_url, hex, next))
         count++;
     next[count++] = table_document(a, &packed_table, folder, want->index->variant);
-    ret->has_package = hex != NULL;
+    if (!hex)
+        ret->presence = PACKAGE_ABSENT;
     ret->next = next;
     ret->next_count = count;
 }

@@ -455,7 +455,7 @@ static void facts_parcel(struct parcel *p, struct file_facts *facts)
     parcel_text_or_null(p, &facts->version);
     parcel_text_or_null(p, &facts->entry);
     parcel_digests(p, &facts->digests);
-    parcel_bool(p, &facts->has_package);
+    PARCEL_BELOW(p, facts->presence, PACKAGE_PRESENCES);
     PARCEL_NUMBER(p, facts->size);
     PARCEL_NUMBER(p, facts->released_ms);
 }
@@ -491,7 +491,7 @@ static void locate_results(struct parcel *p, void *call, enum err e)
     struct file_facts *facts = &((struct locating *)call)->facts;
 
     if (e) {
-        parcel_bool(p, &facts->has_package);
+        PARCEL_BELOW(p, facts->presence, PACKAGE_PRESENCES);
         return;
     }
     facts_parcel(p, facts);
@@ -523,7 +523,7 @@ enum err reader_locate(const struct source *s, const struct file_want *want, str
     if (!e)
         *facts = l.facts;
     else if (e == ERR_NOT_FOUND)
-        facts->has_package = l.facts.has_package;
+        facts->presence = l.facts.presence;
     return e;
 }
 

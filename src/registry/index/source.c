@@ -451,8 +451,11 @@ static void on_vanished_forgotten(void *source)
         source_done(source, ERR_NOT_FOUND, NULL);
 }
 
-static bool later_form_shares_copy(struct source *s)
+/* keep_vanished applies only to the last form, but an earlier one can have the same copy. */
+static bool later_form_keeps_copy(struct source *s, const struct repo *repo)
 {
+    if (!path_rules_of(repo).keeps_vanished)
+        return false;
     for (struct document form = *s->document; form_next(&s->arena, &form);)
         if (strcmp(form.path, s->document->path) == 0)
             return true;
@@ -461,11 +464,11 @@ static bool later_form_shares_copy(struct source *s)
 
 /* Deletes the index of a package that upstream has removed. Otherwise downloads on all nodes would go on
  * trusting it. False: there is no such copy. */
-static bool vanished_forget(struct source *s)
+static bool vanished_forget(struct source *s, const struct repo *repo)
 {
     struct warm_entry *entry;
 
-    if (!s->document->package || later_form_shares_copy(s) || s->worker->registry->closing ||
+    if (!s->document->package || later_form_keeps_copy(s, repo) || s->worker->registry->closing ||
         entry_get(s->worker->registry, s->repo.id, s->path, &entry) != OK)
         return false;
     const char *key = arena_strdup_or_null(&s->arena, entry->unstored ? NULL : entry->row.key);
@@ -494,7 +497,7 @@ static void source_settle(struct source *s, const struct repo *repo, struct flig
     s->stale = answer == ANSWER_STALE_ABSENCE;
     if (v->outcome.denied_with == 401 && !s->document->package)
         v->outcome.denied_with = 0; /* For an index of many packages, the remote needs credentials. */
-    if (s->stale || v->outcome.err != ERR_NOT_FOUND || !vanished_forget(s))
+    if (s->stale || v->outcome.err != ERR_NOT_FOUND || !vanished_forget(s, repo))
         open_instead(s, repo, v->outcome);
 }
 

@@ -205,7 +205,8 @@ static void on_facts(const struct located *found, void *arg)
     struct warm_entry *entry;
 
     /* Clients read that old index too, so the copy counts as unlisted, as it did before the outage. */
-    if (found->stale_lacks && !r->closing && entry_get(r, l->repo.id, l->path, &entry) == OK) {
+    bool is_unlisted = found->stale_lacks || (e && facts->presence == PACKAGE_ABSENT);
+    if (is_unlisted && !r->closing && entry_get(r, l->repo.id, l->path, &entry) == OK) {
         warm_release(entry);
         e = ERR_NOT_FOUND;
     }
@@ -214,7 +215,7 @@ static void on_facts(const struct located *found, void *arg)
     if (!e)
         l->facts = file_facts_copy(&l->arena, facts);
     else /* An index may have given these before a further document failed. */
-        l->facts = (struct file_facts){ .digests = facts->digests, .has_package = facts->has_package };
+        l->facts = (struct file_facts){ .digests = facts->digests, .presence = facts->presence };
     if (e || r->closing || entry_get(r, l->repo.id, l->path, &entry)) {
         learning_end(l, e, &found->outcome.why);
         return;

@@ -17,6 +17,7 @@
 #include "src/registry/index/source.h"
 #include "src/registry/policy/identity.h"
 #include "src/registry/proxy/flying.h"
+#include "src/registry/proxy/remote_health.h"
 
 static void change_judged(struct flight *f, void *arg)
 {
@@ -86,8 +87,10 @@ struct locating {
     bool stale_lacks, is_disputed;
     bool index_lacks; /* a current index was read, and does not name the file */
     bool is_patient;  /* nothing but upstream can answer for the file */
+    bool has_copy;    /* of the file */
     struct file_facts facts;
-    enum err err; /* of this document */
+    enum package_presence presence; /* by the last document that knew */
+    enum err err;                   /* of this document */
     struct why why;
     struct outcome failure; /* of the search, if no other document names the file */
     located_cb *done;
@@ -110,6 +113,7 @@ static void locating_end(struct locating *l, struct outcome o)
         if (l->want.index_optional && !l->want.named_by_index)
             o = outcome_of(OK, NULL);
     }
+    l->facts.presence = l->presence;
     if (l->facts.entry)
         l->facts.scope = served_scope(&l->arena, &l->levels[0].list[l->levels[0].tried - 1]);
     if (repo && o.err == ERR_NOT_FOUND && l->index_lacks && !l->want.named_by_index && !l->index.forever)
@@ -127,6 +131,8 @@ static void locate_run(struct work *work)
     struct locating *l = container_of(work, struct locating, work);
 
     l->err = reader_locate(l->source, &l->want, &l->arena, &l->facts, &l->why);
+    if (l->facts.presence != PACKAGE_UNKNOWN)
+        l->presence = l->facts.presence;
     l->stale_lacks |= l->err == ERR_NOT_FOUND && l->stale;
     if (l->err == ERR_NOT_FOUND && l->stale) /* a newer index may have the file */
         l->err =
@@ -141,10 +147,20 @@ static void locate_run(struct work *work)
 
 static void on_index_opened(struct source *s, void *arg);
 
+/* A flight for a document without a copy waits long, which a stored file need not do. */
+static bool would_wait_in_vain(struct locating *l, const struct repo *repo, const struct document *d)
+{
+    const struct repo_rules *rules = &repo_entry_of(repo)->rules;
+    struct registry_stat stored;
+
+    return l->has_copy && rules->remote_count == 1 && remote_is_silent(repo->id, rules->remotes[0].url) &&
+           registry_stat(l->worker->registry, &l->arena, repo, d->path, &stored) != OK;
+}
+
 static void index_open(struct locating *l, const struct repo *repo, const struct document *d)
 {
     l->index = *d;
-    l->index.stored_only = l->want.stored_indexes_only;
+    l->index.stored_only = l->want.stored_indexes_only || would_wait_in_vain(l, repo, d);
     l->index.forever = l->index.forever || l->levels[0].list->forever || l->index.stored_only;
     forms_doubt_outdated(l->worker->registry, &l->arena, repo->id, d);
     (void)source_open_at(l->worker, repo, &l->index, l->index.per_remote ? l->facts.remote : NULL,
@@ -320,8 +336,8 @@ void index_locate(struct worker *w, const struct repo *repo, const struct file_w
         l->want.url_path = percent_encode(a, want->path, true);
     const struct document *first = l->want.index;
     l->want.index = &l->index;
-    l->is_patient = !want->index_optional && !want->stored_indexes_only &&
-                    registry_stat(w->registry, a, repo, want->path, &copy) != OK &&
+    l->has_copy = registry_stat(w->registry, a, repo, want->path, &copy) == OK;
+    l->is_patient = !want->index_optional && !want->stored_indexes_only && !l->has_copy &&
                     absence_recall(w, repo, want->path).status == ABSENCE_NONE;
     if (!want->indexes) {
         locate_among(l, first, 1);

@@ -90,7 +90,7 @@ void serve_on_index_answer(enum err e, const struct why *why, const struct file_
     struct arena *a = &s->req->arena;
     s->question = NULL;
     c->asked = true;
-    c->has_package = facts->has_package;
+    c->has_package = facts->presence == PACKAGE_PRESENT;
     c->err = e;
     c->why = arena_strdup(a, why_text(why, e));
     if (e == OK) {

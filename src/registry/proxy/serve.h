@@ -31,15 +31,16 @@ struct candidate {    /* what the download has learned about one member */
     bool refreshed;   /* upstream was asked whether its copy has changed */
     bool twin_sought; /* its other versions were searched for the same bytes */
     bool sized;       /* Upstream was asked for the length, and that did not answer the HEAD. */
-    bool has_package; /* file_facts.has_package */
+    bool has_package; /* by file_facts.presence */
     bool asked;       /* its index has given the rest */
     enum comparison comparison;
     bool described_is_known, described_is_hidden; /* whether its index shows file_want.described_path */
     enum err err;                                 /* NOT_FOUND: no index names the file */
     const char *why;
     const struct file_facts *facts; /* NULL after an error */
-    /* The file's digests in the stored index, perhaps none. NULL: that index has not been read. */
-    const struct digest_values *listed;
+    bool listing_is_read;           /* its stored index, while upstream does not answer */
+    const struct digest_values
+        *listed; /* there, perhaps without any kind. NULL: it does not show the file. */
 };
 
 enum serve_round {

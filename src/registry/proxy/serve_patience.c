@@ -11,17 +11,25 @@
 
 enum { LOOK_UP_MS = 250 }; /* for reading a stored index, whose digest a later member must match */
 
-/* Whether a member that has yet to take its turn has stored bytes that can answer in the place of the current
- * member's. */
-static bool has_substitute(const struct serve *s)
+/* What the current member's index lists for the file. NULL: nothing, as far as is known. */
+static const struct digest_values *listed_digests(const struct serve *s)
 {
     const struct candidate *c = &s->candidates[s->at];
-    const struct digest_values *listed = c->facts ? &c->facts->digests : c->listed;
+
+    return c->facts ? &c->facts->digests : c->listed;
+}
+
+/* Whether a member that has yet to take its turn has stored bytes that can answer in the place of the current
+ * member's. An unlisted copy can replace a listed file only if a digest shows that they are the same. */
+static bool has_substitute(const struct serve *s)
+{
+    const struct digest_values *listed = listed_digests(s);
+    bool takes_unlisted = !listed || listed->kinds;
     struct warm_entry *entry;
     bool found = false;
 
     for (unsigned i = 0; i < s->members.count && !found; i++) {
-        bool has_turn = i > s->at || s->candidates[i].deferred;
+        bool has_turn = i > s->at || (s->candidates[i].deferred && takes_unlisted);
         if (!has_turn || entry_get(s->worker->registry, s->members.list[i].id, s->want.path, &entry) != OK)
             continue;
         found = !listed || !digests_differ(listed, &entry->row.digests);
@@ -34,15 +42,14 @@ static bool has_substitute(const struct serve *s)
  * another turn, because the policy may yet refuse its substitute. */
 static void member_pass_over(struct serve *s)
 {
-    struct candidate *c = &s->candidates[s->at];
-    const struct digest_values *listed = c->facts ? &c->facts->digests : c->listed;
+    const struct digest_values *listed = listed_digests(s);
 
     serve_waiting_end(s);
     explain(s->req, "upstream", s->members.list[s->at].name, EXPLAIN_REFUSED,
             "the upstream of '%.100s' is not responding", s->members.list[s->at].name);
     if (!s->promised && listed && listed->kinds)
         s->promised = listed;
-    c->deferred = true;
+    s->candidates[s->at].deferred = true;
     serve_members(s);
 }
 
@@ -54,10 +61,10 @@ static void on_listing_read(enum err e, const struct why *why, const struct file
     if (!s)
         return;
     s->question = NULL;
-    struct digest_values *listed = arena_alloc(&s->req->arena, sizeof *listed);
-    if (e || !serve_entry_is_hidden(s, s->want.version, facts))
-        *listed = facts->digests;
-    s->candidates[s->at].listed = listed;
+    struct candidate *c = &s->candidates[s->at];
+    c->listing_is_read = true;
+    if (e ? facts->digests.kinds != 0 : !serve_entry_is_hidden(s, s->want.version, facts))
+        c->listed = arena_memdup(&s->req->arena, &facts->digests, sizeof facts->digests);
     record_wait(s->req, WAIT_NONE);
     if (has_substitute(s))
         member_pass_over(s);
@@ -85,7 +92,7 @@ static void on_patience_over(uv_timer_t *timer)
         return;
     const struct candidate *c = &s->candidates[s->at];
     const struct repo *proxy = serve_member(s);
-    if (proxy && s->question && s->want.locate && !c->asked && !c->listed)
+    if (proxy && s->question && s->want.locate && !c->asked && !c->listing_is_read)
         listing_read(s, proxy);
     else
         member_pass_over(s);
@@ -142,7 +149,11 @@ static void on_compared(enum err e, const struct why *why, const struct file_fac
 static void on_comparison_overdue(uv_timer_t *timer)
 {
     struct serve *s = timer->data;
+    const struct repo *proxy = serve_member(s);
+    const struct repo_rules *rules = proxy ? &repo_entry_of(proxy)->rules : NULL;
 
+    if (rules && rules->remote_count) /* Later downloads need not wait, until upstream answers again. */
+        remote_silence_note(proxy->id, rules->remotes[0].url, true);
     serve_waiting_end(s);
     record_wait(s->req, WAIT_NONE);
     serve_members(s);

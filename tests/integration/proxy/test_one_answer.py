@@ -121,6 +121,15 @@ def test_a_silent_upstream_is_passed_over_only_for_the_listed_bytes(bench, store
     assert (got.body, waited) == (b"first", stored != b"first")
 
 
+def answer_slowly(data):
+    """A group waits two seconds before it turns to another member."""
+    def answer(request):
+        time.sleep(3)
+        request.answer(200, data)
+
+    return answer
+
+
 def download_during_silence(bench, group, silent_path):
     """The wheel, which must arrive before upstream answers for that path."""
     ended, answered = threading.Event(), []
@@ -161,13 +170,21 @@ def test_a_slow_member_answers_if_the_policy_refuses_the_other(bench, refused):
         members = [slow, bench.proxy("pypi", "/other")]
         fetch(bench, members[1], f"lib/1.0/{WHEEL}")
         bench.block(format="pypi", package="lib", versions="1.0", exempt=[slow])
-
-    def hesitate(request):
-        time.sleep(3)
-        request.answer(200, b"same")
-
-    bench.up.faults[f"slow/lib/{WHEEL}"] = hesitate
+    bench.up.faults[f"slow/lib/{WHEEL}"] = answer_slowly(b"same")
     assert fetch(bench, bench.repository("pypi-group", members=members), f"lib/1.0/{WHEEL}").body == b"same"
+
+
+@pytest.mark.long
+def test_an_unlisted_copy_does_not_replace_a_slow_file_that_is_listed_without_a_digest(bench):
+    offer_described_wheel(bench, "first", 30)
+    offer_page(bench, "second", [{"filename": WHEEL, "url": WHEEL, "hashes": {}}])
+    members = [bench.proxy("pypi", "/first"), bench.proxy("pypi", "/second")]
+    fetch(bench, members[0], f"lib/1.0/{WHEEL}")
+    offer_page(bench, "first", [])
+    group = bench.repository("pypi-group", members=members)
+    fetch(bench, group, "simple/lib/")
+    bench.up.faults[f"second/lib/{WHEEL}"] = answer_slowly(b"second")
+    assert fetch(bench, group, f"lib/1.0/{WHEEL}").body == b"second"
 
 
 @pytest.mark.long

@@ -6,11 +6,12 @@ import json
 import os
 import re
 import subprocess
+import threading
 
 import pytest
 
 import tools
-from conda_kit import SHARD_LIST, build, install, micromamba_creates, publish, upload
+from conda_kit import SHARD_LIST, build, install, micromamba_creates, msgpack, publish, upload
 from condas import zstd
 from edges import WEEK, new_place, shared_admin
 from pantera import PASSWORD, USER
@@ -122,9 +123,8 @@ def test_an_outage_keeps_a_copy_that_only_the_cached_shards_list(place):
     assert place.get(place.group, f"noarch/{first[0]}").body == first[1]
 
 
-@pytest.mark.parametrize("form", ["shards", "repodata.json"])
-@pytest.mark.parametrize("then", ["a successor", "a rebuild", "another package"])
-def test_the_member_that_has_the_package_answers_with_its_unlisted_copy(place, form, then):
+def cache_the_first_of_two_builds(place, form):
+    """Gives the group a second proxy, whose upstream has other bytes under the same file name."""
     first = build("tool", "1.0")
     other = build("tool", "1.0", number="1", file=first[0])
     second = f"{place.name}-second"
@@ -135,12 +135,54 @@ def test_the_member_that_has_the_package_answers_with_its_unlisted_copy(place, f
     publish(place.up, [other], form, "b/noarch")
     place.get(place.group, f"noarch/{first[0]}")
     place.admin.must("GET", f"/repositories/{place.proxy}/tree")
+    return first, other
+
+
+@pytest.mark.parametrize("form", ["shards", "repodata.json"])
+@pytest.mark.parametrize("then", ["a successor", "a rebuild", "another package"])
+def test_the_member_that_has_the_package_answers_with_its_unlisted_copy(place, form, then):
+    first, other = cache_the_first_of_two_builds(place, form)
     replacements = {"a successor": build("tool", "2.0", 1),
                     "a rebuild": build("tool", "1.0", 1, number="2", file=first[0]),
                     "another package": build("tool-extra", "1.0")}
     publish(place.up, [replacements[then]], form)
     expected = other if then == "another package" else first
     assert place.get(place.group, f"noarch/{first[0]}").body == expected[1]
+
+
+def test_an_empty_shard_does_not_count_as_having_the_package(place):
+    first, other = cache_the_first_of_two_builds(place, "shards")
+    empty = zstd(msgpack({"packages": {}, "packages.conda": {}, "removed": [first[0]]}))
+    digest = hashlib.sha256(empty)
+    info = {"subdir": "noarch", "base_url": "", "shards_base_url": "./shards/"}
+    place.up.files[f"noarch/shards/{digest.hexdigest()}.msgpack.zst"] = empty
+    shard_list = {"version": 1, "info": info, "shards": {"tool": digest.digest()}}
+    place.up.files[SHARD_LIST] = zstd(msgpack(shard_list))
+    assert place.get(place.group, f"noarch/{first[0]}").body == other[1]
+
+
+def test_a_package_that_left_the_list_of_shards_stays_unlisted_during_an_outage(place):
+    first, other = cache_the_first_of_two_builds(place, "shards")
+    publish(place.up, [build("unrelated", "1.0")], "shards")
+    place.get(place.group, SHARD_LIST)
+    for path in (SHARD_LIST, "noarch/repodata.json.zst", "noarch/repodata.json"):
+        place.up.faults[path] = place.up.status(500)
+    assert place.get(place.group, f"noarch/{first[0]}").body == other[1]
+
+
+@pytest.mark.long
+def test_a_cached_file_does_not_wait_for_the_new_shard_of_a_silent_upstream(place):
+    first, is_back = build("tool", "1.0"), threading.Event()
+    publish(place.up, [first], "shards")
+    place.get(place.group, f"noarch/{first[0]}")
+    place.admin.must("GET", f"/repositories/{place.proxy}/tree")
+    publish(place.up, [first, build("tool", "2.0")], "shards")
+    place.get(place.group, SHARD_LIST)
+    place.up.log.clear()
+    place.up.every = lambda _request: is_back.wait(30)
+    got = place.get(place.group, f"noarch/{first[0]}")
+    is_back.set()
+    assert (got.body, {path for _, path, _ in place.up.log}) == (first[1], {SHARD_LIST})
 
 
 def test_each_member_judges_its_own_shards(place):

@@ -163,6 +163,23 @@ def test_a_bad_entry_of_upstream_harms_only_itself(bench):
     bench.admin.get(f"/{proxy}/content/lib/2.0.0/lib.2.0.0.nupkg", 502)
 
 
+def test_a_removed_package_hides_no_other_member_while_its_upstream_fails(bench):
+    offer_package(bench, "Lib", {"version": "1.0.0"})
+    proxy, hosted = bench.proxy("nuget"), bench.repository("nuget")
+    push(bench, hosted, "Lib", "1.0.0", depends("2.0"))
+    group = bench.repository("nuget-group", members=[proxy, hosted], order="listed", allow_upstream=["*"])
+    resources = bench.admin.get(f"/{group}/index.json").json()["resources"]
+    folder = next(r["@id"] for r in resources if r["@type"] == "PackageBaseAddress/3.0.0").rstrip("/")
+    theirs = bench.follow(f"{folder}/lib/1.0.0/lib.1.0.0.nupkg")
+    bench.admin.must("GET", f"/repositories/{proxy}/tree")  # waits until the file is stored
+    for path in [path for path in bench.up.files if "lib" in path.lower()]:
+        del bench.up.files[path]
+    bench.follow(f"{folder}/lib/index.json")
+    bench.up.every = bench.up.status(500)
+    ours = bench.follow(f"{folder}/lib/1.0.0/lib.1.0.0.nupkg")
+    assert (theirs.status, ours.status) == (200, 200) and ours.body != theirs.body
+
+
 def test_an_unreadable_page_is_an_error(bench):
     offer_service(bench)
     bench.offer("reg/lib/index.json", {"items": [{"@id": f"{bench.up.url}/page"}]})
