@@ -12,6 +12,9 @@
 
 #define ENTRY_MAX KIB(256)
 enum { FORGOTTEN_MAX = 32 }; /* after one `compose` */
+/* Each request for a result checks that these still exist. Deleting a further one takes effect when the index
+ * next changes. */
+enum { RIVALS_MAX = 32 };
 
 /* Upstreams offer a catalog in several forms, which lie side by side. */
 const char *served_scope(struct arena *a, const struct document *index)
@@ -65,10 +68,10 @@ static void rivalled_entries_remove(struct meta_reader *r, struct arena *a, cons
 
     for (unsigned i = 0; i < entries->count; i++) {
         const struct group_member *rival = rival_find(r, members, repo_id, &entries->list[i]);
-        if (rival)
-            recalled_files_add(&recall->rivals, a, rival->id, entries->list[i].path);
-        else
+        if (!rival)
             entries->list[kept++] = entries->list[i];
+        else if (recall->rivals.count < RIVALS_MAX)
+            recalled_files_add(&recall->rivals, a, rival->id, entries->list[i].path);
     }
     entries->count = kept;
 }
