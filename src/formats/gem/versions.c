@@ -250,6 +250,14 @@ static void add_hosted(struct buf *ret, const struct document_source *s)
         (void)buf_add(ret, s->parts[i].data, s->parts[i].size);
 }
 
+static void names_note(const char *lines, json_t *names)
+{
+    for (const char *line = lines, *end; *line && !budget_spent(); line = end + (*end != 0)) {
+        end = strchrnul(line, '\n');
+        json_object_setn_new_nocheck(names, line, strcspn(line, " \n"), json_true());
+    }
+}
+
 /* The set of gems that the hosted members have. */
 static json_t *hosted_names(struct arena *a, const struct document_source *sources, unsigned count)
 {
@@ -257,8 +265,7 @@ static json_t *hosted_names(struct arena *a, const struct document_source *sourc
 
     for (const struct document_source *s = sources; s < sources + count; s++)
         for (unsigned i = 0; !s->proxied && i < s->part_count; i++)
-            for (const char *line = s->parts[i].data; *line; line += strcspn(line, "\n") + 1)
-                json_object_setn_new(names, line, strcspn(line, " "), json_true());
+            names_note(s->parts[i].data, names);
     return names;
 }
 
@@ -311,14 +318,6 @@ static void shared_digests_void(char *lines, const json_t *earlier_names)
         end = strchrnul(line, '\n');
         if (json_object_getn(earlier_names, line, strcspn(line, " \n")) && is_md5_at_end(line, end))
             memset(end - MD5_DIGITS, '0', MD5_DIGITS);
-    }
-}
-
-static void names_note(const char *lines, json_t *names)
-{
-    for (const char *line = lines, *end; *line && !budget_spent(); line = end + (*end != 0)) {
-        end = strchrnul(line, '\n');
-        json_object_setn_new_nocheck(names, line, strcspn(line, " \n"), json_true());
     }
 }
 

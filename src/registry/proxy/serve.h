@@ -17,10 +17,11 @@ struct question {        /* to the index or the store of the current member */
     void (*resume)(struct serve *s);
 };
 
-enum comparison { /* the last attempt to find a member's copy in its index */
-                  COMPARED_WITH_NOTHING,
-                  COMPARED_WITH_STORED,   /* the index that is here, however old it is */
-                  COMPARED_WITH_UPSTREAM, /* which gets only SILENCE_MS to answer */
+/* The last attempt to find a member's copy in its index. */
+enum comparison {
+    COMPARED_WITH_NOTHING,
+    COMPARED_WITH_STORED,   /* the index that is here, however old it is */
+    COMPARED_WITH_UPSTREAM, /* which gets only SILENCE_MS to answer */
 };
 
 struct candidate {    /* what the download has learned about one member */
@@ -33,14 +34,15 @@ struct candidate {    /* what the download has learned about one member */
     bool sized;       /* Upstream was asked for the length, and that did not answer the HEAD. */
     bool has_package; /* by file_facts.presence */
     bool asked;       /* its index has given the rest */
-    enum comparison comparison;
-    bool described_is_known, described_is_hidden; /* whether its index shows file_want.described_path */
-    enum err err;                                 /* NOT_FOUND: no index names the file */
+    enum err err;     /* NOT_FOUND: no index names the file */
     const char *why;
     const struct file_facts *facts; /* NULL after an error */
-    bool listing_is_read;           /* its stored index, while upstream does not answer */
-    const struct digest_values
-        *listed; /* there, perhaps without any kind. NULL: it does not show the file. */
+    /* While upstream does not answer, the stored index is read. `listed` then has the file's digests, perhaps
+     * of no kind, or is NULL if that index does not show the file. */
+    bool listing_is_read;
+    const struct digest_values *listed;
+    enum comparison comparison;
+    bool described_is_known, described_is_hidden; /* whether its index shows file_want.described_path */
 };
 
 enum serve_round {
