@@ -213,9 +213,12 @@ def offer_described_wheel(bench, folder, days, build=None):
     bench.up.add(f"{folder}/lib/{WHEEL}.metadata", data, days=900)
 
 
-def summary_from(bench, *members):
-    group = bench.repository("pypi-group", members=members)
+def summary_in(bench, group):
     return fetch(bench, group, f"lib/1.0/{WHEEL}.metadata").body.split()[-1].decode()
+
+
+def summary_from(bench, *members):
+    return summary_in(bench, bench.repository("pypi-group", members=members))
 
 
 @pytest.mark.parametrize("is_cached", [False, True])
@@ -267,10 +270,11 @@ def test_cached_metadata_follows_a_later_change_of_the_page(bench):
     for folder in ("first", "second"):
         offer_described_wheel(bench, folder, 30)
     members = [bench.proxy("pypi", folder, cooldown=WEEK) for folder in ("/first", "/second")]
-    assert [summary_from(bench, *members) for _ in range(2)] == ["first", "first"]
+    group = bench.repository("pypi-group", members=members)  # A further one would clear what is remembered.
+    assert [summary_in(bench, group) for _ in range(2)] == ["first", "first"]
     offer_described_wheel(bench, "first", 1)
     fetch(bench, members[0], "simple/lib/")
-    assert summary_from(bench, *members) == "second"
+    assert summary_in(bench, group) == "second"
 
 
 def test_an_unpublished_name_hides_no_other_member(bench):
