@@ -72,7 +72,6 @@ def test_without_a_hold_the_upgrade_finishes(make_cluster):
     traffic.assert_undisturbed()
 
 
-@pytest.mark.long
 def test_a_hold_under_an_old_leader_lasts_until_all_nodes_are_new_and_present(make_cluster):
     first, second, last = make_cluster(prepare=run_previous).nodes
     admin, cli = first.admin(), cli_at(first)
@@ -174,7 +173,6 @@ def test_a_single_node_there_and_back(held_node):
     assert held_node.start().admin().get("/files/new").body == b"new"
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", [HOLD_VARIABLE + "S", "PANTERA_NODE_UPGRADEHOLD"])
 def test_a_misspelled_hold_does_not_finish_the_upgrade(held_node, name):
     held_node.stop()
@@ -184,7 +182,6 @@ def test_a_misspelled_hold_does_not_finish_the_upgrade(held_node, name):
     assert settled_schema(held_node.start().admin()) == PREVIOUS.schema
 
 
-@pytest.mark.long
 def test_a_backup_during_a_hold_has_the_old_version(held_node, tmp_path):
     admin = held_node.admin()
     folder_storage(admin, tmp_path)
@@ -193,7 +190,6 @@ def test_a_backup_during_a_hold_has_the_old_version(held_node, tmp_path):
     assert [b["version"] for b in backups] == [PREVIOUS.version]
 
 
-@pytest.mark.long
 def test_the_variable_does_not_hold_a_new_installation_back(make_node, make_cluster):
     hold = {HOLD_VARIABLE: "true"}
     for node in [make_node(env=hold), *make_cluster(prepare=lambda node: node.env.update(hold)).nodes]:
@@ -201,7 +197,6 @@ def test_the_variable_does_not_hold_a_new_installation_back(make_node, make_clus
         assert (status["schema"], status["upgrade"]["hold"]) == (SCHEMA, True)
 
 
-@pytest.mark.long
 def test_a_newer_backup_does_not_end_a_hold(held_node, make_node, tmp_path):
     newer, admin = make_node(), held_node.admin()
     for client in (newer.admin(), admin):
@@ -291,7 +286,6 @@ def test_a_stale_mapping_does_not_grant_the_new_role(mapped, holders, updated_ms
     assert db.execute("SELECT enabled FROM role").fetchall() == [(enabled,)]
 
 
-@pytest.mark.long
 def test_retention_frees_layers_only_after_the_upgrade(make_node):
     """A node of 0.4.0 does not note that a push has found a layer."""
     held_node = make_node(start=False)

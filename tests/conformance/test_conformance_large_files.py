@@ -8,7 +8,7 @@ from large_files import MIB, Download
 from large_packages import Heading, LargeRelay, content_of, download_large
 
 
-@pytest.mark.long
+@pytest.mark.costly
 @pytest.mark.parametrize("kind", FORMATS, ids=str)
 def test_a_large_file_is_sent_while_one_fetch_brings_it(place, kind):
     hosted, package = place.repository(kind), kind.packages[0]

@@ -414,7 +414,6 @@ def test_anonymous_clients_are_asked_to_sign_in_for_other_names(site):
     assert statuses == [200, 401, 401]
 
 
-@pytest.mark.costly
 @every_format
 def test_a_reader_of_a_group_gets_what_all_members_have(site, kind):
     s, second = Scene(site, kind), site.repository(kind)
@@ -443,7 +442,6 @@ def test_a_reader_of_a_group_gets_what_all_members_have(site, kind):
         assert located == [group] * is_mine
 
 
-@pytest.mark.costly
 @every_format
 def test_the_api_of_a_group_does_not_give_upstreams_files_of_our_names(site, kind):
     s, ours = Scene(site, kind), site.repository(kind)

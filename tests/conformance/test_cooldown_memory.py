@@ -119,7 +119,6 @@ def story_fixture(place, kind):
         yield Story(place, kind, relay)
 
 
-@pytest.mark.long
 @pytest.mark.upgraded
 @every_format
 def test_a_served_version_stays_until_its_successor_is_allowed(story):

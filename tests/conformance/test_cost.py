@@ -125,7 +125,7 @@ def test_every_format_has_inputs():
     assert sorted(INPUTS) == sorted(FORMATS)
 
 
-@pytest.mark.long
+@pytest.mark.costly
 @every_format
 def test_an_upload_costs_in_proportion(hosted, name):
     meter, inputs = hosted(name), INPUTS[name]
@@ -133,7 +133,7 @@ def test_an_upload_costs_in_proportion(hosted, name):
     assert_linear(meter.send(*inputs.upload("1.0.1", USUAL)), meter.send(*inputs.upload("1.0.2", 10 * USUAL)))
 
 
-@pytest.mark.long
+@pytest.mark.costly
 @every_format
 def test_an_index_costs_in_proportion(proxy, upstream, name):
     meter, costs = proxy(name), []
@@ -152,7 +152,6 @@ def test_an_upload_beyond_the_limit_is_refused(hosted, name):
     assert re.search(rb"(?i)large|exceed|longer|more than|at most|can have", cost.response.body), cost
 
 
-@pytest.mark.long
 @pytest.mark.costly
 @pytest.mark.parametrize("name", [name for name, inputs in INPUTS.items() if inputs.index_limit])
 def test_an_index_beyond_the_limit_is_a_bad_gateway(proxy, upstream, name):
@@ -207,7 +206,6 @@ def test_dense_records_of_conda_do_not_add_up(hosted):
     assert cost.mebibytes < 300, cost  # each thread of the pool may keep the memory of one record
 
 
-@pytest.mark.long
 def test_the_page_of_a_package_with_a_long_name_among_its_dependencies(hosted):
     meter, name = hosted("cargo"), "a" + "_" * 100000
     assert meter.send(*cargo_upload("1.0.0", f'[dependencies]\n{name} = "1"\n')).response.status == 200

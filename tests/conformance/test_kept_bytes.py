@@ -99,7 +99,6 @@ def test_a_deleted_version_takes_only_its_bytes_until_it_is_freed(place, kind, k
     assert releases.served() not in (None, first)
 
 
-@pytest.mark.costly
 @pytest.mark.parametrize("move", [True, False], ids=["move", "copy and delete"])
 @pytest.mark.parametrize("kind", IMMUTABLE, ids=str)
 def test_staging_takes_no_other_bytes_after_a_promotion(place, kind, move):
@@ -116,7 +115,6 @@ def test_staging_takes_no_other_bytes_after_a_promotion(place, kind, move):
     assert refused.status == 409 and f"free {releases.repo} ".encode() in refused.body, refused
 
 
-@pytest.mark.costly
 @pytest.mark.parametrize("kind", IMMUTABLE, ids=str)
 def test_the_original_is_restorable_after_a_rebuild(place, kind):
     releases = Releases(place, kind, **KEEP)

@@ -83,7 +83,6 @@ def test_appended_versions_are_listed_and_final(site, kind):
     package.check()
 
 
-@pytest.mark.long
 @every_format
 def test_an_appended_version_is_copied_deleted_and_restored(site, kind):
     package, target = Package(site, kind, keep_deleted="7d").grow(), site.repository(kind)
@@ -99,7 +98,6 @@ def test_an_appended_version_is_copied_deleted_and_restored(site, kind):
     package.check()
 
 
-@pytest.mark.long
 @every_format
 def test_nodes_append_at_the_same_time(site, kind):
     package = Package(site, kind).grow()

@@ -56,7 +56,6 @@ def test_a_repeated_upload_brings_a_lost_file_back(site, kind):
     lose_and_send_again(site, kind, repo, kind.requests(site.admin, repo, kind.packages[0], "1.0.0"))
 
 
-@pytest.mark.long
 @every_format_but("docker")  # an image is not one file
 def test_an_import_with_the_same_key_brings_a_lost_file_back(site, kind):
     repo, package = site.repository(kind), kind.packages[0]

@@ -378,7 +378,7 @@ def check(world, group):
         check_latest(world, group)
 
 
-@pytest.mark.long
+@pytest.mark.costly
 @pytest.mark.parametrize("kind", FORMATS, ids=str)
 @pytest.mark.parametrize(("place", "seed"), RUNS, indirect=["place"], scope="module")
 def test_all_answers_about_a_version_agree(place, kind, seed):

@@ -118,7 +118,7 @@ def stop_by_kill(site, job):
     wait_job([site.node], job, site.client.authorization)
 
 
-@pytest.mark.long
+@pytest.mark.costly
 @pytest.mark.parametrize("name", WITH_DOCUMENTS)
 def test_an_interrupted_run_leaves_each_version_whole_or_restorable(site, name):
     kind, versions = KINDS[name], {f"1.{minor}.0" for minor in range(60)}
@@ -165,7 +165,6 @@ def test_a_version_with_more_files_than_a_commit_takes_goes_and_comes_back(site)
     assert before <= visible_paths(site)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", ["npm", "pypi"])
 def test_a_restore_lists_a_version_whose_kept_document_is_lost(site, name):
     site.create(name, keep_deleted="7d", retention=[{"keep_versions": 1}])

@@ -45,7 +45,6 @@ def findings(changes):
     return "\n".join(finding.text for finding in marks.check(RELEASED | changes, RELEASED))
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("table", [table.name for table in marks.TABLES])
 def test_a_new_row_needs_the_mark_of_the_release_in_work(table):
     path, place, row = ADDITIONS[table]

@@ -105,7 +105,6 @@ def test_exempt_and_clean_files_have_no_findings(report):
     assert reported == {name for name, _, _, _ in PLANTED}, report.stdout
 
 
-@pytest.mark.long
 def test_only_the_named_files_are_checked(tree):
     write(tree, {"tests/good.py": PYTHON, "tests/more/bad.py": PYTHON + "import os\n"})
     assert lint(tree, "tests/good.py").returncode == 0
@@ -115,7 +114,6 @@ def test_only_the_named_files_are_checked(tree):
     assert "tests/typo.py is not a file" in unknown.stderr
 
 
-@pytest.mark.long
 def test_a_clean_fast_run_does_not_hide_the_analyzers_finding(tree):
     write(tree, {"src/base/new.c": NULL_READ})
     assert lint(tree, "--fast", "src/base/new.c").returncode == 0
@@ -138,7 +136,6 @@ def test_the_deep_run_finds_a_reserved_identifier(tree):
     assert "bugprone-reserved-identifier" in lint(tree, "--deep", "src/base/new.c").stdout
 
 
-@pytest.mark.long
 def test_a_clean_result_is_reused_until_a_header_or_the_configuration_changes(tree):
     header = C + "enum { PARTS = %d };\n"
     write(tree, {"src/base/old.h": header % 2,
@@ -168,7 +165,6 @@ def test_a_clean_result_is_reused_until_a_header_or_the_configuration_changes(tr
     assert status_and_runs("--fast") == (0, 6)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("configuration", "name", "text"), [
     ("ruff.toml", "tests/new.py", PYTHON),
     (".clang-tidy", "src/base/new.c", C),

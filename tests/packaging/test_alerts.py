@@ -6,8 +6,6 @@ import pathlib
 import re
 import subprocess
 
-import pytest
-
 from pantera import ROOT
 
 RULES = pathlib.Path(ROOT, "helm/pantera/files/alerts.yaml")
@@ -103,7 +101,6 @@ def assert_firing(folder, cases, interval, at):
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-@pytest.mark.long
 def test_failures_raise_their_alerts(tmp_path):
     assert_firing(tmp_path, CASES, "1m", "2h")
 

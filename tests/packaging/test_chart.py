@@ -123,7 +123,6 @@ def test_a_folder_is_marked_as_shared(render, claim):
     assert settings(objects)["storage"]["shared"] is True
 
 
-@pytest.mark.long
 def test_only_a_cluster_takes_further_pods(render):
     assert "advertise" not in settings(render("replicas=1", *S3))["cluster"]
     assert settings(render(*S3))["cluster"]["advertise"].startswith("r-pantera-${PANTERA_CLUSTER_ID}.")
@@ -227,7 +226,6 @@ BACKUP = [*S3, "backup.schedule=0 3 * * *"]
 OWN_SECRETS = ["admin.existingSecret=boss", "certificates.source=existing", "certificates.existingSecret=n"]
 
 
-@pytest.mark.long
 def test_no_fixed_user(render):
     """OpenShift refuses a pod that names a user or a group outside the project's range."""
     assert {pod["securityContext"]["runAsUser"] for pod in pods(render(*BACKUP))} == {10001}
@@ -258,7 +256,6 @@ def test_upgrade_hold(render, value, holds):
     assert ({"name": "PANTERA_NODE_UPGRADE_HOLD", "value": "true"} in variables) == holds
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("values, storage", [([], "default"), (["backup.continuousStorage=far"], "far")])
 def test_continuous_backup(render, values, storage):
     """Release 0.3.0 refuses these settings, so neither the defaults nor the shared file have them."""
@@ -275,7 +272,6 @@ def test_continuous_backup(render, values, storage):
     assert [v["secret"]["secretName"] for v in pod["volumes"] if v["name"] == "cluster-key"] == ["keys"]
 
 
-@pytest.mark.long
 def test_placement(render):
     """Jobs run where the nodes do, unless they have values of their own."""
     common = [*BACKUP, "nodeSelector.pool=registry", "tolerations[0].key=dedicated",
@@ -292,7 +288,6 @@ def test_placement(render):
     assert job["affinity"] == {"podAffinity": {"z": 3}} and nodes["nodeSelector"] == {"pool": "registry"}
 
 
-@pytest.mark.long
 def test_digest_and_name(render, template):
     digest = "sha256:" + "a" * 64
     images = {c["image"] for pod in pods(render(*BACKUP, f"image.digest={digest}")) for c in containers(pod)}
@@ -316,7 +311,6 @@ def test_single_port_is_opt_in(render):
     assert rule["backendRefs"][0]["port"] == 8080
 
 
-@pytest.mark.long
 def test_routes(render):
     """No gateway cuts a long transfer, and proxies learn that the pods speak TLS."""
     routes = [*S3, "ingress.host=a.example", "httpRoute.host=b.example", "httpRoute.parentRefs[0].name=gate",
@@ -373,7 +367,6 @@ def test_the_job_applies_the_document(render, make_node, tmp_path):
     assert node.admin().must("GET", "/repositories/libs")["repo"]["quota"] == 10_000_000_000
 
 
-@pytest.mark.long
 def test_the_document_as_a_text_with_secrets(render):
     objects = render(*S3, "configuration.document=source: 1.10", "configuration.secrets={one,two}",
                      "configuration.existingSecret=applier", "tls.existingSecret=web")

@@ -59,7 +59,6 @@ def test_the_manual_is_whole(root):
             assert (page.parent / link).exists(), (page, link)
 
 
-@pytest.mark.long
 def test_without_access_to_etc(tmp_path):
     """As for an ordinary user, the configuration goes below the prefix. A file stops root as well."""
     (tmp_path / "etc").touch()
@@ -89,7 +88,6 @@ def test_manual_pages(root, page, words):
         assert word in shown.stdout
 
 
-@pytest.mark.long
 def test_an_unsafe_libraft_is_refused(tmp_path):
     """The guard is not compiled for 0.18, which still has the defects that it corrects."""
     (tmp_path / "raft.pc").write_text("Name: raft\nDescription: raft\nVersion: 0.18.1\nLibs: -lraft\n")

@@ -3,8 +3,6 @@
 import pathlib
 import re
 
-import pytest
-
 from cheap_crypto import REAL_CRYPTO
 
 HASH_COSTS = rb"\$argon2id\$v=19\$(m=\d+,t=\d+)"
@@ -22,7 +20,6 @@ def test_only_the_library_makes_hashes_cheap(make_node):
     assert stored(make_node(env=REAL_CRYPTO), HASH_COSTS) == {b"m=19456,t=2"}
 
 
-@pytest.mark.long
 def test_nodes_get_different_keys(make_node):
     first, second = stored(make_node(), PUBLIC_KEY), stored(make_node(), PUBLIC_KEY)
     assert first and second and first.isdisjoint(second)

@@ -46,7 +46,6 @@ def start(folder, sample):
                             stderr=subprocess.STDOUT, process_group=0, env=env)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("send", "number"), [(os.killpg, signal.SIGINT), (os.kill, signal.SIGTERM)],
                          ids=["ctrl-c", "kill"])
 def test_a_signal_ends_the_run_after_the_fixtures_have_cleaned_up(tmp_path, send, number):

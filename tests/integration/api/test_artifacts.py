@@ -61,7 +61,6 @@ def test_tree(admin):
     assert admin.must("GET", at("empty", "tree")) == {"items": [], "marker": None, "hasMore": False}
 
 
-@pytest.mark.long
 def test_tree_pages(admin):
     """Pages fit together whatever comes and goes."""
     names = [f"d{n:04}/f" if n % 3 else f"f{n:04}" for n in range(210)]
@@ -233,7 +232,6 @@ def test_permissions(admin):
     admin.get("/files/f")
 
 
-@pytest.mark.long
 def test_any_node(make_cluster):
     """Put on one, seen on the next in the very next request; tokens of one are good on all."""
     nodes = make_cluster().nodes

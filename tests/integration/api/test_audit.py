@@ -140,7 +140,6 @@ def totp(secret, step):
     return f"{(struct.unpack('>I', mac[at:at + 4])[0] & 0x7fffffff) % 10**6:06d}"
 
 
-@pytest.mark.long
 def test_second_factors_and_lock_outs_are_recorded(make_node):
     node = make_node()
     admin = node.admin()
@@ -179,7 +178,6 @@ def test_second_factors_and_lock_outs_are_recorded(make_node):
                or any("locked out" in r["after"]["reason"] for r in failed))
 
 
-@pytest.mark.long
 def test_failed_sign_ins_with_a_provider_are_recorded(make_node):
     node = make_node()
     admin = node.admin()
@@ -203,7 +201,6 @@ def cli(node, *words):
                           timeout=60, check=False)
 
 
-@pytest.mark.long
 def test_the_command_line_lists_and_verifies(make_node):
     node = make_node()
     do_everything(node.admin())
@@ -265,7 +262,6 @@ def test_an_edited_row_is_named(make_node, edit, bad):
     assert not result["ok"] and result["first_bad"]["seq"] == bad
 
 
-@pytest.mark.long
 def test_any_node_of_a_cluster_shows_it(cluster):
     admin = cluster.nodes[0].admin()
     for n in range(30):
@@ -277,7 +273,6 @@ def test_any_node_of_a_cluster_shows_it(cluster):
     assert all(h["ok"] for h in heads) and len({h["head"] for h in heads}) == 1
 
 
-@pytest.mark.long
 def test_a_killed_leader_does_not_fork_it(make_cluster):
     """Writers on all nodes while the leader dies: what was acknowledged is in the log, once, and the
     survivors and the one that comes back have one chain."""

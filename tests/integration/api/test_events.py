@@ -60,7 +60,6 @@ def test_readers_hear_only_what_they_may_see(make_node):
     wait_until("the stream has ended", lambda: some.refused == 401)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("last", ["x", "", "-1", "99999999999999999999999"])
 def test_a_foreign_id_is_no_place(make_node, last):
     """Such a client hears what happens from now on."""

@@ -3,8 +3,6 @@
 import json
 from urllib.parse import quote
 
-import pytest
-
 from browser import publish
 from pantera import wait_until
 
@@ -65,7 +63,6 @@ def test_use_of_each_repository(make_node):
     assert 0 < disk["free"] <= disk["size"]
 
 
-@pytest.mark.long
 def test_packages_blocks_and_draft_rules(make_node):
     admin = make_node({"dashboard": {"interval": "100ms"}}).admin()
     admin.must("PUT", "/repositories/npm", {"repo": {"type": "npm", "storage": "default"}})

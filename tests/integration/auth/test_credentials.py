@@ -55,7 +55,6 @@ def test_each_form_signs_in_until_the_token_is_revoked(admin, form):
     assert r.headers.get_all("WWW-Authenticate") == ['Basic realm="pantera"', 'Bearer realm="pantera"']
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("form", SPECIAL)
 def test_other_formats_do_not_take_special_forms(admin, form):
     """A key in a form that the repository's format does not know, a wrong key, and a right one without any
@@ -72,7 +71,6 @@ def test_other_formats_do_not_take_special_forms(admin, form):
     assert len(answers) == 1 and answers.pop()[0] == 401
 
 
-@pytest.mark.long
 def test_foreign_keys_do_not_shut_out_anonymous_readers(admin):
     """Gateways add X-API-Key for themselves; a key that is not valid here counts as none."""
     admin.put_role("anonymous", {"files": ["read"]})
@@ -96,7 +94,6 @@ def test_keys_in_paths_are_in_no_log(admin, form):
         assert secret.encode() not in log and secret.encode().hex().encode() not in log
 
 
-@pytest.mark.long
 def test_empty_passwords_do_not_lock_out(admin):
     """zypper asks on each connection without credentials, then with an empty password, then with the right
     one. More connections than the throttle allows guesses do not end in 429."""
@@ -176,7 +173,6 @@ def test_signed_urls_need_the_permission(admin):
     assert nobody.repo("GET", url).status == 401
 
 
-@pytest.mark.long
 def test_signed_urls_work_on_every_node_until_the_user_is_disabled(cluster):
     """Made on one node, used on another; ended on the third, by disabling the user or revoking the token."""
     one, two, three = (node.admin() for node in cluster.nodes)

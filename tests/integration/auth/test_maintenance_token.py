@@ -3,8 +3,6 @@
 import os
 import re
 
-import pytest
-
 from backups import wait_job
 from pantera import ROOT, Client
 
@@ -38,6 +36,5 @@ def test_the_token_makes_backups_and_nothing_else(make_node, tmp_path):
         assert bearer(node, wrong).api("GET", "/cluster").status == 401
 
 
-@pytest.mark.long
 def test_a_node_without_the_variable_knows_no_token(make_node):
     assert bearer(make_node(), TOKEN).api("GET", "/cluster").status == 401

@@ -187,7 +187,6 @@ def publish(admin, kind, tmp_path):
     return ("/v2/{}/" if kind == "docker" else "/{}/") + paths[kind]
 
 
-@pytest.mark.long
 def test_anonymous_read_access(admin, tmp_path):
     """The role `anonymous`, once it is enabled, lets everybody read what it names, in every format and in the
     management API. Whatever it does not grant is answered as before: 401 with a challenge."""
@@ -314,7 +313,6 @@ def test_metrics_name_nothing_without_credentials(admin):
     assert signed_in(admin, "other", {}).request(node.metrics_port, "GET", "/metrics").status == 403
 
 
-@pytest.mark.long
 def test_misspelled_names_are_told(admin):
     """What is refused says what would be correct; a role for a repository that does not exist is saved, with
     a warning."""

@@ -25,7 +25,6 @@ def signs_in(node, name, password):
     return Client(node).api("POST", "/auth/token", {"name": name, "pass": password}).status == 200
 
 
-@pytest.mark.long
 def test_a_follower_resets_the_password_and_the_second_factor(cluster):
     admin = cluster.leader().admin()
     follower = next(node for node in cluster.nodes if node is not admin.node)
@@ -66,7 +65,6 @@ def test_a_stopped_node_resets_at_its_start_and_warns_of_the_old_variable(make_n
     wait_until("the warning", lambda: b"PANTERA_USER_PASS is ignored" in node.log())
 
 
-@pytest.mark.long
 def test_a_registry_without_a_local_administrator_gets_one(make_node):
     node = make_node()
     change_replica(node, "UPDATE user SET provider = 'okta', password = NULL")
@@ -86,7 +84,6 @@ def test_a_waiting_order_replaces_only_older_passwords(cluster):
         assert signs_in(leader, USER, newer) and not signs_in(leader, USER, older)
 
 
-@pytest.mark.long
 def test_offline_commands_do_not_need_the_variables_of_the_service(make_cluster, tmp_path):
     """As in the manual's installation on three machines, only the service has the bucket's key."""
     bucket = SlowBucket()

@@ -117,13 +117,11 @@ def test_revoked_while_a_node_is_killed(cluster):
     figure(f"revocation, a node killed: {done} probes after {rounds} acknowledgements, none accepted")
 
 
-@pytest.mark.long
 def test_revoked_while_a_node_is_cut_off(cluster):
     done, rounds = total(cluster, scale(20000, 1500), cluster.cut, lambda n: cluster.heal())
     figure(f"revocation, a node cut off: {done} probes after {rounds} acknowledgements, none accepted")
 
 
-@pytest.mark.long
 def test_request_sent_to_a_paused_node_is_refused(cluster):
     """The request that began after the acknowledgement waits in a stopped process's socket: when the process
     goes on, its lease has run out, and it must know."""

@@ -38,7 +38,6 @@ def test_nobody_reads_standard_output(tmp_path):
         node.kill()
 
 
-@pytest.mark.long
 def test_signals_do_no_harm(make_node):
     """SIGHUP opens a rotated log again; signals that mean nothing here don't end the process."""
     node = make_node()
@@ -78,7 +77,6 @@ def test_a_new_database_is_logged_in_one_line(make_node):
     assert log.count(b"creating a new database") == 1 and b"migrating to" not in log
 
 
-@pytest.mark.long
 def test_stop_during_the_first_start(tmp_path):
     """SIGTERM at any moment of the first start ends the process in order, and the next start completes it."""
     def logged(text):
@@ -119,7 +117,6 @@ def reached(port, *hosts):
     return found
 
 
-@pytest.mark.long
 def test_both_families_of_addresses(tmp_path):
     """By default the ports take IPv6 and IPv4, and a machine without IPv6 starts all the same."""
     node = Node(str(tmp_path / "node"))
@@ -183,7 +180,6 @@ def test_the_binary_is_hardened():
         assert re.search(r"<main>:\n.*endbr64", code)
 
 
-@pytest.mark.long
 def test_members_keep_their_name(cluster):
     """A node that joins executes itself again. ps and pgrep must still find it."""
     for node in cluster.nodes:

@@ -32,7 +32,6 @@ def fetch_through(make_node, proxy, server):
     return admin, admin.repo("GET", "/mirror/a")
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("scheme, written, meant", [
     ("http://", f"{SECRET}#a/b?c@d e", None), ("", f"12/{SECRET}", None),
     ("http://", f"{SECRET}%23", f"{SECRET}#")])
@@ -72,7 +71,6 @@ def test_credentials_in_the_message_of_another_server_are_masked(make_node, serv
     assert b"ftp://***@mirror" in log and SECRET.encode() not in log
 
 
-@pytest.mark.long
 def test_a_password_that_begins_like_a_port_is_recognized(make_node, server):
     """Both readings of each URL lead to the test's own server."""
     admin, host = make_node().admin(), server.url.removeprefix("http://")
@@ -90,7 +88,6 @@ def test_a_password_that_begins_like_a_port_is_recognized(make_node, server):
     assert SECRET.encode() not in admin.api("GET", "/audit").body + admin.node.log()
 
 
-@pytest.mark.long
 def test_a_mistake_in_a_json_file_is_not_quoted(make_node, tmp_path):
     cli = Cli(tmp_path / "home", f"http://127.0.0.1:{make_node().api_port}").login()
     for text in '{"key": SEKRET}', '{"key": "SEKRET\\q"}', '{"key" "SEKRET"}', '{"key": "SEKRET':

@@ -128,7 +128,6 @@ def examples(cli, stub, tmp_path):
         yield [*words, "--pass-stdin"], stdin
 
 
-@pytest.mark.long
 def test_each_example_runs_and_prints_json(cli, stub, tmp_path):
     for words, stdin in examples(cli, stub, tmp_path):
         assert isinstance(cli.json(*words, stdin=stdin), (dict, list)), words
@@ -176,7 +175,6 @@ def test_a_verb_in_the_first_place_gets_a_suggestion(cli):
         refuses(cli, typed.split(), f"did you mean '{meant}'?")
 
 
-@pytest.mark.long
 @SOME_OR_ALL_ROWS
 def test_misspelled_commands_and_options(cli, stub, step):
     for row, words in commands(cli)[::step]:
@@ -200,7 +198,6 @@ def test_empty_arguments(cli, stub):
     assert not stub.requests
 
 
-@pytest.mark.long
 @SOME_OR_ALL_ROWS
 def test_mistyped_empty_and_repeated_options(cli, stub, step):
     for row, _ in commands(cli)[::step]:

@@ -27,7 +27,6 @@ def variables_of(text):
 # --- export and schema ---
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     "words, encoding, line_end",
     [((), "utf-8", "\n"), ((), "utf-8-sig", "\r\n"), ((), "utf-16", "\r\n"), (("--json",), "utf-16", "\r\n")],
@@ -57,7 +56,6 @@ def test_nothing_is_written_if_nothing_differs(full, tmp_path, between):
     site.diff(site.config("export"), "--keep-secrets")
 
 
-@pytest.mark.long
 def test_blocks_of_feeds_are_no_configuration(site):
     record = {
         "id": "MAL-1",
@@ -180,7 +178,6 @@ def test_a_server_without_dry_runs_is_left_alone(make_node, tmp_path, between):
 # --- files ---
 
 
-@pytest.mark.long
 def test_anchors_documents_and_standard_input(site):
     site.config(
         "apply",
@@ -211,7 +208,6 @@ repositories: {off: {type: file}}
     )
 
 
-@pytest.mark.long
 def test_a_folder_as_kubernetes_mounts_it(site):
     folder = site.home / "mounted"
     real = folder / "..2026_01_01"
@@ -252,7 +248,6 @@ def test_diff_shows_keys_but_no_secrets(full):
     assert "the file contains a plaintext secret" in full.err
 
 
-@pytest.mark.long
 def test_a_removed_key_returns_to_its_default(new_site):
     least = """\
 settings: {prefixes: [], http_server: {}, password: {}, auth-settings: {}, cooldown: {}}
@@ -301,7 +296,6 @@ def test_a_stop_after_each_write_ends_in_the_same_state(full, site):
     assert site.admin.must("GET", "/config/objects")["items"] == []
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     "before, after", [("{}", "{a: {}}"), ("{a: {}}", "{a: {enabled: false}}"), ("{a: {}}", "{}")]
 )
@@ -361,7 +355,6 @@ def test_the_caller_keeps_access(site):
     assert "deleted role ops" in site.apply((role + user).replace("ops", "renamed"), "--prune")
 
 
-@pytest.mark.long
 def test_a_team_needs_only_the_rights_for_its_objects(site):
     site.admin.put_role("team", {"*": ["read", "write", "delete"], "api_repository_permissions": ["*"]})
     site.admin.put_user("dora", roles=["team"])
@@ -375,7 +368,6 @@ def test_a_team_needs_only_the_rights_for_its_objects(site):
     assert site.config("export", code=FAILED) == "" and "permission denied" in site.err
 
 
-@pytest.mark.long
 def test_a_user_of_a_provider_is_not_exported_and_keeps_that_provider(site, tmp_path_factory):
     slapd = Slapd(tmp_path_factory.mktemp("slapd"))
     try:

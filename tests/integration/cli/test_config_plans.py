@@ -49,7 +49,6 @@ def preview(client, method, path, body=None):
 # --- the plan as a whole ---
 
 
-@pytest.mark.long
 def test_a_setting_and_its_storage(site):
     backup = "source: s\nsettings: {backup: {period: 7d, storage: vault}}\n"
     site.apply(backup + "storages: {vault: {type: fs, path: '${FOLDER}/vault'}}")
@@ -74,7 +73,6 @@ def test_the_plan_names_its_server_and_its_consequences(site):
         assert expected in site.err
 
 
-@pytest.mark.long
 def test_a_forbidden_receiver_is_found_before_any_change(make_node, tmp_path, between):
     site = Site(make_node({"http_client": {"allow_upstreams": []}}), tmp_path / "home", between)
     assert "'url'" in site.refused("roles: {a: {}}\nwebhooks: {w: {url: '${SERVER}'}}")
@@ -164,7 +162,6 @@ def random_document(rng, source):
     }
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     "seed, rounds", [(0, 10), *(pytest.param(seed, 50, marks=pytest.mark.long) for seed in range(1, 5))]
 )
@@ -195,7 +192,6 @@ def test_what_diff_accepts_applies(site, seed, rounds):
 # --- owners ---
 
 
-@pytest.mark.long
 def test_an_object_that_is_older_than_its_file(site):
     site.admin.put_user("leaver", roles=["admin"])
     site.admin.must("POST", "/cooldown/exemptions", {"package": "a", "reason": "r"})
@@ -212,7 +208,6 @@ def test_an_object_that_is_older_than_its_file(site):
     assert "2 deleted" in site.apply(removed, "--prune")
 
 
-@pytest.mark.long
 def test_objects_of_another_source(site):
     block = "blocks: [{package: 'npm:a', reason: r}]\n"
     site.apply("source: security\nsettings: {cooldown: {enabled: true}}\n" + block)
@@ -225,7 +220,6 @@ def test_objects_of_another_source(site):
     assert site.admin.api("GET", "/cooldown/config").headers["pantera-source"] == "web"
 
 
-@pytest.mark.long
 def test_changes_by_hand(site):
     text = "source: s\nusers: {u: {initial_password: '${SECRET}'}}\nrepositories: {a: {type: file}}"
     site.apply(text)
@@ -320,7 +314,6 @@ def test_a_preview_answers_the_same_for_right_and_wrong_secrets(site):
         assert right != wrong and answers[0] == answers[1] and answers[0]["status"] == 200, path
 
 
-@pytest.mark.long
 def test_a_preview_stays_within_the_rights_to_read(site):
     reader = act_as_user(site, READER_OF_KINDS)
     site.diff("repositories: {a: {type: file}}\nsettings: {cooldown: {enabled: true}}", code=DIFFERS)
@@ -330,7 +323,6 @@ def test_a_preview_stays_within_the_rights_to_read(site):
     assert "api_config_permissions" in site.err
 
 
-@pytest.mark.long
 def test_a_job_needs_both_the_rule_and_the_role(site):
     site.admin.put_repo("files")
     site.admin.put("/files/a", b"a")

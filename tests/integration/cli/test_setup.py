@@ -87,7 +87,6 @@ def test_a_client_works_after_its_setup(admin, tmp_path, client):
     assert [t for t in tokens if t["label"].startswith(f"{client} on ")], tokens
 
 
-@pytest.mark.long
 def test_a_token_for_one_repository(admin):
     """It reads and publishes there; other repositories and the management API refuse it."""
     kind = drivers.File()
@@ -131,7 +130,6 @@ def test_setup_keeps_what_is_there(admin, tmp_path):
     assert "settings.xml" in cli.err and len(admin.must("GET", "/auth/tokens")["tokens"]) == before
 
 
-@pytest.mark.long
 def test_setup_knows_sections(admin, tmp_path):
     """A key goes into its own section, also if that is in the middle of the file; the rest stays."""
     admin.must("PUT", "/repositories/crates", {"repo": {"type": "cargo", "storage": "default"}})
@@ -151,7 +149,6 @@ def test_setup_knows_sections(admin, tmp_path):
                                   "credential-provider": "cargo:token"}}}
 
 
-@pytest.mark.long
 def test_explain(admin, tmp_path):
     """What blocks a version, and --fix, which releases it; a user without the permission sees no fix."""
     kind = drivers.Npm()
@@ -177,7 +174,6 @@ def test_explain(admin, tmp_path):
     assert json.loads(cli("explain", "/nowhere/x", "--json"))["status"] == 404
 
 
-@pytest.mark.long
 def test_a_fix_deletes_only_what_was_missing(admin, tmp_path):
     """A proxy remembers that upstream did not have a file. --fix forgets that, and keeps what is cached."""
     kind = drivers.File()

@@ -371,7 +371,6 @@ def test_no_snippet_needs_perl():
     assert not [path for path in Path(ROOT, "src/formats").glob("*/setup.toml") if "perl" in path.read_text()]
 
 
-@pytest.mark.long
 def test_a_pypi_remote_without_its_last_folder_gets_a_warning(project):
     for path, warns in (("/repository/pypi", True), ("/pypi/simple/", False), ("/team/dev/+simple", False)):
         repo = {"type": "pypi-proxy", "storage": "default", "remotes": [{"url": project.old.url + path}]}

@@ -3,8 +3,6 @@
 import threading
 import time
 
-import pytest
-
 from pantera import PASSWORD, Client, figure, scale
 
 
@@ -70,7 +68,6 @@ def test_next_request_anywhere_sees_it(cluster):
            f"{took * 1000 * workers / rounds:.0f} ms a round")
 
 
-@pytest.mark.long
 def test_any_node_forwards_writes(cluster):
     """Followers and the leader answer alike: every kind of write, on each of the nodes."""
     leader = cluster.leader()

@@ -83,7 +83,6 @@ def check(cluster, uploads):
     return whole // 3, digests
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("store", [pytest.param("fs", marks=pytest.mark.long), "s3"])
 def test_leader_killed_among_uploads(make_cluster, request, store):
     gc = {"gc": {"grace": "1s", "interval": "200ms"}}

@@ -52,7 +52,6 @@ def add_storage(admin, name, bucket):
     admin.put_repo(name, storage=name)
 
 
-@pytest.mark.long
 def test_a_leader_without_the_bucket_hands_over_and_says_why(cluster, bucket, tmp_path):
     sick = cluster.leader()
     with bucket.fault("wrong key", sick):

@@ -5,8 +5,6 @@ import http.client
 import threading
 import time
 
-import pytest
-
 from pantera import Client, figure, scale, wait_until
 
 
@@ -97,7 +95,6 @@ def test_one_after_the_other(cluster):
             assert r.status == 200 and r.body == data, (node.id, path, r)
 
 
-@pytest.mark.long
 def test_the_last_node_stops_too(cluster):
     """The leader tries to hand over to members that have just gone."""
     leader = cluster.leader()

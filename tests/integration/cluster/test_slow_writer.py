@@ -85,7 +85,6 @@ def test_a_leader_whose_writer_hangs_hands_over(cluster, admin):
     check_replicas(cluster)
 
 
-@pytest.mark.long
 def test_reads_go_on_while_every_writer_hangs(cluster, admin):
     term = admin.must("GET", "/cluster")["term"]
 

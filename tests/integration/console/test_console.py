@@ -63,7 +63,6 @@ def test_every_audited_action_has_a_sentence():
     assert actions and {f"audit.{action}" for action in actions} - text_keys("en") == set()
 
 
-@pytest.mark.long
 def test_forms_have_german_texts(make_node):
     """Labels and help for every key that a repository can have."""
     admin = make_node().admin()
@@ -129,7 +128,6 @@ def test_downloads_are_counted_on_all_nodes(cluster):
             "GET", "/repositories/files/packages/a.txt")["versions"][0]["downloads"])
 
 
-@pytest.mark.long
 def test_only_the_owner_hears_of_a_first_successful_request(make_node):
     node = make_node({"workers": 1})
     admin = node.admin()

@@ -194,7 +194,6 @@ def publish(admin, name, readme):
     assert admin.repo("PUT", f"/npm/{name}", body, {"Content-Type": "application/json"}).status == 201
 
 
-@pytest.mark.long
 def test_in_a_browser(node, admin, tmp_path):
     publish(admin, "demo", README)
     publish(admin, "deep", "> " * 10000 + "<b>deep</b>")

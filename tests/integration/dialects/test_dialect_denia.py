@@ -5,8 +5,6 @@ cluster, and an external registry."""
 import json
 from concurrent.futures import ThreadPoolExecutor
 
-import pytest
-
 from oci import Skopeo, push_image, make_repo
 from pantera import PASSWORD, Client
 
@@ -44,7 +42,6 @@ def test_first_administrator(make_cluster):
         assert [u["name"] for u in admin.must("GET", "/users")["items"]] == [winner]
 
 
-@pytest.mark.long
 def test_external_registry(make_node, tmp_path):
     """Members pull through it, with credentials that they do not know. What it has cached can be deleted."""
     upstream, node = make_node(), make_node()

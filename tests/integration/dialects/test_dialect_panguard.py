@@ -86,7 +86,6 @@ def on_all_at_once(nodes, path, body_for):
         return sorted(pool.map(lambda n: ask(Client(n), "POST", path, body_for(n)).status, nodes))
 
 
-@pytest.mark.long
 def test_once_in_a_cluster(make_cluster):
     """A registration, a one-time password and a token from a mail, each on three nodes at the same time."""
     with Mailbox() as box:
@@ -117,7 +116,6 @@ def test_registration_and_mail_are_off_by_default(make_node):
         assert r.status == 403 and setting in r.body
 
 
-@pytest.mark.long
 def test_mail_to_another_machine_needs_tls(make_node, tmp_path):
     """127.0.0.2 stands for the other machine. One account gets five mails at most."""
     cert, key, ann = tmp_path / "mail.pem", tmp_path / "mail.key", {"email": "ann@example.org"}
@@ -154,7 +152,6 @@ def record(folder, name, ecosystem, package, events=(), versions=(), **more):
     (folder / f"osv/{name}.json").write_text(json.dumps({"id": name, "affected": [affected], **more}))
 
 
-@pytest.mark.long
 def test_records_become_ranges(make_node, tmp_path):
     node, feed = make_node(), tmp_path / "feed"
     cli = Cli(tmp_path / "home", f"http://127.0.0.1:{node.api_port}").login()

@@ -100,7 +100,6 @@ def test_an_image_stays_for_a_rollback_after_its_last_use(make_node):
     assert site.tags("prod/app") == ["4"]
 
 
-@pytest.mark.long
 def test_two_lists_under_one_name_protect_the_images_of_both(make_node):
     site = FleetSite(make_node())
     for tag in ("docker", "podman", "unused", "newest"):
@@ -223,7 +222,6 @@ def test_an_outdated_inventory_pauses_retention(make_node):
     wait_until("the sweep", lambda: not site.select("SELECT 1 FROM workload_image"))
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("cleanup", ["eviction", "denia", pytest.param("retention", marks=pytest.mark.long)])
 def test_a_cache_keeps_what_workloads_need(make_node, cleanup):
     """Of a name in use, only the images in use stay, with their layers."""
@@ -345,7 +343,6 @@ def test_a_move_warns_like_a_deletion(make_node):
     assert promoted.json()["warnings"] == expected
 
 
-@pytest.mark.long
 def test_deleting_a_blob_or_a_group_warns(make_node):
     site = FleetSite(make_node())
     for name in ("app", "app/idle"):
@@ -360,7 +357,6 @@ def test_deleting_a_blob_or_a_group_warns(make_node):
     assert "all is in use by Deployment" in site.client.must("DELETE", "/repositories/all")["warnings"][0]
 
 
-@pytest.mark.long
 def test_a_plan_warns_before_it_prunes_a_repository(make_node, tmp_path):
     site = FleetSite(make_node())
     cli = Cli(tmp_path / "home", f"http://127.0.0.1:{site.nodes[0].api_port}").login()

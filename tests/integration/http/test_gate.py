@@ -6,8 +6,6 @@ import re
 import socket
 import threading
 
-import pytest
-
 from pantera import PASSWORD, USER, Client, wait_until
 
 
@@ -20,7 +18,6 @@ def waited(node, outcome):
     return metric(node, f'pantera_cluster_requests_waited_total{{outcome="{outcome}"}}')
 
 
-@pytest.mark.long
 def test_an_election_is_not_seen(cluster):
     """The leader stops dead; whoever asks the others waits for its successor."""
     leader = cluster.leader()
@@ -52,7 +49,6 @@ def test_an_election_is_not_seen(cluster):
     assert len(refused) <= len(threads) and {s for _, s in refused} <= {503}, refused[:10]
 
 
-@pytest.mark.long
 def test_what_it_waited_for(make_cluster):
     """A request that waited is served by what holds then, not by what held when it came."""
     cluster = make_cluster(config={"cluster": {"wait_ms": 30000}})
@@ -76,7 +72,6 @@ def test_what_it_waited_for(make_cluster):
     assert waited(victim, "current") == 1
 
 
-@pytest.mark.long
 def test_no_end_of_it(make_cluster):
     """Cut off for longer than that: 503. Probes don't wait; nor does it matter who has gone meanwhile."""
     cluster = make_cluster(config={"cluster": {"wait_ms": 700}})
@@ -109,7 +104,6 @@ def test_not_at_all(make_cluster):
     assert waited(victim, "refused") == waited(victim, "current") == 0
 
 
-@pytest.mark.long
 def test_a_lease_that_comes_back_proves_nothing_about_before(make_cluster):
     """Signing in waits for its body, so the test can bring the lease back in the middle of a request."""
     cluster = make_cluster(config={"cluster": {"wait_ms": 1}})

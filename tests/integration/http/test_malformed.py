@@ -295,7 +295,6 @@ def test_smuggling(node):
     node.client().get("/r/bad", 404)
 
 
-@pytest.mark.long
 def test_noise(node):
     """Mutated requests, seeded: any 4xx, any close, never a 5xx."""
     seed = random.randrange(1 << 32)

@@ -51,7 +51,6 @@ def _make_front(make_cluster):
         yield make
 
 
-@pytest.mark.long
 def test_nginx(make_front):
     """Clients see one https registry. When a node dies, they notice nothing."""
     cluster, client = make_front("nginx")

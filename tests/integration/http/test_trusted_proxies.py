@@ -93,7 +93,6 @@ def logged(node, text):
         return text in f.read()
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("tls", (False, True))
 def test_clients_behind_a_proxy_that_forwards_tcp(make_node, tmp_path, tls):
     config = {"http_server": {"trusted_proxies": [PROXY], "proxy_protocol": True, "api_proxy_protocol": True}}

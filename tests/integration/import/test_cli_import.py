@@ -180,7 +180,6 @@ def test_a_leader_that_dies_is_no_failure(make_cluster, tmp_path):
     assert len(counts) == len(files) and set(counts.values()) == {1}
 
 
-@pytest.mark.long
 def test_our_own_listing(node, tmp_path):
     """From one of our repositories into another; nothing is fetched that is there."""
     admin = node.admin()
@@ -234,7 +233,6 @@ class Foreign(http.server.BaseHTTPRequestHandler):
         pass
 
 
-@pytest.mark.long
 def test_a_foreign_listing(node):
     server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Foreign)
     threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
@@ -303,7 +301,6 @@ def test_a_listing_whose_links_form_a_circle_ends_with_an_error(node):
     assert r.returncode == 1 and "more than 64 folders deep" in r.stderr, r
 
 
-@pytest.mark.long
 def test_a_terminal_sees_a_bar(node, tmp_path):
     tree(str(tmp_path / "from"), 30)
     master, slave = pty.openpty()
@@ -325,7 +322,6 @@ def test_a_terminal_sees_a_bar(node, tmp_path):
     assert out.startswith("32 created, 0 present already, 0 failed; 3.1 MiB in ") and out.count("\n") == 1
 
 
-@pytest.mark.long
 def test_a_token_that_ends_on_the_way_is_renewed(node, tmp_path):
     """Every token of the user is revoked while it runs; the password still is right."""
     admin = node.admin()

@@ -196,7 +196,6 @@ def head_of(client, path, key, size):
             f"Content-Length: {size}\r\nExpect: 100-continue\r\n\r\n").encode()
 
 
-@pytest.mark.long
 def test_a_full_queue_says_when_to_come_again(node):
     """Sixty-four at once; the rest 503 with Retry-After, and nothing of them anywhere."""
     admin = node.admin()
@@ -223,7 +222,6 @@ def test_a_full_queue_says_when_to_come_again(node):
     check(send(admin, "files/slow-0", b"12345", "slow-0"), 201, "CREATED")
 
 
-@pytest.mark.long
 def test_many_at_once_under_one_key(node):
     """One of them is written; the same bytes twice over are nobody's second write."""
     admin = node.admin()
@@ -242,7 +240,6 @@ def test_many_at_once_under_one_key(node):
     assert [r["resource"] for r in rows] == ["files/race2", "files/race"]
 
 
-@pytest.mark.long
 def test_memory_stays_flat(node):
     admin = node.admin()
     send(admin, "files/warm", b"x" * (1 << 20), "warm")
@@ -254,7 +251,6 @@ def test_memory_stays_flat(node):
     assert node.memory("VmHWM") - before < 24 << 20  # the sanitizer's quarantine is in it
 
 
-@pytest.mark.long
 def test_any_node_of_a_cluster(cluster):
     nodes = cluster.nodes
     admin = nodes[0].admin()
@@ -296,7 +292,6 @@ def test_any_node_of_a_cluster(cluster):
     assert len(names) == len(set(names)) == 132, (sum(tries), json.dumps(sorted(names)))
 
 
-@pytest.mark.long
 def test_what_has_had_its_time_is_swept(node):
     """Keys after 30 days, audit rows after two years; what is left of the log is still a chain."""
     admin = node.admin()

@@ -146,7 +146,6 @@ def test_folders(make_cluster, tools, sdk, tmp_path):  # noqa: F811
     spread.close()
 
 
-@pytest.mark.long
 def test_at_once(make_cluster, tmp_path):
     """Versions of one package through three nodes at the same moment: all in the index, each once; the same
     one by several: written once."""
@@ -300,7 +299,6 @@ def test_rules(make_node, tmp_path):
     assert r.status == 400 and "If-None-Match" in r.json()["message"], r
 
 
-@pytest.mark.long
 def test_clients_that_go(make_node, tmp_path):
     """In the middle of their bytes, or before they are answered: what is there is whole, and they may come
     again."""

@@ -127,7 +127,6 @@ def test_rights_on_paths_hold(admin):
     assert ben.must("GET", "/repositories/all/artifact?path=a/bare.txt")["metadata_only"]
 
 
-@pytest.mark.long
 def test_a_package_keeps_its_own_name(admin):
     repository(admin, "js", "npm")
     send(admin, "js/any.tgz", npm_package(), "npm")
@@ -145,7 +144,6 @@ def test_a_package_keeps_its_own_name(admin):
     assert found(admin) == []
 
 
-@pytest.mark.long
 def test_formats_delete_a_label_without_a_file(admin):
     for kind, path in (("go", "example.com/m/@v/v1.0.0.zip"), ("maven", "com/example/lib/1.0/lib-1.0.jar"),
                        ("pypi", "a/1.0/a-1.0.tar.gz"), ("helm", "charts/a-1.0.0.tgz"), ("rpm", "x/a.rpm")):
@@ -156,7 +154,6 @@ def test_formats_delete_a_label_without_a_file(admin):
             assert found(admin) == [], (kind, route)
 
 
-@pytest.mark.long
 def test_pages_mix_labels_and_files(admin):
     for n in range(0, 9, 3):
         admin.put(f"/files/firmware{n}", DATA)
@@ -170,7 +167,6 @@ def test_pages_mix_labels_and_files(admin):
         assert names == sorted((f"firmware{n}" for n in range(9)), reverse=direction == "desc")
 
 
-@pytest.mark.long
 def test_every_node_indexes_a_replaced_label(make_cluster):
     nodes = make_cluster().nodes
     admin = nodes[0].admin()

@@ -329,7 +329,6 @@ def test_the_plan_counts_the_named_images(pantera):
     assert "2 images" in pantera("migrate", "plan")
 
 
-@pytest.mark.long
 def test_edits_after_the_first_run_are_noticed(make_node, artifactory, tmp_path):
     """Values count as the server understands them, and it shows no secrets."""
     node = make_node()
@@ -370,7 +369,6 @@ def test_edits_after_the_first_run_are_noticed(make_node, artifactory, tmp_path)
     pantera("migrate", "verify")
 
 
-@pytest.mark.long
 def test_old_passwords(make_node, artifactory, tmp_path):
     node = make_node()
     pantera, admin = Operator(node, tmp_path), node.admin()

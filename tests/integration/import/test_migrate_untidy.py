@@ -102,7 +102,6 @@ def indexes_of(data):
     }
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("server", "driver"), [(s, d) for s in LAYOUTS for d in FORMATS if d.name in LAYOUTS[s]], ids=str
 )
@@ -243,7 +242,6 @@ def test_files_that_stay_behind_are_named_until_they_are_accepted(node, pantera,
     assert 'has no "items" list' in pantera.differences("--accept", "*")[0]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("old_plan", [False, True])
 def test_changes_after_the_plan_are_named(make_node, nexus, old_plan, tmp_path):
     pantera = Operator(make_node(), tmp_path)

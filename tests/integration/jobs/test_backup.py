@@ -96,7 +96,6 @@ def test_backup_goes_on_after_the_leader_is_killed(cluster, tmp_path):
     assert_holds(Backup(folder, row["progress"]["backup"]), files)
 
 
-@pytest.mark.long
 def test_metadata_only_and_the_command_line(cluster, tmp_path):
     """`pantera backup` waits for the end and lists the result; without objects it copies none."""
     admin = cluster.leader().admin()
@@ -118,7 +117,6 @@ def test_metadata_only_and_the_command_line(cluster, tmp_path):
     assert "storage 'elsewhere' not found" in cli.err
 
 
-@pytest.mark.long
 def test_lost_object_is_named(cluster, tmp_path):
     """An object that the store has lost does not keep the others out of the backup, and is reported."""
     admin = cluster.leader().admin()
@@ -154,7 +152,6 @@ def test_backup_into_a_bucket(make_cluster, bucket, s3_prefix):
     assert len([k for k in keys if k.endswith(".json")]) == 1, keys
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("body", [{}, {"storage": "default", "keep": -1}, {"storage": "default", "keep": "2"},
                                   {"storage": 3}, {"storage": "default", "metadata_only": 1}])
 def test_bad_orders(make_node, body):
@@ -288,7 +285,6 @@ def test_restore_where_the_store_survived(make_cluster, cluster, tmp_path):
     assert {gap["reason"] for gap in period["gaps"]} == {"unreported"}  # the downloads after the backup
 
 
-@pytest.mark.long
 def test_restore_refuses(cluster, make_node, tmp_path):
     """A cluster in use stays as it is; a wrong key is named, and changes nothing."""
     admin = cluster.leader().admin()

@@ -28,7 +28,6 @@ def site(make_site):
     return made
 
 
-@pytest.mark.long
 def test_metadata_backup_has_the_indexes_of_every_format(make_site):
     """Each publication after the backup replaces an index, which the garbage collector deletes."""
     first = make_site()
@@ -75,7 +74,6 @@ def test_damaged_copies_are_replaced(site):
     assert all(site.listed().values())
 
 
-@pytest.mark.long
 def test_a_lost_copy_marks_every_backup_that_needs_it(site):
     first, second = site.back_up(), site.back_up()
     site.admin.repo("DELETE", "/files/precious")
@@ -130,7 +128,6 @@ def test_pruning_spares_the_last_good_backup(site):
     assert site.metric("last_failed", "backup") == 0
 
 
-@pytest.mark.long
 def test_repair_looks_through_all_backups(site, make_site):
     """The newest ones have no artifacts, belong to another cluster, or are damaged."""
     site.back_up()
@@ -144,7 +141,6 @@ def test_repair_looks_through_all_backups(site, make_site):
     assert site.admin.get("/files/precious").body == b"precious"
 
 
-@pytest.mark.long
 def test_a_restore_names_what_it_lost(site, make_site):
     site.admin.put("/files/missing", b"missing")
     site.back_up()

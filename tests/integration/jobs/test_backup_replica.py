@@ -80,7 +80,6 @@ def test_a_missing_copy_of_a_proxy_is_no_loss(make_site):
         new.back_up("failed")
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("has_room", [True, pytest.param(False, marks=pytest.mark.long)])
 def test_the_wal_does_not_wait_for_the_upload(make_node, small_disk, has_room):
     """Without room for a second copy it does, and shrinks afterwards."""

@@ -137,7 +137,6 @@ class Sequence(PackageSequence):
                 assert excused or (response.status, response.body) == (200, data), (name, package, version)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("seed, steps", [
     (0, 6), *(pytest.param(seed, 40, marks=pytest.mark.long) for seed in LONG_SEEDS)])
 def test_complete_backups_restore(make_node, tmp_path, seed, steps):

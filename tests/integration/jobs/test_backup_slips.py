@@ -16,7 +16,6 @@ def site(make_node, tmp_path):
     return Site(make_node(config=QUICK_GC), tmp_path / "backups")
 
 
-@pytest.mark.long
 def test_server_accepts_the_variables_of_the_command_line(site):
     """Operators save the cluster key in the shell in which they run `pantera`."""
     sources = "".join(path.read_text() for path in pathlib.Path(ROOT, "src").rglob("cli/*.c"))
@@ -57,7 +56,6 @@ def test_lost_deleted_file_does_not_fail_backups_for_ever(site):
     assert site.admin.get("/kept/saved").body == b"saved"
 
 
-@pytest.mark.long
 def test_check_names_the_storage_that_it_cannot_read(site, tmp_path):
     put_storage(site.admin, "forgotten", {"type": "fs", "path": str(tmp_path / "old" / "store")})
     if (tmp_path / "old").exists():
@@ -67,7 +65,6 @@ def test_check_names_the_storage_that_it_cannot_read(site, tmp_path):
     assert row["state"] == "failed" and row["message"].startswith("storage 'forgotten': "), row
 
 
-@pytest.mark.long
 def test_restore_says_what_to_do(site, make_node, tmp_path):
     site.back_up()
     site.back_up(metadata_only=True)

@@ -230,7 +230,6 @@ def test_a_gap_is_reported_and_a_wrong_moment_can_be_corrected(place):
     assert shipping_status(third.admin)["earliest"] < in_gap
 
 
-@pytest.mark.long
 def test_slips_do_not_end_the_backup(place):
     site = place.site(backup={"period": "1h", "storage": "backups"})
     site.admin.put_role("settings", {"api_role_permissions": ["update"]})

@@ -87,7 +87,6 @@ def test_a_full_bucket_is_cleaned_up(make_site, bucket, rejection):
     wait_until("the object is deleted", lambda: not has(bucket, "old"))
 
 
-@pytest.mark.long
 def test_an_unknown_rejection_needs_the_operator(make_site, bucket):
     site = make_site(bucket)
     put(site, "old")

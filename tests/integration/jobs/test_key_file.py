@@ -35,7 +35,6 @@ def refusal(admin):
     return answer.json()["message"]
 
 
-@pytest.mark.long
 def test_founding_and_rotation(make_cluster, tmp_path):
     path, first, second = tmp_path / "keys", new_key() + LINE, new_key()
     path.write_text(first)

@@ -189,7 +189,6 @@ SHORT = ["stranger", "clone", "change_key", "sweep"]
 STEPS = [*SHORT, "back_up", "spare", "restore_beside_the_owner", "restart", "take_over", "lose_owner"]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.long) for seed in LONG_SEEDS)])
 def test_no_cluster_deletes_what_another_needs(make_node, tmp_path, seed):
     with contextlib.closing(LockedBucket()) as bucket:

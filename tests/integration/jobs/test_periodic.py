@@ -150,7 +150,6 @@ def test_a_new_leader_inherits_a_failure_and_ends_it(make_cluster):
     assert failing_in_metrics(admins[1]) == set()
 
 
-@pytest.mark.long
 def test_an_idle_node_reports_once(make_node):
     admin = make_node(QUICK_GC).admin()
     first = wait_row(admin, "jobs", "ok")
@@ -158,7 +157,6 @@ def test_an_idle_node_reports_once(make_node):
     assert rows_of(admin)["jobs"] == first
 
 
-@pytest.mark.long
 def test_a_sweep_that_changes_nothing_waits_for_its_interval(make_node, tmp_path):
     admin = make_node().admin()
     admin.must("PUT", "/storages/old", {"type": "fs", "path": str(tmp_path)})
@@ -232,7 +230,6 @@ def test_a_store_that_hangs_or_fails_is_visible_and_stops_nothing_else(make_node
     assert figure_of(admin, "pantera_store_garbage_objects") == 0
 
 
-@pytest.mark.long
 def test_a_job_from_the_future_is_overdue(make_node, tmp_path):
     clock = Clock(tmp_path)
     node = make_node(env=clock.env)
@@ -259,7 +256,6 @@ def test_a_job_from_the_future_is_overdue(make_node, tmp_path):
     daily_run(3)
 
 
-@pytest.mark.long
 def test_a_failing_webhook_is_visible_and_no_wrong_clock_pauses_it(make_node, tmp_path):
     clock = Clock(tmp_path)
     client = make_node(env=clock.env).client()

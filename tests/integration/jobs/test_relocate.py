@@ -51,7 +51,6 @@ def assert_all(cluster, authorization, files):
                 assert client.get(path).body == data, path
 
 
-@pytest.mark.long
 def test_to_a_bucket_and_back(make_cluster, bucket, s3_prefix, tmp_path):
     """From the shared folder to S3 and back, by the command line and under load: no request fails, no file is
     lost, and the storage that the files have left is empty."""

@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 """Readers of events, webhooks and the audit log after a restore."""
-import pytest
-
 from backup_site import Site
 from event_stream import Listener
 from pantera import wait_until
@@ -20,7 +18,6 @@ def summary(events):
     return [event["data"].get("path", event["type"]) for event in events]
 
 
-@pytest.mark.long
 def test_readers_miss_nothing_after_each_restore_of_a_backup(make_node, tmp_path):
     site = first = Site(make_node(LOOPBACK), tmp_path / "backups")
     with Receiver() as receiver:

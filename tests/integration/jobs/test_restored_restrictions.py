@@ -102,7 +102,6 @@ def test_restrictions_are_listed_and_applied_again(incident, make_node):
     assert dev.repo("PUT", "/files/new", b"new").status == 404  # the later grant is undone
 
 
-@pytest.mark.long
 def test_the_operator_can_decline(incident, make_node):
     new = Site(make_node(), incident.site.backups)
     assert go_back(new, incident.site, incident.time, "--no-reapply") == UNDONE

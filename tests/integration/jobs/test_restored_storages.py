@@ -25,7 +25,6 @@ def assert_both_runs_say(text, site, *words, **options):
         assert text in restore(site, *words, *more, code=1, **options)
 
 
-@pytest.mark.long
 def test_a_restore_beside_a_running_cluster_needs_copies_of_all_storages(place, tmp_path):
     first = place.shipping_site()
     put_storage(first.admin, "second", folder(tmp_path / "second"))

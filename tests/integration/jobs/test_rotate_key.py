@@ -4,8 +4,6 @@ import json
 import os
 import sqlite3
 
-import pytest
-
 from pantera import wait_until
 from command_line import Cli
 from backups import keys
@@ -29,7 +27,6 @@ def packyard(client, method, path, value=None):
     return client.request(client.node.api_port, method, "/packyard/api/v1" + path, body).json()
 
 
-@pytest.mark.long
 def test_new_key(cluster, tmp_path):
     admin = cluster.leader().admin()
     admin.must("PUT", "/repositories/far", PROXY)
@@ -67,7 +64,6 @@ def test_new_key(cluster, tmp_path):
         assert packyard(node.admin(), "GET", "/keys") == [subscription]
 
 
-@pytest.mark.long
 def test_returning_member(cluster):
     """A member that was removed before a rotation, and comes back with its old folder, gets the new key."""
     admin = cluster.leader().admin()

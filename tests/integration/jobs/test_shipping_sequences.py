@@ -250,7 +250,6 @@ def failing_bucket_fixture():
         yield bucket
 
 
-@pytest.mark.long
 def test_the_state_after_faults_is_restored(make_cluster, make_node, failing_bucket):
     sequence = ShippingSequence(make_cluster(config=QUICK_GC), failing_bucket, make_node, 0)
     sequence.run([*FAULTS, "delete"])

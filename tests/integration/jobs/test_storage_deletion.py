@@ -71,12 +71,10 @@ def test_a_storage_stays_until_its_files_have_moved(site, scope, deleted):
     site.admin.must("DELETE", f"{scope}/storages/old")
 
 
-@pytest.mark.long
 def test_caches_and_deleted_repositories_keep_no_storage(site):
     assert_dispensable_files_do_not_count(site)
 
 
-@pytest.mark.long
 def test_pruning_names_the_way_out(site, tmp_path):
     cli, path = site.cli(), tmp_path / "config.json"
 

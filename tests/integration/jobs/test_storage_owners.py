@@ -77,7 +77,6 @@ def test_a_clone_is_silent_and_both_stop_deleting_until_one_takes_over(place):
         receiver.wait("of-clone")
 
 
-@pytest.mark.long
 def test_unrelated_clusters_share_a_storage_but_delete_no_surplus(place):
     sites = {name: place.site(**NO_LOG) for name in "ab"}
     for name, site in sites.items():

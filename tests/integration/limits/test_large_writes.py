@@ -75,7 +75,6 @@ def test_a_folder_with_many_properties_is_deleted_as_one_event(cluster):
     check_replicas(cluster)
 
 
-@pytest.mark.long
 def test_large_writes_at_the_same_time_all_succeed(make_node):
     """Each change has 1.9 MB, so nine of them would exceed one entry."""
     node = make_node()

@@ -34,7 +34,6 @@ def fixture_admin(make_node, s3, s3_prefix):
     return admin
 
 
-@pytest.mark.long
 def test_paused_uploads_use_the_disk_and_starve_nobody(admin):
     data = os.urandom(11 * MIB)
     before = admin.node.memory("RssAnon")
@@ -66,7 +65,6 @@ def test_an_upload_without_memory_and_disk_is_told_to_return(make_node, s3, s3_p
     admin.put("/files/second", bytes(200_000))
 
 
-@pytest.mark.long
 def test_large_indexes_take_turns_and_stall_nothing(make_node, upstream):
     node = make_node({"memory": "256MiB"})
     admin = node.admin(timeout=120)
@@ -109,7 +107,6 @@ def test_an_index_beyond_the_memory_fails_alone(make_node, upstream):
     assert node.memory("VmHWM") + node.sandbox_peak() < 128 * MIB
 
 
-@pytest.mark.long
 def test_every_loop_shows_its_stall(make_node):
     node = make_node({"workers": 2})
     node.pause()

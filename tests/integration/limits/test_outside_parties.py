@@ -101,7 +101,6 @@ def webhook(world, _request):
     return lambda _: world.send("POST", "/api/v1/webhooks/far/test")
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("depend_on", [name_server, s3_store, upstream, directory, oidc, mail, webhook])
 def test_a_node_answers_while_a_party_hangs(world, request, depend_on):
     admin = world.admin
@@ -147,7 +146,6 @@ def test_requests_share_a_lookup_and_can_leave_it(world):
     assert "without waiting" not in world.node.tail()
 
 
-@pytest.mark.long
 def test_names_resolve_again_after_an_outage(world):
     name_server(world, None)
     world.send("GET", "/far/file")

@@ -150,7 +150,6 @@ def test_the_sandbox_ends_with_a_killed_node(make_node):
     wait_until("their end", lambda: have_ended(processes))
 
 
-@pytest.mark.long
 def test_an_idle_helper_makes_room_at_the_limit_of_processes(make_node):
     node = make_node(env={"PANTERA_FAULTS": "sandbox.fork=EAGAIN:2"})
     admin = node.admin()
@@ -160,7 +159,6 @@ def test_an_idle_helper_makes_room_at_the_limit_of_processes(make_node):
     assert idle and have_ended(idle) and not node.errors()
 
 
-@pytest.mark.long
 def test_the_helper_of_a_large_upload_ends_at_once(make_node):
     admin = make_node().admin()
     admin.must("PUT", "/repositories/big", {"repo": {"type": "helm", "storage": "default"}})

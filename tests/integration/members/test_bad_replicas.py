@@ -47,7 +47,6 @@ def check_repaired(cluster, admin, *victims):
     check_replicas(cluster)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("leads", [True, pytest.param(False, marks=LONG)])
 def test_a_write_meets_a_changed_row(cluster, admin, leads):
     leader = cluster.leader()
@@ -58,7 +57,6 @@ def test_a_write_meets_a_changed_row(cluster, admin, leads):
     admin.at(victim).get("/files/other", 404 if status == 204 else 200)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("leads", [True, pytest.param(False, marks=LONG)])
 def test_a_lost_block_is_noticed_without_a_write(cluster, admin, leads):
     victim = cluster.leader() if leads else cluster.others(cluster.leader())[0]
@@ -105,7 +103,6 @@ def shorten_open_segment(node):
     segment.unlink()
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("spoil", [
     pytest.param(lambda node: change_root_page(node, "artifact", zeros), id="table"),
     pytest.param(spoil_log, id="log"),
@@ -175,7 +172,6 @@ def test_a_single_node_reports_its_damage(make_node, tmp_path):
     assert node.admin().get("/files/kept").body == b"kept" and not was_replaced(node)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("fault", ["kill", pytest.param("pause", marks=LONG)])
 def test_no_removal_ends_the_majority(cluster, admin, fault):
     """A paused node still counts when the command arrives, but not when the removal is due."""

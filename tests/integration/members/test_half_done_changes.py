@@ -47,7 +47,6 @@ def test_the_next_leader_undoes_a_removal_that_would_stop_the_cluster(cluster):
     admin.at(leaving).put("/files/a", b"1")
 
 
-@pytest.mark.long
 def test_the_next_leader_lets_a_member_with_a_new_disk_join_again(cluster):
     """Such a member is removed and then added. Here the settings of the other nodes do not name it."""
     first, second, emptied = cluster.nodes

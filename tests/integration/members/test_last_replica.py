@@ -33,7 +33,6 @@ def suspect(node):
     return pathlib.Path(node.data, "suspect", "replica.db")
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("count", [3, pytest.param(2, marks=LONG), pytest.param(1, marks=LONG)])
 def test_read_errors_pass(make_cluster, tmp_path, count):
     library, source = tmp_path / "reads.so", pathlib.Path(__file__).with_name("failing_reads.c")

@@ -89,7 +89,6 @@ def test_removal_is_announced(cluster):
     assert victim.id not in members(admin)
 
 
-@pytest.mark.long
 def test_resize(cluster):
     """`pantera cluster resize` before nodes stop and before nodes start: no majority is ever missing."""
     def resize(count):

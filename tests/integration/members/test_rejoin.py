@@ -66,7 +66,6 @@ def test_copy_needs_no_room(make_cluster, small_disk):
     assert os.path.getsize(os.path.join(victim.data, "replica.db")) > 250 << 20
 
 
-@pytest.mark.long
 def test_wiped_leader_rejoins(cluster):
     leader = cluster.leader()
     admin = cluster.others(leader)[0].admin()
@@ -78,7 +77,6 @@ def test_wiped_leader_rejoins(cluster):
     admin.at(leader).must("GET", "/roles/x")
 
 
-@pytest.mark.long
 def test_full_blob_store(make_node, small_disk):
     """507 for what does not fit; the rest goes on; deleting makes room, without a restart, also of a file
     that was just served (no descriptor of it may stay open)."""

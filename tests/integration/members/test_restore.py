@@ -136,7 +136,6 @@ def test_the_log_waits_for_a_copy(make_cluster, cut_before):
     assert figure_of(admin, "pantera_cluster_snapshots_total") == before
 
 
-@pytest.mark.long
 def test_a_copy_needs_no_leader(cluster):
     """The leader has told a member to fetch a copy, and fails. The other two are still a majority."""
     leader = cluster.leader()
@@ -177,7 +176,6 @@ def test_two_of_three_lost(cluster):
     put_roles(cluster.leader(), "with-two")
 
 
-@pytest.mark.long
 def test_recover_by_command(cluster):
     """The same with one command to the node that is left; it refuses while the others are there."""
     survivor, *lost = cluster.nodes
@@ -242,7 +240,6 @@ def test_recovery_beside_empty_nodes(make_cluster, tmp_path, way):
         assert "kept" in roles(node)
 
 
-@pytest.mark.long
 def test_replaced_keys(cluster):
     """Nobody can use, or make, a token of the old signing key; users and everything else stay."""
     one, *others = cluster.nodes

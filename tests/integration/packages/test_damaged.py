@@ -75,7 +75,6 @@ def repository(admin, name, kind, **keys):
     return name
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("kind", FORMATS, ids=str)
 def test_a_damaged_upload_leaves_the_index_readable(admin, kind):
     rng, repo, package = random.Random(SEED), repository(admin, f"up-{kind}", kind.name), kind.packages[0]

@@ -2,8 +2,6 @@
 """The keys that sign a repository's indexes: made, imported, deleted, and the same on every node."""
 import subprocess
 
-import pytest
-
 KEYS = "/repositories/repo/signing-keys"
 
 
@@ -39,7 +37,6 @@ def test_keys_are_made_rotated_and_deleted_on_every_node(cluster, tmp_path):
     assert clients[1].api("DELETE", f"{KEYS}/{first}").status == 404
 
 
-@pytest.mark.long
 def test_an_imported_key_stays_itself_and_secret(cluster, tmp_path):
     """A key from gpg keeps its fingerprint. No answer and no row of the audit log contains its secret."""
     home = str(tmp_path)

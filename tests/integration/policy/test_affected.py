@@ -191,7 +191,6 @@ def test_a_stop_loses_nothing_and_a_kill_leaves_a_gap(make_node):
     assert gap["reason"] == "unreported" and seconds(gap["from"]) <= killed <= seconds(gap["until"])
 
 
-@pytest.mark.long
 def test_a_dropped_download_leaves_a_gap(make_node):
     admin = make_node(env={"PANTERA_FAULTS": "downloads.room=ENOSPC:1"}).admin()
     wait_until("the record has begun",

@@ -59,7 +59,6 @@ def test_a_digest_is_blocked_under_every_name(nodes, up):
             assert client.repo("GET", path).body == data
 
 
-@pytest.mark.long
 def test_an_upstream_is_blocked_with_its_copies(nodes, up):
     a, b, c = nodes
     up.files = {"old.bin": b"old", "new.bin": b"new"}
@@ -95,7 +94,6 @@ def test_a_blocked_upstream_is_not_contacted(make_node, up):
         assert (evil.count(), up.count("bad/x")) == (0, 0)
 
 
-@pytest.mark.long
 def test_unblocking_overrules_older_blocks_only(nodes):
     a, b, c = nodes
     a.must("PUT", "/repositories/ours", {"repo": {"type": "maven", "storage": "default"}})
@@ -111,7 +109,6 @@ def test_unblocking_overrules_older_blocks_only(nodes):
     refused(c, path)
 
 
-@pytest.mark.long
 def test_a_block_ends_by_itself(nodes):
     a, b, c = nodes
     a.put("/files/tool", b"x")
@@ -123,7 +120,6 @@ def test_a_block_ends_by_itself(nodes):
     assert not b.must("GET", "/cooldown/blocked")["items"]
 
 
-@pytest.mark.long
 def test_the_command_line_and_the_audit_log(cluster, tmp_path):
     cli = Cli(tmp_path / "home", f"http://127.0.0.1:{cluster.node(1).api_port}")
     cli.login()

@@ -192,7 +192,6 @@ def test_a_change_while_the_bytes_come(make_node, up):
     assert answers[0].status == 403 and b"TOO_YOUNG" in answers[0].body
 
 
-@pytest.mark.long
 def test_a_package_of_which_nothing_is_cached(make_node, up):
     """The first download is told how long to wait, the package has a page, and the metrics count."""
     admin = make_node().admin()

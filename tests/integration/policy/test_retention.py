@@ -8,8 +8,6 @@ import threading
 import time
 from datetime import datetime
 
-import pytest
-
 from oci import EMPTY, OCI_INDEX, OCI_MANIFEST, expect, make_repo, manifest, push_blob, push_manifest, sha
 from pantera import Client, scale, wait_until
 from backups import wait_job
@@ -52,7 +50,6 @@ class Publisher:
         self.thread.join()
 
 
-@pytest.mark.long
 def test_the_leader_is_killed_during_the_job(cluster):
     """Another node finishes the job. What the rules keep stays, also of packages that grow meanwhile."""
     admin = cluster.leader().admin()
@@ -80,7 +77,6 @@ def test_the_leader_is_killed_during_the_job(cluster):
             client.get(path_of("live", number))
 
 
-@pytest.mark.long
 def test_the_command_line(cluster, tmp_path):
     """Shows what goes, deletes it, lists it and restores it."""
     cli = Cli(tmp_path / "home", f"http://127.0.0.1:{cluster.node(2).api_port}").login()
@@ -175,7 +171,6 @@ def test_the_daily_run_waits_a_day_for_changed_rules(make_node, tmp_path):
     assert left_after_daily_run("+48h") == 2
 
 
-@pytest.mark.long
 def test_a_clock_that_is_behind_makes_nothing_old(make_node, tmp_path):
     """Also if the node starts with it: uploads, downloads, deleted files and unfinished uploads."""
     clock = Clock(tmp_path)
@@ -206,7 +201,6 @@ def test_a_clock_that_is_behind_makes_nothing_old(make_node, tmp_path):
         assert value(f"SELECT min({column}) FROM {table}") >= before, table
 
 
-@pytest.mark.long
 def test_rules_that_were_saved_under_a_clock_that_was_ahead_apply_two_days_later(make_node, tmp_path):
     clock = Clock(tmp_path)
     node = make_node({"gc": {"interval": "100ms"}}, env=clock.env)

@@ -219,7 +219,6 @@ def test_a_pull_through_a_group_counts(registry, has_policy):
     assert [item["version"] for item in registry.run_as_previewed([{"unused_for": "15d"}])] == ["unused"]
 
 
-@pytest.mark.long
 def test_an_image_is_not_kept_as_a_signature(registry):
     def push(content, tag=None):
         for blob in content.blobs:
@@ -243,7 +242,6 @@ def test_an_image_is_not_kept_as_a_signature(registry):
 BASE = "org.opencontainers.image.base.digest"
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("key", [BASE, "com.example.built-from", "subject"])
 def test_a_tag_does_not_take_along_an_image_that_it_mentions(registry, key):
     deployed = registry.push(None, b"deployed")
@@ -258,7 +256,6 @@ def test_a_tag_does_not_take_along_an_image_that_it_mentions(registry, key):
     assert not {"app/_tags/pr-1", path_of("blobs", b"change")} & registry.paths()
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("key", [BASE, "com.example.needs"])
 def test_a_mention_keeps_an_image_unless_that_is_the_base(registry, key):
     first = registry.push("1", b"shared", b"first")
@@ -294,7 +291,6 @@ def test_a_push_keeps_a_layer_of_a_tag_that_goes(registry):
     assert expect(registry.client, "GET", f"/v2/images/app/blobs/{sha(b'layer')}", 200).body == b"layer"
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("has_image", [True, False])
 def test_a_mark_of_release_0_4_counts(registry, has_image):
     image = registry.push("1.0", b"layer")
@@ -322,7 +318,6 @@ def split_tag(registry, tmp_path):
     return image
 
 
-@pytest.mark.long
 def test_a_tag_in_another_storage_keeps_and_releases_its_manifest(registry, tmp_path):
     split_tag(registry, tmp_path)
     before = registry.paths()
@@ -332,7 +327,6 @@ def test_a_tag_in_another_storage_keeps_and_releases_its_manifest(registry, tmp_
     assert registry.paths() == set()
 
 
-@pytest.mark.long
 def test_a_pull_by_digest_counts_for_a_tag_in_another_storage(registry, tmp_path):
     image = split_tag(registry, tmp_path)
     expect(registry.client, "GET", f"/v2/images/app/manifests/{sha(image)}", 200)
@@ -342,7 +336,6 @@ def test_a_pull_by_digest_counts_for_a_tag_in_another_storage(registry, tmp_path
     assert {item["version"] for item in items if item["downloaded"]} == {"rc", "1.0"}
 
 
-@pytest.mark.long
 def test_a_manifest_in_another_storage_gets_new_tags(registry, tmp_path):
     image = registry.push("rc", b"layer")
     registry.change_storage(tmp_path)
@@ -360,7 +353,6 @@ def test_a_manifest_that_is_pushed_again_waits_for_its_index(registry):
     push_manifest(registry.client, "images/app", index_of(child), "1.0", OCI_INDEX)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("rules", [OLD, [{"keep_versions": 1}]], ids=["by age", "by number"])
 def test_a_tag_that_is_pushed_again_is_new(registry, rules):
     """Also where tags cannot move."""
@@ -374,7 +366,6 @@ def test_a_tag_that_is_pushed_again_is_new(registry, rules):
     assert path_of("blobs", b"stable") in registry.paths()
 
 
-@pytest.mark.long
 def test_a_repeated_push_is_no_error_where_nothing_may_be_written(registry):
     image = registry.push("stable", b"stable")
     registry.age()
@@ -445,7 +436,6 @@ def test_one_run_frees_thousands_of_images(registry):
     assert registry.paths() == set()
 
 
-@pytest.mark.long
 def test_many_tags_go_in_few_writes_with_a_row_each_in_the_audit_log(registry):
     image = registry.push("latest", b"layer")
     for first in range(0, 600, 60):

@@ -44,7 +44,6 @@ def run(admin, *rules):
     assert wait_job([admin.node], job, admin.authorization)["state"] == "done"
 
 
-@pytest.mark.long
 def test_patterns_match_tags_and_warn_if_they_cannot(admin):
     for name in ("app", "team/web"):
         for tag in ("pr-1", "v1"):
@@ -90,7 +89,6 @@ def test_keep_versions_counts_the_builds_of_each_tag(admin):
     assert len(admin.must("GET", f"{REPO}/packages/app")["parts"]) == 6
 
 
-@pytest.mark.long
 def test_a_kept_build_outlives_its_own_tag_until_newer_builds_displace_it(admin):
     def build(number):
         digest = push_platforms(admin, "images/app", f"sha-{number}")
@@ -120,7 +118,6 @@ def test_a_kept_build_outlives_its_own_tag_until_newer_builds_displace_it(admin)
     assert len(admin.must("GET", f"{REPO}/packages/app")["parts"]) == 9
 
 
-@pytest.mark.long
 def test_only_the_head_of_a_push_renews_a_tag(admin):
     for tag in ("pushed", "pulled", "polled"):
         push(admin, "images/app", tag)

@@ -97,7 +97,6 @@ def test_requests_share_a_token_and_a_refused_one_is_replaced_once(aws):
         aws.valid.clear()
 
 
-@pytest.mark.long
 @both
 def test_a_token_is_renewed_without_a_refusal(aws):
     aws.seconds = 1
@@ -124,7 +123,6 @@ def test_only_listed_registries_get_a_token(aws):
         assert aws.save(**{key: "localhost"}).status == 400
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("error, status", [("AccessDeniedException", 403), ("ThrottlingException", 503)])
 def test_only_the_log_has_the_reason_of_aws(aws, error, status):
     refusal = json.dumps({"__type": error, "message": "role/ours may not"}).encode()
@@ -135,7 +133,6 @@ def test_only_the_log_has_the_reason_of_aws(aws, error, status):
     wait_until("the warning", lambda: b"role/ours" in aws.node.log())
 
 
-@pytest.mark.long
 def test_the_containers_agent_is_asked_without_the_companys_proxy(aws):
     keys = {"AccessKeyId": "mock", "SecretAccessKey": "secret", "Token": "session"}
     aws.other.files["keys"] = json.dumps(keys).encode()
@@ -148,7 +145,6 @@ def test_the_containers_agent_is_asked_without_the_companys_proxy(aws):
         assert (aws.miss(), company.count()) == (200, 0)
 
 
-@pytest.mark.long
 def test_the_command_line_replaces_a_password_by_aws(aws, tmp_path):
     aws.start()
     assert aws.save("?probe=false", aws=False, username="AWS", password="expired").status < 300
@@ -166,7 +162,6 @@ def test_a_wrong_list_stops_the_start(make_node, url):
     node.process = None
 
 
-@pytest.mark.long
 def test_the_list_takes_dual_stack_hosts(make_node):
     hosts = ("123456789012.dkr-ecr-fips", "corp-123456789012.codeartifact")
     urls = [f"https://{host}.us-east-1.localhost" for host in hosts]

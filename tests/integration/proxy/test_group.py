@@ -155,7 +155,6 @@ def test_what_can_not_be_read_is_no_part_of_a_whole(make_node, up):
         second.close()
 
 
-@pytest.mark.long
 def test_hosted_packages_whatever_their_files_are_called(make_node, up, tmp_path):
     """What belongs to a package that a hosted member has is never asked of upstream, in every format, also if
     the files have names that the format's own tools would not give them, or many others stand before them."""
@@ -237,7 +236,6 @@ def test_nested_and_circular(make_node, up):
     assert ann.repo("GET", "/g1/a").status == 404
 
 
-@pytest.mark.long
 def test_a_deploy_is_in_the_group_at_once_everywhere(cluster, up):
     admin = cluster.node(1).admin()
     clients = [admin.at(n) for n in cluster.nodes]

@@ -182,7 +182,6 @@ def test_other_broken_downloads_begin_again_at_once(admin, up, remotes, fault):
     assert retry.finish() == DATA
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("sent, status", [(DATA, 206), (OTHER, 409)], ids=["same", "other"])
 def test_a_fetch_that_was_given_up_is_resumed_only_with_the_same_file(make_node, up, sent, status):
     """The rest comes after a restart, and from another member of the group."""
@@ -205,7 +204,6 @@ def test_a_fetch_that_was_given_up_is_resumed_only_with_the_same_file(make_node,
         assert (rest.status, rest.body == DATA[MIB:]) == (status, sent == DATA)
 
 
-@pytest.mark.long
 def test_a_node_that_stops_notes_what_it_has_sent(make_node, up):
     node = make_node()
     _, path = offer(node.admin(), up, OTHER, limit=2 * MIB)
@@ -322,7 +320,6 @@ def test_a_scratch_file_never_fills_its_volume(make_node, up, tmp_path):
         disks.unmount()
 
 
-@pytest.mark.long
 def test_a_file_may_be_larger_than_the_cache(make_node, up, s3, s3_prefix):
     admin = make_node({"storage": s3.storage(s3_prefix), "cache": {"bytes": "1MiB"}}).admin()
     file, path = offer(admin, up, limit=2 * MIB)

@@ -206,7 +206,6 @@ ROWS = [pytest.param(table, upstream, outage, marks=pytest.mark.long)
         for table in ("http", "https") for upstream in UPSTREAMS for outage in OUTAGES]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("table, upstream, outage", [("quick", "public", "503"), *ROWS])
 def test_the_same_build_gets_the_same_bytes(drills, table, upstream, outage):
     """The vendor's rows come first: while `public` works, a build rightly gets its newer version."""

@@ -213,7 +213,6 @@ def test_what_upstream_does_wrong_is_not_kept(make_node, up):
     assert admin.get("/mirror/moved").body == data
 
 
-@pytest.mark.long
 def test_missing_is_remembered_until_it_is_purged(cluster, up):
     admin = cluster.node(1).admin()
     put_proxy(admin, "mirror", up.url)
@@ -280,7 +279,6 @@ def test_configuration(make_node, up):
     assert admin.api("DELETE", "/repositories/files/cache").status == 400
 
 
-@pytest.mark.long
 def test_an_index_is_asked_for_once_and_then_conditionally(cluster, up):
     admin = cluster.node(1).admin()
     repo = {"type": "pypi-proxy", "storage": "default", "remotes": [{"url": up.url + "/simple"}],

@@ -371,7 +371,6 @@ def test_an_image_is_whole_after_a_part_was_evicted(admin, up):
 # --- stopping ---
 
 
-@pytest.mark.long
 def test_a_node_stops_while_it_asks_upstream_in_the_background(make_node, up):
     node = make_node(OFTEN)
     admin = node.admin()

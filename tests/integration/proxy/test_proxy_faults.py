@@ -71,7 +71,6 @@ def check(up, answers, asked, name):
     assert asked <= 64 + 3 * 20, asked  # max_connections_per_destination, and who tried it out since
 
 
-@pytest.mark.long
 def test_a_remote_that_hangs_or_fails_under_load(make_node, up):
     node = make_node()
     admin = Patient(node).login()
@@ -109,7 +108,6 @@ def claims_of(node):
         return db.execute("SELECT count(*) FROM fetch_claim").fetchone()[0]
 
 
-@pytest.mark.long
 def test_a_storm_of_missing_paths(cluster, up):
     """On three nodes, where each path costs an agreement: writes go on, and nothing of it stays."""
     admin = Patient(cluster.node(1)).login()

@@ -81,7 +81,6 @@ def test_the_api_and_the_shutdown_wait_for_the_row(make_node, up):
     assert "large" in rows_of(node)
 
 
-@pytest.mark.long
 def test_a_request_that_waits_for_the_row_asks_the_index_for_the_age(make_node, up):
     """A request for a range is answered from the stored copy, which has no date here."""
     admin = make_node().admin()

@@ -172,7 +172,6 @@ def timed(client, path):
     return r, time.monotonic() - began
 
 
-@pytest.mark.long
 def test_settings_hold_at_once_on_every_node(cluster, up):
     a, b, c = (node.admin() for node in cluster.nodes)
     put_proxy(a, "mirror", up.url, cache={"negative": {"enabled": False}})
@@ -263,7 +262,6 @@ def packed(how):
     return run
 
 
-@pytest.mark.long
 def test_packed_answers(make_node, up):
     """An upstream that packs although it was asked not to: unpacked, or refused; never stored as it came."""
     admin = make_node().admin()

@@ -97,7 +97,6 @@ def test_the_api_keeps_a_working_key(make_node, keyed, storages):
     admin.put("/files/second", b"second")
 
 
-@pytest.mark.long
 def test_a_key_that_cannot_be_tested_replaces_only_that_of_an_empty_storage(make_node, keyed):
     _, admin = started(make_node, keyed)
     keyed.keys = set()
@@ -107,7 +106,6 @@ def test_a_key_that_cannot_be_tested_replaces_only_that_of_an_empty_storage(make
         assert admin.must("PUT", "/storages/empty", keyed.with_key(key) | {"prefix": "empty"})["warnings"]
 
 
-@pytest.mark.long
 def test_keys_rotate_while_the_bucket_is_full(make_node, keyed):
     node, admin = started(make_node, keyed)
     keyed.is_full = True
@@ -119,7 +117,6 @@ def test_keys_rotate_while_the_bucket_is_full(make_node, keyed):
     restart(node, keyed.with_key("newest"), "now uses the access key 'newest'")
 
 
-@pytest.mark.long
 def test_the_commands_fail_unless_forced(make_node, keyed, tmp_path):
     node, _ = started(make_node, keyed)
     cli = Cli(tmp_path / "home", f"http://127.0.0.1:{node.api_port}").login()
@@ -155,7 +152,6 @@ def test_a_running_upload_switches_to_the_new_key(make_node, keyed):
     assert data in keyed.objects.values()
 
 
-@pytest.mark.long
 def test_a_key_in_the_settings_is_applied_once_it_works(make_node, keyed):
     node, _ = started(make_node, keyed)
     restart(node, keyed.with_key("late"), "cannot switch to the access key 'late'")
@@ -166,7 +162,6 @@ def test_a_key_in_the_settings_is_applied_once_it_works(make_node, keyed):
     assert b"the-secret" not in node.log()
 
 
-@pytest.mark.long
 def test_a_key_that_never_took_effect_blocks_no_other(make_node, keyed):
     node, _ = started(make_node, keyed)
     for key in "late", "later":
@@ -177,7 +172,6 @@ def test_a_key_that_never_took_effect_blocks_no_other(make_node, keyed):
     restart(node, keyed.with_key("late"), "'late' in meta.storage is ignored")
 
 
-@pytest.mark.long
 def test_the_settings_never_undo_a_change_through_the_api(make_node, keyed):
     node, admin = started(make_node, keyed)
     for key in "new", "newest":

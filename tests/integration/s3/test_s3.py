@@ -54,7 +54,6 @@ def digest(path):
     return h.hexdigest()
 
 
-@pytest.mark.long
 def test_roundtrip_of_every_size(server, tmp_path):
     """What was put comes back: empty, small, one part exactly, a byte more, unknown sizes, ranges."""
     config = server.storage(prefix="some/prefix")
@@ -222,7 +221,6 @@ def test_server_lost_in_the_middle_of_an_upload(server, proxy, mode):
     assert line.error == "STORE_DOWN", line.text
 
 
-@pytest.mark.long
 def test_interrupted_transfers_go_on(server, proxy, tmp_path):
     """Connections are cut again and again; the transfer resumes and the bytes are right."""
     k, out, size = key(), tmp_path / "out", 128 * MIB

@@ -339,7 +339,6 @@ def test_keys_come_from_the_containers_agent_with_the_current_token(admin, mock,
     assert not warnings and not agent.failures
 
 
-@pytest.mark.long
 def test_a_passing_failure_of_sts_is_repeated(make_node, mock, agent):
     client = make_node(env=environment(AWS_ENDPOINT_URL_STS=agent.url, AWS_ROLE_ARN="role",
                                        AWS_WEB_IDENTITY_TOKEN_FILE=str(agent.file))).admin()

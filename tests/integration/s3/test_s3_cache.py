@@ -75,7 +75,6 @@ def test_a_deleted_cache_fills_again(make_node, store):
     wait_until("a new copy", lambda: admin.get("/files/a").body == b"content" and copies(node))
 
 
-@pytest.mark.long
 def test_an_index_is_not_rebuilt_because_a_trusted_copy_rots(make_node, store, tmp_path):
     node = make_node({"storage": store.storage()})
     place, npm = Place([node], tmp_path), next(kind for kind in FORMATS if kind.name == "npm")
@@ -88,7 +87,6 @@ def test_an_index_is_not_rebuilt_because_a_trusted_copy_rots(make_node, store, t
     assert figure_of(node.client(), "pantera_store_missing_objects_total") == 0
 
 
-@pytest.mark.long
 def test_a_copy_that_changes_under_an_open_descriptor_is_replaced(make_node, store):
     admin, data = make_node({"storage": store.storage()}).admin(), os.urandom(50000)
     cache(admin, "/files/a", data)
@@ -101,7 +99,6 @@ def test_a_copy_that_changes_under_an_open_descriptor_is_replaced(make_node, sto
     assert b"and reading it from storage again" in admin.node.log()
 
 
-@pytest.mark.long
 def test_after_a_restart_only_good_copies_stand_in_for_the_store(make_node, store):
     node = make_node({"storage": {**store.storage(), "http": {"retry-timeout": 3000}}})
     data = os.urandom(9 << 20)
@@ -116,7 +113,6 @@ def test_after_a_restart_only_good_copies_stand_in_for_the_store(make_node, stor
     assert figure_of(admin, DAMAGED) == 1
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("restarts", [False, True])
 def test_a_low_disk_frees_the_cache_without_a_request(make_node, store, small_disk, restarts):
     volume = small_disk(300)

@@ -37,7 +37,6 @@ def admin(make_node):
     return client
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("sort", ["name", "version", "created_at"])
 def test_a_marker_outlasts_its_artifact(admin, sort):
     whole, seen, page = search(admin, "repo:files", sort=sort)["items"], [], {"marker": ""}
@@ -161,7 +160,6 @@ def test_follows_what_happens(admin):
     assert admin.must("GET", "/search/locate?path=guava/secret-1.0.txt")["count"] == 0
 
 
-@pytest.mark.long
 def test_reindex(admin):
     """It is really built anew: while it runs, the old one answers and both see what is written."""
     put_many(admin, [f"/files/bulk/thing-{n}.bin" for n in range(300)])
@@ -198,7 +196,6 @@ def test_reindex(admin):
     assert after["generation"] == before["generation"] + 2 and after["total_documents"] == 315
 
 
-@pytest.mark.long
 def test_any_node(make_cluster):
     """Put on one, searched for on another in the very next request; and reindex reaches every node."""
     nodes = make_cluster().nodes
@@ -229,7 +226,6 @@ def test_any_node(make_cluster):
     assert [search(u, "word")["total"] for u in users] == [0, 0, 0]
 
 
-@pytest.mark.long
 def test_many_at_once(admin):
     """More searches than a worker runs at a time wait for their turn; some of the askers leave."""
     with ThreadPoolExecutor(24) as pool:

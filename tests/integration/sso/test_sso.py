@@ -401,7 +401,6 @@ def test_endless_answer(world):
     assert "the response is too large" in world.said()
 
 
-@pytest.mark.long
 def test_in_a_browser(world, tmp_path):
     """The whole way as a person goes it: a page asks node 1 where to go, the provider's own forms, the
     callback page gives node 3 the code and asks who it is. CORS included."""

@@ -149,7 +149,6 @@ def test_disabled_user(world):
         assert world.sign_in(node, "oscar@developers").status == 401
 
 
-@pytest.mark.long
 def test_unreachable(make_node):
     """While a provider can't be asked, the answer is the same for a local user, one of the provider's and a
     name that nobody has: it must not tell who exists. Local users don't notice."""

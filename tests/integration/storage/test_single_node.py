@@ -89,7 +89,6 @@ def test_kill_after_the_answer_loses_nothing(make_node):
         admin.must("GET", f"/roles/role-{n}")
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("store", ["fs", pytest.param("s3", marks=pytest.mark.long)])
 def test_large_file_with_little_memory(make_node, request, store):
     """A large file goes up and comes down, digest equal, and the node's memory grows by less than 64 MiB; a

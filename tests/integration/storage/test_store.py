@@ -182,7 +182,6 @@ def test_a_full_volume_refuses_uploads_and_nothing_else(make_node, small_disk):
     wait_until("the reserve is back", lambda: os.path.exists(f"{volume}/data/reserve"))
 
 
-@pytest.mark.long
 def test_a_node_survives_a_volume_that_fills_between_two_measurements(make_node, small_disk):
     volume = small_disk(250)
     admin = make_node({"home": f"{volume}/data"}).admin()

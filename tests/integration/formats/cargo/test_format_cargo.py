@@ -37,7 +37,6 @@ def test_cargo_publishes_yanks_searches_and_builds(make_cluster, tmp_path):
     front.close()
 
 
-@pytest.mark.long
 def test_cargo_shows_why_it_may_not_publish(make_node, tmp_path):
     node = make_node()
     admin = node.admin()
@@ -58,7 +57,6 @@ def test_cargo_shows_why_it_may_not_publish(make_node, tmp_path):
     assert admin.repo("GET", "/crates/index/config.json").json()["auth-required"] is True
 
 
-@pytest.mark.long
 def test_anyone_may_build_where_the_role_anonymous_reads(make_node, tmp_path):
     node = make_node()
     admin = node.admin()

@@ -58,7 +58,6 @@ def test_a_client_installs_what_was_published(make_site, tmp_path, suffix):
         install(tmp_path / "stranger", site, "conda", "demo-app", *site.stranger("conda", "write"))
 
 
-@pytest.mark.long
 def test_records_are_complete(make_node):
     """Everything that the package says about itself, in all forms of the index."""
     client = make_node().client()
@@ -112,7 +111,6 @@ def test_uploads_are_checked(make_node):
     assert list(records(client, "conda")) == ["demo-1.0-0.tar.bz2"]
 
 
-@pytest.mark.long
 def test_uploads_of_other_servers_clients(make_node):
     """rattler-build and pixi can send packages as to quetz, and as to prefix.dev."""
     node = make_node()
@@ -141,7 +139,6 @@ def digest_of(listed, name):
     return listed[at:at + 32].hex()
 
 
-@pytest.mark.long
 def test_a_change_leaves_other_shards(make_node):
     """Clients with an older list can finish, and fetch again only what has changed."""
     client = make_node().client()
@@ -181,7 +178,6 @@ def test_a_group_never_mixes_channels(make_node):
         up.close()
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("group", [False, True])
 def test_a_client_installs_an_older_version_during_a_cooldown(make_node, tmp_path, group):
     """Young versions are not in the index of the proxy, nor in that of its group."""
@@ -207,7 +203,6 @@ def test_a_client_installs_an_older_version_during_a_cooldown(make_node, tmp_pat
         up.close()
 
 
-@pytest.mark.long
 def test_imported_packages_are_listed(make_node):
     """With the date that the other registry had."""
     client = make_node().client()

@@ -60,7 +60,6 @@ def test_repeated_and_changed_uploads(make_node, tmp_path):
     assert client.repo("PUT", "/debs/main?suite=a/b", first).status == 400
 
 
-@pytest.mark.long
 def test_a_package_that_ar_has_packed_is_accepted(make_node):
     """dpkg-deb writes the mode of a member as 100644, and ar as 644. dpkg installs both."""
     client = make_node().admin()
@@ -82,7 +81,6 @@ def test_a_control_file_cannot_deceive_apt(make_node):
     client.put("/debs/main", small_deb("demo", "1", more="Installed-Size: 1\nX-Empty:\n\tgoes on\n"))
 
 
-@pytest.mark.long
 def test_packages_is_that_of_apt_ftparchive(make_node, tmp_path):
     """Field by field, apart from the path of the file and digests that apt does not need beside SHA256."""
     client = make_node().client()
@@ -139,7 +137,6 @@ def test_a_deleted_package_leaves_the_index(make_node, tmp_path):
     apt.update()
 
 
-@pytest.mark.long
 def test_clients_survive_a_new_key(make_node, tmp_path):
     """Who knows only the old key, or only the new one, can update while both exist. When the old one is
     deleted, nothing is signed by it any more."""
@@ -157,7 +154,6 @@ def test_clients_survive_a_new_key(make_node, tmp_path):
         before.update()
 
 
-@pytest.mark.long
 def test_a_date_never_hides_a_change(make_node, tmp_path):
     """apt asks with If-Modified-Since, which has only seconds. It still sees every one of several quick
     changes; once the file has some age, it gets a 304."""
@@ -176,7 +172,6 @@ def test_a_date_never_hides_a_change(make_node, tmp_path):
     wait_until("the date is enough", unchanged)
 
 
-@pytest.mark.long
 def test_every_node_has_the_new_index(cluster, tmp_path):
     """Publishers on all nodes at once: when an upload is answered, each node's index contains it, and apt
     accepts the set of any node."""
@@ -203,7 +198,6 @@ def test_every_node_has_the_new_index(cluster, tmp_path):
         Apt(tmp_path / f"apt{i}", node).update()
 
 
-@pytest.mark.long
 def test_readers_of_the_previous_set_can_finish(make_node, tmp_path):
     """The files that an InRelease names stay, whatever is published after it."""
     node = make_node()
@@ -259,7 +253,6 @@ def test_a_killed_node_leaves_no_package_out(make_node, tmp_path):
                    lambda names=stored: published() and [n for n, _ in packages(node.client())] == names)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("version", ["1.0~rc1", "1:1.0+b1-0.1"])
 def test_unusual_versions(make_node, tmp_path, version):
     """apt finds files whose names contain every character that versions may have."""
@@ -273,7 +266,6 @@ def test_unusual_versions(make_node, tmp_path, version):
     assert list(apt.download("g++-demo").values()) == [data]
 
 
-@pytest.mark.long
 def test_apt_through_a_proxy_and_a_group(make_site, tmp_path):
     """Through a proxy, apt verifies upstream's own signature; through a group, the group's."""
     site = make_site()
@@ -293,7 +285,6 @@ def test_apt_through_a_proxy_and_a_group(make_site, tmp_path):
         assert list(apt.download(name).values()) == [data]
 
 
-@pytest.mark.long
 def test_apt_installs_an_older_version_during_a_cooldown(make_node, tmp_path):
     """The proxy leaves out the young version and signs the suite itself, unless upstream's signature passes.
     Then apt wants the young version and gets the reason why it is refused."""
@@ -355,7 +346,6 @@ def test_a_proxy_keeps_release_and_indexes_together(make_node, tmp_path):
     assert packages(client) == [("demo", version) for version in "1234"]
 
 
-@pytest.mark.long
 def test_sources_translations_and_contents_are_kept(make_node, tmp_path):
     """Also in a suite that a group writes and signs again."""
     node, up, source = make_node(), Upstream(), b"Source: demo\n"
@@ -387,7 +377,6 @@ def test_sources_translations_and_contents_are_kept(make_node, tmp_path):
         up.close()
 
 
-@pytest.mark.long
 def test_a_proxy_of_a_flat_repository(make_node, tmp_path):
     """Older repositories have no folders, no InRelease, no by-hash and no signature."""
     node, up = make_node(), Upstream()

@@ -48,7 +48,6 @@ def test_apt_unpacks_a_source_package(make_site, tmp_path):
     assert "main/source/Sources" not in release_files(client)
 
 
-@pytest.mark.long
 def test_sources_is_that_of_apt_ftparchive(make_node, tmp_path):
     """Field by field, apart from the folder and digests that apt does not need beside SHA-256."""
     client = make_node().client()
@@ -94,7 +93,6 @@ def test_a_source_package_is_whole_or_refused(make_node, tmp_path):
     refused(dsc + b"Homepage: http://example.com\n", "immutable", 409)
 
 
-@pytest.mark.long
 def test_apt_reads_translations_and_contents(make_site, tmp_path):
     """Two lists with equal contents share a folder of digests, and still change one without the other."""
     site = make_site()
@@ -125,7 +123,6 @@ def test_apt_reads_translations_and_contents(make_site, tmp_path):
         assert client.repo("PUT", f"{at}/{name}", data).status == 400, name
 
 
-@pytest.mark.long
 def test_the_policy_covers_source_packages(make_node):
     """The cooldown and the names of hosted packages hold for every kind of file that a package has."""
     client, up = make_node().admin(), Upstream()
@@ -155,7 +152,6 @@ def test_the_policy_covers_source_packages(make_node):
         up.close()
 
 
-@pytest.mark.long
 def test_a_group_takes_all_compressions_from_one_member(make_node, tmp_path):
     """apt prefers xz, which only upstream has, and compares it with the digest of the plain text."""
     node, up = make_node(), Upstream()

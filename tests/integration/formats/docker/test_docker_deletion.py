@@ -72,7 +72,6 @@ def test_an_image_takes_its_layers_platforms_and_attachments_along(site, way):
     site.wait_empty()
 
 
-@pytest.mark.long
 def test_a_script_can_still_delete_the_parts_one_by_one(site):
     index, platforms = signed_index(site)
     for reference in (index.digest, index.sig, *(platform.digest for platform in platforms)):
@@ -82,7 +81,6 @@ def test_a_script_can_still_delete_the_parts_one_by_one(site):
     expect(site.client, "DELETE", f"/v2/{APP}/manifests/{index.digest}", 404)
 
 
-@pytest.mark.long
 def test_retention_frees_an_image_that_was_pushed_today(site):
     site.push(APP, image_of("old", b"base", b"old layer"), "1")
     site.push(APP, image_of("new", b"base"), "2")
@@ -93,7 +91,6 @@ def test_retention_frees_an_image_that_was_pushed_today(site):
     site.wait_empty()
 
 
-@pytest.mark.long
 def test_a_shared_layer_counts_once_and_a_deletion_makes_room(site):
     site.client.must("PATCH", "/repositories/images", {"repo": {"quota": 100_000}})
     first, second = image_of("first", os.urandom(60_000)), image_of("second", os.urandom(60_000))
@@ -129,7 +126,6 @@ def test_deleting_a_tag_keeps_the_image_and_tells_how_to_delete_it(site):
     site.pull(APP, image.digest)
 
 
-@pytest.mark.long
 def test_a_move_leaves_an_image_that_has_another_tag(site):
     image = site.push(APP, image_of("moved", b"layer"), "1")
     push_manifest(site.client, APP, image.data, "2")
@@ -183,7 +179,6 @@ def test_a_push_in_progress_loses_no_layer(site, way):
     site.pull(APP, "3")
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("way", ["registry", "name"])
 def test_a_push_in_progress_loses_no_platform(site, way):
     index, (found, sent) = signed_index(site)
@@ -199,7 +194,6 @@ def test_a_push_in_progress_loses_no_platform(site, way):
     site.wait_empty()
 
 
-@pytest.mark.long
 def test_layers_without_a_manifest_go_after_a_day_without_a_rule(site):
     untagged = site.push(APP, image_of("untagged", b"named"))
     kept = site.paths()
@@ -256,7 +250,6 @@ def test_parallel_pushes_and_deletions_of_images_with_the_same_layers(make_clust
     site.wait_empty()
 
 
-@pytest.mark.long
 def test_skopeo_deletes_what_it_has_pushed(site, tmp_path):
     skopeo, url = Skopeo(tmp_path / "skopeo"), f"docker://127.0.0.1:{site.nodes[0].port}/images"
     skopeo.make_image("local", "1")

@@ -97,7 +97,6 @@ def test_the_upgrade_frees_names_that_only_signatures_have(make_node, upstream):
     assert group.status("a/ours", "1") == 404
 
 
-@pytest.mark.long
 def test_only_the_hosted_member_answers_a_push(group):
     group.offer("a/web", image("public"), "1")
 
@@ -234,7 +233,6 @@ def test_a_copy_of_a_public_image_is_whole(group, run, client):
     assert group.status("a/new", "1", "own") == 200
 
 
-@pytest.mark.long
 def test_a_young_image_does_not_pass_for_an_attachment(make_node, upstream):
     group = ImageGroup(make_node(), upstream, cooldown={"duration": "P7D"})
     old, now = group.offer("a/web", image("old")), time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
@@ -260,7 +258,6 @@ def test_a_young_image_does_not_pass_for_an_attachment(make_node, upstream):
     expect(group.admin, "GET", f"/v2/all/a/web/blobs/{young.digest}", 404)
 
 
-@pytest.mark.long
 def test_the_copy_of_a_public_image_claims_the_name_with_its_tag(group):
     public = group.offer("a/web", image("public"), "1")
     assert group.status("a/web", public.digest) == 200

@@ -184,7 +184,6 @@ def test_one_node(make_node, seed, steps):
     Sequence(ImageSite([node], node.dir, *REPOS, **config), seed).run(steps)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("seed", range(21, 26))
 def test_three_nodes(make_cluster, seed):
     cluster = make_cluster(config=QUICK_GARBAGE)

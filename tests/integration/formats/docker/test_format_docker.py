@@ -65,7 +65,6 @@ def upload_in_chunks(clients, name, chunks, digest, last=b""):
     return call(turn(), "PUT", f"{url}?digest={digest}", last, {"Content-Length": str(len(last)), **headers})
 
 
-@pytest.mark.long
 def test_chunks_may_go_to_different_nodes(cluster, request):
     clients = [n.admin() for n in cluster.nodes]
     make_repo(clients[0], "images")
@@ -99,7 +98,6 @@ def test_chunks_may_go_to_different_nodes(cluster, request):
     assert expect(b, "GET", r.headers["Location"], 200).body == parts[0] + parts[1]
 
 
-@pytest.mark.long
 def test_chunks_are_joined_in_a_bucket(make_node, s3, s3_prefix):
     c = make_node({"storage": s3.storage(s3_prefix)}).admin()
     make_repo(c, "images")
@@ -203,7 +201,6 @@ def test_manifests_are_checked_and_mounts_made(make_node):
     assert code_of(expect(c, "DELETE", f"/v2/images/a/manifests/{digest}", 404)) == "MANIFEST_UNKNOWN"
 
 
-@pytest.mark.long
 def test_lists_come_in_pages(make_node):
     c = make_node().admin()
     make_repo(c, "images")
@@ -239,7 +236,6 @@ def test_lists_come_in_pages(make_node):
     assert expect(c, "GET", "/v2/_catalog", 200).json()["repositories"] == ["images-2/a", *seen]
 
 
-@pytest.mark.long
 def test_referrers_pushed_at_once_are_all_listed(cluster):
     clients = [n.admin() for n in cluster.nodes]
     make_repo(clients[0], "images")

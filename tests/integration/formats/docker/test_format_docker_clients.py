@@ -60,7 +60,6 @@ def test_one_node(make_node, tmp_path):
     from_beginning_to_end(Machine(tmp_path / "home"), node.port, admin)
 
 
-@pytest.mark.long
 def test_three_nodes(cluster, tmp_path):
     spread = Spread(cluster.nodes)
     try:

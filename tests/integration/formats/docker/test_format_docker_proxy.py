@@ -96,7 +96,6 @@ def test_a_group_is_the_union_and_asks_nobody_about_its_own(make_node, upstream,
     wait_until("the tag moves", lambda: call(c, "GET", "/v2/all/team/app/manifests/v1").body == moved)
 
 
-@pytest.mark.long
 def test_another_pantera_is_an_upstream_with_tokens_and_cooldown(make_node):
     far, near = make_node(), make_node()
     f, n = far.admin(), near.admin()
@@ -159,7 +158,6 @@ def held(client, name, reference, reason):
     return r
 
 
-@pytest.mark.long
 def test_cooldown_holds_for_tags_and_digests(cluster, upstream, tmp_path):
     """skopeo through a proxy of docker-registry; each change is made on one node and seen on another."""
     a, b, c = (n.admin() for n in cluster.nodes)
@@ -253,7 +251,6 @@ class Paged(http.server.BaseHTTPRequestHandler):
         pass
 
 
-@pytest.mark.long
 def test_an_upstreams_pages_are_followed(make_node):
     server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Paged)
     threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
@@ -349,7 +346,6 @@ def test_upstreams_faults_are_not_kept(make_node):
         server.server_close()
 
 
-@pytest.mark.long
 def test_what_other_registries_store_is_passed_on(make_node):
     """Manifests that the specification does not allow, but clients and registries take; a tag that stands for
     a digest is no list of referrers; and a manifest is no blob, or it would be a way around the cooldown."""

@@ -165,7 +165,6 @@ puts 'equal'
 """
 
 
-@pytest.mark.long
 def test_old_indexes_are_those_of_gem_generate_index(admin, tmp_path):
     put_repo(admin, "old")
     ruby, made, files = Gem(tmp_path / "ruby"), tmp_path / "made", []

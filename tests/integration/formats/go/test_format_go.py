@@ -4,8 +4,6 @@ import json
 import os
 import threading
 
-import pytest
-
 from go_kit import escape, front, go, module_zip, put_repo, upload  # noqa: F401 (fixtures)
 
 
@@ -49,7 +47,6 @@ def test_publish_and_get(make_cluster, go, front, tmp_path):
     assert "401" in out
 
 
-@pytest.mark.long
 def test_concurrent_uploads(make_cluster):
     """Eight versions at the same moment over three nodes are all listed; of one version uploaded at the same
     moment with different contents one is kept, whole."""

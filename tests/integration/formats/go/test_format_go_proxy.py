@@ -34,7 +34,6 @@ def listed(client, module, repo):
     return client.get(f"/{repo}/{escape(module)}/@v/list").body.decode().split()
 
 
-@pytest.mark.long
 def test_group_over_another_node(make_node, make_cluster, go, front):  # noqa: F811
     """Another registry's modules come through a group of three nodes; a hosted module is only ours."""
     other = make_node()
@@ -105,7 +104,6 @@ def test_upstream_is_down(make_node, go, front, up):  # noqa: F811
     go(front(admin.node), "install", f"{tool}/cmd/hello@v1.0.0", repo="all")
 
 
-@pytest.mark.long
 def test_cooldown(make_cluster, go, front, upstream):  # noqa: F811
     """Too young versions are not listed, and are refused with the reason; go takes the older one. What is
     released on one node is there on another, at once."""

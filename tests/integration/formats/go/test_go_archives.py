@@ -12,7 +12,6 @@ from go_kit import front, go, put_repo, upload
 __all__ = ["front", "go"]
 
 
-@pytest.mark.long
 def test_a_fork_keeps_its_name(make_node, front, go):
     node = make_node()
     admin, proxy = node.admin(), front(node)

@@ -4,8 +4,6 @@ repositories are broken there (they lack a transport), so it publishes with ivy-
 import os
 import re
 
-import pytest
-
 from pantera import PASSWORD, USER
 from maven_kit import url, versions
 from maven_upstream import upstream  # noqa: F401
@@ -67,7 +65,6 @@ def tree(upstream):  # noqa: F811
     upstream.metadata("cool", ["1.0", "1.1", "1.2"], 1)
 
 
-@pytest.mark.long
 def test_publish_and_resolve(make_cluster, tmp_path, upstream):  # noqa: F811
     """What Gradle publishes through one node it resolves through another, and a tree of sixty through a proxy
     and a group, and of a range what is old enough; a wrong password is said to be one."""

@@ -53,7 +53,6 @@ def test_publish_and_pull(make_cluster, sdk, tmp_path):
         other.get("/charts/charts/lib-1.10.0.tgz", 404)
 
 
-@pytest.mark.long
 def test_concurrent_uploads(make_cluster):
     """Eight charts and versions at the same moment over three nodes are all in the index."""
     cluster = make_cluster()

@@ -30,7 +30,6 @@ def entries(client, repo):
     return {name: [e["version"] for e in list_] for name, list_ in index["entries"].items()}
 
 
-@pytest.mark.long
 def test_group_over_another_node(make_node, make_cluster, sdk, tmp_path):  # noqa: F811
     """Another registry's charts come through a group of three nodes, once; a chart of a hosted member is only
     ours, from the very next answer on."""
@@ -79,7 +78,6 @@ def cool(upstream):  # noqa: F811
     return charts
 
 
-@pytest.mark.long
 def test_yaml_upstream_with_cooldown(make_cluster, sdk, upstream, tmp_path):  # noqa: F811
     """Digests are compared; what is too young is not in the index, and is refused; what is unblocked is, on
     another node at once."""

@@ -70,7 +70,6 @@ for repo in (os.environ["HIDDEN"], "missing"):
 """
 
 
-@pytest.mark.long
 @every_client
 def test_the_client_shows_what_is_wrong_with_its_token(place, hf):
     hosted, hidden = place.repository(KIND), place.repository(KIND)
@@ -122,7 +121,6 @@ print("exists:", repo_exists(M))
 """
 
 
-@pytest.mark.long
 @every_client
 def test_branches_tags_and_pull_requests(place, hf):
     assert "exists: False" in hf(place.repository(KIND), HF_HUB_DISABLE_XET="1").python(LIFE_OF_A_MODEL)

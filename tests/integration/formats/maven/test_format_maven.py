@@ -156,7 +156,6 @@ def deploy_by_hand(client, version, problems):
         problems.append(e)
 
 
-@pytest.mark.long
 def test_concurrent_deploys_are_all_in_the_metadata(make_cluster):
     """Eight versions of one artifact at the same moment over three nodes; every node knows all of them, and a
     checksum is that of the metadata beside it."""
@@ -227,7 +226,6 @@ def test_rules(make_node):
     assert b"org/" in listing.body and b".maven" not in listing.body
 
 
-@pytest.mark.long
 def test_checksums_before_their_file(cluster):
     """Bazel sends a file and its checksums at once, in any order: each is compared when the file is complete,
     through whatever nodes they come."""

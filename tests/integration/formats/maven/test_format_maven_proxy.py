@@ -120,7 +120,6 @@ def test_upstream_that_lies_or_fails(make_node, upstream):
     upstream.version("lib", "4.0", 100)
 
 
-@pytest.mark.long
 def test_checksums_that_upstream_has_not(make_cluster, upstream):  # noqa: F811
     """.sha256 and .sha512 of what is not here yet, while others fetch it, through any node: the right ones,
     and the file comes once. What may not be had has none."""
@@ -185,7 +184,6 @@ def test_cooldown(make_cluster, mvn, plugins, upstream):  # noqa: F811
     assert len(upstream.heads) == 4
 
 
-@pytest.mark.long
 def test_cooldown_of_many_versions(make_node, upstream):  # noqa: F811
     """Of hundreds of versions the newest are asked for, while none of them is old enough the next, and the
     newest of each line; old metadata needs no dates; without a date a version is blocked until it was seen

@@ -80,7 +80,6 @@ def test_npm_publishes_and_installs(make_node):
     life(home_at(make_node()), "plain", "@acme/needs-plain")
 
 
-@pytest.mark.long
 def test_npm_one_node(make_node):
     node = make_node()
     admin, home = node.admin(), home_at(node)
@@ -151,7 +150,6 @@ def test_documents(make_node):
     assert not [i for i in found if ".npm" in i["artifact_path"]]
 
 
-@pytest.mark.long
 def test_search(make_node):
     node = make_node()
     admin = node.admin()
@@ -277,7 +275,6 @@ def test_bare_tarball(make_node):
     assert admin.repo("PUT", "/npm/x.tgz", b"nothing").status == 400
 
 
-@pytest.mark.long
 def test_large_tarball_streams(make_node):
     """40 MiB in a JSON body: memory stays far below."""
     node = make_node()
@@ -301,7 +298,6 @@ def test_large_tarball_streams(make_node):
     assert hashlib.sha256(got).digest() == hashlib.sha256(data).digest()
 
 
-@pytest.mark.long
 def test_a_publisher_who_goes(make_node):
     """Wherever a client hangs up, nothing is published and nothing breaks."""
     node = make_node()
@@ -320,7 +316,6 @@ def test_a_publisher_who_goes(make_node):
     assert publish(admin, "a", "1.0.0").status == 201 and node.alive()
 
 
-@pytest.mark.long
 def test_two_nodes_at_once(cluster):
     """Whatever two nodes publish, tag and delete of one package at the same time: all of it has happened, and
     every node says so in the next request."""
@@ -388,7 +383,6 @@ def test_management_deletes(make_node):
 # --- who may, and signing in ---
 
 
-@pytest.mark.long
 def test_login_and_out(make_node):
     node = make_node()
     admin = node.admin()
@@ -408,7 +402,6 @@ def test_login_and_out(make_node):
     assert b"/-/user/token/self" in node.log()
 
 
-@pytest.mark.long
 def test_who_may(make_node):
     """A wrong token, and permissions of each kind, in words that npm shows."""
     node = make_node()

@@ -100,7 +100,6 @@ def test_a_tree_through_proxy_and_group(cluster, tmp_path, closing):
         assert "publish to a hosted repository" in failed, failed
 
 
-@pytest.mark.long
 def test_cooldown(cluster, tmp_path, closing):
     up = closing(Upstream())
     old_and_new(up, "lib", {"1.0.0": OLD, "1.1.0": OLD, "2.0.0-rc.1": OLD, "2.0.0": now()})
@@ -139,7 +138,6 @@ def test_cooldown(cluster, tmp_path, closing):
     assert packument(admin.at(cluster.node(2)), "lib", "all")["dist-tags"]["latest"] == "2.0.0"
 
 
-@pytest.mark.long
 def test_passed_on(make_node, tmp_path, closing):
     """What only upstream knows: advisories, search, keys, attestations."""
     up = closing(Upstream())
@@ -216,7 +214,6 @@ def test_audits_name_nothing_of_ours(make_node, closing):
     assert not up.bodies
 
 
-@pytest.mark.long
 def test_a_client_that_waits(make_node, tmp_path, closing):
     """pnpm's own minimum age finds the times it needs, also where no cooldown is."""
     up = closing(Upstream())
@@ -266,7 +263,6 @@ def figure(admin, name):
     return int(next(line for line in text.splitlines() if line.startswith(name + " ")).split()[1])
 
 
-@pytest.mark.long
 def test_a_large_document_is_made_once(make_node, closing):
     """However many ask at once, on whatever worker: it is read and parsed once, and kept for the next."""
     up = closing(Upstream())

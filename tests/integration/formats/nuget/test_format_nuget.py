@@ -72,7 +72,6 @@ def test_nuget_installs_deletes_and_shows_refusals(make_site, nuget_exe, tmp_pat
     assert "no permission to write" in reader.push("Pantera.Lib", "3.0.0", ok=False)
 
 
-@pytest.mark.long
 def test_nuget_installs_an_older_version_during_a_cooldown(make_node, nuget_exe, tmp_path):
     node = make_node()
     admin = node.admin()

@@ -73,7 +73,6 @@ def test_proxy_group_and_cooldown(make_site, tmp_path):
     assert direct.install(**{"acme/old": "^1"}) == {"acme/old": "1.0.0"}
 
 
-@pytest.mark.long
 def test_composer_shows_why_it_may_not_read(make_site, tmp_path):
     site = make_site()
     admin = site.admin()

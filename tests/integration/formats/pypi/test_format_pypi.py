@@ -73,7 +73,6 @@ def test_same_name(admin, tools, tmp_path):
     assert page(admin, "same", "lib")["files"][0]["hashes"]["sha256"] == sha256(first)
 
 
-@pytest.mark.long
 def test_yank(admin, tools, tmp_path):
     """Resolvers go around a yanked version, but for a pin, and show the reason."""
     put_repo(admin, "yank")
@@ -95,7 +94,6 @@ def test_yank(admin, tools, tmp_path):
     assert tools.installed("y5") == {"lib": "1.1"}
 
 
-@pytest.mark.long
 def test_hashes(admin, tools, tmp_path):
     put_repo(admin, "hash")
     path = wheel(tmp_path, "lib", "1.0")
@@ -108,7 +106,6 @@ def test_hashes(admin, tools, tmp_path):
         tools.uv(f"hu{n}", index(admin.node, "hash"), *args, status=n)
 
 
-@pytest.mark.long
 def test_who_may(admin, tools, tmp_path):
     """Tokens, also by __token__; and what clients show of a refusal."""
     put_repo(admin, "mine")
@@ -264,7 +261,6 @@ def test_removed(admin, tools, tmp_path):
     assert page(admin, "del", "other")["versions"] == ["1.0"]
 
 
-@pytest.mark.long
 def test_status(admin, tools, tmp_path):
     put_repo(admin, "st")
     tools.twine(url(admin, "st"), wheel(tmp_path, "lib", "1.0"))
@@ -280,7 +276,6 @@ def test_status(admin, tools, tmp_path):
     tools.uv("s3", index(admin.node, "st"), "lib")
 
 
-@pytest.mark.long
 def test_attestations(admin, tmp_path):
     put_repo(admin, "att")
     with open(sdist(tmp_path, "lib", "1.0"), "rb") as f:

@@ -94,7 +94,6 @@ def test_second_server(admin, tools, tmp_path, make_node):
     tools.uv("g3", index(admin.node, "mirror"), "lib-a")
 
 
-@pytest.mark.long
 def test_html_index(admin, tools, up, tmp_path):
     """An index that speaks PEP 503 only, with links of every kind and names cut off as nginx does; wrong
     bytes are not given on."""
@@ -143,7 +142,6 @@ def offer(up, tmp_path, name, versions):
     up.headers[f"simple/{name}/"] = {"Content-Type": JSON}
 
 
-@pytest.mark.long
 def test_cooldown(admin, tools, up, tmp_path):
     """What is too young isn't chosen; pinned, it is refused in words; unblocked, it is there at once."""
     offer(up, tmp_path, "lib", {"1.0": 100, "1.1": 20, "1.2": 1})

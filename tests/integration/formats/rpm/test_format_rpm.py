@@ -94,7 +94,6 @@ def plain(element, ignored=()):
             [plain(child, ignored) for child in element])
 
 
-@pytest.mark.long
 def test_repodata_is_that_of_createrepo(make_node, tmp_path):
     """Field by field, apart from where a package is and since when."""
     client = make_node().client()
@@ -165,7 +164,6 @@ def test_metadata_is_replaced_and_deleted(make_node):
     assert set(repodata(client, "rpms")) == {"primary", "filelists", "other", "modules"}
 
 
-@pytest.mark.long
 def test_folders_with_repodata(make_node):
     """With `depth`, each release and architecture has its own repodata."""
     client = make_node().client()
@@ -177,7 +175,6 @@ def test_folders_with_repodata(make_node):
     assert packages(client, "rpms", "el10/x86_64/") == [("demo", "2")]
 
 
-@pytest.mark.long
 def test_every_node_has_the_new_index(cluster):
     """Publishers on all nodes at once: when an upload is answered, each node's index contains it."""
     clients = [node.client() for node in cluster.nodes]
@@ -224,7 +221,6 @@ def test_dnf_through_a_proxy_and_a_group(make_site, tmp_path):
         assert (dnf.root / f"usr/share/{name}/version").exists()
 
 
-@pytest.mark.long
 def test_dnf_installs_an_older_version_during_a_cooldown(make_node, tmp_path):
     """The proxy leaves out the young version and signs the metadata itself. Other types of data stay."""
     node, up, folder = make_node(), Upstream(), tmp_path / "files"
@@ -255,7 +251,6 @@ def test_dnf_installs_an_older_version_during_a_cooldown(make_node, tmp_path):
         up.close()
 
 
-@pytest.mark.long
 def test_a_group_joins_the_metadata_of_its_members(make_node, tmp_path):
     """Packages, groups and modules of all members; upstream's packages with names of ours are left out."""
     node = make_node()
@@ -297,7 +292,6 @@ def test_a_proxy_keeps_repomd_and_its_files_together(make_node, tmp_path):
     assert packages(client, "rpms") == [("demo", version) for version in "1234"]
 
 
-@pytest.mark.long
 def test_a_proxy_of_a_repository_without_digests_in_names(make_node, tmp_path):
     """createrepo_c --simple-md-filenames, unsigned. When upstream has changed, clients get the old set or
     the new one, but never a mixture."""
@@ -342,7 +336,6 @@ def test_a_group_protects_hosted_names_in_folders(make_node):
         up.close()
 
 
-@pytest.mark.long
 def test_imported_packages_are_listed(make_node):
     """With the date that the other registry had, wherever they were there."""
     client = make_node().client()
