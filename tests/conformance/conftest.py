@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Every case runs under every condition of conditions.py. The default tier has one of them for each file,
 and a sample of the formats for the cases that are marked costly."""
-import shutil
-
 import pytest
 
 from conditions import CONDITIONS
@@ -13,12 +11,8 @@ SAMPLE_FORMATS = ("docker", "maven", "npm", "deb")
 
 @pytest.fixture(scope="module", params=CONDITIONS)
 def place(request, tmp_path_factory):
-    """Keeps the nodes' folders only after a failure, because the long tier would fill tens of gigabytes."""
-    folder, failures = tmp_path_factory.mktemp("conformance"), request.session.testsfailed
-    with CONDITIONS[request.param].place(folder) as running:
+    with CONDITIONS[request.param].place(tmp_path_factory.mktemp("conformance")) as running:
         yield running
-    if request.session.testsfailed == failures:
-        shutil.rmtree(folder, ignore_errors=True)
 
 
 def condition_of(item):
@@ -40,6 +34,8 @@ def is_beyond_sample(item):
 def pytest_itemcollected(item):
     if has_other_condition(item) or is_beyond_sample(item):
         item.add_marker(pytest.mark.long)
+    if condition := condition_of(item):  # Shards select their cases by this keyword.
+        item.extra_keyword_matches.add("condition:" + condition.replace(" ", "_"))
 
 
 def needs_upgraded_cluster(item):

@@ -3,13 +3,14 @@
 conftest.py at the root loads this plugin for the tests of every folder."""
 import gc
 import os
-import shutil
 import uuid
+from contextlib import closing
 
 import pytest
 
 from cheap_crypto import cheap_crypto
 from disks import SmallDisks
+from format_bench import Bench
 from pantera import Cluster, Node
 from relay import FaultProxy
 from s3 import S3
@@ -35,20 +36,30 @@ def pytest_runtest_makereport(item, call):
     """What the nodes said last belongs to a failure's report."""
     outcome = yield
     report = outcome.get_result()
-    if report.when == "call":
-        item.has_passed = report.passed
     if report.when == "call" and report.failed:
         for node in getattr(item, "pantera_nodes", []):
             if os.path.exists(node.log_path):
                 report.sections.append((f"log of node {node.id}", node.tail(25)))
 
 
-@pytest.fixture(name="tmp_path")
-def tmp_path_of_failures(request, tmp_path):
-    """Keeps only the folders of failed tests. Each node reserves space for its log, which adds up."""
-    yield tmp_path
-    if getattr(request.node, "has_passed", False):
-        shutil.rmtree(tmp_path, ignore_errors=True)
+@pytest.fixture(scope="module")
+def shared_node(tmp_path_factory):
+    """The node that the tests of one file share, and its administrator."""
+    node = Node(str(tmp_path_factory.mktemp("node"))).start()
+    yield node, node.admin()
+    node.stop()
+
+
+@pytest.fixture(scope="module")
+def admin(shared_node):
+    return shared_node[1]
+
+
+@pytest.fixture
+def bench(shared_node):
+    """A node with repositories. Use it unless the test needs a node of its own."""
+    with closing(Bench(*shared_node)) as made:
+        yield made
 
 
 @pytest.fixture

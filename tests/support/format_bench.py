@@ -1,17 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A node that the tests of one file share, and for each test a mock upstream and repositories of its own."""
+"""The class behind the fixture `bench`: one test's repositories, blocks and mock upstream."""
 
 import io
 import itertools
 import json
 import tarfile
 
-import pytest
-
-from pantera import Node
 from upstream import Upstream
 
 NUMBERS = itertools.count()
+WEEK = {"duration": "P7D"}
 
 
 def tarred(files, packing="gz", mtime=0):
@@ -25,6 +23,37 @@ def tarred(files, packing="gz", mtime=0):
                 member.type, member.linkname, member.size = tarfile.SYMTYPE, name.split(" -> ")[1], 0
             archive.addfile(member, io.BytesIO(text.encode()))
     return b.getvalue()
+
+
+class Repositories:
+    """Repositories of one format: `hosted`, `proxy` with the upstream `up`, and their `group`."""
+
+    def __init__(self, bench, kind):
+        self.bench, self.admin, self.up, self.kind = bench, bench.admin, bench.up, kind
+        self.name = f"r{next(NUMBERS)}"
+        self.hosted, self.proxy, self.group = (f"{self.name}-{role}" for role in ("hosted", "proxy", "group"))
+        self.configure(self.hosted, "", storage="default")
+        self.configure_proxy()
+        self.configure_group()
+
+    def configure(self, name, suffix, **keys):
+        self.admin.must("PUT", f"/repositories/{name}", {"repo": {"type": self.kind + suffix, **keys}})
+
+    def configure_proxy(self, name=None, **keys):
+        cache = {"metadata": {"ttl": "0s"}, "negative": {"enabled": False}}
+        keys = {"storage": "default", "remotes": [{"url": self.up.url}], "cache": cache, **keys}
+        self.configure(name or self.proxy, "-proxy", **keys)
+
+    def configure_group(self, **keys):
+        self.configure(self.group, "-group", **{"members": [self.hosted, self.proxy], **keys})
+
+    def get(self, repo, path, status=200):
+        answer = self.admin.repo("GET", f"/{repo}/{path}")
+        assert answer.status == status, answer
+        return answer
+
+    def block(self, package, versions):
+        self.bench.block(format=self.kind, package=package, versions=versions, reason="a known fault")
 
 
 class Bench:
@@ -48,6 +77,9 @@ class Bench:
         hosted = self.repository(kind)
         return self.repository(f"{kind}-group", members=[self.proxy(kind), hosted], **keys), hosted
 
+    def repositories(self, kind):
+        return Repositories(self, kind)
+
     def offer(self, path, value):
         self.up.files[path] = json.dumps(value).encode()
 
@@ -63,21 +95,11 @@ class Bench:
         assert url.startswith(origin + "/"), url
         return self.admin.repo("GET", url[len(origin) :])
 
+    def unblock(self):
+        while self.blocks:
+            self.admin.must("DELETE", f"/blocks/{self.blocks.pop()}")
+
     def close(self):
-        for block in self.blocks:
-            self.admin.must("DELETE", f"/blocks/{block}")
+        """Blocks apply to the whole node, so they must not outlive their test."""
+        self.unblock()
         self.up.close()
-
-
-@pytest.fixture(scope="module")
-def shared_node(tmp_path_factory):
-    node = Node(str(tmp_path_factory.mktemp("node"))).start()
-    yield node, node.admin()
-    node.stop()
-
-
-@pytest.fixture(name="bench")
-def bench_fixture(shared_node):
-    bench = Bench(*shared_node)
-    yield bench
-    bench.close()

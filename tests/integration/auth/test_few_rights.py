@@ -5,13 +5,11 @@ import json
 
 import pytest
 
-from format_bench import bench_fixture, shared_node
 from oci import expect, make_group
 from osv_feeds import osv_record, osv_zip
 from pantera import PASSWORD, USER, Client, wait_until
 from sboms import attach, cyclonedx, push_layer_image
 
-__all__ = ["bench_fixture", "shared_node"]
 pytestmark = pytest.mark.long
 
 

@@ -14,19 +14,12 @@ import pytest
 
 from backups import wait_job
 from command_line import FAILED, USAGE, Cli
-from pantera import Node, binary, wait_until
+from pantera import binary, wait_until
 
 FILES = {"type": "file", "storage": "default"}
 NOWHERE = [{"url": "http://127.0.0.1:1/"}]
 UNDERSTOOD = {"duration": ("2 Days", "2d"), "bytes": ("1.5 GB", 1500000000), "switch": ("TRUE", True)}
 AMBIGUOUS = {"duration": ("6M", "months or minutes"), "bytes": ("10G", "10GiB")}
-
-
-@pytest.fixture(scope="module", name="admin")
-def admin_fixture(tmp_path_factory):
-    node = Node(str(tmp_path_factory.mktemp("typed"))).start()
-    yield node.admin()
-    node.stop()
 
 
 @pytest.fixture(name="cli")

@@ -6,10 +6,8 @@ import json
 import pytest
 
 from command_line import Cli
-from format_bench import bench_fixture, shared_node
 from npm_kit import document, tgz
 
-__all__ = ["bench_fixture", "shared_node"]
 WANTED = {"@a/pad": "1.0.1 || 1.0.2", "name": "2.0.0"}
 LISTS = [
     "@a/pad@1.0.1\n@a/pad@1.0.2\nname@2.0.0",

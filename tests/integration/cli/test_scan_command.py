@@ -14,14 +14,13 @@ import scanner_databases
 import scanners
 from command_line import FAILED, NOT_FOUND, USAGE, Cli
 from download_record import affected, downloads
-from format_bench import bench_fixture, shared_node
 from images import INDEX, pushed
 from oci import make_proxy, make_repo, sha
 from pantera import PASSWORD, USER, Node, certificates, wait_until
 from sboms import cyclonedx, layer_of, push_layer_image
 from scanners import syft_fixture
 
-__all__ = ["bench_fixture", "shared_node", "syft_fixture"]
+__all__ = ["syft_fixture"]
 
 # The image's only layer is the report, or tells the tool how to fail.
 STAND_IN = """

@@ -9,11 +9,9 @@ import scanner_databases
 import scanners
 from command_line import FAILED, Cli
 from download_record import affected
-from format_bench import bench_fixture, shared_node
 from pantera import wait_until
 from sboms import layer_of, push_layer_image
 
-__all__ = ["bench_fixture", "shared_node"]
 pytestmark = pytest.mark.long
 
 

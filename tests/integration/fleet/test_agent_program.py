@@ -9,17 +9,11 @@ import subprocess
 import pytest
 
 from command_line import FAILED, SIGN_IN, USAGE, Cli
-from edges import shared_admin
 from fleet import agent_account
 from kubernetes_lists import KubernetesLists, kube_object, pod, template
 from pantera import ROOT, figure, process_kib, wait_until
 
 ONE, TWO = "sha256:" + "1" * 64, "sha256:" + "2" * 64
-
-
-@pytest.fixture(name="admin", scope="module")
-def _admin(tmp_path_factory):
-    yield from shared_admin(tmp_path_factory)
 
 
 @pytest.fixture(name="cli")

@@ -9,17 +9,9 @@ import pytest
 from fake_clock import Clock
 from fleet import Agent, agent_account, inventory, workload
 from panguard import ask
-from pantera import Node, wait_until
+from pantera import wait_until
 
 DIGEST = "sha256:" + "a" * 64
-
-
-@pytest.fixture(scope="module", name="admin")
-def admin_fixture(tmp_path_factory):
-    node = Node(str(tmp_path_factory.mktemp("agents") / "node"))
-    node.start()
-    yield node.admin()
-    node.stop()
 
 
 def select(admin, query, *values):

@@ -14,29 +14,11 @@ import pytest
 import large_indexes as large
 from condas import records, zstd
 from deb_kit import small_deb
-from edges import WEEK, Place, shared_admin
+from format_bench import WEEK
 from pantera import figure_of, wait_until
 
 MADE, IN_FILES = "pantera_documents_made_total", "pantera_documents_file_bytes"
 WINDOW = 256 << 10  # of the server's reader
-
-
-@pytest.fixture(name="admin", scope="module")
-def _admin(tmp_path_factory):
-    yield from shared_admin(tmp_path_factory)
-
-
-@pytest.fixture(name="make_place")
-def _make_place(admin):
-    places = []
-
-    def make(kind):
-        places.append(Place(admin, kind))
-        return places[-1]
-
-    yield make
-    for place in places:
-        place.close()
 
 
 def nameless_bytes(node):
@@ -48,8 +30,8 @@ def nameless_bytes(node):
     return total
 
 
-def test_a_large_npm_document_is_made_once_and_kept_in_a_file(admin, make_place):
-    place = make_place("npm")
+def test_a_large_npm_document_is_made_once_and_kept_in_a_file(admin, bench):
+    place = bench.repositories("npm")
     text = large.packument(1200, place.up.url)
     place.up.files.update({"big": gzip.compress(text, 1), "big-1.0.1199.tgz": b"tarball"})
     place.up.headers["big"] = {"Content-Encoding": "gzip"}
@@ -74,15 +56,15 @@ def test_a_large_npm_document_is_made_once_and_kept_in_a_file(admin, make_place)
     assert not os.listdir(f"{admin.node.data}/cache"), "a crash would leave these files"
 
 
-def test_a_package_that_is_named_like_a_gzip_file_is_asked_for_without_encoding(make_place):
-    place = make_place("npm")
+def test_a_package_that_is_named_like_a_gzip_file_is_asked_for_without_encoding(bench):
+    place = bench.repositories("npm")
     place.up.files["tar.gz"] = large.packument(2, place.up.url)
     place.get(place.proxy, "tar.gz")
     assert place.up.log[0][2]["Accept-Encoding"] == "identity"
 
 
-def test_values_may_cross_the_end_of_the_window(make_place):
-    place = make_place("npm")
+def test_values_may_cross_the_end_of_the_window(bench):
+    place = bench.repositories("npm")
     tail = '","a":12345,"b":"\\ud83d\\ude00\\ud83d","c":true,'
     for cut in range(len(tail)):
         head = '{"pad":"'.ljust(WINDOW - cut, "x") + tail
@@ -92,16 +74,16 @@ def test_values_may_cross_the_end_of_the_window(make_place):
 
 
 @pytest.mark.parametrize("ending", [b"", b"}x", b",}", b' "a":1}', b',"a":}', b"}{}"], ids=range(6))
-def test_damage_behind_the_entries_is_noticed(make_place, ending):
-    npm, conda = make_place("npm"), make_place("conda")
+def test_damage_behind_the_entries_is_noticed(bench, ending):
+    npm, conda = bench.repositories("npm"), bench.repositories("conda")
     npm.up.files["big"] = large.packument(2, npm.up.url)[:-1] + ending
     npm.get(npm.group, "big", 502)
     conda.up.files["noarch/repodata.json"] = large.repodata(4)[:-1] + ending
     conda.get(conda.group, "noarch/repodata.json", 502)
 
 
-def test_a_large_conda_index_is_read_in_its_packed_form(admin, make_place):
-    place, count = make_place("conda"), 10000
+def test_a_large_conda_index_is_read_in_its_packed_form(admin, bench):
+    place, count = bench.repositories("conda"), 10000
     text = large.repodata(count)
     place.up.files["noarch/repodata.json.zst"] = zstd(text)
     place.up.files[f"noarch/{large.conda_file(9998)}"] = b"9998"
@@ -116,9 +98,9 @@ def test_a_large_conda_index_is_read_in_its_packed_form(admin, make_place):
     assert place.get(place.group, f"noarch/{large.conda_file(9998)}").body == b"9998"
 
 
-def test_the_first_member_owns_a_conda_package_in_both_maps(admin, make_place):
+def test_the_first_member_owns_a_conda_package_in_both_maps(admin, bench):
     """Its maps are in the other order, too."""
-    place = make_place("conda")
+    place = bench.repositories("conda")
     index, second = json.loads(large.repodata(44)), place.name + "-second"
     first = {"packages.conda": {"p0-1.0-0.conda": index["packages.conda"]["p0-1.0-0.conda"]}, "packages": {}}
     place.up.files["noarch/repodata.json"] = json.dumps(first).encode()
@@ -137,8 +119,8 @@ def packages_of(place):
     return text.decode()
 
 
-def test_an_upload_does_not_make_a_deb_group_parse_upstreams_index_again(admin, make_place):
-    place = make_place("deb")
+def test_an_upload_does_not_make_a_deb_group_parse_upstreams_index_again(admin, bench):
+    place = bench.repositories("deb")
     stanzas = list(map(large.stanza, range(6000)))
     place.up.files.update(large.suite(gzip.compress("".join(stanzas).encode(), 1), ".gz"))
     assert packages_of(place) == "".join(stanzas)
@@ -156,8 +138,8 @@ def test_an_upload_does_not_make_a_deb_group_parse_upstreams_index_again(admin, 
     assert "Package: ours\n" in ours and theirs == "".join(stanzas[1:2000] + stanzas[2001:-1])
 
 
-def test_maven_metadata_follows_every_change_of_its_folder(admin, make_place):
-    place = make_place("maven")
+def test_maven_metadata_follows_every_change_of_its_folder(admin, bench):
+    place = bench.repositories("maven")
     folder = f"/{place.hosted}/org/example/lib"
 
     def listed():

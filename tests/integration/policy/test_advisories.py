@@ -9,14 +9,11 @@ import pytest
 
 from command_line import FAILED, NOT_FOUND, Cli
 from event_stream import Listener, listening
-from format_bench import bench_fixture, shared_node
 from images import push_platform
 from osv_feeds import CRITICAL, day, import_records, osv_record, osv_zip
 from pantera import Client, figure_of, wait_until
 from sboms import attach, cyclonedx
 from upstream import Upstream
-
-__all__ = ["bench_fixture", "shared_node"]
 
 
 @pytest.fixture(name="cli")

@@ -12,12 +12,10 @@ import pytest
 from command_line import Cli
 from download_record import affected, downloads
 from fake_clock import stopped_replica
-from format_bench import bench_fixture, shared_node
 from npm_kit import document, tgz
 from osv_feeds import CRITICAL, import_records, osv_record, osv_zip
 from pantera import ROOT, wait_until
 
-__all__ = ["bench_fixture", "shared_node"]
 AUDITS = {
     "npm": ("npm", "POST", "-/npm/v1/security/advisories/bulk", b'{"evil": ["1.0.0"]}'),
     "pypi": ("PyPI", "POST", "v1/query", b'{"package": {"purl": "pkg:pypi/lib@1.0"}}'),

@@ -9,13 +9,12 @@ import pytest
 import php_kit
 from client_habits import Dotnet
 from download_record import affected
-from format_bench import Bench, bench_fixture, shared_node
+from format_bench import Bench
 from nuget_kit import nupkg
 from osv_feeds import osv_record, osv_zip
 from pantera import PASSWORD, USER, import_file, wait_until
 from workstation import Workstation
 
-__all__ = ["bench_fixture", "shared_node"]
 pytestmark = pytest.mark.long
 WARNING = "audits may miss recent advisories"
 UNCHECKED = "advisories were not checked"

@@ -8,11 +8,9 @@ import pytest
 
 from download_record import affected, downloads
 from drivers import small_deb
-from format_bench import bench_fixture, shared_node
 from npm_kit import old_and_new
 from osv_feeds import day, import_records, osv_record
 
-__all__ = ["bench_fixture", "shared_node"]
 pytestmark = pytest.mark.long
 VERSIONS = ("1.0.0", "1.0.1", "1.0.2")
 

@@ -6,9 +6,6 @@ import json
 import pytest
 
 from command_line import Cli
-from format_bench import bench_fixture, shared_node
-
-__all__ = ["bench_fixture", "shared_node"]
 
 
 @pytest.fixture(name="feed")

@@ -7,7 +7,6 @@ import subprocess
 
 import pytest
 
-from format_bench import bench_fixture, shared_node
 from go_kit import module_zip
 from gradle_kit import gradle
 from maven_kit import jar, mvn
@@ -16,7 +15,7 @@ from npm_kit import api_token, tgz
 from pantera import PASSWORD, USER, import_file
 from pydist import Tools, index, wheel
 
-__all__ = ["bench_fixture", "mvn", "shared_node"]
+__all__ = ["mvn"]
 
 pytestmark = pytest.mark.long
 

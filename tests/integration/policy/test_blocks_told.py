@@ -6,21 +6,15 @@ import re
 
 import pytest
 
-from edges import new_place, shared_admin
 from go_kit import module_zip
 from helm_kit import chart
 from npm_kit import document, tgz
 from pantera import Client
 
 
-@pytest.fixture(scope="module", name="admin")
-def _admin(tmp_path_factory):
-    yield from shared_admin(tmp_path_factory)
-
-
 @pytest.fixture(name="place")
-def _place(admin, request):
-    yield from new_place(admin, getattr(request, "param", "npm"))
+def _place(bench, request):
+    return bench.repositories(getattr(request, "param", "npm"))
 
 
 def publish(place, name, *versions):

@@ -11,14 +11,12 @@ import pytest
 import php_kit
 import pydist
 from client_habits import HABITS
-from format_bench import bench_fixture, shared_node
 from npm_clients import Home
 from npm_kit import api_token, publish
 from nuget_kit import nupkg
 from pantera import PASSWORD, USER, Client, import_file
 from workstation import Workstation
 
-__all__ = ["bench_fixture", "shared_node"]
 BULK = "-/npm/v1/security/advisories/bulk"
 MEDIUM = [{"type": "CVSS_V3", "score": "CVSS:3.1/AV:N/AC:L/PR:N/UI:N/S:U/C:L/I:N/A:N"}]
 

@@ -11,7 +11,6 @@ from urllib.parse import quote
 import pytest
 
 from cargo_kit import crate
-from format_bench import bench_fixture, shared_node
 from go_kit import module_zip
 from images import INDEX, push_platform, pushed
 from npm_kit import publish, put_npm, tgz
@@ -23,7 +22,6 @@ from replicas import check_replicas
 from sboms import CYCLONEDX, SYFT_TYPES, attach, cyclonedx, push_image_with_syft_sbom, spdx
 from upgrades import TODAY, make_leader, replace, run_previous, wait_state
 
-__all__ = ["bench_fixture", "shared_node"]
 IN_TOTO = "application/vnd.in-toto+json"
 DSSE = "application/vnd.dsse.envelope.v1+json"
 

@@ -10,15 +10,12 @@ import pytest
 
 import condas
 from deb_kit import Apt, control, packages, proxy_of, put_suite, small_deb
-from format_bench import bench_fixture, shared_node
 from helm_kit import chart
 from npm_kit import old_and_new
 from pantera import PASSWORD, wait_until
 from php_kit import NAME, Composer, package
 from rpm_kit import Dnf, rpm
 from upstream import Upstream
-
-__all__ = ["bench_fixture", "shared_node"]
 
 WEEK = {"duration": "P7D"}
 NO_TTL = {"metadata": {"ttl": "0s"}}

@@ -6,10 +6,7 @@ import re
 from urllib.parse import urlencode
 
 from command_line import Cli
-from format_bench import bench_fixture, shared_node
 from pantera import Client
-
-__all__ = ["bench_fixture", "shared_node"]
 
 
 def explain(client, **query):

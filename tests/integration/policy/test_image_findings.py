@@ -14,7 +14,6 @@ import pytest
 
 from browser import use
 from command_line import NOT_FOUND, Cli
-from format_bench import bench_fixture, shared_node
 from images import INDEX, pushed
 from npm_kit import publish, put_npm
 from oci import make_proxy, make_repo, manifest, push_blob
@@ -23,8 +22,6 @@ from pantera import PASSWORD, USER, wait_until
 from sboms import CONFIG, attach, cyclonedx, layer_of, push_layer_image, syft_scan
 from upgrades import TODAY, replace, run_release, wait_state
 from webhook_receiver import Receiver
-
-__all__ = ["bench_fixture", "shared_node"]
 
 
 def image(client, name, tag="1", architecture="amd64"):

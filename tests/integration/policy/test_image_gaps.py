@@ -4,14 +4,12 @@
 import pytest
 
 from fake_clock import stopped_replica
-from format_bench import bench_fixture, shared_node
 from npm_kit import publish
 from oci import make_proxy, make_repo
 from osv_feeds import import_records, osv_record
 from pantera import PASSWORD, USER, wait_until
 from sboms import attach, cyclonedx, push_layer_image
 
-__all__ = ["bench_fixture", "shared_node"]
 pytestmark = pytest.mark.long
 OPENSSL = "pkg:deb/debian/openssl@3.0.1-1"
 INSTALLED = {"version": "3.0.1-1", "status": "affected"}

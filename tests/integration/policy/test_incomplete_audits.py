@@ -5,8 +5,6 @@ import json
 
 import pytest
 
-from format_bench import bench_fixture, shared_node  # noqa: F401
-
 ADVISORY = "https://advisories.example/1"
 AUDITS = {
     "nuget": ("GET", "vulnerabilities/all.json", None),

@@ -11,7 +11,6 @@ import pytest
 import image_kinds
 import tools
 from command_line import Cli
-from format_bench import bench_fixture, shared_node
 from images import INDEX, pushed
 from oci import make_proxy, make_repo, manifest, push_blob
 from osv_feeds import CRITICAL, import_records, osv_record
@@ -19,7 +18,7 @@ from pantera import PASSWORD, USER, wait_until
 from sboms import attach, cyclonedx, layer_of, npm_layer, push_layer_image
 from scanners import syft_fixture
 
-__all__ = ["bench_fixture", "shared_node", "syft_fixture"]
+__all__ = ["syft_fixture"]
 OPENSSL = "pkg:deb/debian/openssl@3.0.1-1"
 HIGH, UNSCANNED = {"refuse_from": "high"}, {"refuse_unscanned": True}
 PLACES = ["hosted", "proxy", "group of a hosted one", "group of a proxy", "member", "inner group"]

@@ -7,11 +7,8 @@ import threading
 
 import pytest
 
-from format_bench import bench_fixture, shared_node
 from pantera import figure_of, wait_until
 from upstream import Upstream
-
-__all__ = ["bench_fixture", "shared_node"]
 
 EXPIRED = {"metadata": {"ttl": "0s"}, "negative": {"ttl": "0s"}}
 FIREWALL = Upstream.status(403, {"Content-Type": "text/html"})

@@ -8,7 +8,6 @@ import time
 
 import pytest
 
-from format_bench import bench_fixture, shared_node  # noqa: F401
 from pantera import Client, wait_until
 from upgrades import PREVIOUS, TODAY, replace
 from upstream import Upstream

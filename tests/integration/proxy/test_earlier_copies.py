@@ -7,14 +7,11 @@ import time
 
 import pytest
 
-from format_bench import bench_fixture, shared_node
 from huggingface_kit import git_id
 from oci import OCI_INDEX, OCI_MANIFEST, manifest, sha
 from pantera import figure_of, wait_until
 from relays import WEB_PAGE
 from upstream import Upstream
-
-__all__ = ["bench_fixture", "shared_node"]
 
 EXPIRED = {"metadata": {"ttl": "0s"}, "negative": {"ttl": "0s"}}
 HTML = {"Content-Type": "text/html"}

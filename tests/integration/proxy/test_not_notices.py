@@ -7,7 +7,6 @@ import json
 
 import pytest
 
-from format_bench import bench_fixture, shared_node  # noqa: F401
 from pantera import figure_of, wait_until
 
 pytestmark = pytest.mark.long

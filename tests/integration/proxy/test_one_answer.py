@@ -12,15 +12,12 @@ from urllib.parse import urlencode
 import pytest
 
 from drivers import sha256
-from format_bench import bench_fixture
 from go_kit import module_zip
 from helm_kit import chart
 from npm_kit import old_and_new, publish, tgz
 from pantera import Node, wait_until
 from stand_ins import BOTH
 from upstream import Upstream
-
-__all__ = ["bench_fixture"]
 
 WEEK = {"duration": "P7D"}
 WHEEL = "lib-1.0-py3-none-any.whl"

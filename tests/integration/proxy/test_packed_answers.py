@@ -14,7 +14,6 @@ import pytest
 
 from drivers import FORMATS
 from failing_bucket import FailingBucket
-from format_bench import bench_fixture, shared_node  # noqa: F401
 from large_files import Download, LargeFile
 from pantera import wait_until
 from places import Place

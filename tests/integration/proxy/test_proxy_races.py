@@ -5,13 +5,6 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from edges import Place, shared_admin
-
-
-@pytest.fixture(name="admin", scope="module")
-def _admin(tmp_path_factory):
-    yield from shared_admin(tmp_path_factory)
-
 
 @pytest.mark.parametrize(
     ("kind", "role", "pattern"),
@@ -22,25 +15,22 @@ def _admin(tmp_path_factory):
         ("go", "proxy", "example.com/lib{0}/@v/v1.0.{0}.mod"),
     ],
 )
-def test_a_listing_has_the_file_that_was_just_downloaded(admin, kind, role, pattern):
-    place = Place(admin, kind)
+def test_a_listing_has_the_file_that_was_just_downloaded(bench, kind, role, pattern):
+    place = bench.repositories(kind)
     repo = getattr(place, role)
-    try:
-        for number in range(10):
-            path = pattern.format(number)
-            folder, name = path.rsplit("/", 1)
-            place.up.files[path] = f"module example.com/lib{number}\n".encode()
-            place.get(repo, path)
-            assert name.encode() in place.get(repo, folder + "/").body
-        place.get(repo, "absent/", 404)
-    finally:
-        place.close()
+    for number in range(10):
+        path = pattern.format(number)
+        folder, name = path.rsplit("/", 1)
+        place.up.files[path] = f"module example.com/lib{number}\n".encode()
+        place.get(repo, path)
+        assert name.encode() in place.get(repo, folder + "/").body
+    place.get(repo, "absent/", 404)
 
 
 @pytest.mark.long
-def test_a_checksum_is_never_missing_while_its_file_leaves_the_cache(admin):
+def test_a_checksum_is_never_missing_while_its_file_leaves_the_cache(admin, bench):
     """Upstream has no checksums, so each answer needs the cached file. The race is rare."""
-    place = Place(admin, "maven")
+    place = bench.repositories("maven")
     place.configure_proxy(cache={})
     place.up.files["org/lib/1/lib-1.jar"] = b"x"
 
@@ -48,11 +38,8 @@ def test_a_checksum_is_never_missing_while_its_file_leaves_the_cache(admin):
         client = admin.node.admin()
         return {client.repo("GET", f"/{place.proxy}/org/lib/1/lib-1.jar.md5").status for _ in range(1500)}
 
-    try:
-        with ThreadPoolExecutor(4) as pool:
-            readers = [pool.submit(statuses) for _ in range(4)]
-            while not all(reader.done() for reader in readers):
-                admin.must("DELETE", f"/repositories/{place.proxy}/cache?path=org/lib/1/lib-1.jar")
-        assert {200} <= set().union(*(reader.result() for reader in readers)) <= {200, 503}
-    finally:
-        place.close()
+    with ThreadPoolExecutor(4) as pool:
+        readers = [pool.submit(statuses) for _ in range(4)]
+        while not all(reader.done() for reader in readers):
+            admin.must("DELETE", f"/repositories/{place.proxy}/cache?path=org/lib/1/lib-1.jar")
+    assert {200} <= set().union(*(reader.result() for reader in readers)) <= {200, 503}

@@ -11,7 +11,6 @@ import pytest
 
 from command_line import USAGE, Cli
 from deb_kit import Apt, control, packages, put_suite, small_deb
-from format_bench import bench_fixture, shared_node  # noqa: F401
 from pantera import wait_until
 from rpms import small_rpm
 

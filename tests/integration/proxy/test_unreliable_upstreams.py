@@ -8,10 +8,8 @@ import time
 import pytest
 
 from command_line import Cli
-from format_bench import Bench, bench_fixture, shared_node
+from format_bench import Bench
 from pantera import wait_until
-
-__all__ = ["bench_fixture", "shared_node"]
 
 
 @pytest.mark.parametrize("header", [

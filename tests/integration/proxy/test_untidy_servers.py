@@ -13,12 +13,11 @@ from contextlib import ExitStack, closing
 import pytest
 
 from command_line import UNAVAILABLE, Cli
-from format_bench import bench_fixture, shared_node, tarred
+from format_bench import tarred
 from pantera import certificates, wait_until
 from slow_bucket import SlowBucket
 from upstream import Handler, Upstream
 
-__all__ = ["bench_fixture", "shared_node"]
 HTML = {"Content-Type": "text/html; charset=utf-8"}
 PAGE = b"<!DOCTYPE html><html><body>Sign in</body></html>"
 ROBOT = {"username": "robot", "password": "long secret"}

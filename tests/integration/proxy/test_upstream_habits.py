@@ -9,19 +9,11 @@ import pytest
 from npm_kit import document, tgz
 from oci import EMPTY, OCI_MANIFEST, manifest, sha
 from pakx_kit import SKILL, bundle
-from pantera import PASSWORD, Client, Node
+from pantera import PASSWORD, Client
 from upstream import Upstream
 
 CONFIG = {"mediaType": "application/vnd.oci.empty.v1+json", "digest": sha(EMPTY), "size": len(EMPTY)}
 IMAGE = manifest(CONFIG, [])
-
-
-@pytest.fixture(scope="module", name="admin")
-def admin_fixture(tmp_path_factory):
-    node = Node(str(tmp_path_factory.mktemp("habits") / "node"))
-    node.start()
-    yield node.admin()
-    node.stop()
 
 
 @pytest.fixture(name="up")

@@ -3,6 +3,7 @@
 
 import http.client
 import os
+import re
 import socket
 import ssl
 import subprocess
@@ -12,18 +13,12 @@ from contextlib import closing
 import pytest
 
 from compat_releases import RELEASES
-from edges import shared_admin
 from pantera import ROOT, binary, free_ports, wait_until
 from slow_bucket import SlowBucket
 from tools import script
 
 MIB = 1 << 20
 LIBS3 = {"client": "libs3"}
-
-
-@pytest.fixture(name="admin", scope="module")
-def _admin(tmp_path_factory):
-    yield from shared_admin(tmp_path_factory)
 
 
 def test_a_storage_switches_between_the_clients(make_node, s3, s3_prefix, s3_proxy):
@@ -38,7 +33,10 @@ def test_a_storage_switches_between_the_clients(make_node, s3, s3_prefix, s3_pro
         admin.put(f"/files/{number}", files[f"/files/{number}"])
         assert {path: admin.get(path).body for path in files} == files
         sent = b"".join(s3_proxy.recorded.values())
-        assert (b"; libs3 " in sent) == (client == "libs3")
+        # An ownership marker that was being renewed during the switch finishes with the previous client.
+        requests = re.findall(rb"(GET|PUT) /\S+/blobs/\S+ HTTP/1\.1\r\n(.*?)\r\n\r\n", sent, re.S)
+        clients = {(method, "libs3" if b"; libs3 " in head else "builtin") for method, head in requests}
+        assert clients == {(b"GET", client), (b"PUT", client)}
         assert b"Authorization: AWS4-HMAC-SHA256 " in sent and b"Authorization: AWS " not in sent
 
 

@@ -9,7 +9,6 @@ import pytest
 
 from download_record import downloads
 from drivers import FORMATS
-from edges import shared_admin
 from npm_clients import Home
 from oci import push_blob
 from pantera import Client, wait_until
@@ -18,11 +17,6 @@ from slow_bucket import SlowBucket
 
 MIB = 1 << 20
 LARGE = base64.b32encode(os.urandom(MIB + MIB // 4)).decode()  # It stays above 1 MiB in an archive.
-
-
-@pytest.fixture(name="admin", scope="module")
-def _admin(tmp_path_factory):
-    yield from shared_admin(tmp_path_factory)
 
 
 @pytest.fixture(name="storage", scope="module",

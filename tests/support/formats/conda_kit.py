@@ -16,9 +16,10 @@ import asyncio, os, sys, tempfile
 from rattler import Channel, Client, Gateway, install, solve
 async def main(url, prefix, spec):
     client = Client.authenticated_client()
-    gateway = Gateway(cache_dir=tempfile.mkdtemp(), client=client)
+    cache = tempfile.mkdtemp(dir=os.path.dirname(prefix))
+    gateway = Gateway(cache_dir=cache, client=client)
     found = await solve([Channel(url)], [spec], gateway=gateway, platforms=["linux-64", "noarch"])
-    await install(found, target_prefix=prefix, cache_dir=tempfile.mkdtemp(), client=client,
+    await install(found, target_prefix=prefix, cache_dir=cache, client=client,
                   show_progress=False)
 try:
     asyncio.run(main(*sys.argv[1:]))

@@ -7,19 +7,13 @@ import uuid
 import pytest
 
 from cargo_kit import Cargo, crate, frames, lines, token_of
-from edges import new_place, shared_admin
 
 ELSEWHERE = "https://git.example/registry-index"
 
 
-@pytest.fixture(name="admin", scope="module")
-def _admin(tmp_path_factory):
-    yield from shared_admin(tmp_path_factory)
-
-
 @pytest.fixture(name="place")
-def _place(admin):
-    yield from new_place(admin, "cargo")
+def _place(bench):
+    return bench.repositories("cargo")
 
 
 def with_manifest(more, version="1.0.0", files=None):

@@ -10,7 +10,7 @@ from urllib.parse import quote
 import pytest
 
 from conan_kit import RECIPE, Conan
-from format_bench import bench_fixture, shared_node, tarred  # noqa: F401
+from format_bench import tarred
 
 RREV, PREV, OLD = "a" * 32, "b" * 32, "2020-01-01T00:00:00.000+0000"
 INFO = "[settings]\nos=Linux\n"

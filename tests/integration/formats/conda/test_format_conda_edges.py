@@ -11,19 +11,14 @@ import pytest
 
 from conda_kit import SHARD_LIST, build, micromamba_creates, publish, upload
 from condas import package, records, tar, zstd
-from edges import WEEK, new_place, shared_admin
+from format_bench import WEEK
 
 FORMS = ["repodata.json", "repodata.json.zst", "shards"]
 
 
-@pytest.fixture(name="admin", scope="module")
-def _admin(tmp_path_factory):
-    yield from shared_admin(tmp_path_factory)
-
-
 @pytest.fixture(name="place")
-def _place(admin):
-    yield from new_place(admin, "conda")
+def _place(bench):
+    return bench.repositories("conda")
 
 
 def listed(place, repo):
@@ -73,7 +68,7 @@ def test_the_record_names_the_package(place, file):
     place.block("tool", "1!2.0+x")
     assert b"a known fault" in place.get(place.proxy, f"noarch/{file}", 403).body
     assert listed(place, place.proxy) == ["harmless-1-0.tar.bz2"]
-    place.unblock()
+    place.bench.unblock()
     place.get(place.group, f"noarch/{file}")
     assert upload(place, "tool", "1.0").status == 201
     place.get(place.group, f"noarch/{file}", 404)

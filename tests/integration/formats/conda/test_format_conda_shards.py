@@ -13,18 +13,13 @@ import pytest
 import tools
 from conda_kit import SHARD_LIST, build, install, micromamba_creates, msgpack, publish, upload
 from condas import zstd
-from edges import WEEK, new_place, shared_admin
+from format_bench import WEEK
 from pantera import PASSWORD, USER
 
 
-@pytest.fixture(name="admin", scope="module")
-def _admin(tmp_path_factory):
-    yield from shared_admin(tmp_path_factory)
-
-
 @pytest.fixture(name="place")
-def _place(admin):
-    yield from new_place(admin, "conda")
+def _place(bench):
+    return bench.repositories("conda")
 
 
 def shard_name(place, repo, package):
@@ -58,7 +53,7 @@ def test_a_block_changes_only_the_shard_of_its_package(place):
     place.block("tool", "1.0")
     assert shard_name(place, place.group, "tool") != blocked[1]
     assert not versions(place, place.group, "tool")
-    place.unblock()
+    place.bench.unblock()
     assert [shard_name(place, *one) for one in asked] == before
     assert versions(place, place.group, "tool", blocked[1]) == ["1.0", "2.0"]
 
@@ -70,7 +65,7 @@ def test_a_block_that_overrules_an_unblocking_changes_the_name_of_the_shard(plac
     place.admin.must("POST", f"/repositories/{place.proxy}/cooldown/unblock", decision)
     allowed = shard_name(place, place.group, "tool")
     assert versions(place, place.group, "tool") == ["1.0", "2.0"]
-    place.unblock()
+    place.bench.unblock()
     place.block("tool", "2.0")
     blocked = shard_name(place, place.group, "tool")
     assert versions(place, place.group, "tool") == ["1.0"]

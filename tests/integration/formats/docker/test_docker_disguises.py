@@ -11,14 +11,12 @@ import subprocess
 import pytest
 
 import tools
-from format_bench import bench_fixture, shared_node
 from images import pushed
 from oci import EMPTY, OCI_MANIFEST, make_proxy, push_blob, sha
 from pantera import PASSWORD, USER, wait_until
 from podman import TLS, Machine
 from sboms import CONFIG, cyclonedx, layer_of, push_layer_image
 
-__all__ = ["bench_fixture", "shared_node"]
 DOCKER_MANIFEST = "application/vnd.docker.distribution.manifest.v2+json"
 HELM = "application/vnd.cncf.helm.config.v1+json"
 IN_TOTO, WASM = "application/vnd.in-toto+json", "application/vnd.wasm.content.layer.v1+wasm"

@@ -10,21 +10,16 @@ import time
 
 import pytest
 
-from edges import WEEK, new_place, shared_admin
+from format_bench import WEEK
 from gem_kit import Gem, gem, push, token_of
 
 LISTS = ["specs.4.8.gz", "latest_specs.4.8.gz"]
 NOW = time.time()  # read once, so that a version has the same date each time that upstream lists it
 
 
-@pytest.fixture(name="admin", scope="module")
-def _admin(tmp_path_factory):
-    yield from shared_admin(tmp_path_factory)
-
-
 @pytest.fixture(name="place")
-def _place(admin):
-    yield from new_place(admin, "gem")
+def _place(bench):
+    return bench.repositories("gem")
 
 
 @pytest.fixture(name="classic", scope="module")
@@ -173,7 +168,7 @@ def test_a_block_changes_every_list(place, hosted, blocked):
             assert blocked.encode() not in specs(place, repo, file) and other.encode() in specs(
                 place, repo, file
             )
-    place.unblock()
+    place.bench.unblock()
     assert [text(place, repo, "versions") for repo in repos] == before
 
 

@@ -7,12 +7,9 @@ import zipfile
 import pytest
 
 from client_habits import COMMIT
-from format_bench import bench_fixture, shared_node
 from go_kit import escape, module_zip
 from pantera import PASSWORD, USER
 from workstation import Workstation
-
-__all__ = ["bench_fixture", "shared_node"]
 
 ROOT = "corp.example/Team/repo.git"  # With ".git", the go command asks no web server for the repository.
 UNTIDY = {

@@ -5,19 +5,14 @@ import shutil
 
 import pytest
 
-from edges import WEEK, new_place, shared_admin
+from format_bench import WEEK
 from hexpm_kit import Hex, package, push, token_of
 from pantera import Client, import_file
 
 
-@pytest.fixture(name="admin", scope="module")
-def _admin(tmp_path_factory):
-    yield from shared_admin(tmp_path_factory)
-
-
 @pytest.fixture(name="place")
-def _place(admin):
-    yield from new_place(admin, "hexpm")
+def _place(bench):
+    return bench.repositories("hexpm")
 
 
 def chain(place, **keys):

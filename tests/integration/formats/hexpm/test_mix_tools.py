@@ -8,7 +8,6 @@ import subprocess
 
 import pytest
 
-from format_bench import bench_fixture, shared_node  # noqa: F401
 from pantera import PASSWORD, USER
 from tools import ROOT
 

@@ -5,11 +5,8 @@ import re
 
 import pytest
 
-from format_bench import bench_fixture, shared_node
 from gradle_kit import gradle
 from pantera import PASSWORD, USER
-
-__all__ = ["bench_fixture", "shared_node"]
 
 
 def test_a_snapshot_names_only_whole_builds(bench):

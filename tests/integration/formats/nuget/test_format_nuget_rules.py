@@ -10,7 +10,6 @@ import time
 
 import pytest
 
-from format_bench import bench_fixture, shared_node  # noqa: F401
 from nuget_kit import Nuget, nuget_exe, nupkg  # noqa: F401
 
 TOOL = '<packageTypes><packageType name="DotnetTool"/></packageTypes>'

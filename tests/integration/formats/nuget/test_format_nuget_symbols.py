@@ -14,12 +14,9 @@ import pytest
 
 from backups import wait_job
 from client_habits import Dotnet
-from format_bench import bench_fixture, shared_node
 from nuget_kit import SPEC
 from pantera import PASSWORD, USER, Client
 from workstation import Workstation
-
-__all__ = ["bench_fixture", "shared_node"]
 
 SYMBOLS = '<packageTypes><packageType name="SymbolsPackage"/></packageTypes>'
 

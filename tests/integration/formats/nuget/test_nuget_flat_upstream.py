@@ -3,10 +3,7 @@
 
 import pytest
 
-from format_bench import bench_fixture, shared_node
 from nuget_kit import nupkg
-
-__all__ = ["bench_fixture", "shared_node"]
 
 
 @pytest.mark.parametrize("others", [{"RegistrationsBaseUrl/3.6.0": "registration"}, {}],

@@ -8,7 +8,6 @@ from urllib.parse import parse_qsl, urlencode
 
 import pytest
 
-from format_bench import bench_fixture, shared_node  # noqa: F401
 from pantera import PASSWORD
 from php_kit import NAME, Composer, entry, package
 

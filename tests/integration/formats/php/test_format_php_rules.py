@@ -9,7 +9,7 @@ from urllib.parse import quote
 
 import pytest
 
-from format_bench import bench_fixture, shared_node, tarred  # noqa: F401
+from format_bench import tarred
 from pantera import PASSWORD
 from php_kit import NAME, Composer, entry, metadata, package
 

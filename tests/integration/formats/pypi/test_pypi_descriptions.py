@@ -1,10 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The fields of a wheel that only describe it."""
 
-from format_bench import bench_fixture, shared_node
 from pydist import Tools, wheel
-
-__all__ = ["bench_fixture", "shared_node"]
 
 
 def test_long_licences_are_accepted_and_the_json_page_has_the_usual_shapes(bench, tmp_path):

@@ -7,25 +7,21 @@ import io
 import json
 import lzma
 import zipfile
+from contextlib import closing
 from urllib.parse import urljoin
 
 import pytest
 
-from edges import new_place, shared_admin
+from format_bench import Bench
 from pantera import Client
 from terraform_kit import Tofu, _front, _tofu, module, provider, public, push, token_of
 
 __all__ = ["_front", "_tofu"]  # fixtures
 
 
-@pytest.fixture(name="admin", scope="module")
-def _admin(tmp_path_factory):
-    yield from shared_admin(tmp_path_factory)
-
-
 @pytest.fixture(name="place")
-def _place(admin):
-    yield from new_place(admin, "terraform")
+def _place(bench):
+    return bench.repositories("terraform")
 
 
 def zipped(*names):
@@ -164,7 +160,8 @@ def test_archives_that_clients_could_not_use_are_refused(place):
 def test_tofu_unpacks_upstreams_modules_and_avoids_blocked_versions(make_site, tofu, front, tmp_path):
     site = make_site(config={"base_url": f"https://{front.host}"})
     front.ports = [site.port]
-    for place in new_place(site.admin(), "terraform"):
+    with closing(Bench(site, site.admin())) as bench:
+        place = bench.repositories("terraform")
         place.configure_group(host=front.host)
         offer(place.up, {"v1.0.0": "/blob?archive=zip", "v1.1.0": "/m.tar.xz"})
         place.up.files.update(
