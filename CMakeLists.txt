@@ -19,7 +19,7 @@ option(PANTERA_WERROR "warnings are errors; switch it off for a newer compiler" 
 add_compile_options(-Wall -Wextra $<$<BOOL:${PANTERA_WERROR}>:-Werror>
   -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wno-missing-field-initializers
   -Wpointer-arith -Wwrite-strings -Wformat=2 -Wno-unused-parameter -fno-strict-aliasing
-  -fno-omit-frame-pointer)
+  -fno-omit-frame-pointer -pipe)
 if(CMAKE_C_COMPILER_ID STREQUAL "Clang")
   add_compile_options(-Wassign-enum)
 endif()

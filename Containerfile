@@ -7,7 +7,7 @@ ARG DEBIAN=debian:12-slim
 
 FROM $DEBIAN AS build
 WORKDIR /source
-COPY scripts/deps scripts/deps
+COPY scripts/deps scripts/progress scripts/
 RUN scripts/deps image
 COPY . .
 RUN packaging/image && packaging/portable && mkdir /image && tar -xpf build/packages/pantera-root.tar -C /image

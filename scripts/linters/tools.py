@@ -20,6 +20,7 @@ from .tree import ROOT, Finding, language
 Run = subprocess.CompletedProcess[str]
 Job = Callable[[], list[Finding]]
 
+JOBS_PER_REPORT = 50
 CLANG_TIDY = "clang-tidy-14"
 # Only "deep" checks the spelling of identifiers and literals, which is slow because of the system's headers.
 # "usual" gives the static analyzer 15,000 steps for the paths of each function, and "deep" its own 225,000.
@@ -195,5 +196,10 @@ def check(names: list[str], tree: list[str], exempt: set[str], depth: str) -> li
     # Debian's packages come first, because the other tools are installed with them.
     if jobs and (failed := findings_of(install_debian_packages)):
         return failed
+    findings: set[Finding] = set()
     with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        return sorted({finding for findings in pool.map(findings_of, jobs) for finding in findings})
+        for done, found in enumerate(pool.map(findings_of, jobs), 1):
+            findings.update(found)
+            if done % JOBS_PER_REPORT == 0:
+                print(f"[{done}/{len(jobs)}] checked", flush=True)
+    return sorted(findings)

@@ -119,6 +119,9 @@ int main(int argc, char **argv)
                     good++;
                 else
                     bad++;
+                if ((good + bad) % 10 == 0)
+                    fprintf(stderr, "[%llu/%llu] seeds\n", (unsigned long long)(good + bad),
+                            (unsigned long long)options.seeds);
             }
     }
     printf("simulation: %llu passed, %llu failed, seeds %llu to %llu\n", (unsigned long long)good,
