@@ -1,6 +1,16 @@
 # A unit test is tests/unit/<folder>/test_<name>.c; it links the whole stack up to its folder.
 # A fuzz target is tests/fuzz/fuzz_<name>.c.
 pkg_check_modules(cmocka REQUIRED IMPORTED_TARGET cmocka)
+if(NOT PANTERA_ASAN AND NOT PANTERA_TSAN AND NOT PANTERA_FUZZ)
+  # The quick tier links the tests with the libraries of the release build. Optimizing the tests themselves, or
+  # copying the debug information into each program, would take longer than running them.
+  add_compile_options(-O0 -g0 -U_FORTIFY_SOURCE)
+  add_link_options(-Wl,--strip-debug)
+  find_program(MOLD ld.mold)
+  if(MOLD)
+    add_link_options(-fuse-ld=mold)
+  endif()
+endif()
 set(ALL_LIBS config api jobs formats packages registry sign reply upstream auth cluster storage client http archive base)
 file(GLOB SUPPORT CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/support/*.c)
 file(GLOB UNIT CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/unit/*/test_*.c)

@@ -19,6 +19,9 @@ jobs:
   test:
     uses: ./.github/workflows/test.yml
 
+  long:
+    uses: ./.github/workflows/long.yml
+
   build:
     runs-on: ubuntu-24.04
     timeout-minutes: 45
@@ -39,7 +42,7 @@ jobs:
           path: dist
 
   publish:
-    needs: [test, build]
+    needs: [test, long, build]
     runs-on: ubuntu-24.04 # has skopeo, helm and gh
     timeout-minutes: 15
     permissions:

@@ -1,4 +1,4 @@
-# The default tests. .ci/run has all steps, so that they are the same on every machine.
+# The quick and the full tier. .ci/run has all steps, so that they are the same on every machine.
 name: test
 
 on:
@@ -29,12 +29,17 @@ jobs:
       - name: Install git, without which the checkout has no history
         run: |
           apt-get update
-          apt-get install -y --no-install-recommends ca-certificates git zstd
+          apt-get install -y --no-install-recommends ca-certificates curl git zstd
           git config --system --add safe.directory '*'
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # tests/compat builds the releases
           persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: stable
+          cache: false
+      - uses: dtolnay/rust-toolchain@stable
       - uses: actions/cache@v4
         with:
           path: ${{ env.PANTERA_TOOLS }}

@@ -1,111 +1,59 @@
 # SPDX-License-Identifier: Apache-2.0
 """Turns the words of the command line into a plan of parts, and runs the plan."""
+import argparse
 import concurrent.futures
 import dataclasses
-import functools
 import os
-import pathlib
 import sys
 import textwrap
 import threading
 import time
-from collections.abc import Callable
 from typing import NoReturn
 
 from . import interrupt, machine, names, parts, report
 from .parts import Tier
+from .plans import Planner, Step, UsageError
 from .report import Part, Result
+from .shards import SHARDS
+
+TIERS = ("full", "long", "all")
+COMMANDS = """\
+scripts/test                     the quick tier: unit tests, every format, and a cluster of three nodes
+scripts/test NAME...             the tests of an area, format or file, without the long ones
+scripts/test full                all tests except the long ones; this is what CI runs
+scripts/test long [NAME...]      only the long tests
+scripts/test long --shard SHARD  one shard of the long tests; repeat the option to run several
+scripts/test all [NAME...]       the full tier and the long one
+
+--resume       leaves out what has already passed with the same sources
+--list-shards  prints the names of the shards
+"""
+BEYOND_FULL = ("  scripts/test long: harsh conditions, older releases, packages, ThreadSanitizer and fuzzing",
+               "  tests/k8s: the Helm chart on Kubernetes", "")
+BEYOND_QUICK = ("  scripts/test full: real clients, buckets, upgrades, the console, single sign-on, hosting,",
+                "    most scenarios of each area, sanitizers, the simulation and the linters", *BEYOND_FULL)
 
 
 @dataclasses.dataclass
-class Step:
-    name: str
-    action: Callable[[], list[Result]]
-    packages: tuple[str, ...] = ()  # the groups of scripts/deps that it needs
-    # The result of a background step does not depend on how busy the machine is. It runs with the lowest
-    # priority, in the time that the tests with real processes leave idle.
-    background: bool = False
+class Plan:
+    steps: list[Step]
+    not_run: tuple[str, ...] = ()
 
 
-def build_and_fetch() -> list[Result]:
-    """The downloads use the time of the builds."""
-    with concurrent.futures.ThreadPoolExecutor(1) as beside:
-        tools = beside.submit(perform, Step("tools", parts.fetch_tools))
-        parts.build("release", "panterad", "simulate")
-        parts.build("debug")
-    return tools.result().results
-
-
-def build_for_quick() -> list[Result]:
-    parts.build("release", "panterad")
-    parts.build("debug")
-    return []
-
-
-def quick_plan() -> list[Step]:
-    selection = names.quick()
-    return [Step("build", build_for_quick, ("quick",)),
-            Step("unit", functools.partial(parts.unit, selection.units)),
-            Step("processes", functools.partial(parts.quick, selection))]
-
-
-def fixed_steps(tier: Tier) -> dict[str, Step]:
-    steps = [Step("lint", lambda: parts.lint(tier), ("lint",), background=True),
-             Step("unit", lambda: parts.unit(tier.units_among(names.unit_files())), ("unit",)),
-             Step("simulation", lambda: parts.simulation(tier), ("build",), background=True),
-             Step("libraft", lambda: parts.second_libraft(tier), ("unit", "libraft"), background=True),
-             Step("chaos", lambda: parts.chaos(tier), ("test",)),
-             Step("tsan", parts.tsan, ("clang",)),
-             Step("fuzz", lambda: parts.fuzz(tier), ("clang",))]
-    return {step.name: step for step in steps}
-
-
-def whole_plan(tier: Tier) -> list[Step]:
-    everything = names.Selection([], names.pytest_files())
-    steps = fixed_steps(tier)
-    steps["build"] = Step("build", build_and_fetch, ("clang", "libraft") if tier.has_long else ("unit",))
-    steps["processes"] = Step("processes", lambda: parts.processes("processes", everything, tier))
-    # The chaos tests mostly wait, so they come early, when the background steps can use the idle cores.
-    order = ["build", "lint", "simulation", "libraft", "chaos", "unit", "processes", "tsan", "fuzz"]
-    left_out = () if tier.has_long else ("libraft", "tsan", "fuzz")
-    return [steps[name] for name in order if name not in left_out]
-
-
-def refuse(reason: str) -> NoReturn:
-    print(f"scripts/test: {reason}.\n\n{usage()}", file=sys.stderr)
-    sys.exit(2)
-
-
-def named_plan(name: str, tier: Tier) -> list[Step]:
-    if name == "quick":
-        return quick_plan()
-    if name in fixed_steps(tier):
-        return [fixed_steps(tier)[name]]
-    selection, steps = names.selection(name), []
-    if not selection.units and not selection.files:
-        refuse(f"no test belongs to '{name}'")
-    units = tier.units_among(selection.units)
-    if not units and not selection.files:
-        refuse(f"this tier has no test of '{name}'; try scripts/test all {name}")
-    name = pathlib.Path(name).stem  # it also names the log, so it must not be a path
-    if units:
-        steps.append(Step(f"{name}, unit", functools.partial(parts.unit, units), ("unit",)))
-    if selection.files:
-        steps.append(Step(name, functools.partial(parts.processes, name, selection, tier), ("test",)))
-    return steps
+class Parser(argparse.ArgumentParser):
+    def error(self, message: str) -> NoReturn:
+        raise UsageError(message)
 
 
 def usage() -> str:
-    fixed = list(fixed_steps(Tier("default")))
+    fixed = list(Planner(Tier("full")).fixed_steps())
     lists = {"parts": fixed + [folder for folder in names.folders() if folder not in fixed],
              "areas": list(names.areas()),
              "formats": sorted(names.formats()),
-             "or": ["a test file, or a word of its name, such as backup"]}
+             "or": ["a test file, or a word of its name, such as backup"],
+             "shards": list(SHARDS)}
     return "\n".join([
-        "scripts/test quick            a short choice that needs no root and no download",
-        "scripts/test [NAME...]        the default tests: all of them, or those of the names",
-        "scripts/test all [NAME...]    the default tests and the long ones",
-        "scripts/test long [NAME...]   only the long ones", "",
+        COMMANDS,
         *(textwrap.fill(" ".join(words), 100, initial_indent=f"{kind:9}", subsequent_indent=" " * 9)
           for kind, words in lists.items())])
 
@@ -118,7 +66,7 @@ def perform(step: Step) -> Part:
     except (parts.BuildError, OSError) as error:
         results = [Result(step.name, "failed", str(error))]
     part = Part(step.name, results, time.monotonic() - started)
-    print(f"{part.name}: {report.counts(results)}, {report.clock(part.seconds)}", file=sys.stderr, flush=True)
+    print(f"{part.name}: {report.verdict(part)}, {report.clock(part.seconds)}", file=sys.stderr, flush=True)
     return part
 
 
@@ -131,7 +79,7 @@ def perform_all(plan: list[Step]) -> list[Part]:
     done, started = [], []
     with concurrent.futures.ThreadPoolExecutor(1, initializer=lowest_priority) as background:
         for step in plan:
-            if step.background and len(plan) > 1:
+            if step.background:
                 started.append(background.submit(perform, step))
                 continue
             done.append(perform(step))
@@ -140,37 +88,65 @@ def perform_all(plan: list[Step]) -> list[Part]:
     return done + [future.result() for future in started]
 
 
-def plan_of(words: list[str]) -> list[Step]:
-    tiers = {word for word in words if word in ("all", "long")}
-    if tiers and "quick" in words:
-        refuse("quick has no long tests")
-    if len(tiers) > 1:
-        refuse("choose either all or long; all includes the long tests")
-    if wrong := machine.wrong_numbers():
-        refuse("; ".join(wrong))
-    tier = Tier(tiers.pop() if tiers else "default")
-    chosen = [word for word in words if word != tier.name]
-    if chosen:
-        return [step for name in chosen for step in named_plan(name, tier)]
+def shard_steps(chosen: list[str], resume: bool) -> list[Step]:
+    return [step for name in chosen for step in Planner(Tier("long"), resume).shard(name)]
+
+
+def whole_plan(tier: Tier, resume: bool) -> Plan:
     for shortcoming in machine.shortcomings(tier.has_long):
         print(f"scripts/test: warning: {shortcoming}", file=sys.stderr)
-    return whole_plan(tier)
+    steps = [] if tier.name == "long" else Planner(Tier("full"), resume).full()
+    if tier.has_long:
+        return Plan(steps + shard_steps(list(SHARDS), resume))
+    return Plan(steps, BEYOND_FULL)
+
+
+def plan_of(words: list[str]) -> Plan:
+    parser = Parser(add_help=False, allow_abbrev=False)
+    parser.add_argument("words", nargs="*")
+    parser.add_argument("--shard", action="append")
+    parser.add_argument("--resume", action="store_true")
+    options = parser.parse_intermixed_args(words)
+    tiers = {word for word in options.words if word in TIERS}
+    chosen = [word for word in options.words if word not in TIERS]
+    if len(tiers) + ("quick" in chosen) > 1:
+        raise UsageError("choose one of quick, full, long and all")
+    if wrong := machine.wrong_numbers():
+        raise UsageError("; ".join(wrong))
+
+    if options.shard:
+        if options.words != ["long"]:
+            raise UsageError("only the whole long tier has shards; run scripts/test long --shard SHARD")
+        return Plan(shard_steps(options.shard, options.resume))
+    planner = Planner(Tier(tiers.pop() if tiers else "full"), options.resume)
+    if options.words in ([], ["quick"]):
+        return Plan(planner.quick(), BEYOND_QUICK)
+    if chosen:
+        return Plan([step for name in chosen for step in planner.named(name)])
+    return whole_plan(planner.tier, options.resume)
 
 
 def main(words: list[str]) -> int:
     if "--help" in words or "-h" in words:
         print(usage())
         return 0
-    plan = plan_of(words)
-    print(f"scripts/test: each part reports when it ends; the logs are in {parts.LOGS}", file=sys.stderr)
+    if "--list-shards" in words:
+        print(*SHARDS, sep="\n")
+        return 0
+    try:
+        plan = plan_of(words)
+    except UsageError as error:
+        print(f"scripts/test: {error}.\n\n{usage()}", file=sys.stderr)
+        return 2
+    print(f"scripts/test: the logs are in {parts.LOGS}", file=sys.stderr)
     started = time.monotonic()
     interrupt.listen()
     try:
-        done = perform_all(plan)
+        done = perform_all(plan.steps)
     except interrupt.InterruptError:
-        print("scripts/test: interrupted", file=sys.stderr)
+        print("scripts/test: interrupted; add --resume to continue", file=sys.stderr)
         return 128 + interrupt.received[0]
-    print(*report.summary(done, time.monotonic() - started), sep="\n")
+    print(*report.summary(done, time.monotonic() - started, plan.not_run), sep="\n")
     return 0 if report.succeeded(done) else 1
 
 

@@ -31,6 +31,8 @@ def shortcomings(has_long: bool) -> list[str]:
     found = []
     if os.geteuid() != 0:
         found.append("without root, the tests that mount volumes or build containers will fail")
+    found += [f"without {program}, the tests that use it as a client will fail" for program in ("go", "cargo")
+              if not shutil.which(program)]
     if has_long and not any(map(shutil.which, ("micromamba", "mamba", "conda"))):
         found.append("without micromamba, mamba or conda, the long tests with tools of conda-forge will fail")
     if " " in os.environ.get("PANTERA_TOOLS", str(ROOT)):

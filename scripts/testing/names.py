@@ -12,12 +12,20 @@ ELSEWHERE = ("k8s", "bench", "mutation")
 MORE_FOLDERS = {"base": ("config", "parse", "archive"), "http": ("client",), "api": ("contract",),
                 "proxy": ("registry", "upstream"), "packages": ("unit/formats", "sign", "conformance"),
                 "limits": ("sandbox",), "linters": ("lint",), "scripts": ("runner",)}
-# The files of `scripts/test quick`. They need no root, no download, and only `scripts/deps quick`.
-QUICK = ("test_conformance", "test_contract", "test_artifacts", "test_events", "test_credentials", "test_mfa",
-         "test_revocation", "test_token_policy", "test_settings", "test_cluster_visibility", "test_rolling",
-         "test_gate", "test_check", "test_rotate_key", "test_blocks", "test_cooldown",
-         "test_read_only", "test_proxy_faults", "test_format_file_index")
-UNITS_BEYOND_QUICK = ("test_openpgp", "test_blob_fs")  # one runs gpg, the other mounts a volume
+# The files of plain `scripts/test`. They need no root, no download, and only `scripts/deps quick`.
+QUICK = (
+    # Every format's protocol, and the API
+    "test_conformance", "test_contract", "test_artifacts", "test_events", "test_settings",
+    "test_format_file_index", "test_proxy_faults",
+    # Failover
+    "test_failover", "test_partition", "test_cluster_visibility", "test_rolling", "test_gate",
+    # Permissions and revocation
+    "test_routes", "test_credentials", "test_mfa", "test_revocation", "test_token_policy",
+    # Backups and restores
+    "test_backup", "test_check", "test_rotate_key",
+    # Policy
+    "test_blocks", "test_cooldown", "test_read_only")
+UNITS_BEYOND_QUICK = ("test_openpgp", "test_blob_fs", "test_sanitizer")  # They need gpg, root, and ASan.
 # A C program cannot carry pytest's mark, so those of the long tier are listed here.
 LONG_UNITS = ("test_guard_chaos", "test_migration_cost", "test_restrictions", "test_search_random",
               "test_store_usage")
@@ -59,12 +67,17 @@ def matching(*patterns: str) -> Selection:
     return Selection(select(unit_files()), select(pytest_files()))
 
 
+def marks_of(name: str) -> tuple[str, ...]:
+    """The ways in which a format appears among the parameters in a test's name."""
+    return f"[{name}]", f"[{name}-", f"-{name}]", f"-{name}-"
+
+
 def of_format(name: str) -> Selection:
     """The format's own folder, and its cases in the tests that run over all formats."""
     units = matching(f"unit/formats/test_{name}", f"unit/formats/test_{name}_*").units
     own, of_formats = in_folders(f"formats/{name}").files, in_folders("formats").files
     shared = [path for path in pytest_files() if path not in of_formats]
-    marks = (*(path.name for path in own), f"[{name}]", f"[{name}-", f"-{name}]", f"-{name}-")
+    marks = (*(path.name for path in own), *marks_of(name))
     return Selection(units, own + shared, " or ".join(marks))
 
 
@@ -74,7 +87,7 @@ def in_folders(*names: str) -> Selection:
 
 def quick() -> Selection:
     units = [path for path in unit_files() if path.stem not in UNITS_BEYOND_QUICK + LONG_UNITS]
-    return Selection(units, matching(*QUICK).files, "not conda")  # making its packages needs zstd
+    return Selection(units, matching(*QUICK).files)
 
 
 def selection(name: str) -> Selection:

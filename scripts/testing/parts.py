@@ -9,15 +9,17 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import threading
 from collections.abc import Sequence
 
 from . import interrupt, machine
 from .names import LONG_UNITS, ROOT, Selection
+from .record import Record
 from .report import Result, read_junit
 
 LOGS = ROOT / "build/test"
 CORES = len(os.sched_getaffinity(0))
-DEFAULT_SEEDS = 25
+FULL_SEEDS = 25
 TOOLS = [("s3-server", "moto", "install", "."), ("python-clients",),
          *(("python-clients", name) for name in ("linters", "helm-sdk", "conan", "conda", "huggingface")),
          *(("npm-install", name) for name in ("linters", "console", "nuget", "pnpm", "verdaccio"))]
@@ -25,17 +27,17 @@ TOOLS = [("s3-server", "moto", "install", "."), ("python-clients",),
 
 @dataclasses.dataclass
 class Tier:
-    name: str  # "default", "long" or "all", as pytest's --tier takes it
+    name: str  # "full", "long" or "all", as pytest's --tier takes it
 
     @property
     def has_long(self) -> bool:
-        return self.name != "default"
+        return self.name != "full"
 
     def units_among(self, files: Sequence[pathlib.Path]) -> list[pathlib.Path]:
         return [path for path in files if self.name == "all" or (path.stem in LONG_UNITS) == self.has_long]
 
-    def budget(self, variable: str, default: int, long: int) -> int:
-        return int(os.environ.get(f"PANTERA_TEST_{variable}", long if self.has_long else default))
+    def budget(self, variable: str, full: int, long: int) -> int:
+        return int(os.environ.get(f"PANTERA_TEST_{variable}", long if self.has_long else full))
 
 
 class BuildError(Exception):
@@ -50,10 +52,11 @@ def run(name: str, command: Sequence[object], **variables: str) -> int:
     """Sends the command's output to a log, and shows the end of the log if the command fails."""
     LOGS.mkdir(parents=True, exist_ok=True)
     env = machine.environment() | variables
+    # A terminal has one status line, which belongs to the step in the foreground.
+    style = [] if threading.current_thread() is threading.main_thread() else ["--lines"]
+    words = ["scripts/progress", *style, name, log_of(name), *command]
     interrupt.check()
-    with log_of(name).open("wb") as log:
-        code = subprocess.call([str(word) for word in command], cwd=ROOT, env=env, stdin=subprocess.DEVNULL,
-                               stdout=log, stderr=log)
+    code = subprocess.call([str(word) for word in words], cwd=ROOT, env=env, stdin=subprocess.DEVNULL)
     interrupt.check()
     if code != 0:
         lines = log_of(name).read_text(errors="replace").splitlines()
@@ -75,23 +78,27 @@ def run_with_junit(name: str, command: Sequence[object], **variables: str) -> li
     return read_junit(junit, run(name, [*command, junit], **variables))
 
 
+def prepare(script: str, *arguments: str) -> None:
+    """Runs a script that shows its own progress. It keeps the terminal, where sudo asks for a password."""
+    interrupt.check()
+    code = subprocess.call([ROOT / script, *arguments], stdout=subprocess.DEVNULL)
+    interrupt.check()
+    if code != 0:
+        raise BuildError(f"{script} {arguments[0]} failed")
+
+
 def build(preset: str, *targets: str) -> None:
-    if run(f"build-{preset}", ["scripts/build-preset", preset, *targets]) != 0:
-        raise BuildError(f"the preset {preset} does not build")
+    prepare("scripts/build-preset", preset, *targets)
 
 
 def install_packages(*groups: str) -> None:
-    """scripts/deps keeps the terminal, where it says what it installs and sudo asks for a password."""
-    code = subprocess.call([ROOT / "scripts/deps", *groups]) if groups else 0
-    interrupt.check()
-    if code != 0:
-        raise BuildError(f"scripts/deps {' '.join(groups)} failed")
+    if groups:
+        prepare("scripts/deps", *groups)
 
 
 def fetch_tools() -> list[Result]:
     """Tests install their tools themselves, but a worker that waits for a download tests nothing. If a
     download fails here, the test that needs it tries again and reports it."""
-    install_packages("test")
     for script, *arguments in TOOLS:
         run("tools", [f"scripts/{script}", *arguments])
     # Leaves the tests' bytecode behind, which every worker would otherwise compile for itself.
@@ -122,6 +129,13 @@ def unit(units: Sequence[pathlib.Path]) -> list[Result]:
     return ctest("debug", units, ASAN_OPTIONS="detect_leaks=1:quarantine_size_mb=32")
 
 
+def unit_without_sanitizers(units: Sequence[pathlib.Path]) -> list[Result]:
+    """Links the tests with the libraries that scripts/run has built, which saves a whole second build."""
+    if run("configure", ["cmake", "--preset", "release", "-DPANTERA_TESTS=ON"]) != 0:
+        raise BuildError("cmake could not add the unit tests to the release build")
+    return ctest("release", units)
+
+
 def tsan() -> list[Result]:
     # This version of ThreadSanitizer knows only the address layouts of older kernels.
     fixed_layout = subprocess.call(["setarch", "-R", "true"], stderr=subprocess.DEVNULL) == 0
@@ -130,11 +144,10 @@ def tsan() -> list[Result]:
 
 
 def pytest(name: str, arguments: Sequence[object], **variables: str) -> list[Result]:
-    """Keeps the folders and logs of the nodes only after a failure, because they take gigabytes."""
     build("release", "panterad")
     folder = tempfile.mkdtemp(prefix="pantera-test-")
-    command = ["/usr/bin/python3", "-m", "pytest", "-q", "-rfEs", f"--basetemp={folder}", *arguments,
-               "--junitxml"]
+    command = ["/usr/bin/python3", "-m", "pytest", "-v", "-rfEs", "-o", "console_output_style=count",
+               f"--basetemp={folder}", *arguments, "--junitxml"]
     results = []
     try:
         results = run_with_junit(name, command, **variables)
@@ -142,7 +155,7 @@ def pytest(name: str, arguments: Sequence[object], **variables: str) -> list[Res
         if all(result.outcome == "passed" for result in results):
             shutil.rmtree(folder, ignore_errors=True)
         else:
-            print(f"{name}: the folders of the tests are in {folder}", file=sys.stderr)
+            print(f"{name}: the folders of the failed tests are in {folder}", file=sys.stderr)
     return results
 
 
@@ -151,32 +164,31 @@ def in_workers(count: int) -> list[object]:
     return ["-n", count, "--max-worker-restart=0"]
 
 
-def quick(selection: Selection) -> list[Result]:
-    """Works without pytest-xdist: several runs of pytest share the files."""
-    count = min(worker_count(), len(selection.files)) or 1
-    with concurrent.futures.ThreadPoolExecutor(count) as pool:
-        runs = [pool.submit(pytest, f"quick-{n + 1}", ["-k", selection.keywords, *selection.files[n::count]])
-                for n in range(count)]
-    return [result for share in runs for result in share.result()]
-
-
 def worker_count() -> int:
     """A test waits about two thirds of its time, so each core gets three workers."""
     return int(os.environ.get("PANTERA_TEST_WORKERS", 3 * CORES))
 
 
-def processes(name: str, selection: Selection, tier: Tier) -> list[Result]:
+def processes(name: str, selection: Selection, tier: Tier, resume: bool) -> list[Result]:
     """The tests of a file stay in one worker, where they can share a node. The many short files of
     `integration` come last, so that all workers finish at about the same time."""
-    files = sorted(selection.files, key=lambda path: "integration" in path.parts)
-    workers = in_workers(min(worker_count(), len(files)))
-    return pytest(name, ["--tier", tier.name, *workers, "--dist", "loadfile", "-k", selection.keywords,
-                         *files])
+    record = Record.of(tier.name, selection.keywords)
+    done = [path for path in selection.files if resume and record.has(path)]
+    files = [path for path in selection.files if path not in done]
+    files.sort(key=lambda path: "integration" in path.parts)
+    results = []
+    if files:
+        record.remove(*files)
+        results = pytest(name, [f"--tier={tier.name}", f"--record={record.folder}", "-k", selection.keywords,
+                                *in_workers(min(worker_count(), len(files))), "--dist", "loadfile", *files])
+    if all(result.outcome == "passed" for result in results):
+        record.add(*files)  # including the files that have no test in this selection
+    return results + [Result(str(path), "passed earlier") for path in done]
 
 
 def chaos(tier: Tier) -> list[Result]:
-    """The long tier also repeats the default tests, because it gives them more time."""
-    return pytest("chaos", ["--tier", "all" if tier.has_long else "default", *in_workers(CORES), "chaos"],
+    """The long tier also repeats the tests of the full tier, because it gives them more time."""
+    return pytest("chaos", ["--tier", "all" if tier.has_long else "full", *in_workers(CORES), "chaos"],
                   PANTERA_TEST_CHAOS_SECONDS=str(tier.budget("CHAOS_SECONDS", 20, 180)))
 
 
@@ -190,8 +202,8 @@ def simulate(name: str, *options: object) -> list[Result]:
 
 
 def simulation(tier: Tier) -> list[Result]:
-    seeds = tier.budget("SEEDS", DEFAULT_SEEDS, 500)
-    done_before = min(DEFAULT_SEEDS, seeds - 1) if tier.name == "long" else 0
+    seeds = tier.budget("SEEDS", FULL_SEEDS, 500)
+    done_before = min(FULL_SEEDS, seeds - 1) if tier.name == "long" else 0
     results = simulate("simulation", "--from", done_before + 1, "--seeds", seeds - done_before)
     if tier.has_long:
         results += simulate("simulation-groups", "--groups", "--seeds", 20)

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable
 from typing import Literal
 from xml.etree import ElementTree
 
-Outcome = Literal["passed", "failed", "skipped"]
+Outcome = Literal["passed", "failed", "skipped", "passed earlier"]
 SLOWEST_FILES = 15
 PYTEST_FOUND_NOTHING = 5
 
@@ -21,6 +21,10 @@ class Result:
     seconds: float = 0.0
     processor_seconds: float | None = None
     figures: tuple[str, ...] = ()
+
+    @property
+    def is_good(self) -> bool:
+        return self.outcome in ("passed", "passed earlier")
 
 
 @dataclasses.dataclass
@@ -62,6 +66,13 @@ def counts(results: Iterable[Result]) -> str:
     return f"{total['passed']} passed, {total['failed']} failed{skipped}"
 
 
+def verdict(part: Part) -> str:
+    outcomes = {result.outcome for result in part.results}
+    if not outcomes:
+        return "done"
+    return "passed earlier" if outcomes == {"passed earlier"} else counts(part.results)
+
+
 def clock(seconds: float) -> str:
     return f"{round(seconds) // 60}:{round(seconds) % 60:02}"
 
@@ -80,7 +91,7 @@ def times_by(results: list[Result], key: Callable[[Result], str]) -> list[str]:
     return lines
 
 
-def summary(parts: list[Part], seconds: float) -> list[str]:
+def summary(parts: list[Part], seconds: float, not_run: tuple[str, ...] = ()) -> list[str]:
     """Ends with the failures and the counts, where a long log cannot hide them."""
     results = [result for part in parts for result in part.results]
     in_files = [result for result in results if result.file]
@@ -90,13 +101,17 @@ def summary(parts: list[Part], seconds: float) -> list[str]:
         lines += ["", heading + "folder", *times_by(in_files, lambda r: "/".join(r.file.split("/")[:-1][:2]))]
         lines += ["", heading + "slowest files", *times_by(in_files, lambda r: r.file)[:SLOWEST_FILES]]
     lines += ["", "   time  part (parts in the background overlap with the others)"]
-    lines += [f"{clock(part.seconds):>7}  {part.name}: {counts(part.results)}" for part in parts]
-    lines += [f"{clock(seconds):>7}  in all", ""]
+    lines += [f"{clock(part.seconds):>7}  {part.name}: {verdict(part)}" for part in parts]
+    lines += [f"{clock(seconds):>7}  in total", ""]
+    if earlier := sum(result.outcome == "passed earlier" for result in results):
+        lines += [f"Not repeated: {earlier} files or parts that have already passed with these sources.", ""]
+    if not_run:
+        lines += ["Not run:", *not_run]
     lines += [f"{result.outcome.upper()} {result.name}: {result.reason}"
-              for result in results if result.outcome != "passed"]
+              for result in results if not result.is_good]
     return [*lines, counts(results)]
 
 
 def succeeded(parts: list[Part]) -> bool:
     """A skipped test fails the run, and so does a run without any test."""
-    return {result.outcome for part in parts for result in part.results} == {"passed"}
+    return {result.is_good for part in parts for result in part.results} == {True}

@@ -54,9 +54,9 @@ def test_the_tiers_divide_the_tests(run):
 
 def test_the_tiers_divide_the_unit_tests():
     files = names.unit_files()
-    default, long, both = (parts.Tier(name).units_among(files) for name in ("default", "long", "all"))
+    full, long, both = (parts.Tier(name).units_among(files) for name in ("full", "long", "all"))
     assert sorted(path.stem for path in long) == sorted(names.LONG_UNITS)
-    assert sorted(default + long) == both == files
+    assert sorted(full + long) == both == files
 
 
 def test_a_thread_that_raises_and_a_skip_fail_the_run(run):

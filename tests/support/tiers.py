@@ -8,12 +8,12 @@ STARTED = pytest.StashKey[float]()
 
 
 def pytest_addoption(parser):
-    parser.addoption("--tier", choices=("default", "long", "all"), default="default",
-                     help="default: without the tests that are marked long; long: only these; all: both")
+    parser.addoption("--tier", choices=("full", "long", "all"), default="full",
+                     help="full: without the tests that are marked long; long: only these; all: both")
 
 
 def tier_of(item):
-    return "long" if item.get_closest_marker("long") else "default"
+    return "long" if item.get_closest_marker("long") else "full"
 
 
 def pytest_collection_modifyitems(config, items):
