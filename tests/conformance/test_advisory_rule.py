@@ -85,7 +85,6 @@ class Scene:
 
 
 @pytest.mark.parametrize("name", ECOSYSTEMS)
-@pytest.mark.upgraded
 def test_every_answer_follows_the_rule_and_its_waiver(place, name):
     s = Scene(place, name)
     assert s.statuses() == s.statuses() == ALL
@@ -106,7 +105,6 @@ def test_every_answer_follows_the_rule_and_its_waiver(place, name):
     assert s.statuses() == ONLY_THE_FIX
 
 
-@pytest.mark.upgraded
 def test_the_choices_of_the_rule(place):
     s = Scene(place)
     s.rule(refuse_from="critical", refuse_unknown=True)
@@ -128,7 +126,6 @@ def test_the_choices_of_the_rule(place):
 
 
 @pytest.mark.parametrize("name", ["npm", pytest.param("go", marks=pytest.mark.long)])
-@pytest.mark.upgraded
 def test_used_versions_are_previewed_and_can_be_spared(place, name):
     s = Scene(place, name)
     assert s.statuses(versions=["1.2.0"]) == [200]

@@ -217,7 +217,6 @@ def test_a_read_only_repository_refuses_changes(place, kind):
     published(place, kind, repo, package, "1.1.0")
 
 
-@pytest.mark.upgraded
 @every_format
 def test_a_full_repository_refuses_uploads(place, kind):
     """With 507 and the quota; container clients print only the message of a 4xx. Deletions make room."""

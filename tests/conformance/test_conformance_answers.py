@@ -41,7 +41,6 @@ def assert_all_refused(admin, path, file, blocks):
 
 
 @pytest.mark.parametrize("kind", KINDS, ids=str)
-@pytest.mark.upgraded
 def test_all_answers_obey_a_block(place, kind):
     admin, hosted, package = place.admin, place.repository(kind), kind.packages[0]
     assert kind.publish(admin, hosted, package, "1.0.0", content_of(kind)).status < 300

@@ -372,7 +372,6 @@ def test_an_archive_may_have_names_outside_ascii(scene, kind):
         assert scene.get(repo, "1.1.0").body == data, repo
 
 
-@pytest.mark.upgraded
 @formats()
 def test_a_proxy_does_not_pass_on_the_folders_of_upstream(scene):
     """Web servers answer the address of a folder with a page. Only download sites are meant to show it."""

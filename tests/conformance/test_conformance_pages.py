@@ -177,7 +177,6 @@ def test_page_list_and_search_agree_on_the_latest_and_a_version_can_be_deleted(s
     wait_until("the index has one version", lambda: kind.versions(site.admin, repo, package) == {"1.9.0"})
 
 
-@pytest.mark.upgraded
 @pytest.mark.parametrize("kind", [KINDS[name] for name in ("cargo", "gem", "nuget", "pypi")], ids=str)
 def test_a_yanked_version_is_not_the_latest(site, kind):
     repo, package = with_versions(site, kind, "1.0.0", "2.0.0")
@@ -192,7 +191,6 @@ def test_a_yanked_version_is_not_the_latest(site, kind):
     assert [site.admin.must("GET", path)["items"][0]["latest"] for path in lists] == ["2.0.0"] * 2
 
 
-@pytest.mark.upgraded
 def test_lists_and_search_have_the_description_in_every_format(site):
     repos = {name: site.repository(KINDS[name]) for name in SAMPLES if "summary" in SAMPLES[name].about}
     for name, repo in repos.items():

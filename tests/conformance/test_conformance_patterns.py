@@ -172,7 +172,6 @@ def test_the_api_shows_only_the_named_packages(site, kind):
         assert ("classified" in explained) == (package == s.mine), explained
 
 
-@pytest.mark.upgraded
 @every_format
 def test_events_tell_only_of_the_named_packages(site, kind):
     start = site.admin.must("GET", "/audit?size=1")["items"][0]["seq"]
@@ -319,7 +318,6 @@ def test_pages_of_a_list_name_nothing_else(site):
     assert last.body == b"4-team\n" and not last.headers.get("Link")
 
 
-@pytest.mark.upgraded
 @pytest.mark.parametrize(
     ("key", "reason"),
     [

@@ -75,7 +75,6 @@ def is_failing(clients, proxy):
     return counted(clients, f'pantera_upstream_failing{{repository="{proxy}"') > 0
 
 
-@pytest.mark.upgraded
 @pytest.mark.costly
 @pytest.mark.parametrize("kind", INDEXED, ids=str)
 def test_a_bad_index_is_not_a_first_copy(place, kind, relay):
@@ -92,7 +91,6 @@ def test_a_bad_index_is_not_a_first_copy(place, kind, relay):
             assert listed == {"1.0.0"}, fault
 
 
-@pytest.mark.upgraded
 @pytest.mark.costly
 @pytest.mark.parametrize("kind", INDEXED, ids=str)
 def test_a_bad_index_replaces_no_copy(place, kind, relay):

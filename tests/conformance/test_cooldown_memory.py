@@ -119,7 +119,6 @@ def story_fixture(place, kind):
         yield Story(place, kind, relay)
 
 
-@pytest.mark.upgraded
 @every_format
 def test_a_served_version_stays_until_its_successor_is_allowed(story):
     story.replace_served()
@@ -137,7 +136,6 @@ def test_a_served_version_stays_until_its_successor_is_allowed(story):
     assert story.download(story.group, "1.0.0").body == story.contents["1.0.0"]  # for lock files
 
 
-@pytest.mark.upgraded
 @pytest.mark.long
 @every_format
 def test_a_blocked_or_deleted_copy_is_not_listed(story):
@@ -178,7 +176,6 @@ def rival_fixture(place, kind):
 
 
 @pytest.mark.costly
-@pytest.mark.upgraded
 @every_format
 def test_a_group_serves_the_first_of_two_recalled_builds(place, kind, story, rival):
     story.replace_served()
@@ -189,7 +186,6 @@ def test_a_group_serves_the_first_of_two_recalled_builds(place, kind, story, riv
 
 
 @pytest.mark.costly
-@pytest.mark.upgraded
 @every_format
 def test_a_young_build_of_a_later_member_hides_no_recalled_one(place, kind, story, rival):
     story.replace_served()
@@ -200,7 +196,6 @@ def test_a_young_build_of_a_later_member_hides_no_recalled_one(place, kind, stor
 
 
 @pytest.mark.costly
-@pytest.mark.upgraded
 @formats(shares_urls)
 def test_a_recalled_build_gives_way_to_a_listed_one_in_index_and_download(place, kind, story, rival):
     """A conda group takes the whole package from the first member, so there the recalled build stays."""
@@ -212,7 +207,6 @@ def test_a_recalled_build_gives_way_to_a_listed_one_in_index_and_download(place,
 
 
 @pytest.mark.costly
-@pytest.mark.upgraded
 @pytest.mark.parametrize("then_fails", [False, True], ids=["answers", "fails"])
 @formats(shares_urls)
 def test_a_copy_of_a_removed_package_hides_no_recalled_build(place, kind, story, rival, then_fails):
@@ -229,7 +223,6 @@ def test_a_copy_of_a_removed_package_hides_no_recalled_build(place, kind, story,
 
 
 @pytest.mark.costly
-@pytest.mark.upgraded
 @formats(shares_urls)
 def test_a_copy_of_a_removed_package_hides_no_listed_build(place, kind, story, rival):
     for each in (story, rival):
@@ -241,7 +234,6 @@ def test_a_copy_of_a_removed_package_hides_no_listed_build(place, kind, story, r
 
 
 @pytest.mark.costly
-@pytest.mark.upgraded
 @formats(shares_urls)
 def test_a_group_recalls_no_build_for_which_an_earlier_copy_would_answer(place, kind, story, rival):
     story.publish("1.0.0")
@@ -258,7 +250,6 @@ def test_a_group_recalls_no_build_for_which_an_earlier_copy_would_answer(place, 
 
 
 @pytest.mark.costly
-@pytest.mark.upgraded
 @formats(shares_urls)
 def test_a_hanging_upstream_lets_no_other_build_answer_for_the_listed_one(place, kind, story, rival):
     for each in (story, rival):
@@ -273,7 +264,6 @@ def test_a_hanging_upstream_lets_no_other_build_answer_for_the_listed_one(place,
     assert (got.status, got.body) == (200, story.contents["1.0.0"])
 
 
-@pytest.mark.upgraded
 @pytest.mark.parametrize("kind", [k for k in FORMATS if k.name in ("conda", "deb", "rpm")], ids=str)
 def test_an_unlisted_copy_answers_before_an_unlisted_fetch(place, kind, story):
     """In these formats, a proxy also asks its upstream for a file that no index lists."""

@@ -19,8 +19,6 @@ PINNED = [kind for kind in FORMATS if kind.name != "huggingface"]
 IMMUTABLE = [kind for kind in PINNED if kind.immutable]
 ONCE, KEEP = {"write_policy": "once"}, {"keep_deleted": "7d"}
 
-pytestmark = pytest.mark.upgraded
-
 
 class Releases:
     """One package in a new repository."""

@@ -20,7 +20,6 @@ from relays import Answer, Relay, days_ago
 DEFAULT_CONDITION = "one node"
 VERSIONS = ("1.0.0", "1.1.0", "1.2.0")
 OLD, LONG_AGO_MS = VERSIONS[0], 1577934245000  # the other versions are too young for the cooldown
-# Not under mixed versions, because the last release does not keep these rules.
 RUNS = [
     ("one node", 0),
     *(pytest.param("one node", seed, marks=pytest.mark.long) for seed in (1, 2, 3)),

@@ -18,7 +18,6 @@ every_format = pytest.mark.parametrize("kind", [kind for kind in FORMATS if kind
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):
-    """Not `place`: a cluster with a node of the last release announces nothing."""
     folder = tmp_path_factory.mktemp("version-events")
     cluster = Cluster(folder).start()
     yield Place(cluster.nodes, folder, cluster=cluster)

@@ -85,7 +85,6 @@ def test_parents_and_dependencies_go_first(cli, maven_build):
         assert "com.acme.tools:plugin 1.4 does not match" in sibling and "depends on com.acme:bom 7" in bom
 
 
-@pytest.mark.upgraded
 def test_a_single_module_names_what_it_leaves_behind(place, maven_build):
     staging, target = maven_build
     answer = place.admin.must("POST", f"/repositories/{staging}/copy",
@@ -137,7 +136,6 @@ def test_a_pattern_is_spelled_as_the_format_allows(place, cli):
         assert len(cli.json("package", "delete", repo, name, "1.0", "--dry-run")) == 1
 
 
-@pytest.mark.upgraded
 def test_a_deleted_release_stops_its_rebuild_until_it_is_freed(place, cli):
     staging, target = place.repository(KINDS["maven"]), place.repository(KINDS["maven"], write_policy="once")
     deploy(place, target, "com.acme:b:1.0")

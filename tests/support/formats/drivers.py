@@ -726,7 +726,7 @@ class Hexpm(Format):
 
 class Huggingface(Format):
     """A version is a commit on `main`, whose id has the version's bytes."""
-    name, is_released = "huggingface", False
+    name = "huggingface"
     packages = ("acme/lib", "Some-One/a.b_C", "datasets/acme/tree")
     reads_uploads, reads_names = False, False
     orders_versions, tags_last_upload, merges_members = False, True, False
