@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """One node of a release or of today's program, and a client that records every answer of the node."""
 import collections
+import itertools
 import json
 import os
 import re
@@ -75,13 +76,23 @@ class Installation:
     def unrecorded(self):
         """The administrator, for polling: the number of such requests differs from run to run."""
         client = Client(self.node)
-        client.authorization = self.admin.authorization
+        client.authorization, client.folder = self.admin.authorization, self.node.dir
         return client
 
     def put_repository(self, name, kind, **keys):
         if not kind.endswith("-group"):
             keys.setdefault("storage", "default")
         self.admin.must("PUT", f"/repositories/{name}", {"repo": {"type": kind, **keys}})
+
+    def repositories(self):
+        """The items of all pages."""
+        items = []
+        for number in itertools.count():
+            page = self.admin.must("GET", f"/repositories?size=100&page={number}")
+            items += page["items"]
+            if len(page["items"]) < 100:
+                break
+        return items
 
     def run_job(self, path, body=None):
         """Starts a job and returns its row when it is done."""
@@ -117,7 +128,10 @@ def configuration(release):
     dialects = {"panguard": {"registration_role": "reader"}}
     if release.at_least("0.3.0"):
         dialects |= {"nexus": {"enabled": True}, "artifactory": {"enabled": True}}
-    return {"http_server": {"trusted_proxies": ["127.0.0.1"]}, "dialects": dialects}
+    config = {"http_server": {"trusted_proxies": ["127.0.0.1"]}, "dialects": dialects}
+    if release.at_least("0.6.0"):  # an agent's status must not change during the comparison
+        config["agents"] = {"stale_after": "1d", "offline_after": "2d"}
+    return config
 
 
 def launcher(folder, program):

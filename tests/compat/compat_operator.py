@@ -7,6 +7,7 @@ import subprocess
 from compat_compare import lost_members
 
 # Commands whose exit code and JSON are compared, by the release that introduced them. MOCK is the mock's URL.
+# TOKEN is the id of an API token.
 COMMAND_LINES = {
     "0.1.0": ["whoami", "repo list", "repo get npm-proxy", "repo get none", "repo create made file",
               "repo move made moved", "repo delete moved", "repo delete moved", "user list", "user get ann",
@@ -44,6 +45,16 @@ COMMAND_LINES = {
     "0.5.0": ["repo offline npm-proxy", "repo online npm-proxy", "package show advised risky 1.0.0",
               "config validate -f registry.json", "config unmanaged", "backup take-over", "job periodic",
               "scan --repository scanned --dry-run"],
+    "0.6.0": ["package history tagged app", "package free pinned final 1.1.0",
+              "file free pinned-files freed-by-command", "file show file-hosted imported.txt",
+              "go pack v1.0.0 module --no-git --output module.zip", "repo create made go",
+              "go publish made v1.0.0 module --no-git", "repo show made", "repo delete made",
+              "convert npm-group --dry-run", "token show TOKEN", "token downloads TOKEN", "session show none",
+              "rate top", "rate set keeper 600", "rate list", "rate show keeper", "rate unset keeper",
+              "agent --once --name made --from containers.txt", "agent list", "agent show prod",
+              "agent delete made --yes", "preset show office", "service show builder", "webhook show ci",
+              "provider show 1", "storage show second", "storage allow-deletions second", "exemption list",
+              "exemption show 1", "waiver list", "waiver show 1", "block show 1", "backup show backups none"],
 }
 SETTING = re.compile(r'^(?:KEY|STORE|ENV)\("([^"]+)",\s*(\w+),(?:\s*[a-z][\w.]*,)?(?:\s*(?:NULL|"([^"]*)"),)?'
                      r"\s*(\d+),\s*(\d+),", re.M)
@@ -72,7 +83,10 @@ def offered_options(site):
 
 
 def run_commands(site, mock_url):
-    return {f"pantera {line} --json (#{number})": site.cli(f"{line} --json".replace("MOCK", mock_url))
+    def run(line):
+        return site.cli(line.replace("MOCK", mock_url).replace("TOKEN", site.kept.get("traced token", "")))
+
+    return {f"pantera {line} --json (#{number})": run(f"{line} --json")
             for version, lines in COMMAND_LINES.items() if site.release.at_least(version)
             for number, line in enumerate(lines)}
 

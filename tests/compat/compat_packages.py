@@ -178,7 +178,7 @@ def look_at_documents(site):
 
 
 def look_at_pages(site):
-    paths = ["/repositories?size=100", "/repositories/after", "/repositories/npm-group/members",
+    paths = ["/repositories/after", "/repositories/npm-group/members",
              "/repositories/file-hosted/tree?path=/", "/repositories/file-hosted/artifact?path=imported.txt",
              "/repositories/npm-hosted/artifact/pull?path=@scope/lib/-/lib-1.0.0.tgz",
              "/dashboard/repos-by-type", "/search?q=imported", "/search/locate?path=imported.txt"]
@@ -186,4 +186,4 @@ def look_at_pages(site):
         paths += [f"/repositories/{kind}-{role}/packages" for kind in drivers(site.release)
                   for role in ("hosted", "proxy")]
         paths += ["/repositories/npm-hosted/packages/@scope/lib"]
-    return site.pages(paths)
+    return site.pages(paths) | {"repositories": site.repositories()}

@@ -9,6 +9,7 @@ from compat_accounts import add_second_factor
 from pantera import PASSWORD
 
 OTHER_PASSWORD = "Another-Pass-2!"
+HOSTING = r"/denia/(v1/(services|deployments|jobs|projects/:project/credentials)|\.well-known)"
 # Endpoints that the tour calls only without credentials. A successful call needs more than one node in its
 # usual state, and tests/integration has a test for each.
 NOT_TOURED = re.compile("|".join([
@@ -19,6 +20,7 @@ NOT_TOURED = re.compile("|".join([
     r"/denia/v1/bootstrap",  # a node without an administrator
     r"/(forgot|reset)-password",  # a mail server
     r"/events/stream",  # an answer without an end
+    HOSTING,  # Kubernetes; test_upgrade_hosting.py compares these
 ]))
 
 

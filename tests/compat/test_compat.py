@@ -16,12 +16,16 @@ import compat_accounts as accounts
 import compat_advisories as advisories
 import compat_automation as automation
 import compat_dialects as dialects
+import compat_fleet as fleet
 import compat_moving as moving
 import compat_operator as operator
 import compat_packages as packages
 import compat_policies as policies
 import compat_promotion as promotion
+import compat_publishing as publishing
+import compat_replaced as replaced
 import compat_scans as scans
+import compat_tails as tails
 import compat_tour as tour
 from compat_compare import changed_answers, changed_values
 from compat_installation import Installation
@@ -70,6 +74,8 @@ def look(site):
     seen = advisories.look(site) if site.release.at_least("0.4.0") else {}
     if site.release.at_least("0.5.0"):
         seen |= scans.look(site)
+    if site.release.at_least("0.6.0"):
+        seen |= tails.look(site) | publishing.look(site) | replaced.look(site) | fleet.look(site)
     if site.release.at_least("0.3.0"):
         seen |= automation.look(site) | promotion.look(site) | moving.look(site)
     seen |= packages.look(site) | accounts.look(site) | policies.look(site) | policies.look_at_marks(site)
@@ -99,6 +105,13 @@ def use(site, upstream, issuer, directory, old_server):
     if site.release.at_least("0.5.0"):
         scans.fill(site)
         scans.tour(site)
+    if site.release.at_least("0.6.0"):
+        tails.fill(site)
+        publishing.fill(site)
+        publishing.tour(site)
+        replaced.fill(site, upstream)
+        fleet.fill(site)
+        fleet.tour(site)
     tour.tour(site, issuer)
     tour.knock(site)
     used = SimpleNamespace(site=site, cached=packages.cached_files(site), data=look(site),
@@ -325,7 +338,7 @@ def test_every_proxy_still_has_the_password_of_its_upstream(release, reopened):
 def test_the_configuration_of_every_repository_can_be_saved_again(reopened):
     for now in reopened.values():
         admin = now.site.admin
-        for item in admin.must("GET", "/repositories?size=100")["items"]:
+        for item in now.site.repositories():
             path = f"/repositories/{item['name']}"
             admin.must("PUT", path, {"repo": admin.must("GET", path)["repo"]})
 
@@ -418,6 +431,44 @@ def test_the_shipped_log_of_the_release_restores(release, tmp_path_factory):
         assert [client.get(f"/files/in-the-{place}").body for place in ("base", "log")] == [b"1", b"2"]
         tokens = successor.sign_in(USER).must("GET", "/auth/tokens")["tokens"]
         assert [listed["label"] for listed in tokens] == ["in the log"]
+
+
+@since("0.6.0")
+def test_a_list_with_a_tail_takes_only_new_versions(release, reopened):
+    for now in reopened.values():
+        admin = now.site.admin
+        for kind in tails.formats(release):
+            repo, package = f"{kind}-long", kind.packages[0]
+            versions = now.site.kept[repo]
+            for known in (versions[0], versions[-1]):  # in the base, and in the tail
+                assert kind.publish(admin, repo, package, known, "other").status in (400, 403, 409), kind
+            packages.publish(admin, kind, repo, package, "2.0.0")
+            assert kind.versions(admin, repo, package) == {*versions, "2.0.0"}, kind
+            assert kind.delete(admin, repo, package, versions[0]).status < 300, kind  # rewrites the list
+            assert kind.versions(admin, repo, package) == {*versions[1:], "2.0.0"}, kind
+
+
+@since("0.6.0")
+def test_a_pin_accepts_the_same_bytes_and_can_be_freed(reopened):
+    for now in reopened.values():
+        now.site.admin.put("/pinned-files/kept", publishing.PINNED)
+        now.site.must_run("package free pinned final 1.0.0")
+        assert packages.DRIVERS["npm"].publish(now.site.admin, "pinned", "final", "1.0.0", "new").status < 300
+
+
+@since("0.6.0")
+def test_a_deploy_that_the_release_began_can_be_finished(reopened):
+    for now in reopened.values():
+        publishing.finish_deploy(now.site, "1.1")
+        assert publishing.deployed_versions(now.site) == {"1.0", "1.1"}
+
+
+@since("0.6.0")
+def test_an_agent_finds_its_inventory_unchanged(reopened):
+    for now in reopened.values():
+        agent = now.site.kept["agent"]
+        client = now.site.client(token=agent["token"])
+        assert client.must("PUT", f"/agents/{agent['id']}/inventory", agent["inventory"])["written"] == 0
 
 
 def test_the_release_refuses_a_newer_schema(release, tmp_path):
