@@ -18,9 +18,12 @@ def server(tmp_path_factory):
 @pytest.fixture(scope="module")
 def node(request, tmp_path_factory):
     request.getfixturevalue("server")
-    return tmp_path_factory.mktemp("node-of-" + request.path.stem)
+    folder = tmp_path_factory.mktemp("node-of-" + request.path.stem)
+    yield folder
+    assert folder.exists()
 """
 PASSES = "def test_good(node, server, tmp_path): assert node.exists() and server.exists()\n"
+PASSES += "def test_without_the_node(): pass\n"
 FAILS = "def test_bad(node, tmp_path): assert False\n"
 
 
@@ -37,7 +40,7 @@ def run(folder, plugin, **files):
     (PASSES, []), (FAILS + PASSES, ["node-of-test_b0", "server0", "test_bad0"])], ids=["passes", "fails"])
 def test_only_failures_keep_their_folders(tmp_path, middle, kept):
     output = run(tmp_path, "folders", conftest=FIXTURES, test_a=PASSES, test_b=middle, test_c=PASSES)
-    assert "3 passed" in output
+    assert "6 passed in" in output
     assert sorted(path.name for path in (tmp_path / "temp").iterdir() if not path.is_symlink()) == kept
 
 

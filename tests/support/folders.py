@@ -1,22 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """A pytest plugin that deletes temporary folders as soon as the tests that use them have passed.
 
-A folder belongs to a test (tmp_path), to a fixture of the session, or else to the file that is running."""
+A folder belongs to a test (tmp_path), to a fixture of the session, or else to the file that is running. Hooks
+do the deleting, because the teardown of a fixture can still need its folder, and can still fail."""
 import shutil
 
 import pytest
-
-# The folders that must outlive the current file: those of the session, and those of failed files.
-KEPT = pytest.StashKey[set]()
-HAS_FAILED = pytest.StashKey[bool]()
-
-
-def pytest_configure(config):
-    config.stash[KEPT] = set()
-
-
-def folders_of(factory):
-    return set(factory.getbasetemp().iterdir())
 
 
 def delete(folders):
@@ -27,44 +16,49 @@ def delete(folders):
             shutil.rmtree(folder, ignore_errors=True)
 
 
-@pytest.hookimpl(hookwrapper=True)
-def pytest_runtest_makereport(item):
-    outcome = yield
-    if outcome.get_result().failed:
-        for owner in item.listchain():
-            owner.stash[HAS_FAILED] = True
+class Cleaner:
+    def __init__(self):
+        self.base = None  # known once a test asks for a folder
+        self.of_test = set()
+        self.kept = set()  # the folders of the session's fixtures, and those of failed files
+        self.failed = set()  # the failed tests, with their files and the session
+
+    def folders(self):
+        return set(self.base.iterdir()) if self.base else set()
+
+    @pytest.hookimpl(hookwrapper=True)
+    def pytest_fixture_setup(self, fixturedef):
+        before = self.folders() if fixturedef.scope == "session" else None
+        outcome = yield
+        if fixturedef.argname == "tmp_path_factory":
+            self.base = outcome.get_result().getbasetemp()
+        elif fixturedef.argname == "tmp_path":
+            self.of_test.add(outcome.get_result())
+        elif before is not None:
+            self.kept |= self.folders() - before
+
+    @pytest.hookimpl(hookwrapper=True)
+    def pytest_runtest_makereport(self, item):
+        outcome = yield
+        if outcome.get_result().failed:
+            self.failed |= {item, item.path, item.session}
+
+    @pytest.hookimpl(hookwrapper=True)
+    def pytest_runtest_protocol(self, item, nextitem):
+        self.of_test.clear()
+        outcome = yield
+        if outcome.excinfo:  # After Ctrl-C, the fixtures are still running.
+            return
+        if item not in self.failed:
+            delete(self.of_test)
+        if nextitem and nextitem.path == item.path:
+            return
+        if item.path in self.failed:
+            self.kept |= self.folders()
+        if not nextitem and item.session not in self.failed:
+            self.kept.clear()
+        delete(self.folders() - self.kept)
 
 
-@pytest.hookimpl(hookwrapper=True)
-def pytest_fixture_setup(fixturedef, request):
-    if fixturedef.scope != "session" or "tmp_path_factory" not in fixturedef.argnames:
-        yield
-        return
-    factory = request.getfixturevalue("tmp_path_factory")
-    before = folders_of(factory)
-    yield
-    request.config.stash[KEPT] |= folders_of(factory) - before
-
-
-@pytest.fixture(name="tmp_path")
-def folder_of_test(request, tmp_path):
-    yield tmp_path
-    if HAS_FAILED not in request.node.stash:
-        delete([tmp_path])
-
-
-@pytest.fixture(scope="module", autouse=True)
-def folders_of_file(request, tmp_path_factory):
-    yield
-    folders = folders_of(tmp_path_factory) - request.config.stash[KEPT]
-    if HAS_FAILED in request.node.stash:
-        request.config.stash[KEPT] |= folders
-    else:
-        delete(folders)
-
-
-@pytest.fixture(scope="session", autouse=True)
-def folders_of_session(request, tmp_path_factory):
-    yield
-    if HAS_FAILED not in request.node.stash:
-        delete(folders_of(tmp_path_factory))
+def pytest_configure(config):
+    config.pluginmanager.register(Cleaner())
