@@ -28,7 +28,7 @@ def run_previous(node):
 
 
 def run_release(node, version):
-    """For what only an earlier release lacks. Such a test is long, because it must build that release."""
+    """For a test of one particular release. With a release before 0.4.0, the test must be long."""
     node.program = next(release for release in RELEASES if release.version == version).program
 
 

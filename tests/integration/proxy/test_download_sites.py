@@ -9,7 +9,7 @@ import time
 import pytest
 
 from pantera import Client, wait_until
-from upgrades import PREVIOUS, TODAY, replace
+from upgrades import TODAY, replace, run_release
 from upstream import Upstream
 
 PAGE = b'<html><body><a href="1.11.4/">1.11.4/</a></body></html>'
@@ -251,7 +251,7 @@ def test_a_group_keeps_its_own_files_and_folders(bench):
 
 def test_a_proxy_from_0_5_0_behaves_as_before_even_after_it_is_saved_again(make_node):
     node = make_node(start=False)
-    node.program = PREVIOUS.program
+    run_release(node, "0.5.0")
     with contextlib.closing(Upstream()) as up:
         config = {"repo": {"type": "file-proxy", "storage": "default", "remotes": [{"url": up.url}]}}
         up.files.update({"a/tool": b"v1", "a/tool?x": b"query", "a/": PAGE})

@@ -10,7 +10,7 @@ from cargo_kit import crate, frames
 from command_line import Cli
 from npm_kit import document, publish, put_group, put_npm, put_proxy, tgz
 from pantera import Node, wait_until
-from upgrades import TODAY, replace, run_previous
+from upgrades import TODAY, replace, run_release
 
 
 @pytest.fixture(name="admin", scope="module")
@@ -132,9 +132,9 @@ def test_a_folder_tells_how_many_files_it_has(admin):
 
 
 @pytest.mark.long
-def test_packages_of_the_previous_release_get_descriptions_and_yanks(tmp_path):
+def test_packages_of_0_5_0_get_descriptions_and_yanks(tmp_path):
     node = Node(str(tmp_path))
-    run_previous(node)
+    run_release(node, "0.5.0")
     try:
         admin = node.start().admin()
         admin.must("PUT", "/repositories/crates", {"repo": {"type": "cargo", "storage": "default"}})

@@ -15,7 +15,7 @@ from event_stream import announced
 from maven_kit import DEPLOY_FILE, GET, QUICK, forget, jar, mvn, plugins, put_repo, url
 from pantera import PASSWORD, USER, Client, Node, import_file, wait_until
 from tools import script
-from upgrades import TODAY, replace, run_previous, wait_state
+from upgrades import TODAY, replace, run_release, wait_state
 from webhook_receiver import Receiver
 
 __all__ = ["mvn", "plugins"]
@@ -283,9 +283,9 @@ def test_a_deploy_outlasts_its_leader_and_reaches_a_webhook_once(make_cluster):
 
 
 @pytest.mark.long
-def test_versions_of_the_last_release_stay_listed(make_node):
+def test_versions_of_0_5_0_stay_listed(make_node):
     node = make_node(start=False)
-    run_previous(node)
+    run_release(node, "0.5.0")
     lib = Library(node.start().admin())
     lib.send("1.0", ".pom", client=MAVEN)
     replace(node, TODAY, hold=True)
