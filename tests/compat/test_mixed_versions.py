@@ -235,10 +235,12 @@ def test_an_upgrade_that_skips_a_release(make_cluster):
 
 
 @pytest.mark.long
-def test_a_hold_binds_a_leader_that_knows_no_holds(make_cluster):
+@pytest.mark.parametrize("leader", [RELEASES[2], PREVIOUS], ids=str)
+def test_a_hold_binds_an_older_leader(make_cluster, leader):
+    """Even one of 0.3.0, which knows no holds."""
     (release,) = [release for release in RELEASES if release.version == "0.2.0"]
     first, *others = make_cluster(prepare=lambda n: setattr(n, "program", release.program)).nodes
-    replace(first, PREVIOUS.program)
+    replace(first, leader.program)
     admin = first.admin()
     make_leader(admin, first)
     for node in others:
