@@ -20,7 +20,8 @@ QUICK = (
     # Failover
     "test_failover", "test_partition", "test_cluster_visibility", "test_rolling", "test_gate",
     # Permissions and revocation
-    "test_routes", "test_credentials", "test_mfa", "test_revocation", "test_token_policy",
+    "test_routes", "test_client_deletions", "test_credentials", "test_mfa", "test_revocation",
+    "test_token_policy",
     # Backups and restores
     "test_backup", "test_check", "test_rotate_key",
     # Policy
