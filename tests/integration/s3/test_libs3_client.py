@@ -109,10 +109,11 @@ def test_a_cluster_needs_libs3_on_every_member(make_cluster, s3, s3_prefix):
 @pytest.mark.long
 @pytest.mark.parametrize("client", ["libs3", ""])
 def test_the_cluster_script_names_a_client_only_on_request(tmp_path, client):
-    """Without one, the script must also start the last release, which rejects keys that it does not know."""
+    """Without one, the script must also start 0.5.0, which rejects this key."""
     env = os.environ | {"PANTERA_CLUSTER_DIR": str(tmp_path), "PANTERA_CLUSTER_S3_CLIENT": client}
     env["PANTERA_CLUSTER_PORT_BASE"] = str(free_ports(24))
-    env["PANTERA_TEST_BINARY"] = binary() if client else RELEASES[-1].program
+    [older] = [release for release in RELEASES if release.version == "0.5.0"]
+    env["PANTERA_TEST_BINARY"] = binary() if client else older.program
     try:
         subprocess.run([f"{ROOT}/scripts/cluster", "up"], env=env, check=True)
         assert ("client: libs3" in (tmp_path / "node-1/pantera.yml").read_text()) == bool(client)
