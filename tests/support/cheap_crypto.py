@@ -19,7 +19,7 @@ REAL_CRYPTO = {"LD_PRELOAD": ""}
 
 @functools.cache
 def turns():
-    """The file that counts the keys of this process's nodes. It is deleted when the process ends."""
+    """The file that counts the keys of this process's nodes. Closing it deletes it."""
     return tempfile.NamedTemporaryFile(prefix="pantera-key-turns-")
 
 

@@ -37,6 +37,8 @@ def declared_tools(request):
     started.clear()
     if not used or request.path.parent.name in names.ELSEWHERE:
         return
+    is_quick = request.path.stem in names.QUICK and not request.node.get_closest_marker("long")
+    assert not is_quick, f"the quick tier does not install {sorted(used)}; move this test to another file"
     for area in areas_of(request.node):
         missing = sorted(used.difference(needs.of_folders([area])))
         assert not missing, f"add {missing} to the row '{area}' in scripts/testing/needs.py"

@@ -8,7 +8,7 @@ from contextlib import closing
 
 import pytest
 
-from cheap_crypto import cheap_crypto
+from cheap_crypto import cheap_crypto, turns
 from disks import SmallDisks
 from format_bench import Bench
 from pantera import Cluster, Node
@@ -19,6 +19,10 @@ from spread import Site
 
 def pytest_sessionstart(session):
     Node.common_env = cheap_crypto()
+
+
+def pytest_unconfigure():
+    turns().close()
 
 
 @pytest.hookimpl(hookwrapper=True)
