@@ -137,7 +137,7 @@ def test_an_area_installs_only_its_own_clients(name, more):
 
 
 def test_the_full_tier_installs_the_tools_of_every_area():
-    assert packages_of(*needs.of_folders(needs.GROUPS)) == packages_of("test")
+    assert packages_of(*needs.of_folders(needs.GROUPS)) == packages_of("test", "package")  # only long tests
 
 
 def test_the_plain_command_says_what_it_did_not_run(capsys, monkeypatch):

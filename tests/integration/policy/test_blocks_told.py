@@ -33,7 +33,7 @@ def user(place, permissions):
 def test_a_block_names_and_counts_only_visible_repositories(admin, place):
     publish(place, "secret", "1.0.0")
     place.block("secret", "1.0.0")
-    path = f"/blocks/{place.blocks[0]}"
+    path = f"/blocks/{place.bench.blocks[0]}"
     admin.must("PUT", path, {"exempt": [place.proxy, place.group]})
     auditor = user(place, {place.proxy: ["read"], "api_cooldown_permissions": ["read"]})
     for block in (auditor.must("GET", path), *auditor.must("GET", "/blocks")["items"]):
@@ -68,7 +68,7 @@ def test_a_refusal_has_the_whole_name_and_version(admin, place):
     path = f"{module}/@v/{version}.zip"
     admin.put(f"/{place.hosted}/{path}", module_zip(module, version))
     place.block(module, "v0.0.*")
-    admin.must("PUT", f"/blocks/{place.blocks[0]}", {"reason": "long " * 39 + "text"})
+    admin.must("PUT", f"/blocks/{place.bench.blocks[0]}", {"reason": "long " * 39 + "text"})
     said = place.get(place.group, path, 403).body.decode().strip()
     assert said.startswith(f"{module} {version} is blocked: long") and said.endswith("; ask an administrator")
 
