@@ -93,6 +93,7 @@ def quick() -> Selection:
 
 def selection(name: str) -> Selection:
     """An unknown name selects nothing."""
+    name = name.removeprefix("./")
     if name in formats():
         return of_format(name)
     if name in areas() + folders() or (name.startswith("tests/") and (ROOT / name).is_dir()):

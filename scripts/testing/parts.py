@@ -15,7 +15,7 @@ from collections.abc import Sequence
 from . import interrupt, machine
 from .names import LONG_UNITS, ROOT, Selection
 from .record import Record
-from .report import Result, read_junit
+from .report import NOTHING_RAN, Result, read_junit
 
 LOGS = ROOT / "build/test"
 CORES = len(os.sched_getaffinity(0))
@@ -51,6 +51,7 @@ def log_of(name: str) -> pathlib.Path:
 def run(name: str, command: Sequence[object], **variables: str) -> int:
     """Sends the command's output to a log, and shows the end of the log if the command fails."""
     LOGS.mkdir(parents=True, exist_ok=True)
+    log_of(name).write_bytes(b"")
     env = machine.environment() | variables
     # A terminal has one status line, which belongs to the step in the foreground.
     style = [] if threading.current_thread() is threading.main_thread() else ["--lines"]
@@ -151,6 +152,12 @@ def pytest(name: str, arguments: Sequence[object], **variables: str) -> list[Res
     results = []
     try:
         results = run_with_junit(name, command, **variables)
+    except interrupt.InterruptError:
+        pattern = r"^\[gw.*?\] (?:FAILED|ERROR) (.*)"
+        for test in re.findall(pattern, log_of(name).read_text(errors="replace"), re.MULTILINE):
+            print(f"FAILED {test}", file=sys.stderr)
+            results.append(Result(test, "failed"))
+        raise
     finally:
         if all(result.outcome == "passed" for result in results):
             shutil.rmtree(folder, ignore_errors=True)
@@ -181,8 +188,11 @@ def processes(name: str, selection: Selection, tier: Tier, resume: bool) -> list
         record.remove(*files)
         results = pytest(name, [f"--tier={tier.name}", f"--record={record.folder}", "-k", selection.keywords,
                                 *in_workers(min(worker_count(), len(files))), "--dist", "loadfile", *files])
-    if all(result.outcome == "passed" for result in results):
-        record.add(*files)  # including the files that have no test in this selection
+    unfinished = [path for path in files if not record.has(path)]
+    if done and not unfinished:  # The remaining files may have had no test in this selection.
+        results = [result for result in results if result.reason != NOTHING_RAN]
+    if all(result.is_good for result in results):
+        results += [Result(str(path), "failed", "not all of its tests ran") for path in unfinished]
     return results + [Result(str(path), "passed earlier") for path in done]
 
 
@@ -219,7 +229,7 @@ def second_libraft(tier: Tier) -> list[Result]:
 
 def fuzz_target(name: str, seconds: int) -> Result:
     corpus, seeds = LOGS / f"{name}.corpus", ROOT / "tests/fuzz/corpus" / name
-    corpus.mkdir(exist_ok=True)
+    corpus.mkdir(parents=True, exist_ok=True)
     return run_as_test(name, [f"build/fuzz/tests/{name}", f"-max_total_time={seconds}", "-timeout=10",
                               "-rss_limit_mb=2048", f"-artifact_prefix={LOGS}/{name}-", corpus,
                               *([seeds] if seeds.is_dir() else [])])

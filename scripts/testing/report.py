@@ -9,6 +9,7 @@ from xml.etree import ElementTree
 
 Outcome = Literal["passed", "failed", "skipped", "passed earlier"]
 SLOWEST_FILES = 15
+NOTHING_RAN = "no test ran; either this tier has no such test (`all` selects both tiers), or a worker died"
 PYTEST_FOUND_NOTHING = 5
 
 
@@ -53,8 +54,8 @@ def read_junit(path: pathlib.Path, exit_code: int) -> list[Result]:
     """A runner that fails without blaming a test, for example because it crashed, counts as one failure."""
     cases = ElementTree.parse(path).iter("testcase") if path.exists() else []
     results = [result_of(case) for case in cases]
-    if exit_code == PYTEST_FOUND_NOTHING and not results:
-        results.append(Result(path.stem, "failed", "this tier has no such test; `all` selects both tiers"))
+    if exit_code in (0, PYTEST_FOUND_NOTHING) and not results:
+        results.append(Result(path.stem, "failed", NOTHING_RAN))
     elif exit_code != 0 and all(result.outcome == "passed" for result in results):
         results.append(Result(path.stem, "failed", f"the runner ended with {exit_code}"))
     return results

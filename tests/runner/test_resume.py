@@ -12,6 +12,7 @@ SAMPLES = {
     "fails": PASSES + "def test_more(): assert False\n",
     "skips": "import pytest\ndef test_it(): pytest.skip()\n",
     "leaks": "def teardown_module(): assert False\n" + PASSES,
+    "is_edited": "def test_it():\n    with open(__file__, 'a') as file: file.write('#')\n",
     "is_killed": "import os\ndef test_it(): os.kill(os.getpid(), 9)\n",
 }
 
@@ -25,20 +26,38 @@ def own_record(monkeypatch, tmp_path):
     monkeypatch.setenv("PANTERA_TEST_WORKERS", "1")
 
 
-def test_only_unchanged_files_that_passed_are_left_out(tmp_path):
-    folders = [str(names.ROOT / folder) for folder in ("tests/support", "scripts")]
-    (tmp_path / "conftest.py").write_text(
+def write_samples(folder, **samples):
+    folders = [str(names.ROOT / name) for name in ("tests/support", "scripts")]
+    (folder / "conftest.py").write_text(
         f"import sys\nsys.path += {folders}\npytest_plugins = ['tiers', 'recording']\n")
-    files = [tmp_path / f"test_{name}.py" for name in SAMPLES]
-    for path, text in zip(files, SAMPLES.values(), strict=True):
-        path.write_text(text)
+    for name, text in samples.items():
+        (folder / f"test_{name}.py").write_text(text)
+    return [folder / f"test_{name}.py" for name in samples]
 
-    def left_out(resume):
-        results = parts.processes("sample", names.Selection([], files), parts.Tier("full"), resume)
-        return [result.name for result in results if result.outcome == "passed earlier"]
 
-    assert left_out(resume=True) == []
-    assert left_out(resume=True) == [str(files[0])]
+def resumed(files):
+    return parts.processes("sample", names.Selection([], files), parts.Tier("full"), resume=True)
+
+
+def test_pytest_cannot_succeed_without_running_the_tests(monkeypatch, tmp_path):
+    """It exits with 0 if a worker dies just after another one has collected."""
+    monkeypatch.setattr(parts, "run", lambda *_: 0)
+    files = write_samples(tmp_path, passes=PASSES)
+    assert [result.outcome for result in resumed(files) + resumed(files)] == ["failed", "failed"]
+
+
+def test_a_remaining_file_may_have_no_selected_test(tmp_path):
+    files = write_samples(tmp_path, passes=PASSES, empty="")
+    record.Record.of("full").add(files[0])
+    assert [result.outcome for result in resumed(files)] == ["passed earlier"]
+
+
+def test_only_unchanged_files_that_passed_are_left_out(tmp_path):
+    files = write_samples(tmp_path, **SAMPLES)
+    record.Record.of("all").add(files[1])
+    resumed(files)
+    assert [result.name for result in resumed(files) if result.outcome == "passed earlier"] == [str(files[0])]
+    assert not record.Record.of("all").has(files[1])
     assert not record.Record.of("long").has(files[0]) and not record.Record.of("full", "npm").has(files[0])
     files[0].write_text(PASSES + "def test_new(): pass\n")
     assert not record.Record.of("full").has(files[0])
@@ -57,11 +76,11 @@ def test_a_part_is_left_out_only_if_its_last_run_passed():
 
 def test_results_belong_to_one_program_and_its_settings(monkeypatch, tmp_path):
     monkeypatch.setattr(record, "ROOT", tmp_path)
-    digest, source = record.program_digest.__wrapped__, tmp_path / "src/main.c"
+    digest, source = record.program_digest, tmp_path / "src/main.c"
     source.parent.mkdir()
     source.write_text("before")
     first = digest()
-    source.with_name("README.md").write_text("words")
+    source.with_name(".main.c.swp").write_text("words")
     assert digest() == first
     source.write_text("after")
     second = digest()

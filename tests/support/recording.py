@@ -12,20 +12,33 @@ PHASES = ("setup", "call", "teardown")
 
 
 class Recorder:
-    def __init__(self, record):
-        self.record = record
+    def __init__(self, record, files):
+        self.record, self.files = record, files
         self.phases_left = collections.Counter()
+        self.has_collected_all = True
+        for path in files:
+            record.marker(path)  # reads the file before pytest imports it
 
-    def pytest_collection_finish(self, session):
-        self.phases_left.update(item.path for item in session.items for _ in PHASES)
+    def pytest_collectreport(self, report):
+        self.has_collected_all &= report.passed
+
+    @pytest.hookimpl(hookwrapper=True)
+    def pytest_collection_modifyitems(self, items):
+        """A file without a selected test has nothing left to pass. Ctrl-C during collection skips this."""
+        outcome = yield
+        self.phases_left.update(item.path for item in items for _ in PHASES)
+        if self.has_collected_all and not outcome.excinfo:
+            self.record.add(*(path for path in self.files if path not in self.phases_left))
 
     @pytest.hookimpl(hookwrapper=True, tryfirst=True)
     def pytest_runtest_makereport(self, item):
         outcome = yield
-        if outcome.get_result().passed:
-            self.phases_left[item.path] -= 1
-            if self.phases_left[item.path] == 0:
-                self.record.add(item.path)
+        if not outcome.get_result().passed:
+            self.record.add_failure(item.path)
+            return
+        self.phases_left[item.path] -= 1
+        if self.phases_left[item.path] == 0:
+            self.record.add(item.path)
 
 
 def pytest_addoption(parser):
@@ -34,4 +47,5 @@ def pytest_addoption(parser):
 
 def pytest_configure(config):
     if folder := config.getoption("--record"):
-        config.pluginmanager.register(Recorder(Record(pathlib.Path(folder))))
+        files = [pathlib.Path(argument).absolute() for argument in config.args]
+        config.pluginmanager.register(Recorder(Record(pathlib.Path(folder)), files))
