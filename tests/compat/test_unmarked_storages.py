@@ -12,7 +12,6 @@ from ownership import EAGER, clone_of, give_time_for_harm, is_copy, wait_claim
 from pantera import wait_until
 from shipping import moment, wait_shipped
 
-
 (RELEASE,) = [release for release in RELEASES if release.version == "0.4.0"]
 BACKUP, CONTINUOUS = "docs/operate/backup.md", "docs/operate/continuous-backup.md"
 

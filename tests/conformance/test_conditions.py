@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The short list of cases that the default tier runs under all hard conditions at once, and cases for what
+"""The short list of cases that the full tier runs under all hard conditions at once, and cases for what
 the conditions cannot do to other cases: an unusual first request, and a publisher that leaves."""
 import pytest
 

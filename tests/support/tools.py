@@ -27,7 +27,7 @@ def script(name, *arguments):
 
 
 def helm_program():
-    """For long tests. The default tier has helm's own library as its client (helm_kit.sdk)."""
+    """For long tests. The full tier has helm's own library as its client (helm_kit.sdk)."""
     return script("conda-install", "helm", "kubernetes-helm=3.19") + "/helm"
 
 
