@@ -224,8 +224,12 @@ class OldLeader(Trait):
         make_leader(place.admin.clients[0], place.cluster.node(self.leader_id))
 
     def prove(self, place):
-        status = wait_state(place.admin.clients[0], "waiting")
-        assert [m["id"] for m in status["members"] if m.get("version") == PREVIOUS.version] == [self.old_id]
+        def settled():
+            status = wait_state(place.admin.clients[0], "waiting")
+            old_ids = [m["id"] for m in status["members"] if m.get("version") == PREVIOUS.version]
+            return old_ids == [self.old_id] and status
+
+        status = wait_until("the node knows the versions of the others", settled)
         assert (status["leader"], status["schema"]) == (self.leader_id, PREVIOUS.schema)
 
 
