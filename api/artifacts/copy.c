@@ -18,7 +18,8 @@ static void on_copied(struct http_request *req, enum err e, const struct why *wh
     json_array_foreach (result->left_behind, i, need)
         reply_warn(req, "%s", json_get_text(need, "message"));
     reply_done(req, 200,
-               json_pack("{s:I, s:I, s:I, s:O*}", "files", (json_int_t)result->files, "bytes",
+               json_pack("{s:s*, s:s*, s:I, s:I, s:I, s:O*}", "package", result->package, "version",
+                         result->version, "files", (json_int_t)result->files, "bytes",
                          (json_int_t)result->bytes, "transferred", (json_int_t)result->transferred,
                          "left_behind", json_array_size(result->left_behind) ? result->left_behind : NULL));
 }

@@ -25,33 +25,15 @@ struct removal {
     bool tree;
 };
 
-/* Writes the stored spelling of the version into the request. */
-static void version_respell(struct http_request *req, const struct repo *repo, const char *version)
-{
-    const char *name = req->rest;
-
-    package_respell(worker_of(req)->reader, &req->arena, repo->id, repo->type, &name, &version);
-    req->query = arena_printf(&req->arena, "version=%s", percent_encode(&req->arena, version, false));
-}
-
-/* Lists files of the request's version. When none is left, package_files finds a version that only sorts the
- * same, such as Maven's 1.0.0 for 1.0. That is another release, unless the format gives both one key. */
+/* Lists files of the request's version, and tells how the repository spells that. */
 static unsigned files_find(struct http_request *req, const struct repo *repo, const char **name,
                            const char **version, unsigned limit, struct package_file_row *ret)
 {
-    const struct package_model *model = package_model(repo->type);
     struct arena *a = &req->arena;
-    const char *wanted = query_get(a, req->query, "version");
 
     *name = req->rest;
-    *version = wanted;
-    unsigned count =
-        package_files(worker_of(req)->reader, a, repo->id, repo->type, name, version, limit, ret);
-    if (strcmp(*version, wanted) == 0)
-        return count;
-    const char *key = model->version_key ? model->version_key(a, wanted) : NULL;
-    const char *found_key = key ? model->version_key(a, *version) : NULL;
-    return found_key && strcmp(key, found_key) == 0 ? count : 0;
+    *version = query_get(a, req->query, "version");
+    return package_named_files(worker_of(req)->reader, a, repo->id, repo->type, name, version, limit, ret);
 }
 
 /* Each step reads the request again, because formats use req->context while they delete. */
@@ -119,14 +101,12 @@ static bool is_unseen(struct http_request *req, const struct repo *repo, const c
            !reach_has_stored(readable, worker_of(req), repo, path);
 }
 
-static enum err name_check(struct http_request *req, const struct repo *repo, const char *version,
-                           struct why *why)
+static enum err name_check(struct http_request *req, const struct repo *repo, struct why *why)
 {
     enum { FILES_MAX = 1000 };
     struct package_file_row *files = arena_alloc(&req->arena, FILES_MAX * sizeof *files);
-    const char *name = req->rest;
-    unsigned count = package_files(worker_of(req)->reader, &req->arena, repo->id, repo->type, &name, &version,
-                                   FILES_MAX, files);
+    const char *name, *version;
+    unsigned count = files_find(req, repo, &name, &version, FILES_MAX, files);
 
     return package_files_unambiguous(&req->arena, repo->type, name, files, count, why);
 }
@@ -166,8 +146,6 @@ void packages_version_delete(struct http_request *req)
 
     if (!repo)
         return;
-    if (version)
-        version_respell(req, repo, version);
     if (!version)
         reply_fail_missing(req, "version", "'version' is required; specify the version to delete");
     else if (repository_kind(repo) != REPO_LOCAL)
@@ -175,7 +153,7 @@ void packages_version_delete(struct http_request *req)
                      &why);
     else if (!(first = removal_next(req, repo)).path || is_unseen(req, repo, first.path))
         artifacts_missing(req, arena_printf(&req->arena, "%s %s", req->rest, version));
-    else if (name_check(req, repo, version, &why))
+    else if (name_check(req, repo, &why))
         reply_fail(req, ERR_BAD_REQUEST, &why);
     else if (if_match_admits_many(req, reply_changed)) {
         tag_deletion_explain(req, repo, first.path);

@@ -229,20 +229,55 @@ int cli_package_history(struct cli *cli, int argc, char **argv)
                                            "TO:to", "SOURCE:source", NULL });
 }
 
+/* Follows the error that a version is missing. `argv` is REPOSITORY PACKAGE VERSION. */
+static void similar_version_tell(struct cli *cli, char **argv)
+{
+    struct stored_version found;
+
+    (void)release_look_up(cli, argv[0], argv[1], argv[2], true, &found);
+    if (!found.version || found.is_named)
+        return;
+    char *name = arena_printf(&cli->arena, "%s %s", found.package, found.version);
+    cli_tame(name);
+    cli_say("'%s' has %s, which is a different version and was not changed", argv[0], name);
+}
+
+/* Sends a request that changes one version, and prints that version as the repository spells it. Takes
+ * `body`. */
+static int version_change(struct cli *cli, char **argv, const char *method, const char *path, json_t *body,
+                          const char *done)
+{
+    struct stored_version found;
+
+    (void)release_look_up(cli, argv[0], argv[1], argv[2], true, &found);
+    if (!found.is_named)
+        found = (struct stored_version){ .package = argv[1], .version = argv[2] };
+    int code = cli_do(cli, method, path, body);
+    if (code == CLI_NOT_FOUND)
+        similar_version_tell(cli, argv);
+    if (code != CLI_OK)
+        return code;
+    if (!json_is_object(cli->result))
+        cli->result = json_in(&cli->arena, json_object());
+    json_object_set_new(cli->result, "package", json_string(found.package));
+    json_object_set_new(cli->result, "version", json_string(found.version));
+    if (!cli->json)
+        cli_print_line(
+            arena_printf(&cli->arena, "%s %s %s in '%s'.", done, found.package, found.version, argv[0]));
+    return CLI_OK;
+}
+
 int cli_package_delete(struct cli *cli, int argc, char **argv)
 {
     if (release_is_pattern(argv[1]) || cli_option(cli, "dry-run"))
         return release_delete(cli, argv);
     const char *package = path_of(cli, argv[0], "/packages/", argv[1]);
-    int code = cli_do(cli, "DELETE",
-                      arena_printf(&cli->arena, "%s?version=%s", package, cli_escape(cli, argv[2])), NULL);
-    if (code == CLI_OK)
-        cli_done(cli, "Deleted '%s' '%s' from '%s'.", argv[1], argv[2], argv[0]);
-    return code;
+    const char *path = arena_printf(&cli->arena, "%s?version=%s", package, cli_escape(cli, argv[2]));
+    return version_change(cli, argv, "DELETE", path, NULL, "Deleted");
 }
 
 /* The route begins with the format, which the package's description tells. */
-static int yank_send(struct cli *cli, char **argv, const char *action)
+static int yank_send(struct cli *cli, char **argv, const char *action, const char *done)
 {
     int code;
     const char *reason = cli_option(cli, "reason");
@@ -254,17 +289,18 @@ static int yank_send(struct cli *cli, char **argv, const char *action)
     const char *path = arena_printf(&cli->arena, "/%.*s/%s/%s/%s/%s", (int)strcspn(type, "-"), type,
                                     cli_escape(cli, argv[0]), cli_escape(cli, json_get_text(package, "name")),
                                     cli_escape(cli, argv[2]), action);
-    return cli_do(cli, "POST", path, reason ? json_pack("{s:s}", "reason", reason) : NULL);
+    return version_change(cli, argv, "POST", path, reason ? json_pack("{s:s}", "reason", reason) : NULL,
+                          done);
 }
 
 int cli_package_yank(struct cli *cli, int argc, char **argv)
 {
-    return yank_send(cli, argv, "yank");
+    return yank_send(cli, argv, "yank", "Yanked");
 }
 
 int cli_package_unyank(struct cli *cli, int argc, char **argv)
 {
-    return yank_send(cli, argv, "unyank");
+    return yank_send(cli, argv, "unyank", "Unyanked");
 }
 
 int cli_file_list(struct cli *cli, int argc, char **argv)
@@ -286,16 +322,19 @@ int cli_file_delete(struct cli *cli, int argc, char **argv)
 /* Takes `order`. */
 static int copy_send(struct cli *cli, const char *repository, json_t *order, bool move)
 {
+    static const char *const of_path[] = { "FILES:files", "BYTES:bytes", "TRANSFERRED:transferred", NULL };
+    static const char *const of_version[] = { "FILES:files",     "BYTES:bytes",     "TRANSFERRED:transferred",
+                                              "PACKAGE:package", "VERSION:version", NULL };
     int code = CLI_OK;
 
     json_object_set_new(order, "move", json_boolean(move));
     json_object_set_new(order, "dry_run", json_boolean(cli_option(cli, "dry-run")));
     json_t *result = cli_must(cli, "POST", path_of(cli, repository, "/copy", ""), order, &code);
     json_object_set_new(result, "dry_run", json_boolean(cli_option(cli, "dry-run")));
-    return code ? code
-                : cli_show(
-                      cli, json_pack("[o]", result),
-                      (const char *const[]){ "FILES:files", "BYTES:bytes", "TRANSFERRED:transferred", NULL });
+    if (code != CLI_OK)
+        return code;
+    const char *const *columns = json_object_get(result, "version") ? of_version : of_path;
+    return cli_show(cli, json_pack("[o]", result), columns);
 }
 
 static int version_send(struct cli *cli, char **argv, bool move)
@@ -306,7 +345,10 @@ static int version_send(struct cli *cli, char **argv, bool move)
 
     if (order && release_is_pattern(argv[1]))
         return release_promote(cli, argv, json_in(&cli->arena, order));
-    return copy_send(cli, argv[0], order, move);
+    int code = copy_send(cli, argv[0], order, move);
+    if (code == CLI_NOT_FOUND)
+        similar_version_tell(cli, argv);
+    return code;
 }
 
 static json_t *path_order(int argc, char **argv)

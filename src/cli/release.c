@@ -6,13 +6,13 @@
  * It then promotes those needs first, so the target never offers a version that cannot be built. */
 #include "src/cli/release.h"
 
-#include <fnmatch.h>
 #include <string.h>
 
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/format.h"
 #include "pantera/meta/repositories/format.h"
+#include "pantera/meta/repositories/identity.h"
 
 struct release_command {
     struct cli *cli;
@@ -41,32 +41,27 @@ static const char *version_path(struct cli *cli, const char *repository, const c
 
 /* --- the members --- */
 
-/* Sets *ret to the version as the repository spells it, or to NULL if the package has no such version. */
-static int version_look_up(struct cli *cli, const char *repository, const char *package, const char *version,
-                           const char **ret)
+int release_look_up(struct cli *cli, const char *repository, const char *package, const char *version,
+                    bool is_optional, struct stored_version *ret)
 {
+    struct arena *a = &cli->arena;
     struct cli_request r = { .method = "GET",
                              .path = version_path(cli, repository, package, version),
                              .quiet = true };
     const json_t *page = json_in(&cli->arena, cli_send(cli, &r));
+    const char *type = json_get_text(page, "type");
 
-    *ret = json_string_at(json_array_get(json_object_get(page, "versions"), 0), "version");
-    return r.status == 404 ? CLI_OK : cli_report(cli, &r, page);
+    meta_set_formats(format_rules);
+    ret->package = json_get_text(page, "title");
+    ret->version = json_string_at(json_array_get(json_object_get(page, "versions"), 0), "version");
+    ret->is_named = ret->version && package_is_same(a, type, ret->package, package) &&
+                    version_is_same(a, type, ret->version, version);
+    return is_optional || r.status == 404 ? CLI_OK : cli_report(cli, &r, page);
 }
 
 static json_t *row_new(const struct release_command *c, const char *package, const char *version)
 {
     return json_pack("{s:s, s:s, s:b}", "package", package, "version", version, "dry_run", c->is_dry_run);
-}
-
-/* Compares as the format does, which may ignore case or separators. A key would lose Maven's colon. */
-static bool name_fits(const struct release_command *c, const char *type, const char *title)
-{
-    struct arena *a = &c->cli->arena;
-
-    if (strchr(c->pattern, ':'))
-        return fnmatch(c->pattern, title, FNM_NOESCAPE) == 0;
-    return fnmatch(package_key(a, type, c->pattern), package_key(a, type, title), FNM_NOESCAPE) == 0;
 }
 
 /* Siblings share the pattern's npm scope, folder or Maven group, which includes its subgroups. */
@@ -94,8 +89,7 @@ static bool is_a_name(const json_t *packages, const char *pattern)
     return false;
 }
 
-/* Adds the packages that fit the pattern and have the version to `members`, and warns about near misses. The
- * version must be spelled exactly, because formats disagree on whether 1.0.0 is the release 1.0. */
+/* Adds the packages that fit the pattern and have the version to `members`, and warns about near misses. */
 static int packages_find(const struct release_command *c, const char *repository, const char *version,
                          json_t *members, json_t *warnings)
 {
@@ -111,28 +105,30 @@ static int packages_find(const struct release_command *c, const char *repository
     const json_t *packages = json_in(&cli->arena, cli_packages_fetch(cli, repository, "", &code));
     bool is_literal = is_a_name(packages, c->pattern);
     json_array_foreach (packages, i, package) {
-        const char *title = json_get_text(package, "title"), *found = NULL;
-        bool fits = is_literal ? strcmp(title, c->pattern) == 0 : name_fits(c, type, title);
+        const char *title = json_get_text(package, "title");
+        struct stored_version found = { 0 };
+        bool fits = is_literal ? strcmp(title, c->pattern) == 0
+                               : package_matches(&cli->arena, type, c->pattern, title);
         if (code == CLI_OK && (fits || is_sibling(c->pattern, title)))
-            code = version_look_up(cli, repository, title, version, &found);
+            code = release_look_up(cli, repository, title, version, false, &found);
         const char *flaw = fits ? "spells the version differently" : "does not match the pattern";
-        if (found && fits && strcmp(found, version) == 0)
-            json_object_set_new(members, title, row_new(c, title, found));
-        else if (found)
-            json_array_append_new(
-                warnings, json_sprintf("%s %s %s, so it remains in '%s'", title, found, flaw, repository));
+        if (fits && found.is_named)
+            json_object_set_new(members, title, row_new(c, title, found.version));
+        else if (found.version)
+            json_array_append_new(warnings, json_sprintf("%s %s %s, so it remains in '%s'", title,
+                                                         found.version, flaw, repository));
     }
     return code;
 }
 
-/* For the dry run of a single package, which the server finds under any spelling. */
+/* For the dry run of a single package. */
 static int package_find_one(const struct release_command *c)
 {
-    const char *found;
-    int code = version_look_up(c->cli, c->repository, c->pattern, c->version, &found);
+    struct stored_version found;
+    int code = release_look_up(c->cli, c->repository, c->pattern, c->version, false, &found);
 
-    if (found)
-        json_object_set_new(c->members, c->pattern, row_new(c, c->pattern, found));
+    if (found.is_named)
+        json_object_set_new(c->members, found.package, row_new(c, found.package, found.version));
     return code;
 }
 
@@ -140,7 +136,7 @@ static int command_begin(struct release_command *c, struct cli *cli, char **argv
 {
     json_t *warnings = json_in(&cli->arena, json_array());
 
-    meta_set_formats(format_rules); /* for package_key */
+    meta_set_formats(format_rules); /* for package_matches */
     *c = (struct release_command){ .cli = cli,
                                    .repository = argv[0],
                                    .pattern = argv[1],

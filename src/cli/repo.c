@@ -279,7 +279,8 @@ int cli_repo_restore(struct cli *cli, int argc, char **argv)
 int cli_package_free(struct cli *cli, int argc, char **argv)
 {
     return files_request(cli, argv[0], "free",
-                         json_pack("{s:s, s:s}", "package", argv[1], "version", argv[2]), "freed");
+                         json_pack("{s:s, s:s}", "package", argv[1], "version", argv[2]),
+                         arena_printf(&cli->arena, "freed for %s %s", argv[1], argv[2]));
 }
 
 int cli_file_free(struct cli *cli, int argc, char **argv)

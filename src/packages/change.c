@@ -6,6 +6,7 @@
 #include "pantera/base/json.h"
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/artifacts/import_label.h"
+#include "pantera/meta/repositories/identity.h"
 #include "pantera/packages/model.h"
 #include "pantera/packages/removal.h"
 #include "pantera/packages/suite.h"
@@ -51,11 +52,11 @@ void package_set_state(struct http_request *req, const struct repo *repo, const 
     struct upload *u = package_change(req, repo, done);
     struct arena *a = &u->arena;
     struct state_edit *change = arena_alloc(a, sizeof *change);
-    const char *key = model->version_key ? model->version_key(a, s->version) : NULL;
+    const char *key = version_key(a, repo->type, s->version);
 
     u->package = arena_strdup(a, package_key(a, repo->type, s->package));
     change->edit = (struct releases_edit){ model, u->package, state_apply };
-    change->wanted = (struct package_state){ .version = arena_strdup(a, key ? key : s->version),
+    change->wanted = (struct package_state){ .version = arena_strdup(a, key),
                                              .variant = s->variant ? arena_strdup(a, s->variant) : NULL,
                                              .state = s->state,
                                              .reason = s->reason ? arena_strdup(a, s->reason) : NULL };

@@ -20,12 +20,13 @@ struct copy_order {
     const char *to_package, *to_version; /* another image or tag; NULL: the same */
     const char *to_path;                 /* NULL: the same */
     bool move;
-    bool dry_run; /* changes nothing. It does not try the write policy, the quota and the read-only mode */
+    bool dry_run; /* changes nothing. It does not try the policy `never`, the quota and the read-only mode */
     bool finds_left_behind;
 };
 struct copy_result {
-    unsigned files;             /* that the target has now, without documents */
-    int64_t bytes, transferred; /* of these files; of those that had to go into another store */
+    const char *package, *version; /* as the source spells them; the request's, or NULL for a path */
+    unsigned files;                /* that the target has now, without documents */
+    int64_t bytes, transferred;    /* of these files; of those that had to go into another store */
     /* [{package, version, message}]: what the version needs and only the source has. The request's, or
      * NULL. */
     json_t *left_behind;
@@ -60,6 +61,7 @@ struct copy_plan {
     const struct meta_format *rules;
     struct copy_item **items;
     unsigned count;
+    bool allows_missing_parts; /* for the format's own use in `follow` */
     /* True if the leader reads what such a file contains. `complete` sets it. */
     bool (*has_contents)(struct arena *a, const char *type, const char *path);
     /* format_has_contents and format_needs_read. `complete` sets them too. */

@@ -40,8 +40,7 @@ struct package_model { /* static const */
     bool needs_all_files; /* a release goes with any of its files, and not only with the first */
 
     /* --- states; all optional --- */
-    bool can_yank;
-    const char *(*version_key)(struct arena *a, const char *version); /* release.key; NULL: not a version */
+    bool can_yank; /* release.key must then be the version's key (meta_format.version_key) */
     enum err (*amend)(struct release *r, struct arena *a, struct why *why); /* puts the state into `entry` */
 
     /* --- what retention spares, besides tags and file_identity; all optional --- */

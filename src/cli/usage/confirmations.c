@@ -20,8 +20,6 @@ static const struct {
     { "repo online", "The proxy {1} is now online." },
     { "preset put", "Saved the preset {1}." },
     { "preset delete", "Deleted the preset {1}." },
-    { "package yank", "Yanked {2} {3} in {1}." },
-    { "package unyank", "{2} {3} is available again in {1}." },
     { "file upload", "Uploaded {2} to {1}." },
     { "file delete", "Deleted {2} from {1}." },
     { "user create", "Created the user {1}." },

@@ -460,6 +460,7 @@ const struct format cargo_format = {
     .rules.validate = cargo_validate,
     .rules.notation = &cargo_notation,
     .rules.version_valid = semver_valid,
+    .rules.version_key = semver_key,
     .rules.version_compare = semver_compare,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .rules.package_key = crate_key,

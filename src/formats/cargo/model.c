@@ -16,7 +16,6 @@ void identify_cargo(struct arena *a, const char *path, struct file_identity *ret
 const struct package_model cargo_model = {
     RELEASE_LIST,
     .can_yank = true,
-    .version_key = semver_key,
     .amend = crate_amend,
     .publish = &crate_publish,
     .loses = "yanks, and whether a dependency comes from cargo's default registry or from this one",

@@ -143,7 +143,13 @@ int semver_compare(const char *a, const char *b)
     return semver_prerelease_compare(*a == '-' ? a + 1 : NULL, *b == '-' ? b + 1 : NULL);
 }
 
+const char *semver_without_v(struct arena *a, const char *version)
+{
+    return version + (*version == 'v');
+}
+
 const char *semver_key(struct arena *a, const char *version)
 {
+    version = semver_without_v(a, version);
     return arena_strndup(a, version, strcspn(version, "+"));
 }

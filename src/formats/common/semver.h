@@ -11,7 +11,9 @@ bool semver_is_prerelease(const char *version); /* of a valid version */
 /* The precedence of two versions: <0, 0, >0. Build metadata and a leading 'v' do not count. Missing
  * numbers are 0. */
 int semver_compare(const char *a, const char *b);
-/* Equal for versions that differ only in their build metadata (section 10). */
+/* The key of a version where either all versions begin with "v", or none. */
+const char *semver_without_v(struct arena *a, const char *version);
+/* The same, and also equal for versions that differ only in their build metadata (section 10). */
 const char *semver_key(struct arena *a, const char *version);
 
 /* Parts of versions, for rules of your own. */

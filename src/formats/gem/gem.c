@@ -417,6 +417,7 @@ const struct format gem_format = {
     .rules.validate = validate_mixed_format,
     .rules.notation = &gem_notation,
     .rules.version_valid = gem_version_valid,
+    .rules.version_key = gem_version_key,
     .rules.version_compare = gem_version_compare,
     .aliases = gem_aliases,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,

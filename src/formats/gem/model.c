@@ -29,10 +29,5 @@ const char *variant_gem(struct arena *a, const char *path)
 }
 
 const struct package_model gem_model = {
-    RELEASE_LIST,
-    .can_yank = true,
-    .version_key = gem_version_key,
-    .place = release_variant,
-    .publish = &gem_publish,
-    .loses = "yanks",
+    RELEASE_LIST, .can_yank = true, .place = release_variant, .publish = &gem_publish, .loses = "yanks",
 };

@@ -178,6 +178,7 @@ const struct format go_format = {
     .rules.model = &go_model,
     .rules.validate = go_validate,
     .rules.notation = &go_notation,
+    .rules.version_key = semver_without_v,
     .rules.version_compare = semver_compare,
     .aliases = go_aliases,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,

@@ -513,6 +513,7 @@ const struct format hexpm_format = {
     .rules.version_valid = semver_valid,
     .rules.package_key = lower_case_key,
     .rules.package_key_since = V0_3,
+    .rules.version_key = semver_key,
     .rules.version_compare = semver_compare,
     .aliases = aliases,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,

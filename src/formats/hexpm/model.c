@@ -19,6 +19,8 @@ static void uploads(struct rebuild *r, struct rebuild_upload *upload)
 }
 
 const struct package_model hexpm_model = {
-    RELEASE_LIST,           .version_key = semver_key, .publish = &hexpm_upload,
-    .loses = "retirements", .uploads = uploads,
+    RELEASE_LIST,
+    .publish = &hexpm_upload,
+    .loses = "retirements",
+    .uploads = uploads,
 };

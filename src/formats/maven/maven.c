@@ -175,7 +175,7 @@ static int any_version_compare(const char *left, const char *right)
     .rules.notation = &maven_notation, .rules.identify = identify_maven,                                     \
     .rules.descriptor_is_package = maven_descriptor_is_package, .rules.model = &maven_model,                 \
     .rules.has_namesakes = true, .rules.variant = variant_maven, .rules.validate = maven_validate,           \
-    .copy = maven_copy
+    .rules.has_free_qualifiers = true, .copy = maven_copy
 
 const struct format maven_format = {
     .name = "maven", .since = V0_1, .clients = &maven_clients, MAVEN_LAYOUT

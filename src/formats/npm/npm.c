@@ -169,6 +169,7 @@ const struct format npm_format = {
     .rules.tail_merge = npm_tail_merge,
     .rules.notation = &npm_notation,
     .rules.version_valid = semver_valid,
+    .rules.version_key = semver_without_v,
     .rules.version_compare = semver_compare,
     .aliases = npm_aliases,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,

@@ -60,7 +60,11 @@ static void uploads(struct rebuild *r, struct rebuild_upload *upload)
 }
 
 const struct package_model nuget_model = {
-    RELEASE_LIST,         .can_yank = true,          .version_key = nuget_version_key,
-    .amend = nuget_amend, .publish = &nupkg_publish, .loses = "the unlisted status of versions",
-    .plan = plan,         .uploads = uploads,
+    RELEASE_LIST,
+    .can_yank = true,
+    .amend = nuget_amend,
+    .publish = &nupkg_publish,
+    .loses = "the unlisted status of versions",
+    .plan = plan,
+    .uploads = uploads,
 };

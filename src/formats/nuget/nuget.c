@@ -285,6 +285,7 @@ const struct format nuget_format = {
     .account_routes = account_routes,
     .rules.notation = &nuget_notation,
     .rules.version_valid = any_version_valid,
+    .rules.version_key = nuget_version_key,
     .rules.version_compare = any_version_compare,
     .error = reply_error_reason, /* NuGet shows only the reason phrase */
     .rules.package_key = nuget_package_key,

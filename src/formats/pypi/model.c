@@ -82,13 +82,6 @@ static const char *platform_of(struct arena *a, const struct release *r)
     return *processor ? arena_printf(a, "%.*s %s", (int)system, tag, processor) : tag;
 }
 
-static const char *normal_version(struct arena *a, const char *version)
-{
-    struct pypi_version v;
-
-    return pypi_version_parse(a, version, &v) ? v.text : NULL;
-}
-
 void identify_pypi(struct arena *a, const char *path, struct file_identity *ret)
 {
     identify_release(a, path, ret);
@@ -142,7 +135,6 @@ const struct package_model pypi_model = {
     .read = project_releases_read,
     .write = project_releases_write,
     .can_yank = true,
-    .version_key = normal_version,
     .place = platform_of,
     .other_places = "other platforms",
     .publish = &pypi_upload,

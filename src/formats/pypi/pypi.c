@@ -216,6 +216,13 @@ static bool any_version_valid(const char *version)
     return valid;
 }
 
+static const char *normal_version(struct arena *a, const char *version)
+{
+    struct pypi_version v;
+
+    return pypi_version_parse(a, version, &v) ? v.text : NULL;
+}
+
 const struct format pypi_format = {
     .name = "pypi",
     .since = V0_1,
@@ -229,6 +236,7 @@ const struct format pypi_format = {
     .account_routes = pypi_account_routes,
     .rules.notation = &pypi_notation,
     .rules.version_valid = any_version_valid,
+    .rules.version_key = normal_version,
     .rules.version_compare = any_version_compare,
     .aliases = pypi_aliases,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,

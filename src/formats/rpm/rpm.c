@@ -143,6 +143,7 @@ const struct format rpm_format = {
     .rules.validate = rpm_validate,
     .rules.notation = &rpm_notation,
     .component = "rpm",
+    .rules.stores_names_as_written = true,
     .rules.package_key = rpm_package_key,
     .rules.package_key_since = V0_3,
     .rules.pattern_key = rpm_pattern,

@@ -316,6 +316,33 @@ static void on_source_loaded(enum err e, const struct why *why, const char *data
         registry_load(c->task.worker, to, s->item.to, item_limit(&s->item), on_target_loaded, c);
 }
 
+static bool is_immutable(struct copying *c, const struct step *s, const struct repo *to)
+{
+    const char *version = s->item.version ? s->item.version : s->file.version;
+
+    return file_is_immutable(&c->try_arena, json_object_get(to->config, "repo"), s->item.to,
+                             version ? version : "");
+}
+
+/* Finds the conflicts that the leader would report for this file. */
+static enum err commit_preview(struct copying *c, const struct step *s, const struct repo *to)
+{
+    const struct planned_file file = { .repo_id = to->id,
+                                       .path = s->item.to,
+                                       .name = s->file.name,
+                                       .version = s->file.version,
+                                       .sha256 = s->file.digests.sha256,
+                                       .is_immutable = is_immutable(c, s, to) };
+
+    if (!*s->target.sha256)
+        return pin_preview(c->task.worker->reader, &c->try_arena, &file, &c->why);
+    if (file.is_immutable)
+        return fail(&c->why, ERR_CONFLICT,
+                    "'%.60s' already has '%.120s' with different content, and its write_policy is once",
+                    to->name, s->item.to);
+    return OK;
+}
+
 /* Applies the rules of the target that the leader does not know. */
 static enum err file_compare(struct copying *c, struct step *s, const struct repo *from,
                              const struct repo *to)
@@ -333,8 +360,7 @@ static enum err file_compare(struct copying *c, struct step *s, const struct rep
     hex_encode(s->file.digests.sha256, 32, s->source.sha256);
     if (!registry_stat(c->task.worker->registry, &c->try_arena, to, s->item.to, &stat))
         hex_encode(stat.digests.sha256, 32, s->target.sha256);
-    if (entries_differ(s) && file_is_immutable(&c->try_arena, json_object_get(to->config, "repo"), s->item.to,
-                                               s->file.version ? s->file.version : ""))
+    if (entries_differ(s) && is_immutable(c, s, to))
         s->item.rule = FILE_KEEP;
     bool stays = s->item.rule == FILE_KEEP || s->item.includes; /* until the entries have been compared */
     s->held = *s->target.sha256 && (stays || strcmp(s->source.sha256, s->target.sha256) == 0);
@@ -342,9 +368,7 @@ static enum err file_compare(struct copying *c, struct step *s, const struct rep
         return fail(&c->why, ERR_CONFLICT,
                     "'%.60s' already has '%.120s' with different content, and you cannot replace it",
                     to->name, s->item.to);
-    if (c->order.dry_run && !*s->target.sha256 &&
-        (e = pin_preview(c->task.worker->reader, &c->try_arena, to->id, s->item.to, s->file.digests.sha256,
-                         &c->why)))
+    if (c->order.dry_run && !s->held && !s->file.hidden && (e = commit_preview(c, s, to)))
         return e;
     c->result.files++;
     c->result.bytes += s->file.size;
@@ -361,9 +385,14 @@ static enum err item_compare(struct copying *c, struct step *s, const struct rep
     if (!stored_file_get(c->task.worker, &c->try_arena, from->id, s->item.path, &s->file))
         return s->item.document ? OK : file_compare(c, s, from, to);
     s->file.path = NULL;
-    return s->item.optional
-               ? OK
-               : fail(&c->why, ERR_NOT_FOUND, "'%.60s' does not contain '%.150s'", from->name, s->item.path);
+    if (s->item.optional)
+        return OK;
+    if (s->item.shared)
+        return fail(
+            &c->why, ERR_CONFLICT,
+            "the version is incomplete, because '%.150s' is missing. Restore that file, or publish it again",
+            s->item.path);
+    return fail(&c->why, ERR_NOT_FOUND, "'%.60s' does not contain '%.150s'", from->name, s->item.path);
 }
 
 /* A release that the target lists already would not name the new files. */

@@ -78,12 +78,17 @@ static enum err version_add(struct copying *c)
     struct copy_plan *plan = &c->plan;
     struct copy_order *o = &plan->order;
     struct package_file_row *rows = arena_alloc(plan->arena, (COPY_FILES + 1) * sizeof *rows);
-    unsigned n = package_files(c->task.worker->reader, plan->arena, plan->from->id, plan->from->type,
-                               &o->package, &o->version, COPY_FILES + 1, rows);
+    unsigned n = package_named_files(c->task.worker->reader, plan->arena, plan->from->id, plan->from->type,
+                                     &o->package, &o->version, COPY_FILES + 1, rows);
     enum err e = package_files_unambiguous(plan->arena, plan->from->type, o->package, rows, n, &c->why);
 
     if (e)
         return e;
+    if (n > 0) {
+        struct arena *a = &plan->req->arena;
+        c->result.package = arena_strdup(a, package_title(a, plan->from->type, o->package, rows->path));
+        c->result.version = arena_strdup(a, o->version);
+    }
     o->to_package = o->to_package ? o->to_package : o->package;
     o->to_version = o->to_version ? o->to_version : o->version;
     bool has_release = false; /* a snapshot is then copied without its unfinished builds */

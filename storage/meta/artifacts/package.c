@@ -8,6 +8,7 @@
 #include "pantera/meta/artifacts/completion.h"
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/policy/notation.h"
+#include "pantera/meta/repositories/identity.h"
 #include "pantera/meta/search/summary.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/sql.h"
@@ -162,14 +163,13 @@ bool package_next(struct meta_reader *r, struct arena *a, int64_t repo_id, const
     return found;
 }
 
-unsigned package_files(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *type,
-                       const char **name, const char **version, unsigned limit, struct package_file_row *ret)
+/* `name` and `version` are spelled as they are stored, and `asked` is the name as the caller has it. */
+static unsigned files_list(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *type,
+                           const char *asked, const char *name, const char *version, unsigned limit,
+                           struct package_file_row *ret)
 {
-    const char *asked = *name;
     bool is_title =
         package_rules(a, type, asked)->has_namesakes && strcmp(asked, package_key(a, type, asked)) != 0;
-
-    package_respell(r, a, repo_id, type, name, version);
     struct sql *q = sql_read(r, "SELECT a.path, a.version, a.owner, a.size, a.created_ms, b.sha256, b.sha1, "
                                 "b.md5, b.sha512, d.count" NAMED "JOIN blob b ON b.id = a.blob_id "
                                 "LEFT JOIN download d ON d.repo_id = a.repo_id AND d.path = a.path "
@@ -177,7 +177,7 @@ unsigned package_files(struct meta_reader *r, struct arena *a, int64_t repo_id, 
                                 "AND (?3 IS NULL OR a.version = ?3) ORDER BY a.created_ms DESC LIMIT ?4");
     unsigned n = 0;
 
-    sql_bind(q, "issi", repo_id, *name, *version, (int64_t)limit + (is_title ? NAMESAKE_ROWS : 0));
+    sql_bind(q, "issi", repo_id, name, version, (int64_t)limit + (is_title ? NAMESAKE_ROWS : 0));
     while (n < limit && sql_row(q)) {
         if (is_title && strcmp(package_title(a, type, asked, sql_str(q, 0, NULL)), asked) != 0)
             continue;
@@ -192,6 +192,15 @@ unsigned package_files(struct meta_reader *r, struct arena *a, int64_t repo_id, 
     }
     sql_end(q);
     return n;
+}
+
+unsigned package_files(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *type,
+                       const char **name, const char **version, unsigned limit, struct package_file_row *ret)
+{
+    const char *asked = *name;
+
+    package_respell(r, a, repo_id, type, name, version);
+    return files_list(r, a, repo_id, type, asked, *name, *version, limit, ret);
 }
 
 #define FACTS(which)                                                                                         \
@@ -390,8 +399,9 @@ static void on_spelling(const struct package_stored *s, void *arg)
         return;
     if (!r->name || (strcmp(r->name, s->name) != 0 && strcmp(s->name, r->wanted_name) == 0))
         r->name = arena_strdup(r->arena, s->name);
-    if (r->wanted_version && (r->version ? strcmp(s->version, r->wanted_version) == 0
-                                         : version_is(type_rules(s->type), s->version, r->wanted_version)))
+    if (!r->wanted_version || !version_is(type_rules(s->type), s->version, r->wanted_version))
+        return;
+    if (!r->version || version_is_same(r->arena, s->type, s->version, r->wanted_version))
         r->version = arena_strdup(r->arena, s->version);
 }
 
@@ -405,4 +415,30 @@ void package_respell(struct meta_reader *r, struct arena *a, int64_t repo_id, co
     package_find(r, a, type, *name, on_spelling, &found);
     *name = found.name ? found.name : *name;
     *version = found.version ? found.version : *version;
+}
+
+static void on_named(const struct package_stored *s, void *arg)
+{
+    struct respelling *r = arg;
+
+    if (s->repo_id != r->repo_id || !package_is_same(r->arena, s->type, s->name, r->wanted_name))
+        return;
+    r->name = arena_strdup(r->arena, s->name);
+    if (version_is_same(r->arena, s->type, s->version, r->wanted_version))
+        r->version = arena_strdup(r->arena, s->version);
+}
+
+unsigned package_named_files(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *type,
+                             const char **name, const char **version, unsigned limit,
+                             struct package_file_row *ret)
+{
+    struct respelling found = { a, repo_id, *name, *version, *name, *version };
+    unsigned count = files_list(r, a, repo_id, type, *name, *name, *version, limit, ret);
+
+    if (count > 0)
+        return count;
+    package_find(r, a, type, *name, on_named, &found);
+    *name = found.name;
+    *version = found.version;
+    return files_list(r, a, repo_id, type, found.wanted_name, *name, *version, limit, ret);
 }

@@ -7,12 +7,16 @@
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/pin_preview.h"
 #include "pantera/meta/repositories/format.h"
+#include "pantera/meta/repositories/identity.h"
 #include "storage/meta/artifacts/arrival.h"
 #include "storage/meta/ops.h"
 
 #define DIGITS "0123456789"
 
 struct pin_policy {
+    struct arena *arena;
+    struct txn *txn; /* NULL in a dry run, which has the reader instead */
+    struct meta_reader *reader;
     const char *repo, *type;
     const struct meta_format *rules;
     bool is_once, allows_overwrites, has_pins;
@@ -27,10 +31,17 @@ struct pin_policy {
     "(SELECT value ->> '$.reuse_versions' FROM setting WHERE name = 'publishing') "                          \
     "FROM repository WHERE id = ?1 AND type NOT LIKE '%-proxy'"
 
-/* Ends `q`, which is POLICY_SQL. False: the repository cannot have pins. */
-static bool policy_parse(struct sql *q, struct arena *a, int64_t repo_id, struct pin_policy *ret)
+static struct sql *query(const struct pin_policy *policy, const char *text)
 {
-    *ret = (struct pin_policy){ 0 };
+    return policy->txn ? sql_txn(policy->txn, text) : sql_read(policy->reader, text);
+}
+
+/* Fills the rest of *ret. False: the repository cannot have pins. */
+static bool policy_load(int64_t repo_id, struct pin_policy *ret)
+{
+    struct sql *q = query(ret, POLICY_SQL);
+    struct arena *a = ret->arena;
+
     sql_bind(q, "i", repo_id);
     if (sql_row(q)) {
         const char *policy = sql_str(q, 2, a);
@@ -49,30 +60,36 @@ static bool policy_parse(struct sql *q, struct arena *a, int64_t repo_id, struct
 
 static bool policy_read(struct txn *t, int64_t repo_id, struct pin_policy *ret)
 {
-    return txn_has(t, "pin") && policy_parse(sql_txn(t, POLICY_SQL), txn_arena(t), repo_id, ret);
+    *ret = (struct pin_policy){ .arena = txn_arena(t), .txn = t };
+    return txn_has(t, "pin") && policy_load(repo_id, ret);
 }
 
 /* --- identity --- */
 
-static const char *variant_of(struct txn *t, const struct pin_policy *policy, const char *path)
+static const char *variant_of(const struct pin_policy *policy, const char *path)
 {
-    return policy->rules->variant ? policy->rules->variant(txn_arena(t), path) : path;
+    return policy->rules->variant ? policy->rules->variant(policy->arena, path) : path;
 }
 
-/* True if the file is part of a version's bytes, and an upload cannot overwrite it in this repository. */
+/* True if the file is part of a version's bytes, and an upload cannot overwrite it in this repository.
+ * `is_immutable`: the write policy is once, without an exception for this file. */
+static bool is_final_if(const struct pin_policy *policy, const char *path, bool is_immutable)
+{
+    if (policy->allows_overwrites || !strstr(path, type_versions(policy->type)) || !variant_of(policy, path))
+        return false;
+    if (file_identify(policy->arena, policy->type, path).belongs_to)
+        return false; /* signing the same bytes again gives another signature */
+    return policy->is_once ? is_immutable : policy->rules->variant != NULL;
+}
+
 static bool is_final(struct txn *t, const struct pin_policy *policy, const struct written_file *file)
 {
-    if (policy->allows_overwrites || !strstr(file->path, type_versions(policy->type)) ||
-        !variant_of(t, policy, file->path))
-        return false;
-    if (file_identify(txn_arena(t), policy->type, file->path).belongs_to)
-        return false; /* signing the same bytes again gives another signature */
-    if (policy->is_once)
-        return !write_policy_may_change(t, policy->type, file);
-    return policy->rules->variant != NULL;
+    return is_final_if(policy, file->path,
+                       policy->is_once && !write_policy_may_change(t, policy->type, file));
 }
 
-static bool is_same_version(const struct meta_format *rules, const char *a, const char *b)
+/* A pin reserves more than its own version (identity.h): every version that clients would take for it. */
+static bool clients_confuse(const struct meta_format *rules, const char *a, const char *b)
 {
     const char *build_a = strchr(a, '+'), *build_b = strchr(b, '+');
 
@@ -84,11 +101,11 @@ static bool is_same_version(const struct meta_format *rules, const char *a, cons
 }
 
 /* Returns a GLOB pattern that all spellings of a version share and match, because they have the same nonzero
- * numbers: "*1*2*" for "v1.0.0-rc.02". It narrows a search, and is_same_version decides. */
+ * numbers: "*1*2*" for "v1.0.0-rc.02". It narrows a search, and clients_confuse decides. */
 static const char *version_pattern(struct arena *a, const struct meta_format *rules, const char *version)
 {
     const char *without_build = arena_strndup(a, version, strcspn(version, "+"));
-    const char *at = is_same_version(rules, version, without_build) ? without_build : version;
+    const char *at = clients_confuse(rules, version, without_build) ? without_build : version;
     char *pattern = arena_alloc(a, strlen(at) + 3), *end = pattern;
 
     *end++ = '*';
@@ -189,19 +206,19 @@ struct holder {
 
 /* Reads the columns path, version, package and sha256, and ends `q`. Prefers a holder with the same bytes,
  * because a repository can have several spellings from before its promise. */
-static struct holder holder_find(struct txn *t, const struct pin_policy *policy,
-                                 const struct written_file *file, struct sql *q)
+static struct holder holder_find(const struct pin_policy *policy, const struct written_file *file,
+                                 struct sql *q)
 {
-    const char *variant = variant_of(t, policy, file->path);
-    struct arena *a = txn_arena(t);
+    const char *variant = variant_of(policy, file->path);
+    struct arena *a = policy->arena;
     struct holder holder = { 0 };
     unsigned char sha256[32];
 
     while (!holder.has_same_bytes && sql_row(q)) {
         if (strcmp(sql_str(q, 0, NULL), file->path) != 0) {
-            if (!is_same_version(policy->rules, sql_str(q, 1, NULL), file->version))
+            if (!clients_confuse(policy->rules, sql_str(q, 1, NULL), file->version))
                 continue;
-            const char *other = variant_of(t, policy, sql_str(q, 0, a));
+            const char *other = variant_of(policy, sql_str(q, 0, a));
             if (!other || strcmp(other, variant) != 0)
                 continue;
         }
@@ -216,33 +233,33 @@ static struct holder holder_find(struct txn *t, const struct pin_policy *policy,
 }
 
 /* This passes over all files of the package, so it uses an index that has every column of its condition. */
-static struct holder other_spelling_find(struct txn *t, const struct pin_policy *policy,
-                                         const struct written_file *file, const char *pattern)
+static struct holder other_spelling_find(const struct pin_policy *policy, const struct written_file *file,
+                                         const char *pattern)
 {
     struct sql *q =
-        sql_txn(t, "SELECT a.path, a.version, a.name, b.sha256 FROM "
-                   "(SELECT path FROM artifact INDEXED BY artifact_by_folded_name "
-                   "WHERE repo_id = ?1 AND name = ?2 COLLATE NOCASE AND doc IS NOT NULL "
-                   "AND version GLOB ?3) found CROSS JOIN artifact a ON a.repo_id = ?1 "
-                   "AND a.path = found.path AND a.name = ?2 CROSS JOIN blob b ON b.id = a.blob_id");
+        query(policy, "SELECT a.path, a.version, a.name, b.sha256 FROM "
+                      "(SELECT path FROM artifact INDEXED BY artifact_by_folded_name "
+                      "WHERE repo_id = ?1 AND name = ?2 COLLATE NOCASE AND doc IS NOT NULL "
+                      "AND version GLOB ?3) found CROSS JOIN artifact a ON a.repo_id = ?1 "
+                      "AND a.path = found.path AND a.name = ?2 CROSS JOIN blob b ON b.id = a.blob_id");
 
     sql_bind(q, "iss", file->repo_id, file->name, pattern);
-    return holder_find(t, policy, file, q);
+    return holder_find(policy, file, q);
 }
 
 /* `pattern` NULL: only the pin of the file's own path counts. */
-static struct holder pin_find(struct txn *t, const struct pin_policy *policy, const struct written_file *file,
+static struct holder pin_find(const struct pin_policy *policy, const struct written_file *file,
                               const char *pattern)
 {
-    struct sql *q = sql_txn(t, "SELECT path, version, package, sha256 FROM pin "
-                               "WHERE repo_id = ?1 AND path = ?2 AND (is_promoted OR ?5) UNION ALL "
-                               "SELECT path, version, package, sha256 FROM pin INDEXED BY pin_by_version "
-                               "WHERE repo_id = ?1 AND package = ?3 AND version_pattern = ?4 "
-                               "AND (is_promoted OR ?5)");
+    struct sql *q = query(policy, "SELECT path, version, package, sha256 FROM pin "
+                                  "WHERE repo_id = ?1 AND path = ?2 AND (is_promoted OR ?5) UNION ALL "
+                                  "SELECT path, version, package, sha256 FROM pin INDEXED BY pin_by_version "
+                                  "WHERE repo_id = ?1 AND package = ?3 AND version_pattern = ?4 "
+                                  "AND (is_promoted OR ?5)");
 
-    sql_bind(q, "isssi", file->repo_id, file->path, package_key(txn_arena(t), policy->type, file->name),
+    sql_bind(q, "isssi", file->repo_id, file->path, package_key(policy->arena, policy->type, file->name),
              pattern, (int64_t)policy->promises);
-    return holder_find(t, policy, file, q);
+    return holder_find(policy, file, q);
 }
 
 static enum err pin_refusal(struct arena *a, const struct pin_policy *policy, const struct holder *pin,
@@ -260,20 +277,15 @@ static enum err pin_refusal(struct arena *a, const struct pin_policy *policy, co
                         policy->repo, shell_quote(a, package), shell_quote(a, pin->version));
 }
 
-enum err pin_refuses(struct txn *t, const struct written_file *file, struct why *why)
+static enum err holders_check(const struct pin_policy *policy, const struct written_file *file,
+                              struct why *why)
 {
-    struct arena *a = txn_arena(t);
-    struct pin_policy policy;
+    struct arena *a = policy->arena;
     struct holder holder = { 0 };
-
-    if (!policy_read(t, file->repo_id, &policy))
-        return OK;
-    if ((!policy.promises && !policy.has_pins) || !is_final(t, &policy, file))
-        return OK;
-    bool has_spellings = variant_of(t, &policy, file->path) != file->path;
-    const char *pattern = has_spellings ? version_pattern(a, policy.rules, file->version) : NULL;
-    if (has_spellings && policy.promises)
-        holder = other_spelling_find(t, &policy, file, pattern);
+    bool has_spellings = variant_of(policy, file->path) != file->path;
+    const char *pattern = has_spellings ? version_pattern(a, policy->rules, file->version) : NULL;
+    if (has_spellings && policy->promises)
+        holder = other_spelling_find(policy, file, pattern);
     if (holder.has_same_bytes)
         return OK;
     if (holder.path)
@@ -281,52 +293,66 @@ enum err pin_refuses(struct txn *t, const struct written_file *file, struct why 
                             "'%.150s' already exists with different content, and the two file names are "
                             "equivalent. Publish a new version",
                             path_file_name(holder.path));
-    if (policy.allows_reuse)
+    if (policy->allows_reuse)
         return OK;
-    holder = pin_find(t, &policy, file, pattern);
-    return holder.path && !holder.has_same_bytes ? pin_refusal(a, &policy, &holder, why) : OK;
+    holder = pin_find(policy, file, pattern);
+    return holder.path && !holder.has_same_bytes ? pin_refusal(a, policy, &holder, why) : OK;
 }
 
-enum err pin_preview(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
-                     const unsigned char sha256[32], struct why *why)
+enum err pin_refuses(struct txn *t, const struct written_file *file, struct why *why)
 {
     struct pin_policy policy;
-    enum err e = OK;
 
-    if (!reader_has(r, "pin") || !policy_parse(sql_read(r, POLICY_SQL), a, repo_id, &policy) ||
-        policy.allows_overwrites || policy.allows_reuse)
+    if (!policy_read(t, file->repo_id, &policy) || (!policy.promises && !policy.has_pins))
         return OK;
-    struct sql *q = sql_read(r, "SELECT version, package FROM pin WHERE repo_id = ? AND path = ? "
-                                "AND sha256 <> ? AND (is_promoted OR ?)");
-    sql_bind(q, "isbi", repo_id, path, (const void *)sha256, (size_t)32, (int64_t)policy.promises);
-    if (sql_row(q))
-        e = pin_refusal(a, &policy, &(struct holder){ path, sql_str(q, 0, a), sql_str(q, 1, a) }, why);
-    sql_end(q);
-    return e;
+    return is_final(t, &policy, file) ? holders_check(&policy, file, why) : OK;
+}
+
+enum err pin_preview(struct meta_reader *r, struct arena *a, const struct planned_file *planned,
+                     struct why *why)
+{
+    struct pin_policy policy = { .arena = a, .reader = r };
+    const struct written_file file = { .repo_id = planned->repo_id,
+                                       .path = planned->path,
+                                       .name = planned->name ? planned->name : "",
+                                       .version = planned->version ? planned->version : "",
+                                       .sha256 = planned->sha256 };
+
+    if (!reader_has(r, "pin") || !policy_load(file.repo_id, &policy))
+        return OK;
+    return is_final_if(&policy, file.path, planned->is_immutable) ? holders_check(&policy, &file, why) : OK;
 }
 
 /* --- freeing --- */
 
-/* The spelling under which a version is pinned. An exact match wins. */
-static const char *pinned_spelling(struct txn *t, const struct pin_policy *policy, int64_t repo_id,
-                                   const char *package, const char *version)
+static const char *build_of(const char *version)
 {
-    struct arena *a = txn_arena(t);
-    struct sql *q = sql_txn(t, "SELECT DISTINCT version FROM pin INDEXED BY pin_by_version "
-                               "WHERE repo_id = ? AND package = ? AND version_pattern = ?");
-    const char *found = NULL;
-
-    sql_bind(q, "iss", repo_id, package, version_pattern(a, policy->rules, version));
-    while (sql_row(q)) {
-        const char *pinned = sql_str(q, 0, a);
-        if (strcmp(pinned, version) == 0 || (!found && is_same_version(policy->rules, pinned, version)))
-            found = pinned;
-    }
-    sql_end(q);
-    return found ? found : version;
+    return version + strcspn(version, "+");
 }
 
-/* Selects the paths of the pins that pin.free names. NULL: the arguments name neither version nor path. */
+/* Freeing a version ends all pins that reserve it, so a repetition finds none. The pin of another build stays
+ * until that build is named. `pin` is a row of named_pins. */
+static bool is_freed(struct txn *t, const struct pin_policy *policy, struct sql *pin, const char *version)
+{
+    struct arena *a = txn_arena(t);
+    const char *path = sql_str(pin, 0, a), *pinned = sql_str(pin, 1, a);
+
+    if (!version || version_is_same(a, policy->type, pinned, version))
+        return true;
+    return variant_of(policy, path) != path && clients_confuse(policy->rules, pinned, version) &&
+           strcmp(build_of(pinned), build_of(version)) == 0;
+}
+
+static bool freed_pin_next(struct txn *t, const struct pin_policy *policy, struct sql *pins,
+                           const char *version)
+{
+    while (sql_row(pins))
+        if (is_freed(t, policy, pins, version))
+            return true;
+    return false;
+}
+
+/* Selects the pins that pin.free may name. NULL: the arguments name neither version nor path. */
 static struct sql *named_pins(struct txn *t, const struct pin_policy *policy, const json_t *args)
 {
     const char *path = arg_text(args, "path");
@@ -336,20 +362,21 @@ static struct sql *named_pins(struct txn *t, const struct pin_policy *policy, co
     struct sql *q = NULL;
 
     if (path && !package && !version) {
-        q = sql_txn(t, "SELECT path FROM pin WHERE repo_id = ?1 AND path = ?2 UNION ALL "
-                       "SELECT path FROM pin WHERE repo_id = ?1 AND path > ?2 || '/' AND path < ?2 || '0'");
+        q = sql_txn(t, "SELECT path, version FROM pin WHERE repo_id = ?1 AND path = ?2 UNION ALL "
+                       "SELECT path, version FROM pin WHERE repo_id = ?1 "
+                       "AND path > ?2 || '/' AND path < ?2 || '0'");
         sql_bind(q, "is", repo_id, path); /* '0' is the byte after '/' */
     } else if (!path && package && version && strchr(package, '*')) {
-        q = sql_txn(t, "SELECT path FROM pin INDEXED BY pin_by_version WHERE repo_id = ?1 AND package >= ?2 "
-                       "AND package < ?2 || char(1114111) AND package GLOB ?3 AND version = ?4");
+        q = sql_txn(t, "SELECT path, version FROM pin INDEXED BY pin_by_version WHERE repo_id = ?1 "
+                       "AND package >= ?2 AND package < ?2 || char(1114111) "
+                       "AND package GLOB ?3 AND version = ?4");
         package = package_key(a, policy->type, package);
         sql_bind(q, "isss", repo_id, arena_strndup(a, package, strcspn(package, "*?[")), package, version);
     } else if (!path && package && version) {
         package = package_key(a, policy->type, package);
-        version = pinned_spelling(t, policy, repo_id, package, version);
-        q = sql_txn(t, "SELECT path FROM pin INDEXED BY pin_by_version "
-                       "WHERE repo_id = ? AND package = ? AND version_pattern = ? AND version = ?");
-        sql_bind(q, "isss", repo_id, package, version_pattern(a, policy->rules, version), version);
+        q = sql_txn(t, "SELECT path, version FROM pin INDEXED BY pin_by_version "
+                       "WHERE repo_id = ? AND package = ? AND version_pattern = ?");
+        sql_bind(q, "iss", repo_id, package, version_pattern(a, policy->rules, version));
     }
     return q;
 }
@@ -364,12 +391,13 @@ enum err op_pin_free(struct txn *t, const json_t *args, json_t **ret_result, str
     struct sql *q = named_pins(t, &policy, args);
     if (!q)
         return fail(why, ERR_BAD_REQUEST, "send either 'package' and 'version', or 'path'");
-    bool more = sql_row(q);
+    const char *version = arg_text(args, "version");
+    bool more = freed_pin_next(t, &policy, q, version);
     while (more && (files == 0 || !txn_spent(t))) {
         const char *path = sql_str(q, 0, txn_arena(t));
         check(sql_do(t, "DELETE FROM pin WHERE repo_id = ? AND path = ?", "is", repo_id, path) == OK);
         files++;
-        more = sql_row(q);
+        more = freed_pin_next(t, &policy, q, version);
     }
     sql_end(q);
     if (files == 0)

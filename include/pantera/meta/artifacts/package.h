@@ -47,6 +47,10 @@ struct package_file_row {
  * stands for the files of both; a title (package_title) stands for its own. */
 unsigned package_files(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *type,
                        const char **name, const char **version, unsigned limit, struct package_file_row *ret);
+/* The same for changes. It finds only the version that was named (meta/repositories/identity.h). */
+unsigned package_named_files(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *type,
+                             const char **name, const char **version, unsigned limit,
+                             struct package_file_row *ret);
 /* What the policy needs of the newest 10,000 files that are stored under `name` or its `key`; name "": of any
  * package. As many evicted files follow. GEN_PACKAGE tells caches about changes. Strings are valid until
  * `each` returns. */
@@ -59,7 +63,7 @@ void package_file_facts(struct meta_reader *r, int64_t repo_id, const char *name
                         void (*each)(const struct package_file_facts *file, void *arg), void *arg);
 void evicted_file_facts(struct meta_reader *r, int64_t repo_id, const char *path,
                         void (*each)(const struct package_file_facts *file, void *arg), void *arg);
-/* For changes. BAD_REQUEST: the files that package_files gave for `name` belong to two packages. */
+/* For changes. BAD_REQUEST: the files that package_named_files gave for `name` belong to two packages. */
 enum err package_files_unambiguous(struct arena *a, const char *type, const char *name,
                                    const struct package_file_row *files, unsigned count, struct why *why);
 
@@ -81,7 +85,7 @@ void package_find(struct meta_reader *r, struct arena *a, const char *type, cons
  * too, but only its path names it. */
 const char *package_stored_version(struct arena *a, const struct package_stored *stored, const char *key);
 /* The spelling in which a repository stores a name, and a version if *version is not NULL. What the
- * repository does not have stays as it is. */
+ * repository does not have stays as it is. The match is loose, so never use it for a change. */
 void package_respell(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *type,
                      const char **name, const char **version);
 

@@ -78,6 +78,7 @@ struct meta_format {
      * version, the key of a row is the name as it was written (storage/meta/policy/old_keys.h). */
     int package_key_since;
     bool has_namesakes; /* several packages can have one key, and only `identify` tells them apart */
+    bool stores_names_as_written; /* names with one key can be separate packages of a hosted repository */
     /* What the patterns in roles are compared with (registry/reach.h). */
     enum {
         PATTERNS_NAME_PACKAGES,
@@ -92,7 +93,11 @@ struct meta_format {
     /* Compares two versions as this format's clients do: <0, 0, >0. Takes any text, because some come
      * from upstream. NULL: versions have no order. */
     int (*version_compare)(const char *a, const char *b);
-    bool has_distinct_builds; /* 1.0.0+a and 1.0.0+b are two releases, even if they compare equal */
+    /* The normal form of a version (identity.h), or NULL if the text is no version. Versions that a
+     * repository can store side by side must get different keys. NULL: the text itself. */
+    const char *(*version_key)(struct arena *a, const char *version);
+    bool has_distinct_builds; /* the pin of 1.0.0+a does not reserve 1.0.0+b, even if they compare equal */
+    bool has_free_qualifiers; /* any text can follow the numbers, so the order alone shows no prerelease */
     /* The grammar of versions. NULL: the notation's characters are the only rule. */
     bool (*version_valid)(const char *version);
     /* How people write names and ranges of versions (meta/policy/notation.h). NULL: they are taken
