@@ -30,6 +30,9 @@ void registry_restore(struct http_request *req, const struct repo *repo, const c
 
 /* When the file was deleted last. 0: the repository keeps no deleted file with this path. */
 int64_t registry_deleted_ms(struct worker *w, struct arena *a, const struct repo *repo, const char *path);
+/* The paths of the tags that were deleted together with this manifest, as an array in the arena. */
+json_t *registry_deleted_tags(struct worker *w, struct arena *a, const struct repo *repo,
+                              const char *manifest);
 /* In a commit (stage.h): gives a deleted file its row back, if the path does not exist. */
 void commit_restore(struct commit *c, const char *path);
 /* Makes the commit's restores ignore newer copies, as restore_way.deleted_id does. */

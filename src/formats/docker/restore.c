@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/docker/restore.c: completes restored tags and manifests (format.restored). A tag gets its
  * manifest back. A manifest gets what it needs, its entry among the referrers of its subject, and the
- * signatures that were deleted with it. A path that exists is never replaced, so no tag moves.
+ * tags and signatures that were deleted with it. A path that exists is never replaced, so no tag moves.
  *
  *   next path → LOAD → PARSE (pool) → COMMIT what is missing, which joins the queue → next path */
 #include <string.h>
@@ -85,6 +85,14 @@ static void companions_want(struct completion *c, const struct repo *repo)
     }
 }
 
+static void tags_want(struct completion *c, const struct repo *repo)
+{
+    const json_t *tags = registry_deleted_tags(c->task.worker, &c->step, repo, c->path);
+
+    for (size_t i = 0; i < json_array_size(tags); i++)
+        want(c, repo, json_string_value(json_array_get(tags, i)), 0);
+}
+
 static void missing_add(void *arg, struct commit *commit)
 {
     const struct completion *c = arg;
@@ -121,8 +129,10 @@ static void on_parsed(struct work *work)
     for (unsigned i = 0; i < c->needs.count; i++) /* a signature does not bring its image back */
         if (!c->subject_list || strcmp(c->needs.paths[i], c->subject) != 0)
             need(c, repo, c->needs.paths[i]);
-    if (c->is_manifest)
+    if (c->is_manifest) {
+        tags_want(c, repo);
         companions_want(c, repo);
+    }
     if (c->subject_list) {
         registry_update(c->task.worker, repo,
                         &(struct registry_update){ .path = c->subject_list,

@@ -228,6 +228,12 @@ int64_t registry_deleted_ms(struct worker *w, struct arena *a, const struct repo
     return deleted_before(w->reader, a, repo->id, path, INT64_MAX, &row) == OK ? row.deleted_ms : 0;
 }
 
+json_t *registry_deleted_tags(struct worker *w, struct arena *a, const struct repo *repo,
+                              const char *manifest)
+{
+    return deleted_tags_of(w->reader, a, repo->id, manifest);
+}
+
 /* --- entrance --- */
 
 void registry_restore(struct http_request *req, const struct repo *repo, const char *path,

@@ -42,6 +42,8 @@ int64_t deleted_last_of_commit(struct meta_reader *r, const struct deleted_row *
  * NOT_FOUND. */
 enum err deleted_before(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path, int64_t id,
                         struct deleted_row *ret);
+/* The paths of the tags that were deleted together with this manifest, as an array in the arena. */
+json_t *deleted_tags_of(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *manifest);
 bool deleted_sweep_due(struct meta_reader *r, int64_t now_ms);
 
 #endif
