@@ -32,15 +32,29 @@ static void part_add(struct copy_plan *plan, struct copy_item part)
     part.to =
         arena_printf(plan->arena, "%s%s", plan->order.to_package, part.path + strlen(plan->order.package));
     part.name = strstr(part.path, "/_blobs/") ? NULL : plan->order.to_package;
-    part.optional = part.shared = true;
+    part.shared = true;
     copy_add(plan, &part);
 }
 
-/* The source does not have foreign layers, nor the platforms that a sparse index leaves out. */
-static void manifest_add(struct copy_plan *plan, const struct oci_digest *digest)
+static void manifest_add(struct copy_plan *plan, const struct oci_digest *digest, bool optional)
 {
     part_add(plan, (struct copy_item){ .path = manifest_path(plan->arena, plan->order.package, digest),
+                                       .optional = optional,
                                        .follow = manifest_follow });
+}
+
+/* An image is copied whole, so the source must have all that a push of the manifest would need. */
+static void required_parts_add(struct copy_plan *plan, const struct oci_manifest *m)
+{
+    for (unsigned i = 0; i < m->reference_count; i++) {
+        const struct oci_reference *r = &m->references[i];
+        if (r->manifest)
+            manifest_add(plan, &r->digest, r->either);
+        else
+            part_add(plan,
+                     (struct copy_item){ .path = blob_path(plan->arena, plan->order.package, &r->digest),
+                                         .optional = r->either });
+    }
 }
 
 static void referrers_follow(struct copy_plan *plan, const struct copy_item *item, const char *data,
@@ -52,7 +66,7 @@ static void referrers_follow(struct copy_plan *plan, const struct copy_item *ite
 
     json_array_foreach (json_object_get(list, "manifests"), i, entry)
         if (oci_digest_parse(json_get_text(entry, "digest"), &digest))
-            manifest_add(plan, &digest);
+            manifest_add(plan, &digest, true);
     json_decref(list);
 }
 
@@ -100,6 +114,7 @@ static void companions_add(struct copy_plan *plan, const struct oci_digest *dige
         const char *tag = arena_printf(a, "%s-%s%s", digest->algorithm, digest->hex, suffixes[i]);
         part_add(plan, (struct copy_item){ .path = tag_path(a, plan->order.package, tag),
                                            .rule = may_overwrite ? FILE_REPLACE : FILE_KEEP,
+                                           .optional = true,
                                            .includes = signatures_include,
                                            .follow = tag_follow });
     }
@@ -116,6 +131,8 @@ static void manifest_follow(struct copy_plan *plan, const struct copy_item *item
         companions_add(plan, &digest);
     if (oci_manifest_parse(plan->arena, data, size, NULL, &m, NULL))
         m = (struct oci_manifest){ 0 };
+    if (!item->optional && !plan->allows_missing_parts)
+        required_parts_add(plan, &m);
     /* As for retention, every digest in the text counts, also in unknown media types. */
     struct format_needs needs = { 0 };
     oci_digests_need(plan->arena, plan->order.package, data, &needs);
@@ -124,6 +141,7 @@ static void manifest_follow(struct copy_plan *plan, const struct copy_item *item
         bool is_manifest = oci_manifest_at(plan->arena, needs.paths[i], &image, &digest);
         if (strcmp(needs.paths[i], subject) != 0)
             part_add(plan, (struct copy_item){ .path = needs.paths[i],
+                                               .optional = true,
                                                .follow = is_manifest ? manifest_follow : NULL });
     }
 }
@@ -134,7 +152,12 @@ static void tag_follow(struct copy_plan *plan, const struct copy_item *item, con
 
     sha256(data, size, digests.sha256);
     struct oci_digest digest = oci_digest_of(&digests, DIGEST_SHA256);
-    manifest_add(plan, &digest);
+    manifest_add(plan, &digest, item->optional);
+}
+
+static bool is_sparse(const struct repo *repo)
+{
+    return json_is_true(json_object_get(json_object_get(repo->config, "repo"), "sparse-manifests"));
 }
 
 enum err oci_copy(struct copy_plan *plan, struct why *why)
@@ -156,6 +179,7 @@ enum err oci_copy(struct copy_plan *plan, struct why *why)
         return fail(why, ERR_FORBIDDEN,
                     "you need permission to pull%s the source image and to push the target image",
                     o->move ? " and delete" : "");
+    plan->allows_missing_parts = is_sparse(plan->from) || is_sparse(plan->to);
     named->name = o->to_package;
     named->version = by_digest ? o->version : o->to_version;
     named->to = by_digest ? arena_printf(plan->arena, "%s%s", o->to_package, named->path + strlen(o->package))
