@@ -12,6 +12,7 @@
 #include "pantera/jobs.h"
 #include "pantera/jobs/retention_preview.h"
 #include "pantera/meta/artifacts/retention.h"
+#include "pantera/registry/repo_field.h"
 
 static void on_preview(struct http_request *req, enum err e, const struct why *why,
                        const struct retention_page *page)
@@ -42,13 +43,22 @@ static void on_preview(struct http_request *req, enum err e, const struct why *w
         reply_fail(req, ERR_NOT_CURRENT, NULL);
 }
 
+/* Reads the rules as saving them would. NULL: the text is not JSON. */
+static json_t *draft_read(struct arena *a, const char *text)
+{
+    json_t *config = json_in(a, json_pack("{s:o*}", "retention", json_loads(text, 0, NULL)));
+
+    field_understand(a, FIELD_RULES, config, "retention");
+    return json_object_get(config, "retention");
+}
+
 void retention_get(struct http_request *req)
 {
     const struct repo *repo = artifacts_repo(req, REPO_READ);
     const char *marker = query_get(&req->arena, req->query, "marker");
     const char *kept = json_string_at(req->call->query, "kept");
     const char *rules = query_get(&req->arena, req->query, "rules");
-    json_t *draft = rules ? json_in(&req->arena, json_loads(rules, 0, NULL)) : NULL;
+    json_t *draft = rules ? draft_read(&req->arena, rules) : NULL;
     struct why why;
     size_t size;
 

@@ -216,6 +216,16 @@ static json_t *understood(struct arena *a, enum field_type type, const char *tex
     }
 }
 
+/* A single text stands for a list with that item. */
+static void list_understand(struct arena *a, json_t *object, const char *key)
+{
+    json_t *value = json_object_get(object, key);
+
+    if (json_is_string(value))
+        json_object_set_new(object, key, json_pack("[O]", value));
+    field_understand(a, FIELD_LIST, object, key);
+}
+
 void field_understand(struct arena *a, enum field_type type, json_t *object, const char *key)
 {
     json_t *value = json_object_get(object, key), *better, *item;
@@ -233,6 +243,8 @@ void field_understand(struct arena *a, enum field_type type, json_t *object, con
             field_understand(a, FIELD_DURATION, item, "unused_for");
             field_understand(a, FIELD_NUMBER, item, "keep_versions");
             field_understand(a, FIELD_SWITCH, item, "prerelease");
+            list_understand(a, item, "packages");
+            list_understand(a, item, "versions");
         }
     }
 }

@@ -62,7 +62,7 @@ KEY_PACKET = bytes.fromhex("c633040000000016092b06010401da470f01010740") + bytes
 PUBLIC_KEY = f"-----BEGIN PGP PUBLIC KEY BLOCK-----\n\n{base64.b64encode(KEY_PACKET).decode()}\n"
 REMOTE_VALUES = {"auth_host": "localhost", "refuses_unknown": True, "aws": True, "public_key": PUBLIC_KEY}
 RULE_VALUES = {"match": "*", "older_than": "90d", "unused_for": "30d", "keep_versions": 5, "prerelease": True,
-               "except": ["v*"]}
+               "except": ["v*"], "packages": ["lib"], "versions": ["1.*"]}
 LDAP = {
     "start-tls": False, "client-cert-file": "/missing.pem", "client-key-file": "/missing.key",
     "bind-dn": "cn=reader", "bind-password": "secret", "schema": "openldap", "user-base": "ou=people",

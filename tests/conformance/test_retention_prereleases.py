@@ -61,3 +61,11 @@ def test_unusual_prereleases_displace_no_release(site, name, versions):
     site.create(name)
     site.publish("1.0.0", "1.1.0", *versions)
     assert selected(site, prerelease=False, keep_versions=2) == []
+
+
+@pytest.mark.parametrize(("name", "is_prerelease"), [("maven", False), ("docker", False), ("npm", True)])
+def test_the_first_letter_of_a_commit_makes_no_prerelease(site, name, is_prerelease):
+    commits = ["1.4.0-a3f9c21", "1.4.0-b123456", "1.4.0-c3f9c21"]
+    site.create(name)
+    site.publish(*commits, "1.5.0-rc1", "1.5.0-rc2", "2.0.0")
+    assert sorted(selected(site, prerelease=True, keep_versions=1)) == [*commits * is_prerelease, "1.5.0-rc1"]

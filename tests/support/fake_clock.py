@@ -4,6 +4,7 @@ import contextlib
 import glob
 import os
 import sqlite3
+import time
 
 LIBRARY = "/usr/lib/*/faketime/libfaketimeMT.so.1"
 
@@ -41,3 +42,12 @@ def backdate(node, days, since_ms=0):
                    "WHERE modified_ms >= :since", values)
         db.execute("UPDATE download SET day = day - :days, used_ms = used_ms - :ms WHERE used_ms >= :since",
                    values)
+
+
+def skip_days(node, clock, days):
+    """Restarts the node this many days after the real date. The daily jobs do not become due."""
+    now_ms = time.time_ns() // 1_000_000 + days * 86_400_000
+    with stopped_replica(node) as db:
+        db.execute("UPDATE counter SET value = ? WHERE name = 'settled_ms'", (now_ms,))
+        db.execute("UPDATE job SET created_ms = ?", (now_ms,))
+        clock.set(f"+{days}d")

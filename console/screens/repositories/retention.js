@@ -22,6 +22,8 @@ const RULE_FIELDS = [
     none: t('rule.any version'),
     textOf: (/** @type {string} */ value) => (value === 'true' ? t('rule.prereleases') : t('rule.releases')),
   },
+  {name: 'packages', type: 'list', hint: t('rule.packages example')},
+  {name: 'versions', type: 'list', hint: t('rule.versions example')},
   {name: 'match', type: 'text', hint: t('rule.match example')},
   {name: 'except', type: 'list', hint: t('rule.except example')},
 ];

@@ -12,8 +12,7 @@
 #include "pantera/registry/stage.h"
 #include "pantera/worker/task.h"
 
-/* Releases the visible part at `path`, or the one that the version at `path` names. Call it before
- * commit_delete. It does nothing if the repository's format has no parts. */
+/* Marks the manifest at `path` (RETENTION_MARKS). Call it before commit_delete. */
 void commit_release(struct commit *c, const struct repo *repo, const char *path);
 /* For cleanups: like commit_delete with `may_miss`, unless a workload may need the file
  * (pantera/meta/fleet/need.h). False: the file stays. */
@@ -39,7 +38,9 @@ typedef void parts_collected_cb(enum err e, const struct why *why, const struct 
                                 void *arg);
 struct parts_order {
     struct repo_ref repo;
-    const char *package; /* NULL: all packages */
+    const char *package;  /* NULL: all packages */
+    const char *released; /* the path of the manifest that the request has deleted, or NULL */
+    bool is_quota_full;   /* also deletes the layers of the last day's pushes that no manifest names */
     /* Also deletes the hidden parts that nothing names and that were written before this time. 0: only those
      * that have been unused for a day. */
     int64_t unnamed_before_ms;
@@ -49,9 +50,8 @@ struct parts_order {
 typedef void parts_collector_fn(struct worker *w, const struct parts_order *order);
 void parts_collector_set(parts_collector_fn *collector); /* before the workers start */
 void parts_collect(struct worker *w, const struct parts_order *order);
-/* Collects in a package after a commit has released parts. `done` runs once, possibly inside the call. It
- * waits for the collection, unless the package has so many files that a client would time out. */
-void parts_collect_released(struct worker *w, const struct repo *repo, const char *package,
-                            parts_collected_cb *done, void *arg);
+/* The same for one package and a waiting client. `done` runs once, possibly inside the call. It waits for the
+ * collection, unless the package has so many files that the client would time out. */
+void parts_collect_for_request(struct worker *w, const struct parts_order *order);
 
 #endif

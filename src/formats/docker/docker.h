@@ -193,6 +193,8 @@ struct principal oci_user(const struct http_request *req);
 void oci_fail(struct http_request *req, int status, const char *code, const char *fmt, ...) PRINTF_LIKE(4, 5);
 /* Replies with an error of the registry. `missing`: the code for NOT_FOUND. */
 void oci_fail_as(struct http_request *req, enum err e, const struct why *why, const char *missing);
+/* The same for a step of a push. If the quota is the reason, it first frees the push's earlier layers. */
+void oci_push_fail(struct oci_call *c, enum err e, const struct why *why, const char *missing);
 void oci_not_allowed(struct http_request *req, const char *allow);
 void oci_location(struct oci_call *c, const char *kind, const char *reference);
 /* Replies with JSON read from this node's replica, if the node is still current. Takes `body`. */

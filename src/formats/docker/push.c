@@ -218,7 +218,7 @@ static void refuse(struct http_request *req, enum err e, const struct why *why)
     else if (e == ERR_CONFLICT && why_cause(why) == CAUSE_FILE_FINAL)
         oci_fail(req, 403, "DENIED", "the tag already exists, and you are not allowed to overwrite it");
     else if (e != ERR_NOT_FOUND || oci_repo(req->context))
-        oci_fail_as(req, e, why, "MANIFEST_BLOB_UNKNOWN");
+        oci_push_fail(req->context, e, why, "MANIFEST_BLOB_UNKNOWN");
 }
 
 static const struct package_document referrers = { TYPE_OCI_INDEX, REFERRERS_LIMIT, referrer_add };

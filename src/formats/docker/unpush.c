@@ -66,9 +66,12 @@ static void on_collected(enum err e, const struct why *why, const struct parts_c
 static void collect(struct unpush *u)
 {
     const struct repo *repo = repo_again(u);
+    const struct parts_order order = {
+        .repo = u->task.repo, .package = u->image, .released = u->path, .done = on_collected, .arg = u
+    };
 
-    if (repo)
-        parts_collect_released(u->task.worker, repo, u->image, on_collected, u);
+    if (repo && repository_kind(repo) == REPO_LOCAL)
+        parts_collect_for_request(u->task.worker, &order);
     else
         unpush_end(u, OK, NULL);
 }
@@ -318,7 +321,7 @@ void oci_manifest_delete(struct oci_call *c, const struct repo *repo)
         return;
     c->req->context = c;
     if (by_digest)
-        oci_tagged_index_of(c->req, repo, path, delete_unless_listed);
+        oci_index_of(c->req, repo, path, delete_unless_listed);
     else
         registry_delete(c->req, repo, path, on_deleted);
 }

@@ -123,7 +123,7 @@ static void on_named(enum err e, const struct why *why, void *arg)
     if (!step_end(s))
         return;
     if (e)
-        oci_fail_as(c->req, e, why, "NAME_UNKNOWN");
+        oci_push_fail(c, e, why, "NAME_UNKNOWN");
     else
         reply_created(c, &digest);
 }

@@ -20,7 +20,7 @@ enum { THREADS_MAX = 4 };
 struct queued_order {
     struct parts_order order;
     struct worker *host;
-    char package[LIMIT_PATH + 1];
+    char package[LIMIT_PATH + 1], released[LIMIT_PATH + 1];
     struct queued_order *next;
     const struct job *owner; /* the collection that has taken it; or NULL */
     struct task back;
@@ -55,7 +55,8 @@ bool collector_idle(void)
 static bool is_same_work(const struct queued_order *a, const struct queued_order *b)
 {
     return a->order.repo.id == b->order.repo.id && strcmp(a->package, b->package) == 0 &&
-           a->order.unnamed_before_ms == b->order.unnamed_before_ms;
+           a->order.unnamed_before_ms == b->order.unnamed_before_ms &&
+           a->order.is_quota_full == b->order.is_quota_full;
 }
 
 /* Gives the job the oldest order whose package is not being collected, and all equal orders. Orders are taken
@@ -101,6 +102,15 @@ static void package_collect(struct run *r, const char *package)
     job_add(r->job, "seen", parts_sweep(r, package));
 }
 
+static void own_marks_add(const struct job *job, json_t *own_marks)
+{
+    pthread_mutex_lock(&collector.lock);
+    for (const struct queued_order *order = collector.first; order; order = order->next)
+        if (order->owner == job && order->order.released)
+            json_object_set_new(own_marks, order->order.released, json_true());
+    pthread_mutex_unlock(&collector.lock);
+}
+
 static enum err collect(struct job *job, const struct parts_order *order, struct why *why)
 {
     struct meta_reader *reader = job->worker.reader;
@@ -114,8 +124,8 @@ static enum err collect(struct job *job, const struct parts_order *order, struct
         return e;
     judge_init(&r.judge, job, r.rules, r.now_ms);
     r.judge.abandoned = &collector.is_stopping;
-    r.judge.follows_deletion = true;
-    r.judge.unnamed_before_ms = order->unnamed_before_ms;
+    r.judge.order = order;
+    own_marks_add(job, r.judge.own_marks);
     if (order->package)
         package_collect(&r, order->package);
     else
@@ -193,6 +203,10 @@ void jobs_collect_parts(struct worker *w, const struct parts_order *order)
     if (order->package) {
         snprintf(queued->package, sizeof queued->package, "%s", order->package);
         queued->order.package = queued->package;
+    }
+    if (order->released) {
+        snprintf(queued->released, sizeof queued->released, "%s", order->released);
+        queued->order.released = queued->released;
     }
     atomic_fetch_add(&collector.unanswered, 1);
     pthread_mutex_lock(&collector.lock);

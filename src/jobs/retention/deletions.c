@@ -1,10 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Retention can delete thousands of versions, which must not delay users' writes. Each deletion is a small
  * commit that succeeds or fails as a whole. An offer puts many of them into one artifact.commit; the
- * leader applies as many as its write budget allows, and reports how many are left.
- *
- * A mark (RETENTION_MARKS) is a hidden copy of a manifest whose version was deleted. It lets later runs
- * find the layers that nothing needs any more. */
+ * leader applies as many as its write budget allows, and reports how many are left. */
 #include "pantera/base/json.h"
 #include "src/jobs/retention/run.h"
 
@@ -36,6 +33,7 @@ void deletion_mark(const struct run *r, json_t *deletion, const char *part)
     struct artifact_row row, mark_row;
     struct arena a;
 
+    json_object_set_new(r->judge.own_marks, part, json_true());
     arena_init(&a);
     const char *mark = arena_printf(&a, RETENTION_MARKS "%s", part);
     if (artifact_get(reader, &a, repo_id, part, &row) == OK &&

@@ -50,7 +50,7 @@ static void deletion_prepare(struct run *r, json_t *deletions, struct part_node 
     /* A commit does not note its use of a recent part unless something is released (file_use.h). */
     if (!node->part.rested && !(node->sets & PART_RELEASED))
         json_array_append(json_object_get(deletion, "items"), unchanged);
-    if (marked && !marked->is_marked)
+    if (marked && !marked->is_own_mark)
         deletion_mark(r, deletion, marked->part.path);
     json_t *item = deletion_add(deletion, node->part.path,
                                 (struct file_dates_seen){ node->part.changed_ms, node->part.used_ms });
@@ -63,8 +63,8 @@ static void deletion_note(struct run *r, struct part_node *node)
 {
     struct part_node *marked = part_to_mark(node);
 
-    if (marked && !marked->is_marked) {
-        marked->is_marked = true;
+    if (marked && !marked->is_own_mark) {
+        marked->is_marked = marked->is_own_mark = true;
         marked->marked_ms = ANY_DATE;
     }
     node->is_gone = true;
@@ -132,7 +132,7 @@ static enum err marks_delete(struct run *r, const struct parts_plan *plan, struc
     enum err e = OK;
 
     for (unsigned i = 0; i < plan->count; i++)
-        if (part_mark_is_spent(&plan->nodes[i]))
+        if (part_mark_is_spent(plan, &plan->nodes[i]))
             mark_deletion_prepare(r, plan->arena, deletions, &plan->nodes[i]);
     for (size_t done = 0; e == OK && done < json_array_size(deletions);) {
         e = run_goes_on(r) ? deletions_step(r, deletions, &done, why) : ERR_CANCELED;
@@ -158,7 +158,7 @@ unsigned parts_sweep(struct run *r, const char *package)
     unsigned seen = 0;
     bool is_done = false;
 
-    for (unsigned plans = 0; !is_done && plans < PLANS_MAX; plans++) {
+    for (unsigned plans = 1; !is_done; plans++) {
         struct parts_plan plan;
         struct why why = { "" };
         struct arena a;
@@ -166,13 +166,14 @@ unsigned parts_sweep(struct run *r, const char *package)
         enum err e = parts_plan_make(&plan, &r->judge, &a, package, NULL, &why);
         if (e == OK)
             e = doomed_delete(r, &plan, &why);
-        if (e == OK)
+        is_done = e != OK || !r->judge.order || !has_spared_any(&plan) || plans == PLANS_MAX;
+        if (e == OK && is_done)
             e = marks_delete(r, &plan, &why);
         if (e != OK)
             run_fail(r, package, e, &why);
-        seen = plans == 0 ? plan.listed_count : seen;
-        is_done = e != OK || !r->judge.follows_deletion || !has_spared_any(&plan);
+        seen = plans == 1 ? plan.listed_count : seen;
         arena_release(&a);
     }
+    json_object_clear(r->judge.own_marks);
     return seen;
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "src/jobs/retention/parts_plan.h"
 
@@ -44,7 +45,27 @@ struct part_node *parts_graph_find(const struct parts_plan *plan, const char *pa
     return bsearch(path, plan->nodes, plan->count, sizeof *plan->nodes, path_compare);
 }
 
-void parts_graph_list(struct parts_plan *plan)
+static void expiring_note(struct arena *a, struct retention_part *parts, unsigned count,
+                          const struct verdicts *going)
+{
+    json_t *paths = json_in(a, json_object());
+
+    for (unsigned i = 0; going && i < going->count; i++)
+        if (going->list[i].goes)
+            json_object_set_new(paths, going->list[i].facts.path, json_true());
+    for (unsigned i = 0; i < count; i++)
+        parts[i].is_expiring = json_object_get(paths, parts[i].path) != NULL;
+}
+
+static struct part_node node_of(const struct retention_part *part)
+{
+    if (part->is_expiring)
+        return (
+            struct part_node){ .part = *part, .is_gone = true, .is_own_mark = true, .marked_ms = INT64_MAX };
+    return (struct part_node){ .part = *part };
+}
+
+void parts_graph_list(struct parts_plan *plan, const struct verdicts *going)
 {
     const struct judge *j = plan->judge;
     struct meta_reader *reader = j->job->worker.reader;
@@ -54,9 +75,11 @@ void parts_graph_list(struct parts_plan *plan)
     unsigned mark_count = retention_parts(reader, plan->arena, j->rules, marks_folder, j->now_ms, &marks);
     unsigned count = retention_parts(reader, plan->arena, j->rules, plan->package, j->now_ms, &parts);
 
+    expiring_note(plan->arena, parts, count, going);
+    retention_builds_evaluate(reader, plan->arena, j->rules, plan->package, j->now_ms, parts, count);
     plan->nodes = arena_alloc(plan->arena, (count + mark_count + 1) * sizeof *plan->nodes);
     for (plan->count = 0; plan->count < count; plan->count++)
-        plan->nodes[plan->count].part = parts[plan->count];
+        plan->nodes[plan->count] = node_of(&parts[plan->count]);
     for (unsigned i = 0; i < mark_count; i++) {
         marks[i].path += strlen(RETENTION_MARKS);
         struct part_node *node = parts_graph_find(plan, marks[i].path);
@@ -65,9 +88,10 @@ void parts_graph_list(struct parts_plan *plan)
             *node = (struct part_node){ .part = marks[i], .is_gone = true };
             node->part.hidden = false;
         }
-        node->is_newer_than_mark = node->part.changed_ms > marks[i].changed_ms;
-        node->is_marked = !node->is_newer_than_mark && marks[i].changed_ms >= j->marks_since_ms;
+        node->is_marked = true;
         node->marked_ms = marks[i].changed_ms;
+        node->is_own_mark =
+            json_object_get(j->own_marks, node->part.path) && node->part.changed_ms <= node->marked_ms;
     }
     plan->count = plan->listed_count = count;
     qsort(plan->nodes, plan->count, sizeof *plan->nodes, by_path);
@@ -85,8 +109,10 @@ static void need_add(struct parts_plan *plan, struct part_node *user, struct par
 
 static void own_add(struct parts_plan *plan, struct part_node *owner, struct part_node *part)
 {
-    if (part && part != owner)
-        node_list_add(plan->arena, &owner->own, part);
+    if (!part || part == owner)
+        return;
+    node_list_add(plan->arena, &owner->own, part);
+    part->is_owned = part->is_owned || !owner->is_gone;
 }
 
 static void subject_set(struct parts_plan *plan, struct part_node *companion, const char *subject_path)
@@ -106,12 +132,7 @@ static int by_digest(const void *left, const void *right)
     return memcmp(a->part.sha256, b->part.sha256, sizeof a->part.sha256);
 }
 
-static bool is_name(const struct part_node *node)
-{
-    return node->part.version || node->is_gone;
-}
-
-/* A version is a name of the part with the same bytes. So is a mark that release 0.4.0 has left. */
+/* A version is a name of the part with the same bytes. */
 static void names_link(struct parts_plan *plan)
 {
     struct part_node **nodes = arena_alloc(plan->arena, (plan->count + 1) * sizeof(struct part_node *));
@@ -123,8 +144,8 @@ static void names_link(struct parts_plan *plan)
         while (end < plan->count && by_digest((void *)&nodes[end], (void *)&nodes[first]) == 0)
             end++;
         for (unsigned part = first; part < end; part++)
-            for (unsigned name = first; !is_name(nodes[part]) && name < end; name++)
-                if (is_name(nodes[name])) {
+            for (unsigned name = first; !nodes[part]->part.version && name < end; name++)
+                if (nodes[name]->part.version) {
                     need_add(plan, nodes[name], nodes[part]);
                     own_add(plan, nodes[name], nodes[part]);
                 }

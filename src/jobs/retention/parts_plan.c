@@ -5,10 +5,7 @@
 
 #include <string.h>
 
-#include "pantera/base/clock.h"
 #include "pantera/base/digest.h"
-
-enum { JUST_MARKED_MS = 10 * 60 * 1000 };
 
 /* Before 0.6.0, pushes did not claim their parts, so only a day of rest showed that no push needs a part. */
 static bool parts_have_claims(const struct judge *j)
@@ -32,11 +29,14 @@ static uint64_t rows_hash(const struct parts_plan *plan)
 
     sha256_begin(&state);
     sha256_more(&state, &(bool){ parts_have_claims(plan->judge) }, sizeof(bool));
+    sha256_more(&state, &(bool){ plan->judge->order != NULL }, sizeof(bool));
     for (unsigned i = 0; i < plan->count; i++) {
         const struct part_node *node = &plan->nodes[i];
-        const int64_t facts[] = { node->part.rested,    node->part.rule != NULL,  node->is_marked,
-                                  node->is_gone,        node->is_newer_than_mark, node->is_candidate,
-                                  node->is_just_marked, node->part.is_in_use,     node->part.is_kept_build };
+        const int64_t facts[] = { node->part.rested,       node->part.rule != NULL,
+                                  node->is_marked,         node->is_gone,
+                                  node->is_own_mark,       node->is_candidate,
+                                  node->part.is_uncounted, node->part.is_matched_by_tag,
+                                  node->part.is_in_use,    node->part.is_kept_build };
         sha256_more(&state, node->part.path, strlen(node->part.path) + 1);
         sha256_more(&state, node->part.sha256, sizeof node->part.sha256);
         sha256_more(&state, facts, sizeof facts);
@@ -53,16 +53,10 @@ static bool is_in(const struct part_node *node, enum part_set set)
     return (node->sets & set) != 0;
 }
 
-static bool is_release(enum part_set set)
-{
-    return set == PART_RELEASED || set == PART_JUST_RELEASED;
-}
-
-/* Only a release passes through a part that is gone. It stops at a kept build, whose mark therefore stays
- * until newer builds have displaced it. */
+/* Only a release passes through a part that is gone. It stops at a kept build. */
 static void set_add(struct arena *a, struct node_list *pending, struct part_node *node, enum part_set set)
 {
-    bool is_excluded = is_release(set) ? node->part.is_kept_build : node->is_gone;
+    bool is_excluded = set == PART_RELEASED ? node->part.is_kept_build : node->is_gone;
 
     if (is_excluded || is_in(node, set))
         return;
@@ -70,12 +64,23 @@ static void set_add(struct arena *a, struct node_list *pending, struct part_node
     node_list_add(a, pending, node);
 }
 
-/* A deletion does not release what was pushed after it. */
+/* A deletion does not release what was pushed after it. An earlier deletion also leaves a platform that
+ * clients have pulled since the day before, because it may have kept that on purpose. */
+static bool deletion_reaches(const struct part_node *gone, const struct part_node *node)
+{
+    if (node->part.changed_ms > gone->marked_ms)
+        return false;
+    if (gone->is_own_mark || node->part.hidden || node->subject == gone)
+        return true;
+    int64_t pulled_until_ms = node->part.downloaded_ms + DAY_MS; /* Only the day is known. */
+    return pulled_until_ms < gone->marked_ms - DAY_MS;
+}
+
 static void set_add_parts(struct arena *a, struct node_list *pending, const struct part_node *node,
                           const struct node_list *parts, enum part_set set)
 {
     for (unsigned i = 0; i < parts->count; i++)
-        if (!node->is_gone || parts->list[i]->part.changed_ms <= node->marked_ms)
+        if (!node->is_gone || deletion_reaches(node, parts->list[i]))
             set_add(a, pending, parts->list[i], set);
 }
 
@@ -92,20 +97,20 @@ static void set_fill(struct parts_plan *plan, enum part_set set,
             set_add(&a, &pending, &plan->nodes[i], set);
     for (unsigned i = 0; i < pending.count; i++) {
         const struct part_node *node = pending.list[i];
-        set_add_parts(&a, &pending, node, is_release(set) ? &node->own : &node->needs, set);
+        set_add_parts(&a, &pending, node, set == PART_RELEASED ? &node->own : &node->needs, set);
         set_add_parts(&a, &pending, node, &node->companions, set);
     }
     arena_release(&a);
 }
 
-static bool is_released(const struct part_node *node)
+static bool is_released_by_request(const struct part_node *node)
 {
-    return node->is_marked || node->part.is_matched_by_tag;
+    return node->is_own_mark;
 }
 
-static bool is_just_marked(const struct part_node *node)
+static bool is_released_by_job(const struct part_node *node)
 {
-    return node->is_just_marked;
+    return node->is_own_mark || node->is_gone || node->part.is_matched_by_tag;
 }
 
 static bool must_stay(const struct part_node *node)
@@ -190,7 +195,7 @@ static void order_find(struct parts_plan *plan)
 static void decide(struct parts_plan *plan)
 {
     for (unsigned i = 0; i < plan->count; i++)
-        plan->nodes[i].sets &= PART_RELEASED | PART_JUST_RELEASED;
+        plan->nodes[i].sets &= PART_RELEASED;
     set_fill(plan, PART_NEEDED, must_stay);
     set_fill(plan, PART_HELD, holds_parts);
     order_find(plan);
@@ -198,102 +203,118 @@ static void decide(struct parts_plan *plan)
 
 /* --- marks --- */
 
-static bool is_named(const struct part_node *node)
+static bool has_layer_left(const struct part_node *node)
 {
-    for (unsigned i = 0; i < node->users.count; i++) {
-        const struct part_node *user = node->users.list[i];
-        if (user->part.version && !user->is_gone && user->subject != node)
+    for (unsigned i = 0; i < node->own.count; i++) {
+        const struct part_node *own = node->own.list[i];
+        if (own->part.hidden && !own->is_gone && is_in(own, PART_RELEASED) &&
+            !node_list_has_present(&own->users))
             return true;
     }
     return false;
 }
 
-/* A manifest that only an index holds stays released, so that it goes when a client deletes that index. */
-static bool depends_on_mark(const struct part_node *node)
+static bool has_manifest_left(const struct part_node *node)
 {
-    if (node->is_gone)
-        return false;
-    return node->part.hidden ? !is_in(node, PART_HELD) : !is_named(node);
-}
-
-static bool any_depends_on_mark(const struct node_list *nodes)
-{
-    for (unsigned i = 0; i < nodes->count; i++)
-        if (depends_on_mark(nodes->list[i]))
+    for (unsigned i = 0; i < node->own.count; i++)
+        if (!node->own.list[i]->part.hidden && !node->own.list[i]->is_gone)
             return true;
-    return false;
+    return node_list_has_present(&node->companions);
 }
 
-bool part_mark_is_spent(const struct part_node *node)
+bool part_mark_is_spent(const struct parts_plan *plan, const struct part_node *node)
 {
-    if (!node->is_marked)
-        return node->is_newer_than_mark;
+    if (!node->is_marked || (plan->judge->order && !node->is_own_mark))
+        return false;
     if (!node->is_gone)
-        return !depends_on_mark(node);
-    return !any_depends_on_mark(&node->own) && !node_list_has_present(&node->companions);
+        return true;
+    /* A request also deletes manifests that the job would keep, and it may still be at work. */
+    bool may_be_running = !node->is_own_mark && !node->part.rested && has_manifest_left(node);
+    return !may_be_running && !has_layer_left(node);
 }
 
 /* --- the plan --- */
 
-/* The versions count as deleted and marked, as they will be when the job comes to their parts. */
-static void going_apply(struct parts_plan *plan, const struct verdicts *going)
-{
-    for (unsigned i = 0; going && i < going->count; i++) {
-        struct part_node *node =
-            going->list[i].goes ? parts_graph_find(plan, going->list[i].facts.path) : NULL;
-        if (node) {
-            node->is_gone = node->is_marked = true;
-            node->marked_ms = INT64_MAX;
-        }
-    }
-}
-
 /* A hidden part needs no rule. The plan finds out later whether anything names it. */
 static bool is_unused_hidden(const struct judge *j, const struct retention_part *part)
 {
+    bool is_ordered = j->order && part->changed_ms < j->order->unnamed_before_ms;
+    bool fills_quota = j->order && j->order->is_quota_full && part->changed_ms >= j->now_ms - DAY_MS;
+
     if (!part->hidden)
         return false;
-    if (parts_have_claims(j))
-        return (part->rested && j->deletes_orphans) || part->changed_ms < j->unnamed_before_ms;
-    return part->rested && part->changed_ms < j->unnamed_before_ms;
+    if (!parts_have_claims(j))
+        return is_ordered && part->rested;
+    return is_ordered || (j->deletes_orphans && (part->rested || fills_quota));
 }
 
 /* Sets what the rows alone tell. Returns false if nothing in the package can be deleted. */
 static bool candidates_find_by_rows(struct parts_plan *plan)
 {
-    const struct judge *j = plan->judge;
-    int64_t just_marked_ms = j->follows_deletion ? clock_wall_ms() - JUST_MARKED_MS : INT64_MAX;
     bool has_any = false;
 
     for (unsigned i = 0; i < plan->count; i++) {
         struct part_node *node = &plan->nodes[i];
-        node->is_candidate = node->part.rule || is_unused_hidden(j, &node->part);
-        node->is_just_marked = node->is_marked && node->marked_ms >= just_marked_ms;
-        has_any = has_any || node->is_candidate || node->is_marked || node->is_newer_than_mark;
+        node->is_candidate = node->part.rule || is_unused_hidden(plan->judge, &node->part);
+        has_any = has_any || node->is_candidate || node->is_marked || node->is_gone;
     }
     return has_any;
 }
 
-static bool is_candidate_by_graph(const struct part_node *node, bool has_claims)
+/* A part that has not rested is safe to delete only if pushes claim it, and note their use (file_use.h). */
+static bool sees_running_pushes(const struct parts_plan *plan)
 {
-    const struct retention_part *part = &node->part;
+    for (unsigned i = 0; i < plan->count; i++)
+        if (plan->nodes[i].is_own_mark || plan->nodes[i].is_gone)
+            return parts_have_claims(plan->judge);
+    return false;
+}
 
-    if (!is_in(node, PART_RELEASED))
-        return part->rested && part->version && node->subject;
-    if (!has_claims)
-        return part->rested;
-    return part->hidden || !part->is_in_use || is_in(node, PART_JUST_RELEASED);
+/* keep_versions cannot count an image that has no known tag, so it keeps it. */
+static bool is_uncounted_image(const struct part_node *node)
+{
+    return node->part.is_uncounted && !node->part.hidden && !node->is_owned && !node->subject;
 }
 
 static void candidates_find_by_graph(struct parts_plan *plan)
 {
-    bool has_claims = parts_have_claims(plan->judge);
+    bool is_request = plan->judge->order != NULL, sees_pushes = sees_running_pushes(plan);
 
-    set_fill(plan, PART_RELEASED, is_released);
-    set_fill(plan, PART_JUST_RELEASED, is_just_marked);
-    for (unsigned i = 0; i < plan->count; i++)
-        if (is_candidate_by_graph(&plan->nodes[i], has_claims))
-            plan->nodes[i].is_candidate = true;
+    set_fill(plan, PART_RELEASED, is_request ? is_released_by_request : is_released_by_job);
+    for (struct part_node *node = plan->nodes; node < plan->nodes + plan->count; node++) {
+        const struct retention_part *part = &node->part;
+        if (is_in(node, PART_RELEASED))
+            node->is_candidate = sees_pushes ? is_request || part->hidden || !part->is_in_use : part->rested;
+        else if (part->version && node->subject)
+            node->is_candidate = part->rested;
+        else if (is_uncounted_image(node))
+            node->is_candidate = false;
+    }
+}
+
+static bool has_platform_in_use(const struct part_node *node)
+{
+    for (unsigned i = 0; i < node->own.count; i++) {
+        const struct part_node *own = node->own.list[i];
+        if (!own->part.hidden && is_in(own, PART_NEEDED) && !is_in(own, PART_HELD))
+            return true;
+    }
+    return false;
+}
+
+/* Without its index, no tag would lead a later run to a platform that has to stay for now. */
+static void whole_images_keep(struct parts_plan *plan)
+{
+    for (bool has_changed = true; has_changed;) {
+        has_changed = false;
+        for (unsigned i = 0; i < plan->doomed_count; i++)
+            if (!plan->doomed[i]->part.version && has_platform_in_use(plan->doomed[i])) {
+                plan->doomed[i]->is_candidate = false;
+                has_changed = true;
+            }
+        if (has_changed)
+            decide(plan);
+    }
 }
 
 /* Through a group, a signature here also serves the copies of its subject in other repositories. */
@@ -324,7 +345,7 @@ static bool needed_parts_keep(struct parts_plan *plan)
 static bool has_work(const struct parts_plan *plan)
 {
     for (unsigned i = 0; i < plan->count; i++)
-        if (part_mark_is_spent(&plan->nodes[i]))
+        if (part_mark_is_spent(plan, &plan->nodes[i]))
             return true;
     return plan->doomed_count > 0;
 }
@@ -340,8 +361,7 @@ enum err parts_plan_make(struct parts_plan *plan, struct judge *j, struct arena 
     *plan = (struct parts_plan){ .judge = j, .arena = a, .package = package };
     if (!judge_has_parts(j) || parts_wait_for_upgrade(j))
         return OK;
-    parts_graph_list(plan);
-    going_apply(plan, going);
+    parts_graph_list(plan, going);
     bool has_candidates = candidates_find_by_rows(plan);
     uint64_t hash = rows_hash(plan);
     bool is_idle = !has_candidates || atomic_load(&idle_packages[hash % IDLE_SLOTS]) == hash;
@@ -353,8 +373,10 @@ enum err parts_plan_make(struct parts_plan *plan, struct judge *j, struct arena 
     plan->doomed = arena_alloc(a, plan->count * sizeof(struct part_node *));
     candidates_find_by_graph(plan);
     decide(plan);
+    bool has_needs = needed_parts_keep(plan);
+    whole_images_keep(plan);
     /* A need can end without a change of the rows, so such a package is not idle. */
-    if (!needed_parts_keep(plan) && !has_work(plan))
+    if (!has_needs && !has_work(plan))
         atomic_store(&idle_packages[hash % IDLE_SLOTS], hash);
     return OK;
 }

@@ -3,8 +3,9 @@
  * retention job, its preview and the collector share this plan.
  *
  * These parts are candidates:
- *   - those that a deletion has released (RETENTION_MARKS): its own parts and their companions. A manifest
- *     that is still being pulled waits for a day, unless a user has just asked for the deletion.
+ *   - the released ones: an image whose tag or manifest this run or request has deleted, with its own parts
+ *     and companions. Retention keeps the whole image while clients pull any of its manifests.
+ *   - the rest of an interrupted deletion, which the mark of a missing manifest tells (RETENTION_MARKS).
  *   - after a day of rest, those that a rule matches, and all hidden ones, which nobody can pull by name.
  * A candidate is deleted unless a workload needs it, or a remaining part or version refers to it. A
  * companion, such as a signature, is kept or deleted together with its subject. A referrer whose subject is
@@ -23,9 +24,8 @@ struct node_list {
 enum part_set {
     PART_RELEASED = 1 << 0, /* it belonged to something that was deleted */
     PART_NEEDED = 1 << 1,   /* it stays */
-    PART_HELD = 1 << 2,     /* it stays, and not just until something has rested */
+    PART_HELD = 1 << 2,     /* it stays for the sake of something that is not released */
     PART_ORDERED = 1 << 3,
-    PART_JUST_RELEASED = 1 << 4, /* by a deletion whose user is waiting */
 };
 
 struct part_node { /* a part or a version */
@@ -38,10 +38,10 @@ struct part_node { /* a part or a version */
     bool is_gone;              /* it is deleted, and at most its mark is left */
     bool is_marked, is_claimed;
     int64_t marked_ms;
-    bool is_just_marked; /* by a deletion whose user is waiting */
+    bool is_own_mark; /* this run or request has written it, and nobody has pushed the part since */
+    bool is_owned;    /* it is in the `own` list of a node that is not gone */
     bool is_candidate, is_spared;
-    const char *need;        /* judge_need, if the part would be deleted otherwise */
-    bool is_newer_than_mark; /* somebody has pushed or restored it since, so the mark does not count */
+    const char *need; /* judge_need, if the part would be deleted otherwise */
     unsigned sets;
 };
 
@@ -58,7 +58,7 @@ struct parts_plan { /* everything is the arena's */
 
 /* --- parts_plan.c --- */
 /* True while the cluster can have nodes of 0.4.0. They do not note that a push relies on a part, so all parts
- * stay. The marks of deleted versions release them after the upgrade. */
+ * stay. */
 bool parts_wait_for_upgrade(const struct judge *j);
 /* `going`: verdicts that are not carried out yet, or NULL. The plan is empty if the format has no parts, and
  * after an error, which means that a part could not be read. */
@@ -67,14 +67,15 @@ enum err parts_plan_make(struct parts_plan *plan, struct judge *j, struct arena 
 /* Decides again, because somebody has just changed or used this part. */
 void parts_plan_spare(struct parts_plan *plan, struct part_node *node);
 bool parts_plan_deletes(const struct parts_plan *plan, const char *path);
-/* True if the node has a mark, and no part depends on that any more. */
-bool part_mark_is_spent(const struct part_node *node);
+/* True if the node has a mark, and its deletion has ended. */
+bool part_mark_is_spent(const struct parts_plan *plan, const struct part_node *node);
 /* Calls `each` for the doomed parts that `path` leads to and that no earlier call has claimed. */
 void parts_plan_claim(struct parts_plan *plan, const char *path,
                       void (*each)(const struct retention_part *part, void *arg), void *arg);
 
 /* --- parts_graph.c --- */
-void parts_graph_list(struct parts_plan *plan);                      /* makes the nodes, from the rows */
+/* Makes the nodes, from the rows. The versions in `going` (or NULL) count as just deleted. */
+void parts_graph_list(struct parts_plan *plan, const struct verdicts *going);
 enum err parts_graph_link(struct parts_plan *plan, struct why *why); /* reads the parts that name others */
 struct part_node *parts_graph_find(const struct parts_plan *plan, const char *path); /* or NULL */
 void node_list_add(struct arena *a, struct node_list *nodes, struct part_node *node);

@@ -69,7 +69,7 @@ enum err parts_downloads_add(struct judge *j, const char *package, struct verdic
         return OK;
     arena_init(&a);
     struct parts_plan graph = { .judge = j, .arena = &a, .package = package };
-    parts_graph_list(&graph);
+    parts_graph_list(&graph, NULL);
     if (download_would_keep_any(j, all, last_download_ms(&graph))) {
         e = parts_graph_link(&graph, why);
         downloads_pass_to_versions(&graph, all);

@@ -68,7 +68,7 @@ struct file_dates_seen {
 json_t *deletion_append(const struct run *r, json_t *deletions); /* the array owns the result */
 /* Returns the new item, which the deletion owns. */
 json_t *deletion_add(json_t *deletion, const char *path, struct file_dates_seen seen);
-/* Gives a part its mark (RETENTION_MARKS), unless it has one. */
+/* Gives a manifest its mark (RETENTION_MARKS), unless it has one, and makes the mark this run's own. */
 void deletion_mark(const struct run *r, json_t *deletion, const char *part);
 void deletions_log(const struct run *r, json_t *deletions, enum deletion_log log);
 /* Commits some deletions from the index *at on, in order, and moves *at behind them. An error belongs to the

@@ -37,9 +37,9 @@ void judge_init(struct judge *j, struct job *job, const struct retention *rules,
 
     *j = (struct judge){ .job = job, .rules = rules, .now_ms = now_ms, .format = format };
     j->deletes_orphans = retention_deletes_orphans(job->worker.reader);
-    j->marks_since_ms = rules->keeping ? 0 : retention_marks_since(job->worker.reader);
     j->model = format ? format->rules.model : &plain;
     arena_init(&j->arena);
+    j->own_marks = json_in(&j->arena, json_object());
     j->doomed = json_in(&j->arena, json_object());
     j->arrivals = json_in(&j->arena, json_object());
     j->arrivals_serial = retention_serial(job->worker.reader);
@@ -278,6 +278,7 @@ static struct verdict *verdict_add(struct trial *t, const struct retention_file 
                            .facts.path = first->path,
                            .serial = t->serial };
     v->facts.package = t->package;
+    v->facts.sha256 = first->sha256;
     v->facts.versions = &first->version;
     v->facts.version_count = *first->version != 0;
     v->facts.maturity = maturity_of(t, first);

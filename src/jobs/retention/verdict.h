@@ -13,6 +13,7 @@
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/artifacts/retention.h"
 #include "pantera/packages/model.h"
+#include "pantera/registry/parts.h"
 #include "src/jobs/job.h"
 
 struct verdict { /* about a version, or about one build of a version */
@@ -44,15 +45,14 @@ struct judge { /* of one repository */
     struct job *job;
     const struct retention *rules;
     int64_t now_ms;
-    const atomic_bool *abandoned; /* a preview or a collector sets it, because it cannot call job_step */
-    bool follows_deletion;        /* somebody has just deleted an image, and expects its quota back */
-    int64_t unnamed_before_ms;    /* as in parts_order */
-    bool names_workloads;         /* reasons may show the fleet */
+    const atomic_bool *abandoned;    /* a preview or a collector sets it, because it cannot call job_step */
+    const struct parts_order *order; /* of the request that a collector works for; NULL in a job */
+    json_t *own_marks;    /* {path: true}: the manifests whose deletion this run or request has begun */
+    bool names_workloads; /* reasons may show the fleet */
     /* private */
     const struct format *format;
     const struct package_model *model;
-    bool deletes_orphans;   /* retention_deletes_orphans */
-    int64_t marks_since_ms; /* older marks release nothing */
+    bool deletes_orphans; /* retention_deletes_orphans */
     struct arena arena;
     struct blob_store *store; /* the one that was read last */
     const char *store_name;

@@ -50,7 +50,7 @@ void versions_confirm(struct run *r)
 
 /* --- the files that no document lists --- */
 
-/* The mark lets parts_sweep delete the parts of the version, whatever the rules say about their paths. */
+/* Lets this run's parts_sweep delete the parts of the version, whatever the rules say about their paths. */
 static void parts_release(struct run *r, json_t *deletion, const struct verdict *v)
 {
     if (!*r->rules->folder)

@@ -216,20 +216,11 @@ void commit_expect(struct commit *c, const char *path, bool exists, const char *
 /* The mark is a commit of its own, because the part can be in another store than the repository's. */
 void commit_release(struct commit *c, const struct repo *repo, const char *path)
 {
-    struct meta_reader *reader = c->worker->reader;
-    struct artifact_row row;
-    struct arena a;
+    json_t *mark = json_pack("{s:I, s:[]}", "repo_id", (json_int_t)repo->id, "items");
 
-    if (!type_has_parts(repo->type))
-        return;
-    arena_init(&a);
-    const char *part = path, *versions = type_versions(repo->type);
-    if (strstr(path, versions) && artifact_get(reader, &a, repo->id, path, &row) == OK)
-        part = retention_named_part(reader, &a, repo->id, versions, row.name, row.digests.sha256);
-    json_t *mark = json_in(&a, json_pack("{s:I, s:[]}", "repo_id", (json_int_t)repo->id, "items"));
-    if (part && retention_mark_add(reader, mark, repo->id, part))
+    if (type_has_parts(repo->type) && retention_mark_add(c->worker->reader, mark, repo->id, path))
         commit_add(c, json_pack("{s:O}", "commit", mark), "join");
-    arena_release(&a);
+    json_decref(mark);
 }
 
 void commit_claim(struct commit *c, const char *path, enum claim_change change)

@@ -68,16 +68,15 @@ void parts_collect(struct worker *w, const struct parts_order *order)
     the_collector(w, order);
 }
 
-void parts_collect_released(struct worker *w, const struct repo *repo, const char *package,
-                            parts_collected_cb *done, void *arg)
+void parts_collect_for_request(struct worker *w, const struct parts_order *order)
 {
-    struct parts_order order = { .repo = repo_ref_of(repo), .package = package, .arg = arg };
-    bool is_wanted = the_collector && type_has_parts(repo->type);
+    struct parts_order queued = *order;
 
-    if (is_wanted && !retention_files_exceed(w->reader, repo->id, package, AWAITED_FILES_MAX))
-        order.done = done;
-    if (is_wanted)
-        parts_collect(w, &order);
-    if (!order.done)
-        done(OK, NULL, &(struct parts_collected){ 0 }, arg);
+    if (!the_collector ||
+        retention_files_exceed(w->reader, order->repo.id, order->package, AWAITED_FILES_MAX))
+        queued.done = NULL;
+    if (the_collector)
+        parts_collect(w, &queued);
+    if (!queued.done)
+        order->done(OK, NULL, &(struct parts_collected){ 0 }, order->arg);
 }

@@ -3,10 +3,8 @@
  * when files were downloaded. retention_files.c reads the files of a package. */
 #include "pantera/meta/artifacts/retention.h"
 
-#include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
@@ -15,7 +13,6 @@
 #include "pantera/meta/artifacts/immutable.h"
 #include "pantera/meta/backup.h"
 #include "pantera/meta/job.h"
-#include "pantera/meta/policy/notation.h"
 #include "pantera/meta/repositories/format.h"
 #include "pantera/meta/repositories/read_only.h"
 #include "pantera/meta/repositories/repository.h"
@@ -23,12 +20,10 @@
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/artifacts/retention_internal.h"
 #include "storage/meta/ops.h"
-#include "storage/meta/policy/natural_order.h"
 
 enum { KEEP_DAYS = 400, UNUSED_DAYS_MOST = 366 };
 /* Raise it when the same rules begin to delete more, so that the next run looks at all packages again. */
 enum { RULES_MEANING = 2 };
-#define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 #define FULL_NOTES_SCHEMA "evicted_file" /* a table of 0.5.0, so no node runs an earlier release */
 
 /* --- rules --- */
@@ -37,13 +32,9 @@ static const struct rule_key {
     const char *name;
     int since;
 } rule_keys[] = {
-    { "match", V0_2 },
-    { "older_than", V0_2 },
-    { "unused_for", V0_2 },
-    { "keep_versions", V0_2 },
-    { "prerelease", V0_6 },
-    { "except", V0_6 },
-    { 0 },
+    { "match", V0_2 },         { "older_than", V0_2 }, { "unused_for", V0_2 },
+    { "keep_versions", V0_2 }, { "prerelease", V0_6 }, { "except", V0_6 },
+    { "packages", V0_7 },      { "versions", V0_7 },   { 0 },
 };
 
 void retention_needs(const json_t *rules, struct version_need *need)
@@ -71,36 +62,49 @@ static bool is_pattern(const json_t *value)
     return json_string_length(value) > 0 && json_string_length(value) <= LIMIT_PATH;
 }
 
-static enum err except_read(const json_t *rule, struct retention_rule *ret, struct why *why)
+static enum err patterns_check(const json_t *list, const char *key, size_t least, const char *example,
+                               struct why *why)
 {
-    enum { EXCEPTIONS_MAX = 100 };
-
-    ret->except = json_object_get(rule, "except");
+    enum { PATTERNS_MAX = 100 };
     bool is_valid =
-        !ret->except || (json_is_array(ret->except) && json_array_size(ret->except) <= EXCEPTIONS_MAX);
-    for (size_t i = 0; is_valid && i < json_array_size(ret->except); i++)
-        is_valid = is_pattern(json_array_get(ret->except, i));
-    if (!is_valid)
-        return fail_input(why, "except",
-                          "except must be a list of up to %d patterns, like [\"v*\", \"stable\"]",
-                          EXCEPTIONS_MAX);
-    return OK;
+        json_is_array(list) && json_array_size(list) >= least && json_array_size(list) <= PATTERNS_MAX;
+
+    for (size_t i = 0; is_valid && i < json_array_size(list); i++)
+        is_valid = is_pattern(json_array_get(list, i));
+    if (!list || is_valid)
+        return OK;
+    return fail_input(why, key, "%s must be a list of %zu to %d patterns, like %s", key, least, PATTERNS_MAX,
+                      example);
+}
+
+/* An empty list of packages or versions could mean all or none, so it is rejected. */
+static enum err lists_read(const json_t *rule, struct retention_rule *ret, struct why *why)
+{
+    ret->packages = json_object_get(rule, "packages");
+    ret->versions = json_object_get(rule, "versions");
+    ret->except = json_object_get(rule, "except");
+    enum err e = patterns_check(ret->packages, "packages", 1, "[\"com.acme:*\"]", why);
+    if (e == OK)
+        e = patterns_check(ret->versions, "versions", 1, "[\"*-SNAPSHOT\"]", why);
+    if (e == OK)
+        e = patterns_check(ret->except, "except", 0, "[\"v*\", \"stable\"]", why);
+    return e;
 }
 
 static enum err rule_read(const json_t *rule, struct retention_rule *ret, struct why *why)
 {
     const json_t *match = json_object_get(rule, "match"), *keep = json_object_get(rule, "keep_versions");
     const json_t *prerelease = json_object_get(rule, "prerelease");
-    size_t known = 0,
-           selectors = (match != NULL) + (prerelease != NULL) + (json_object_get(rule, "except") != NULL);
+    bool has_limit = keep || json_object_get(rule, "older_than") || json_object_get(rule, "unused_for");
+    size_t known = 0;
     enum err e;
 
     for (const struct rule_key *key = rule_keys; key->name; key++)
         known += json_object_get(rule, key->name) != NULL;
-    if (known != json_object_size(rule) || known == selectors)
+    if (known != json_object_size(rule) || !has_limit)
         return fail(why, ERR_BAD_REQUEST,
                     "a rule requires older_than, unused_for or keep_versions. The only other keys allowed "
-                    "are match, except and prerelease");
+                    "are packages, versions, match, except and prerelease");
     if (prerelease && !json_is_boolean(prerelease))
         return fail_input(why, "prerelease", "prerelease must be true or false");
     if (prerelease)
@@ -111,7 +115,7 @@ static enum err rule_read(const json_t *rule, struct retention_rule *ret, struct
     ret->keep_versions = json_integer_value(keep);
     if (keep && (ret->keep_versions < 1 || ret->keep_versions > INT32_MAX))
         return fail_input(why, "keep_versions", "keep_versions must be a number of at least 1");
-    if ((e = except_read(rule, ret, why)))
+    if ((e = lists_read(rule, ret, why)))
         return e;
     e = duration_read(rule, "older_than", 36500 * DAY_MS, &ret->older_than, &ret->older_ms, why);
     return e ? e
@@ -143,7 +147,7 @@ static void stored_rules_read(struct arena *a, const json_t *rules, struct reten
     struct why cause;
 
     for (size_t i = 0; i < json_array_size(rules) && i < RETENTION_RULES; i++) {
-        struct retention_rule rule = { 0 };
+        struct retention_rule rule = { .type = ret->type };
         if (rule_read(json_array_get(rules, i), &rule, &cause) == OK)
             ret->rules[ret->count++] = rule;
         else
@@ -223,8 +227,8 @@ const struct retention *retention_with(struct meta_reader *r, struct arena *a, c
     t->type = row.type;
     stored_rules_read(a, rules, t);
     for (struct retention_rule *rule = t->rules; rule < t->rules + t->count; rule++)
-        rule->matches_tags =
-            rule->match && type_has_parts(row.type) && !retention_pattern_is_old(r, row.id, rule->match);
+        rule->matches_tags = rule->match && type_has_parts(row.type) && glob_is_for_tags(rule->match) &&
+                             !retention_pattern_is_old(r, row.id, rule->match);
     t->noted_ms = noted_since(r);
     t->fully_noted_ms = fully_noted_since(r);
     t->folder = type_is_proxy(row.type) ? "" : type_versions(row.type); /* what goes is fetched again */
@@ -259,16 +263,6 @@ bool retention_deletes_orphans(struct meta_reader *r)
     bool keeps = sql_row(q);
     sql_end(q);
     return !keeps;
-}
-
-int64_t retention_marks_since(struct meta_reader *r)
-{
-    struct sql *q = sql_read(r, "SELECT value FROM counter WHERE name = ?");
-
-    sql_bind(q, "s", reader_has(r, "part_claim") ? "marks_since_ms" : "settled_ms");
-    int64_t since_ms = sql_row(q) ? sql_int(q, 0) : 0;
-    sql_end(q);
-    return since_ms;
 }
 
 const struct retention *retention_in_effect(struct meta_reader *r, struct arena *a, const char *repo)
@@ -408,41 +402,9 @@ const char **retention_changed(struct meta_reader *r, struct arena *a, const str
 
 enum point { POINT_NONE, POINT_MATCH, POINT_EXCEPT, POINT_MATURITY, POINT_KEEP, POINT_OLDER, POINT_UNUSED };
 
-static bool has_prerelease_word(const char *version)
-{
-    static const char *const words[] = { "alpha", "beta", "dev", "pre", "preview", "rc", "snapshot", NULL };
-
-    for (const char *at = version; (at = strpbrk(at, LETTERS)); at += strspn(at, LETTERS))
-        for (const char *const *word = words; *word; word++)
-            if (strspn(at, LETTERS) == strlen(*word) && strncasecmp(at, *word, strlen(*word)) == 0)
-                return true;
-    return false;
-}
-
-/* Rules delete by this answer, so a version has no maturity if its order and its words disagree. That is so
- * for "1.3-jre-rc1", which sorts after 1.3, and for conda's "1.1.1w", which sorts before 1.1.1. */
-enum maturity version_maturity(const struct meta_format *rules, const char *version)
-{
-    const char *number = version + (*version == 'v'), *suffix = number + strspn(number, "0123456789.");
-    size_t digits = strspn(number, "0123456789");
-
-    if (digits == 0 || (number[digits] && !strchr(".-+~:!", number[digits])))
-        return MATURITY_NONE;
-    if (!rules->version_compare) /* the tags of images */
-        rules = &natural_rules;
-    if (version_is_prerelease(rules, version))
-        return strlen(suffix) == 1 ? MATURITY_NONE : MATURITY_PRERELEASE;
-    return has_prerelease_word(version) ? MATURITY_NONE : MATURITY_RELEASE;
-}
-
-static bool path_fits(const struct retention_rule *rule, const struct retention_facts *f)
-{
-    return !rule->match || fnmatch(rule->match, f->path, 0) == 0 || retention_matches_by_tag(rule, f);
-}
-
 bool retention_rule_matches(const struct retention_rule *rule, const struct retention_facts *f)
 {
-    return path_fits(rule, f) && !retention_is_excepted(rule, f) &&
+    return retention_is_in_scope(rule, f) && !retention_is_excepted(rule, f) &&
            (rule->maturity == MATURITY_NONE || rule->maturity == f->maturity);
 }
 
@@ -455,7 +417,7 @@ static enum point point_missed(const struct retention *t, const struct retention
 
     used = used > noted_ms ? used : noted_ms;
     used = used > f->changed_ms ? used : f->changed_ms;
-    if (!path_fits(rule, f))
+    if (!retention_is_in_scope(rule, f))
         return POINT_MATCH;
     if (!retention_rule_matches(rule, f))
         return retention_is_excepted(rule, f) ? POINT_EXCEPT : POINT_MATURITY;
@@ -516,7 +478,7 @@ const char *retention_objection(struct arena *a, const struct retention *t, cons
     }
     if (text.length)
         return text.text;
-    return *t->folder ? "no rule matches its tag" : "no rule matches its path";
+    return *t->folder ? "no rule matches its tag" : "no rule matches its name or path";
 }
 
 /* --- runs --- */

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lets the retention rules count the earlier builds of a tag: the images that the tag has left. Each tag
- * ranks its own builds. So builds displace no tag, and a busy tag does not displace a quiet one's builds. */
+/* Applies the retention rules to images that have lost their tags, by the tags that they once had.
+ *
+ * Each tag that still exists ranks its own earlier builds. So builds displace no tag, and a busy tag does not
+ * displace a quiet one's builds. An image whose tags are all deleted ranks among the images of its name. */
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,6 +11,7 @@
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/artifacts/tag_history.h"
+#include "pantera/meta/repositories/format.h"
 #include "storage/meta/artifacts/retention_internal.h"
 #include "storage/meta/sql.h"
 
@@ -18,9 +21,12 @@ struct tag_names {
 };
 
 struct build {
-    struct tag_names tags, deleted_tags; /* that it has had */
-    int64_t newer;                       /* the fewest newer builds that one of `tags` has */
-    const char *closest_tag;             /* that one */
+    struct retention_part *manifest; /* NULL: the part never had a tag */
+    struct tag_names current_tags, moved_tags, deleted_tags;
+    int64_t newer;           /* the fewest newer builds that one of the moved tags has */
+    const char *closest_tag; /* that one */
+    bool is_displaced;       /* a rule selects it as an earlier build of one of the moved tags */
+    bool was_expired;        /* retention deleted its last tag */
 };
 
 struct ranking {
@@ -28,6 +34,7 @@ struct ranking {
     struct arena *arena;
     const struct retention *rules;
     const char *package;
+    int64_t now_ms;
     struct retention_part *parts;
     struct build *builds; /* one for each part */
     unsigned count;
@@ -51,41 +58,142 @@ static void tag_add(struct arena *a, struct tag_names *names, const char *tag)
     names->list[names->count++] = tag;
 }
 
-static bool build_is_kept(const struct ranking *k, const char *path, const char *tag, int64_t newer)
+/* --- asking the rules --- */
+
+static struct retention_facts image_facts(const struct ranking *k, const struct retention_part *manifest,
+                                          struct tag_names tags)
+{
+    return (struct retention_facts){ .path = manifest->path,
+                                     .changed_ms = manifest->changed_ms,
+                                     .downloaded_ms = manifest->downloaded_ms,
+                                     .package = k->package,
+                                     .versions = tags.list,
+                                     .version_count = tags.count,
+                                     .sha256 = manifest->sha256 };
+}
+
+/* As if the image still had this tag. */
+static struct retention_facts tag_facts(const struct ranking *k, const struct retention_part *manifest,
+                                        const char **tag)
+{
+    struct retention_facts facts = image_facts(k, manifest, (struct tag_names){ tag, 1 });
+
+    facts.path = image_reference_path(k->arena, k->package, *tag);
+    facts.maturity = version_maturity(type_rules(k->rules->type), *tag);
+    return facts;
+}
+
+static const struct retention_rule *rule_for_build(const struct ranking *k, struct retention_facts facts,
+                                                   int64_t newer_builds)
+{
+    int64_t newer[RETENTION_RULES];
+
+    for (unsigned i = 0; i < RETENTION_RULES; i++)
+        newer[i] = newer_builds;
+    facts.newer = newer;
+    return retention_rule_for(k->rules, &facts, k->now_ms);
+}
+
+/* This can only keep data, so `match` counts in both of its meanings, and `except` takes nothing away. */
+static bool build_is_kept(const struct ranking *k, const struct retention_part *manifest, const char *tag,
+                          int64_t newer)
 {
     const struct retention *t = k->rules->keeping;
-    const struct retention_facts facts = {
-        .path = path, .package = k->package, .versions = &tag, .version_count = 1
-    };
+    const struct retention_facts facts = image_facts(k, manifest, (struct tag_names){ &tag, 1 });
 
-    for (const struct retention_rule *rule = t->rules; rule < t->rules + t->count; rule++)
-        if (newer < rule->keep_versions && retention_rule_matches(rule, &facts))
+    for (const struct retention_rule *rule = t->rules; rule < t->rules + t->count; rule++) {
+        struct retention_rule for_paths = *rule;
+        for_paths.matches_tags = false;
+        if (newer < rule->keep_versions && rule->maturity == MATURITY_NONE &&
+            (retention_is_in_scope(rule, &facts) || retention_is_in_scope(&for_paths, &facts)))
             return true;
+    }
     return false;
 }
 
-/* Call it for the newest build of a tag first. */
-static void build_add(struct ranking *k, const char *tag, const char *digest)
+/* --- the tags of each image --- */
+
+/* NULL: the image is not stored. */
+static struct build *build_find(const struct ranking *k, const char *digest)
 {
     struct retention_part *manifest = part_find(k, digest);
-    const struct retention_part *present = part_find(k, tag);
+
+    if (!manifest)
+        return NULL;
+    struct build *build = &k->builds[manifest - k->parts];
+    build->manifest = manifest;
+    return build;
+}
+
+static void moved_tag_add(const struct ranking *k, struct build *build, const char *tag, int64_t newer)
+{
+    tag_add(k->arena, &build->moved_tags, tag);
+    if (build_is_kept(k, build->manifest, tag, newer))
+        build->manifest->is_kept_build = true;
+    if (rule_for_build(k, tag_facts(k, build->manifest, &tag), newer))
+        build->is_displaced = true;
+    if (!build->closest_tag || newer < build->newer) {
+        build->newer = newer;
+        build->closest_tag = tag;
+    }
+}
+
+static bool has_former_tags(const struct build *build)
+{
+    return build->moved_tags.count > 0 || build->deleted_tags.count > 0;
+}
+
+/* Call it for the latest change first. `expired_ms`: when retention deleted the tag, or 0. */
+static void former_tag_add(struct ranking *k, const char *tag, const char *digest, int64_t expired_ms)
+{
+    struct build *build = build_find(k, digest);
+    const struct retention_part *row = part_find(k, tag);
+    bool exists = row && !row->is_expiring;
 
     if (!json_object_get(k->seen, tag))
         json_object_set_new(k->seen, tag, json_object());
     json_t *seen = json_object_get(k->seen, tag);
-    if (!manifest || json_object_get(seen, digest) ||
-        (present && memcmp(present->sha256, manifest->sha256, sizeof present->sha256) == 0))
+    if (!build || json_object_get(seen, digest) ||
+        (exists && memcmp(row->sha256, build->manifest->sha256, sizeof row->sha256) == 0))
         return;
     json_object_set_new(seen, digest, json_null());
+    if (!has_former_tags(build))
+        build->was_expired = expired_ms >= build->manifest->changed_ms;
+    if (exists) /* `seen` has this build in place of the tag's current one. */
+        moved_tag_add(k, build, tag, (int64_t)json_object_size(seen));
+    else
+        tag_add(k->arena, &build->deleted_tags, tag);
+}
 
-    struct build *build = &k->builds[manifest - k->parts];
-    int64_t newer = (int64_t)json_object_size(seen); /* the present build makes up for this one */
-    tag_add(k->arena, present ? &build->tags : &build->deleted_tags, tag);
-    if (present && build_is_kept(k, manifest->path, tag, newer))
-        manifest->is_kept_build = true;
-    if (present && (!build->closest_tag || newer < build->newer)) {
-        build->newer = newer;
-        build->closest_tag = tag;
+static void stored_tags_add(struct ranking *k)
+{
+    char hex[65];
+
+    for (const struct retention_part *row = k->parts; row < k->parts + k->count; row++) {
+        if (!row->version || file_identify(k->arena, k->rules->type, row->path).belongs_to)
+            continue;
+        hex_encode(row->sha256, sizeof row->sha256, hex);
+        const char *tag = path_file_name(row->path), *digest = arena_printf(k->arena, "sha256:%s", hex);
+        struct build *build = build_find(k, digest);
+        if (row->is_expiring)
+            former_tag_add(k, tag, digest, INT64_MAX);
+        else if (build)
+            tag_add(k->arena, &build->current_tags, tag);
+    }
+}
+
+static void history_add(struct ranking *k)
+{
+    const struct tag_history_query all = { k->rules->repo_id, k->package, .before_id = INT64_MAX,
+                                           .limit = UINT_MAX };
+    struct tag_change *changes;
+    unsigned count = tag_history_list(k->reader, k->arena, &all, &changes);
+
+    for (unsigned i = 0; i < count; i++) {
+        const struct tag_change *change = &changes[i];
+        bool is_expiry = !change->new_digest && strcmp(change->actor, "system") == 0;
+        if (change->old_digest)
+            former_tag_add(k, change->tag, change->old_digest, is_expiry ? change->time_ms : 0);
     }
 }
 
@@ -104,39 +212,96 @@ static void older_builds_add(struct ranking *k)
     while (sql_row(q)) {
         struct image_reference tag = image_reference_at(k->arena, sql_str(q, 0, NULL));
         if (tag.is_tag && !sql_null(q, 1))
-            build_add(k, tag.version, arena_printf(k->arena, "sha256:%s", sql_str(q, 1, NULL)));
+            former_tag_add(k, tag.version, arena_printf(k->arena, "sha256:%s", sql_str(q, 1, NULL)), 0);
     }
     sql_end(q);
 }
 
-static void build_evaluate(const struct ranking *k, struct retention_part *part, const struct build *build,
-                           int64_t now_ms)
-{
-    const struct tag_names *tags = build->closest_tag ? &build->tags : &build->deleted_tags;
-    int64_t newer[RETENTION_RULES];
-    const struct retention_facts facts = { .path = part->path,
-                                           .newer = build->closest_tag ? newer : NULL,
-                                           .changed_ms = part->changed_ms,
-                                           .downloaded_ms = part->downloaded_ms,
-                                           .package = k->package,
-                                           .versions = tags->list,
-                                           .version_count = tags->count };
+/* --- deciding; `newer_images` has a count for each rule --- */
 
-    for (unsigned i = 0; i < RETENTION_RULES; i++)
-        newer[i] = build->newer;
-    part->build_of = build->closest_tag;
-    part->rule = retention_rule_for(k->rules, &facts, now_ms);
-    part->is_matched_by_tag = part->rule && retention_matches_by_tag(part->rule, &facts);
-    if (part->rule) /* One rule that matches in every point is enough. */
+/* Retention has deleted the last tag but kept the image, for example because clients still pulled it. The
+ * image follows only if the current rules would delete its tags again, and have displaced it as a build. */
+static const struct retention_rule *rule_after_expiry(const struct ranking *k, const struct build *build,
+                                                      int64_t *newer_images)
+{
+    const struct retention_rule *rule = NULL;
+
+    if (!build->was_expired || build->manifest->is_kept_build || (build->closest_tag && !build->is_displaced))
+        return NULL;
+    for (unsigned i = 0; i < build->deleted_tags.count; i++) {
+        struct retention_facts facts = tag_facts(k, build->manifest, &build->deleted_tags.list[i]);
+        facts.newer = newer_images;
+        rule = retention_rule_for(k->rules, &facts, k->now_ms);
+        if (!rule)
+            break;
+    }
+    return rule;
+}
+
+/* One rule must cover all the tags that have moved on, or else all the deleted ones. */
+static const struct retention_rule *rule_for_former_tags(const struct ranking *k, const struct build *build,
+                                                         int64_t *newer_images)
+{
+    if (build->closest_tag)
+        return rule_for_build(k, image_facts(k, build->manifest, build->moved_tags), build->newer);
+    struct retention_facts facts = image_facts(k, build->manifest, build->deleted_tags);
+    facts.newer = newer_images;
+    return retention_rule_for(k->rules, &facts, k->now_ms);
+}
+
+static void build_evaluate(const struct ranking *k, const struct build *build, int64_t *newer_images)
+{
+    struct retention_part *part = build->manifest;
+    const struct retention_rule *rule = rule_for_former_tags(k, build, newer_images);
+    const struct retention_rule *expiry = rule_after_expiry(k, build, newer_images);
+
+    part->rule = rule ? rule : expiry;
+    part->build_of = rule ? build->closest_tag : NULL;
+    part->is_uncounted = false;
+    part->is_matched_by_tag = expiry || (rule && (rule->matches_tags || rule->versions));
+    if (rule) /* One rule that matches in every point is enough. */
         part->is_kept_build = false;
+}
+
+static bool any_tag_matches(const struct ranking *k, const struct retention_rule *rule,
+                            const struct retention_part *manifest, struct tag_names tags)
+{
+    for (unsigned i = 0; i < tags.count; i++) {
+        const struct retention_facts facts = tag_facts(k, manifest, &tags.list[i]);
+        if (retention_rule_matches(rule, &facts))
+            return true;
+    }
+    return false;
+}
+
+static void image_count(const struct ranking *k, const struct build *build, int64_t *newer_images)
+{
+    for (unsigned i = 0; i < k->rules->count; i++) {
+        const struct retention_rule *rule = &k->rules->rules[i];
+        if (newer_images[i] < rule->keep_versions &&
+            (any_tag_matches(k, rule, build->manifest, build->current_tags) ||
+             any_tag_matches(k, rule, build->manifest, build->deleted_tags)))
+            newer_images[i]++;
+    }
+}
+
+static int newest_first(const void *left, const void *right)
+{
+    const struct retention_part *a = ((const struct build *)left)->manifest;
+    const struct retention_part *b = ((const struct build *)right)->manifest;
+
+    if (!a || !b)
+        return !a - !b;
+    if (a->changed_ms != b->changed_ms)
+        return a->changed_ms < b->changed_ms ? 1 : -1;
+    return strcmp(a->path, b->path);
 }
 
 void retention_builds_evaluate(struct meta_reader *r, struct arena *a, const struct retention *t,
                                const char *package, int64_t now_ms, struct retention_part *parts,
                                unsigned count)
 {
-    const struct tag_history_query all = { t->repo_id, package, .before_id = INT64_MAX, .limit = UINT_MAX };
-    struct tag_change *changes;
+    int64_t newer_images[RETENTION_RULES] = { 0 };
 
     if (count == 0 || !t->keeping)
         return;
@@ -144,16 +309,18 @@ void retention_builds_evaluate(struct meta_reader *r, struct arena *a, const str
                          .arena = a,
                          .rules = t,
                          .package = package,
+                         .now_ms = now_ms,
                          .parts = parts,
                          .builds = arena_alloc(a, count * sizeof *k.builds),
                          .count = count,
                          .seen = json_in(a, json_object()) };
-    unsigned change_count = tag_history_list(r, a, &all, &changes);
-    for (unsigned i = 0; i < change_count; i++)
-        if (changes[i].old_digest)
-            build_add(&k, changes[i].tag, changes[i].old_digest);
+    stored_tags_add(&k);
+    history_add(&k);
     older_builds_add(&k);
-    for (unsigned i = 0; i < count; i++)
-        if (parts[i].rested && (k.builds[i].tags.count || k.builds[i].deleted_tags.count))
-            build_evaluate(&k, &parts[i], &k.builds[i], now_ms);
+    qsort(k.builds, count, sizeof *k.builds, newest_first);
+    for (const struct build *build = k.builds; build < k.builds + count && build->manifest; build++) {
+        if (build->manifest->rested && has_former_tags(build))
+            build_evaluate(&k, build, newer_images);
+        image_count(&k, build, newer_images);
+    }
 }

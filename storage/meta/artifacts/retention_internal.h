@@ -8,19 +8,19 @@
 
 /* --- retention_patterns.c --- */
 
+/* The end of the character or the set, such as "[[:digit:]]", that begins at `at`. */
+const char *glob_element_end(const char *at);
+const char *glob_colon(const char *pattern); /* between an image's name and its tag; or NULL */
+bool glob_is_for_tags(const char *pattern);  /* TAG or NAME:TAG, and not a path */
+/* `value` is a pattern, a list of patterns, or NULL. Returns NULL after the last one. */
+const char *retention_pattern_at(const json_t *value, size_t index);
+
+/* True if `match`, `packages` and `versions` all match. */
+bool retention_is_in_scope(const struct retention_rule *rule, const struct retention_facts *f);
 bool retention_is_excepted(const struct retention_rule *rule, const struct retention_facts *f);
-/* True if the rule's `match` is a pattern for tags, and matches all of f->versions. */
-bool retention_matches_by_tag(const struct retention_rule *rule, const struct retention_facts *f);
 /* True for a `match` that the repository has had since before patterns could match tags. */
 bool retention_pattern_is_old(struct meta_reader *r, int64_t repo_id, const char *pattern);
 /* Call it when the rules change, after the repository has got its row in `retention`. */
 void retention_patterns_note(struct txn *t, int64_t repo_id, const json_t *old_rules, const json_t *rules);
-
-/* --- retention_builds.c --- */
-
-/* Evaluates the rules again for the manifests that a tag has left. `parts` is sorted by path. */
-void retention_builds_evaluate(struct meta_reader *r, struct arena *a, const struct retention *t,
-                               const char *package, int64_t now_ms, struct retention_part *parts,
-                               unsigned count);
 
 #endif

@@ -17,6 +17,26 @@ bool type_has_parts(const char *type)
     return !type_is_proxy(type) && !strstr(type, "-group") && *type_versions(type);
 }
 
+/* Prefers a rule without keep_versions, which does not depend on how many builds are newer. */
+static void part_evaluate(const struct retention *t, const char *package, int64_t now_ms,
+                          struct retention_part *p)
+{
+    int64_t none_newer[RETENTION_RULES] = { 0 };
+    struct retention_facts facts = { .path = p->path,
+                                     .newer = none_newer,
+                                     .changed_ms = p->changed_ms,
+                                     .downloaded_ms = p->downloaded_ms,
+                                     .package = package,
+                                     .sha256 = p->sha256 };
+
+    p->rule = retention_rule_for(t, &facts, now_ms);
+    if (p->rule)
+        return;
+    facts.newer = NULL;
+    p->rule = retention_rule_for(t, &facts, now_ms);
+    p->is_uncounted = p->rule != NULL;
+}
+
 unsigned retention_parts(struct meta_reader *r, struct arena *a, const struct retention *t,
                          const char *package, int64_t now_ms, struct retention_part **ret)
 {
@@ -43,18 +63,15 @@ unsigned retention_parts(struct meta_reader *r, struct arena *a, const struct re
                                     .hidden = sql_int(q, 6) != 0,
                                     .version = sql_int(q, 7) != 0 };
         sql_digest(q, 5, p.sha256, sizeof p.sha256);
-        struct retention_facts facts = { .path = p.path,
-                                         .changed_ms = p.changed_ms,
-                                         .downloaded_ms = p.downloaded_ms };
         p.is_in_use = p.used_ms > 0 && p.used_ms >= now_ms - DAY_MS;
         p.is_in_use = p.is_in_use || (p.downloaded_ms > 0 && p.downloaded_ms + DAY_MS >= now_ms);
         p.rested = p.changed_ms < now_ms - DAY_MS && !p.is_in_use;
-        p.rule = !p.version && p.rested ? retention_rule_for(t, &facts, now_ms) : NULL;
+        if (!p.version && p.rested)
+            part_evaluate(t, package, now_ms, &p);
         list = arena_grow(a, list, n, sizeof *list);
         list[n++] = p;
     }
     sql_end(q);
-    retention_builds_evaluate(r, a, t, package, now_ms, list, n);
     *ret = list;
     return n;
 }

@@ -1,27 +1,25 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Matches the patterns of retention rules (pantera/meta/artifacts/retention.h). Every pattern is compared
- * with paths. In a hosted repository of images, "TAG" and "NAME:TAG" are compared with tags too.
+/* Matches the patterns of retention rules (pantera/meta/artifacts/retention.h). A pattern that selects has
+ * one subject: package names, versions, or paths. An exception can only keep data, so it matches any of them.
  *
- * Up to 0.5.0 they were not, so a stored rule with "pr-*" deleted no such tag. An upgrade must not change
- * that. Therefore a pattern matches tags only if somebody has added it to the rules since. */
+ * In a hosted repository of images, a `match` like "TAG" or "NAME:TAG" is for tags. Up to 0.5.0 it was for
+ * paths, and an upgrade must not delete more. So a pattern that was saved back then keeps that meaning. */
 #include <fnmatch.h>
 #include <string.h>
 
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
-#include "pantera/meta/artifacts/manifest.h"
+#include "pantera/meta/policy/notation.h"
 #include "pantera/meta/repositories/format.h"
+#include "pantera/meta/repositories/identity.h"
 #include "storage/meta/artifacts/retention_internal.h"
 #include "storage/meta/sql.h"
 
 #define PATTERNS_SCHEMA "tag_change" /* came with the column tag_patterns */
-#define NAME_BYTES "abcdefghijklmnopqrstuvwxyz0123456789._-/"
-#define TAG_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 
 /* --- the forms of patterns --- */
 
-/* Returns the end of the character or the set, such as "[[:digit:]]", that begins at `at`. */
-static const char *element_end(const char *at)
+const char *glob_element_end(const char *at)
 {
     const char *end = *at == '[' ? strchr(at, ']') : NULL;
 
@@ -30,10 +28,9 @@ static const char *element_end(const char *at)
     return end ? end + 1 : at + 1;
 }
 
-/* The colon between the name and the tag, or NULL. */
-static const char *colon_find(const char *pattern)
+const char *glob_colon(const char *pattern)
 {
-    for (const char *at = pattern; *at; at = element_end(at))
+    for (const char *at = pattern; *at; at = glob_element_end(at))
         if (*at == ':')
             return at;
     return NULL;
@@ -44,49 +41,120 @@ static bool names_folder(const char *pattern)
     return strstr(pattern, "_tags") || strstr(pattern, "_manifests") || strstr(pattern, "_blobs");
 }
 
-static bool is_tag_pattern(const char *pattern)
+bool glob_is_for_tags(const char *pattern)
 {
-    return !names_folder(pattern) && (colon_find(pattern) || !strchr(pattern, '/'));
+    return !names_folder(pattern) && (glob_colon(pattern) || !strchr(pattern, '/'));
 }
 
-/* --- matching --- */
+const char *retention_pattern_at(const json_t *value, size_t index)
+{
+    return json_string_value(json_is_string(value) && index == 0 ? value : json_array_get(value, index));
+}
 
-static bool tag_matches(const char *pattern, const char *package, const char *tag)
+/* --- selecting --- */
+
+static bool text_matches(const char *pattern, const char *text)
+{
+    return fnmatch(pattern, text, 0) == 0;
+}
+
+static bool package_is_selected(struct arena *a, const struct retention_rule *rule,
+                                const struct retention_facts *f)
+{
+    const char *title = package_title(a, rule->type, f->package, f->path), *pattern;
+
+    for (size_t i = 0; (pattern = retention_pattern_at(rule->packages, i)); i++)
+        if (package_matches(a, rule->type, pattern, title))
+            return true;
+    return false;
+}
+
+static bool version_is_selected(struct arena *a, const struct retention_rule *rule, const char *package,
+                                const char *version)
+{
+    const char *pattern;
+
+    if (rule->matches_tags) {
+        const char *reference =
+            glob_colon(rule->match) ? arena_printf(a, "%s:%s", package, version) : version;
+        if (!text_matches(rule->match, reference))
+            return false;
+    }
+    for (size_t i = 0; (pattern = retention_pattern_at(rule->versions, i)); i++)
+        if (text_matches(pattern, version) || version_is_same(a, rule->type, pattern, version))
+            return true;
+    return !rule->versions;
+}
+
+bool retention_is_in_scope(const struct retention_rule *rule, const struct retention_facts *f)
 {
     struct arena a;
 
-    if (!is_tag_pattern(pattern))
+    if (rule->match && !rule->matches_tags && !text_matches(rule->match, f->path))
         return false;
-    if (!colon_find(pattern))
-        return fnmatch(pattern, tag, 0) == 0;
+    if ((rule->matches_tags || rule->versions) && f->version_count == 0)
+        return false;
     arena_init(&a);
-    bool matches = fnmatch(pattern, arena_printf(&a, "%s:%s", package, tag), 0) == 0;
+    bool is_selected = !rule->packages || package_is_selected(&a, rule, f);
+    for (unsigned i = 0; is_selected && i < f->version_count; i++)
+        is_selected = version_is_selected(&a, rule, f->package, f->versions[i]);
     arena_release(&a);
-    return matches;
+    return is_selected;
 }
 
-bool retention_is_excepted(const struct retention_rule *rule, const struct retention_facts *f)
-{
-    const json_t *item;
-    size_t i;
+/* --- excepting --- */
 
-    json_array_foreach (rule->except, i, item) {
-        const char *pattern = json_string_value(item);
-        if (fnmatch(pattern, f->path, 0) == 0)
+/* The pattern can also be just Maven's group. */
+static bool names_package(struct arena *a, const char *type, const char *pattern, const char *title)
+{
+    return text_matches(pattern, title) || package_matches(a, type, pattern, title) ||
+           text_matches(arena_printf(a, "%s:*", pattern), title);
+}
+
+static bool names_version(struct arena *a, const char *type, const char *pattern,
+                          const struct retention_facts *f)
+{
+    const struct meta_format *rules = package_rules(a, type, f->package);
+    const char *single = strpbrk(pattern, "*?[") ? NULL : version_read(a, rules, pattern);
+    char hex[65];
+
+    for (unsigned i = 0; i < f->version_count; i++)
+        if (text_matches(pattern, f->versions[i]) || (single && version_is(rules, f->versions[i], single)))
             return true;
-        for (unsigned k = 0; k < f->version_count; k++)
-            if (tag_matches(pattern, f->package, f->versions[k]))
-                return true;
+    if (strncmp(pattern, "sha256:", strlen("sha256:")) != 0)
+        return false;
+    hex_encode(f->sha256, 32, hex);
+    return text_matches(pattern + strlen("sha256:"), hex);
+}
+
+/* Clients write lib@1.0, lib:1.0 or lib==1.0, and names and versions can contain some of these signs too. */
+static bool exception_matches(struct arena *a, const char *type, const char *pattern,
+                              const struct retention_facts *f)
+{
+    const char *title = package_title(a, type, f->package, f->path);
+
+    if (fnmatch(pattern, f->path, FNM_LEADING_DIR) == 0 || names_package(a, type, pattern, title) ||
+        names_version(a, type, pattern, f))
+        return true;
+    for (const char *sign = pattern; (sign = strpbrk(sign, "@:= ")); sign++) {
+        const char *name = arena_strndup(a, pattern, (size_t)(sign - pattern));
+        if (names_package(a, type, name, title) && names_version(a, type, sign + strspn(sign, "@:= "), f))
+            return true;
     }
     return false;
 }
 
-bool retention_matches_by_tag(const struct retention_rule *rule, const struct retention_facts *f)
+bool retention_is_excepted(const struct retention_rule *rule, const struct retention_facts *f)
 {
-    for (unsigned k = 0; rule->matches_tags && k < f->version_count; k++)
-        if (!tag_matches(rule->match, f->package, f->versions[k]))
-            return false;
-    return rule->matches_tags && f->version_count > 0;
+    const char *pattern;
+    bool is_excepted = false;
+    struct arena a;
+
+    arena_init(&a);
+    for (size_t i = 0; !is_excepted && (pattern = retention_pattern_at(rule->except, i)); i++)
+        is_excepted = exception_matches(&a, rule->type, pattern, f);
+    arena_release(&a);
+    return is_excepted;
 }
 
 /* --- patterns from before the upgrade --- */
@@ -123,106 +191,4 @@ void retention_patterns_note(struct txn *t, int64_t repo_id, const json_t *old_r
             "WHERE repo_id = ?1",
             "iss", repo_id, json_is_array(old_rules) ? json_text(a, json_deep_copy(old_rules)) : "[]",
             json_text(a, json_deep_copy(rules))) == OK);
-}
-
-/* --- warnings --- */
-
-/* Returns the first byte from `at` to `end` that is neither a wildcard nor in `allowed`, or 0. */
-static char stray_byte(const char *at, const char *end, const char *allowed)
-{
-    for (; at < end; at = element_end(at))
-        if (!strchr("*?[\\", *at) && !strchr(allowed, *at))
-            return *at;
-    return 0;
-}
-
-/* NULL: the pattern can match a tag. */
-static const char *tag_pattern_problem(struct arena *a, const char *repo, const char *pattern)
-{
-    const char *colon = colon_find(pattern), *tag = colon ? colon + 1 : pattern;
-
-    if (strchr(pattern, '@') || strncmp(pattern, "sha256:", strlen("sha256:")) == 0)
-        return "can never match, because rules match tags, not digests";
-    if (!*tag || colon == pattern)
-        return "can never match. Use NAME:TAG, with * for any name or any tag";
-    if (stray_byte(tag, tag + strlen(tag), TAG_BYTES))
-        return "can never match, because tags contain only letters, digits, '.', '_' and '-'. The wildcards "
-               "are *, ? and [a-z]; regular expressions are not supported";
-    if (colon && stray_byte(pattern, colon, NAME_BYTES))
-        return "can never match, because image names contain only lowercase letters, digits, '.', '_', '-' "
-               "and '/'";
-    const char *prefix = arena_printf(a, "%s/", repo);
-    if (strncmp(pattern, prefix, strlen(prefix)) == 0)
-        return "starts with the repository name, which is not part of the image name";
-    return NULL;
-}
-
-static bool has_path_for(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *pattern)
-{
-    struct sql *q =
-        sql_read(r, "SELECT 1 FROM artifact WHERE repo_id = ?1 AND path >= ?2 AND path < ?2 || '~'");
-
-    sql_bind(q, "is", repo_id, arena_strndup(a, pattern, strcspn(pattern, "*?[\\")));
-    bool found = sql_row(q);
-    sql_end(q);
-    return found;
-}
-
-struct pattern_check {
-    struct meta_reader *reader;
-    struct arena *arena;
-    int64_t repo_id; /* 0: the repository is new */
-    const char *repo, *type;
-};
-
-static const char *pattern_problem(const struct pattern_check *c, const char *pattern)
-{
-    if (names_folder(pattern))
-        return NULL;
-    if (!is_tag_pattern(pattern))
-        return strpbrk(pattern, "*?[") ? NULL : "can never match. To match all tags of an image, use NAME:*";
-    if (!type_is_proxy(c->type))
-        return tag_pattern_problem(c->arena, c->repo, pattern);
-    if (colon_find(pattern) || !strchr(pattern, '*'))
-        return "can never match, because a proxy's rules delete layers, not tags";
-    return NULL;
-}
-
-static const char *old_pattern_problem(const struct pattern_check *c, const char *pattern)
-{
-    if (type_is_proxy(c->type) || !is_tag_pattern(pattern) ||
-        !retention_pattern_is_old(c->reader, c->repo_id, pattern))
-        return NULL;
-    if (!colon_find(pattern) && (*pattern == '*' || has_path_for(c->reader, c->arena, c->repo_id, pattern)))
-        return NULL;
-    return "matches nothing, because patterns saved before the upgrade to 0.6.0 only match paths. To make "
-           "the pattern match tags, finish the upgrade, remove the rule, save, and add the rule again";
-}
-
-static void warning_add(json_t *warnings, size_t rule, const char *pattern, const char *problem)
-{
-    if (problem)
-        json_array_append_new(warnings,
-                              json_sprintf("retention rule %zu: \"%s\" %s", rule + 1, pattern, problem));
-}
-
-void retention_patterns_check(struct meta_reader *r, struct arena *a, const char *repo, const char *type,
-                              const json_t *rules, json_t *warnings)
-{
-    struct repository_row row;
-    const struct pattern_check c = { r, a, repository_get(r, a, repo, &row) == OK ? row.id : 0, repo, type };
-    const json_t *rule, *item;
-    size_t i, k;
-
-    if (!*type_versions(type))
-        return;
-    json_array_foreach (rules, i, rule) {
-        const char *match = json_get_text(rule, "match");
-        const char *problem = *match ? pattern_problem(&c, match) : NULL;
-        warning_add(warnings, i, match, problem || !*match ? problem : old_pattern_problem(&c, match));
-        json_array_foreach (json_object_get(rule, "except"), k, item)
-            if (json_string_length(item))
-                warning_add(warnings, i, json_string_value(item),
-                            pattern_problem(&c, json_string_value(item)));
-    }
 }

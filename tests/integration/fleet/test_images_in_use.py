@@ -185,6 +185,8 @@ def test_a_deletion_warns_and_leaves_the_platform_that_runs(make_node):
     assert stored_parts(site, arm) == 3
     site.agent.report(web)
     site.run_retention()
+    assert stored_parts(site, arm) == 3  # The deletion has ended, and no rule selects the platform.
+    site.client.repo("DELETE", f"/v2/prod/app/manifests/{arm.digest}")
     assert stored_parts(site, arm) == 0
 
 

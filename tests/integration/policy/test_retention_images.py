@@ -292,7 +292,7 @@ def test_a_push_keeps_a_layer_of_a_tag_that_goes(registry):
 
 
 @pytest.mark.parametrize("has_image", [True, False])
-def test_a_mark_of_release_0_4_counts(registry, has_image):
+def test_a_mark_of_release_0_4_deletes_nothing(registry, has_image):
     image = registry.push("1.0", b"layer")
     registry.age()
     with stopped_replica(registry.node) as db:
@@ -301,8 +301,8 @@ def test_a_mark_of_release_0_4_counts(registry, has_image):
     registry.client.close()
     if not has_image:
         registry.client.must("DELETE", "/repositories/images/packages", {"path": "app"}, status=(200, 204))
-    registry.run_as_previewed(OLD_TAGS)
-    assert registry.paths() == set()
+    assert registry.run_as_previewed(OLD_TAGS) == []
+    assert not any(path.startswith(".retention/") for path in registry.paths())
 
 
 def split_tag(registry, tmp_path):

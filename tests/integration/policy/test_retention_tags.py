@@ -75,10 +75,10 @@ def test_keep_versions_counts_the_builds_of_each_tag(admin):
     age(admin)
     wait_for_time(admin)
     reasons = {item["version"]: item["reason"] for item in preview(admin, {"keep_versions": 3})["items"]}
-    assert reasons == {builds[0]: "no version needs it, not among the newest 3 builds of 'main'",
-                       loose: "no version needs it"}
+    assert reasons == {builds[0]: "no version needs it, not among the newest 3 builds of 'main'"}
     assert going(admin, {"match": "*/_tags/main", "keep_versions": 1}) == []
-    assert going(admin, {"keep_versions": 3, "except": ["main"]}) == [f"app:{loose}"]
+    assert going(admin, {"keep_versions": 3, "except": ["main"]}) == []
+    assert going(admin, {"older_than": "5d", "except": ["main", "dev"]}) == [f"app:{loose}"]
 
     rule = {"match": "main", "keep_versions": 2}
     assert [item["files"] for item in preview(admin, rule)["items"]] == [7, 7]  # index, 3 manifests, 3 layers

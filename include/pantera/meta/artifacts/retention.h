@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The retention rules of a repository, and the rows that they judge.
- * What:  `retention` in a repository's configuration is a list of {match?, except?, older_than?, unused_for?,
- *        keep_versions?}. A version goes if one rule fits it in every point.
+ * What:  `retention` in a repository's configuration is a list of rules (struct retention_rule).
+ *        A version goes if one rule fits it in every point.
  * Not:   what stays although a rule fits it (src/jobs/retention/verdict.c).
  * Words: a version is what the files of a package with the same version have in common. A file without a
  *        version is one by itself. It is as old as its last change.
@@ -28,9 +28,11 @@ struct meta_format;
 enum maturity { MATURITY_NONE, MATURITY_RELEASE, MATURITY_PRERELEASE };
 
 struct retention_rule {
-    const char *match;    /* pattern for the path of the version's first file; NULL: any */
-    bool matches_tags;    /* `match` is also compared with the tags of images */
-    const json_t *except; /* patterns for paths and versions that the rule leaves alone, or NULL */
+    const char *type;                    /* of the repository */
+    const char *match;                   /* pattern for the path of the version's first file; NULL: any */
+    bool matches_tags;                   /* `match` is for the tags of images instead */
+    const json_t *packages, *versions;   /* lists of patterns for the names that users see; NULL: any */
+    const json_t *except;                /* patterns for what the rule leaves alone, or NULL */
     const char *older_than, *unused_for; /* as configured, or NULL */
     int64_t older_ms, unused_ms;
     int64_t keep_versions;  /* 0: no matter how many versions are newer */
@@ -73,6 +75,7 @@ struct retention_facts {
     const char *package;
     const char *const *versions; /* its version, or the former tags of a manifest; other parts have none */
     unsigned version_count;
+    const unsigned char *sha256; /* of its first file, which is the digest of an image */
 };
 
 enum maturity version_maturity(const struct meta_format *rules, const char *version);
@@ -84,7 +87,7 @@ int64_t download_last_ms(struct meta_reader *r, int64_t repo_id, const char *pat
 
 /* Checks `retention` in a repository's configuration. BAD_REQUEST. */
 enum err retention_check(const json_t *rules, struct why *why);
-/* Appends a text to the array `warnings` for each pattern that cannot match an image. */
+/* Appends a text to the array `warnings` for each pattern that will not do what it seems to say. */
 void retention_patterns_check(struct meta_reader *r, struct arena *a, const char *repo, const char *type,
                               const json_t *rules, json_t *warnings);
 void retention_needs(const json_t *rules, struct version_need *need); /* the marks of their keys */
@@ -98,8 +101,6 @@ const struct retention *retention_with(struct meta_reader *r, struct arena *a, c
 const struct retention *retention_without_rules(struct meta_reader *r, struct arena *a, const char *repo);
 /* The setting retention.delete_orphaned_layers: parts that nothing names go even if no rule matches them. */
 bool retention_deletes_orphans(struct meta_reader *r);
-/* Older marks count only in a repository with rules. Before 0.6.0, removing the rules kept their parts. */
-int64_t retention_marks_since(struct meta_reader *r);
 /* What the job applies: the repository's rules, or else retention_without_rules; or NULL. */
 const struct retention *retention_in_effect(struct meta_reader *r, struct arena *a, const char *repo);
 /* The run at `now_ms` needs only the packages that have changed since this time; 0: all. */
@@ -139,9 +140,9 @@ const char *retention_objection(struct arena *a, const struct retention *t, cons
                                 int64_t now_ms);
 
 bool type_has_parts(const char *type); /* true for hosted images, whose versions share manifests and layers */
-/* A mark releases a part: it was deleted, or retention or a move has deleted a version that named it. It is
- * a hidden copy of a part that names others, at RETENTION_MARKS and the part's path, and stays until those
- * others are gone too. Marks of release 0.4.0 have other paths, and find their part by its bytes. */
+/* A mark is a hidden copy of a manifest that is being deleted, at RETENTION_MARKS and the manifest's path. It
+ * tells which parts the manifest had, so that an interrupted deletion can be finished. It is never a reason
+ * to delete the manifest itself. */
 #define RETENTION_MARKS ".retention/"
 /* A file that can belong to several versions, such as a layer of an image, or a version's name. */
 struct retention_part {
@@ -153,13 +154,20 @@ struct retention_part {
     bool is_in_use; /* downloaded, or relied on by a push, within the last day */
     bool rested;    /* neither changed nor downloaded for a day, so no push or pull is under way */
     const struct retention_rule *rule; /* NULL unless it has rested and a rule fits it */
-    const char *build_of;              /* the tag whose earlier build this manifest is, or NULL */
-    bool is_matched_by_tag;            /* `rule` names a former tag, so its own parts go with it */
-    bool is_kept_build; /* `keep_versions` keeps it for a former tag, even if it loses another tag */
+    bool is_uncounted; /* `rule` has keep_versions, but no former tag tells how many builds are newer */
+    bool is_expiring;  /* a preview sets this for a tag that the run would have deleted by now */
+    /* From retention_builds_evaluate: */
+    const char *build_of;   /* the tag whose earlier build this manifest is, or NULL */
+    bool is_matched_by_tag; /* `rule` names a former tag, so its own parts go with it */
+    bool is_kept_build;     /* `keep_versions` keeps it for a former tag, even if it loses another tag */
 };
 /* The parts and versions of a package, by path. */
 unsigned retention_parts(struct meta_reader *r, struct arena *a, const struct retention *t,
                          const char *package, int64_t now_ms, struct retention_part **ret);
+/* Evaluates the rules again for those of the parts that a tag has left. */
+void retention_builds_evaluate(struct meta_reader *r, struct arena *a, const struct retention *t,
+                               const char *package, int64_t now_ms, struct retention_part *parts,
+                               unsigned count);
 /* As retention_packages, for the packages that have any part below `prefix`: "" or RETENTION_MARKS. */
 unsigned retention_part_owners(struct meta_reader *r, struct arena *a, const struct retention *t,
                                const char *prefix, const char *after, unsigned limit, const char **ret);

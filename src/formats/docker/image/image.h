@@ -26,8 +26,5 @@ void oci_images(struct http_request *req, const struct repo *repo, const char *n
                 format_images_cb *done, void *arg);
 /* For format_clients.whole_of. */
 void oci_index_of(struct http_request *req, const struct repo *repo, const char *path, format_whole_cb *done);
-/* The same, but only for the indexes that a tag leads to. */
-void oci_tagged_index_of(struct http_request *req, const struct repo *repo, const char *path,
-                         format_whole_cb *done);
 
 #endif

@@ -136,14 +136,12 @@ def test_a_move_leaves_an_image_that_has_another_tag(site):
     site.pull(APP, image.digest)
 
 
-def test_a_platform_of_a_tagged_index_cannot_be_deleted(site):
+def test_a_platform_of_an_index_cannot_be_deleted(site):
     platform = site.push(APP, image_of("amd", b"layer"))
-    site.push(APP, index_of(site.push(APP, index_of(platform))), "nested")
+    index = site.push(APP, index_of(platform))
     refusal = expect(site.client, "DELETE", f"/v2/{APP}/manifests/{platform.digest}", 405)
-    assert code_of(refusal) == "DENIED" and b"the tag nested" in refusal.body
-    site.pull(APP, "nested")
-    site.delete(APP, "nested")
-    site.delete(APP, platform.digest)
+    assert code_of(refusal) == "DENIED" and index.digest.encode() in refusal.body
+    site.pull(APP, index.digest)
 
 
 @pytest.mark.parametrize("way", ["registry", "name"])
