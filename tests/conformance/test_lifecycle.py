@@ -1,0 +1,223 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Whatever no command named and no current rule selects stays downloadable, and each preview equals its run.
+
+Seeded histories in a staging and a release repository are compared with lifecycle_model.py after each step.
+A failed test prints its history."""
+import dataclasses
+import functools
+import random
+
+import pytest
+
+from backups import wait_job
+from command_line import Cli
+from drivers import FORMATS
+from fake_clock import Clock, skip_days
+from lifecycle_model import Moment, Name, Repository, Version
+from lifecycle_site import site_for
+from pantera import wait_until
+
+STEPS = 120
+LIMITS = ({"older_than": "7d"}, {"unused_for": "7d"}, {"keep_versions": 2}, {"keep_versions": 10},
+          {"older_than": "7d", "keep_versions": 1})
+
+
+class History:
+    def __init__(self, site, clock, seed):
+        self.site, self.clock, self.random = site, clock, random.Random(f"{site.kind} {seed}")
+        self.now = Moment(0, 0)
+        self.catalog = site.catalog()
+        self.repos = [Repository("staging"), Repository("releases")]
+        for repo in self.repos:
+            site.create(repo.name, keep_deleted="365d")
+        self.cli = Cli(site.folder / "home", f"http://127.0.0.1:{site.node.api_port}").login()
+        # Otherwise each deleted version would reserve its lookalikes for the rest of the history.
+        self.cli("settings", "set", "publishing", "reuse_versions=true")
+        self.last_command = self.last_deletion = None
+        self.faults = []  # The history continues after a wrong run, so that one fault hides no other.
+        self.run_retention()
+
+    def play(self):
+        weights = {self.publish: 12, self.pull: 1, self.promote: 3, self.delete: 3, self.restore: 2,
+                   self.repeat: 3, self.edit_rules: 5, self.retain: 5, self.wait: 2, self.restart: 0.3}
+        for step in self.random.choices(list(weights), list(weights.values()), k=STEPS):
+            self.now = self.now._replace(step=self.now.step + 1)
+            step(self.random.choices(self.repos, (4, 1))[0])
+            for repo in self.repos:
+                assert self.site.listed(repo.name) == repo.names(), f"{repo.name} after {step.__name__}"
+        for repo in self.repos:
+            for name in sorted(repo.names()):
+                self.download(repo, name)
+        assert not self.faults
+
+    def fault(self, text):
+        print("FAULT:", text)
+        self.faults.append(text)
+
+    def run(self, *words):
+        """Returns None if the command has succeeded, and otherwise its error."""
+        process = self.cli.start(*words)
+        out, err = process.communicate(timeout=60)
+        print(*words, "->", process.returncode, out.strip(), err.strip())
+        return err if process.returncode else None
+
+    def pick(self, repo):
+        """Usually something that the repository has."""
+        stored = sorted(repo.names())
+        return self.random.choice(stored if stored and self.random.random() < 0.8 else self.catalog)
+
+    def publish(self, repo):
+        name = self.random.choice(self.catalog)
+        if self.site.has_images:
+            self.push(repo, name)
+        elif name not in repo.versions and (digest := self.site.publish(repo.name, name)):
+            print("publish", repo.name, *name)
+            repo.put(name, Version(digest, self.now, self.now), is_image=False)
+            self.last_deletion = None
+
+    def push(self, repo, tag):
+        """A new build with the tags of a usual pipeline, or another tag for an existing image."""
+        existing = sorted(image.version for image in repo.images if image.package == tag.package)
+        if existing and self.random.random() < 0.2:
+            digest, references = self.random.choice(existing), [tag.version]
+        else:
+            digest = self.site.build(self.random.choice((1, 1, 2)))
+            commit = f"sha-{self.now.step}"
+            references = self.random.choices(([commit, tag.version], [tag.version], [commit], [digest]),
+                                             (6, 1, 1, 1))[0]
+        print("push", repo.name, tag.package, digest, *references)
+        for name in (Name(tag.package, reference) for reference in references):
+            self.site.push(repo.name, name, digest)
+            repo.put(name, Version(digest, self.now, self.now), is_image=True)
+        self.last_deletion = None
+
+    def download(self, repo, name):
+        assert self.site.download(repo.name, name) == repo.get(name).content, (repo.name, name)
+
+    def pull(self, repo):
+        for name in self.random.sample(sorted(repo.names()), min(3, len(repo.names()))):
+            print("pull", repo.name, *name)
+            self.download(repo, name)
+            repo.get(name).pulled_day = self.now.day
+        self.restart(repo)  # A node records its downloads in batches, and when it stops.
+
+    def promote(self, repo):
+        name = self.pick(repo)
+        verb = self.random.choice(("copy", "move"))
+        self.last_command = functools.partial(self.promote_named, verb, repo, name)
+        self.last_command()
+
+    def promote_named(self, verb, source, name):
+        (target,) = (repo for repo in self.repos if repo is not source)
+        words = [*self.site.command(verb, source.name, name), target.name]
+        preview, error = self.run(*words, "--dry-run"), self.run(*words)
+        assert preview == error, "the dry run had another result"
+        version = source.get(name)
+        if error or not version:
+            assert not version or "(409)" in error or "cannot be moved by digest" in error
+            return
+        earlier = target.get(name) or version
+        published = min(version.published, earlier.published)
+        target.put(name, Version(version.content, published, self.now), self.site.has_images)
+        if verb == "move" and name in source.versions:
+            source.remove(name)
+        self.last_deletion = None
+
+    def delete(self, repo):
+        self.last_command = functools.partial(self.delete_named, repo, self.pick(repo))
+        self.last_command()
+
+    def delete_named(self, repo, name):
+        error = self.run(*self.site.command("delete", repo.name, name))
+        if removed := repo.remove(name):
+            assert not error
+            self.last_deletion = (repo, name, removed)
+
+    def repeat(self, _):
+        if self.last_command:
+            self.last_command()
+
+    def restore(self, _):
+        if not self.last_deletion:
+            return
+        repo, name, removed = self.last_deletion
+        assert self.run("repo", "restore", repo.name, self.site.restorable(name)) is None
+        for each, version in removed.items():
+            repo.put(each, dataclasses.replace(version, touched=self.now, pulled_day=None),
+                     self.site.has_images)
+        self.last_deletion = None
+
+    def scope(self):
+        package, version = self.random.choice(self.catalog)
+        if self.site.has_images:
+            tag = self.random.choice(("sha-*", "sha-*", "dev-*", version))
+            return self.random.choice(({"match": tag}, {"match": f"*:{tag}"}, {"match": f"{package}:{tag}"},
+                                       {}, {"except": [tag]}, {"packages": [package], "versions": [tag]}))
+        scopes = [{}, {"packages": [package]}, {"except": [package]}, {"except": [package[:-1] + "*"]}]
+        if version:
+            scopes += [{"versions": [version]}, {"versions": [version[:-1] + "*"]}, {"except": [version]},
+                       {"except": [f"{package}@{version}"]}]
+        return self.random.choice(scopes)
+
+    def edit_rules(self, repo):
+        rules = [self.scope() | self.random.choice(LIMITS) for _ in range(self.random.choice((0, 1, 2, 3)))]
+        saved = self.site.client.api("PATCH", f"/repositories/{repo.name}", {"repo": {"retention": rules}})
+        print("rules", repo.name, rules, "->", saved.status)
+        assert saved.status in (200, 400), saved
+        if saved.status == 200:
+            repo.rules = rules
+
+    def run_retention(self):
+        def start():
+            started = self.site.client.api("POST", "/retention")
+            return started.status != 409 and started.json()  # 409: the daily job is running
+        job = wait_job([self.site.node], wait_until("a new job", start)["id"], self.site.client.authorization)
+        assert job["state"] == "done", job
+
+    def accept_expiry(self, repo):
+        """Returns what retention has deleted."""
+        deleted = repo.names() - self.site.listed(repo.name)
+        print("retention deleted from", repo.name, sorted(map(" ".join, deleted)))
+        if unasked := [name for name in deleted if not repo.may_expire(name, self.now.day, deleted)]:
+            self.fault(f"no rule of {repo.rules} selects {unasked}")
+        for name in deleted:
+            repo.remove(name)
+        return deleted
+
+    def preview(self, repo):
+        page = self.site.client.must("GET", f"/repositories/{repo.name}/retention?limit=1000")
+        assert not page["hasMore"]
+        return {name for row in page["items"] for name in self.site.previewed(row)}
+
+    def retain(self, _):
+        previews = [self.preview(repo) for repo in self.repos]
+        self.run_retention()
+        for repo, preview in zip(self.repos, previews, strict=True):
+            if difference := self.accept_expiry(repo) ^ preview:
+                self.fault(f"the preview and the run differ in {difference}")
+
+    def restart(self, _):
+        self.site.node.stop()
+        self.site.node.start()
+        self.site.connect()
+
+    def wait(self, _):
+        self.now = self.now._replace(day=self.now.day + self.random.choice((2, 10)))
+        print("day", self.now.day)
+        skip_days(self.site.node, self.clock, self.now.day)
+        self.site.connect()
+        self.cli.login()
+
+
+def cases():
+    """Images have far more states than packages, so they get more seeds."""
+    for kind in FORMATS:
+        usual, in_total = (6, 30) if kind.name == "docker" else (1, 3)
+        for seed in range(in_total):
+            yield pytest.param(kind, seed, marks=[pytest.mark.long] if seed >= usual else [])
+
+
+@pytest.mark.parametrize(("kind", "seed"), list(cases()), ids=str)
+def test_only_what_was_named_or_selected_is_deleted(make_node, tmp_path, kind, seed):
+    clock = Clock(tmp_path)
+    History(site_for(kind, make_node(env=clock.env), tmp_path), clock, seed).play()
