@@ -5,23 +5,31 @@
 #include "api/artifacts/artifacts.h"
 #include "api/internal.h"
 
+/* Warns about each version in the array `versions`, and lists them in the answer's field `name`. */
+static void left_behind_report(struct http_request *req, json_t *answer, const char *name, json_t *versions)
+{
+    const json_t *version;
+    size_t i;
+
+    json_array_foreach (versions, i, version)
+        reply_warn(req, "%s", json_get_text(version, "message"));
+    if (json_array_size(versions) > 0)
+        json_object_set(answer, name, versions);
+}
+
 static void on_copied(struct http_request *req, enum err e, const struct why *why,
                       const struct copy_result *result)
 {
-    const json_t *need;
-    size_t i;
-
     if (e) {
         reply_refuse(req, e, why);
         return;
     }
-    json_array_foreach (result->left_behind, i, need)
-        reply_warn(req, "%s", json_get_text(need, "message"));
-    reply_done(req, 200,
-               json_pack("{s:s*, s:s*, s:I, s:I, s:I, s:O*}", "package", result->package, "version",
-                         result->version, "files", (json_int_t)result->files, "bytes",
-                         (json_int_t)result->bytes, "transferred", (json_int_t)result->transferred,
-                         "left_behind", json_array_size(result->left_behind) ? result->left_behind : NULL));
+    json_t *answer = json_pack("{s:s*, s:s*, s:I, s:I, s:I}", "package", result->package, "version",
+                               result->version, "files", (json_int_t)result->files, "bytes",
+                               (json_int_t)result->bytes, "transferred", (json_int_t)result->transferred);
+    left_behind_report(req, answer, "left_behind", result->left_behind);
+    left_behind_report(req, answer, "managed_left_behind", result->managed_left_behind);
+    reply_done(req, 200, answer);
 }
 
 /* False: the error was sent. */

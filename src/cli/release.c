@@ -22,6 +22,7 @@ struct release_command {
     /* Only for a promotion: */
     const json_t *order; /* the request for any of the members */
     json_t *needs;       /* {package: the answer's `left_behind`}, of those that still wait */
+    json_t *managed;     /* {package: the answer's `managed_left_behind`} */
     json_t *promoted;    /* the rows, in the order of promotion */
 };
 
@@ -179,7 +180,7 @@ int release_delete(struct cli *cli, char **argv)
 /* --- promoting --- */
 
 /* What a member needs from another member does not stay behind, so it is no reason for a warning. */
-static void warnings_print(const struct release_command *c, json_t *warnings, const json_t *left_behind)
+static void member_warnings_drop(const struct release_command *c, json_t *warnings, const json_t *left_behind)
 {
     const json_t *need;
     size_t i;
@@ -192,7 +193,6 @@ static void warnings_print(const struct release_command *c, json_t *warnings, co
             if (json_equal(json_array_get(warnings, k), json_object_get(need, "message")))
                 json_array_remove(warnings, k);
     }
-    cli_warn(c->cli, warnings);
 }
 
 static int member_send(const struct release_command *c, const char *package, bool is_dry_run)
@@ -211,12 +211,45 @@ static int member_send(const struct release_command *c, const char *package, boo
     if (code != CLI_OK)
         return code;
     json_t *left_behind = json_object_get(answer, "left_behind");
-    warnings_print(c, r.warnings, left_behind);
-    if (is_dry_run)
-        json_object_set(c->needs, package, left_behind ? left_behind : json_null());
+    json_t *managed = json_object_get(answer, "managed_left_behind");
+    member_warnings_drop(c, r.warnings, left_behind);
+    member_warnings_drop(c, r.warnings, managed);
+    cli_warn(cli, r.warnings);
+    if (is_dry_run) {
+        json_object_set_new(c->needs, package, left_behind ? json_incref(left_behind) : json_array());
+        json_object_set(c->managed, package, managed ? managed : json_null());
+    }
     for (const char *const *key = (const char *const[]){ "files", "bytes", "transferred", NULL }; *key; key++)
         json_object_set(row, *key, json_object_get(answer, *key));
     return CLI_OK;
+}
+
+/* Adds `package` and all that it needs, directly or not, to the set `found`. */
+static void needs_collect(const struct release_command *c, const char *package, json_t *found)
+{
+    const json_t *needs = json_object_get(c->needs, package), *need;
+    size_t i;
+
+    if (json_object_get(found, package))
+        return;
+    json_object_set_new(found, package, json_true());
+    json_array_foreach (needs, i, need)
+        needs_collect(c, json_get_text(need, "package"), found);
+}
+
+/* Makes a BOM wait for the modules that it manages, except for those that need it, such as its children. */
+static void managed_needs_add(const struct release_command *c, const char *bom)
+{
+    json_t *modules = json_object_get(c->managed, bom), *module;
+    size_t i;
+
+    json_array_foreach (modules, i, module) {
+        json_t *needed = json_object();
+        needs_collect(c, json_get_text(module, "package"), needed);
+        if (!json_object_get(needed, bom))
+            json_array_append(json_object_get(c->needs, bom), module);
+        json_decref(needed);
+    }
 }
 
 /* Promotes the members that `package` needs, and then itself. Leaving c->needs first ends any cycle. */
@@ -267,6 +300,7 @@ int release_promote(struct cli *cli, char **argv, const json_t *order)
 
     c.order = order;
     c.needs = json_in(&cli->arena, json_object());
+    c.managed = json_in(&cli->arena, json_object());
     c.promoted = json_in(&cli->arena, json_array());
     if (code == CLI_OK && json_object_size(c.members) == 0)
         code = earlier_run_find(&c);
@@ -278,6 +312,8 @@ int release_promote(struct cli *cli, char **argv, const json_t *order)
     json_object_foreach (c.members, package, row)
         if (code == CLI_OK)
             code = member_send(&c, package, true);
+    json_object_foreach (c.members, package, row)
+        managed_needs_add(&c, package);
     json_object_foreach (c.members, package, row)
         if (code == CLI_OK)
             code = member_promote(&c, package);

@@ -93,6 +93,48 @@ def test_a_single_module_names_what_it_leaves_behind(place, maven_build):
     assert answer["warnings"] == [need["message"] for need in answer["left_behind"]]
 
 
+def manages(*artifacts, scope="compile"):
+    entries = "".join(f"<dependency>{coordinates('${project.groupId}:' + artifact + ':${project.version}')}"
+                      f"<scope>{scope}</scope></dependency>" for artifact in artifacts)
+    return f"<dependencyManagement><dependencies>{entries}</dependencies></dependencyManagement>"
+
+
+def child_of(artifact):
+    return f"<parent>{coordinates(f'com.acme:{artifact}:1')}</parent>"
+
+
+# Each build lists its modules in the order of promotion.
+MANAGING_BUILDS = {
+    "a BOM": {"core": "", "bom": manages("bom", "core"), "app": manages("bom", scope="import")},
+    "a parent": {"root": manages("app", "bom"), "app": child_of("root"),
+                 "bom": child_of("root") + manages("app")},
+    "a grandparent": {"base": manages("core"), "middle": child_of("base"), "core": child_of("middle")},
+    "a BOM that the parent imports": {"bom": manages("core"), "root": manages("bom", scope="import"),
+                                      "core": child_of("root")},
+}
+
+
+@pytest.mark.parametrize("build", MANAGING_BUILDS.values(), ids=list(MANAGING_BUILDS))
+def test_a_maven_pom_follows_the_modules_that_it_manages_unless_they_need_it(place, cli, build):
+    staging, target = (place.repository(KINDS["maven"]) for _ in range(2))
+    for artifact, more in build.items():
+        deploy(place, staging, f"com.acme:{artifact}:1", more)
+    for flags in (["--dry-run"], []):
+        moved = cli.json("package", "move", staging, "com.acme:*", "1", target, *flags)
+        assert packages_in(moved) == [f"com.acme:{artifact}" for artifact in build]
+        assert "warning" not in cli.err
+
+
+def test_a_maven_bom_alone_warns_about_its_modules(place):
+    staging, target = (place.repository(KINDS["maven"]) for _ in range(2))
+    deploy(place, staging, "com.acme:core:1")
+    deploy(place, staging, "com.acme:bom:1", manages("bom", "core", "elsewhere"))
+    answer = place.admin.must("POST", f"/repositories/{staging}/copy",
+                              {"to": target, "package": "com.acme:bom", "version": "1"})
+    assert answer["warnings"] == [f"com.acme:bom 1 manages com.acme:core 1, which remains in '{staging}'"]
+    assert packages_in(answer["managed_left_behind"]) == ["com.acme:core"] and "left_behind" not in answer
+
+
 def test_one_conflict_stops_the_release_before_any_change(place, cli, maven_build):
     staging, target = maven_build
     deploy(place, target, "com.acme:app:1.4", content="another build")

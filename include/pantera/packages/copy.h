@@ -30,6 +30,7 @@ struct copy_result {
     /* [{package, version, message}]: what the version needs and only the source has. The request's, or
      * NULL. */
     json_t *left_behind;
+    json_t *managed_left_behind; /* the same for the modules that a BOM or a parent only manages */
 };
 typedef void copy_cb(struct http_request *req, enum err e, const struct why *why,
                      const struct copy_result *result);

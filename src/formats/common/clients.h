@@ -81,6 +81,7 @@ struct package_contents {
     struct contents_member manifest, readme, *reading;
     json_t *dependencies; /* by name */
     json_t *declared;     /* [[name, versions]]: a name can have a range for each platform; or NULL */
+    json_t *managed;      /* by name: packages whose version it only prescribes, as a BOM does */
     bool wants_parents;   /* also the descriptors that the package builds on, which are no part of it */
     bool readme_is_rst;   /* reStructuredText; otherwise it counts as Markdown */
     json_t *facts;        /* summary, keywords, license and links */
@@ -95,6 +96,7 @@ void contents_fact_line(struct package_contents *c, const char *line); /* "Field
 void contents_facts(struct package_contents *c, const json_t *manifest);
 
 void contents_depend(struct package_contents *c, const char *name, const char *versions);
+void contents_manage(struct package_contents *c, const char *name, const char *versions);
 void contents_depend_line(struct package_contents *c, const char *line);
 char *contents_line(char **text);
 void contents_from_json(struct package_contents *c, char *text, const char *key);

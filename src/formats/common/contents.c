@@ -38,6 +38,12 @@ void contents_depend(struct package_contents *c, const char *name, const char *v
         json_object_set_new(c->dependencies, name, json_text_foreign(versions, strlen(versions)));
 }
 
+void contents_manage(struct package_contents *c, const char *name, const char *versions)
+{
+    if (json_object_size(c->managed) < DEPENDENCIES_MOST)
+        json_object_set_new(c->managed, name, json_text_foreign(versions, strlen(versions)));
+}
+
 /* "name (>= 1)", "name>=1", "name v1" */
 void contents_depend_line(struct package_contents *c, const char *line)
 {
@@ -199,6 +205,10 @@ static json_t *dependencies_list(struct package_contents *c, const char *format)
         json_array_append_new(list, json_pack("{s:s, s:O}", "name",
                                               strchr(name, ':') ? name : package_key(&c->arena, format, name),
                                               "versions", versions));
+    json_object_foreach (c->managed, name, versions)
+        if (!json_object_get(c->dependencies, name))
+            json_array_append_new(
+                list, json_pack("{s:s, s:O, s:b}", "name", name, "versions", versions, "is_managed", true));
     return list;
 }
 
@@ -225,6 +235,7 @@ static json_t *contents_read(const char *format, const char *path, int fd, json_
     buf_init(&c.manifest.text, CONTENTS_TEXT_MOST);
     buf_init(&c.readme.text, CONTENTS_TEXT_MOST);
     c.dependencies = json_in(&c.arena, json_object());
+    c.managed = json_in(&c.arena, json_object());
     c.facts = json_in(&c.arena, json_object());
     for (const struct contents_source *s = NULL; (s = source_next(format, path, s));) {
         buf_clear(&c.manifest.text);

@@ -50,16 +50,17 @@ static const char *resolved(struct package_contents *c, const char *value)
 
 #define MANAGED "project/dependencyManagement/dependencies/dependency"
 
-/* Ends an element with coordinates. */
-static void dependency_close(struct package_contents *c, bool is_needed)
+/* Ends an element with coordinates, and passes them to `add` if they are needed. */
+static void dependency_close(struct package_contents *c, bool is_needed,
+                             void (*add)(struct package_contents *c, const char *name, const char *versions))
 {
     static const char *const fields[] = { "groupId", "artifactId", "version", "scope" };
     const char *group = resolved(c, json_get_text(c->element, "groupId")),
                *artifact = json_get_text(c->element, "artifactId");
 
     if (*group && *artifact && is_needed)
-        contents_depend(c, arena_printf(&c->arena, "%s:%s", group, artifact),
-                        resolved(c, json_get_text(c->element, "version")));
+        add(c, arena_printf(&c->arena, "%s:%s", group, artifact),
+            resolved(c, json_get_text(c->element, "version")));
     for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
         json_object_del(c->element, fields[i]);
 }
@@ -81,11 +82,11 @@ static void pom_close(void *arg, const char *path, const char *text)
         fnmatch(MANAGED "/*", path, FNM_PATHNAME) == 0)
         json_object_set_new(c->element, name, json_string(text));
     else if (strcmp(path, "project/dependencies/dependency") == 0)
-        dependency_close(c, !has_scope(c, "test"));
+        dependency_close(c, !has_scope(c, "test"), contents_depend);
     else if (strcmp(path, MANAGED) == 0)
-        dependency_close(c, c->wants_parents && has_scope(c, "import"));
+        dependency_close(c, c->wants_parents, has_scope(c, "import") ? contents_depend : contents_manage);
     else if (strcmp(path, "project/parent") == 0)
-        dependency_close(c, c->wants_parents);
+        dependency_close(c, c->wants_parents, contents_depend);
     else if (fnmatch("project/properties/*", path, FNM_PATHNAME) == 0)
         json_object_set_new(c->element, arena_printf(&c->arena, "${%s}", name), json_string(text));
     else if (strcmp(path, "project/version") == 0 || strcmp(path, "project/groupId") == 0 ||

@@ -56,6 +56,8 @@ static void needs_compare(struct copying *c, const json_t *needs)
     if (!from || !to || !c->task.req)
         return;
     c->result.left_behind = json_in(&c->task.req->arena, json_array());
+    c->result.managed_left_behind = json_in(&c->task.req->arena, json_array());
+    const char *own_title = version_find(c, from, c->order.package, c->plan.order.version);
     json_array_foreach (needs, i, need) {
         const char *name = json_get_text(need, "name");
         const char *version =
@@ -63,10 +65,15 @@ static void needs_compare(struct copying *c, const json_t *needs)
         const char *title = version_find(c, from, name, version);
         if (!title || version_find(c, to, name, version))
             continue;
-        json_t *message = json_sprintf("%s %s depends on %s %s, which remains in '%s'", c->order.package,
-                                       c->order.version, title, version, from->name);
-        json_array_append_new(c->result.left_behind, json_pack("{s:s, s:s, s:o}", "package", title, "version",
-                                                               version, "message", message));
+        bool is_managed = json_flag_at(need, "is_managed");
+        if (is_managed && own_title && strcmp(title, own_title) == 0) /* some BOMs list themselves */
+            continue;
+        json_t *message =
+            json_sprintf("%s %s %s %s %s, which remains in '%s'", c->order.package, c->order.version,
+                         is_managed ? "manages" : "depends on", title, version, from->name);
+        json_array_append_new(
+            is_managed ? c->result.managed_left_behind : c->result.left_behind,
+            json_pack("{s:s, s:s, s:o}", "package", title, "version", version, "message", message));
     }
 }
 
