@@ -3,6 +3,7 @@
  * files, except for the prefix of a plugin, which comes from the source's list of plugins. */
 #include <string.h>
 
+#include "pantera/base/text.h"
 #include "pantera/packages/copy.h"
 #include "src/formats/maven/maven.h"
 #include "src/formats/maven/metadata.h"
@@ -26,6 +27,8 @@ static enum err plugins_merge(struct upload *u, const char *data, size_t size, s
     const struct package_restoring *r = u->format;
     struct maven_metadata all, source;
 
+    if (!text_has_suffix(u->document, ".xml")) /* a note of 0.6.0 about a snapshot, which is not copied */
+        return ERR_AGAIN;
     maven_metadata_init(&all, &u->arena);
     maven_metadata_init(&source, &u->arena);
     enum err e = maven_metadata_read(&source, r->before, r->before_size, why);
