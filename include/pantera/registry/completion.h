@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* For formats: whether the releases of a hosted repository are complete. Each function is explained at its
- * namesake in pantera/meta/artifacts/completion.h or package.h.
+ * namesake in pantera/meta/artifacts/completion.h.
  * Threads: the registry's loop. */
 #ifndef PANTERA_REGISTRY_COMPLETION_H
 #define PANTERA_REGISTRY_COMPLETION_H
@@ -13,7 +13,6 @@ bool registry_folder_has_complete_release(struct registry *r, const struct repo 
 bool registry_folder_has_open_uploads(struct registry *r, const struct repo *repo, const char *folder);
 unsigned registry_incomplete_releases(struct registry *r, struct arena *a, const struct repo *repo,
                                       const char *folder, unsigned limit, struct incomplete_release *ret);
-unsigned registry_package_newest_paths(struct registry *r, struct arena *a, const struct repo *repo,
-                                       const char *name, unsigned limit, const char **ret);
+int64_t registry_build_arrival_ms(struct registry *r, const struct repo *repo, const char *prefix);
 
 #endif

@@ -7,15 +7,23 @@
 
 #include "pantera/base/text.h"
 #include "pantera/http/agent.h"
+#include "pantera/meta/repositories/format.h"
 #include "pantera/registry/completion.h"
 #include "src/formats/maven/maven.h"
 #include "src/formats/maven/version.h"
 
-enum { OPEN_DEPLOYS_MAX = 32, PRECEDENT_FILES = 3 };
+enum { OPEN_DEPLOYS_MAX = 32 };
 
 bool maven_client_sends_metadata(const struct http_request *req)
 {
     return req && agent_has(req, AGENT_UPLOADS_METADATA_LAST);
+}
+
+/* Completes the release to which a file at `path` belongs. */
+static void release_finish(struct upload *u, struct worker *w, const struct repo *repo, const char *path)
+{
+    if (!registry_release_is_complete(w->registry, repo, path))
+        upload_finish(u, file_identify(&u->arena, repo->type, path).release_prefix);
 }
 
 /* --- files --- */
@@ -40,30 +48,6 @@ bool maven_is_pom(const struct maven_path *p)
     return p->kind == MAVEN_ARTIFACT && !p->checksum && !p->classifier && strcmp(p->extension, "pom") == 0;
 }
 
-/* True if the package's last uploads were all POMs, so that its publisher evidently has no jars. */
-static bool has_only_poms(struct upload *u, struct worker *w, const struct repo *repo)
-{
-    const char *paths[PRECEDENT_FILES];
-    unsigned count =
-        registry_package_newest_paths(w->registry, &u->arena, repo, u->package, PRECEDENT_FILES, paths);
-
-    for (unsigned i = 0; i < count; i++)
-        if (!text_has_suffix(paths[i], ".pom"))
-            return false;
-    return count == PRECEDENT_FILES;
-}
-
-static enum release_part part_of(struct arena *a, const struct maven_path *p, enum release_part pom_part)
-{
-    if (maven_is_ivy_descriptor(a, p->name, p->release))
-        return PART_MAIN;
-    if (is_supplement(p))
-        return PART_SUPPLEMENT;
-    if (maven_is_pom(p))
-        return pom_part;
-    return p->kind == MAVEN_ARTIFACT && !p->classifier ? PART_MAIN : PART_VARIANT;
-}
-
 /* Gradle also publishes Ivy modules, which have no metadata. The descriptor is then the last file, and the
  * group's folder usually has dots. A snapshot without timestamps has no builds that its metadata
  * could finish. */
@@ -78,13 +62,12 @@ void maven_file_describe(struct upload *u, struct worker *w, const struct repo *
                          const struct maven_deployed_file *file)
 {
     const struct maven_path *p = file->path;
-    enum release_part pom_part = file->packaging == PACKAGING_NO_FILE ? PART_MAIN : PART_DESCRIPTOR;
+    bool is_usable = maven_is_pom(p) ? file->pom_stands_alone : !is_supplement(p);
 
-    /* Scripts often leave the packaging out, and then send only files with a classifier. */
-    if (maven_is_pom(p) && file->packaging == PACKAGING_UNSTATED)
-        pom_part = has_only_poms(u, w, repo) ? PART_MAIN : PART_SUPPLEMENT;
-    u->part = part_of(&u->arena, p, pom_part);
+    u->part = is_usable ? PART_MAIN : PART_SUPPLEMENT;
     u->continues = file->client_sends_metadata && metadata_follows(&u->arena, p);
+    if (is_usable && !u->continues) /* also if the file is already stored, and so does not arrive again */
+        release_finish(u, w, repo, u->path);
 }
 
 /* --- metadata --- */
@@ -98,7 +81,7 @@ static bool is_deployed_version(struct arena *a, const char *metadata, const cha
 }
 
 /* The document can have thousands of versions, so it is searched for the few open ones instead of being
- * parsed. A stale copy can list a version whose deploy broke off, which then must not lack its main file. */
+ * parsed. A stale copy can list a version whose deploy broke off, which then must have a usable file. */
 void maven_releases_finish(struct upload *u, struct worker *w, const struct repo *repo, const char *folder)
 {
     struct incomplete_release open[OPEN_DEPLOYS_MAX];
@@ -115,6 +98,17 @@ void maven_releases_finish(struct upload *u, struct worker *w, const struct repo
     }
 }
 
+/* Nodes up to 0.6.0 note the last finished build, and hold back later ones. Without the note they offer every
+ * complete build, so deleting it keeps them current during an upgrade and after a rollback. */
+static void old_note_delete(struct upload *u, struct worker *w, const struct repo *repo, const char *folder)
+{
+    const char *path = arena_printf(&u->arena, ".maven/finished/%s.txt", folder);
+    struct registry_stat note;
+
+    if (registry_stat(w->registry, &u->arena, repo, path, &note) == OK)
+        upload_take(u, path, note.digests.sha256);
+}
+
 void maven_build_finish(struct upload *u, struct worker *w, const struct repo *repo, const char *folder,
                         const char *build)
 {
@@ -124,7 +118,6 @@ void maven_build_finish(struct upload *u, struct worker *w, const struct repo *r
     if (!base)
         return;
     const char *artifact = path_file_name(maven_parent(a, folder));
-    const char *prefix = arena_printf(a, "%s/%s-%s%s", folder, artifact, base, build);
-    if (!registry_release_is_complete(w->registry, repo, arena_printf(a, "%s.pom", prefix)))
-        upload_finish(u, prefix);
+    release_finish(u, w, repo, arena_printf(a, "%s/%s-%s%s.pom", folder, artifact, base, build));
+    old_note_delete(u, w, repo, folder);
 }

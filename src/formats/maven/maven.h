@@ -18,25 +18,20 @@ enum err maven_judge(const json_t *config, const char *repo, const char *path, c
                      struct why *why);
 
 /* --- packaging.c --- */
-enum maven_packaging {
-    PACKAGING_UNSTATED, /* Maven then expects a jar */
-    PACKAGING_FILE,     /* jar, war, ... */
-    PACKAGING_NO_FILE,  /* a parent, a BOM or a relocation; also a POM that cannot be read */
-    PACKAGINGS
-};
-enum maven_packaging maven_packaging_read(const char *pom, size_t size);
+/* True for a POM that needs no other file: a parent, a BOM or a relocation. Also if it cannot be read. */
+bool maven_pom_stands_alone(const char *pom, size_t size);
 /* For meta_format.descriptor_is_package. A POM that cannot be read counts as a package. */
 bool maven_descriptor_is_package(const char *path, const char *data, size_t size);
 
 /* --- deploy.c: when a release is complete. The functions with an upload are for publish.compare --- */
 struct maven_deployed_file {
     const struct maven_path *path;
-    enum maven_packaging packaging; /* of a POM */
+    bool pom_stands_alone;
     bool client_sends_metadata;
 };
 bool maven_client_sends_metadata(const struct http_request *req); /* `req` can be NULL */
 bool maven_is_pom(const struct maven_path *p);
-/* Sets u->part and u->continues. */
+/* Tells the commit whether the file completes its release. */
 void maven_file_describe(struct upload *u, struct worker *w, const struct repo *repo,
                          const struct maven_deployed_file *file);
 /* The upload is the metadata of the artifact in `folder`. */
@@ -72,9 +67,6 @@ uint64_t maven_rows_generation(struct arena *a, const struct repo *repo, const c
 bool maven_owns(struct registry *r, struct arena *a, const struct repo *repo, const char *package);
 /* The path of the document about a group's plugins. */
 const char *maven_plugins_path(struct arena *a, const char *folder);
-/* The document that names the build of a snapshot whose metadata a client has sent last:
- * "TIMESTAMP-NUMBER". */
-const char *maven_finished_path(struct arena *a, const char *folder);
 #define MAVEN_METADATA_LIMIT MIB(8)
 
 struct copy_plan;

@@ -7,7 +7,7 @@
 #include "src/formats/maven/maven.h"
 
 struct pom_facts {
-    bool has_packaging, is_package, is_relocated;
+    bool is_package, is_relocated;
 };
 
 static void on_element_end(void *arg, const char *path, const char *text)
@@ -19,7 +19,6 @@ static void on_element_end(void *arg, const char *path, const char *text)
         facts->is_relocated = true;
     if (strcmp(below_root, "/packaging") != 0)
         return;
-    facts->has_packaging = true;
     if (strcmp(text, "pom") == 0 || strchr(text, '$')) /* a property could stand for "pom" */
         facts->is_package = true;
 }
@@ -37,13 +36,11 @@ static struct pom_facts facts_read(const char *data, size_t size)
     return facts;
 }
 
-enum maven_packaging maven_packaging_read(const char *pom, size_t size)
+bool maven_pom_stands_alone(const char *pom, size_t size)
 {
     struct pom_facts facts = facts_read(pom, size);
 
-    if (facts.is_package || facts.is_relocated)
-        return PACKAGING_NO_FILE;
-    return facts.has_packaging ? PACKAGING_FILE : PACKAGING_UNSTATED;
+    return facts.is_package || facts.is_relocated;
 }
 
 bool maven_descriptor_is_package(const char *path, const char *data, size_t size)

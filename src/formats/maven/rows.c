@@ -9,7 +9,6 @@
 #include <string.h>
 
 #include "pantera/base/gen.h"
-#include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/registry/completion.h"
@@ -22,7 +21,7 @@ enum { FILES_MOST = 256 };
 
 struct build_rank {
     int64_t time_ms;
-    const char *name; /* "TIMESTAMP-NUMBER"; "": files without a timestamp; NULL: there is no build */
+    const char *name; /* as file_version; "": files without a timestamp; NULL: there is no build */
 };
 
 struct rows {
@@ -30,13 +29,9 @@ struct rows {
     struct arena arena;
     struct repo_ref repo;
     const char *folder;
-    const char *artifact; /* last segment of `folder`; for a snapshot, of its parent */
-    bool snapshot;        /* `folder` belongs to one snapshot version */
-    /* Of a snapshot: the last build that a client has finished, and when; the set of its kinds of files; and
-     * for each later build, its files by their kinds. */
-    struct build_rank finished;
-    int64_t finished_at_ms;
-    json_t *finished_kinds, *later_builds;
+    const char *artifact;                        /* last segment of `folder`; for a snapshot, of its parent */
+    bool snapshot;                               /* `folder` belongs to one snapshot version */
+    struct build_rank listed;                    /* of the build whose files are being listed */
     struct build_rank newest, ranks[FILES_MOST]; /* of m.timestamp, and of each of m.snapshots */
     struct maven_metadata m;
     maven_give *give;
@@ -46,11 +41,6 @@ struct rows {
 const char *maven_plugins_path(struct arena *a, const char *folder)
 {
     return arena_printf(a, ".maven/plugins/%s.xml", folder);
-}
-
-const char *maven_finished_path(struct arena *a, const char *folder)
-{
-    return arena_printf(a, ".maven/finished/%s.txt", folder);
 }
 
 static void rows_end(struct rows *r, enum err e, const struct why *why)
@@ -74,14 +64,6 @@ static void rows_end(struct rows *r, enum err e, const struct why *why)
 
 /* --- a snapshot's files --- */
 
-/* A build is as new as its timestamp says, but not newer than its arrival: a client's clock can be wrong. */
-static int64_t build_time_ms(const char *timestamp, int64_t arrived_ms)
-{
-    int64_t stamped_ms = maven_timestamp_end_ms(timestamp);
-
-    return stamped_ms < arrived_ms ? stamped_ms : arrived_ms;
-}
-
 static bool is_newer(struct build_rank a, struct build_rank b)
 {
     if (!b.name)
@@ -89,15 +71,19 @@ static bool is_newer(struct build_rank a, struct build_rank b)
     return a.time_ms != b.time_ms ? a.time_ms > b.time_ms : strverscmp(a.name, b.name) > 0;
 }
 
-static struct build_rank rank_of(const struct rows *r, struct arena *a, const struct maven_path *p,
-                                 int64_t arrived_ms)
+/* A build is as new as its timestamp says, but not newer than its arrival: a client's clock can be wrong. Its
+ * files share one rank, so that overlapping deploys are not mixed. Retention orders builds the same way. */
+static struct build_rank rank_of(struct rows *r, struct arena *step, const struct repo *repo,
+                                 const struct maven_path *p)
 {
-    if (!p->timestamp)
-        return (struct build_rank){ arrived_ms, "" };
-    const char *build = arena_printf(a, "%s-%u", p->timestamp, p->build);
-    if (r->finished.name && strcmp(build, r->finished.name) == 0)
-        return r->finished;
-    return (struct build_rank){ build_time_ms(p->timestamp, arrived_ms), build };
+    if (r->listed.name && strcmp(r->listed.name, p->file_version) == 0)
+        return r->listed;
+    const char *prefix = arena_printf(step, "%s/%s-%s", p->folder, p->artifact, p->file_version);
+    int64_t arrived_ms = registry_build_arrival_ms(r->worker->registry, repo, prefix);
+    int64_t stamped_ms = maven_timestamp_end_ms(p->timestamp);
+    r->listed.time_ms = stamped_ms < arrived_ms ? stamped_ms : arrived_ms;
+    r->listed.name = arena_strdup(&r->arena, p->file_version);
+    return r->listed;
 }
 
 static void keep_newest(struct rows *r, const struct maven_path *p, struct build_rank rank)
@@ -115,7 +101,7 @@ static void keep_newest(struct rows *r, const struct maven_path *p, struct build
         maven_metadata_add_snapshot(
             m, &(struct maven_snapshot){ .classifier = arena_strdup(&r->arena, classifier),
                                          .extension = arena_strdup(&r->arena, p->extension) });
-    r->ranks[i] = (struct build_rank){ rank.time_ms, arena_strdup(&r->arena, rank.name) };
+    r->ranks[i] = rank;
     m->snapshots[i].value = arena_strdup(&r->arena, p->file_version);
     if (p->timestamp) {
         m->snapshots[i].updated = arena_printf(&r->arena, "%.8s%s", p->timestamp, p->timestamp + 9);
@@ -126,64 +112,22 @@ static void keep_newest(struct rows *r, const struct maven_path *p, struct build
     m->snapshots[i].updated = arena_strdup(&r->arena, stamp.last_updated);
 }
 
-static void file_offer(struct rows *r, const struct maven_path *p, struct build_rank rank)
-{
-    if (p->timestamp && is_newer(rank, r->newest)) {
-        r->newest = (struct build_rank){ rank.time_ms, arena_strdup(&r->arena, rank.name) };
-        r->m.timestamp = arena_strdup(&r->arena, p->timestamp);
-        r->m.build = p->build;
-    }
-    keep_newest(r, p, rank);
-}
-
-/* A build that is newer than the finished one waits for whole_builds_add. */
-static void add_file(struct rows *r, struct arena *step, const char *path, int64_t arrived_ms)
+static void add_file(struct rows *r, struct arena *step, const struct repo *repo, const char *path,
+                     int64_t modified_ms)
 {
     struct maven_path p;
 
     maven_path_parse(step, path, &p);
     if (p.kind != MAVEN_ARTIFACT || p.checksum)
         return;
-    struct build_rank rank = rank_of(r, step, &p, arrived_ms);
-    const char *kind = arena_printf(step, "%s/%s", p.classifier ? p.classifier : "", p.extension);
-    if (r->finished.name && strcmp(rank.name, r->finished.name) == 0)
-        json_object_set_new(r->finished_kinds, kind, json_true());
-    if (!r->finished.name || !p.timestamp || !is_newer(rank, r->finished)) {
-        file_offer(r, &p, rank);
-        return;
+    struct build_rank rank =
+        p.timestamp ? rank_of(r, step, repo, &p) : (struct build_rank){ modified_ms, "" };
+    if (p.timestamp && is_newer(rank, r->newest)) {
+        r->newest = rank;
+        r->m.timestamp = arena_strdup(&r->arena, p.timestamp);
+        r->m.build = p.build;
     }
-    if (!json_object_get(r->later_builds, rank.name))
-        json_object_set_new(r->later_builds, rank.name, json_object());
-    json_object_set_new(json_object_get(r->later_builds, rank.name), kind,
-                        json_pack("{s:s, s:I}", "path", path, "arrived_ms", (json_int_t)arrived_ms));
-}
-
-static int64_t arrival_of(const json_t *file)
-{
-    return json_integer_value(json_object_get(file, "arrived_ms"));
-}
-
-/* A script may send no metadata. Its build replaces the finished one once it has the same kinds of files,
- * if these arrived afterwards. */
-static void whole_builds_add(struct rows *r)
-{
-    const char *build, *kind;
-    json_t *files, *file;
-    struct maven_path p;
-
-    json_object_foreach (r->later_builds, build, files) {
-        size_t found = 0;
-        json_object_foreach (files, kind, file)
-            found += json_object_get(r->finished_kinds, kind) && arrival_of(file) >= r->finished_at_ms;
-        if (found < json_object_size(r->finished_kinds))
-            continue;
-        json_object_foreach (files, kind, file) {
-            maven_path_parse(&r->arena, json_get_text(file, "path"), &p);
-            file_offer(r, &p, rank_of(r, &r->arena, &p, arrival_of(file)));
-        }
-    }
-    for (unsigned i = 0; i < r->m.snapshot_count; i++)
-        maven_metadata_updated(&r->m, r->m.snapshots[i].updated);
+    keep_newest(r, &p, rank);
 }
 
 /* --- an artifact's versions --- */
@@ -267,7 +211,7 @@ static void on_each(const struct repo *repo, const struct registry_entry *entrie
             continue;
         const char *path = arena_printf(step, "%s/%s", r->folder, entries[i].name);
         if (!has_open_uploads || registry_release_is_complete(registry, repo, path))
-            add_file(r, step, path, entries[i].modified_ms);
+            add_file(r, step, repo, path, entries[i].modified_ms);
     }
 }
 
@@ -280,7 +224,8 @@ static void on_listed(const struct repo *repo, enum err e, void *arg)
         rows_end(r, ERR_NOT_FOUND, NULL);
         return;
     }
-    whole_builds_add(r);
+    for (unsigned i = 0; i < r->m.snapshot_count; i++)
+        maven_metadata_updated(&r->m, r->m.snapshots[i].updated);
     drop_plugins(r, repo);
     name_it(r);
     rows_end(r, OK, NULL);
@@ -303,26 +248,6 @@ static void on_plugins(enum err e, const struct why *why, const char *data, size
         registry_list_all(r->worker, repo, r->folder, on_each, on_listed, r);
 }
 
-/* Without that note, every complete build counts. */
-static void on_finished(enum err e, const struct why *why, const char *data, size_t size,
-                        const struct digest_values *digests, void *arg)
-{
-    struct rows *r = arg;
-    struct registry *registry = r->worker->registry;
-    const struct repo *repo = repo_ref_get(registry, &r->repo);
-    struct registry_stat note;
-
-    if (e == OK && repo &&
-        registry_stat(registry, &r->arena, repo, maven_finished_path(&r->arena, r->folder), &note) == OK) {
-        r->finished.name = arena_strndup(&r->arena, data, size);
-        r->finished.time_ms = build_time_ms(r->finished.name, note.modified_ms);
-        r->finished_at_ms = note.modified_ms;
-    }
-    r->finished_kinds = json_in(&r->arena, json_object());
-    r->later_builds = json_in(&r->arena, json_object());
-    on_plugins(ERR_NOT_FOUND, why, NULL, 0, NULL, r);
-}
-
 void maven_rows(struct worker *w, const struct repo *repo, const char *path, const char *package,
                 maven_give *give, void *arg)
 {
@@ -343,8 +268,7 @@ void maven_rows(struct worker *w, const struct repo *repo, const char *path, con
     r->snapshot = maven_version_is_snapshot(r->artifact);
     if (r->snapshot) {
         r->artifact = path_file_name(maven_parent(&r->arena, p.folder));
-        registry_load(w, repo, maven_finished_path(&r->arena, p.folder), MAVEN_METADATA_LIMIT, on_finished,
-                      r);
+        registry_list_all(w, repo, r->folder, on_each, on_listed, r);
         return;
     }
     registry_load(w, repo, maven_plugins_path(&r->arena, p.folder), MAVEN_METADATA_LIMIT, on_plugins, r);
@@ -356,6 +280,5 @@ uint64_t maven_rows_generation(struct arena *a, const struct repo *repo, const c
 
     maven_path_parse(a, arena_strdup(a, path), &p);
     return gen_get(GEN_FOLDER, gen_artifact_hash(repo->id, p.folder)) +
-           gen_get(GEN_ARTIFACT, gen_artifact_hash(repo->id, maven_finished_path(a, p.folder))) +
            gen_get(GEN_ARTIFACT, gen_artifact_hash(repo->id, maven_plugins_path(a, p.folder)));
 }

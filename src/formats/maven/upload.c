@@ -26,8 +26,8 @@
 
 struct contents { /* of an upload */
     struct maven_path path;
-    char hex[129];                  /* a checksum, or the SHA-256 of a file; lower case */
-    enum maven_packaging packaging; /* of a POM */
+    char hex[129]; /* a checksum, or the SHA-256 of a file; lower case */
+    bool pom_stands_alone;
     bool client_sends_metadata;
     bool wrong;                   /* a wrong checksum, which this repository accepts */
     struct maven_plugin *plugins; /* of metadata */
@@ -113,13 +113,13 @@ static enum err pom_inspect(struct upload *u, int fd, struct why *why)
     struct contents *c = u->format;
     struct buf pom;
 
-    c->packaging = PACKAGING_NO_FILE;
+    c->pom_stands_alone = true;
     if (e != OK || u->file_size >= (int64_t)POM_READ_MAX)
         return e;
     buf_init(&pom, POM_READ_MAX);
     e = look_read(fd, &pom, why);
     if (e == OK)
-        c->packaging = maven_packaging_read(pom.data, pom.length);
+        c->pom_stands_alone = maven_pom_stands_alone(pom.data, pom.length);
     buf_free(&pom);
     return e;
 }
@@ -138,7 +138,7 @@ static void pom_from_inspect(struct parcel *p, struct upload *u)
 {
     struct contents *c = contents_from_inspect(p, u);
 
-    PARCEL_BELOW(p, c->packaging, PACKAGINGS);
+    parcel_bool(p, &c->pom_stands_alone);
 }
 
 /* Compares the file with the checksums that came before it. They go, even if one is wrong, so that the client
@@ -155,8 +155,8 @@ static enum err file_compare(struct upload *u, struct worker *w, const struct re
     size_t size;
 
     hex_encode(u->digests->sha256, sizeof u->digests->sha256, c->hex);
-    maven_file_describe(u, w, repo,
-                        &(struct maven_deployed_file){ &c->path, c->packaging, c->client_sends_metadata });
+    maven_file_describe(
+        u, w, repo, &(struct maven_deployed_file){ &c->path, c->pom_stands_alone, c->client_sends_metadata });
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
         const char *path = arena_printf(&u->arena, "%s%s", u->path, maven_suffix(kinds[i]));
         if (registry_stat(w->registry, &u->arena, repo, path, &early)) {
@@ -367,7 +367,6 @@ static enum err snapshot_inspect(struct upload *u, int fd, struct why *why)
     if (e || maven_metadata_read(&given, text, strlen(text), NULL) != OK || !given.timestamp)
         return e;
     c->build = arena_printf(&u->arena, "%.15s-%u", given.timestamp, given.build);
-    u->document = maven_finished_path(&u->arena, c->path.folder);
     return OK;
 }
 
@@ -376,7 +375,6 @@ static void snapshot_from_inspect(struct parcel *p, struct upload *u)
     struct contents *c = upload_format(u, sizeof *c);
 
     parcel_line(p, &c->build);
-    parcel_require(p, c->build || !u->document);
 }
 
 static enum err snapshot_compare(struct upload *u, struct worker *w, const struct repo *repo, struct why *why)
@@ -386,17 +384,6 @@ static enum err snapshot_compare(struct upload *u, struct worker *w, const struc
     if (c->build)
         maven_build_finish(u, w, repo, maven_parent(&u->arena, u->path), c->build);
     return OK;
-}
-
-/* The last deploy to finish counts, whatever its timestamp is, because a client's clock can be wrong. */
-static enum err finished_change(struct upload *u, const char *data, size_t size, struct buf *ret,
-                                struct why *why)
-{
-    const struct contents *given = u->format;
-
-    if (data && size == strlen(given->build) && memcmp(data, given->build, size) == 0)
-        return ERR_AGAIN;
-    return buf_puts(ret, given->build);
 }
 
 /* --- all kinds --- */
@@ -437,13 +424,11 @@ const struct publish *maven_publish(const struct maven_path *p)
                                              .from_inspect = metadata_from_inspect,
                                              .document = &plugins,
                                              .fail = reply_fail };
-    static const struct package_document finished = { "text/plain", MAVEN_METADATA_LIMIT, finished_change };
     static const struct publish snapshot = { .body = PUBLISH_TEXT,
                                              .text_limit = MAVEN_METADATA_LIMIT,
                                              .inspect = snapshot_inspect,
                                              .from_inspect = snapshot_from_inspect,
                                              .compare = snapshot_compare,
-                                             .document = &finished,
                                              .fail = reply_fail };
 
     if (p->checksum)

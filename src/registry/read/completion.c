@@ -2,7 +2,6 @@
 /* Passes the questions of pantera/registry/completion.h on to the metadata. */
 #include "pantera/registry/completion.h"
 
-#include "pantera/meta/artifacts/package.h"
 #include "src/registry/internal.h"
 
 bool registry_release_is_complete(struct registry *r, const struct repo *repo, const char *path)
@@ -26,8 +25,7 @@ unsigned registry_incomplete_releases(struct registry *r, struct arena *a, const
     return incomplete_releases(r->worker->reader, a, repo->id, folder, limit, ret);
 }
 
-unsigned registry_package_newest_paths(struct registry *r, struct arena *a, const struct repo *repo,
-                                       const char *name, unsigned limit, const char **ret)
+int64_t registry_build_arrival_ms(struct registry *r, const struct repo *repo, const char *prefix)
 {
-    return package_newest_paths(r->worker->reader, a, repo->id, name, limit, ret);
+    return build_arrival_ms(r->worker->reader, repo->id, prefix);
 }

@@ -3,7 +3,7 @@
  * Both happen in the transaction that stores the files. So a repeated request or a new leader can neither
  * lose an announcement nor repeat it.
  *
- *     no files ──first file──▶ incomplete (has a row) ──enough files, or the client finishes──▶ complete
+ *     no files ──first file──▶ incomplete (has a row) ──a main file, or the client finishes──▶ complete
  *
  * Most releases arrive whole, and never get a row. A complete release stays complete while it has files.
  * These arguments of artifact.commit describe its files:
@@ -218,10 +218,10 @@ static void release_settle(const struct settlement *s, const char *prefix, const
         if (parts == 0)
             return;
     }
-    parts |= 1 << (part >= 0 && part < RELEASE_PARTS ? part : PART_MAIN);
+    int64_t arrived = 1 << (part >= 0 && part < RELEASE_PARTS ? part : PART_MAIN);
     bool continues = json_flag_at(s->args, "continues");
-    if (!s->is_import && (continues || !release_parts_suffice(parts))) {
-        parts_set(s, prefix, version, parts);
+    if (!s->is_import && (continues || !release_parts_suffice(arrived))) {
+        parts_set(s, prefix, version, parts | arrived);
         return;
     }
     (void)row_delete(s->txn, s->repo_id, prefix);

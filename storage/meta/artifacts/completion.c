@@ -30,9 +30,9 @@ const char *release_prefix(struct arena *a, const char *type, const char *path, 
 
 bool release_parts_suffice(int64_t parts)
 {
-    if (parts & (1 << PART_MAIN))
-        return true;
-    return (parts & (1 << PART_VARIANT)) && !(parts & (1 << PART_DESCRIPTOR));
+    enum { CLASSIFIED_FILE_OF_0_6_0 = 1 }; /* in its rows, and in requests from its nodes */
+
+    return (parts & (1 << PART_MAIN | 1 << CLASSIFIED_FILE_OF_0_6_0)) != 0;
 }
 
 static bool row_exists(struct sql *q, int64_t repo_id, const char *text)
@@ -89,6 +89,18 @@ bool folder_has_open_uploads(struct meta_reader *r, int64_t repo_id, const char 
            row_exists(sql_read(r, "SELECT 1 FROM incomplete_release WHERE repo_id = ?1 "
                                   "AND prefix >= ?2 || '/' AND prefix < ?2 || '0'"),
                       repo_id, folder);
+}
+
+/* A '-' or a '.' follows the prefix. Both sort before the digits, so build 1 does not include build 10. */
+int64_t build_arrival_ms(struct meta_reader *r, int64_t repo_id, const char *prefix)
+{
+    struct sql *q = sql_read(r, "SELECT max(+created_ms) FROM artifact WHERE repo_id = ?1 AND path > ?2 "
+                                "AND path < ?2 || '0' AND +doc IS NOT NULL");
+
+    sql_bind(q, "is", repo_id, prefix);
+    int64_t arrival_ms = sql_row(q) ? sql_int(q, 0) : 0;
+    sql_end(q);
+    return arrival_ms;
 }
 
 unsigned incomplete_releases(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *folder,

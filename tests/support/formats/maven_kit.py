@@ -25,13 +25,13 @@ def plugins(tmp_path_factory):
 @pytest.fixture
 def mvn(tmp_path, plugins):
     """mvn(goal, ...): what it printed. What is under test is asked for by this user."""
-    def run(*args, user=USER, password=PASSWORD, mirror=None, cwd=None, ok=True):
+    def run(*args, user=USER, password=PASSWORD, mirror=None, cwd=None, ok=True, server_id="pantera"):
         settings = tmp_path / "settings.xml"
         mirrors = f"<mirrors><mirror><id>pantera</id><mirrorOf>*</mirrorOf><url>{mirror}</url></mirror>" \
                   "</mirrors>" if mirror else ""
         settings.write_text(
-            f"<settings><servers><server><id>pantera</id><username>{user}</username><password>{password}"
-            f"</password></server></servers>{mirrors}</settings>", encoding="utf-8")
+            f"<settings><servers><server><id>{server_id}</id><username>{user}</username>"
+            f"<password>{password}</password></server></servers>{mirrors}</settings>", encoding="utf-8")
         r = subprocess.run(["mvn", "-B", "-s", str(settings), f"-Dmaven.repo.local={plugins}",
                             "-Dstyle.color=never", *args], capture_output=True, text=True, check=False,
                            cwd=cwd or tmp_path, timeout=300, env={**os.environ, "MAVEN_OPTS": QUICK})

@@ -15,9 +15,7 @@
 /* What an uploaded file contributes to its release. The numbers are stored. */
 enum release_part {
     PART_MAIN = 0,       /* enough for a release, such as a jar or a parent POM */
-    PART_VARIANT = 1,    /* enough, unless a descriptor asks for the main file */
-    PART_DESCRIPTOR = 2, /* asks for the main file */
-    PART_SUPPLEMENT = 3, /* never enough, such as sources or a signature */
+    PART_SUPPLEMENT = 3, /* never enough, such as sources, a signature or the POM of a jar */
     RELEASE_PARTS
 };
 
@@ -28,6 +26,8 @@ bool folder_has_complete_release(struct meta_reader *r, int64_t repo_id, const c
                                  const char *folder);
 /* False if no upload below `folder` is unfinished. One seek, so it saves a question about each file. */
 bool folder_has_open_uploads(struct meta_reader *r, int64_t repo_id, const char *folder);
+/* When the last file of the build with this prefix was first uploaded. A promotion keeps that time. */
+int64_t build_arrival_ms(struct meta_reader *r, int64_t repo_id, const char *prefix);
 
 struct incomplete_release {
     const char *prefix, *version;

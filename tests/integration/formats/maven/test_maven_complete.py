@@ -4,18 +4,24 @@ import hashlib
 import itertools
 import json
 import os
+import random
 import re
 import subprocess
+import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+from pathlib import Path
 from urllib.parse import quote
 
 import pytest
 
 from event_stream import announced
-from maven_kit import DEPLOY_FILE, GET, QUICK, forget, jar, mvn, plugins, put_repo, url
+from maven_kit import DEPLOY_FILE, GET, QUICK, forget, jar, metadata, mvn, plugins, put_repo, url
 from pantera import PASSWORD, USER, Client, Node, import_file, wait_until
+from relay import FaultProxy
 from tools import script
-from upgrades import TODAY, replace, run_release, wait_state
+from upgrades import TODAY, make_leader, replace, run_release, wait_state
 from webhook_receiver import Receiver
 
 __all__ = ["mvn", "plugins"]
@@ -25,6 +31,8 @@ GRADLE = {"User-Agent": "Gradle/9.3.1 (Linux;6.1;amd64)"}
 CURL = {"User-Agent": "curl/7.88.1"}
 DIALECTS = {"PANTERA_DIALECTS_NEXUS_ENABLED": "true", "PANTERA_DIALECTS_ARTIFACTORY_ENABLED": "true"}
 FOLDER = "org/example/lib"
+SNAPSHOT = "1.0-SNAPSHOT"
+JAR_PACKAGING = "<packaging>jar</packaging>"
 NUMBERS = itertools.count()
 
 
@@ -70,6 +78,19 @@ class Library:
     def builds(self, version):
         return {value.split("-", 1)[1] for value in self.listed("value", f"{FOLDER}/{version}")}
 
+    def offered(self):
+        """The snapshot's metadata, as {the ending of a file: its build}."""
+        offered = {}
+        for entry in metadata(self.admin, f"{FOLDER}/{SNAPSHOT}", self.repo).iter("snapshotVersion"):
+            classifier = entry.findtext("classifier")
+            ending = (f"-{classifier}." if classifier else ".") + entry.findtext("extension")
+            offered[ending] = entry.findtext("value").removeprefix("1.0-")
+        return offered
+
+    def deploy_build(self, build, *endings):
+        self.send(SNAPSHOT, *endings, client=MAVEN, build=build)
+        self.finish_build(SNAPSHOT, build)
+
     def announced(self):
         return [event.get("build", event["version"]) for event in announced(self.admin, self.repo)]
 
@@ -108,9 +129,9 @@ def lib_fixture(admin):
     ((".pom", "-linux.zip"), ""),
     ((".pom",), "<packaging>pom</packaging>"),
     ((".pom",), "<distributionManagement><relocation/></distributionManagement>"),
-    ((".pom", ".pom.asc", ".module", "-linux.jar", ".war.asc", ".war"), "<packaging>war</packaging>"),
+    ((".pom", ".pom.asc", ".module", ".war.asc", ".war"), "<packaging>war</packaging>"),
     (("-javadoc.jar", "-sources.jar", ".jar"), "")])
-def test_a_script_completes_a_version_with_its_main_file(lib, endings, more):
+def test_a_script_completes_a_version_with_its_first_usable_file(lib, endings, more):
     for ending in endings:
         assert lib.listed() == lib.announced() == []
         lib.send("1.0", ending, more=more)
@@ -120,11 +141,25 @@ def test_a_script_completes_a_version_with_its_main_file(lib, endings, more):
     assert lib.listed() == lib.announced() == ["1.0"]
 
 
-def test_a_script_that_only_ever_sends_poms_is_recognized(lib):
-    for version in "1234":
+@pytest.mark.parametrize("more", ["", JAR_PACKAGING, "<packaging>aar</packaging>"])
+def test_classified_files_complete_a_version_in_any_order(lib, more):
+    for number, endings in enumerate(itertools.permutations((".pom", "-sources.jar", "-linux.jar"))):
+        for count, ending in enumerate(endings, 1):
+            lib.send(str(number), ending, more=more)
+            assert (str(number) in lib.listed()) == ("-linux.jar" in endings[:count]), endings[:count]
+    assert lib.announced() == lib.listed()
+
+
+def test_earlier_versions_do_not_complete_a_pom(lib):
+    for version in "12345":
         lib.send(version, ".pom")
-    lib.send("5", ".pom", more="<packaging>jar</packaging>")
-    assert lib.listed() == ["4"]
+    assert lib.listed() == []
+
+
+def test_a_signature_does_not_complete_an_interrupted_deploy(lib):
+    lib.send("1.0", ".jar", client=MAVEN)
+    lib.send("1.0", ".jar.asc")
+    assert lib.listed() == []
 
 
 def test_a_checksum_before_its_file_is_no_version(lib):
@@ -261,6 +296,62 @@ def test_a_build_from_the_future_does_not_hide_later_ones(lib, first_finishes, s
     assert doomed.endswith("-1")
 
 
+def test_a_promotion_does_not_revive_a_build_from_the_future(admin, lib):
+    lib.deploy_build(build_in(30, 1), ".jar")
+    current = build_in(0, 2)
+    lib.deploy_build(current, ".jar")
+    target = Library(admin)
+    assert lib.promote(target, package="org.example:lib", version=SNAPSHOT).status == 200
+    assert target.offered() == lib.offered() == {".jar": current}
+
+
+class Job:
+    """A random deploy of one build, and what the manual says about it."""
+
+    def __init__(self, rng, minutes):
+        self.minutes = minutes  # from now to its timestamp
+        self.build = build_in(minutes / 1440, rng.choice((1, 2, 10)))
+        self.client = rng.choice((MAVEN, GRADLE, CURL))
+        self.steps = [".pom", *rng.sample((".jar", "-linux.jar", "-windows.jar", "-sources.jar"), 2)]
+        rng.shuffle(self.steps)
+        if self.client != CURL:
+            self.steps.append("metadata")
+        if rng.random() < 0.25:  # it is interrupted
+            del self.steps[rng.randrange(1, len(self.steps)):]
+        self.files, self.is_complete, self.rank = [], False, minutes
+
+    def advance(self, lib, tick):
+        step = self.steps.pop(0)
+        if step == "metadata":
+            lib.finish_build(SNAPSHOT, self.build)
+            self.is_complete = True
+            return
+        lib.send(SNAPSHOT, step, client=self.client, build=self.build, more=JAR_PACKAGING)
+        self.files.append(step)
+        self.is_complete |= self.client == CURL and step not in (".pom", "-sources.jar")
+        if self.minutes > 0:  # its clock is wrong, so the arrival counts
+            self.rank = tick
+            time.sleep(0.002)  # arrivals are recorded in milliseconds
+
+
+@pytest.mark.parametrize("seed", range(8))
+def test_interleaved_deploys_offer_and_keep_the_newest_complete_files(lib, seed):
+    rng, ticks = random.Random(seed), itertools.count()
+    first = build_in(-1, 1)
+    lib.deploy_build(first, ".pom")
+    jobs: list[Job] = []
+    for start in (-300, -200, -100, 100):
+        jobs += [Job(rng, start + offset) for offset in rng.sample(range(50), rng.randint(2, 4))]
+        while running := [job for job in jobs if job.steps]:
+            rng.choice(running).advance(lib, next(ticks))
+            complete = sorted((job for job in jobs if job.is_complete), key=lambda job: job.rank)
+            newest = {".pom": first} | {ending: job.build for job in complete for ending in job.files}
+            assert lib.offered() == newest
+        builds = {f"1.0-{build}" for build in (first, *(job.build for job in complete))}
+        assert sorted(lib.announced()) == sorted(builds)
+        assert builds - lib.doomed(keep_versions=1) == {f"1.0-{build}" for build in newest.values()}
+
+
 # --- clusters and real clients ---
 
 @pytest.mark.long
@@ -299,6 +390,51 @@ def test_versions_of_0_5_0_stay_listed(make_node):
     assert lib.listed() == ["1.0", "1.1"] and lib.announced() == []
 
 
+@pytest.mark.long
+def test_what_0_6_0_hid_can_be_used_after_the_upgrade(make_node):
+    node = make_node(start=False)
+    run_release(node, "0.6.0")
+    lib = Library(node.start().admin())
+    linux, windows = build_in(-2, 1), build_in(-3, 2)
+    lib.deploy_build(linux, "-linux.jar")
+    lib.deploy_build(windows, "-windows.jar")
+    lib.send("2.0", ".pom", "-linux.jar", more=JAR_PACKAGING)
+    assert lib.listed() == [SNAPSHOT] and lib.offered() == {"-windows.jar": windows}
+    replace(node, TODAY)
+    lib.admin = node.admin()
+    lib.send("2.0", ".pom", "-linux.jar", more=JAR_PACKAGING)
+    target = Library(lib.admin)
+    response = lib.promote(target, path="/")
+    assert response.status == 200, response
+    for each in (lib, target):
+        assert each.listed() == [SNAPSHOT, "2.0"]
+        assert each.offered() == {"-linux.jar": linux, "-windows.jar": windows}
+
+
+@pytest.mark.long
+def test_deploys_in_a_cluster_with_0_6_0(make_cluster):
+    cluster = make_cluster(prepare=lambda node: run_release(node, "0.6.0"))
+    old, new = cluster.node(1), cluster.node(2)
+    replace(new, TODAY)
+    admin = old.admin()
+    for leader in (old, new):
+        make_leader(admin, leader)
+        lib = Library(admin)
+        windows, linux = build_in(-3, 1), build_in(-2, 2)
+        lib.deploy_build(windows, "-windows.jar")
+        lib.send("2.0", "-linux.jar")
+        lib.send("2.1", ".pom", "-sources.jar", more=JAR_PACKAGING)
+        lib.admin = admin.at(new)
+        lib.deploy_build(linux, "-linux.jar")
+        lib.send(SNAPSHOT, "-linux.jar", client=MAVEN, build=build_in(-1, 3))
+        lib.send("3.0", ".pom", "-linux.jar", more=JAR_PACKAGING)
+        lib.send("3.1", ".pom", "-sources.jar", more=JAR_PACKAGING)
+        for node in (old, new):
+            lib.admin = admin.at(node)
+            assert lib.listed() == [SNAPSHOT, "2.0", "3.0"]
+            assert lib.offered() == {"-linux.jar": linux, "-windows.jar": windows}
+
+
 def announced_endings(lib):
     return [{path.split("/")[-1].removeprefix(f"lib-{event.get('build', event['version'])}")
              for path in event["files"]} for event in announced(lib.admin, lib.repo)]
@@ -326,6 +462,49 @@ def test_real_maven(admin, mvn, plugins, tmp_path):
     mvn(GET, f"-DremoteRepositories=pantera::default::{url(admin.node, lib.repo)}",
         "-Dartifact=org.example:lib:[1.0,2.0):jar:linux")
     assert [name for name in os.listdir(f"{plugins}/{FOLDER}") if name[0].isdigit()] == ["1.0"]
+
+
+class MetadataDelay(FaultProxy):
+    """Holds back uploads of maven-metadata.xml until `resume` is set."""
+
+    def __init__(self, target_port):
+        self.reached, self.resume = threading.Event(), threading.Event()
+        super().__init__(target_port)
+
+    def passed(self, source, data):
+        if re.match(rb"PUT \S+/maven-metadata\.xml ", data):
+            self.reached.set()
+            self.resume.wait()
+
+
+@pytest.mark.long
+def test_real_maven_jobs_deploy_a_snapshot_at_the_same_time(admin, lib, mvn, plugins, tmp_path):
+    """The Windows job starts first and finishes last."""
+    jars = {platform: jar(tmp_path / f"{platform}.jar", platform) for platform in ("linux", "windows")}
+
+    def deploy(platform, server):
+        # Maven keeps one copy of the metadata for each ID, which the jobs must not share.
+        mvn(DEPLOY_FILE, f"-Durl={url(server, lib.repo)}", f"-DrepositoryId={platform}",
+            "-DgroupId=org.example", "-DartifactId=lib", f"-Dversion={SNAPSHOT}",
+            f"-Dfile={jars[platform]}", f"-Dclassifier={platform}", server_id=platform)
+
+    with ThreadPoolExecutor() as pool, closing(MetadataDelay(admin.node.port)) as delay:
+        windows = pool.submit(deploy, "windows", delay)
+        try:
+            wait_until("the Windows job's metadata", lambda: delay.reached.is_set() or windows.done(), 300)
+            assert not windows.done(), windows.exception()
+            time.sleep(1)  # timestamps count seconds
+            deploy("linux", admin.node)
+            assert set(lib.offered()) == {".pom", "-linux.jar"}
+        finally:
+            delay.resume.set()
+        windows.result()
+    forget(plugins, "org/example")
+    for platform, deployed in jars.items():
+        mvn(GET, f"-DremoteRepositories=pantera::default::{url(admin.node, lib.repo)}",
+            f"-Dartifact=org.example:lib:{SNAPSHOT}:jar:{platform}")
+        resolved = Path(plugins, FOLDER, SNAPSHOT, f"lib-{SNAPSHOT}-{platform}.jar")
+        assert resolved.read_bytes() == Path(deployed).read_bytes()
 
 
 GRADLE_BUILD = """

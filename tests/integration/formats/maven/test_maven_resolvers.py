@@ -9,7 +9,7 @@ from gradle_kit import gradle
 from pantera import PASSWORD, USER
 
 
-def test_a_snapshot_names_only_whole_builds(bench):
+def test_a_snapshot_names_only_complete_builds(bench):
     folder = f"/{bench.repository('maven')}/org/example/lib/1.0-SNAPSHOT"
 
     def deploy(build, *ends, finish=False):
@@ -25,8 +25,8 @@ def test_a_snapshot_names_only_whole_builds(bench):
         return {int(number) for number in re.findall(r"(\d)</(?:buildNumber|value)>", served)}
 
     assert deploy(1, ".jar", ".pom", "-sources.jar", finish=True) == {1}
-    assert deploy(2, ".jar", ".pom") == {1}
-    assert deploy(2, "-sources.jar") == {2}
+    assert deploy(2, ".pom", "-sources.jar") == {1}
+    assert deploy(2, ".jar") == {2}
     assert deploy(3, ".jar", ".pom", finish=True) == {2, 3}  # the sources of build 2 stay the newest
 
 
