@@ -9,7 +9,7 @@
 #include "pantera/meta/repositories/format.h"
 #include "storage/meta/contents/internal.h"
 
-enum { VISITS_MAX = 500, SHA256_BYTES = 32 };
+enum { VISITS_MAX = 500 };
 
 /* --- manifests --- */
 
@@ -25,13 +25,17 @@ struct manifest_name manifest_name_of(struct arena *a, int64_t repo_id, const ch
     return m;
 }
 
-void manifest_tags_bind(struct sql *q, struct arena *a, const struct manifest_name *m)
+const unsigned char *sha256_of_hex(struct arena *a, const char *hex)
 {
-    const char *hex = path_file_name(m->path);
     unsigned char *sha256 = arena_alloc(a, SHA256_BYTES);
 
-    if (strlen(hex) != (size_t)2 * SHA256_BYTES || !hex_decode(hex, strlen(hex), sha256))
-        sha256 = NULL;
+    return strlen(hex) == (size_t)2 * SHA256_BYTES && hex_decode(hex, strlen(hex), sha256) ? sha256 : NULL;
+}
+
+void manifest_tags_bind(struct sql *q, struct arena *a, const struct manifest_name *m)
+{
+    const unsigned char *sha256 = sha256_of_hex(a, path_file_name(m->path));
+
     sql_bind(q, "biss", sha256, (size_t)SHA256_BYTES, m->repo_id, arena_printf(a, "%s" TAGS, m->image),
              m->path);
 }

@@ -39,6 +39,9 @@
 
 /* --- image.c --- */
 
+enum { SHA256_BYTES = 32 };
+const unsigned char *sha256_of_hex(struct arena *a, const char *hex); /* NULL: it is not a SHA-256 */
+
 struct manifest_name {
     int64_t repo_id;
     const char *path;

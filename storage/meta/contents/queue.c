@@ -152,6 +152,26 @@ void cached_manifest_queue(struct txn *t, int64_t repo_id, const char *path)
     }
 }
 
+/* True if the file has been read, and is now back with the bytes that it had when it was deleted. */
+static bool file_is_restored(struct txn *t, int64_t repo_id, const char *path)
+{
+    return path_has_row(t,
+                        "SELECT 1 FROM content_kept JOIN content_file f USING (repo_id, path) "
+                        "JOIN artifact a USING (repo_id, path) WHERE repo_id = ?1 AND path = ?2 "
+                        "AND f.due_ms IS NULL AND a.blob_id = (SELECT d.blob_id FROM deleted_artifact d "
+                        "WHERE d.repo_id = ?1 AND d.path = ?2 ORDER BY d.id DESC LIMIT 1)",
+                        repo_id, path);
+}
+
+/* The kept contents apply from the first pull on. A manifest is read again meanwhile, because its kind was
+ * deleted along with its file. */
+static void contents_restore(struct txn *t, int64_t repo_id, const char *path)
+{
+    check(sql_do(t, "DELETE FROM content_kept WHERE repo_id = ? AND path = ?", "is", repo_id, path) == OK);
+    check(sql_do(t, "UPDATE content_file SET due_ms = 0 WHERE repo_id = ? AND path = ? AND kind <> ?", "iss",
+                 repo_id, path, CONTENT_SBOM) == OK);
+}
+
 void contents_changed(struct txn *t, int64_t repo_id, const char *path)
 {
     if (!txn_has(t, "content_file"))
@@ -164,12 +184,15 @@ void contents_changed(struct txn *t, int64_t repo_id, const char *path)
         return;
     }
     bool is_of_image = is_linked || strstr(path, MANIFESTS);
-    if (is_of_image && txn_has(t, "content_kept") && !path_has_row(t, SELECT_FILE, repo_id, path)) {
+    bool can_keep = is_of_image && txn_has(t, "content_kept");
+    if (can_keep && !path_has_row(t, SELECT_FILE, repo_id, path)) {
         content_file_keep(t, repo_id, path);
-        return;
+    } else if (can_keep && file_is_restored(t, repo_id, path)) {
+        contents_restore(t, repo_id, path);
+    } else {
+        content_file_forget(t, repo_id, path);
+        file_queue(t, repo_id, path);
     }
-    content_file_forget(t, repo_id, path);
-    file_queue(t, repo_id, path);
 }
 
 enum err op_contents_queue(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Removes the contents of files that are gone. A deleted image may still be running, so its contents stay
- * for as long as the record of downloads has a pull of it, or an agent reports it. */
+ * for as long as the record of downloads has a pull of it, or an agent reports it. They also stay for as
+ * long as it can be restored. */
 #include <string.h>
 
 #include "pantera/base/clock.h"
@@ -57,6 +58,11 @@ static bool file_exists(struct txn *t, int64_t repo_id, const char *path)
     return path_has_row(t, "SELECT 1 FROM artifact WHERE repo_id = ? AND path = ?", repo_id, path);
 }
 
+static bool file_is_restorable(struct txn *t, int64_t repo_id, const char *path)
+{
+    return path_has_row(t, "SELECT 1 FROM deleted_artifact WHERE repo_id = ? AND path = ?", repo_id, path);
+}
+
 static bool manifest_has_tag(struct txn *t, int64_t repo_id, const char *path)
 {
     struct manifest_name m = manifest_name_of(txn_arena(t), repo_id, path);
@@ -96,15 +102,29 @@ static bool belongs_to_used_image(struct txn *t, int64_t repo_id, const char *pa
     return found || count == WHOLES_MAX;
 }
 
+/* content_image lacks the images that the leader has not read. Their manifests still have a blob, whether
+ * they are stored or can be restored. */
+static bool scan_has_image(struct txn *t, const char *path)
+{
+    const char *digest = arena_strndup(txn_arena(t), path, strcspn(path, "/"));
+    const char *colon = strchr(digest, ':');
+
+    if (!colon) /* the upload of this scan was never finished */
+        return false;
+    struct sql *q = sql_txn(t, "SELECT 1 FROM content_image WHERE digest = ?1 "
+                               "UNION ALL SELECT 1 FROM " BLOBS_WITH("?2"));
+    sql_bind(q, "sb", digest, sha256_of_hex(txn_arena(t), colon + 1), (size_t)SHA256_BYTES);
+    bool found = sql_row(q);
+    sql_end(q);
+    return found;
+}
+
 static bool contents_are_needed(struct txn *t, int64_t repo_id, const char *path)
 {
-    if (repo_id != SCANS_REPO_ID)
-        return manifest_has_tag(t, repo_id, path) || belongs_to_used_image(t, repo_id, path);
-    struct sql *q = sql_txn(t, "SELECT 1 FROM content_image WHERE digest = ?");
-    sql_bind(q, "s", arena_strndup(txn_arena(t), path, strcspn(path, "/")));
-    bool has_image = sql_row(q);
-    sql_end(q);
-    return has_image;
+    if (repo_id == SCANS_REPO_ID)
+        return scan_has_image(t, path);
+    return file_is_restorable(t, repo_id, path) || manifest_has_tag(t, repo_id, path) ||
+           belongs_to_used_image(t, repo_id, path);
 }
 
 /* False: no check is due. */

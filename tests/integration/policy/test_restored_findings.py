@@ -1,0 +1,111 @@
+# SPDX-License-Identifier: Apache-2.0
+"""An image keeps its findings when it is deleted and restored, or promoted."""
+
+import contextlib
+import sqlite3
+
+import pytest
+
+import image_kinds
+from command_line import Cli
+from fake_clock import stopped_replica
+from oci import make_repo
+from osv_feeds import CRITICAL, import_records, osv_record
+from pantera import wait_until
+from sboms import attach, cyclonedx
+
+pytestmark = pytest.mark.long
+PURL, RULE = "pkg:npm/inside@1.0.0", {"refuse_from": "high"}
+SOURCES = ["scan", "referrer", "cosign tag"]
+
+
+class Site:
+    """images/web:1 is an index. Its platform has a finding, which is known from `source`."""
+
+    def __init__(self, node, home, source):
+        self.node, admin = node, node.admin()
+        self.cli = Cli(home, f"http://127.0.0.1:{node.api_port}").login()
+        make_repo(admin, "images", pulls=RULE, keep_deleted="30d")
+        import_records(admin, osv_record("GHSA-inside", "inside", severity=CRITICAL))
+        platform = image_kinds.push(admin, "images/web", None)
+        self.platform = platform["digest"]
+        self.index = image_kinds.push_index(admin, "images/web", [platform])
+        if source == "scan":
+            admin.must("PUT", f"/scans/{self.platform}", cyclonedx(PURL))
+        elif source == "referrer":
+            attach(admin, "images/web", cyclonedx(PURL), subject=platform)
+        else:
+            attach(admin, "images/web", cyclonedx(PURL), tag=self.platform.replace(":", "-") + ".sbom")
+        # A pull could succeed at first, and the sweep keeps the contents of an image that was pulled.
+        page = "/repositories/images/packages/web?version=1"
+        wait_until("the index is rejected", lambda: "pull_refusal" in admin.must("GET", page)["versions"][0])
+        self.wait_for_none("content_file WHERE due_ms NOT NULL")
+
+    def pull(self, reference, repo="images"):
+        return self.node.admin().repo("GET", f"/v2/{repo}/web/manifests/{reference}").status
+
+    def select(self, columns, rows):
+        with contextlib.closing(sqlite3.connect(f"{self.node.data}/replica.db")) as db:
+            return db.execute(f"SELECT {columns} FROM {rows}").fetchall()
+
+    def wait_for_none(self, rows):
+        wait_until(f"no {rows}", lambda: not self.select("1", rows))
+
+    def delete(self):
+        """Deletes every file, as retention would in the end. Some are deleted along with others."""
+        admin = self.node.admin()
+        for digest in self.index, self.platform:
+            admin.repo("DELETE", f"/v2/images/web/manifests/{digest}")
+        for kind in "manifests", "blobs":
+            files = f"artifact WHERE instr(path, '{kind}/sha256/')"
+            for (digits,) in self.select("substr(path, -64)", files):
+                admin.repo("DELETE", f"/v2/images/web/{kind}/sha256:{digits}")
+        assert self.select("path", "artifact JOIN content_file USING (repo_id, path)") == []
+
+    def sweep(self):
+        with stopped_replica(self.node) as db:
+            db.execute("UPDATE content_kept SET check_ms = 2 - sign(repo_id)")  # images before their scans
+        self.wait_for_none("content_kept WHERE check_ms <= 2")
+
+
+@pytest.mark.parametrize("source", SOURCES)
+def test_findings_stay_for_as_long_as_the_image_can_be_restored(make_node, tmp_path, source):
+    site = Site(make_node(), tmp_path, source)
+    site.delete()
+    site.sweep()
+    assert site.node.admin().must("GET", "/affected?q=npm:inside")["contained"]["total"] == 0
+    site.cli("repo", "restore", "images", "web:1")
+    assert [site.pull("1"), site.pull(site.platform)] == [403, 403]
+    site.wait_for_none("content_file WHERE due_ms NOT NULL")
+    assert [site.pull("1"), site.pull(site.platform)] == [403, 403]
+
+    site.delete()
+    with stopped_replica(site.node) as db:
+        db.execute("UPDATE deleted_artifact SET until_ms = 1")
+    site.wait_for_none("deleted_artifact")
+    site.sweep()
+    site.wait_for_none("content_file")
+
+
+def test_a_scan_stays_if_its_image_was_deleted_before_it_was_read(make_node, tmp_path):
+    site = Site(make_node(), tmp_path, "scan")
+    site.delete()
+    with stopped_replica(site.node) as db:
+        db.execute("DELETE FROM content_image")
+    site.sweep()
+    site.cli("repo", "restore", "images", "web:1")
+    assert site.pull(site.platform) == 403
+
+
+@pytest.mark.parametrize("source", SOURCES)
+def test_findings_apply_after_a_promotion(make_node, tmp_path, source):
+    site = Site(make_node(), tmp_path, source)
+    make_repo(site.node.admin(), "production", pulls=RULE)
+    site.cli("package", "move", "images", "web", "1", "production")
+    if source == "scan":
+        assert site.pull(site.platform, "production") == 403
+    wait_until("the copy is read", lambda: site.pull("1", "production") == 403)
+    site.node.admin().must("DELETE", "/repositories/images")
+    site.wait_for_none("deleted_artifact")
+    site.sweep()
+    assert [site.pull("1", "production"), site.pull(site.platform, "production")] == [403, 403]
