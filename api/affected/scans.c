@@ -19,7 +19,7 @@
 #include "pantera/registry/reach.h"
 #include "pantera/registry/task.h"
 
-enum { ITEMS_AT_ONCE = 500, BLOCKED_SHOWN = 3 };
+enum { ITEMS_AT_ONCE = 500, IMAGES_SHOWN = 3 };
 
 /* --- which images are due --- */
 
@@ -30,7 +30,9 @@ struct due_search {
     int64_t oldest_ms;
     bool wants_vulnerabilities;
     struct pull_rules pull_rules;
+    struct findings_cache *cache;
     json_t *items, *digests;
+    json_t *only_listed;    /* as keys: the images that need more than another list of their packages */
     json_t *blocked;        /* as keys: the images that would be due if a scanner could download them */
     struct offers **offers; /* one for each repository of the job */
 };
@@ -52,9 +54,16 @@ static const char *part_due_reason(const struct due_search *s, const struct cont
         return part->problem;
     if (contents_part_lacks_base(h, part))
         return CONTENTS_NO_BASE;
-    if (pull_rules_need_scans(&s->pull_rules, h->repo_id))
+    if (pull_rules_need_scan(s->cache, &s->pull_rules, h, part))
         return "pulls are rejected until the image is scanned";
     return s->wants_vulnerabilities ? "the image has not been scanned for vulnerabilities" : NULL;
+}
+
+static void image_name_add(json_t *names, const char *repo, const struct contents_holder *h,
+                           const struct contents_part *part)
+{
+    json_object_set_new(names, arena_printf(h->arena, "%s/%s@%.19s", repo, h->name, part->digest),
+                        json_null());
 }
 
 static void on_image(const struct contents_holder *h, void *arg)
@@ -69,11 +78,12 @@ static void on_image(const struct contents_holder *h, void *arg)
         const struct contents_part *part = &h->parts[p];
         const char *reason = part_due_reason(s, h, part);
         bool is_available = part->is_stored || type_is_proxy(repo->type);
+        if (!reason && !part->unscannable && pull_rules_need_scan(s->cache, &s->pull_rules, h, part))
+            image_name_add(s->only_listed, repo->name, h, part);
         if (!reason || !is_available || json_object_get(s->digests, part->digest))
             continue;
         if (offers_image_block(s->offers[repo - s->job->repos], s->reader, repo->id, h->name, part->digest)) {
-            const char *name = arena_printf(h->arena, "%s/%s@%.19s", repo->name, h->name, part->digest);
-            json_object_set_new(s->blocked, name, json_null());
+            image_name_add(s->blocked, repo->name, h, part);
             continue;
         }
         json_object_set_new(s->digests, part->digest, json_null());
@@ -90,7 +100,9 @@ static void due_find(struct search_job *j, struct meta_reader *r)
 
     s->reader = r;
     s->pull_rules = pull_rules_read(r, &j->arena, NULL);
+    s->cache = findings_cache_new(r, &j->arena);
     job_repos_sort(j);
+    s->only_listed = json_in(&j->arena, json_object());
     s->blocked = json_in(&j->arena, json_object());
     s->offers = (struct offers **)arena_alloc(&j->arena, (j->repo_count + 1) * sizeof(struct offers *));
     for (unsigned i = 0; i < j->repo_count; i++)
@@ -104,7 +116,10 @@ static void due_answer(struct search_job *j)
 
     if (json_object_size(s->blocked))
         reply_warn(j->req, "blocked images cannot be scanned: %s",
-                   json_keys_text(&j->arena, s->blocked, BLOCKED_SHOWN));
+                   json_keys_text(&j->arena, s->blocked, IMAGES_SHOWN));
+    if (json_object_size(s->only_listed))
+        reply_warn(j->req, "these images count as unscanned until you run " VULNERABILITY_SCAN_COMMAND ": %s",
+                   json_keys_text(&j->arena, s->only_listed, IMAGES_SHOWN));
     reply_json(j->req, 200,
                json_pack("{s:O, s:I}", "items", s->items, "total", (json_int_t)json_array_size(s->items)));
 }

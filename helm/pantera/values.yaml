@@ -131,7 +131,7 @@ scan:
   schedule: ""
   # An image that contains `/usr/bin/pantera` and the scanner.
   image: ""
-  # The scanner to run.
+  # The scanner to run. syft only lists packages, so use Trivy or Grype to reject vulnerable images.
   tool: "syft"
   # A secret whose key `token` is an API token with `write` in `api_scan_permissions`.
   existingSecret: ""

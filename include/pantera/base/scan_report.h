@@ -11,4 +11,7 @@
 /* Marks a download as a scanner's. It counts only from a user who may store reports. */
 #define SCAN_PURPOSE_HEADER "Pantera-Purpose: scan"
 
+/* The command that messages recommend. Without --tool it runs syft, which only lists packages. */
+#define VULNERABILITY_SCAN_COMMAND "`pantera scan --tool trivy`"
+
 #endif

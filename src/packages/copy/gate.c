@@ -44,12 +44,24 @@ static enum err findings_check(const struct copy_gate *g, const struct contents_
                 refused);
 }
 
+/* A long problem is cut short, so that the command and the digest fit into the message. */
+static enum err unknown_contents_fail(const struct copy_gate *g, const char *problem, const char *subject,
+                                      struct why *why)
+{
+    bool can_scan = *type_versions(g->rule.type) && !contents_are_foreign(problem);
+    const char *reason =
+        arena_printf(g->arena, "'%.30s' rejects unknown contents: %s", g->copying->to.name, problem);
+
+    return fail(why, ERR_FORBIDDEN, "%.140s. %s, or waive %.80s", reason,
+                can_scan ? "Run " VULNERABILITY_SCAN_COMMAND : "Attach an SBOM", subject);
+}
+
 /* `subject` is what a waiver names to let this image or version pass although its contents are unknown. */
 static enum err gaps_check(struct copy_gate *g, const struct contents_report *report, const char *subject,
                            struct why *why)
 {
     const struct finding unknown = { .ids = &subject, .id_count = 1 };
-    const char *problem = report->problem, *remedy = "Scan it";
+    const char *problem = report->problem;
     const json_t *gap;
     size_t i;
 
@@ -57,13 +69,10 @@ static enum err gaps_check(struct copy_gate *g, const struct contents_report *re
         problem = "it has no SBOM";
         json_array_append_new(report->unchecked, json_string("the contents are unknown: it has no SBOM"));
     }
-    if (!problem && contents_are_foreign(report->unscannable)) {
+    if (!problem && contents_are_foreign(report->unscannable))
         problem = report->unscannable;
-        remedy = "Attach an SBOM";
-    }
     if (problem && g->refuses_unknown_contents && !finding_waived_until(g->reader, &unknown, g->rule.repo_id))
-        return fail(why, ERR_FORBIDDEN, "'%.30s' rejects unknown contents: %.90s. %s, or waive %.80s",
-                    g->copying->to.name, problem, remedy, subject);
+        return unknown_contents_fail(g, problem, subject, why);
     json_array_foreach (report->unchecked, i, gap)
         if (!json_has_text(g->warnings, json_string_value(gap)))
             json_array_append_new(g->warnings, json_deep_copy(gap));

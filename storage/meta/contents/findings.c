@@ -330,6 +330,29 @@ void contents_uncovered(struct findings_cache *cache, const struct contents_hold
             }
 }
 
+static bool part_is_covered(struct findings_cache *cache, struct arena *a, const struct contents_part *part)
+{
+    for (const struct contents_document *d = part->documents; d; d = d->next) {
+        if (d->dropped)
+            return false;
+        for (char *rest = arena_strdup(a, d->families); rest && *rest;)
+            if (!family_is_covered(cache, strsep(&rest, " ")))
+                return false;
+    }
+    return true;
+}
+
+bool contents_part_is_checked(struct findings_cache *cache, const struct contents_holder *holder,
+                              const struct contents_part *part)
+{
+    const struct contents_part *whole = &holder->parts[0]; /* its packages can be in each platform */
+
+    for (const struct contents_document *d = part->documents; d; d = d->next)
+        if (d->has_vulnerabilities)
+            return true;
+    return part_is_covered(cache, holder->arena, part) && part_is_covered(cache, holder->arena, whole);
+}
+
 /* --- reports --- */
 
 struct report_draft {
@@ -450,7 +473,7 @@ static void scan_gaps_add(const struct report_draft *d, json_t *scanned, json_t 
     const char *doubt;
 
     if (d->lacks_base)
-        json_array_append_new(gaps, json_string(CONTENTS_NO_BASE "; run `pantera scan`"));
+        json_array_append_new(gaps, json_string(CONTENTS_NO_BASE "; run " VULNERABILITY_SCAN_COMMAND));
     json_object_foreach (d->scan_doubts, doubt, unused)
         json_array_append_new(gaps, json_string(doubt));
     if (json_object_size(scanned) && age_s > SCAN_MAX_AGE_S)

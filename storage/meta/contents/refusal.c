@@ -139,15 +139,7 @@ struct pull_rules pull_rules_read(struct meta_reader *r, struct arena *a, const 
     return reading.rules;
 }
 
-bool pull_rules_need_scans(const struct pull_rules *rules, int64_t member_id)
-{
-    for (unsigned i = 0; i < rules->count; i++)
-        if (rules->items[i].member_id == member_id && rules->items[i].refuses_unscanned)
-            return true;
-    return false;
-}
-
-/* --- the verdict on a pull --- */
+/* --- which images count as scanned --- */
 
 /* An attached SBOM is no scan, because the publisher of the image has written it. */
 static bool part_has_scan(const struct contents_part *part)
@@ -158,6 +150,28 @@ static bool part_has_scan(const struct contents_part *part)
     return false;
 }
 
+/* A list of packages is not a vulnerability check, so a rule with a severity needs more than any scan. */
+static bool rule_needs_scan(struct findings_cache *cache, const struct pull_rule *rule,
+                            const struct contents_holder *h, const struct contents_part *part)
+{
+    if (!part_has_scan(part))
+        return true;
+    return advisory_rule_refuses(&rule->findings) && !contents_part_is_checked(cache, h, part);
+}
+
+bool pull_rules_need_scan(struct findings_cache *cache, const struct pull_rules *rules,
+                          const struct contents_holder *h, const struct contents_part *part)
+{
+    for (unsigned i = 0; i < rules->count; i++) {
+        const struct pull_rule *rule = &rules->items[i];
+        if (rule->member_id == h->repo_id && rule->refuses_unscanned && rule_needs_scan(cache, rule, h, part))
+            return true;
+    }
+    return false;
+}
+
+/* --- the verdict on a pull --- */
+
 static bool part_can_run(const struct contents_part *part)
 {
     return !part->unscannable || contents_are_foreign(part->unscannable);
@@ -165,18 +179,20 @@ static bool part_can_run(const struct contents_part *part)
 
 static const char *unscanned_refusal(struct arena *a, const struct contents_part *part)
 {
-    const char *advice = "Try again after the next run of `pantera scan`, or ask an administrator to scan or";
+    const char *advice = "Try again after the next run of " VULNERABILITY_SCAN_COMMAND ", or";
 
     if (part->unscannable)
-        advice = "This image has layers on another server, so ask an administrator to";
-    return arena_printf(a, "UNSCANNED: only scanned images can be pulled here. %s waive %.80s", advice,
-                        part->digest);
+        advice = "It has layers on another server, so";
+    return arena_printf(a,
+                        "UNSCANNED: this image has not been scanned for vulnerabilities. "
+                        "%s ask an administrator to waive %.80s",
+                        advice, part->digest);
 }
 
 /* A proxy fetches each platform when a client asks for it. So one scanned platform is enough for its index,
  * or the first pull of another one would stop all users. That platform is still refused by its digest. */
-static void scans_check(struct meta_reader *r, const struct pull_rule *rule, const struct contents_holder *h,
-                        struct pull_verdict *verdict)
+static void scans_check(struct meta_reader *r, struct findings_cache *cache, const struct pull_rule *rule,
+                        const struct contents_holder *h, struct pull_verdict *verdict)
 {
     const struct contents_part *unscanned = NULL;
     bool has_scanned = false;
@@ -186,7 +202,7 @@ static void scans_check(struct meta_reader *r, const struct pull_rule *rule, con
         if (!part_can_run(part) || !part->digest || (!part->is_stored && !rule->member_is_proxy))
             continue;
         int64_t passes_ms = INT64_MAX;
-        if (!part_has_scan(part))
+        if (rule_needs_scan(cache, rule, h, part))
             passes_ms = later(id_waived_until(r, part->digest, rule->findings.repo_id),
                               id_waived_until(r, part->digest, rule->member_id));
         if (passes_ms) {
@@ -227,7 +243,7 @@ struct pull_verdict pull_verdict_of(struct meta_reader *r, struct findings_cache
                 a, REASON_VULNERABLE "the image has %.175s. Update it, or ask an administrator for a waiver",
                 refused.text);
         else if (rule->refuses_unscanned)
-            scans_check(r, rule, &h, &verdict);
+            scans_check(r, cache, rule, &h, &verdict);
     }
     return verdict;
 }

@@ -2,6 +2,7 @@
 """`pantera scan` with the real Trivy and Grype, and databases of a few records."""
 
 import json
+import os
 
 import pytest
 
@@ -99,6 +100,36 @@ def test_fixes_are_found_under_both_names_and_with_epochs(bench, scanner):
     target = bench.repository("docker", advisories={"refuse_from": "high", "only_fixed": True})
     scanner.cli("package", "copy", scanner.repo, "web", "1", target, code=FAILED)
     assert "does not accept 3 findings" in scanner.cli.err
+
+
+@pytest.mark.parametrize("gate", ["pull", "promotion"])
+def test_the_command_in_a_rejection_checks_the_image(bench, tmp_path, gate):
+    scanner, admin = Scanner(bench, tmp_path, "trivy"), bench.admin
+    cli, repo = scanner.cli, scanner.repo
+    folders = [os.path.dirname(scanners.install(tool)) for tool in ("syft", "trivy")]
+    cli.variables["PATH"] = os.pathsep.join([*folders, os.environ["PATH"]])
+    files = {path: text.encode() for path, text in (VULNERABLE | {"repo": repo}).items()}
+    push_layer_image(admin, f"{repo}/web", layer_of(files), "1")
+    target = bench.repository("docker", advisories={"refuse_from": "high", "refuse_unknown_contents": True})
+
+    def rejection():
+        if gate == "pull":
+            answer = admin.repo("GET", f"/v2/{repo}/web/manifests/1")
+        else:
+            copy = {"to": target, "package": "web", "version": "1"}
+            answer = admin.api("POST", f"/repositories/{repo}/copy", copy)
+        assert answer.status == 403
+        return answer.body.decode()
+
+    if gate == "pull":
+        rule = {"refuse_from": "high", "refuse_unscanned": True}
+        admin.must("PATCH", f"/repositories/{repo}", {"repo": {"pulls": rule}})
+        cli("scan", "--repository", repo)
+        cli("scan", "--dry-run")
+        assert f"count as unscanned until you run `pantera scan --tool trivy`: {repo}/web@" in cli.err
+    _, command, _ = rejection().split("`")
+    cli(*command.split()[1:])
+    assert "VULNERABLE" in rejection()
 
 
 def test_no_file_and_no_variable_shortens_a_report(scanner, tmp_path):

@@ -451,7 +451,8 @@ def test_harbor(make_node, harbor, tmp_path):
     rule = admin.must("GET", "/repositories/shop")["repo"]["pulls"]
     assert rule == {"refuse_from": "high", "refuse_unscanned": True}
     oci.expect(ben, "GET", f"/v2/shop/team/app/manifests/{untagged}", 403)
-    admin.must("PUT", f"/scans/{untagged}", {"bomFormat": "CycloneDX"})
+    assert "`pantera scan --tool trivy`" in str(pantera.plan())
+    admin.must("PUT", f"/scans/{untagged}?vulnerabilities=true", {"bomFormat": "CycloneDX"})
     oci.expect(ben, "GET", f"/v2/shop/team/app/manifests/{untagged}", 200)
     assert [m["digest"] for m in oci.referrers(ben, "shop/team/app", tagged).json()["manifests"]] == [
         signature

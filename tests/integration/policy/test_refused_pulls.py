@@ -41,6 +41,11 @@ def scan(admin, image, severity=None, name="CVE-2099-1", **more):
     admin.must("PUT", f"/scans/{image['digest']}?vulnerabilities=true", report)
 
 
+def list_packages(admin, image, *purls):
+    """Stores what syft would report."""
+    admin.must("PUT", f"/scans/{image['digest']}", cyclonedx(*purls))
+
+
 def waive(admin, name, repo, **more):
     return admin.must("POST", "/waivers", {"advisory": name, "repo": repo, "reason": "test"} | more)["id"]
 
@@ -59,8 +64,8 @@ def refusal(client, name, reference="1"):
     return error["message"]
 
 
-def due(admin, repo):
-    return {item["digest"] for item in admin.must("GET", f"/scans/due?repository={repo}")["items"]}
+def due(admin, repo, query=""):
+    return {item["digest"] for item in admin.must("GET", f"/scans/due?repository={repo}{query}")["items"]}
 
 
 @pytest.fixture(name="reader", scope="module")
@@ -197,6 +202,56 @@ def test_only_fixed_and_advisories_with_several_cves(bench, reader):
     assert refusal(reader, name) is None
 
 
+def test_a_list_of_packages_is_not_a_vulnerability_check(bench, reader):
+    admin, place = bench.admin, Place(bench, "group of a hosted one", HIGH | UNSCANNED)
+    without_severity = bench.repository("docker-group", members=[place.origin], pulls=UNSCANNED)
+    image = push(admin, place.origin)
+    import_records(admin, osv_record("GHSA-other", "other"), osv_record("DSA-9", "x", ecosystem="Debian:12"))
+    for purl in OPENSSL, "pkg:apk/alpine/musl@1-r0", "pkg:rpm/fedora/bash@5-1", "pkg:gem/rack@1.0", "invalid":
+        list_packages(admin, image, "pkg:npm/covered@1.0.0", purl)
+        assert "`pantera scan --tool trivy`" in str(refusal(reader, place.name)), purl
+        assert refusal(reader, f"{without_severity}/web") is None
+
+    message = refusal(reader, place.name)
+    assert message.endswith(image["digest"])
+    page = admin.must("GET", f"/repositories/{place.repo}/packages/web?version=1")
+    assert page["versions"][0]["pull_refusal"] == message
+    assert message in admin.must("GET", f"/explain?repository={place.repo}&package=web:1")["summary"]
+    assert due(admin, place.origin) == set()
+    assert due(admin, place.origin, "&vulnerabilities=true") == {image["digest"]}
+    scan(admin, image)
+    list_packages(admin, image, OPENSSL)
+    assert refusal(reader, place.name) is None
+
+
+def test_a_list_is_enough_while_a_source_covers_it(make_node):
+    admin = make_node().admin()
+    make_repo(admin, "images", pulls=HIGH | UNSCANNED)
+    list_packages(admin, push(admin, "images"), "pkg:npm/covered@1.0.0")
+    assert "UNSCANNED" in str(refusal(admin, "images/web"))
+    record, later = osv_record("GHSA-other", "other"), "2026-01-01T00:00:00Z"
+    import_records(admin, record)
+    assert refusal(admin, "images/web") is None
+    import_records(admin, record | {"modified": later, "withdrawn": later})
+    assert "UNSCANNED" in str(refusal(admin, "images/web"))
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("subject", ["index", "platform"])
+def test_the_packages_of_an_attached_sbom_need_a_check_too(bench, reader, subject):
+    admin, place = bench.admin, Place(bench, "hosted", HIGH | UNSCANNED)
+    index, *platforms = push_index(admin, place.origin)
+    import_records(admin, osv_record("GHSA-other", "other"))
+    for platform in platforms:
+        list_packages(admin, platform, "pkg:npm/covered@1.0.0")
+    assert refusal(reader, place.name) is None
+    attach(admin, place.name, cyclonedx(OPENSSL), subject=index if subject == "index" else platforms[1])
+    assert "UNSCANNED" in wait_until("the SBOM is read", lambda: refusal(reader, place.name))
+    for platform in platforms:
+        scan(admin, platform)
+    assert refusal(reader, place.name) is None
+
+
 def test_an_unscanned_image_of_a_proxy_is_refused_and_becomes_due(bench, reader):
     admin, place = bench.admin, Place(bench, "proxy", UNSCANNED)
     _, intel, arm = push_index(admin, place.origin)
@@ -221,7 +276,11 @@ def test_an_index_is_refused_with_any_of_its_platforms(bench, reader, kind):
         return [message and message.split(":")[0] for message in said]
 
     assert reasons() == ["UNSCANNED"] * 3
+    for platform in intel, arm:
+        list_packages(admin, platform, OPENSSL)
+    assert reasons() == ["UNSCANNED"] * 3
     scan(admin, intel)
+    assert reasons() == [None, "UNSCANNED", None if "proxy" in kind else "UNSCANNED"]
     scan(admin, arm, "high")
     assert reasons() == [None, "VULNERABLE", "VULNERABLE"]
     scan(admin, arm)
@@ -302,7 +361,7 @@ def test_real_clients_print_the_reason_and_can_push(bench, syft, tmp_path):
     for words in pulls:
         code, said = run(*words)
         assert code != 0
-        assert "Try again after the next run of `pantera scan`" in said
+        assert "Try again after the next run of `pantera scan --tool trivy`" in said
     cli("scan", "--repository", place.holder, "--program", syft, "--repo-url", f"http://{host}")
     assert [run(*words)[0] for words in pulls] == [0, 0]
 

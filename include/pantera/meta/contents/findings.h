@@ -47,6 +47,10 @@ struct contents_report contents_report_files(struct findings_cache *cache, struc
  * to `scanned` if a scanner has looked for their vulnerabilities, and otherwise to `unchecked`. */
 void contents_uncovered(struct findings_cache *cache, const struct contents_holder *holder, json_t *scanned,
                         json_t *unchecked);
+/* True if the part has a vulnerability report, or if sources of advisories cover all of its listed packages.
+ * A report counts even if it has gaps, because scanning again would not close them. */
+bool contents_part_is_checked(struct findings_cache *cache, const struct contents_holder *holder,
+                              const struct contents_part *part);
 /* A question about a CVE misses the findings that have neither a CVE nor an imported record. Returns their
  * ids as {ID OF A DOCUMENT: {ID: null}}, which belongs to `a`. */
 json_t *contents_ids_without_cve(struct meta_reader *r, struct arena *a);

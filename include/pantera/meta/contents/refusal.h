@@ -36,7 +36,9 @@ struct pull_rules {
 /* The rules for pulls from a repository: its own, and those of the repositories below it. `repo` NULL: the
  * rules of all repositories. */
 struct pull_rules pull_rules_read(struct meta_reader *r, struct arena *a, const char *repo);
-bool pull_rules_need_scans(const struct pull_rules *rules, int64_t member_id);
+/* True if one of the rules rejects this part of an image as unscanned, unless it is waived. */
+bool pull_rules_need_scan(struct findings_cache *cache, const struct pull_rules *rules,
+                          const struct contents_holder *h, const struct contents_part *part);
 
 struct pull_verdict {
     const char *refusal; /* for the client; NULL: the pull is allowed */
