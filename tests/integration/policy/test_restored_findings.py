@@ -14,7 +14,6 @@ from osv_feeds import CRITICAL, import_records, osv_record
 from pantera import wait_until
 from sboms import attach, cyclonedx
 
-pytestmark = pytest.mark.long
 PURL, RULE = "pkg:npm/inside@1.0.0", {"refuse_from": "high"}
 SOURCES = ["scan", "referrer", "cosign tag"]
 
