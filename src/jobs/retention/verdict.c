@@ -19,122 +19,12 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/document_tail.h"
-#include "pantera/meta/artifacts/attachment.h"
 #include "pantera/meta/artifacts/completion.h"
 #include "pantera/meta/artifacts/manifest.h"
-#include "pantera/meta/fleet/need.h"
 #include "pantera/meta/policy/block.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/registry.h"
 #include "pantera/meta/policy/range.h"
-
-/* --- the judge --- */
-
-void judge_init(struct judge *j, struct job *job, const struct retention *rules, int64_t now_ms)
-{
-    static const struct package_model plain = { 0 };
-    const struct format *format = format_find(rules->type); /* NULL for a proxy, which can fetch again */
-
-    *j = (struct judge){ .job = job, .rules = rules, .now_ms = now_ms, .format = format };
-    j->deletes_orphans = retention_deletes_orphans(job->worker.reader);
-    j->model = format ? format->rules.model : &plain;
-    arena_init(&j->arena);
-    j->own_marks = json_in(&j->arena, json_object());
-    j->doomed = json_in(&j->arena, json_object());
-    j->arrivals = json_in(&j->arena, json_object());
-    j->arrivals_serial = retention_serial(job->worker.reader);
-}
-
-void judge_release(struct judge *j)
-{
-    blob_store_close(j->store);
-    arena_release(&j->arena);
-}
-
-bool judge_has_parts(const struct judge *j)
-{
-    return j->format && j->format->needs && *j->rules->folder;
-}
-
-enum err judge_step(struct judge *j, struct why *why)
-{
-    if (j->abandoned)
-        return atomic_load(j->abandoned) ? ERR_CANCELED : OK;
-    return job_step(j->job, why);
-}
-
-enum err judge_open(struct judge *j, const char *name, struct why *why)
-{
-    if (j->store && strcmp(j->store_name, name) == 0)
-        return OK;
-    blob_store_close(j->store);
-    j->store = NULL;
-    j->store_name = arena_strdup(&j->arena, name);
-    return registry_store_open(&j->job->worker, name, &j->store, why);
-}
-
-enum err judge_read(struct judge *j, const char *path, const struct artifact_row *row, struct buf *ret,
-                    struct why *why)
-{
-    struct why cause = { "" };
-
-    buf_init(ret, (size_t)row->size + 1);
-    if (judge_step(j, why) != OK)
-        return ERR_CANCELED;
-    enum err e = judge_open(j, row->store, &cause);
-    e = e ? e : store_read(j->job, j->store, row->key, row->size, ret, &cause);
-    return e ? fail(why, e, "cannot read '%.200s': %.200s", path, why_text(&cause, e)) : OK;
-}
-
-static bool file_get(const struct judge *j, struct arena *a, const char *path, struct artifact_row *ret)
-{
-    return artifact_get(j->job->worker.reader, a, j->rules->repo_id, path, ret) == OK;
-}
-
-/* The files of a proxy have no roles, because it can fetch each of them again. */
-static struct file_identity role_of(const struct judge *j, struct arena *a, const char *path)
-{
-    struct file_identity identity = { 0 };
-
-    if (j->format)
-        j->format->rules.identify(a, path, &identity);
-    return identity;
-}
-
-/* Returns the path of the file that `path` accompanies, or NULL. An ordinary image can have a tag that
- * looks like a signature's, so the content decides unless the file is already marked as an attachment; the
- * leader sets some of those marks late. If the file cannot be read, its name decides. */
-const char *judge_belongs_to(struct judge *j, struct arena *a, const char *path)
-{
-    const char *subject = role_of(j, a, path).belongs_to;
-    struct format_needs needs = { 0 };
-    struct artifact_row row;
-    struct buf content;
-    struct why why;
-
-    if (!subject || !j->format->needs || file_is_attachment(j->job->worker.reader, j->rules->repo_id, path) ||
-        !file_get(j, a, path, &row))
-        return subject;
-    if (judge_read(j, path, &row, &content, &why) == OK &&
-        (j->format->needs)(a, path, content.data, content.length, &needs))
-        subject = needs.belongs_to;
-    buf_free(&content);
-    return subject;
-}
-
-const char *judge_need(const struct judge *j, struct arena *a, const char *path)
-{
-    struct image_need need = image_need_of(j->job->worker.reader, a, j->rules->repo_id, path, NEED_POSSIBLE);
-
-    return j->names_workloads ? need.detail : need.summary;
-}
-
-const char *judge_need_anywhere(const struct judge *j, struct arena *a, const char *path)
-{
-    struct image_need need = image_need_anywhere(j->job->worker.reader, a, path);
-
-    return j->names_workloads ? need.detail : need.summary;
-}
 
 /* --- names in the package's document --- */
 
@@ -148,7 +38,7 @@ static enum err document_read(struct judge *j, struct arena *a, const char *path
 
     buf_init(&tail, TAIL_BYTES_MAX);
     sql_snapshot_begin(reader);
-    bool exists = file_get(j, a, path, &row);
+    bool exists = judge_file_get(j, a, path, &row);
     document_tail_read(reader, j->rules->repo_id, path, &tail);
     sql_snapshot_end(reader);
     enum err e = exists ? judge_read(j, path, &row, ret, why) : OK;
@@ -316,7 +206,7 @@ static void roles_apply(struct trial *t, struct verdict *v)
     bool companion = true;
 
     for (unsigned i = 0; i < v->own_count; i++) {
-        struct file_identity role = role_of(t->judge, t->arena, v->files[i]->path);
+        struct file_identity role = judge_role_of(t->judge, t->arena, v->files[i]->path);
         unsigned count = 0;
         const struct retention_file *derived = role.derived
                                                    ? retention_below(t->judge->job->worker.reader, t->arena,
@@ -333,7 +223,7 @@ static void roles_apply(struct trial *t, struct verdict *v)
 static void folder_join(struct trial *t, struct verdict *v)
 {
     const struct judge *j = t->judge;
-    const char *folder = role_of(j, t->arena, v->files[0]->path).folder;
+    const char *folder = judge_role_of(j, t->arena, v->files[0]->path).folder;
     unsigned count = 0;
 
     if (!folder || (!*v->version && !retention_rule_for(j->rules, &v->facts, j->now_ms)))
@@ -341,7 +231,7 @@ static void folder_join(struct trial *t, struct verdict *v)
     const struct retention_file *files =
         retention_below(j->job->worker.reader, t->arena, j->rules, folder, &count);
     for (unsigned i = 0; i < count; i++) {
-        const char *its_folder = role_of(j, t->arena, files[i].path).folder;
+        const char *its_folder = judge_role_of(j, t->arena, files[i].path).folder;
         if (!its_folder || strcmp(its_folder, folder) != 0)
             continue;
         if (*v->version && !*files[i].version)
@@ -470,12 +360,12 @@ static void spare_by_role(struct trial *t, struct verdict *v, json_t *taken)
     struct artifact_row row;
 
     for (unsigned i = 0; i < v->own_count; i++) {
-        struct file_identity role = role_of(t->judge, t->arena, v->files[i]->path);
+        struct file_identity role = judge_role_of(t->judge, t->arena, v->files[i]->path);
         if (!role.alias || v->incomplete || (role.build && !v->build))
             continue;
         const char *key = arena_printf(t->arena, "%s\n%s", v->files[0]->folder, role.alias);
         if (json_object_get(taken, key) ||
-            (role.alias_needs && !file_get(t->judge, t->arena, role.alias_needs, &row)))
+            (role.alias_needs && !judge_file_get(t->judge, t->arena, role.alias_needs, &row)))
             continue;
         json_object_set_new(taken, key, json_true());
         spare(t, v, role.alias);
@@ -519,7 +409,7 @@ static void spare_companion(struct trial *t, struct verdict *v)
 {
     struct artifact_row whole;
 
-    if (!v->belongs_to || !file_get(t->judge, t->arena, v->belongs_to, &whole))
+    if (!v->belongs_to || !judge_file_get(t->judge, t->arena, v->belongs_to, &whole))
         return;
     const char *reason =
         arena_printf(t->arena, "it belongs to %s, and is deleted with it",
@@ -578,7 +468,7 @@ static bool is_blocked(const struct trial *t, const struct verdict *v)
               &probe);
     probe.version = NULL;
     for (unsigned i = 0; !probe.found && i < v->own_count; i++)
-        if (file_get(t->judge, t->arena, v->files[i]->path, &row)) {
+        if (judge_file_get(t->judge, t->arena, v->files[i]->path, &row)) {
             hex_encode(row.digests.sha256, 32, hex);
             blocks_of(reader, BLOCK_DIGEST, hex, block_probe_take, &probe);
         }
@@ -666,10 +556,11 @@ static int by_build(const void *left, const void *right)
 /* Adds a verdict for each build of the version. `version` is a copy, because the list moves as it grows. */
 static void builds_collect(struct trial *t, struct verdict version)
 {
+    const struct judge *j = t->judge;
     json_t *places = json_in(t->arena, json_object());
 
     for (unsigned i = 0; i < version.own_count; i++) {
-        const struct file_identity role = role_of(t->judge, t->arena, version.files[i]->path);
+        const struct file_identity role = judge_role_of(t->judge, t->arena, version.files[i]->path);
         const char *build = role.build;
         if (!build)
             continue;
@@ -679,7 +570,8 @@ static void builds_collect(struct trial *t, struct verdict version)
         }
         struct verdict *v = &t->all.list[json_integer_value(json_object_get(places, build))];
         own_file_add(t, v, version.files[i]);
-        v->built_ms = role.built_ms < v->created_ms ? role.built_ms : v->created_ms;
+        int64_t arrived_ms = build_arrival_ms(j->job->worker.reader, j->rules->repo_id, role.release_prefix);
+        v->built_ms = role.built_ms < arrived_ms ? role.built_ms : arrived_ms;
     }
 }
 
@@ -794,7 +686,7 @@ bool verdict_holds(struct judge *j, const struct verdict *v)
     const json_t *arrival = json_object_get(j->arrivals, arrival_key(&a, v->package, v->files[0]));
     bool holds = v->build || json_integer_value(arrival) <= v->serial;
     for (unsigned i = 0; holds && i < v->file_count; i++)
-        holds = !file_get(j, &a, v->files[i]->path, &row) || row.modified_ms == v->files[i]->changed_ms;
+        holds = !judge_file_get(j, &a, v->files[i]->path, &row) || row.modified_ms == v->files[i]->changed_ms;
     arena_release(&a);
     return holds;
 }

@@ -73,7 +73,9 @@ bool verdict_holds(struct judge *j, const struct verdict *v);
 /* {version: reason} for the versions that a tag or a place leads to, in the arena of `all`. Pure. */
 json_t *judge_named(const struct judge *j, const struct releases *all);
 
-/* --- for links.c and parts_*.c --- */
+/* --- for verdict.c, links.c and parts_*.c --- */
+bool judge_file_get(const struct judge *j, struct arena *a, const char *path, struct artifact_row *ret);
+struct file_identity judge_role_of(const struct judge *j, struct arena *a, const char *path);
 bool judge_has_parts(const struct judge *j);                    /* versions share files, as images do */
 MUST_USE enum err judge_step(struct judge *j, struct why *why); /* CANCELED: nobody waits for the result */
 /* Makes the store `name` the judge's `store`, and closes the former one. */

@@ -104,18 +104,6 @@ const char *package_latest(struct meta_reader *r, struct arena *a, int64_t repo_
     return latest;
 }
 
-unsigned package_newest_paths(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *name,
-                              unsigned limit, const char **ret)
-{
-    struct sql *q = newest_files(r, repo_id, name);
-    unsigned count = 0;
-
-    while (count < limit && sql_row(q) && strcmp(sql_str(q, 0, NULL), name) == 0)
-        ret[count++] = sql_str(q, 3, a);
-    sql_end(q);
-    return count;
-}
-
 unsigned package_list(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *prefix,
                       const char *after, unsigned limit, struct package_row *ret)
 {

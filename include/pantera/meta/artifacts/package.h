@@ -33,10 +33,6 @@ typedef bool package_version_filter(const char *version, const char *path, void 
 const char *package_latest(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *name,
                            package_version_filter *accepts, void *arg);
 
-/* Lists the paths of at most `limit` files that are stored under exactly this name, newest first. */
-unsigned package_newest_paths(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *name,
-                              unsigned limit, const char **ret);
-
 struct package_file_row {
     const char *path, *version, *owner; /* owner or NULL */
     int64_t size, created_ms, downloads;
