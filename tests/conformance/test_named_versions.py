@@ -9,8 +9,8 @@ KINDS = {kind.name: kind for kind in FORMATS}
 
 
 @pytest.fixture(scope="module")
-def cli(shared_node, tmp_path_factory):
-    return Cli(tmp_path_factory.mktemp("home"), f"http://127.0.0.1:{shared_node.api_port}").login()
+def cli(admin, tmp_path_factory):
+    return Cli(tmp_path_factory.mktemp("home"), f"http://127.0.0.1:{admin.node.api_port}").login()
 
 
 @pytest.fixture
@@ -32,6 +32,7 @@ def publish(admin, tmp_path):
     ("nuget", "1.0.0-rc", ("Lib", "1.0-RC"), "lib 1.0.0-rc"),
     ("php", "1.0.0", ("Acme/Lib", "v1.0"), "acme/lib 1.0.0"),
     ("pypi", "1.0rc1", ("LIB", "1.0-RC.1"), "lib 1.0rc1"),
+    ("terraform", "1.0.0", ("providers/Acme/lib", "v1.0.0"), "providers/acme/lib 1.0.0"),
 ])
 def test_commands_print_the_stored_spelling(bench, cli, publish, name, published, typed, printed):
     staging, target = bench.repository(name), bench.repository(name)
@@ -62,15 +63,8 @@ def test_an_rpm_in_another_folder_is_another_package(bench, cli, publish):
     assert [row["name"] for row in cli.json("package", "list", repo)] == ["el8/lib"]
 
 
-def test_a_terraform_module_in_another_case_is_another_package(bench, cli, publish):
-    repo, names = bench.repository("terraform"), ("modules/Acme/lib/aws", "modules/acme/lib/aws")
-    assert all(publish("terraform", repo, "1.0.0", package) for package in names)
-    cli("package", "delete", repo, names[0], "1.0.0")
-    cli("package", "delete", repo, names[0], "1.0.0", code=NOT_FOUND)
-    assert [row["name"] for row in cli.json("package", "list", repo)] == [names[1]]
-
-
-@pytest.mark.parametrize(("name", "pinned", "typed"), [("helm", "1.0.0+41", "1.0.0"), ("maven", "1.0.0", "1.0")])
+@pytest.mark.parametrize(("name", "pinned", "typed"), [
+    ("helm", "1.0.0+41", "1.0.0"), ("maven", "1.0.0", "1.0")])
 def test_freeing_a_similar_version_leaves_the_pin(bench, cli, publish, name, pinned, typed):
     repo, package = bench.repository(name, write_policy="once"), KINDS[name].packages[0]
     assert publish(name, repo, pinned)

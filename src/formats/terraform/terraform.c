@@ -500,7 +500,6 @@ const struct format terraform_format = {
     .rules.validate = terraform_validate,
     .rules.notation = &terraform_notation,
     .rules.version_valid = semver_valid,
-    .rules.stores_names_as_written = true,
     .rules.package_key = lower_case_key,
     .rules.package_key_since = V0_3,
     .rules.version_key = semver_without_v,
