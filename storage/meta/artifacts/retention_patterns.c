@@ -4,6 +4,7 @@
  *
  * In a hosted repository of images, a `match` like "TAG" or "NAME:TAG" is for tags. Up to 0.5.0 it was for
  * paths, and an upgrade must not delete more. So a pattern that was saved back then keeps that meaning. */
+#include <ctype.h>
 #include <fnmatch.h>
 #include <string.h>
 
@@ -115,7 +116,8 @@ static bool names_version(struct arena *a, const char *type, const char *pattern
                           const struct retention_facts *f)
 {
     const struct meta_format *rules = package_rules(a, type, f->package);
-    const char *single = strpbrk(pattern, "*?[") ? NULL : version_read(a, rules, pattern);
+    bool is_number = isdigit((unsigned char)pattern[*pattern == 'v']) && !strpbrk(pattern, "*?[");
+    const char *single = is_number ? version_read(a, rules, pattern) : NULL;
     char hex[65];
 
     for (unsigned i = 0; i < f->version_count; i++)
