@@ -27,6 +27,8 @@ class History:
         self.site, self.clock, self.random = site, clock, random.Random(f"{site.kind} {seed}")
         self.now = Moment(0, 0)
         self.catalog = site.catalog()
+        if site.has_images:  # With few tags, each of them moves often.
+            self.catalog = self.random.sample(self.catalog, self.random.randint(1, 3))
         self.repos = [Repository("staging"), Repository("releases")]
         for repo in self.repos:
             site.create(repo.name, keep_deleted="365d")
@@ -39,7 +41,7 @@ class History:
 
     def play(self):
         weights = {self.publish: 12, self.pull: 1, self.promote: 3, self.delete: 3, self.restore: 2,
-                   self.repeat: 3, self.edit_rules: 5, self.retain: 5, self.wait: 2, self.restart: 0.3}
+                   self.repeat: 3, self.edit_rules: 5, self.retain: 2, self.wait: 2, self.restart: 0.3}
         for step in self.random.choices(list(weights), list(weights.values()), k=STEPS):
             self.now = self.now._replace(step=self.now.step + 1)
             step(self.random.choices(self.repos, (4, 1))[0])
@@ -111,7 +113,8 @@ class History:
         (target,) = (repo for repo in self.repos if repo is not source)
         words = [*self.site.command(verb, source.name, name), target.name]
         preview, error = self.run(*words, "--dry-run"), self.run(*words)
-        assert preview == error, "the dry run had another result"
+        if preview != error:
+            self.fault("the dry run had another result")
         version = source.get(name)
         if error or not version:
             assert not version or "(409)" in error or "cannot be moved by digest" in error
@@ -150,9 +153,9 @@ class History:
     def scope(self):
         package, version = self.random.choice(self.catalog)
         if self.site.has_images:
-            tag = self.random.choice(("sha-*", "sha-*", "dev-*", version))
+            tag = self.random.choice(("sha-*", "sha-*", "dev-*", version, version))
             return self.random.choice(({"match": tag}, {"match": f"*:{tag}"}, {"match": f"{package}:{tag}"},
-                                       {}, {"except": [tag]}, {"packages": [package], "versions": [tag]}))
+                                       {"except": [tag]}, {"packages": [package], "versions": [tag]}))
         scopes = [{}, {"packages": [package]}, {"except": [package]}, {"except": [package[:-1] + "*"]}]
         if version:
             scopes += [{"versions": [version]}, {"versions": [version[:-1] + "*"]}, {"except": [version]},
@@ -160,12 +163,17 @@ class History:
         return self.random.choice(scopes)
 
     def edit_rules(self, repo):
-        rules = [self.scope() | self.random.choice(LIMITS) for _ in range(self.random.choice((0, 1, 2, 3)))]
+        """Rules accumulate, so that they overlap, until someone removes one or all of them."""
+        added = [self.scope() | self.random.choice(LIMITS) for _ in range(2)]
+        rules = self.random.choice((repo.rules + added[:1], repo.rules + added, repo.rules + added,
+                                    repo.rules[1:], [], []))
         saved = self.site.client.api("PATCH", f"/repositories/{repo.name}", {"repo": {"retention": rules}})
         print("rules", repo.name, rules, "->", saved.status)
         assert saved.status in (200, 400), saved
         if saved.status == 200:
             repo.rules = rules
+        if self.random.random() < 0.7:
+            self.retain(repo)
 
     def run_retention(self):
         def start():

@@ -23,7 +23,8 @@ class Site(ImageSite):
         if release:
             run_release(node, release)
         super().__init__([node.start()], node.dir, "images", "other", keep_deleted="90d")
-        wait_until("the cluster's time", lambda: self.select("SELECT 1 FROM counter WHERE name = 'settled_ms'"))
+        settled = "SELECT 1 FROM counter WHERE name = 'settled_ms'"
+        wait_until("the cluster's time", lambda: self.select(settled))
         self.retain()
 
     def configure(self, repo="images", **keys):
@@ -153,7 +154,8 @@ def test_a_dry_run_knows_that_a_tag_is_immutable(site):
     site.build("rc")
     for tag, status in (("1", 409), ("latest", 200)):
         site.push("other/app", image_of("released"), tag)
-        assert [site.promote("rc", to_version=tag, dry_run=dry).status for dry in (True, False)] == [status] * 2
+        for dry_run in (True, False):
+            assert site.promote("rc", to_version=tag, dry_run=dry_run).status == status
 
 
 @pytest.mark.parametrize("deletes_orphans", [True, False])
