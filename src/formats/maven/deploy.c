@@ -32,7 +32,7 @@ static bool is_supplement(const struct maven_path *p)
 {
     static const char *const suffixes[] = { ".asc",      ".sig",       ".sigstore", ".sigstore.json",
                                             ".cdx.json", ".spdx.json", ".module",   ".buildinfo" };
-    static const char *const classifiers[] = { "sources", "javadoc", "test-sources" };
+    static const char *const classifiers[] = { "sources", "javadoc", "tests", "test-sources" };
 
     for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes; i++)
         if (text_has_suffix(p->name, suffixes[i]))

@@ -130,7 +130,7 @@ def lib_fixture(admin):
     ((".pom",), "<packaging>pom</packaging>"),
     ((".pom",), "<distributionManagement><relocation/></distributionManagement>"),
     ((".pom", ".pom.asc", ".module", ".war.asc", ".war"), "<packaging>war</packaging>"),
-    (("-javadoc.jar", "-sources.jar", ".jar"), "")])
+    (("-javadoc.jar", "-sources.jar", "-tests.jar", ".jar"), "")])
 def test_a_script_completes_a_version_with_its_first_usable_file(lib, endings, more):
     for ending in endings:
         assert lib.listed() == lib.announced() == []
