@@ -30,11 +30,9 @@ class History:
         if site.has_images:  # With few tags, each of them moves often.
             self.catalog = self.random.sample(self.catalog, self.random.randint(1, 3))
         self.repos = [Repository("staging"), Repository("releases")]
-        for repo in self.repos:
-            site.create(repo.name, keep_deleted="365d")
+        site.create("staging", keep_deleted="365d", write_policy="allow")
+        site.create("releases", keep_deleted="365d")  # It rejects versions that clients would confuse.
         self.cli = Cli(site.folder / "home", f"http://127.0.0.1:{site.node.api_port}").login()
-        # Otherwise each deleted version would reserve its lookalikes for the rest of the history.
-        self.cli("settings", "set", "publishing", "reuse_versions=true")
         self.last_command = self.last_deletion = None
         self.faults = []  # The history continues after a wrong run, so that one fault hides no other.
         self.run_retention()
