@@ -52,8 +52,14 @@ def test_an_exception_takes_a_digest(site):
     site.create("docker")
     site.publish("1", "2")
     (row,) = preview(site)["items"]
-    for pattern in (row["digest"], f"lib@{row['digest']}"):
+    for pattern in (row["digest"][:19], f"lib@{row['digest']}", f"host/{site.repo}/lib:1@{row['digest']}"):
         assert not selected(site, **{"except": [pattern]})
+
+
+def test_a_maven_subgroup_is_not_its_parent_group(site):
+    site.create("maven")
+    site.publish("1.0", "1.1")
+    assert selected(site, packages=["org.example:*"]) and not selected(site, packages=["org.example.*"])
 
 
 def test_a_tag_pattern_does_not_match_the_name_of_an_image(site):

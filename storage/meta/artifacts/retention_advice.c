@@ -88,7 +88,7 @@ static const char *reference_problem(const struct pattern_check *c, const char *
 
 static bool names_digest(const char *pattern)
 {
-    return strchr(pattern, '@') || strncmp(pattern, "sha256:", strlen("sha256:")) == 0;
+    return strstr(pattern, "sha256:") != NULL;
 }
 
 static const char *exception_problem(const struct pattern_check *c, const char *pattern)
@@ -97,6 +97,7 @@ static const char *exception_problem(const struct pattern_check *c, const char *
         return syntax_problem(pattern);
     if (names_digest(pattern))
         return type_is_proxy(c->type) ? NO_TAGS_IN_PROXIES : NULL;
+    pattern = text_replace(c->arena, pattern, "@", ":");
     if (glob_is_for_tags(pattern))
         return reference_problem(c, pattern);
     return strstr(pattern, "/_") ? NULL : package_problem(c, pattern);

@@ -18,6 +18,7 @@ const char *retention_pattern_at(const json_t *value, size_t index);
 /* True if `match`, `packages` and `versions` all match. */
 bool retention_is_in_scope(const struct retention_rule *rule, const struct retention_facts *f);
 bool retention_is_excepted(const struct retention_rule *rule, const struct retention_facts *f);
+bool retention_excepts_digest(const struct retention *t, const unsigned char sha256[32]); /* in any rule */
 /* True for a `match` that the repository has had since before patterns could match tags. */
 bool retention_pattern_is_old(struct meta_reader *r, int64_t repo_id, const char *pattern);
 /* Call it when the rules change, after the repository has got its row in `retention`. */

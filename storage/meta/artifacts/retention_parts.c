@@ -65,6 +65,7 @@ unsigned retention_parts(struct meta_reader *r, struct arena *a, const struct re
         sql_digest(q, 5, p.sha256, sizeof p.sha256);
         p.is_in_use = p.used_ms > 0 && p.used_ms >= now_ms - DAY_MS;
         p.is_in_use = p.is_in_use || (p.downloaded_ms > 0 && p.downloaded_ms + DAY_MS >= now_ms);
+        p.is_in_use = p.is_in_use || (!p.hidden && retention_excepts_digest(t, p.sha256));
         p.rested = p.changed_ms < now_ms - DAY_MS && !p.is_in_use;
         if (!p.version && p.rested)
             part_evaluate(t, package, now_ms, &p);

@@ -7,6 +7,7 @@
 #include <ctype.h>
 #include <fnmatch.h>
 #include <string.h>
+#include <strings.h>
 
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
@@ -44,7 +45,9 @@ static bool names_folder(const char *pattern)
 
 bool glob_is_for_tags(const char *pattern)
 {
-    return !names_folder(pattern) && (glob_colon(pattern) || !strchr(pattern, '/'));
+    if (names_folder(pattern) || strcmp(pattern, "*") == 0)
+        return false;
+    return glob_colon(pattern) || !strchr(pattern, '/');
 }
 
 const char *retention_pattern_at(const json_t *value, size_t index)
@@ -63,9 +66,12 @@ static bool package_is_selected(struct arena *a, const struct retention_rule *ru
                                 const struct retention_facts *f)
 {
     const char *title = package_title(a, rule->type, f->package, f->path), *pattern;
+    /* Maven's key has a dot in place of the colon, so "com.acme.*" would select com.acme:lib by it. */
+    bool has_group = strchr(title, ':') != NULL;
 
     for (size_t i = 0; (pattern = retention_pattern_at(rule->packages, i)); i++)
-        if (package_matches(a, rule->type, pattern, title))
+        if (has_group ? text_matches(pattern, title) || strcmp(pattern, f->package) == 0
+                      : package_matches(a, rule->type, pattern, title))
             return true;
     return false;
 }
@@ -118,15 +124,35 @@ static bool names_version(struct arena *a, const char *type, const char *pattern
     const struct meta_format *rules = package_rules(a, type, f->package);
     bool is_number = isdigit((unsigned char)pattern[*pattern == 'v']) && !strpbrk(pattern, "*?[");
     const char *single = is_number ? version_read(a, rules, pattern) : NULL;
-    char hex[65];
 
     for (unsigned i = 0; i < f->version_count; i++)
         if (text_matches(pattern, f->versions[i]) || (single && version_is(rules, f->versions[i], single)))
             return true;
-    if (strncmp(pattern, "sha256:", strlen("sha256:")) != 0)
+    return false;
+}
+
+/* A digest needs no name, so whatever precedes it does not matter. It can be abbreviated. */
+static bool names_digest(const char *pattern, const unsigned char sha256[32])
+{
+    const char *digest = strstr(pattern, "sha256:");
+    char hex[65];
+
+    if (!digest)
         return false;
-    hex_encode(f->sha256, 32, hex);
-    return text_matches(pattern + strlen("sha256:"), hex);
+    digest += strlen("sha256:");
+    hex_encode(sha256, 32, hex);
+    return strncasecmp(digest, hex, strspn(digest, "0123456789abcdefABCDEF")) == 0;
+}
+
+bool retention_excepts_digest(const struct retention *t, const unsigned char sha256[32])
+{
+    const char *pattern;
+
+    for (const struct retention_rule *rule = t->rules; rule < t->rules + t->count; rule++)
+        for (size_t i = 0; (pattern = retention_pattern_at(rule->except, i)); i++)
+            if (names_digest(pattern, sha256))
+                return true;
+    return false;
 }
 
 /* Clients write lib@1.0, lib:1.0 or lib==1.0, and names and versions can contain some of these signs too. */
@@ -136,7 +162,7 @@ static bool exception_matches(struct arena *a, const char *type, const char *pat
     const char *title = package_title(a, type, f->package, f->path);
 
     if (fnmatch(pattern, f->path, FNM_LEADING_DIR) == 0 || names_package(a, type, pattern, title) ||
-        names_version(a, type, pattern, f))
+        names_version(a, type, pattern, f) || names_digest(pattern, f->sha256))
         return true;
     for (const char *sign = pattern; (sign = strpbrk(sign, "@:= ")); sign++) {
         const char *name = arena_strndup(a, pattern, (size_t)(sign - pattern));

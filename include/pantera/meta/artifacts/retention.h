@@ -151,7 +151,7 @@ struct retention_part {
     int64_t size, changed_ms;
     int64_t downloaded_ms, used_ms; /* the day and the moment of the last use; 0: not known */
     bool hidden, version;
-    bool is_in_use; /* downloaded, or relied on by a push, within the last day */
+    bool is_in_use; /* downloaded, or relied on by a push, within the last day; or `except` has its digest */
     bool rested;    /* neither changed nor downloaded for a day, so no push or pull is under way */
     const struct retention_rule *rule; /* NULL unless it has rested and a rule fits it */
     bool is_uncounted; /* `rule` has keep_versions, but no former tag tells how many builds are newer */

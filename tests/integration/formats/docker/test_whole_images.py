@@ -102,6 +102,13 @@ def test_an_image_in_use_stays_whole_until_its_pulls_end(site, scope):
     assert site.paths() == set()
 
 
+def test_an_exception_for_a_platform_keeps_its_image(site):
+    index, platform = site.build("sha-1")
+    site.wait(9)
+    site.retain(COMMITS | {"except": [platform.digest]})
+    site.pull(APP, index.digest)
+
+
 def test_the_job_finishes_an_interrupted_deletion(site):
     index, _ = site.build()
     site.push(APP, index)
