@@ -207,7 +207,7 @@ static bool has_layer_left(const struct part_node *node)
 {
     for (unsigned i = 0; i < node->own.count; i++) {
         const struct part_node *own = node->own.list[i];
-        if (own->part.hidden && !own->is_gone && is_in(own, PART_RELEASED) &&
+        if (own->part.hidden && !own->is_gone && deletion_reaches(node, own) &&
             !node_list_has_present(&own->users))
             return true;
     }
@@ -224,13 +224,15 @@ static bool has_manifest_left(const struct part_node *node)
 
 bool part_mark_is_spent(const struct parts_plan *plan, const struct part_node *node)
 {
-    if (!node->is_marked || (plan->judge->order && !node->is_own_mark))
+    bool is_job = plan->judge->order == NULL;
+
+    if (!node->is_marked)
         return false;
     if (!node->is_gone)
-        return true;
-    /* A request also deletes manifests that the job would keep, and it may still be at work. */
-    bool may_be_running = !node->is_own_mark && !node->part.rested && has_manifest_left(node);
-    return !may_be_running && !has_layer_left(node);
+        return is_job || node->is_own_mark;
+    /* Another deletion may still be at work on its manifests, so the job gives it a day. */
+    bool has_ended = node->is_own_mark || (is_job && node->part.rested) || !has_manifest_left(node);
+    return has_ended && !has_layer_left(node);
 }
 
 /* --- the plan --- */

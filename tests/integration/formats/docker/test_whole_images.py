@@ -50,6 +50,14 @@ class Site(ImageSite):
             self.push(APP, index, tag)
         return index, platforms[0]
 
+    def interrupt_deletion(self, image):
+        """Leaves what the first commit of a deletion does."""
+        with stopped_replica(self.nodes[0]) as db:
+            db.execute("UPDATE artifact SET path = '.retention/' || path, doc = NULL, "
+                       "modified_ms = (SELECT max(modified_ms) FROM artifact) WHERE path = ?",
+                       (f"app/_manifests/{image.digest.replace(':', '/')}",))
+        self.client.close()
+
     def marks(self):
         return {path for path in self.paths() if path.startswith(".retention/")}
 
@@ -113,12 +121,15 @@ def test_the_job_finishes_an_interrupted_deletion(site):
     index, _ = site.build()
     site.push(APP, index)
     site.push(APP, image_group.signature("signed"), index.sig)
-    with stopped_replica(site.nodes[0]) as db:
-        db.execute("UPDATE artifact SET path = '.retention/' || path, doc = NULL, "
-                   "modified_ms = (SELECT max(modified_ms) FROM artifact) WHERE path = ?",
-                   (f"app/_manifests/{index.digest.replace(':', '/')}",))
-    site.client.close()
+    site.interrupt_deletion(index)
     site.retain()
+    assert site.paths() == set()
+
+
+def test_a_deletion_removes_another_mark_once_its_layers_are_gone(site):
+    first, second = (site.push(APP, image_of("same", *layers)) for layers in ([b"a"], [b"a", b"b"]))
+    site.interrupt_deletion(first)
+    site.delete(APP, second.digest)
     assert site.paths() == set()
 
 
