@@ -47,17 +47,18 @@ GROUPS = {
     "compat": "ldap",
     "conformance": "browser deb node",
     "console": "browser maven node",
-    "dialects": "images rpm",
+    "dialects": "images node rpm",
     "fleet": "engines images",
     "http": "balancers images node ruby",
     "import": "balancers images maven node",
     "jobs": "browser node prometheus",
     "lint": "lint node",
+    "packages": "deb",
     "packaging": "engines images package prometheus shells",
     "policy": f"{CLIENTS} browser",
     "proxy": CLIENTS,
     "s3": "node",
-    "sso": "browser images ldap node",
+    "sso": "browser images ldap maven node",
 }
 
 
