@@ -66,7 +66,7 @@ def test_a_repository_with_many_properties_is_collected(make_node):
 @pytest.mark.long
 def test_a_folder_with_many_properties_is_deleted_as_one_event(cluster):
     leader = cluster.leader()
-    admin = cluster.others(leader)[0].admin()
+    admin = cluster.others(leader)[0].admin(timeout=300)  # One request waits for all steps of the deletion.
     put_labelled_files(admin)
     admin.must("DELETE", "/repositories/labelled/packages", {"path": "builds"})
     assert admin.must("GET", "/repositories/labelled/tree")["items"] == []
