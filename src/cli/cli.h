@@ -96,6 +96,7 @@ struct cli_request {
     const char *text;                 /* the body, which is JSON, or NULL */
     FILE *from, *to;                  /* a file to send as the body; a file for the body of a 200. Or NULL */
     bool quiet;                       /* the caller prints `warnings`, not cli_send */
+    bool precedes_change;             /* a GET whose path must be as exact as that of a change */
     /* out; all are the arena's */
     int status;                  /* 0: there was no response, and the error was printed */
     const char *location, *etag; /* these headers, or NULL */

@@ -248,11 +248,15 @@ static int version_change(struct cli *cli, char **argv, const char *method, cons
                           const char *done)
 {
     struct stored_version found;
+    int code = release_look_up(cli, argv[0], argv[1], argv[2], true, &found);
 
-    (void)release_look_up(cli, argv[0], argv[1], argv[2], true, &found);
+    if (code != CLI_OK) {
+        json_decref(body);
+        return code;
+    }
     if (!found.is_named)
         found = (struct stored_version){ .package = argv[1], .version = argv[2] };
-    int code = cli_do(cli, method, path, body);
+    code = cli_do(cli, method, path, body);
     if (code == CLI_NOT_FOUND)
         similar_version_tell(cli, argv);
     if (code != CLI_OK)

@@ -135,7 +135,7 @@ json_t *cli_send(struct cli *cli, struct cli_request *r)
     struct call c = { .asked = r, .cli = cli };
     struct why why = { "" };
     r->warnings = json_in(&cli->arena, json_array());
-    if (!r->url && strcmp(r->method, "GET") != 0 && !path_is_exact(cli, r->path)) {
+    if (!r->url && (r->precedes_change || strcmp(r->method, "GET") != 0) && !path_is_exact(cli, r->path)) {
         r->status = 400;
         return json_pack("{s:s}", "message", "a name or path segment cannot be empty, '.' or '..'");
     }

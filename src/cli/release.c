@@ -48,7 +48,8 @@ int release_look_up(struct cli *cli, const char *repository, const char *package
     struct arena *a = &cli->arena;
     struct cli_request r = { .method = "GET",
                              .path = version_path(cli, repository, package, version),
-                             .quiet = true };
+                             .quiet = true,
+                             .precedes_change = true };
     const json_t *page = json_in(&cli->arena, cli_send(cli, &r));
     const char *type = json_get_text(page, "type");
 
@@ -57,7 +58,7 @@ int release_look_up(struct cli *cli, const char *repository, const char *package
     ret->version = json_string_at(json_array_get(json_object_get(page, "versions"), 0), "version");
     ret->is_named = ret->version && package_is_same(a, type, ret->package, package) &&
                     version_is_same(a, type, ret->version, version);
-    return is_optional || r.status == 404 ? CLI_OK : cli_report(cli, &r, page);
+    return (is_optional && r.status != 0) || r.status == 404 ? CLI_OK : cli_report(cli, &r, page);
 }
 
 static json_t *row_new(const struct release_command *c, const char *package, const char *version)

@@ -14,7 +14,7 @@ struct stored_version {
     const char *package, *version; /* as the repository spells them; version NULL: nothing is similar */
     bool is_named;                 /* false: it only resembles what was asked for */
 };
-/* Asks the package's page, which needs read permission. With `is_optional`, an error just finds nothing. */
+/* Asks the package's page, which needs read permission. With `is_optional`, any response is a success. */
 int release_look_up(struct cli *cli, const char *repository, const char *package, const char *version,
                     bool is_optional, struct stored_version *ret);
 
