@@ -300,7 +300,7 @@ def test_retention_frees_layers_only_after_the_upgrade(make_node):
     push_manifest(admin, "images/app", manifest(config, []), "1.0")
     backdate(held_node, 10)
     admin = held_node.admin()
-    make_repo(admin, "images", retention=[{"match": "*/_tags/*", "older_than": "5d"}])
+    make_repo(admin, "images", retention=[{"older_than": "5d"}])
 
     def preview():
         return admin.must("GET", "/repositories/images/retention")
