@@ -28,6 +28,8 @@ void registry_warn_of_need(struct http_request *req, const char *subject, struct
 enum claim_change { CLAIM_END = -1, CLAIM_ADD = 1 };
 void commit_claim(struct commit *c, const char *path, enum claim_change change);
 
+/* True for a signature, an attestation or an SBOM. */
+bool registry_is_attachment(struct worker *w, const struct repo *repo, const char *path);
 /* True if the file is missing because a collection has deleted it within the last day. */
 bool registry_was_collected(struct http_request *req, const struct repo *repo, const char *path);
 

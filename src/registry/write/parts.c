@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "pantera/auth.h"
+#include "pantera/meta/artifacts/attachment.h"
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/repositories/format.h"
@@ -15,6 +16,11 @@
 enum { AWAITED_FILES_MAX = 2000 };
 
 static parts_collector_fn *the_collector;
+
+bool registry_is_attachment(struct worker *w, const struct repo *repo, const char *path)
+{
+    return file_is_attachment(w->reader, repo->id, path);
+}
 
 bool registry_was_collected(struct http_request *req, const struct repo *repo, const char *path)
 {

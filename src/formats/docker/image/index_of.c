@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "pantera/base/json.h"
-#include "pantera/meta/artifacts/attachment.h"
+#include "pantera/registry/parts.h"
 #include "pantera/registry/stage.h"
 #include "pantera/registry/task.h"
 #include "src/formats/docker/image/image.h"
@@ -128,7 +128,7 @@ void oci_index_of(struct http_request *req, const struct repo *repo, const char 
     }
     struct finding *f = task_new(sizeof *f, req, repo);
     arena_init(&f->loaded);
-    f->is_attachment = file_is_attachment(f->task.worker->reader, repo->id, path);
+    f->is_attachment = registry_is_attachment(f->task.worker, repo, path);
     f->image = arena_strdup(&f->task.arena, image);
     f->folder = arena_printf(&f->task.arena, "%s/_manifests/sha256", image);
     f->digest = oci_digest_text(&f->task.arena, &digest);

@@ -191,8 +191,8 @@ def test_manifests_are_checked_and_mounts_made(make_node):
     assert r.body == b"ne"
     # A manifest goes with its tags; the other tags stay.
     push_manifest(c, "images/a", data, "v2")
-    for tag in ("index", "nested"):
-        expect(c, "DELETE", f"/v2/images/a/manifests/{tag}", 202)
+    for outer in (nested, index):
+        expect(c, "DELETE", f"/v2/images/a/manifests/{sha(outer)}", 202)
     before = tags(c, "images/a")
     expect(c, "DELETE", f"/v2/images/a/manifests/{digest}", 202)
     assert tags(c, "images/a") == [t for t in before if t not in ("v1", "v2")]
