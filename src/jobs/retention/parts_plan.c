@@ -207,8 +207,8 @@ static bool has_layer_left(const struct part_node *node)
 {
     for (unsigned i = 0; i < node->own.count; i++) {
         const struct part_node *own = node->own.list[i];
-        if (own->part.hidden && !own->is_gone && deletion_reaches(node, own) &&
-            !node_list_has_present(&own->users))
+        bool is_released = is_in(own, PART_RELEASED) || deletion_reaches(node, own);
+        if (own->part.hidden && !own->is_gone && is_released && !node_list_has_present(&own->users))
             return true;
     }
     return false;
