@@ -236,7 +236,6 @@ def test_a_list_is_enough_while_a_source_covers_it(make_node):
     assert "UNSCANNED" in str(refusal(admin, "images/web"))
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("subject", ["index", "platform"])
 def test_the_packages_of_an_attached_sbom_need_a_check_too(bench, reader, subject):
     admin, place = bench.admin, Place(bench, "hosted", HIGH | UNSCANNED)

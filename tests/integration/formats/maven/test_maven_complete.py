@@ -390,7 +390,6 @@ def test_versions_of_0_5_0_stay_listed(make_node):
     assert lib.listed() == ["1.0", "1.1"] and lib.announced() == []
 
 
-@pytest.mark.long
 def test_what_0_6_0_hid_can_be_used_after_the_upgrade(make_node):
     node = make_node(start=False)
     run_release(node, "0.6.0")
@@ -411,7 +410,6 @@ def test_what_0_6_0_hid_can_be_used_after_the_upgrade(make_node):
         assert each.offered() == {"-linux.jar": linux, "-windows.jar": windows}
 
 
-@pytest.mark.long
 def test_deploys_in_a_cluster_with_0_6_0(make_cluster):
     cluster = make_cluster(prepare=lambda node: run_release(node, "0.6.0"))
     old, new = cluster.node(1), cluster.node(2)
