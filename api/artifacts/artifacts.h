@@ -67,11 +67,10 @@ struct search_hit;
 const struct search_repo *search_repo_of(const struct search_job *j, struct meta_reader *r,
                                          const struct search_hit *hit);
 
-/* package_merge.c: as in downloads, the first member with the highest claim has a version of a page. */
-enum version_claim { CLAIM_BLOCKED, CLAIM_UNLISTED, CLAIM_SERVED };
-#define VERSION_UNLISTED                                                                                     \
-    "unlisted" /* marks a version that the member's index lacks, until the page is sent */
-enum version_claim version_claim_of(const json_t *item);
+/* package_merge.c: as in downloads, the first member that has a version owns it. Until a page is sent, this
+ * key marks the versions that it shows although the member does not have them. */
+#define VERSION_UNLISTED "unlisted"
+bool page_version_is_owned(const json_t *item);
 
 /* package_list.c: whether `a` has a later `latest` than `b`. */
 struct meta_format;

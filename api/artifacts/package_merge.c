@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Joins the pages that the members of a group have of one package. As in the group's indexes, the first
- * member that has a tag, or a version that it may serve, wins. */
+ * member that has a tag or a version wins. */
 #include "api/artifacts/artifacts.h"
 #include "pantera/base/json.h"
 
@@ -41,11 +41,9 @@ static void images_merge(json_t *page, const json_t *later)
     }
 }
 
-enum version_claim version_claim_of(const json_t *item)
+bool page_version_is_owned(const json_t *item)
 {
-    if (json_object_get(item, "blocked"))
-        return CLAIM_BLOCKED;
-    return json_object_get(item, VERSION_UNLISTED) ? CLAIM_UNLISTED : CLAIM_SERVED;
+    return json_object_get(item, "blocked") || !json_object_get(item, VERSION_UNLISTED);
 }
 
 static void versions_merge(json_t *page, const json_t *later)
@@ -57,7 +55,7 @@ static void versions_merge(json_t *page, const json_t *later)
         tags_note(taken, item);
     json_object_foreach (json_object_get(later, "versions"), version, item) {
         const json_t *earlier = json_object_get(versions, version);
-        if (earlier && version_claim_of(earlier) >= version_claim_of(item))
+        if (earlier && (page_version_is_owned(earlier) || !page_version_is_owned(item)))
             continue;
         tags_drop(item, taken);
         if (json_object_get(earlier, "tags")) {

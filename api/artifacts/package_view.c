@@ -216,15 +216,9 @@ static void images_add(struct http_request *req, const struct repo *asked, const
 static void releases_show(struct http_request *req, const struct repo *asked, const struct view *v,
                           const struct releases *all)
 {
-    const char *version;
-    json_t *item;
-
-    json_object_foreach (v->versions, version, item)
-        if (all->proxied && all->count)
-            json_object_set_new(item, VERSION_UNLISTED, json_true());
     for (unsigned i = 0; i < all->count; i++) {
         const struct release *r = &all->list[i];
-        item = version_of(v, r->version);
+        json_t *item = version_of(v, r->version);
         if (!item)
             continue;
         json_object_del(item, VERSION_UNLISTED);
@@ -529,9 +523,9 @@ static json_t *page_make(struct http_request *req, const struct repo *asked, con
 }
 
 /* Of a page that has one version. */
-static enum version_claim page_claim(const json_t *page)
+static bool is_page_of_owner(const json_t *page)
 {
-    return version_claim_of(json_object_iter_value(json_object_iter(json_object_get(page, "versions"))));
+    return page_version_is_owned(json_object_iter_value(json_object_iter(json_object_get(page, "versions"))));
 }
 
 static bool member_knows(struct http_request *req, const struct repo *member, struct view *v);
@@ -576,14 +570,14 @@ static void on_about(struct http_request *req, const struct releases *about, voi
         return;
     }
     json_t *page = page_make(req, asked, member, v, about);
-    bool is_served = v->version && page && page_claim(page) == CLAIM_SERVED;
-    if (page && (!v->page || (v->version && page_claim(page) > page_claim(v->page)))) {
+    bool is_owner = v->version && page && is_page_of_owner(page);
+    if (page && (!v->page || is_owner)) {
         v->page = page;
         v->holder = v->member;
     } else if (page && !v->version) {
         package_page_merge(v->page, page);
     }
-    bool is_complete = v->version ? is_served : v->page && v->brief;
+    bool is_complete = v->version ? is_owner : v->page && v->brief;
     if (!is_complete && member_next(req, v))
         return;
     member = v->page ? repo_ref_get(r, &v->holder) : NULL;
@@ -591,7 +585,7 @@ static void on_about(struct http_request *req, const struct releases *about, voi
         artifacts_missing(req, v->package);
         return;
     }
-    if (v->version && !is_served) /* the view has moved on to the files of later members */
+    if (v->version && !is_owner) /* the view has moved on to the files of later members */
         (void)member_knows(req, member, v);
     json_t *sorted = versions_sort(&req->arena, v->rules, json_object_get(v->page, "versions"));
     json_object_set_new(v->page, "versions", sorted);

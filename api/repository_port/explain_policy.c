@@ -32,6 +32,7 @@ struct inquiry {
         int64_t released_ms; /* The date is 0 if it is unknown, or if the cooldown's row has it. */
     } held[STEPS_MAX];       /* by the index, or by a row of the cooldown */
     unsigned held_count;
+    bool has_other_owner;           /* of `version`, as the merge of the index has found */
     struct package_file_row *files; /* of `version` */
     unsigned file_count;
 };
@@ -80,7 +81,7 @@ static void index_held_add(struct inquiry *q, const char *key)
 {
     struct arena *a = &q->req->arena;
     const char *held = q->req->explanation->held;
-    char *lines = held && repository_kind(q->member) == REPO_PROXY ? arena_strdup(a, held) : NULL;
+    char *lines = held ? arena_strdup(a, held) : NULL;
 
     for (char *line; (line = strsep(&lines, "\n"));) {
         int64_t repo_id = strtoll(line, &line, 10), released_ms = strtoll(line, &line, 10);
@@ -88,7 +89,12 @@ static void index_held_add(struct inquiry *q, const char *key)
             continue;
         char *space = strrchr(line, ' ');
         *space = 0;
-        if (space == line || strcmp(package_key(a, q->member->type, line + 1), key) == 0)
+        if (space != line && strcmp(package_key(a, q->member->type, line + 1), key) != 0)
+            continue;
+        if (released_ms == HELD_BY_OWNER)
+            q->has_other_owner |=
+                q->version && version_is(format_rules(q->member->type), space + 1, q->version);
+        else if (repository_kind(q->member) == REPO_PROXY)
             held_add(q, space + 1, released_ms);
     }
 }
@@ -231,7 +237,10 @@ struct policy_outcome explain_policy(struct http_request *req, const struct repo
             break;
         index_held_add(&q, key);
         cooldown_rows(w->reader, (*m)->id, key, on_row, &q);
-        if (q.version)
+        if (q.has_other_owner)
+            explain(req, "ownership", (*m)->name, EXPLAIN_SKIPPED,
+                    "also has %s %s, but an earlier member owns that version", q.name, q.version);
+        else if (q.version)
             version_explain(&q);
         else
             package_explain(&q, key);

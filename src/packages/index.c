@@ -8,6 +8,7 @@
 #include "pantera/base/text.h"
 #include "pantera/packages/package.h"
 #include "pantera/registry/reach.h"
+#include "pantera/registry/entry_owners.h"
 #include "pantera/registry/recall.h"
 
 const char *package_hosted(struct arena *a, const char *path, const char *package)
@@ -61,27 +62,38 @@ static bool is_allowed(const struct document_source *s, const struct release *r,
     return v.allowed;
 }
 
-/* Of equal releases the first one stays. */
-static void merge(struct releases *all, const struct document_source *s, const struct releases *from,
-                  struct refusal *last)
+/* False: the result has the release already, or an earlier member owns it. */
+static bool release_claim(const struct document_request *q, const struct document_source *s,
+                          const struct releases *all, const struct release *r)
 {
+    if (releases_find(all, release_key(r), r->variant))
+        return false;
+    if (!q->owners)
+        return true;
+    const struct claimed_entry entry = {
+        .version = r->version,
+        .unit = arena_printf(q->arena, "%s %s", release_key(r), r->variant ? r->variant : ""),
+        .path = r->file_count ? r->files->path : NULL,
+        .digests = r->file_count ? &r->files->digests : NULL,
+    };
+    return entry_claim(q->owners, s, &entry);
+}
+
+static void merge(const struct document_request *q, struct releases *all, const struct document_source *s,
+                  const struct releases *from, struct refusal *last)
+{
+    struct release recalled;
+
     for (unsigned i = 0; i < from->count && !budget_spent(); i++) {
         const struct release *r = &from->list[i];
-        if (releases_find(all, release_key(r), r->variant))
+        if (!release_claim(q, s, all, r))
             recall_note_available(s->recall, NULL, r->version);
         else if (is_allowed(s, r, last))
             releases_add(all, r);
     }
-}
-
-static void recalled_merge(struct releases *all, struct recall *recall)
-{
-    struct release r;
-
-    for (const struct served_entry *entry; (entry = recall_next(recall));)
-        if (upstream_release_read(all->arena, entry->text, &r) &&
-            !releases_find(all, release_key(&r), r.variant))
-            releases_add(all, &r);
+    for (const struct served_entry *entry; (entry = recall_next(s->recall));)
+        if (upstream_release_read(all->arena, entry->text, &recalled) && release_claim(q, s, all, &recalled))
+            releases_add(all, &recalled);
 }
 
 enum err package_compose(const struct document_request *q, const struct document_source *sources,
@@ -95,10 +107,8 @@ enum err package_compose(const struct document_request *q, const struct document
         enum err e = source_read(&sources[i], q, &one, why);
         if (e)
             return e;
-        merge(&all, &sources[i], &one, &last);
+        merge(q, &all, &sources[i], &one, &last);
     }
-    for (unsigned i = 0; i < count; i++)
-        recalled_merge(&all, sources[i].recall);
     /* Resolvers try other candidates after a 404, but give up or ask for a password after a 403. */
     if (!all.count && last.reason)
         return fail(why, ERR_NOT_FOUND, "all releases of '%.80s' are blocked; %.40s: %.100s", q->package,
@@ -144,8 +154,9 @@ enum err package_locate(const struct document_source *index, const struct file_w
                                         .digests = file->digests,
                                         .released_ms = all.list[i].released_ms,
                                         .package = want->package,
-                                        .version = all.list[i].version,
-                                        .entry = f == 0 ? upstream_release_write(a, &all.list[i]) : NULL };
+                                        .version = all.list[i].version };
+            if (f == 0 && q.kind->recalls)
+                ret->entry = upstream_release_write(a, &all.list[i]);
             return OK;
         }
     return e ? e : fail(why, ERR_NOT_FOUND, "'%.200s' is not in the upstream index", want->path);

@@ -5,6 +5,7 @@ search must agree with a model that knows nothing about caches. A failure prints
 import contextlib
 import copy
 import http.client
+import itertools
 import random
 import re
 from dataclasses import dataclass, field
@@ -16,6 +17,7 @@ from drivers import FORMATS, sha256
 from listed_digests import digests_text, has_digest
 from pantera import PASSWORD, import_file
 from relays import Answer, Relay, days_ago
+from upstream_story import REPLACING
 
 DEFAULT_CONDITION = "one node"
 VERSIONS = ("1.0.0", "1.1.0", "1.2.0")
@@ -125,19 +127,20 @@ class World:
         return [member for member in self.members(group) if version in member.builds]
 
     def winner(self, group, version):
-        return next((m for m in self.holders(group, version) if not self.refuses(m, version)), None)
+        """All builds differ, so only the owner can supply a version."""
+        return next((m for m in self.holders(group, version)[:1] if not self.refuses(m, version)), None)
 
     def may_recall(self, group, version):
         """cooldown.md: a cached version stays listed while its successor is in cooldown."""
-        return any(
+        return self.kind.name in REPLACING and any(
             version in m.removed and any(later >= version and self.is_young(m, later) for later in m.builds)
             for m in self.members(group)
         )
 
     def owner_may_have_copy(self, group, version):
-        """conda takes a whole package from one member, whose copy of a removed version keeps its place."""
-        owner = next((member for member in self.members(group) if member.builds), None)
-        return self.kind.name == "conda" and owner and version in owner.removed - owner.builds.keys()
+        """A copy of a removed version keeps its place."""
+        known = (m for m in self.members(group) if version in m.builds or version in m.removed)
+        return any(version not in first.builds for first in itertools.islice(known, 1))
 
     def hides_a_block(self, group, version):
         """The index of one package knows a blocked digest only by a stored file."""
@@ -289,9 +292,6 @@ def check_download(world, group, version, listed):
             assert has_digest(text, got.body) or (fails and b"the member '" in text), "another digest"
     if fails or world.hides_a_block(group, version) or world.owner_may_have_copy(group, version):
         return False
-    if world.kind.name == "docker" and any(member.builds.get(version) in world.blocks for member in members):
-        assert got.status == 403, got  # docker.md: a block never gives a tag another image
-        return False
     if winner:
         served = [m.name for m in members if m.builds.get(version) == got.body]
         assert served == [winner.name], got
@@ -318,10 +318,8 @@ def check_explanation(world, group, version):
     query = urlencode({"repository": group, "package": world.package + separator + spelled})
     steps = world.admin.must("GET", f"/explain?{query}")["steps"]
     refusing = {s.get("repository") for s in steps if (s["step"], s["verdict"]) == ("policy", "refused")}
-    for member in world.holders(group, version):
+    for member in world.holders(group, version)[:1]:
         assert (member.name in refusing) == world.refuses(member, version), ("explain", member.name, steps)
-        if member is world.winner(group, version):
-            break
 
 
 def check_page(world, group, version, page):
@@ -349,6 +347,7 @@ def check_latest(world, group):
         served = [version for version in VERSIONS if world.winner(group, version)]
         copies = [v for member in world.members(group) for v in member.removed if v not in world.blocks]
         copies += [v for m in world.passed_over(group) for v in (*m.builds, *m.removed)]
+        copies += [v for m in world.members(group) for v in m.builds if not world.refuses(m, v)]  # search.md
         assert latest in ("", *served, *copies), (path, items)
         if served and world.kind.orders_versions:
             assert latest >= served[-1], (path, items)

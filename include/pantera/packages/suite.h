@@ -174,7 +174,7 @@ struct suite_joint {                /* static const */
 };
 #define SUITE_JOINT(its_name)                                                                                \
     .name = (its_name), .limit = 16 << 20, .is_signed = true, .dated = true, .catalog = true,                \
-    .recalls = RECALLS_ENTRIES, .parts = suite_joint_parts, .compose = suite_joint_compose
+    .recalls = true, .parts = suite_joint_parts, .compose = suite_joint_compose
 unsigned suite_joint_parts(const struct document_source *s, const struct document *d, struct arena *a,
                            struct document *ret, unsigned room);
 enum err suite_joint_compose(const struct document_request *q, const struct document_source *sources,

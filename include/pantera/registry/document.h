@@ -15,8 +15,8 @@
  *
  *   local   file → the artifact
  *   proxy   file → from the cache, or fetched: the client gets the bytes while they are stored
- *   group   file → the first member that has it. If a hosted member owns the package, no upstream
- *                  is asked. */
+ *   group   file → the member that owns its version (version_owner.h). If a hosted member has the
+ *                  package, no upstream is asked. */
 #ifndef PANTERA_DOCUMENT_H
 #define PANTERA_DOCUMENT_H
 
@@ -178,13 +178,15 @@ struct document_date {
 };
 enum { DOCUMENT_DATES = 64, CATALOG_DATES = 131072 }; /* for each source */
 
+struct entry_owners;
 struct recall;
 
 /* The index of one group member. Sources are in the order of the members. */
 struct document_source {
-    const char *repo; /* the member's name */
-    bool proxied;     /* bytes from upstream; false: from document_kind.source */
-    const char *data; /* never NULL; "" if the bytes are in a file */
+    const char *repo;  /* the member's name */
+    unsigned position; /* among the group's members */
+    bool proxied;      /* bytes from upstream; false: from document_kind.source */
+    const char *data;  /* never NULL; "" if the bytes are in a file */
     size_t size;
     bool in_file; /* only for kinds that are `streamed`: document_input reads both */
     int fd;
@@ -218,6 +220,7 @@ struct document_request {
     struct arena *arena;         /* for compose's own use */
     /* `compose` may call spool_drain for its result, which then does not stay in memory; or NULL */
     struct spool *spool;
+    struct entry_owners *owners; /* entry_owners.h; NULL: no member competes with another */
 };
 /* A composed document can consist of several files that belong together, such as a signed text and the
  * indexes whose digests it contains. The document is their joined bytes; document.file chooses the one to
@@ -266,13 +269,7 @@ struct document_kind { /* static const; one for each kind of index */
     bool catalog;
     bool rewrites_dates;   /* of a catalog: tools renew the dates of unchanged files, so stored dates count */
     bool has_large_result; /* if the document is `composed`, the result can stay in a file */
-    /* What `compose` gets as document_source.recall. */
-    enum {
-        RECALLS_NOTHING,
-        RECALLS_ENTRIES,  /* the entries that `locate` has found in this index */
-        RECALLS_ALWAYS,   /* the same for the document of one version, which knows no successor */
-        RECALLS_VERSIONS, /* the package's stored files, for an index that lists only numbers */
-    } recalls;
+    bool recalls; /* Upstreams routinely replace its versions, so `compose` gets document_source.recall. */
     /* For a piece of a catalog that does not lie beside the whole: the path of the whole. Or NULL. */
     const char *(*whole)(struct arena *a, const char *path);
     /* What a caller gets who may read only some packages (reach.h). */
@@ -434,8 +431,7 @@ struct file_facts {
     const char *package, *version;
     const char *entry; /* the file's entry, in a form that `compose` can list again (recall.h); or NULL */
     const char *scope; /* set by the registry: which index has that entry */
-    /* For formats in which a group takes a whole package from one member. If the index has the package, no
-     * later member comes before this one's copy. It also counts if `locate` returns NOT_FOUND. */
+    /* For file_want.owned_by_package. It also counts if `locate` returns NOT_FOUND. */
     enum package_presence presence;
     /* Further documents to read, if this one only points to them; or NULL. `locate` is called with each in
      * turn, until one call adds to the facts and does not return NOT_FOUND. file_want.index tells the calls
@@ -464,10 +460,7 @@ enum file_change {
 struct file_want {
     const char *path;              /* where it lives in a repository */
     const char *package, *version; /* for the policy; NULL: no version's file (keys, ...) */
-    /* Instead of `version`, for a file that only describes another. It is served even if the policy refuses
-     * that one, but the members that allow it come first, as they do in the group's index. */
-    const char *described_path, *described_version;
-    bool hidden; /* people cannot search or list it */
+    bool hidden;                   /* people cannot search or list it */
     enum file_change change;
     bool in_folder;                /* `package` is a folder; search shows the file's own name */
     const char *url_path;          /* at the remote, encoded; NULL: `path`, encoded */
@@ -484,6 +477,9 @@ struct file_want {
     const struct document *index;
     enum err (*locate)(const struct document_source *index, const struct file_want *want, struct arena *a,
                        struct file_facts *ret, struct why *why); /* NOT_FOUND: it has no such file */
+    /* If `index` describes only this file: the list of the package's versions. When upstream fails, `locate`
+     * reads its stored copy, to tell whether the proxy owns the version. Or NULL. */
+    const struct document *version_list;
     /* `locate` only looks up a key in a large table that `compose` has made, and checks its bounds. It runs
      * in the server, because copying the table for each file would cost much more than the search. */
     bool looks_up;
@@ -505,6 +501,9 @@ struct file_want {
      *  - If an index cannot be read and no other names the file, the download fails, unless the file is
      *    cached. */
     bool named_by_index;
+    /* A group takes a whole package from the first member whose index has it (file_facts.presence), so a
+     * stored file alone makes no owner. */
+    bool owned_by_package;
     package_owns *owns; /* NULL: the default, see package_owns */
     /* If set, it is called instead of answering, when the bytes are stored in `repo` (the
      * requested repository or a member of it) and the policy allows them. `here_most`: largest

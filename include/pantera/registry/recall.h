@@ -2,8 +2,8 @@
 /* Keeps a version listed while its successor is in cooldown, even if upstream has dropped it.
  * What:      `locate` returns a file's entry (file_facts.entry), and a proxy with a cooldown stores it with
  *            the file. `compose` notes the verdict on each of upstream's versions, and then adds the entries
- *            that recall_next returns. It adds them after those of all members, because a download also
- *            prefers a member whose upstream still lists the file.
+ *            that recall_next returns.
+ * Not for:   registries whose versions are permanent. They remove one only if it is broken or harmful.
  * Rule:      a stored file is recalled if the policy allows it, and if the next version that upstream lists
  *            is in cooldown. That can be the same version with other bytes. Blocked versions do not count.
  * Threads:   for `compose`. All functions accept NULL, which a source without such files has. */

@@ -25,6 +25,7 @@ struct explain_step {
 };
 
 enum { HELD_BYTES = 256 * 1024 };
+enum { HELD_BY_OWNER = -1 }; /* instead of a date in explanation.held: an earlier member owns the version */
 
 struct explanation { /* the request's memory */
     struct explain_step *steps;

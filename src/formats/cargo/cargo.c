@@ -34,7 +34,6 @@ static void cargo_error(struct http_request *req, struct reply_error *e)
 
 static const struct document_kind crate_index = {
     PACKAGE_INDEX("cargo-index", MIB(32)),
-    .recalls = RECALLS_ENTRIES,
     .parse = crate_lines_parse,
     .render = crate_lines_render,
 };

@@ -59,6 +59,7 @@ static void file_get(struct http_request *req, const struct repo *repo, const st
                               .url_path = percent_encode(a, path, true),
                               .digest_kinds = DIGEST_SHA1,
                               .index = &index,
+                              .index_optional = true,
                               .locate = conan_date_locate };
 
     registry_file(req, repo, &want, reply_fail);

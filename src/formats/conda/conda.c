@@ -33,7 +33,8 @@ static void package_get(struct http_request *req, const struct repo *repo, const
     struct file_want want = { .path = arena_printf(a, "%s/%s", folder, file),
                               .index = &index,
                               .locate = conda_locate,
-                              .named_by_index = true };
+                              .named_by_index = true,
+                              .owned_by_package = true };
     struct conda_file f;
 
     want.url_path = percent_encode(a, want.path, true);

@@ -159,7 +159,7 @@ static const char *hosted_path(struct arena *a, const char *path, const char *pa
 static const struct document_kind shard_kind = { .name = "conda-judged-shard",
                                                  .limit = CONDA_SHARD_MOST,
                                                  .catalog = true,
-                                                 .recalls = RECALLS_ENTRIES,
+                                                 .recalls = true,
                                                  .whole = conda_shard_list_path,
                                                  .hosted = hosted_path,
                                                  .compose = shard_compose };

@@ -188,7 +188,7 @@ static enum err repodata_compose(const struct document_request *q, const struct 
 
 #define REPODATA(its_name)                                                                                   \
     .name = (its_name), .limit = CONDA_REPODATA_MOST, .streamed = true, CONDA_INDEX, .catalog = true,        \
-    .audience = DOCUMENT_FILTERED, .recalls = RECALLS_ENTRIES, .compose = repodata_compose
+    .audience = DOCUMENT_FILTERED, .recalls = true, .compose = repodata_compose
 
 static bool plain_instead(const struct document *d, struct arena *a, struct document *ret)
 {

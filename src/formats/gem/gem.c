@@ -35,7 +35,6 @@ static const struct document_kind info = {
     .limit = GEM_INFO_MOST,
     .resumed = true,
     .hosted = package_hosted,
-    .recalls = RECALLS_ENTRIES,
     .compose = info_compose,
     .instead = gem_info_instead,
     .parse = gem_info_parse,

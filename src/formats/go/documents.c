@@ -15,7 +15,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
-#include "pantera/registry/recall.h"
+#include "pantera/registry/entry_owners.h"
 #include "pantera/registry/stage.h"
 #include "pantera/reply.h"
 #include "src/formats/go/go.h"
@@ -29,7 +29,6 @@ enum { LOOKS = 32 };
 struct line {
     const char *version;
     const struct policy_view *policy;
-    struct recall *recall;
 };
 
 static int by_version(const void *x, const void *y)
@@ -76,7 +75,6 @@ static unsigned lines_of(const struct document_request *q, const struct document
         }
         to[n].version = arena_strndup(q->arena, at, word);
         to[n].policy = s->policy;
-        to[n].recall = s->recall;
         n += word < 256 && go_version_parse(to[n].version, &v);
     }
     return n;
@@ -113,7 +111,6 @@ static void leave_out(struct line *lines, unsigned count, const char *dates, con
             }
             v.allowed = policy_judge(l->policy, l->version, 1, NULL).allowed; /* ignore the age */
         }
-        recall_note(l->recall, NULL, l->version, v);
         if (!is_settled && v.allowed && !strchr(l->version, '-')) {
             found = l->version;
             settled++;
@@ -121,23 +118,6 @@ static void leave_out(struct line *lines, unsigned count, const char *dates, con
         if (!v.allowed)
             l->version = NULL;
     }
-}
-
-static bool is_listed(const struct line *lines, unsigned count, const char *version)
-{
-    for (unsigned i = 0; i < count; i++)
-        if (lines[i].version && strcmp(lines[i].version, version) == 0)
-            return true;
-    return false;
-}
-
-/* A list has no pseudo-versions, and the go command needs no order. */
-static void recalled_add(struct recall *recall, const struct line *lines, unsigned count, struct buf *ret)
-{
-    for (const struct served_entry *entry; (entry = recall_next(recall));)
-        if (text_has_suffix(entry->path, ".zip") && !go_version_is_pseudo(entry->version) &&
-            !is_listed(lines, count, entry->version))
-            (void)buf_printf(ret, "%s\n", entry->version);
 }
 
 static enum err list_compose(const struct document_request *q, const struct document_source *sources,
@@ -156,7 +136,9 @@ static enum err list_compose(const struct document_request *q, const struct docu
         if (!found && first && first != 'v')
             return fail(why, ERR_UPSTREAM, "'%.60s' returned an invalid version list for '%.120s'",
                         sources[i].repo, q->path);
-        n += found;
+        for (const struct line *l = lines + n, *end = l + found; l < end; l++)
+            if (entry_claim(q->owners, &sources[i], &(struct claimed_entry){ .version = l->version }))
+                lines[n++] = *l;
     }
     if (n)
         qsort(lines, n, sizeof *lines, by_version);
@@ -168,8 +150,6 @@ static enum err list_compose(const struct document_request *q, const struct docu
     for (unsigned i = 0; i < n; i++)
         if (lines[i].version && (!last || strcmp(last, lines[i].version) != 0))
             (void)buf_printf(ret, "%s\n", last = lines[i].version);
-    for (unsigned i = 0; i < count; i++)
-        recalled_add(sources[i].recall, lines, n, ret);
     return buf_err(ret);
 }
 
@@ -182,7 +162,6 @@ static bool list_is_complete(const char *data, size_t size)
 static const struct document_kind list_kind = { .name = "go-list",
                                                 .limit = GO_LIST_LIMIT,
                                                 .source = go_rows,
-                                                .recalls = RECALLS_VERSIONS,
                                                 .compose = list_compose,
                                                 .is_for_client = list_is_complete };
 
@@ -238,6 +217,8 @@ static enum err info_compose(const struct document_request *q, const struct docu
         if (!info_read(q->arena, &sources[i], &info))
             return fail(why, ERR_UPSTREAM, "'%.60s' returned invalid version information for '%.120s'",
                         sources[i].repo, q->path);
+        if (!entry_claim(q->owners, &sources[i], &(struct claimed_entry){ .version = info.version }))
+            continue;
         if (sources[i].policy)
             v = policy_judge(sources[i].policy, info.version, info.released_ms, NULL);
         if (!v.allowed) {
@@ -298,11 +279,21 @@ static struct document info_document(struct arena *a, const struct go_path *p, c
                               .owns = go_owns };
 }
 
+static bool list_has(const char *list, const char *version)
+{
+    for (const char *at = list; (at = strstr(at, version)); at++)
+        if ((at == list || at[-1] == '\n') && strcspn(at, " \t\r\n") == strlen(version))
+            return true;
+    return false;
+}
+
 static enum err info_locate(const struct document_source *index, const struct file_want *want,
                             struct arena *a, struct file_facts *ret, struct why *why)
 {
     struct info info;
 
+    if (want->index->kind == &list_kind)
+        return list_has(index->data, want->version) ? OK : ERR_NOT_FOUND;
     if (info_read(a, index, &info))
         ret->released_ms = info.released_ms;
     return OK;
@@ -314,11 +305,15 @@ void go_elsewhere_get(struct http_request *req, const struct repo *repo, const c
                       const struct go_path *p)
 {
     struct document info = info_document(&req->arena, p, p->version);
+    struct document list = { .kind = &list_kind,
+                             .path = info_listed_in(&info, &req->arena),
+                             .package = p->module };
     struct file_want want = { .path = path,
                               .url_path = path,
                               .package = p->module,
                               .version = p->version,
                               .index = &info,
+                              .version_list = &list,
                               .index_optional = true,
                               .locate = info_locate,
                               .owns = go_owns };

@@ -10,6 +10,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/registry/entry_owners.h"
 #include "pantera/registry/recall.h"
 #include "src/formats/helm/helm.h"
 
@@ -106,10 +107,22 @@ static int lines_compare(const void *left, const void *right)
 
     if (!order)
         order = helm_version_compare(b->version, a->version);
+    if (!order)
+        order = (a->source > b->source) - (a->source < b->source);
     return order ? order : (a->position > b->position) - (a->position < b->position);
 }
 
-/* Sorts the lines, and keeps the first allowed line of each version. */
+static bool line_claim(const struct document_request *q, const struct chart_line *line,
+                       const struct digest_values *digests)
+{
+    if (!q->owners)
+        return true;
+    const char *path = helm_chart_path(q->arena, line->name, line->version);
+    return entry_claim(q->owners, line->source,
+                       &(struct claimed_entry){ line->name, line->version, path, path, digests });
+}
+
+/* Sorts the lines, and keeps one for each version whose owner's chart is allowed. */
 static void lines_choose(struct chart_merge *m)
 {
     json_t *seen = json_in(m->request->arena, json_object());
@@ -135,7 +148,8 @@ static void lines_choose(struct chart_merge *m)
             recall_note_available(line.source->recall, name, line.version);
             continue;
         }
-        if (!package_allowed(line.source, &listed))
+        bool may_supply = line_claim(m->request, &line, &digests);
+        if (!package_allowed(line.source, &listed) || !may_supply)
             continue;
         json_object_set_new(seen, line.version, json_true());
         m->lines[kept++] = line;
@@ -200,7 +214,7 @@ const struct document_kind helm_index_kind = {
     .rewrites_dates = true,
     .audience = DOCUMENT_FILTERED,
     .like_file = true,
-    .recalls = RECALLS_ENTRIES,
+    .recalls = true,
     .prepared = &lines_kind,
     .compose = index_compose,
 };

@@ -248,7 +248,6 @@ static enum err registry_render(const struct document_request *q, const struct r
 
 const struct document_kind hexpm_registry = {
     PACKAGE_INDEX("hexpm-registry", MIB(16)),
-    .recalls = RECALLS_ENTRIES,
     .is_signed = true,
     .parse = registry_parse,
     .render = registry_render,

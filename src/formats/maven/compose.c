@@ -54,8 +54,7 @@ static enum err metadata_compose(const struct document_request *q, const struct 
         if (e)
             return fail(why, ERR_UPSTREAM, "'%.60s' returned an unreadable '%.120s'", sources[i].repo,
                         q->path);
-        if (sources[i].policy)
-            maven_leave_out(&part, &sources[i]);
+        maven_leave_out(&part, q->owners, &sources[i]);
         maven_metadata_finish(&part);
         maven_metadata_join(&all, &part);
     }
@@ -80,7 +79,6 @@ const struct document_kind maven_metadata_kind = {
     .generation = maven_rows_generation,
     .compose = metadata_compose,
     .undated = maven_undated,
-    .recalls = RECALLS_VERSIONS,
 };
 
 /* --- checksums --- */

@@ -8,6 +8,20 @@
 #include "pantera/base/text.h"
 #include "pantera/registry/stage.h"
 #include "src/formats/maven/maven.h"
+#include "src/formats/maven/metadata.h"
+
+static bool lists_version(const struct document_source *metadata, const char *version, struct arena *a)
+{
+    struct maven_metadata m;
+
+    maven_metadata_init(&m, a);
+    if (maven_metadata_read(&m, metadata->data, metadata->size, NULL) != OK)
+        return false;
+    for (unsigned i = 0; i < m.version_count; i++)
+        if (strcmp(m.versions[i], version) == 0)
+            return true;
+    return false;
+}
 
 /* Reads a file's digest from upstream's .sha1. Without one the file is not verified. */
 static enum err sha1_locate(const struct document_source *index, const struct file_want *want,
@@ -15,7 +29,8 @@ static enum err sha1_locate(const struct document_source *index, const struct fi
 {
     char hex[129];
 
-    (void)want, (void)a, (void)why;
+    if (want->index->kind == &maven_metadata_kind)
+        return lists_version(index, want->version, a) ? OK : ERR_NOT_FOUND;
     if (maven_checksum_read(index->data, DIGEST_SHA1, hex) && hex_decode(hex, 40, ret->digests.sha1))
         ret->digests.kinds = DIGEST_SHA1;
     return OK;
@@ -54,6 +69,12 @@ static struct file_want file_want_of(struct http_request *req, const struct mave
         want.index = arena_memdup(a, &sha1, sizeof sha1);
         want.index_optional = true;
         want.locate = sha1_locate;
+    }
+    if (want.locate && want.version && p->home) {
+        const struct document list = { .kind = &maven_metadata_kind,
+                                       .path = arena_printf(a, "%s/maven-metadata.xml", p->home),
+                                       .package = want.package };
+        want.version_list = arena_memdup(a, &list, sizeof list);
     }
     return want;
 }

@@ -18,7 +18,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/packages/lines.h"
-#include "pantera/registry/recall.h"
+#include "pantera/registry/entry_owners.h"
 #include "src/formats/maven/path.h"
 #include "src/formats/maven/version.h"
 
@@ -87,23 +87,18 @@ static bool keeps(const struct filter *f, const char *version)
     return strcmp(undated.reason, "UNKNOWN_AGE") == 0 || !blocked(f, version, 0);
 }
 
-void maven_leave_out(struct maven_metadata *m, const struct document_source *s)
+void maven_leave_out(struct maven_metadata *m, struct entry_owners *owners, const struct document_source *s)
 {
     struct filter f = filter_of(m, s);
     unsigned kept = 0;
 
     for (unsigned i = 0; i < m->version_count; i++) {
         const char *version = m->versions[i];
-        const struct policy_verdict_of verdict = { .allowed = keeps(&f, version),
-                                                   .is_in_cooldown =
-                                                       policy_suppose(s->policy, version, 1).allowed };
-        recall_note(s->recall, NULL, version, verdict);
-        if (verdict.allowed)
+        if (entry_claim(owners, s, &(struct claimed_entry){ .version = version }) &&
+            (!s->policy || keeps(&f, version)))
             m->versions[kept++] = version;
     }
     m->version_count = kept;
-    for (const struct served_entry *entry; (entry = recall_next(s->recall));)
-        maven_metadata_add_version(m, entry->version);
 }
 
 /* --- versions whose dates are needed --- */

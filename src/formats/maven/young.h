@@ -7,8 +7,8 @@
 #include "pantera/registry/document.h"
 #include "src/formats/maven/metadata.h"
 
-/* Removes versions that `s->policy` blocks. */
-void maven_leave_out(struct maven_metadata *m, const struct document_source *s);
+/* Removes the versions that an earlier member owns, and those that `s->policy` blocks. */
+void maven_leave_out(struct maven_metadata *m, struct entry_owners *owners, const struct document_source *s);
 /* struct document_kind's `undated`. */
 unsigned maven_undated(const struct document_source *s, const struct document *d, struct arena *a,
                        struct document_date *ret, unsigned room);

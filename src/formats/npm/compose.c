@@ -17,14 +17,13 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/parse/span_stream.h"
-#include "pantera/registry/recall.h"
+#include "pantera/registry/entry_owners.h"
 #include "src/formats/common/validate.h"
 #include "src/formats/npm/doc.h"
 #include "src/formats/npm/names.h"
 
 struct text { /* a source, and what the first pass has found in it */
     struct input in;
-    const struct document_source *source; /* only of a member */
     json_t *places; /* version → the offset of its manifest; NULL: there is no object "versions" */
     json_t *times, *tags;
 };
@@ -43,7 +42,6 @@ struct composing {
     struct buf own;   /* the other members of the first document, each after a comma */
     json_t *versions; /* name → index in `list` */
     json_t *times, *tags;
-    const struct text *texts_end; /* behind that of the last member */
     struct version_of *list;
     size_t count, capacity;
     unsigned blocked, vulnerable, young;
@@ -206,16 +204,37 @@ static void notice_set(const struct composing *c, struct document_answer *answer
     answer->headers[2][1] = "no-store";
 }
 
+static struct digest_values digests_of(const struct composing *c, const struct version_of *entry)
+{
+    json_t *dist = span_json(manifest_read(entry).dist);
+    struct digest_values digests = { 0 };
+
+    (void)digests_read(c->q->arena, dist, &digests);
+    json_decref(dist);
+    return digests;
+}
+
+static bool may_supply(const struct composing *c, const struct document_source *s,
+                       const struct version_of *entry)
+{
+    const struct document_request *q = c->q;
+
+    if (!q->owners)
+        return true;
+    const struct digest_values digests = digests_of(c, entry);
+    const struct claimed_entry claimed = { .version = entry->name,
+                                           .path = npm_tarball_path(q->arena, q->package, entry->name),
+                                           .digests = &digests };
+    return entry_claim(q->owners, s, &claimed);
+}
+
 static struct policy_verdict_of verdict_of(const struct composing *c, const struct policy_view *policy,
                                            const struct version_of *entry)
 {
     struct digest_values digests = { 0 };
 
-    if (policy_knows_files(policy, entry->name)) {
-        json_t *dist = span_json(manifest_read(entry).dist);
-        (void)digests_read(c->q->arena, dist, &digests);
-        json_decref(dist);
-    }
+    if (policy_knows_files(policy, entry->name))
+        digests = digests_of(c, entry);
     return policy_judge(policy, entry->name, released_ms(entry->text->times, entry->name), &digests);
 }
 
@@ -226,7 +245,6 @@ static bool allowed(struct composing *c, const struct document_source *s, const 
     if (!s->policy)
         return true;
     struct policy_verdict_of v = verdict_of(c, s->policy, entry);
-    recall_note(s->recall, NULL, version, v);
     if (v.allowed)
         return true;
     c->blocked++;
@@ -267,50 +285,12 @@ static void versions_join(struct composing *c, const struct document_source *s, 
         if (budget_spent())
             return;
         const struct version_of entry = { version, text, (size_t)json_integer_value(offset), !s->proxied };
-        if (json_object_get(c->versions, version)) {
-            recall_note_available(s->recall, NULL, version);
-            continue;
-        }
-        if (!allowed(c, s, &entry))
+        if (json_object_get(c->versions, version) || !may_supply(c, s, &entry) || !allowed(c, s, &entry))
             continue;
         version_add(c, entry);
         json_t *time = json_object_get(text->times, version);
         if (json_is_string(time))
             json_object_set(c->times, version, time);
-    }
-}
-
-static bool later_member_offers(const struct composing *c, struct text *text, const char *version)
-{
-    while (++text < c->texts_end) {
-        const json_t *offset = json_object_get(text->places, version);
-        const struct version_of entry = { version, text, (size_t)json_integer_value(offset) };
-
-        if (offset && (!text->source->policy || verdict_of(c, text->source->policy, &entry).allowed))
-            return true;
-    }
-    return false;
-}
-
-static void recalled_text_end(void *text)
-{
-    struct why unused;
-
-    (void)text_end(text, OK, &unused);
-}
-
-/* Each entry is a document with one version (entry_write). */
-static void recalled_join(struct composing *c, const struct document_source *s, struct text *member)
-{
-    for (const struct served_entry *entry; (entry = recall_next(s->recall));) {
-        const struct document_source source = { .proxied = true,
-                                                .data = entry->text,
-                                                .size = strlen(entry->text) };
-        struct text *text = arena_alloc(c->q->arena, sizeof *text);
-        bool is_read = text_read(text, &source, false, NULL);
-        arena_on_release(c->q->arena, recalled_text_end, text);
-        if (is_read && !later_member_offers(c, member, entry->version))
-            versions_join(c, &source, text);
     }
 }
 
@@ -362,11 +342,10 @@ static void tags_join(struct composing *c, const json_t *theirs, bool blocked)
 static void join(struct composing *c, const struct document_source *s, struct text *text)
 {
     static const char *const names[] = { "modified", "created" };
-    unsigned blocked = c->blocked;
 
     versions_join(c, s, text);
-    recalled_join(c, s, text);
-    tags_join(c, text->tags, c->blocked > blocked);
+    tags_join(c, text->tags,
+              json_object_get(text->places, json_get_text(text->tags, "latest")) || c->blocked);
     for (unsigned i = 0; i < sizeof names / sizeof *names; i++) {
         json_t *value = json_object_get(text->times, names[i]);
         if (json_is_string(value) && !json_object_get(c->times, names[i]))
@@ -597,9 +576,7 @@ enum err npm_compose(const struct document_request *q, const struct document_sou
             unread = &sources[i];
         else if (!is_unpublished(&texts[i]))
             joined++;
-        texts[i].source = &sources[i];
     }
-    c.texts_end = texts + count;
     for (unsigned i = 0; !unread && i < count; i++)
         if (!is_unpublished(&texts[i]))
             join(&c, &sources[i], &texts[i]);
@@ -622,15 +599,6 @@ enum err npm_compose(const struct document_request *q, const struct document_sou
 
 /* --- a tarball's URL --- */
 
-static const char *entry_write(struct arena *a, const struct version_of *v)
-{
-    struct span manifest = manifest_read(v).all;
-    const char *times = json_text(a, json_pack("{s:O*}", v->name, json_object_get(v->text->times, v->name)));
-
-    return arena_printf(a, "{\"versions\":{\"%s\":%.*s},\"time\":%s}", v->name, (int)manifest.size,
-                        manifest.at, times);
-}
-
 enum err npm_locate(const struct document_source *index, const struct file_want *want, struct arena *a,
                     struct file_facts *ret, struct why *why)
 {
@@ -652,7 +620,6 @@ enum err npm_locate(const struct document_source *index, const struct file_want 
         ret->url = arena_strdup(a, url);
         ret->released_ms = released_ms(text.times, want->version);
         (void)digests_read(a, dist, &ret->digests);
-        ret->entry = entry_write(a, &version);
     }
     json_decref(dist);
     return text_end(&text, e, why);

@@ -13,7 +13,6 @@ static const struct document_kind packument = {
     .name = "packument",
     .limit = MIB(1024),
     .streamed = true,
-    .recalls = RECALLS_ENTRIES,
     .compose = npm_compose,
 };
 static const struct document_kind keys = {

@@ -328,19 +328,17 @@ static enum err versions_render(const struct document_request *q, const struct r
 
 const struct document_kind nuget_registration = {
     PACKAGE_INDEX("nuget-registration", MIB(32)),
-    .recalls = RECALLS_ENTRIES,
     .parts = registration_parts,
     .content = &nuget_registration,
     .parse = registration_parse,
     .render = registration_render,
 };
 const struct document_kind nuget_leaf = {
-    PACKAGE_INDEX("nuget-leaf", MIB(32)), .recalls = RECALLS_ENTRIES,  .parts = registration_parts,
-    .content = &nuget_registration,       .parse = registration_parse, .render = leaf_render,
+    PACKAGE_INDEX("nuget-leaf", MIB(32)), .parts = registration_parts, .content = &nuget_registration,
+    .parse = registration_parse,          .render = leaf_render,
 };
 const struct document_kind nuget_versions = {
     PACKAGE_INDEX("nuget-versions", MIB(32)),
-    .recalls = RECALLS_ENTRIES,
     .parts = registration_parts,
     .content = &nuget_registration,
     .parse = registration_parse,

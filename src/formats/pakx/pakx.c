@@ -400,7 +400,6 @@ static void deprecate(struct http_request *req, const struct repo *repo, const c
 
 static const struct document_kind bundle_index = {
     PACKAGE_INDEX("pakx-index", MIB(32)),
-    .recalls = RECALLS_ENTRIES,
     .parse = pakx_parse,
     .render = pakx_render,
 };

@@ -22,23 +22,16 @@ static void php_error(struct http_request *req, struct reply_error *e)
 
 /* --- metadata --- */
 
-static const struct document_kind metadata = {
-    .name = "php-metadata",
-    .limit = MIB(64),
-    .hosted = package_hosted,
-    .recalls = RECALLS_ENTRIES,
-    .compose = php_metadata_compose,
-    .dated = true,
-    .parts = php_parts,
-    .content = &metadata,
-    .parse = php_parse,
-    .render = php_render,
-};
+#define METADATA                                                                                             \
+    .name = "php-metadata", .limit = MIB(64), .hosted = package_hosted, .compose = php_metadata_compose,     \
+    .dated = true, .parts = php_parts, .content = &metadata, .parse = php_parse, .render = php_render
+static const struct document_kind metadata = { METADATA };
+static const struct document_kind branch_metadata = { METADATA, .recalls = true };
 
 /* Development versions have a document of their own. */
 struct document php_metadata_of(struct arena *a, const char *package, bool dev)
 {
-    return (struct document){ .kind = &metadata,
+    return (struct document){ .kind = dev ? &branch_metadata : &metadata,
                               .path = arena_printf(a, ".index/%s%s.json", package, dev ? "~dev" : ""),
                               .package = package,
                               .variant = dev ? "dev" : NULL,

@@ -7,7 +7,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/registry/document.h"
-#include "pantera/registry/recall.h"
+#include "pantera/registry/entry_owners.h"
 #include "pantera/registry/stage.h"
 #include "src/formats/common/validate.h"
 #include "src/formats/pypi/names.h"
@@ -43,22 +43,24 @@ static void digests_of(const json_t *hashes, struct digest_values *ret)
     }
 }
 
-static bool judged(const void *source, const char *version, int64_t released_ms, const json_t *hashes)
+struct member {
+    const struct document_request *request;
+    const struct document_source *source;
+};
+
+/* Each file has its own owner, so one index can add wheels for further platforms to another's release. */
+static bool is_shown(const void *member, const struct page_entry *entry)
 {
-    const struct document_source *s = source;
+    const struct document_request *q = ((const struct member *)member)->request;
+    const struct document_source *s = ((const struct member *)member)->source;
     struct digest_values digests;
+    struct claimed_entry claimed = { .version = entry->version, .unit = entry->name, .digests = &digests };
 
-    digests_of(hashes, &digests);
-    struct policy_verdict_of verdict = policy_judge(s->policy, version, released_ms, &digests);
-    recall_note(s->recall, NULL, version, verdict);
-    return verdict.allowed;
-}
-
-static const char *recalled(const void *source)
-{
-    const struct served_entry *entry = recall_next(((const struct document_source *)source)->recall);
-
-    return entry ? entry->text : NULL;
+    digests_of(entry->hashes, &digests);
+    if (q->owners)
+        claimed.path = arena_printf(q->arena, "%s/%s/%s", q->package, entry->folder, entry->name);
+    return entry_claim(q->owners, s, &claimed) &&
+           (!s->policy || policy_judge(s->policy, entry->version, entry->released_ms, &digests).allowed);
 }
 
 static enum err compose(const struct document_request *q, const struct document_source *sources,
@@ -68,16 +70,18 @@ static enum err compose(const struct document_request *q, const struct document_
         .base = q->base, .project = q->package, .variant = q->variant, .arena = q->arena
     };
     struct page_source *pages = arena_alloc(q->arena, (count + 1) * sizeof *pages);
+    struct member *members = arena_alloc(q->arena, (count + 1) * sizeof *members);
 
-    for (unsigned i = 0; i < count; i++)
+    for (unsigned i = 0; i < count; i++) {
+        members[i] = (struct member){ q, &sources[i] };
         pages[i] = (struct page_source){ .data = sources[i].data,
                                          .size = sources[i].size,
                                          .content_type = sources[i].content_type,
                                          .url = sources[i].url,
                                          .ours = !sources[i].proxied,
-                                         .allowed = sources[i].policy ? judged : NULL,
-                                         .recalled = recalled,
-                                         .policy = &sources[i] };
+                                         .allowed = sources[i].policy || q->owners ? is_shown : NULL,
+                                         .policy = &members[i] };
+    }
     answer->content_type = page_content_type(q->variant);
     answer->headers[0][0] = "Vary";
     answer->headers[0][1] = "Accept";
@@ -99,9 +103,7 @@ static bool has_page_mark(const char *text)
     return strncmp(text, "<a ", 3) == 0;
 }
 
-static const struct document_kind page_kind = {
-    .name = "pypi", .limit = PAGE_BYTES, .recalls = RECALLS_ENTRIES, .compose = compose
-};
+static const struct document_kind page_kind = { .name = "pypi", .limit = PAGE_BYTES, .compose = compose };
 
 enum err pypi_validate(const struct response *r, struct why *why)
 {
@@ -166,16 +168,6 @@ static const char *metadata_url(struct arena *a, const char *url)
     return arena_printf(a, "%.*s.metadata%s", (int)n, url, url + n);
 }
 
-/* A page with only this file. Its metadata may not be stored, so clients must read that from the file. */
-static const char *entry_write(struct arena *a, json_t *file)
-{
-    json_t *copy = json_copy(file);
-
-    json_object_del(copy, "core-metadata");
-    json_object_del(copy, "dist-info-metadata");
-    return json_text(a, json_pack("{s:[o]}", "files", copy));
-}
-
 static enum err locate(const struct document_source *index, const struct file_want *want, struct arena *a,
                        struct file_facts *ret, struct why *why)
 {
@@ -200,7 +192,6 @@ static enum err locate(const struct document_source *index, const struct file_wa
         ret->url = metadata ? metadata_url(a, url) : arena_strdup(a, url);
         ret->released_ms = rfc3339_ms(json_string_value(json_object_get(file, "upload-time")));
         digests_of(hashes, &ret->digests);
-        ret->entry = metadata ? NULL : entry_write(a, file);
     }
     json_decref(file);
     page_close(&page);
@@ -260,11 +251,8 @@ void pypi_file(struct http_request *req, const struct repo *repo, const char *pr
         reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", name);
         return;
     }
-    if (of) { /* metadata is also served for blocked files */
-        want.described_path = arena_printf(a, "%s/%s/%s", project, version, of);
-        want.described_version = want.version;
+    if (of) /* metadata is also served for blocked files */
         want.version = NULL;
-    }
     document_of(a, project, NULL, &d);
     want.index = &d;
     if (of &&

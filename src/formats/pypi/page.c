@@ -238,13 +238,17 @@ static const char *version_of(struct join *j, const struct page_source *s, const
 
 static bool allowed(struct join *j, const struct page_source *s, const json_t *file, const char *version)
 {
-    int64_t released = rfc3339_ms(json_string_value(json_object_get(file, "upload-time")));
-
     if (!s->allowed)
         return true;
+    struct page_entry entry = { .name = json_get_text(file, "filename"),
+                                .folder = version,
+                                .version = version,
+                                .released_ms =
+                                    rfc3339_ms(json_string_value(json_object_get(file, "upload-time"))),
+                                .hashes = json_object_get(file, "hashes") };
     if (strcmp(version, "unknown") == 0)
-        version = pypi_odd_file_version(&j->scratch, j->q->project, json_get_text(file, "filename"));
-    return s->allowed(s->policy, version, released, json_object_get(file, "hashes"));
+        entry.version = pypi_odd_file_version(&j->scratch, j->q->project, entry.name);
+    return s->allowed(s->policy, &entry);
 }
 
 static void copy(json_t *to, const json_t *from, const char *key)
@@ -338,7 +342,7 @@ static bool join_file(json_t *file, void *arg)
 
     arena_reset(&j->scratch);
     version = version_of(j, j->source, file);
-    if (!allowed(j, j->source, file, version) || json_object_get(j->seen, name))
+    if (json_object_get(j->seen, name) || !allowed(j, j->source, file, version))
         return true;
     json_object_set_new(j->seen, name, json_true());
     join_entry(j, entry_of(j, file, version));
@@ -347,21 +351,6 @@ static bool join_file(json_t *file, void *arg)
         json_array_append_new(j->versions, json_string(version));
     }
     return !buf_err(j->out);
-}
-
-static void join_recalled(struct join *j, const struct page_source *s)
-{
-    static const struct page_source unfiltered;
-    struct page_text page;
-    struct why unused;
-
-    j->source = &unfiltered;
-    for (const char *text; s->recalled && (text = s->recalled(s->policy));) {
-        if (page_open(&page, text, strlen(text), NULL, s->url, &unused) != OK)
-            continue;
-        page_each(&page, join_file, j);
-        page_close(&page);
-    }
 }
 
 static enum err join_write(struct join *j, const struct page_text *pages, const struct page_source *sources,
@@ -379,8 +368,6 @@ static enum err join_write(struct join *j, const struct page_text *pages, const 
         if (pages[i].head && (!status || strcmp(status, "quarantined") != 0)) /* PEP 792: offers no files */
             page_each(&pages[i], join_file, j);
     }
-    for (unsigned i = 0; i < count; i++)
-        join_recalled(j, &sources[i]);
     if (j->legacy) {
         json_object_set(j->head, "files", j->files);
         return page_write_legacy(j->head, j->q->base, space ? space + 1 : NULL, j->q->arena, j->out, why);

@@ -56,6 +56,13 @@ enum err page_write_legacy(const json_t *page, const char *base, const char *ver
                            struct buf *ret, struct why *why);
 void page_escape(struct buf *b, const char *text);
 
+struct page_entry {
+    const char *name, *folder; /* of the file; the folder is its version, or "unknown" */
+    const char *version;
+    int64_t released_ms; /* 0: unknown */
+    const json_t *hashes;
+};
+
 /* Merges pages. If several have a file of the same name, the first wins. */
 struct page_source {
     const char *data; /* borrowed */
@@ -63,11 +70,7 @@ struct page_source {
     const char *content_type; /* NULL: JSON */
     const char *url;          /* where the page came from; NULL: unknown */
     bool ours;                /* our own document (project.h), which has the version of each file */
-    /* Asks the policy whether to show a file of `version`. `released_ms` 0: unknown.
-     * NULL: all files are allowed. */
-    bool (*allowed)(const void *policy, const char *version, int64_t released_ms, const json_t *hashes);
-    /* The next page in JSON to add after all sources, or NULL. The function can be NULL too. */
-    const char *(*recalled)(const void *policy);
+    bool (*allowed)(const void *policy, const struct page_entry *entry); /* NULL: all files are shown */
     const void *policy;
 };
 struct page_request {

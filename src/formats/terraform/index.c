@@ -400,23 +400,21 @@ static enum err sums_render(const struct document_request *q, const struct relea
                      : buf_puts(ret, sums.text);
 }
 
-#define INDEX(name, its_recalls)                                                                             \
-    PACKAGE_INDEX("terraform-" name, MIB(32)), .recalls = (its_recalls), .undated = list_undated,            \
-                                               .locate_undated = undated_locate
-const struct document_kind terraform_versions = { INDEX("versions", RECALLS_ENTRIES), .parse = list_parse,
+#define INDEX(name)                                                                                          \
+    PACKAGE_INDEX("terraform-" name, MIB(32)), .undated = list_undated, .locate_undated = undated_locate
+const struct document_kind terraform_versions = { INDEX("versions"), .parse = list_parse,
                                                   .render = versions_render };
-const struct document_kind terraform_mirror_versions = { INDEX("mirror", RECALLS_ENTRIES),
-                                                         .parse = list_parse, .render = mirror_render };
-const struct document_kind terraform_archives = { INDEX("archives", RECALLS_ALWAYS), .parts = list_parts,
-                                                  .parse = list_parse, .render = archives_render };
-const struct document_kind terraform_signed_archives = { INDEX("signed", RECALLS_ALWAYS), .parts = list_parts,
+const struct document_kind terraform_mirror_versions = { INDEX("mirror"), .parse = list_parse,
+                                                         .render = mirror_render };
+const struct document_kind terraform_archives = { INDEX("archives"), .parts = list_parts, .parse = list_parse,
+                                                  .render = archives_render };
+const struct document_kind terraform_signed_archives = { INDEX("signed"), .parts = list_parts,
                                                          .is_signed = true, .parse = list_parse,
                                                          .render = archives_render };
-const struct document_kind terraform_sums = { INDEX("sums", RECALLS_ALWAYS), .parts = list_parts,
-                                              .parse = list_parse, .render = sums_render };
-const struct document_kind terraform_signature = { INDEX("signature", RECALLS_ALWAYS), .parts = list_parts,
-                                                   .is_signed = true, .parse = list_parse,
-                                                   .render = sums_render };
+const struct document_kind terraform_sums = { INDEX("sums"), .parts = list_parts, .parse = list_parse,
+                                              .render = sums_render };
+const struct document_kind terraform_signature = { INDEX("signature"), .parts = list_parts, .is_signed = true,
+                                                   .parse = list_parse, .render = sums_render };
 
 struct document terraform_document(struct arena *a, const struct document_kind *kind, const char *package,
                                    const char *variant)

@@ -16,6 +16,7 @@
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
 #include "pantera/packages/gzip.h"
+#include "pantera/registry/entry_owners.h"
 #include "pantera/registry/recall.h"
 #include "src/packages/suite/suite_blocks.h"
 #include "src/packages/suite/suite_build.h"
@@ -75,6 +76,7 @@ struct join {
 /* The index that is being written: a series of gzip members. */
 struct index_file {
     struct join *join;
+    const char *name;
     struct buf pending; /* text that is not packed yet */
     struct digester *text, *packed;
     size_t size, packed_size;
@@ -131,9 +133,10 @@ static bool awaits_date(const struct document_source *s, const struct suite_entr
     return true;
 }
 
-static bool is_taken(struct join *j, const struct document_source *s, const struct suite_entry *e,
+static bool is_taken(struct index_file *f, const struct document_source *s, const struct suite_entry *e,
                      struct arena *a)
 {
+    struct join *j = f->join;
     const char *key = arena_printf(a, "%s %s", s->repo, e->key);
     const struct document_date *date = suite_entry_date(s, e, a);
 
@@ -143,10 +146,14 @@ static bool is_taken(struct join *j, const struct document_source *s, const stru
     }
     if (s->proxied && !name_rules_allow(j->rules, e->package, json_object_get(j->hosted, e->package) != NULL))
         return false;
-    struct digest_values digests = digests_of_sha256(s->policy ? e->downloads->digest : "");
+    struct digest_values digests = digests_of_sha256(s->policy || j->q->owners ? e->downloads->digest : "");
+    const struct claimed_entry claimed = { e->package, e->version, arena_printf(a, "%s %s", f->name, e->key),
+                                           e->downloads->path, &digests };
     const struct listed_version listed = { e->package, e->version, date ? date->released_ms : e->released_ms,
                                            &digests, .dates_download = !date };
-    if (!awaits_date(s, e, date) && package_allowed(s, &listed) && !json_object_get(j->blocked, key)) {
+    bool may_supply = entry_claim(j->q->owners, s, &claimed);
+    if (!awaits_date(s, e, date) && package_allowed(s, &listed) && may_supply &&
+        !json_object_get(j->blocked, key)) {
         json_object_set_new_nocheck(j->seen, e->key, json_true());
         return true;
     }
@@ -155,12 +162,17 @@ static bool is_taken(struct join *j, const struct document_source *s, const stru
 }
 
 /* The text of a stored file's entry begins with a line that has its key (suite_table.c). */
-static void take_recalled(struct index_file *f, struct recall *recall)
+static void take_recalled(struct index_file *f, const struct document_source *s)
 {
-    for (const struct served_entry *entry; (entry = recall_next(recall));) {
+    const struct document_request *q = f->join->q;
+
+    for (const struct served_entry *entry; (entry = recall_next(s->recall));) {
         const char *text = strchrnul(entry->text, '\n');
-        const char *key = arena_strndup(f->join->q->arena, entry->text, (size_t)(text - entry->text));
-        if (!*text || json_object_get(f->join->seen, key))
+        const char *key = arena_strndup(q->arena, entry->text, (size_t)(text - entry->text));
+        const struct claimed_entry claimed = { entry->package, entry->version,
+                                               arena_printf(q->arena, "%s %s", f->name, key), entry->path,
+                                               &entry->digests };
+        if (!*text || json_object_get(f->join->seen, key) || !entry_claim(q->owners, s, &claimed))
             continue;
         json_object_set_new_nocheck(f->join->seen, key, json_true());
         text_add(f, text + 1, strlen(text + 1));
@@ -176,7 +188,7 @@ static void take_block(struct index_file *f, const struct document_source *s, st
 
     arena_init(&a);
     for (struct suite_entry e; suite_block_entry(block, &e, &download); arena_reset(&a))
-        if (!is_taken(f->join, s, &e, &a)) {
+        if (!is_taken(f, s, &e, &a)) {
             text_add(f, taken, (size_t)(e.text - taken));
             taken = e.text + e.size;
         }
@@ -275,9 +287,9 @@ static void index_end(struct index_file *f, const char *name)
 
 static enum err join_index(struct join *j, const char *name, struct why *why)
 {
-    struct index_file f = { .join = j,
-                            .text = digester_new(DIGEST_SHA256),
-                            .packed = digester_new(DIGEST_SHA256) };
+    struct index_file f = {
+        .join = j, .name = name, .text = digester_new(DIGEST_SHA256), .packed = digester_new(DIGEST_SHA256)
+    };
     const char *before = "", *after = "";
     struct buf merged;
     enum err e = OK;
@@ -291,9 +303,8 @@ static enum err join_index(struct join *j, const char *name, struct why *why)
     for (unsigned i = 0; i < j->count && !e; i++) {
         recall_restart(j->members[i].source->recall, j->kind->belongs, name);
         e = take_member(&f, &j->members[i], name, &merged, why);
+        take_recalled(&f, j->members[i].source);
     }
-    for (unsigned i = 0; i < j->count && !e; i++)
-        take_recalled(&f, j->members[i].source->recall);
     text_add(&f, merged.data, merged.length);
     text_add(&f, after, strlen(after));
     index_end(&f, name);

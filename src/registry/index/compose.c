@@ -140,7 +140,9 @@ static void compose_run(struct work *work)
         read += source_size(&m->parts[i]);
     if (m->composed->place != PLACE_MEMORY && read >= SPOOL_SOURCES)
         m->fd = spool_file_open(m->worker->config->cache_dir);
-    m->err = compose_these(m, m->parts, m->count);
+    m->err = owners_load_catalog(m->request.owners, cluster_data_dir(m->worker->cluster), &m->arena, &m->why);
+    if (!m->err)
+        m->err = compose_these(m, m->parts, m->count);
     if (m->err == ERR_UPSTREAM && m->may_omit && m->count > 1)
         m->err = compose_readable(m);
     if (!m->err)
@@ -179,6 +181,7 @@ static void take_answer(struct composed *c, struct composing *m)
 {
     signer_free(c->signer);
     c->signer = NULL;
+    c->owners = NULL;
     composed_set_error(c, m->err, &m->why);
     if (m->omitted.length)
         c->partial = arena_printf(&c->arena, "%s%s%s", c->partial ? c->partial : "", c->partial ? ", " : "",
@@ -187,7 +190,8 @@ static void take_answer(struct composed *c, struct composing *m)
     c->answer.file_count = m->err ? 0 : m->answer.file_count;
     for (unsigned i = 0; (m->err == OK || m->err == ERR_NOT_FOUND) && i < m->count; i++)
         recall_end(m->worker, m->sources[i]->repo.id, m->request.kind, m->parts[i].recall, &c->arena,
-                   &c->recalled);
+                   &c->deciding);
+    owners_end(m->request.owners, &c->arena, &c->deciding);
     c->answer.held = kept(c, m->answer.held);
     c->answer.content_type = kept(c, m->answer.content_type);
     for (unsigned i = 0; i < sizeof m->answer.headers / sizeof *m->answer.headers; i++)
@@ -251,6 +255,7 @@ void composed_make(struct composed *c, struct worker *w, const unsigned char key
     m->may_omit = !whole;
     m->omitted = strbuf_in(&m->arena);
     m->request.signer = c->signer;
+    m->request.owners = c->owners;
     m->count = count;
     m->sources = calloc(count + 1, sizeof *m->sources);
     m->parts = calloc(count + 1, sizeof *m->parts);

@@ -10,7 +10,7 @@
 #include <stdatomic.h>
 
 #include "src/registry/index/result_file.h"
-#include "src/registry/index/served.h"
+#include "src/registry/index/owners.h"
 #include "src/registry/index/source.h"
 
 struct composed_file {
@@ -30,16 +30,17 @@ struct composed {
     size_t offset, size;
     uint64_t subject; /* a hash of the request: a newer document with the same one replaces this */
     char etag[67];
-    /* Where its readers can take the bytes from. The maker sets this and the next three. */
+    /* Where its readers can take the bytes from. The maker sets this and the next four. */
     enum { PLACE_ANY, PLACE_MEMORY_OR_OWN_FILE, PLACE_MEMORY } place;
     int64_t repo_id;                  /* of the request's URL */
     const char *partial;              /* names of unreadable members, or NULL */
     struct signer *signer;            /* for the maker; NULL: the document is not signed */
+    struct entry_owners *owners;      /* borrowed like the sources; or NULL */
     const char *digest;               /* Repr-Digest; NULL: the kind is not `resumed` */
     struct document_answer answer;    /* strings are the arena's */
     struct composed_file *files;      /* answer.files */
     const struct document_kind *kind; /* NULL: no format has composed it */
-    struct recalled_files recalled;   /* it is outdated when one of them is deleted */
+    struct deciding_files deciding;   /* it is outdated when one of them is deleted */
     struct compose_wait *waiting;
     struct arena arena;
     ARENA_ROOM(room, 192);

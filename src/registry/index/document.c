@@ -305,6 +305,8 @@ static void gather_key(struct gather *g)
         key_add(&b, names[i]);
     buf_u8(&b, g->strict);
     buf_u8(&b, g->done != NULL);
+    for (unsigned i = 0; i < g->members.count; i++) /* A member without the index can still own a file. */
+        buf_u64(&b, (uint64_t)g->members.list[i].id);
     for (unsigned i = 0; i < g->count; i++) {
         const struct source *s = g->sources[i];
         key_add(&b, s->pub.repo);
@@ -403,6 +405,8 @@ static void gather_make(struct gather *g)
         making->place = g->done ? PLACE_MEMORY : PLACE_ANY;
         making->signer = g->signer;
         g->signer = NULL;
+        making->owners =
+            owners_new(g->worker->reader, &g->arena, &g->members, &g->document, g->sources, g->count);
         making->partial = lost.length ? arena_strdup(&making->arena, lost.data) : NULL;
         record_wait(g->req, WAIT_SANDBOX);
         gather_key(g); /* again: parts may have changed since they were opened */
@@ -450,7 +454,7 @@ static void gather_read(struct gather *g)
         signer_get(g->worker, g->repo_id, g->repo_name, on_signer, g);
     }
     for (unsigned i = 0; i < count; i++)
-        source_recall_load(g->sources[i], &g->members, on_recall_loaded, g);
+        source_recall_load(g->sources[i], on_recall_loaded, g);
     on_read(NULL, g);
 }
 
@@ -539,7 +543,7 @@ static void gather_opened(struct gather *g)
     gather_key(g);
     g->wait.done = on_made;
     c = composed_join(g->key, &g->wait, &g->worker->loop, &g->making);
-    if (c && !recalled_files_exist(g->worker->registry, &c->recalled)) {
+    if (c && !deciding_files_exist(g->worker->registry, &c->deciding)) {
         composed_drop(c);
         c = composed_join(g->key, &g->wait, &g->worker->loop, &g->making);
     }
@@ -614,7 +618,8 @@ static void gather_open(struct gather *g, const struct repo *repo)
             continue;
         g->pending++;
         g->has_proxy |= members.list[i].proxy;
-        g->sources[n++] = source_open(g->worker, member, &g->document, auth_caller_id(g->req), on_opened, g);
+        g->sources[n] = source_open(g->worker, member, &g->document, auth_caller_id(g->req), on_opened, g);
+        g->sources[n++]->pub.position = i;
     }
     g->count = n;
     registry_read_end(r);

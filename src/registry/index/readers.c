@@ -9,7 +9,7 @@
 #include "pantera/registry/reach.h"
 #include "pantera/sandbox.h"
 #include "pantera/sign.h"
-#include "src/registry/index/served.h"
+#include "src/registry/index/owners.h"
 
 /* The beginning of each job's call. */
 struct inputs {
@@ -108,6 +108,7 @@ static void source_parcel(struct parcel *p, struct inputs *in, struct document_s
     parcel_text_or_null(p, &s->public_key);
     parcel_bool(p, &s->is_absent);
     parcel_bool(p, &s->proxied);
+    PARCEL_NUMBER(p, s->position);
     PARCEL_NUMBER(p, s->modified_ms);
     view_parcel(p, in, &s->policy);
     reach_parcel(p, &s->reach);
@@ -234,6 +235,7 @@ static void compose_arguments(struct parcel *p, void *call)
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
         parcel_text_or_null(p, texts[i]);
     signer_parcel(p, &q->signer);
+    owners_parcel(p, &q->owners);
     PARCEL_NUMBER(p, c->out.limit);
     if (parcel_arrives(p)) {
         buf_init(&c->out, c->out.limit);
@@ -253,6 +255,7 @@ static enum err compose_run(void *call, struct why *why)
     inputs_budget_begin(&c->inputs);
     struct policy_witness witness = { .held = strbuf_in(q->arena) };
     policy_witness_set(&witness);
+    owners_begin(q, &witness.held);
     for (unsigned i = 0; i < c->inputs.count; i++)
         recall_begin(&c->inputs.sources[i], q->kind, q->arena);
     enum err e = q->kind->compose(q, c->inputs.sources, c->inputs.count, &c->out, &c->answer, why);
@@ -299,6 +302,7 @@ static void compose_results(struct parcel *p, void *call, enum err e)
     notes_parcel(p, &c->inputs);
     for (unsigned i = 0; i < c->inputs.count; i++)
         recall_fates_parcel(p, c->inputs.sources[i].recall);
+    owners_results_parcel(p, c->request.owners);
     PARCEL_NUMBER(p, c->answer.valid_until_ms);
     PARCEL_NUMBER(p, c->answer.batch_ms);
     PARCEL_NUMBER(p, c->answer.refusal_ends_ms);

@@ -51,10 +51,6 @@ static bool entry_is_usable(const struct recall *r, const struct policy_view *po
     const char *question =
         r->kind->catalog ? arena_printf(r->arena, "%s %s", entry->package, entry->version) : entry->version;
 
-    /* Resolvers also read the descriptors of versions whose content they never download. */
-    if (r->kind->recalls == RECALLS_VERSIONS &&
-        file_identify(r->arena, r->type, entry->path).kind == FILE_DESCRIPTOR)
-        return false;
     return policy_judge(policy, question, entry->released_ms, &entry->digests).allowed;
 }
 
@@ -64,9 +60,7 @@ void recall_begin(const struct document_source *s, const struct document_kind *k
 
     if (!r || !s->policy)
         return;
-    *r = (struct recall){
-        .entries = r->entries, .fates = r->fates, .kind = kind, .arena = a, .type = s->policy->type
-    };
+    *r = (struct recall){ .entries = r->entries, .fates = r->fates, .kind = kind, .arena = a };
     r->allowed = arena_alloc(a, r->entries.count * sizeof *r->allowed);
     r->selected = arena_alloc(a, r->entries.count * sizeof(void *));
     for (unsigned i = 0; i < r->entries.count; i++) {
@@ -77,7 +71,7 @@ void recall_begin(const struct document_source *s, const struct document_kind *k
                 (struct served_state){ .entry = entry,
                                        .fate = &r->fates[i],
                                        .package = kind->catalog ? entry->package : "",
-                                       .rules = package_rules(a, r->type, entry->package) };
+                                       .rules = package_rules(a, s->policy->type, entry->package) };
     }
     qsort(r->allowed, r->allowed_count, sizeof *r->allowed, states_compare);
     recall_restart(r, NULL, NULL);
@@ -149,20 +143,20 @@ void recall_note_available(struct recall *r, const char *package, const char *ve
     recall_note(r, package, version, (struct policy_verdict_of){ .allowed = true });
 }
 
-static enum served_fate fate_of(const struct recall *r, const struct served_state *state)
+static enum served_fate fate_of(const struct served_state *state)
 {
     if (state->successor && state->successor_is_held)
         return SERVED_RECALLED;
     if (state->successor && position_compare(state, state->package, state->successor) == 0)
         return SERVED_LISTED;
-    return r->kind->recalls == RECALLS_ALWAYS ? SERVED_RECALLED : SERVED_DROPPED;
+    return SERVED_DROPPED;
 }
 
 const struct served_entry *recall_next(struct recall *r)
 {
     while (r && r->next < r->selected_count) {
         struct served_state *state = r->selected[r->next++];
-        enum served_fate fate = fate_of(r, state);
+        enum served_fate fate = fate_of(state);
         if (*state->fate != SERVED_RECALLED) /* by an earlier index of the document */
             *state->fate = fate;
         if (fate == SERVED_RECALLED)

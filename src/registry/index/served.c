@@ -8,13 +8,9 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/base/work.h"
-#include "pantera/meta/artifacts/artifact.h"
 
 #define ENTRY_MAX KIB(256)
 enum { FORGOTTEN_MAX = 32 }; /* after one `compose` */
-/* Each request for a result checks that these still exist. Deleting a further one takes effect when the index
- * next changes. */
-enum { RIVALS_MAX = 32 };
 
 /* Upstreams offer a catalog in several forms, which lie side by side. */
 const char *served_scope(struct arena *a, const struct document *index)
@@ -35,61 +31,18 @@ bool served_entry_attach(struct worker *w, const struct repo *proxy, const char 
     return served && json_object_set_new(args, "served", served) == 0;
 }
 
-static void recalled_files_add(struct recalled_files *files, struct arena *a, int64_t repo_id,
-                               const char *path)
+void deciding_files_add(struct deciding_files *files, struct arena *a, int64_t repo_id, const char *path)
 {
     files->list = arena_grow(a, files->list, files->count, sizeof *files->list);
-    files->list[files->count++] = (struct recalled_file){ repo_id, arena_strdup(a, path) };
+    files->list[files->count++] = (struct deciding_file){ repo_id, arena_strdup(a, path) };
 }
 
-/* The member before `repo_id` that has stored other bytes at the entry's path, or NULL. */
-static const struct group_member *rival_find(struct meta_reader *r, const struct members *members,
-                                             int64_t repo_id, const struct served_entry *entry)
+static struct recall *recall_load(struct meta_reader *r, struct source *s)
 {
-    const struct group_member *rival = NULL;
-    struct artifact_row row;
-    struct arena scratch;
-
-    arena_init(&scratch);
-    for (unsigned i = 0; !rival && i < members->count && members->list[i].id != repo_id; i++)
-        if (artifact_get(r, &scratch, members->list[i].id, entry->path, &row) == OK &&
-            digests_differ(&row.digests, &entry->digests))
-            rival = &members->list[i];
-    arena_release(&scratch);
-    return rival;
-}
-
-/* A download takes the first of the unlisted copies, so a group cannot list a later one with other bytes. */
-static void rivalled_entries_remove(struct meta_reader *r, struct arena *a, const struct members *members,
-                                    int64_t repo_id, struct recall *recall)
-{
-    struct served_entries *entries = &recall->entries;
-    unsigned kept = 0;
-
-    for (unsigned i = 0; i < entries->count; i++) {
-        const struct group_member *rival = rival_find(r, members, repo_id, &entries->list[i]);
-        if (!rival)
-            entries->list[kept++] = entries->list[i];
-        else if (recall->rivals.count < RIVALS_MAX)
-            recalled_files_add(&recall->rivals, a, rival->id, entries->list[i].path);
-    }
-    entries->count = kept;
-}
-
-static struct recall *recall_load(struct meta_reader *r, struct source *s, const struct members *members)
-{
-    const struct document *index = s->document;
     struct arena *a = &s->arena;
-    int64_t repo_id = s->repo.id;
-    struct recall recall = { 0 };
+    struct recall recall = { .entries = served_entries_of(r, a, s->repo.id, served_scope(a, s->document)) };
 
-    if (index->kind->recalls == RECALLS_VERSIONS && index->package) {
-        recall.entries = served_files_of(r, a, repo_id, index->package);
-    } else {
-        recall.entries = served_entries_of(r, a, repo_id, served_scope(a, index));
-        rivalled_entries_remove(r, a, members, repo_id, &recall);
-    }
-    if (!recall.entries.count && !recall.rivals.count)
+    if (!recall.entries.count)
         return NULL;
     recall.fates = arena_alloc(a, recall.entries.count * sizeof *recall.fates);
     return arena_memdup(a, &recall, sizeof recall);
@@ -98,7 +51,6 @@ static struct recall *recall_load(struct meta_reader *r, struct source *s, const
 struct recall_loading {
     struct work work;
     struct source *source;
-    const struct members *members;
     source_cb *done;
     void *arg;
 };
@@ -113,7 +65,7 @@ static void catalog_recall_load(struct work *work)
         s->outcome.err = ERR_UNAVAILABLE;
         return;
     }
-    s->pub.recall = recall_load(reader, s, l->members);
+    s->pub.recall = recall_load(reader, s);
     meta_reader_close(reader);
 }
 
@@ -125,19 +77,19 @@ static void on_catalog_recall_loaded(struct work *work)
 }
 
 /* A catalog can have too many entries for a loop. */
-void source_recall_load(struct source *s, const struct members *members, source_cb *done, void *arg)
+void source_recall_load(struct source *s, source_cb *done, void *arg)
 {
     bool recalls = s->document->kind->recalls && s->policy && s->policy->rule.enabled;
 
     if (recalls && s->document->kind->catalog) {
         struct recall_loading *l = arena_alloc(&s->arena, sizeof *l);
-        *l = (struct recall_loading){ .source = s, .members = members, .done = done, .arg = arg };
+        *l = (struct recall_loading){ .source = s, .done = done, .arg = arg };
         work_submit_to(WORK_INDEXES, &l->work, &s->worker->loop, catalog_recall_load,
                        on_catalog_recall_loaded);
         return;
     }
     if (recalls)
-        s->pub.recall = recall_load(s->worker->reader, s, members);
+        s->pub.recall = recall_load(s->worker->reader, s);
     done(s, arg);
 }
 
@@ -153,26 +105,24 @@ static void entry_forget(struct worker *w, int64_t repo_id, const char *path)
     cluster_propose(w->cluster, p);
 }
 
-/* A registry often removes a version because it is harmful, so a later release must not bring it back. A
- * catalog keeps its entries, because one result may show only some of its packages. */
+/* A branch that upstream deletes and creates again must not get its old commit back. A catalog keeps its
+ * entries, because one result may show only some of its packages. */
 void recall_end(struct worker *w, int64_t repo_id, const struct document_kind *kind, const struct recall *r,
-                struct arena *a, struct recalled_files *ret)
+                struct arena *a, struct deciding_files *ret)
 {
-    bool forgets = kind->recalls == RECALLS_ENTRIES && !kind->catalog && !w->registry->closing;
+    bool forgets = !kind->catalog && !w->registry->closing;
     unsigned forgotten = 0;
 
-    for (unsigned i = 0; r && i < r->rivals.count; i++)
-        recalled_files_add(ret, a, r->rivals.list[i].repo_id, r->rivals.list[i].path);
     for (unsigned i = 0; r && i < r->entries.count; i++) {
         const char *path = r->entries.list[i].path;
         if (r->fates[i] == SERVED_RECALLED)
-            recalled_files_add(ret, a, repo_id, path);
+            deciding_files_add(ret, a, repo_id, path);
         else if (r->fates[i] == SERVED_DROPPED && forgets && forgotten++ < FORGOTTEN_MAX)
             entry_forget(w, repo_id, path);
     }
 }
 
-bool recalled_files_exist(struct registry *r, const struct recalled_files *files)
+bool deciding_files_exist(struct registry *r, const struct deciding_files *files)
 {
     for (unsigned i = 0; i < files->count; i++) {
         struct warm_entry *entry;

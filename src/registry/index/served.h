@@ -16,8 +16,8 @@ enum served_fate {
 };
 
 /* Stored files that decide what a composed document lists. It is outdated when one of them is deleted. */
-struct recalled_files {
-    struct recalled_file {
+struct deciding_files {
+    struct deciding_file {
         int64_t repo_id;
         const char *path;
     } * list;
@@ -27,12 +27,10 @@ struct recalled_files {
 struct served_state;
 struct recall {
     struct served_entries entries;
-    enum served_fate *fates;      /* of each entry */
-    struct recalled_files rivals; /* copies of earlier members, for which entries were left out */
+    enum served_fate *fates; /* of each entry */
     /* set by recall_begin */
     const struct document_kind *kind;
     struct arena *arena;
-    const char *type;
     struct served_state *allowed, **selected;
     unsigned allowed_count, selected_count, next;
 };
@@ -50,13 +48,13 @@ const char *served_scope(struct arena *a, const struct document *index);
  * Returns whether it did. */
 bool served_entry_attach(struct worker *w, const struct repo *proxy, const char *package,
                          const struct file_facts *facts, json_t *args);
-/* Sets s->pub.recall. `members`: of the requested repository, borrowed until `done`, which runs once, maybe
- * inside the call. */
-void source_recall_load(struct source *s, const struct members *members, source_cb *done, void *arg);
+/* Sets s->pub.recall. `done` runs once, maybe inside the call. */
+void source_recall_load(struct source *s, source_cb *done, void *arg);
 
 /* After `compose`: adds the recalled files to `ret`, and deletes the entries that must not come back. */
 void recall_end(struct worker *w, int64_t repo_id, const struct document_kind *kind, const struct recall *r,
-                struct arena *a, struct recalled_files *ret);
-bool recalled_files_exist(struct registry *r, const struct recalled_files *files);
+                struct arena *a, struct deciding_files *ret);
+void deciding_files_add(struct deciding_files *files, struct arena *a, int64_t repo_id, const char *path);
+bool deciding_files_exist(struct registry *r, const struct deciding_files *files);
 
 #endif

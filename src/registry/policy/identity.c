@@ -135,7 +135,7 @@ static bool copy_outlasts(struct learning *l, const struct warm_entry *entry)
 {
     const struct repo *proxy = repo_ref_get(l->worker->registry, &l->repo);
 
-    if (!proxy || l->facts.released_ms <= 0 || !entry->row.name || !entry->row.version ||
+    if (!proxy || !l->facts.entry || l->facts.released_ms <= 0 || !entry->row.name || !entry->row.version ||
         !served_entry_exists(l->worker->reader, l->repo.id, l->path))
         return false;
     struct policy_view *v = policy_view_get(l->worker->registry, proxy, entry->row.name);

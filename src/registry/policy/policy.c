@@ -40,6 +40,14 @@ static const struct policy_row *rows_of(const struct policy_view *v, const char 
     return v->rows + from;
 }
 
+bool policy_has_row(const struct policy_view *v, const char *version)
+{
+    unsigned count;
+
+    (void)rows_of(v, version, &count);
+    return count > 0;
+}
+
 unsigned policy_blocks_from(const struct policy_block *blocks, unsigned count, const char *key)
 {
     unsigned low = 0, high = count;

@@ -117,6 +117,8 @@ int policy_blocks_compare(const void *a, const void *b);
 unsigned policy_blocks_from(const struct policy_block *blocks, unsigned count, const char *key);
 /* The index of the first row whose version is not less than `version`. */
 unsigned policy_rows_from(const struct policy_view *v, const char *version);
+/* Whether the cooldown has held the version back, or somebody has decided about it. */
+bool policy_has_row(const struct policy_view *v, const char *version);
 /* The verdict, and whether policy_record has to store it. `listed` may be NULL. */
 struct cooldown_verdict policy_verdict_of(const struct policy_view *v, const char *version,
                                           int64_t released_ms, const struct digest_values *listed,

@@ -297,19 +297,24 @@ struct document document_copy(struct arena *a, const struct document *d)
     return copy;
 }
 
+static const struct document *document_copy_or_null(struct arena *a, const struct document *d)
+{
+    if (!d)
+        return NULL;
+    const struct document copy = document_copy(a, d);
+    return arena_memdup(a, &copy, sizeof copy);
+}
+
 struct file_want file_want_copy(struct arena *a, const struct file_want *want)
 {
     struct file_want copy = *want;
-    const char **const texts[] = { &copy.path,           &copy.package,          &copy.version,
-                                   &copy.url_path,       &copy.accept,           &copy.content_type,
-                                   &copy.described_path, &copy.described_version };
+    const char **const texts[] = { &copy.path,     &copy.package, &copy.version,
+                                   &copy.url_path, &copy.accept,  &copy.content_type };
 
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
         *texts[i] = arena_strdup_or_null(a, *texts[i]);
-    if (want->index) {
-        const struct document index = document_copy(a, want->index);
-        copy.index = arena_memdup(a, &index, sizeof index);
-    }
+    copy.index = document_copy_or_null(a, want->index);
+    copy.version_list = document_copy_or_null(a, want->version_list);
     if (want->facts) {
         const struct file_facts facts = file_facts_copy(a, want->facts);
         copy.facts = arena_memdup(a, &facts, sizeof facts);

@@ -19,7 +19,7 @@ struct note {
     struct path_record record; /* without has_copy and absence, which only rows can tell */
     int64_t doubted_ms;        /* what upstream said until then no longer saves asking it again */
     int64_t rechecked_ms, unlisted_ms;
-    uint64_t index_stamp, shown_stamp, delay_ms;
+    uint64_t index_stamp, delay_ms;
 };
 
 /* Readers need no lock, because the cache copies a note as a whole. */
@@ -103,19 +103,6 @@ bool path_is_unlisted(const struct repo *proxy, const char *path, uint64_t index
 
     return note.unlisted_ms && note.index_stamp == index_stamp &&
            (int64_t)clock_mono_ms() - note.unlisted_ms < path_rules_of(proxy).ttl_ms;
-}
-
-void path_note_shown(int64_t repo_id, const char *path, uint64_t stamp)
-{
-    struct note note = edit_begin(repo_id, path);
-
-    note.shown_stamp = stamp;
-    edit_end(repo_id, path, &note);
-}
-
-bool path_is_shown(int64_t repo_id, const char *path, uint64_t stamp)
-{
-    return stamp && note_get(repo_id, path).shown_stamp == stamp;
 }
 
 void path_note_delay(int64_t repo_id, const char *path, uint64_t delay_ms)

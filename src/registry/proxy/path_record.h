@@ -33,10 +33,6 @@ bool path_is_absent(const struct repo *proxy, const char *path); /* by its note 
 void path_note_unlisted(int64_t repo_id, const char *path, uint64_t index_stamp);
 bool path_is_unlisted(const struct repo *proxy, const char *path, uint64_t index_stamp);
 
-/* A file that the proxy's index shows to clients. The note applies while `stamp` stays the same; 0: never. */
-void path_note_shown(int64_t repo_id, const char *path, uint64_t stamp);
-bool path_is_shown(int64_t repo_id, const char *path, uint64_t stamp);
-
 /* How long upstream's last answer took, if it was late; otherwise 0. */
 void path_note_delay(int64_t repo_id, const char *path, uint64_t delay_ms);
 uint64_t path_delay_ms(int64_t repo_id, const char *path);

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* registry_file: chooses the member that answers a download. That is the first one that has the file and may
- * serve it, stored or upstream. Indexes are merged by the same rule, so they list the bytes that are sent.
+/* registry_file: goes through the members in their order. The first one that has the file owns it
+ * (pantera/registry/version_owner.h), whether or not it can serve it now.
  *
- *   member ──stored, and still what its index lists──→ send               (serve_stored.c)
- *     ├──a proxy whose upstream has the file──→ fetch and send            (serve_flight.c)
- *     ├──lacks it, or the policy refuses it──→ next member
- *     └──fails──→ next member, but only with the digest that the index lists */
+ *   member ──has stored it──→ send                                       (serve_stored.c)
+ *     ├──its upstream has it──→ fetch and send                           (serve_flight.c)
+ *     ├──lacks it──→ next member
+ *     └──fails, or the policy refuses it──→ next member; if this one
+ *                       owns the version, only for the same digest       (serve_owner.c) */
 #include <stdlib.h>
 #include <string.h>
 
@@ -22,6 +23,8 @@
 #include "src/registry/policy/policy_view.h"
 #include "src/registry/proxy/flying.h"
 #include "src/registry/proxy/serve.h"
+
+enum { LONG_AGO_MS = 1 }; /* a release date that only a block can refuse */
 
 /* --- errors --- */
 
@@ -78,17 +81,27 @@ bool serve_known_unlisted(const struct serve *s)
                      (index && !index->kind->instead && path_is_absent(proxy, index->path)));
 }
 
+struct serve *serve_question_end(struct question *q)
+{
+    struct serve *s = q->serve;
+
+    free(q);
+    if (s) {
+        s->question = NULL;
+        record_wait(s->req, WAIT_NONE);
+    }
+    return s;
+}
+
 void serve_on_index_answer(enum err e, const struct why *why, const struct file_facts *facts, void *arg)
 {
     struct question q = *(struct question *)arg;
-    struct serve *s = q.serve;
+    struct serve *s = serve_question_end(arg);
 
-    free(arg);
     if (!s)
         return;
     struct candidate *c = &s->candidates[s->at];
     struct arena *a = &s->req->arena;
-    s->question = NULL;
     c->asked = true;
     c->has_package = facts->presence == PACKAGE_PRESENT;
     c->err = e;
@@ -99,10 +112,7 @@ void serve_on_index_answer(enum err e, const struct why *why, const struct file_
     } else if (e == ERR_NOT_FOUND) {
         if (!facts->released_ms) /* Otherwise the index has other bytes, whose cooldown will end. */
             serve_note_unlisted(s);
-    } else if (facts->digests.kinds && !s->promised && !s->want.named_by_index) {
-        s->promised = arena_memdup(a, &facts->digests, sizeof facts->digests);
     }
-    record_wait(s->req, WAIT_NONE);
     q.resume(s);
 }
 
@@ -146,7 +156,7 @@ int64_t serve_reported_date(const struct serve *s)
 bool serve_as(struct serve *s, const char *package, const char *version)
 {
     struct registry *r = s->worker->registry;
-    const struct repo *repo = repo_ref_get(r, &s->repo);
+    const struct repo *repo = repo_ref_get(r, &s->repo), *proxy = serve_member(s);
 
     if (!reach_has(s->req->reach, s->want.path, package))
         return false;
@@ -156,7 +166,8 @@ bool serve_as(struct serve *s, const char *package, const char *version)
         s->req->explanation->package = package;
         s->req->explanation->version = version;
     }
-    if (repo && registry_asks_upstream(r, &s->req->arena, repo, package, s->want.owns))
+    if (repo && proxy && registry_asks_upstream(r, &s->req->arena, repo, package, s->want.owns) &&
+        registry_asks_upstream(r, &s->req->arena, proxy, package, NULL))
         return true;
     explain(s->req, "ownership", s->members.list[s->at].name, EXPLAIN_SKIPPED,
             "the name '%.100s' belongs to your organization, so the upstream file is not served",
@@ -177,25 +188,11 @@ bool serve_identify(struct serve *s)
 
 void serve_waiting_end(struct serve *s)
 {
+    serve_patience_stop(s);
     chase_end(s);
     if (s->question)
         s->question->serve = NULL;
     s->question = NULL;
-}
-
-/* Whether the group's index has the current member's entry, although its download has ended with `e`. The
- * index of one package knows blocked digests only by stored files. */
-static bool stays_listed(const struct serve *s, enum err e)
-{
-    const struct file_facts *facts = s->candidates[s->at].facts;
-    const struct repo *member = serve_member(s);
-
-    if (!facts || !facts->digests.kinds)
-        return false;
-    if (e != ERR_FORBIDDEN)
-        return !serve_entry_is_hidden(s, s->want.version, facts);
-    return member && s->want.index && s->want.index->package && s->want.package && s->want.version &&
-           serve_entry_is_allowed(s, member, s->want.version, facts);
 }
 
 void serve_next(struct serve *s, struct outcome o)
@@ -204,75 +201,56 @@ void serve_next(struct serve *s, struct outcome o)
     outcome_merge(&s->worst, o);
     explain(s->req, o.err == ERR_FORBIDDEN ? "policy" : "upstream", s->members.list[s->at].name,
             o.err == ERR_NOT_FOUND ? EXPLAIN_SKIPPED : EXPLAIN_REFUSED, "%s", why_text(&o.why, o.err));
-    if (!s->promised && stays_listed(s, o.err))
-        s->promised = &s->candidates[s->at].facts->digests;
-    s->candidates[s->at].withheld = true;
+    if (o.err == ERR_FORBIDDEN) /* A flight asks the policy only about a file that upstream has. */
+        (void)serve_claim(s, NULL);
     if (s->unreachable)
         serve_fail(s);
     else
-        serve_members(s);
+        serve_pass_over(s, TURN_OVER);
 }
 
 /* --- members --- */
 
-static bool has_later_members(const struct serve *s)
-{
-    return s->round < ROUND_COPIES && s->at + 1 < s->members.count;
-}
-
-/* Whether another member may answer if the current one fails. */
+/* Whether another member may answer if the current one does not. */
 bool serve_has_rivals(const struct serve *s)
 {
-    for (unsigned i = 0; s->round < ROUND_COPIES && i < s->at; i++)
-        if (s->candidates[i].deferred)
-            return true;
-    return has_later_members(s);
-}
-
-bool serve_follows_deferred_copy(const struct serve *s)
-{
-    for (unsigned i = 0; i < s->at; i++)
-        if (s->candidates[i].deferred && s->candidates[i].has_copy)
+    for (unsigned i = s->pass == PASS_LAST ? s->at : 0; i < s->members.count; i++)
+        if (i != s->at && s->candidates[i].turn != TURN_OVER)
             return true;
     return false;
 }
 
-/* Lets the members that the group's index shows answer first. Deferred members keep their order, and those
- * with a copy come first, because a cooldown may have recalled it. False: it is the current member's turn. */
-bool serve_defer(struct serve *s, bool has_copy)
+/* The current member's index lacks the file. False: there is no other member that could go first. */
+bool serve_defer(struct serve *s)
 {
-    struct candidate *c = &s->candidates[s->at];
-
-    c->has_copy = has_copy;
-    c->deferred = serve_has_rivals(s);
-    return c->deferred;
+    if (s->pass == PASS_LAST || (!serve_has_rivals(s) && !version_is_owned_before(&s->owner, s->at)))
+        return false;
+    s->candidates[s->at].turn = TURN_IF_UNOWNED;
+    return true;
 }
 
-/* Has a block or an earlier verdict refused the version? Then upstream need not be asked. A file outside of
- * packages is its own package (block.c). */
+/* Does the policy refuse the file, whatever upstream may send? A file outside of packages is its own package
+ * (block.c). */
 static bool serve_blocked(struct serve *s, const struct repo *repo)
 {
     bool versioned = s->want.package && s->want.version;
     const char *package = versioned ? s->want.package : file_path_without_query(&s->req->arena, s->want.path);
     const char *version = versioned ? s->want.version : "";
-    int64_t told_ms = serve_reported_date(s); /* another file of the version may be younger than this one */
-    struct cooldown_verdict verdict;
-    struct policy_view *v;
+    int64_t told_ms = serve_reported_date(s); /* Another file of the version may be younger than this one. */
     struct why why;
 
     if (!versioned && s->want.hidden)
         return false;
-    v = policy_view_get(s->worker->registry, repo, package);
-    verdict = policy_path_block_verdict(v, s->want.path, version, clock_wall_ms());
-    for (unsigned i = 0; i < v->count && verdict.allowed; i++)
-        if (!v->rows[i].seen_ms && strcmp(v->rows[i].version, version) == 0)
-            verdict = policy_age_verdict(v, version, told_ms > 0 ? told_ms : 0, clock_wall_ms());
-    if (!verdict.allowed && strcmp(verdict.reason, "UNKNOWN_AGE") != 0) {
+    struct policy_view *v = policy_view_get(s->worker->registry, repo, package);
+    struct cooldown_verdict verdict = policy_path_block_verdict(v, s->want.path, version, clock_wall_ms());
+    if (verdict.allowed && policy_has_row(v, version))
+        verdict = policy_age_verdict(v, version, told_ms > 0 ? told_ms : LONG_AGO_MS, clock_wall_ms());
+    if (!verdict.allowed) {
         (void)policy_refuse(&why, v, package, version, &verdict);
         serve_note_refusal(s, &why, verdict.until_ms);
     }
     policy_view_release(v);
-    return !verdict.allowed && strcmp(verdict.reason, "UNKNOWN_AGE") != 0;
+    return !verdict.allowed;
 }
 
 /* Without the index, a file is not fetched: an outage must not turn a blocked package into an unknown one.
@@ -297,57 +275,70 @@ static bool index_failed(struct serve *s, const struct repo *proxy)
     return true;
 }
 
-/* True: the download waits for the upstream of the current member. */
+static bool is_known_absent(struct serve *s, const struct repo *proxy)
+{
+    if (s->want.index)
+        path_doubt_if_listed(s->worker, &s->req->arena, proxy, s->want.index, s->want.path);
+    if (path_may_exist(s->worker, proxy, s->want.path))
+        return false;
+    record_member(s->req, proxy->name, "negative");
+    figure_add(proxy, FIGURE_NEGATIVE, 1);
+    explain(s->req, "negative cache", proxy->name, EXPLAIN_SKIPPED,
+            "the upstream recently reported this file as missing, and that response is still cached");
+    return true;
+}
+
+/* A flight reads the index too, but the owner must be settled before the policy is asked. */
+static bool needs_index_first(const struct serve *s)
+{
+    return s->want.named_by_index || (s->want.locate && (serve_has_rivals(s) || s->owner.is_known));
+}
+
+/* The current member has no copy. False: it is the next member's turn. */
 static bool serve_upstream(struct serve *s, const struct repo *proxy)
 {
     const struct candidate *c = &s->candidates[s->at];
-    const struct file_want *want = &s->want;
 
-    if (want->index)
-        path_doubt_if_listed(s->worker, &s->req->arena, proxy, want->index, want->path);
-    if (!path_may_exist(s->worker, proxy, want->path)) {
-        record_member(s->req, proxy->name, "negative");
-        figure_add(proxy, FIGURE_NEGATIVE, 1);
-        explain(s->req, "negative cache", proxy->name, EXPLAIN_SKIPPED,
-                "the upstream recently reported this file as missing, and that response is still cached");
-        return false;
-    }
-    bool unlisted = c->asked ? c->err == ERR_NOT_FOUND : serve_known_unlisted(s);
-    if (unlisted && serve_defer(s, false))
-        return false;
-    if (want->named_by_index && c->asked && !serve_identify(s))
-        return false;
-    if (index_failed(s, proxy) || ((c->asked || !want->named_by_index) && serve_blocked(s, proxy)))
-        return false;
-    enum turn turn = c->facts ? serve_turn(s, proxy, false) : TURN_NOW;
-    if (turn != TURN_NOW)
-        return turn == TURN_IS_ASKED;
-    record_member(s->req, proxy->name, "miss");
-    if (serve_twin(s, proxy))
+    if (is_known_absent(s, proxy)) {
+        serve_pass_over(s, TURN_OVER);
         return true;
-    if (serve_has_rivals(s))
+    }
+    if ((c->asked ? c->err == ERR_NOT_FOUND : serve_known_unlisted(s)) && serve_defer(s))
+        return false;
+    if (s->pass != PASS_LAST && serve_has_rivals(s))
         serve_patience_begin(s, proxy);
-    /* A flight would read the index too, but in a cluster it begins with a write. */
-    bool reads_index = want->named_by_index || (serve_has_rivals(s) && want->locate && !want->index_optional);
-    s->index_stamp = serve_index_stamp(s);
-    if (reads_index && !c->asked)
+    if (!c->asked && needs_index_first(s)) {
+        record_member(s->req, proxy->name, "miss");
         serve_ask_index(s, serve_members);
-    else
+        return true;
+    }
+    if (s->want.named_by_index && !serve_identify(s))
+        return false;
+    /* The flight verifies the listed digest. */
+    if (version_is_owned_before(&s->owner, s->at) && !serve_claim(s, c->facts ? &c->facts->digests : NULL))
+        return false;
+    if (index_failed(s, proxy) || serve_blocked(s, proxy)) {
+        serve_pass_over(s, TURN_OVER);
+        return true;
+    }
+    record_member(s->req, proxy->name, "miss");
+    s->index_stamp = serve_index_stamp(s);
+    if (!serve_twin(s, proxy))
         serve_join(s, proxy);
     return true;
 }
 
-/* True: the current member answers, or the download waits for it. */
+/* True: the current member answers, or the download goes on elsewhere. */
 static bool member_answers(struct serve *s)
 {
     const struct candidate *c = &s->candidates[s->at];
-    const struct repo *member = c->withheld || c->deferred ? NULL : serve_member(s);
+    const struct repo *member = c->turn == TURN_OPEN ? serve_member(s) : NULL;
 
-    if (!member)
+    if (!member || (version_is_owned_before(&s->owner, s->at) && !s->owner.digests.kinds))
         return false;
     if (serve_stored(s, member))
         return true;
-    if (s->round == ROUND_STORED || c->withheld || c->deferred || !s->members.list[s->at].proxy)
+    if (s->pass == PASS_STORED || c->turn != TURN_OPEN || !s->members.list[s->at].proxy)
         return false;
     if (cluster_current(s->worker->cluster)) /* otherwise a hosted member may have the file by now */
         return serve_upstream(s, member);
@@ -355,22 +346,26 @@ static bool member_answers(struct serve *s)
     return true;
 }
 
-static void round_next(struct serve *s)
+static void member_next(struct serve *s)
 {
-    s->round++;
-    s->at = 0;
-    for (unsigned i = 0; s->round >= ROUND_COPIES && i < s->members.count; i++) {
-        struct candidate *c = &s->candidates[i];
-        bool has_turn = c->deferred && (c->has_copy || s->round == ROUND_DEFERRED);
+    struct candidate *c = &s->candidates[s->at++];
 
-        c->withheld = !has_turn;
-        if (has_turn)
-            c->deferred = false;
-    }
+    serve_patience_stop(s);
+    if (s->pass != PASS_STORED && c->turn == TURN_OPEN)
+        c->turn = TURN_OVER;
+}
+
+static void pass_next(struct serve *s)
+{
+    s->pass++;
+    s->at = 0;
+    for (struct candidate *c = s->candidates; c < s->candidates + s->members.count; c++)
+        if (c->turn == TURN_AFTER_OTHERS || (c->turn == TURN_IF_UNOWNED && !s->owner.is_known))
+            c->turn = TURN_OPEN;
 }
 
 /* A lock file can name a version that is newer than a stored index. So before a 404, the proxies ask for
- * their indexes again. Returns true if the last round is to be repeated for some of them. */
+ * their indexes again. Returns true if the last pass is to be repeated for some of them. */
 static bool indexes_recheck(struct serve *s)
 {
     const struct file_want *want = &s->want;
@@ -384,7 +379,7 @@ static bool indexes_recheck(struct serve *s)
     for (unsigned i = 0; i < s->members.count; i++) {
         const struct group_member *m = &s->members.list[i];
         bool asks = m->proxy && index_recheck(m->id, want->index->path, s->begun_ms);
-        s->candidates[i] = (struct candidate){ .looked = true, .withheld = !asks };
+        s->candidates[i] = (struct candidate){ .looked = true, .turn = asks ? TURN_OPEN : TURN_OVER };
         repeats |= asks;
     }
     return repeats;
@@ -393,11 +388,11 @@ static bool indexes_recheck(struct serve *s)
 void serve_members(struct serve *s)
 {
     for (;;) {
-        for (; s->at < s->members.count; s->at++)
+        for (; s->at < s->members.count; member_next(s))
             if (member_answers(s))
                 return;
-        if (s->round != ROUND_DEFERRED)
-            round_next(s);
+        if (s->pass != PASS_LAST)
+            pass_next(s);
         else if (!indexes_recheck(s))
             break;
     }
@@ -432,7 +427,7 @@ static struct serve *serve_new(struct http_request *req, const struct repo *repo
     /* If the format has read the index, no member is asked for it. */
     for (unsigned i = 0; want->facts && i < s->members.count; i++)
         s->candidates[i] = (struct candidate){ .asked = true, .facts = s->want.facts };
-    s->round = want->expected.kinds ? ROUND_STORED : ROUND_IN_ORDER;
+    s->pass = want->expected.kinds ? PASS_STORED : PASS_IN_ORDER;
     /* A file that the format reads itself (`here`) decides about the answer, so it must be fetched. */
     s->peeks = req->explanation && !want->here;
     http_on_end(req, on_request_end, s);

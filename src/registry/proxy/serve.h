@@ -4,6 +4,7 @@
 #ifndef REGISTRY_SERVE_H
 #define REGISTRY_SERVE_H
 
+#include "pantera/registry/version_owner.h"
 #include "src/registry/members.h"
 #include "src/registry/policy/identity.h"
 #include "src/registry/proxy/flight.h"
@@ -17,18 +18,17 @@ struct question {        /* to the index or the store of the current member */
     void (*resume)(struct serve *s);
 };
 
-/* The last attempt to find a member's copy in its index. */
-enum comparison {
-    COMPARED_WITH_NOTHING,
-    COMPARED_WITH_STORED,   /* the index that is here, however old it is */
-    COMPARED_WITH_UPSTREAM, /* which gets only SILENCE_MS to answer */
+enum turn {
+    TURN_OPEN,
+    TURN_OVER,
+    TURN_IF_UNOWNED,   /* Its index lacks the file. It gets the last pass, unless the file has an owner. */
+    TURN_AFTER_OTHERS, /* Its upstream is silent. It gets the last pass. */
 };
 
-struct candidate {    /* what the download has learned about one member */
+struct candidate { /* what the download has learned about one member */
+    enum turn turn;
     bool looked;      /* its stored file was looked for */
-    bool withheld;    /* its copy was refused, so its upstream is not asked either */
-    bool deferred;    /* it answers only if no other member does: its index lacks the file, or it is slow */
-    bool has_copy;    /* it was deferred with a stored file */
+    bool compared;    /* its copy was looked up in the stored index */
     bool refreshed;   /* upstream was asked whether its copy has changed */
     bool twin_sought; /* its other versions were searched for the same bytes */
     bool sized;       /* Upstream was asked for the length, and that did not answer the HEAD. */
@@ -37,19 +37,12 @@ struct candidate {    /* what the download has learned about one member */
     enum err err;     /* NOT_FOUND: no index names the file */
     const char *why;
     const struct file_facts *facts; /* NULL after an error */
-    /* While upstream does not answer, the stored index is read. `listed` then has the file's digests, perhaps
-     * of no kind, or is NULL if that index does not show the file. */
-    bool listing_is_read;
-    const struct digest_values *listed;
-    enum comparison comparison;
-    bool described_is_known, described_is_hidden; /* whether its index shows file_want.described_path */
 };
 
-enum serve_round {
-    ROUND_STORED,   /* the path names the bytes, so any stored file saves a fetch */
-    ROUND_IN_ORDER, /* each member in turn, with its upstream */
-    ROUND_COPIES,   /* the deferred members that have a stored file */
-    ROUND_DEFERRED, /* the others, whose upstreams may have the file without listing it */
+enum serve_pass {
+    PASS_STORED,   /* Only if the path names the bytes: any stored file saves a fetch. */
+    PASS_IN_ORDER, /* each member in turn, with its upstream */
+    PASS_LAST,     /* the members that have let the others go first */
 };
 
 struct resume_check {            /* the state of serve_resume.c */
@@ -69,15 +62,13 @@ struct serve { /* the request's memory */
     registry_fail_cb *failed;
     struct members members;
     struct candidate *candidates; /* one for each member */
-    enum serve_round round;
+    enum serve_pass pass;
     unsigned at;
-    /* The digests that the group's index shows, if their member has failed. No other bytes may answer. */
-    const struct digest_values *promised;
+    struct version_owner owner; /* among the members so far */
     struct chase *chase;
     struct question *question;
     struct resume_check resume;
     uint64_t index_stamp; /* of the current member's index, from before the question */
-    uint64_t shown_stamp; /* the same with its policy, for path_note_shown */
     uv_timer_t *patience; /* or NULL */
     int64_t begun_ms;     /* wall clock */
     bool has_rechecked;   /* the indexes, before a 404 */
@@ -123,40 +114,32 @@ void serve_next(struct serve *s, struct outcome outcome);
 void serve_note_refusal(struct serve *s, const struct why *why, int64_t until_ms); /* by the policy */
 void serve_fail(struct serve *s);
 void serve_ask_index(struct serve *s, void (*resume)(struct serve *s));
-identity_cb serve_on_index_answer;       /* notes the answer in the current member's candidate */
-void serve_waiting_end(struct serve *s); /* leaves the flight or the question */
-/* `done` gets the struct question, and frees it. */
+identity_cb serve_on_index_answer;                    /* notes the answer in the current member's candidate */
+void serve_waiting_end(struct serve *s);              /* leaves the flight or the question */
+struct serve *serve_question_end(struct question *q); /* NULL: the request no longer waits */
+/* `done` gets the struct question, and ends it. */
 void serve_question_ask(struct serve *s, const struct repo *proxy, struct file_want *want, identity_cb *done,
                         void (*resume)(struct serve *s));
 uint64_t serve_index_stamp(const struct serve *s); /* grows when the stored index changes */
 int64_t serve_reported_date(const struct serve *s);
 bool serve_as(struct serve *s, const char *package, const char *version);
 bool serve_identify(struct serve *s);
-bool serve_defer(struct serve *s, bool has_copy);
-bool serve_follows_deferred_copy(const struct serve *s);
+bool serve_defer(struct serve *s);
 bool serve_has_rivals(const struct serve *s);
 bool serve_known_unlisted(const struct serve *s);
 void serve_note_unlisted(const struct serve *s);
 
+/* --- serve_owner.c --- */
+/* The current member has the file, with these digests (or NULL). Returns whether it may supply it. */
+bool serve_claim(struct serve *s, const struct digest_values *digests);
+/* The current member has given no file. Finds out whether it owns the version anyway, and then calls
+ * serve_members. */
+void serve_pass_over(struct serve *s, enum turn turn);
+
 /* --- serve_patience.c --- */
 void serve_patience_begin(struct serve *s, const struct repo *proxy); /* before its upstream is asked */
-void serve_patience_end(struct serve *s);                             /* with the request */
-/* Looks the current member's copy up, and then goes on with that member. */
-void serve_compare_copy(struct serve *s, const struct repo *proxy, enum comparison with);
-
-/* --- serve_shown.c --- */
-enum turn {
-    TURN_NOW,
-    TURN_LATER,    /* the current member is deferred */
-    TURN_IS_ASKED, /* the download goes on later */
-};
-/* Defers the current member if the group's index leaves its entry out. */
-enum turn serve_turn(struct serve *s, const struct repo *proxy, bool has_copy);
-/* The verdict that an index gives on the entry with these facts. */
-bool serve_entry_is_allowed(const struct serve *s, const struct repo *proxy, const char *version,
-                            const struct file_facts *facts);
-/* True if the group's index certainly leaves this entry of the current member out. */
-bool serve_entry_is_hidden(const struct serve *s, const char *version, const struct file_facts *facts);
+void serve_patience_stop(struct serve *s);
+void serve_patience_end(struct serve *s); /* with the request */
 
 /* --- serve_stored.c --- */
 bool serve_stored(struct serve *s, const struct repo *member); /* true: it answers, or goes on later */

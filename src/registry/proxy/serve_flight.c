@@ -239,8 +239,6 @@ static bool judged_now(const struct serve *s, const struct flight_view *v)
     struct policy_view *policy;
     bool same;
 
-    if (s->promised)
-        return false;
     if (!s->want.package || !s->want.version)
         return true;
     if (!repo)

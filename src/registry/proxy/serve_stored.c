@@ -65,14 +65,12 @@ static void on_unreachable(const struct why *why, void *arg)
 
 static void on_copy_tried(enum err e, const struct why *why, int fd, int64_t size, void *arg)
 {
-    struct serve *s = ((struct question *)arg)->serve;
+    struct serve *s = serve_question_end(arg);
 
-    free(arg);
     if (fd >= 0)
         close(fd);
     if (!s)
         return;
-    s->question = NULL;
     if (e == ERR_STORE_DOWN)
         on_unreachable(why, s);
     else
@@ -158,7 +156,7 @@ static enum stored copy_identify(struct serve *s, const struct repo *proxy, stru
         serve_ask_index(s, serve_members);
         return STORED_WAITS;
     }
-    if (c->err == ERR_NOT_FOUND && !c->has_package && serve_defer(s, true))
+    if (c->err == ERR_NOT_FOUND && s->want.owned_by_package && !c->has_package && serve_defer(s))
         return STORED_NONE;
     /* The row of an unnamed file may be from an earlier index, so it counts too. */
     if (!c->facts &&
@@ -174,44 +172,36 @@ static enum stored copy_identify(struct serve *s, const struct repo *proxy, stru
     return STORED_GOOD;
 }
 
-/* Without a stored index, upstream may have removed the package. Then another member may come first. */
-static bool may_have_vanished(struct serve *s, const struct repo *proxy, const struct warm_entry *entry)
+/* After a failure the member counts as not asked, because its copy may be lost, and a fetch may succeed. */
+static void on_compared(enum err e, const struct why *why, const struct file_facts *facts, void *question)
 {
-    const struct document *index = s->want.index;
-    struct registry_stat row;
-
-    return (s->at + 1 < s->members.count || serve_follows_deferred_copy(s)) && index->package &&
-           !identity_confirmed(proxy, entry) &&
-           registry_stat(s->worker->registry, &s->req->arena, proxy, index->path, &row) != OK;
+    if (e == OK || e == ERR_NOT_FOUND) {
+        serve_on_index_answer(e, why, facts, question);
+        return;
+    }
+    struct serve *s = serve_question_end(question);
+    if (s)
+        serve_members(s);
 }
 
 /* Clients get their digests from the stored index. So the copy is compared with that index whenever it has
- * changed. Upstream is asked only if no form of the index is stored. */
+ * changed. A file without a version, such as a wheel's metadata, makes no owner once it is unlisted. */
 static enum stored copy_compare(struct serve *s, const struct repo *proxy, struct warm_entry *entry)
 {
-    const struct candidate *c = &s->candidates[s->at];
+    struct candidate *c = &s->candidates[s->at];
 
     if (!s->want.locate || s->want.index_optional || s->want.expected.kinds)
         return STORED_GOOD;
     if (c->err == ERR_NOT_FOUND || serve_known_unlisted(s))
-        return serve_defer(s, true) ? STORED_NONE : STORED_GOOD;
-    if (c->asked)
+        return !s->want.version && serve_defer(s) ? STORED_NONE : STORED_GOOD;
+    if (c->asked || c->compared || !identity_index_is_newer(s->worker->registry, entry, s->want.index))
         return STORED_GOOD;
-    if (c->comparison == COMPARED_WITH_UPSTREAM) /* in vain, so the group's index lacks this member */
-        return serve_follows_deferred_copy(s) && serve_defer(s, true) ? STORED_NONE : STORED_GOOD;
-    bool is_first_try = c->comparison == COMPARED_WITH_NOTHING;
-    bool is_outdated = is_first_try && identity_index_is_newer(s->worker->registry, entry, s->want.index);
-    if (!is_outdated && !may_have_vanished(s, proxy, entry))
-        return STORED_GOOD;
-    serve_compare_copy(s, proxy, is_first_try ? COMPARED_WITH_STORED : COMPARED_WITH_UPSTREAM);
+    struct file_want want = s->want;
+    want.stored_indexes_only = c->compared = true;
+    s->index_stamp = serve_index_stamp(s);
+    record_wait(s->req, WAIT_SANDBOX);
+    serve_question_ask(s, proxy, &want, on_compared, serve_members);
     return STORED_WAITS;
-}
-
-static enum stored description_place(struct serve *s, const struct repo *proxy)
-{
-    enum turn turn = serve_turn(s, proxy, true);
-
-    return turn == TURN_NOW ? STORED_GOOD : turn == TURN_LATER ? STORED_NONE : STORED_WAITS;
 }
 
 /* --- may it be sent? --- */
@@ -243,8 +233,8 @@ static enum stored copy_evaluate(struct serve *s, const struct repo *proxy, stru
     return STORED_GOOD;
 }
 
-/* The group's index lists the next member's file in the place of a blocked one. The last member is judged
- * when its file is sent. */
+/* A later member that is exempt from the block may supply the same bytes. The last member is judged when its
+ * file is sent. */
 static enum stored blocks_evaluate(struct serve *s, const struct repo *member, struct warm_entry *entry)
 {
     struct registry *r = s->worker->registry;
@@ -257,30 +247,35 @@ static enum stored blocks_evaluate(struct serve *s, const struct repo *member, s
     return refusal_note(s, &why, until_ms);
 }
 
-static bool keeps_promise(const struct serve *s, const struct warm_entry *entry)
+static enum stored copy_check(struct serve *s, const struct repo *proxy, struct warm_entry *entry)
 {
-    return !s->promised || !digests_differ(s->promised, &entry->row.digests);
+    enum stored state =
+        s->want.named_by_index ? copy_identify(s, proxy, entry) : copy_compare(s, proxy, entry);
+
+    if (state == STORED_GOOD)
+        state = copy_refresh(s, proxy, entry);
+    if (state == STORED_NONE || state == STORED_WAITS)
+        return state;
+    if (!serve_claim(s, &entry->row.digests))
+        return STORED_NONE;
+    if (state == STORED_GOOD)
+        state = copy_evaluate(s, proxy, entry, serve_members);
+    return state == STORED_GOOD && try_copy(s, proxy, entry) ? STORED_WAITS : state;
+}
+
+static enum stored hosted_check(struct serve *s, const struct repo *hosted, const struct warm_entry *entry)
+{
+    if (s->want.named_by_index && !reach_has_stored(s->req->reach, s->worker, hosted, s->want.path))
+        return STORED_NONE;
+    return serve_claim(s, &entry->row.digests) ? STORED_GOOD : STORED_NONE;
 }
 
 static enum stored stored_check(struct serve *s, const struct repo *member, struct warm_entry *entry)
 {
-    if (repository_kind(member) == REPO_PROXY) {
-        enum stored state =
-            s->want.named_by_index ? copy_identify(s, member, entry) : copy_compare(s, member, entry);
-        if (state == STORED_GOOD && s->want.described_path)
-            state = description_place(s, member);
-        if (state == STORED_GOOD)
-            state = copy_refresh(s, member, entry);
-        if (state == STORED_GOOD)
-            state = copy_evaluate(s, member, entry, serve_members);
-        if (state != STORED_GOOD)
-            return state;
-        if (try_copy(s, member, entry))
-            return STORED_WAITS;
-    } else if (s->want.named_by_index && !reach_has_stored(s->req->reach, s->worker, member, s->want.path)) {
-        return STORED_NONE;
-    }
-    return keeps_promise(s, entry) ? blocks_evaluate(s, member, entry) : STORED_NONE;
+    enum stored state =
+        repository_kind(member) == REPO_PROXY ? copy_check(s, member, entry) : hosted_check(s, member, entry);
+
+    return state == STORED_GOOD ? blocks_evaluate(s, member, entry) : state;
 }
 
 /* --- sending --- */
@@ -334,7 +329,6 @@ void registry_note_inspected(struct registry *r, const struct repo *repo, const 
 bool serve_stored(struct serve *s, const struct repo *member)
 {
     struct candidate *c = &s->candidates[s->at];
-    enum stored state = STORED_NONE;
     struct warm_entry *entry;
 
     if (entry_get(s->worker->registry, member->id, s->want.path, &entry) == OK) {
@@ -343,15 +337,16 @@ bool serve_stored(struct serve *s, const struct repo *member)
             s->want.here = NULL;
             s->want.here_most = 0;
         }
-        state = stored_check(s, member, entry);
+        enum stored state = stored_check(s, member, entry);
         warm_release(entry);
         if (state == STORED_WAITS || (state == STORED_GOOD && stored_send(s, member, size, false)))
             return true;
-        c->withheld = state != STORED_GOOD && !c->deferred;
-    }
-    if (state != STORED_BLOCKED && !c->looked && !c->deferred)
+        if (state != STORED_GOOD && c->turn == TURN_OPEN)
+            c->turn = TURN_OVER;
+    } else if (!c->looked) {
         explain(s->req, s->members.list[s->at].proxy ? "cache" : "storage", member->name, EXPLAIN_SKIPPED,
                 "does not have '%.200s'", s->want.path);
+    }
     c->looked = true;
     return false;
 }
@@ -366,13 +361,14 @@ void serve_landed(struct serve *s)
     if (proxy && entry_get(s->worker->registry, proxy->id, s->want.path, &entry) == OK) {
         int64_t size = entry->row.size;
         enum stored state =
-            keeps_promise(s, entry) ? copy_evaluate(s, proxy, entry, serve_landed) : STORED_NONE;
+            serve_claim(s, &entry->row.digests) ? copy_evaluate(s, proxy, entry, serve_landed) : STORED_NONE;
         warm_release(entry);
         if (state == STORED_WAITS || (state == STORED_GOOD && stored_send(s, proxy, size, true)))
             return;
-        s->candidates[s->at].withheld = state != STORED_GOOD;
+        if (state != STORED_GOOD)
+            s->candidates[s->at].turn = TURN_OVER;
     }
-    if (++s->fetches < FETCHES_MOST || s->candidates[s->at].withheld)
+    if (++s->fetches < FETCHES_MOST || s->candidates[s->at].turn == TURN_OVER)
         serve_members(s);
     else
         serve_next(s, outcome_of(evicted_too_often(s->want.path, &why), &why));

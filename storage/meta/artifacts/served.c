@@ -11,6 +11,8 @@ enum { ENTRIES_MAX = 100000 }; /* of one index */
 #define ORIGIN                                                                                               \
     " CROSS JOIN blob b ON b.id = a.blob_id CROSS JOIN upstream u ON u.repo_id = a.repo_id AND u.path = "    \
     "a.path WHERE a.doc IS NOT NULL AND a.version <> '' AND "
+#define FILES(which)                                                                                         \
+    COLUMNS "'' FROM artifact a INDEXED BY artifact_by_name" ORIGIN "a.repo_id = ? AND " which " LIMIT ?"
 
 static struct served_entries entries_read(struct sql *q, struct arena *a, int64_t repo_id,
                                           const char *subject)
@@ -52,10 +54,9 @@ struct served_entries served_entries_of(struct meta_reader *r, struct arena *a, 
 struct served_entries served_files_of(struct meta_reader *r, struct arena *a, int64_t repo_id,
                                       const char *package)
 {
-    struct sql *q = sql_read(r, COLUMNS "'' FROM artifact a INDEXED BY artifact_by_name" ORIGIN
-                                        "a.repo_id = ? AND a.name = ? LIMIT ?");
+    struct sql *q = sql_read(r, package ? FILES("a.name = ?") : FILES("a.name > ?"));
 
-    return entries_read(q, a, repo_id, package);
+    return entries_read(q, a, repo_id, package ? package : "");
 }
 
 bool served_entry_exists(struct meta_reader *r, int64_t repo_id, const char *path)

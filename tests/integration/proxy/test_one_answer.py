@@ -172,7 +172,7 @@ def test_a_slow_member_answers_if_the_policy_refuses_the_other(bench, refused):
 
 
 @pytest.mark.long
-def test_an_unlisted_copy_does_not_replace_a_slow_file_that_is_listed_without_a_digest(bench):
+def test_an_unlisted_copy_answers_for_a_file_that_is_listed_without_a_digest(bench):
     offer_described_wheel(bench, "first", 30)
     offer_page(bench, "second", [{"filename": WHEEL, "url": WHEEL, "hashes": {}}])
     members = [bench.proxy("pypi", "/first"), bench.proxy("pypi", "/second")]
@@ -180,8 +180,9 @@ def test_an_unlisted_copy_does_not_replace_a_slow_file_that_is_listed_without_a_
     offer_page(bench, "first", [])
     group = bench.repository("pypi-group", members=members)
     fetch(bench, group, "simple/lib/")
-    bench.up.faults[f"second/lib/{WHEEL}"] = answer_slowly(b"second")
-    assert fetch(bench, group, f"lib/1.0/{WHEEL}").body == b"second"
+    bench.up.add(f"second/lib/{WHEEL}", b"second", days=900)
+    assert WHEEL.encode() in fetch(bench, group, "simple/lib/").body
+    assert fetch(bench, group, f"lib/1.0/{WHEEL}").body == b"first"
 
 
 @pytest.mark.long
@@ -219,48 +220,59 @@ def summary_from(bench, *members):
 
 
 @pytest.mark.parametrize("is_cached", [False, True])
-def test_the_metadata_of_a_wheel_comes_from_the_member_that_offers_the_wheel(bench, is_cached):
+def test_the_metadata_of_a_wheel_comes_from_the_member_that_owns_the_wheel(bench, is_cached):
     offer_described_wheel(bench, "young", 1)
     offer_described_wheel(bench, "old", 30)
     young, old = (bench.proxy("pypi", folder, cooldown=WEEK) for folder in ("/young", "/old"))
     if is_cached:
         assert summary_from(bench, young) == "young"
-    assert summary_from(bench, young, old) == "old"
+    assert summary_from(bench, young, old) == "young"
     assert summary_from(bench, young, bench.proxy("pypi", "/empty")) == "young"
 
 
-@pytest.mark.parametrize("days, cached, then, expected", [
-    (None, [], None, "second"),
-    (None, [".metadata"], None, "second"),
-    (None, [""], None, "first"),
-    (30, [""], (1, "first"), "first"),
-    (30, [".metadata"], (1, "first"), "second"),
-    (30, ["", ".metadata"], (1, "rebuilt"), "second"),
-], ids=["undated", "undated metadata", "undated wheel", "redated wheel", "redated metadata", "rebuilt"])
-def test_a_wheel_and_its_metadata_have_the_digests_on_the_page(bench, days, cached, then, expected):
-    offer_described_wheel(bench, "first", days)
-    offer_described_wheel(bench, "second", 30)
+@pytest.mark.parametrize("cached", [[], [".metadata"], [""]], ids=["cold", "metadata", "wheel"])
+@pytest.mark.parametrize("other_build", ["first", "second"])
+def test_a_wheel_with_a_new_date_is_listed_only_with_the_same_bytes(bench, cached, other_build):
+    offer_described_wheel(bench, "first", 30)
+    offer_described_wheel(bench, "second", 30, other_build)
     first, second = (bench.proxy("pypi", folder, cooldown=WEEK) for folder in ("/first", "/second"))
     for suffix in cached:
         fetch(bench, first, f"lib/1.0/{WHEEL}{suffix}")
-    if then:
-        offer_described_wheel(bench, "first", *then)
+    offer_described_wheel(bench, "first", 1)
     group = bench.repository("pypi-group", members=[first, second])
     page = fetch(bench, group, "simple/lib/").body.decode()
+    if other_build == "second" and cached != [""]:
+        assert WHEEL not in page and status(bench, group, f"lib/1.0/{WHEEL}") == 403
+        return
     metadata, wheel = (fetch(bench, group, f"lib/1.0/{WHEEL}{suffix}").body for suffix in (".metadata", ""))
-    assert (wheel.decode(), metadata.split()[-1].decode()) == (expected, expected)
+    assert wheel == metadata.split()[-1] == b"first"
     assert sha256(wheel) in page and sha256(metadata) in page
 
 
-@pytest.mark.parametrize("expected", ["first", "second"])
-def test_the_first_available_of_two_undated_builds_answers_a_lock_file(bench, expected):
-    for folder in ("first", "second"):
-        offer_described_wheel(bench, folder, None)
-    if expected == "second":
-        bench.up.faults[f"first/lib/{WHEEL}"] = bench.up.status(500)
-    members = [bench.proxy("pypi", folder, cooldown=WEEK) for folder in ("/first", "/second")]
-    group = bench.repository("pypi-group", members=members)
-    assert fetch(bench, group, f"lib/1.0/{WHEEL}").body.decode() == expected
+@pytest.mark.parametrize("known", ["a POM", "the version list", "nothing", "that it lacks the jar"])
+def test_a_failing_maven_proxy_keeps_a_version_that_it_is_known_to_have(bench, known):
+    listing = "org/example/lib/maven-metadata.xml"
+    versions = b"<metadata><versioning><versions><version>1.0</version></versions></versioning></metadata>"
+    pom, jar = maven("1.0", "pom"), module_zip("pub.example/lib", "v1.0.0")
+    bench.up.files |= {f"a/{pom}": POM.format("jar").encode(), f"a/{listing}": versions}
+    bench.up.files[f"b/{maven('1.0')}"] = jar
+    group = bench.repository("maven-group", members=[bench.proxy("maven", url) for url in ("/a", "/b")])
+    paths = {"a POM": [pom], "the version list": [listing], "that it lacks the jar": [pom, maven("1.0")]}
+    for path in paths.get(known, ()):
+        fetch(bench, group, path)
+    for suffix in ("", ".sha1"):
+        bench.up.faults[f"a/{maven('1.0')}{suffix}"] = bench.up.status(500)
+    assert status(bench, group, maven("1.0")) == (502 if known in ("a POM", "the version list") else 200)
+
+
+def test_a_young_file_does_not_hold_back_the_old_files_of_its_version(bench):
+    sources = maven("1.0").replace(".jar", "-sources.jar")
+    for path, days in (maven("1.0"), 400), (sources, 1):
+        bench.up.add(path, module_zip("pub.example/lib", "v1.0.0"), days=days)
+    proxy = bench.proxy("maven", cooldown=WEEK)
+    assert status(bench, proxy, sources) == 403
+    wait_until(lambda: refusals(bench, proxy, "org.example:lib@1.0"), what="the record of the rejection")
+    assert status(bench, proxy, maven("1.0")) == 200
 
 
 def test_cached_metadata_follows_a_later_change_of_the_page(bench):
@@ -269,7 +281,7 @@ def test_cached_metadata_follows_a_later_change_of_the_page(bench):
     members = [bench.proxy("pypi", folder, cooldown=WEEK) for folder in ("/first", "/second")]
     group = bench.repository("pypi-group", members=members)  # A further one would clear what is remembered.
     assert [summary_in(bench, group) for _ in range(2)] == ["first", "first"]
-    offer_described_wheel(bench, "first", 1)
+    offer_page(bench, "first", [])
     fetch(bench, members[0], "simple/lib/")
     assert summary_in(bench, group) == "second"
 

@@ -145,10 +145,10 @@ static const char young[] = "{\"files\":[" FILE_OF("lib-1.0.tar.gz", "2020-01-01
 static const char ours[] = "{\"files\":[" FILE_OF("lib-1.0.tar.gz", "2025-01-01T00:00:00Z") "]}";
 
 /* Blocks what was released after 2021, and what has no date. */
-static bool judge(const void *policy, const char *version, int64_t released, const json_t *hashes)
+static bool judge(const void *policy, const struct page_entry *entry)
 {
     assert_string_equal(policy, "p");
-    return released && released < 1609459200000;
+    return entry->released_ms && entry->released_ms < 1609459200000;
 }
 
 static void blocked_versions_are_left_out(void **state)

@@ -24,7 +24,7 @@ struct served_entries {
 /* Only files that are still stored have an entry. */
 struct served_entries served_entries_of(struct meta_reader *r, struct arena *a, int64_t repo_id,
                                         const char *scope);
-/* The stored files of a package, each with an empty text. */
+/* The stored files of a package (NULL: of any), each with an empty text. */
 struct served_entries served_files_of(struct meta_reader *r, struct arena *a, int64_t repo_id,
                                       const char *package);
 bool served_entry_exists(struct meta_reader *r, int64_t repo_id, const char *path);

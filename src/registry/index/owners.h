@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The registry's side of pantera/registry/entry_owners.h. */
+#ifndef REGISTRY_OWNERS_H
+#define REGISTRY_OWNERS_H
+
+#include "pantera/registry/entry_owners.h"
+#include "src/registry/index/served.h"
+
+/* --- in the server --- */
+
+/* On the loop. NULL: no member competes with another for the document's entries. The result borrows
+ * `members`, and belongs to the arena. */
+struct entry_owners *owners_new(struct meta_reader *r, struct arena *a, const struct members *members,
+                                const struct document *d, struct source *const *sources, unsigned count);
+/* On the pool, because a catalog can have too many stored files for a loop. */
+enum err owners_load_catalog(struct entry_owners *owners, const char *data_dir, struct arena *a,
+                             struct why *why);
+/* After `compose`: adds the stored files for which entries were left out. */
+void owners_end(const struct entry_owners *owners, struct arena *a, struct deciding_files *ret);
+
+/* --- for the sandbox --- */
+
+/* Entries that are left out get a line in `held` (explanation.held). */
+void owners_begin(const struct document_request *q, struct strbuf *held);
+void owners_parcel(struct parcel *p, struct entry_owners **owners);
+void owners_results_parcel(struct parcel *p, struct entry_owners *owners);
+
+#endif

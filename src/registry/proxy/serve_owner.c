@@ -1,0 +1,156 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Finds out whether a proxy that has given no file owns the version anyway. Its upstream may be down, so only
+ * what is stored counts. The first row that applies decides:
+ *
+ *   its index lists the file with a digest       it is the owner
+ *   its index lacks the file                     it is not
+ *   upstream has answered 404 for the file       it is not; Maven repositories often have only some files
+ *   its index lists the file                     it is the owner
+ *   it has stored a file of the version          it is the owner
+ *   its list of versions has the version         it is the owner
+ *   nothing is known                             it is not */
+#include <stdlib.h>
+#include <string.h>
+
+#include "pantera/http/record.h"
+#include "pantera/meta/artifacts/package.h"
+#include "pantera/reply/explain.h"
+#include "src/registry/proxy/path_record.h"
+#include "src/registry/proxy/serve.h"
+
+bool serve_claim(struct serve *s, const struct digest_values *digests)
+{
+    /* If the path names the bytes, all members have the same. */
+    if (s->want.expected.kinds || version_claim(&s->owner, s->at, digests))
+        return true;
+    explain(s->req, "ownership", s->members.list[s->at].name, EXPLAIN_SKIPPED,
+            "an earlier member owns this version, and this one has no file with the same digest");
+    return false;
+}
+
+static void owner_settle(struct serve *s, bool is_owner, const struct digest_values *digests)
+{
+    if (is_owner)
+        (void)serve_claim(s, digests);
+    if (s->owner.is_known && s->owner.position == s->at)
+        explain(s->req, "ownership", s->members.list[s->at].name, EXPLAIN_PASSED,
+                "owns this version, so another member can supply it only with the same digest");
+    serve_members(s);
+}
+
+/* --- the evidence --- */
+
+static enum absence_status absence_of(const struct serve *s, const struct repo *proxy)
+{
+    if (path_is_absent(proxy, s->want.path))
+        return ABSENCE_BY_404;
+    return path_record_read(s->worker, proxy, s->want.path, false).absence;
+}
+
+static bool upstream_lacks_file(const struct serve *s, const struct repo *proxy)
+{
+    enum absence_status absence = absence_of(s, proxy);
+
+    return absence != ABSENCE_NONE && absence != ABSENCE_UNLISTED;
+}
+
+struct version_search {
+    const struct file_want *want;
+    bool is_found;
+    struct digest_values digests; /* of the wanted file, if it was evicted */
+};
+
+static void version_file_note(const struct package_file_facts *file, void *arg)
+{
+    struct version_search *search = arg;
+
+    search->is_found |= strcmp(file->version, search->want->version) == 0;
+    if (strcmp(file->path, search->want->path) == 0)
+        search->digests = file->digests;
+}
+
+static void stored_index_read(struct serve *s, const struct repo *proxy, const struct document *index,
+                              identity_cb *done)
+{
+    struct file_want want = s->want;
+
+    want.index = index;
+    want.index_optional = false;
+    want.stored_indexes_only = true;
+    record_wait(s->req, WAIT_SANDBOX);
+    serve_question_ask(s, proxy, &want, done, NULL);
+}
+
+static void on_version_list_read(enum err e, const struct why *why, const struct file_facts *facts,
+                                 void *question)
+{
+    struct serve *s = serve_question_end(question);
+
+    if (s)
+        owner_settle(s, e == OK, NULL);
+}
+
+static void settle_by_version(struct serve *s, const struct repo *proxy)
+{
+    const struct file_want *want = &s->want;
+    struct version_search search = { .want = want };
+
+    /* A version that is guessed from a file name proves nothing, and neither does one whose index lacked the file. */
+    if (want->package && want->version && !want->named_by_index && absence_of(s, proxy) == ABSENCE_NONE)
+        package_file_facts(s->worker->reader, proxy->id, want->package, want->package, version_file_note,
+                           &search);
+    if (!search.is_found && want->version_list)
+        stored_index_read(s, proxy, want->version_list, on_version_list_read);
+    else
+        owner_settle(s, search.is_found, &search.digests);
+}
+
+/* An index may have given the digests before a further document failed. */
+static void settle_by_index(struct serve *s, enum err e, const struct file_facts *facts)
+{
+    const struct repo *proxy = serve_member(s);
+    bool is_complete = !s->want.index_optional; /* the index has every file of the proxy */
+
+    if (e != ERR_NOT_FOUND && facts->digests.kinds)
+        owner_settle(s, true, &facts->digests);
+    else if (!proxy || (e == ERR_NOT_FOUND && is_complete) || upstream_lacks_file(s, proxy))
+        owner_settle(s, false, NULL);
+    else if (e == OK && (is_complete || facts->released_ms))
+        owner_settle(s, true, NULL);
+    else
+        settle_by_version(s, proxy);
+}
+
+static void on_index_read(enum err e, const struct why *why, const struct file_facts *facts, void *question)
+{
+    struct serve *s = serve_question_end(question);
+
+    if (s)
+        settle_by_index(s, e, facts);
+}
+
+/* Saves reading an index in the usual case, in which the package comes from a later member. */
+static bool is_surely_no_owner(const struct serve *s, const struct repo *proxy)
+{
+    return s->want.locate && !s->want.index_optional ? serve_known_unlisted(s)
+                                                     : upstream_lacks_file(s, proxy);
+}
+
+void serve_pass_over(struct serve *s, enum turn turn)
+{
+    struct candidate *c = &s->candidates[s->at];
+    const struct repo *proxy = serve_member(s);
+
+    serve_waiting_end(s);
+    c->turn = turn;
+    if (!proxy || !serve_has_rivals(s) || version_is_owned_before(&s->owner, s->at))
+        serve_members(s);
+    else if (is_surely_no_owner(s, proxy))
+        owner_settle(s, false, NULL);
+    else if (c->facts)
+        settle_by_index(s, OK, c->facts);
+    else if (s->want.locate)
+        stored_index_read(s, proxy, s->want.index, on_index_read);
+    else
+        settle_by_version(s, proxy);
+}
