@@ -163,6 +163,7 @@ def test_a_copy_of_a_removed_package_hides_other_builds_until_it_is_deleted(plac
 
 
 @pytest.mark.costly
+@pytest.mark.upgraded
 @replacing_formats
 def test_a_group_recalls_no_build_for_which_an_earlier_copy_would_answer(place, kind, story, rival):
     story.publish("1.0.0")
@@ -170,8 +171,8 @@ def test_a_group_recalls_no_build_for_which_an_earlier_copy_would_answer(place, 
     story.remove("1.0.0")
     rival.replace_served()
     rival.group = place.repository(kind, "-group", members=[story.proxy, rival.proxy])
-    assert rival.listed(rival.group) == set()
     answering = rival if kind.name == "conda" else story  # In conda, only the rival still has the package.
+    assert rival.listed(rival.group) == ({"1.0.0"} if answering is rival else set())
     assert place.admin.repo("GET", f"/{rival.group}/{path}").body == answering.contents["1.0.0"]
 
     story.delete_copy("1.0.0")

@@ -6,6 +6,8 @@ import os
 import sqlite3
 import time
 
+from pantera import Node
+
 LIBRARY = "/usr/lib/*/faketime/libfaketimeMT.so.1"
 
 
@@ -15,7 +17,8 @@ class Clock:
     def __init__(self, directory):
         self.path = str(directory / "clock")
         self.set("+0")
-        self.env = {"LD_PRELOAD": glob.glob(LIBRARY)[0], "FAKETIME_TIMESTAMP_FILE": self.path,
+        libraries = [glob.glob(LIBRARY)[0], *Node.common_env.get("LD_PRELOAD", "").split()]
+        self.env = {"LD_PRELOAD": " ".join(libraries), "FAKETIME_TIMESTAMP_FILE": self.path,
                     "DONT_FAKE_MONOTONIC": "1", "FAKETIME_NO_CACHE": "1",
                     "ASAN_OPTIONS": "verify_asan_link_order=0"}
 

@@ -71,6 +71,7 @@ struct serve { /* the request's memory */
     uint64_t index_stamp; /* of the current member's index, from before the question */
     uv_timer_t *patience; /* or NULL */
     int64_t begun_ms;     /* wall clock */
+    uint64_t begun_us;    /* monotonic */
     bool has_rechecked;   /* the indexes, before a 404 */
     bool lost_once;       /* a copy without object is fetched again only once */
     bool tried_copy;      /* try_copy has run */
@@ -138,6 +139,7 @@ void serve_pass_over(struct serve *s, enum turn turn);
 
 /* --- serve_patience.c --- */
 void serve_patience_begin(struct serve *s, const struct repo *proxy); /* before its upstream is asked */
+void serve_timer_start(struct serve *s, uv_timer_cb over, uint64_t after_ms); /* The timer's data is `s`. */
 void serve_patience_stop(struct serve *s);
 void serve_patience_end(struct serve *s); /* with the request */
 

@@ -18,6 +18,8 @@
 #include "src/registry/proxy/path_record.h"
 #include "src/registry/proxy/serve.h"
 
+enum { PENDING_POLL_MS = 5 };
+
 bool serve_claim(struct serve *s, const struct digest_values *digests)
 {
     /* If the path names the bytes, all members have the same. */
@@ -90,15 +92,32 @@ static void on_version_list_read(enum err e, const struct why *why, const struct
         owner_settle(s, e == OK, NULL);
 }
 
-static void settle_by_version(struct serve *s, const struct repo *proxy)
+static void settle_by_version(struct serve *s);
+
+static void on_pending_polled(uv_timer_t *timer)
 {
+    settle_by_version(timer->data);
+}
+
+/* A version that is guessed from a file name proves nothing, and neither does one whose index lacked the file. */
+static void settle_by_version(struct serve *s)
+{
+    const struct repo *proxy = serve_member(s);
     const struct file_want *want = &s->want;
     struct version_search search = { .want = want };
 
-    /* A version that is guessed from a file name proves nothing, and neither does one whose index lacked the file. */
-    if (want->package && want->version && !want->named_by_index && absence_of(s, proxy) == ABSENCE_NONE)
-        package_file_facts(s->worker->reader, proxy->id, want->package, want->package, version_file_note,
-                           &search);
+    if (!proxy || !want->package || !want->version || want->named_by_index ||
+        absence_of(s, proxy) != ABSENCE_NONE) {
+        owner_settle(s, false, NULL);
+        return;
+    }
+    if (registry_copies_pending(
+            s->begun_us)) { /* The client may have got the POM before its row is stored. */
+        serve_timer_start(s, on_pending_polled, PENDING_POLL_MS);
+        return;
+    }
+    package_file_facts(s->worker->reader, proxy->id, want->package, want->package, version_file_note,
+                       &search);
     if (!search.is_found && want->version_list)
         stored_index_read(s, proxy, want->version_list, on_version_list_read);
     else
@@ -118,7 +137,7 @@ static void settle_by_index(struct serve *s, enum err e, const struct file_facts
     else if (e == OK && (is_complete || facts->released_ms))
         owner_settle(s, true, NULL);
     else
-        settle_by_version(s, proxy);
+        settle_by_version(s);
 }
 
 static void on_index_read(enum err e, const struct why *why, const struct file_facts *facts, void *question)
@@ -152,5 +171,5 @@ void serve_pass_over(struct serve *s, enum turn turn)
     else if (s->want.locate)
         stored_index_read(s, proxy, s->want.index, on_index_read);
     else
-        settle_by_version(s, proxy);
+        settle_by_version(s);
 }

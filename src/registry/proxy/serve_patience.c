@@ -36,17 +36,22 @@ static void on_patience_over(uv_timer_t *timer)
     serve_pass_over(s, TURN_AFTER_OTHERS);
 }
 
-void serve_patience_begin(struct serve *s, const struct repo *proxy)
+void serve_timer_start(struct serve *s, uv_timer_cb over, uint64_t after_ms)
 {
-    const struct repo_rules *rules = &repo_entry_of(proxy)->rules;
-    bool is_silent = rules->remote_count && remote_is_silent(proxy->id, rules->remotes[0].url);
-
     if (!s->patience) {
         s->patience = calloc(1, sizeof *s->patience);
         check(s->patience && uv_timer_init(&s->worker->loop.uv, s->patience) == 0);
         s->patience->data = s;
     }
-    check(uv_timer_start(s->patience, on_patience_over, is_silent ? LOOK_UP_MS : SILENCE_MS, 0) == 0);
+    check(uv_timer_start(s->patience, over, after_ms, 0) == 0);
+}
+
+void serve_patience_begin(struct serve *s, const struct repo *proxy)
+{
+    const struct repo_rules *rules = &repo_entry_of(proxy)->rules;
+    bool is_silent = rules->remote_count && remote_is_silent(proxy->id, rules->remotes[0].url);
+
+    serve_timer_start(s, on_patience_over, is_silent ? LOOK_UP_MS : SILENCE_MS);
 }
 
 static void on_patience_closed(uv_handle_t *timer)

@@ -259,7 +259,7 @@ def test_a_failing_maven_proxy_keeps_a_version_that_it_is_known_to_have(bench, k
     group = bench.repository("maven-group", members=[bench.proxy("maven", url) for url in ("/a", "/b")])
     paths = {"a POM": [pom], "the version list": [listing], "that it lacks the jar": [pom, maven("1.0")]}
     for path in paths.get(known, ()):
-        fetch(bench, group, path)
+        bench.admin.get(f"/{group}/{path}")
     for suffix in ("", ".sha1"):
         bench.up.faults[f"a/{maven('1.0')}{suffix}"] = bench.up.status(500)
     assert status(bench, group, maven("1.0")) == (502 if known in ("a POM", "the version list") else 200)
@@ -271,7 +271,7 @@ def test_a_young_file_does_not_hold_back_the_old_files_of_its_version(bench):
         bench.up.add(path, module_zip("pub.example/lib", "v1.0.0"), days=days)
     proxy = bench.proxy("maven", cooldown=WEEK)
     assert status(bench, proxy, sources) == 403
-    wait_until(lambda: refusals(bench, proxy, "org.example:lib@1.0"), what="the record of the rejection")
+    wait_until("the rejection is recorded", lambda: refusals(bench, proxy, "org.example:lib@1.0"))
     assert status(bench, proxy, maven("1.0")) == 200
 
 
@@ -517,12 +517,11 @@ def test_a_search_hides_copies_in_our_folders(bench):
     assert {item["artifact_path"] for item in found} == {"ours/tool-c", "theirs/tool-b"}
 
 
-def test_the_page_of_a_version_names_the_member_that_serves_it(bench):
+def test_the_page_of_a_version_shows_its_owner_even_if_it_is_blocked_there(bench):
     members = [bench.repository("maven"), bench.repository("maven")]
     path = f"/repositories/{bench.repository('maven-group', members=members)}/packages/org.example:lib"
     for member in members:
         bench.admin.put(f"/{member}/{maven('1.0')}", member.encode())
-    for blocked, expected in zip(members, [(members[1], False), (members[0], True)], strict=True):
-        bench.block(digest="sha256:" + sha256(blocked.encode()))
-        page = bench.admin.must("GET", f"{path}?version=1.0")
-        assert (page["repository"], "blocked" in page["versions"][0]) == expected
+    bench.block(digest="sha256:" + sha256(members[0].encode()))
+    page = bench.admin.must("GET", f"{path}?version=1.0")
+    assert (page["repository"], "blocked" in page["versions"][0]) == (members[0], True)

@@ -10,6 +10,8 @@
 #include <stdint.h>
 #include <cmocka.h>
 
+#include "pantera/registry/version_owner.h"
+
 #define COUNT(array) (sizeof(array) / sizeof *(array))
 
 enum { MINUTE = 60000, NOW = 1000 * MINUTE, NEVER = NOW /* as an age */ };
@@ -120,9 +122,34 @@ static void only_a_denial_becomes_a_404_and_it_stays_recognizable(void **state)
     assert_int_equal(why_cause(&worst.why), CAUSE_MEMBER_SILENT);
 }
 
+/* A row is the owner's file, and a column that of a later member. */
+static void a_later_member_supplies_only_the_same_digest(void **state)
+{
+    static const struct digest_values files[] = {
+        { 0 },
+        { .kinds = DIGEST_SHA256, .sha256 = "a" },
+        { .kinds = DIGEST_SHA256, .sha256 = "b" },
+        { .kinds = DIGEST_SHA1, .sha1 = "a" },
+        { .kinds = DIGEST_SHA256 | DIGEST_SHA1, .sha256 = "a", .sha1 = "a" },
+    };
+    static const char *const supplies[] = { ".....", ".Y..Y", "..Y..", "...YY", ".Y.YY" };
+
+    for (size_t row = 0; row < COUNT(files); row++) {
+        struct version_owner owner = { 0 };
+        assert_true(version_claim(&owner, 1, &files[row]));
+        assert_true(version_claim(&owner, 1, NULL));
+        assert_false(version_claim(&owner, 2, NULL));
+        for (size_t column = 0; column < COUNT(files); column++)
+            assert_int_equal(version_claim(&owner, 2, &files[column]), supplies[row][column] == 'Y');
+        assert_true(version_claim(&owner, 0, NULL)); /* a slow member that comes first */
+        assert_false(version_claim(&owner, 1, &files[row]));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_later_member_supplies_only_the_same_digest),
         cmocka_unit_test(plans_follow_the_table),
         cmocka_unit_test(answers_follow_the_table),
         cmocka_unit_test(the_heavier_outcome_wins_in_either_order),
