@@ -120,8 +120,9 @@ struct suite_part {
     const char *url;  /* absolute, or relative to the root document */
     struct digest_values digest;
     bool packed;
-    const char *architecture; /* A mirror may lack all indexes of one. NULL: it must have this index. */
-    bool is_redundant;        /* Other indexes have its entries too, so it may be missing by itself. */
+    /* A mirror may lack all indexes of an architecture or of a component. NULL: the index has none. */
+    const char *architecture, *component;
+    bool is_redundant; /* Other indexes have its entries too, so it may be missing by itself. */
 };
 enum { SUITE_PARTS = 200 };
 #define SUITE_PART_MOST MIB(1024) /* as upstream sends it */

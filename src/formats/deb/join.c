@@ -86,6 +86,13 @@ static const char *machine_architecture(const char *index)
     return folder && strcmp(folder, "/binary-all") != 0 ? folder + strlen("/binary-") : NULL;
 }
 
+static const char *component_of(struct arena *a, const char *index)
+{
+    const char *folder = strstr(index, "/binary-");
+
+    return folder ? arena_strndup(a, index, (size_t)(folder - index)) : NULL;
+}
+
 static enum err joint_parts(const struct document_source *root, const char *path, const char *wanted,
                             struct arena *a, struct suite_parts *ret, struct why *why)
 {
@@ -118,7 +125,8 @@ static enum err joint_parts(const struct document_source *root, const char *path
                                             percent_encode(a, by_hash ? hashed : file.name, true),
                                             digest,
                                             plain != file.name,
-                                            machine_architecture(index) };
+                                            machine_architecture(index),
+                                            component_of(a, index) };
         ret->list[i].is_redundant = !needs_all && text_has_suffix(index, "/binary-all");
     }
     for (i = 0; i < ret->count; i++)

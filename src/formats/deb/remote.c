@@ -145,7 +145,7 @@ static void unlisted_get(struct http_request *req, const struct repo *repo)
     } else if (index) {
         not_found(req);
     } else if (is_installer(w->path)) {
-        registry_file(req, repo, &(struct file_want){ .path = w->path }, reply_fail);
+        registry_file(req, repo, &(struct file_want){ .path = w->path, .change = FILE_EXPIRES }, reply_fail);
     } else if (!suite_vendor_file_get(req, repo, w->path)) {
         deb_download(req, repo, w->path);
     }

@@ -85,11 +85,12 @@ static unsigned indexes_list(struct registry *r, struct arena *a, const struct r
     return count;
 }
 
-/* Installers and deltas lie beside the packages, but primary.xml does not name them. */
-static bool is_no_package(const char *path)
+/* Installers lie beside the packages, but primary.xml does not name them. Each minor release replaces them
+ * under the same paths. */
+static bool is_installer(const char *path)
 {
-    static const char *const patterns[] = { "*.drpm", "*treeinfo",   "*.discinfo", "*images/*",
-                                            "*EFI/*", "*isolinux/*", "*media.1/*", "*.iso" };
+    static const char *const patterns[] = { "*treeinfo",   "*.discinfo", "*images/*", "*EFI/*",
+                                            "*isolinux/*", "*media.1/*", "*.iso" };
 
     for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++)
         if (fnmatch(patterns[i], path, 0) == 0)
@@ -104,7 +105,9 @@ void rpm_download(struct http_request *req, const struct repo *repo, const char 
 
     if (!is_rpm && suite_vendor_file_get(req, repo, path))
         return;
-    if (is_rpm || !is_no_package(path)) {
+    if (!is_rpm && is_installer(path)) {
+        want.change = FILE_EXPIRES;
+    } else if (!text_has_suffix(path, ".drpm")) { /* primary.xml does not name deltas either */
         want = (struct file_want){ .path = path,
                                    .indexes = indexes_list,
                                    .locate = suite_locate,

@@ -75,7 +75,7 @@ unsigned suite_member_documents(const struct suite_joint *j, const struct docume
             ret[i].kind = &j->blocks;
             ret[i].variant = arena_printf(a, "%s %s", part->packed ? "packed" : "plain", part->index);
             ret[i].composed = true;
-            ret[i].optional = part->architecture || part->is_redundant;
+            ret[i].optional = part->architecture || part->component || part->is_redundant;
         }
     }
     return parts->count;
@@ -112,17 +112,28 @@ enum err suite_member_verify(const struct document_source *root, struct why *why
     return e ? fail(why, e, "verification with the remote's public_key failed: %s", reason.text) : OK;
 }
 
-static bool has_architecture(const struct suite_member *m, const char *architecture)
+static bool is_same(const char *a, const char *b)
 {
-    for (unsigned i = 0; i < m->parts.count; i++)
-        if (!m->source->parts[i].is_absent && m->parts.list[i].architecture &&
-            (!architecture || strcmp(m->parts.list[i].architecture, architecture) == 0))
-            return true;
-    return false;
+    return a && b && strcmp(a, b) == 0;
 }
 
-/* Leaves out the architectures that the mirror lacks. A mirror that lacks only some indexes of an
- * architecture, or lacks every architecture, is broken or being updated. */
+/* A mirror chooses architectures and components, and needs an index for each pair of them. A mirror that
+ * lacks such an index, or has chosen nothing, is broken or being updated. */
+static bool mirror_needs(const struct suite_member *m, const struct suite_part *part)
+{
+    bool has_any = false, has_architecture = !part->architecture, has_component = !part->component;
+
+    for (unsigned i = 0; i < m->parts.count; i++) {
+        const struct suite_part *other = &m->parts.list[i];
+        if (m->source->parts[i].is_absent)
+            continue;
+        has_any |= other->architecture || !part->architecture;
+        has_architecture |= is_same(other->architecture, part->architecture);
+        has_component |= is_same(other->component, part->component);
+    }
+    return !part->is_redundant && (!has_any || (has_architecture && has_component));
+}
+
 static enum err absent_parts_remove(struct suite_member *m, struct arena *a, struct why *why)
 {
     struct document_source *root = arena_memdup(a, m->source, sizeof *root);
@@ -130,8 +141,7 @@ static enum err absent_parts_remove(struct suite_member *m, struct arena *a, str
     unsigned kept = 0;
 
     for (unsigned i = 0; i < m->parts.count; i++)
-        if (root->parts[i].is_absent && !m->parts.list[i].is_redundant &&
-            (has_architecture(m, m->parts.list[i].architecture) || !has_architecture(m, NULL)))
+        if (root->parts[i].is_absent && mirror_needs(m, &m->parts.list[i]))
             return fail(why, ERR_UPSTREAM, "the index '%.150s' is missing upstream", m->parts.list[i].index);
     for (unsigned i = 0; i < m->parts.count; i++)
         if (!root->parts[i].is_absent) {

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Mirrors of deb and rpm archives: signatures that real gpg has made, and architectures that are missing."""
+"""Mirrors of deb and rpm archives: signatures that real gpg has made, and missing or changing files."""
 
 import gzip
 import hashlib
@@ -227,3 +227,34 @@ def test_a_mirror_with_half_an_architecture_or_none_fails(bench, has):
     put_mirror(bench.up, has)
     failed = in_release(bench, group_of(bench, "deb"))
     assert failed.status == 502 and b"is missing upstream" in failed.body
+
+
+@pytest.mark.parametrize("has", ["main-amd64", "main-amd64 main-arm64", "extra-amd64"])
+def test_a_mirror_may_lack_a_component_until_it_gets_it(bench, tmp_path, has):
+    put_mirror(bench.up, has)
+    group, component = group_of(bench, "deb"), has.split("-")[0]
+    apt = Apt(tmp_path, bench.node, group, "x", component, key=group)
+    apt.update()
+    assert list(apt.download(f"{component}-amd64")) == [f"{component}-amd64_1_all.deb"]
+    assert f"Components: {component}\n".encode() in in_release(bench, group).body
+    put_mirror(bench.up, "main-amd64 extra-amd64 main-arm64 extra-arm64")
+    both = b"main/binary-amd64", b"extra/binary-amd64"
+    wait_until("both components", lambda: all(index in in_release(bench, group).body for index in both))
+
+
+@pytest.mark.parametrize(
+    "kind, path",
+    [
+        ("rpm", "images/pxeboot/vmlinuz"),
+        ("rpm", "9/os/.treeinfo"),
+        ("deb", "dists/x/main/installer-amd64/current/images/netboot/linux"),
+    ],
+)
+def test_an_installer_follows_the_minor_release(bench, kind, path):
+    url = f"/{group_of(bench, kind)}/{path}"
+    bench.up.add(path, b"9.4", days=180)
+    assert bench.admin.get(url).body == b"9.4"
+    bench.up.add(path, b"9.5")
+    wait_until("the new file", lambda: bench.admin.get(url).body == b"9.5")
+    bench.up.every = bench.up.status(503)
+    assert bench.admin.get(url).body == b"9.5"
