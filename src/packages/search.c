@@ -9,6 +9,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/work.h"
 #include "pantera/packages/model.h"
+#include "pantera/registry/denied.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/search_job.h"
 #include "pantera/registry/task.h"
@@ -303,7 +304,7 @@ static void on_root(struct http_request *req, enum err e, const struct why *why,
     else if (!url || !repo)
         reply_fail_text(req, ERR_NOT_FOUND, "the upstream of '%.100s' does not support search", f->repo.name);
     else
-        registry_forward(req, repo, url, NULL, reply_fail);
+        registry_forward_search(req, repo, url, reply_fail);
 }
 
 void package_search_upstream(struct http_request *req, const struct repo *repo,

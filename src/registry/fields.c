@@ -43,6 +43,8 @@ static const struct repo_field common[] = {
       .help = "The order in which members are searched: hosted members first, or as listed" },
     { "deny_upstream", FIELD_LIST, IN_GROUP, .since = V0_2,
       .help = "Package names that are never requested from an upstream, such as corp-*" },
+    { "deny_upstream", FIELD_LIST, IN_PROXY, .since = V0_7,
+      .help = "Package names that this proxy never requests or serves, such as corp-*" },
     { "allow_upstream", FIELD_LIST, IN_GROUP, .since = V0_1,
       .help = "Package names that are requested from upstreams even if a hosted member has them" },
     { "partial_indexes", FIELD_SWITCH, IN_GROUP, .since = V0_1, .standard = "false",

@@ -15,6 +15,14 @@ const struct repo *member_repo(struct registry *r, const struct group_member *m)
     return repo && repo->id == m->id ? repo : NULL;
 }
 
+static bool member_denies(struct registry *r, struct arena *a, const struct group_member *m,
+                          const char *package)
+{
+    const struct repo *proxy = m->proxy && package ? member_repo(r, m) : NULL;
+
+    return proxy && !registry_asks_upstream(r, a, proxy, package, NULL);
+}
+
 void members_of(struct registry *r, struct arena *a, const struct repo *repo, const char *package,
                 package_owns *owns, struct members *ret)
 {
@@ -24,8 +32,9 @@ void members_of(struct registry *r, struct arena *a, const struct repo *repo, co
                              .ours = !registry_asks_upstream(r, a, repo, package, owns) };
     for (unsigned i = 0; i < group->member_count; i++) {
         const struct group_member *m = &group->members[i];
-        if (!m->proxy || !ret->ours)
-            ret->list[ret->count++] = (struct group_member){ m->id, arena_strdup(a, m->name), m->proxy };
+        if ((m->proxy && ret->ours) || member_denies(r, a, m, package))
+            continue;
+        ret->list[ret->count++] = (struct group_member){ m->id, arena_strdup(a, m->name), m->proxy };
     }
 }
 
@@ -47,7 +56,15 @@ bool members_may_conceal(const struct repo *repo)
 void members_explain(struct http_request *req, const struct repo *repo, const struct members *m,
                      const char *package)
 {
-    if (!req->explanation || repo_entry_of(repo)->rules.kind != REPO_GROUP)
+    const struct group *group = registry_group(repo);
+
+    if (!req->explanation)
+        return;
+    for (unsigned i = 0; i < group->member_count; i++)
+        if (member_denies(worker_of(req)->registry, &req->arena, &group->members[i], package))
+            explain(req, "ownership", group->members[i].name, EXPLAIN_SKIPPED,
+                    "the name '%.100s' matches this proxy's deny_upstream", package);
+    if (repository_kind(repo) != REPO_GROUP)
         return;
     if (m->ours)
         explain(req, "ownership", repo->name, EXPLAIN_PASSED,

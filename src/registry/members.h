@@ -12,7 +12,7 @@ struct members {
     bool ours; /* the proxies of the group were left out, because the package is ours (ownership.c) */
 };
 /* All members, also those of inner groups, each once, in the group's order. Without proxies if
- * `package` (NULL: any) is ours (ownership.c). `a` owns the result. */
+ * `package` (NULL: any) is ours (ownership.c), and without each proxy that denies it. `a` owns the result. */
 void members_of(struct registry *r, struct arena *a, const struct repo *repo, const char *package,
                 package_owns *owns, struct members *ret);
 /* Whether `repo` takes a refusal that may conceal an unknown name (upstream_request.concealed) for

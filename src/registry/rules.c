@@ -67,6 +67,7 @@ static void proxy_load(struct registry *r, struct repo_entry *e, const json_t *r
     struct repo_rules *rules = &e->rules;
     struct why why = { "" };
 
+    rules->group.denied = group_resolve(r->worker->reader, &e->arena, e->pub.type, e->config).denied;
     rules->document_ttl_ms = DOCUMENT_TTL_MS;
     rules->missing_ttl_ms = MISSING_TTL_MS;
     (void)ttl_read(json_object_get(json_object_get(cache, "metadata"), "ttl"), &rules->document_ttl_ms);

@@ -11,6 +11,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
+#include "pantera/registry/denied.h"
 #include "pantera/registry/reach.h"
 #include "pantera/reply.h"
 #include "src/formats/conan/conan.h"
@@ -141,18 +142,20 @@ struct results {
     json_t *hosted; /* names that hosted members have, as name_owned takes them */
 };
 
-static void result_add(struct results *all, const char *found, bool proxied)
+static void result_add(struct results *all, const char *found, const struct document_source *s)
 {
     struct arena *a = all->arena;
     struct reference r = reference_read(a, found);
 
-    if (!reference_valid(&r) || !reach_has(all->reach, NULL, reference_folder(a, &r, r.version)))
+    if (!reference_valid(&r))
+        return;
+    const char *package = reference_folder(a, &r, r.version);
+    if (!reach_has(all->reach, NULL, package) || name_rules_deny(all->rules, s, package))
         return;
     const char *text = reference_text(a, &r), *name = reference_folder(a, &r, "*");
-    if (!proxied)
+    if (!s->proxied)
         json_object_set_new(all->hosted, name, json_true());
-    else if (!name_rules_allow(all->rules, reference_folder(a, &r, r.version),
-                               json_object_get(all->hosted, name) != NULL))
+    else if (!name_rules_allow(all->rules, package, json_object_get(all->hosted, name) != NULL))
         return;
     if (json_object_get(all->taken, text) || !reference_fits(a, text, all->pattern, all->flags))
         return;
@@ -165,7 +168,7 @@ static void hosted_add(struct results *all, const struct document_source *s)
     char *rest = arena_strndup(all->arena, s->data, s->size);
 
     for (const char *path; (path = strsep(&rest, "\n")) && !budget_spent();)
-        result_add(all, part_or(text_without_suffix(all->arena, path, ".json"), ""), false);
+        result_add(all, part_or(text_without_suffix(all->arena, path, ".json"), ""), s);
 }
 
 static enum err upstream_add(struct results *all, const struct document_source *s, struct why *why)
@@ -179,7 +182,7 @@ static enum err upstream_add(struct results *all, const struct document_source *
         return fail(why, ERR_UPSTREAM, "'%.60s' returned an invalid search result", s->repo);
     json_array_foreach (list, i, item)
         if (json_is_string(item) && json_string_length(item) <= PATTERN_LIMIT && !budget_spent())
-            result_add(all, json_string_value(item), true);
+            result_add(all, json_string_value(item), s);
     return OK;
 }
 

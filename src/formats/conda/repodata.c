@@ -5,6 +5,7 @@
 
 #include "pantera/base/budget.h"
 #include "pantera/base/text.h"
+#include "pantera/registry/denied.h"
 #include "pantera/registry/recall.h"
 #include "pantera/reply.h"
 #include "src/formats/conda/conda.h"
@@ -38,6 +39,8 @@ static bool is_taken(struct merge *m, const char *package)
 {
     const json_t *owner = json_object_get(m->owners, package);
 
+    if (!owner && name_rules_deny(m->rules, m->from, package))
+        return false;
     if (!owner) {
         bool allowed = !m->from->proxied ||
                        name_rules_allow(m->rules, package, json_object_get(m->hosted, package) != NULL);
@@ -224,7 +227,8 @@ static void empty_or_fail(struct http_request *req, enum err e, const struct why
 
 bool conda_repodata_passes(struct http_request *req, const struct repo *repo)
 {
-    return repository_kind(repo) == REPO_PROXY && !registry_judges(worker_of(req), repo, NULL, NULL);
+    return repository_kind(repo) == REPO_PROXY && !registry_denies_names(repo) &&
+           !registry_judges(worker_of(req), repo, NULL, NULL);
 }
 
 void conda_repodata_get(struct http_request *req, const struct repo *repo, const char *folder,

@@ -7,6 +7,7 @@
 #include "pantera/base/budget.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/registry/denied.h"
 #include "pantera/reply.h"
 #include "src/formats/conda/conda.h"
 #include "src/formats/conda/msgpack.h"
@@ -114,7 +115,7 @@ static void merge_each(struct shard_reader *r, const char *package, const unsign
     char hash[CONDA_PACKAGE_HASH + 1], hex[65];
     unsigned char name[32];
 
-    if (json_object_get(m->seen, package) ||
+    if (json_object_get(m->seen, package) || name_rules_deny(m->rules, m->from, package) ||
         (m->from->proxied &&
          !name_rules_allow(m->rules, package, json_object_get(m->hosted, package) != NULL)))
         return;

@@ -27,7 +27,8 @@ static bool urls_reach_upstream(struct http_request *req, const struct repo *rep
     struct registry *r = worker_of(req)->registry;
     const struct repo **proxy = registry_members(r, &req->arena, repo, REPO_PROXY);
 
-    while (*proxy && !registry_forwards_urls(*proxy))
+    while (*proxy &&
+           !(registry_forwards_urls(*proxy) && registry_asks_upstream(r, &req->arena, *proxy, package, NULL)))
         proxy++;
     return *proxy && registry_asks_upstream(r, &req->arena, repo, package, NULL);
 }

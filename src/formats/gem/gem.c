@@ -13,6 +13,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/packages/gzip.h"
+#include "pantera/registry/denied.h"
 #include "src/formats/common/account_routes.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/validate.h"
@@ -102,13 +103,14 @@ static void list_get(struct http_request *req, const struct repo *repo, const ch
         return;
     }
     bool specs = strstr(*values, "specs") != NULL;
-    bool passed =
-        specs && !req->reach && kind == REPO_PROXY && !registry_judges(worker_of(req), repo, NULL, NULL);
+    bool has_name_rules = kind == REPO_GROUP || registry_denies_names(repo);
+    bool passed = specs && !has_name_rules && !req->reach && kind == REPO_PROXY &&
+                  !registry_judges(worker_of(req), repo, NULL, NULL);
     const char *path = passed ? lists[i].path : "versions";
     struct document d = { .kind = passed ? &pass : lists[i].kind,
                           .path = arena_printf(&req->arena, ".index/%s", path),
                           .url_path = path };
-    if (kind == REPO_GROUP)
+    if (has_name_rules)
         d.variant = registry_name_rules(worker_of(req)->registry, &req->arena, repo);
     registry_document(req, repo, &d, kind == REPO_PROXY ? reply_fail : specs ? specs_failed : text_failed);
 }
@@ -329,8 +331,8 @@ static void search(struct http_request *req, const struct repo *repo, const char
 
     (void)values;
     if (repository_kind(repo) == REPO_PROXY)
-        registry_forward(req, repo, arena_printf(&req->arena, API "search.json?%s", req->query), NULL,
-                         reply_fail);
+        registry_forward_search(req, repo, arena_printf(&req->arena, API "search.json?%s", req->query),
+                                reply_fail);
     else
         package_search(
             req, repo,

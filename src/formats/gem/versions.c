@@ -17,6 +17,7 @@
 #include "pantera/base/text.h"
 #include "pantera/packages/gzip.h"
 #include "pantera/packages/suite.h"
+#include "pantera/registry/denied.h"
 #include "src/formats/gem/gem.h"
 
 enum { MD5_DIGITS = 32 };
@@ -226,8 +227,9 @@ const struct suite_kind gem_suite = { .tell = versions_tell, .shorten = versions
 
 /* --- /versions --- */
 
-/* The lines of an upstream whose gems no hosted member owns. */
-static void add_foreign(struct buf *ret, const char *text, const json_t *hosted, const char *rules)
+/* The lines of an upstream whose gems the name rules allow. */
+static void add_foreign(struct buf *ret, const struct document_source *s, const char *text,
+                        const json_t *hosted, const char *rules)
 {
     char name[256];
 
@@ -239,7 +241,8 @@ static void add_foreign(struct buf *ret, const char *text, const json_t *hosted,
             continue;
         memcpy(name, line, n);
         name[n] = 0;
-        if (name_rules_allow(rules, name, json_object_get(hosted, name) != NULL))
+        if (!name_rules_deny(rules, s, name) &&
+            name_rules_allow(rules, name, json_object_get(hosted, name) != NULL))
             (void)buf_add(ret, line, (size_t)(end - line));
     }
 }
@@ -281,7 +284,7 @@ static enum err add_upstream(struct buf *ret, const struct document_source *s, s
     return buf_puts(ret, ret->length && ret->data[ret->length - 1] != '\n' ? "\n" : "");
 }
 
-/* `hosted`: the names of a group's hosted members; NULL: the repository is no group. */
+/* `hosted`: the names of a group's hosted members; NULL: no name rules apply. */
 static enum err add_member(const struct document_request *q, const struct document_source *s, json_t *hosted,
                            struct buf *ret, struct why *why)
 {
@@ -297,7 +300,7 @@ static enum err add_member(const struct document_request *q, const struct docume
         add_hosted(&lines, s);
     e = e ? e : buf_err(&lines);
     if (!e && taken == &foreign && lines.length)
-        add_foreign(&foreign, lines.data, hosted, q->variant);
+        add_foreign(&foreign, s, lines.data, hosted, q->variant);
     if (!e && taken->length)
         gem_lines_allowed(s, taken->data, q->arena, ret);
     buf_free(&lines);
@@ -340,7 +343,7 @@ static enum err members_add(const struct document_request *q, const struct docum
     return OK;
 }
 
-/* `variant`: the name rules of a group. */
+/* `variant`: registry_name_rules, or NULL. */
 static enum err versions_compose(const struct document_request *q, const struct document_source *sources,
                                  unsigned count, struct buf *ret, struct document_answer *answer,
                                  struct why *why)

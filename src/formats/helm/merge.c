@@ -10,6 +10,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/registry/denied.h"
 #include "pantera/registry/entry_owners.h"
 #include "pantera/registry/recall.h"
 #include "src/formats/helm/helm.h"
@@ -142,7 +143,8 @@ static void lines_choose(struct chart_merge *m)
         struct digest_values digests = digests_of_sha256(line.digest);
         const struct listed_version listed = { name, line.version, line.created_ms, &digests,
                                                .dates_download = true };
-        if (line.source->proxied && !asks_upstream)
+        if (line.source->proxied &&
+            (!asks_upstream || name_rules_deny(m->request->variant, line.source, name)))
             continue;
         if (json_object_get(seen, line.version)) {
             recall_note_available(line.source->recall, name, line.version);

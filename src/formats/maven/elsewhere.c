@@ -121,11 +121,12 @@ static bool stored_checksum_reply(struct http_request *req, const struct repo *r
 {
     struct registry *r = worker_of(req)->registry;
     struct arena *a = &req->arena;
-    bool asks_upstream = registry_asks_upstream(r, a, repo, maven_coordinates(a, p), maven_owns);
+    const char *package = maven_coordinates(a, p);
+    bool asks_upstream = registry_asks_upstream(r, a, repo, package, maven_owns);
 
     for (const struct repo **member = registry_members(r, a, repo, REPO_GROUP); *member; member++) {
         bool is_proxy = repository_kind(*member) == REPO_PROXY;
-        if (is_proxy && !asks_upstream)
+        if (is_proxy && !(asks_upstream && registry_asks_upstream(r, a, *member, package, NULL)))
             continue;
         if (is_proxy && (member[1] || file_identify(a, repo->type, p->file).kind == FILE_CHANGING)) {
             on_missing(req, ERR_NOT_FOUND, NULL);

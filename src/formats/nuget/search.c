@@ -11,6 +11,7 @@
 #include "pantera/base/budget.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/registry/denied.h"
 #include "src/formats/nuget/nuget.h"
 
 enum { UPSTREAM_MAX = 1000, UPSTREAM_SPARE = 20 }; /* results; spare ones replace those that are left out */
@@ -135,6 +136,7 @@ static enum err upstream_add(struct search_merge *j, const struct document_sourc
     json_array_foreach (list, i, result) {
         const char *id = text_lower(a, nuget_text(result, "id"));
         if (budget_spent() || !nuget_id_valid(id) || json_object_get(j->seen, id) ||
+            name_rules_deny(j->rules, s, id) ||
             !name_rules_allow(j->rules, id, json_object_get(j->hosted, id) != NULL) ||
             !result_filter(j, s, id, result))
             continue;
@@ -214,15 +216,22 @@ static const char *upstream_query(struct arena *a, const struct nuget_query *q)
                         percent_encode(a, q->type, false));
 }
 
-/* A word of the query that the group does not ask upstream about, or NULL. */
-static const char *private_word(struct http_request *req, const struct repo *repo, const char *text)
+/* Returns a word of the query that some upstream must not learn, or NULL. Only one word can choose the
+ * members, so a query with several such words is reduced to the first. */
+static const char *private_word(struct http_request *req, const struct repo *repo, struct nuget_query *q)
 {
-    char *rest = text_lower(&req->arena, text);
+    char *rest = text_lower(&req->arena, q->text);
+    const char *first = NULL;
 
-    for (const char *word; (word = strsep(&rest, " \t:\",;*"));)
-        if (*word && !registry_asks_upstream(worker_of(req)->registry, &req->arena, repo, word, NULL))
-            return word;
-    return NULL;
+    for (const char *word; (word = strsep(&rest, " \t:\",;*"));) {
+        if (!*word || registry_asks_every_upstream(worker_of(req)->registry, &req->arena, repo, word, NULL))
+            continue;
+        if (first)
+            q->text = first;
+        else
+            first = word;
+    }
+    return first;
 }
 
 /* A proxy whose upstream has no search finds nothing. */
@@ -240,7 +249,6 @@ static void on_hosted(struct http_request *req, json_t *found, int64_t total)
     struct arena *a = &req->arena;
     const struct repo *repo = repo_ref_get(worker_of(req)->registry, req->context);
     struct nuget_query q = nuget_query_read(a, req->query);
-    const char *query = upstream_query(a, &q);
     unsigned char digest[32];
     char hex[65];
 
@@ -248,13 +256,15 @@ static void on_hosted(struct http_request *req, json_t *found, int64_t total)
         reply_fail(req, ERR_NOT_FOUND, NULL);
         return;
     }
+    const char *word = private_word(req, repo, &q);
+    const char *query = upstream_query(a, &q);
     const char *rules = registry_name_rules(worker_of(req)->registry, a, repo);
     const char *hosted = json_text(a, json_pack("{s:I, s:O}", "totalHits", (json_int_t)total, "data", found));
     sha256(query, strlen(query), digest);
     hex_encode(digest, sizeof digest, hex);
     struct document d = { .kind = &search_kind,
                           .path = arena_printf(a, CACHED_SEARCHES "%s.json", hex),
-                          .package = private_word(req, repo, q.text), /* if set, no proxy is asked */
+                          .package = word,
                           .url_path = query,
                           .link = &link,
                           .variant = arena_printf(a, "%s\n%s\n%s", req->query, rules, hosted) };

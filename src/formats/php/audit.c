@@ -28,8 +28,7 @@ struct audit { /* the request's memory */
 
     /* For upstreams with an API. */
     const json_t *apis;
-    size_t api_at;    /* counts down, because the answer of the first ends the audit */
-    const char *form; /* without the private names */
+    size_t api_at; /* counts down, because the answer of the first ends the audit */
 
     /* For an upstream without an API. */
     unsigned next;
@@ -136,9 +135,19 @@ static void gather_later(struct http_request *req)
 
 /* --- upstream's API --- */
 
-static void reply_no_advisories(struct http_request *req)
+/* The form with the names that the upstream of `proxy` is allowed to learn. */
+static const char *form_write(struct http_request *req, const struct audit_lookup *found,
+                              const struct repo *proxy)
 {
-    reply_done(req, 200, json_pack("{s:[]}", "advisories"));
+    struct arena *a = &req->arena;
+    struct strbuf form = strbuf_in(a);
+
+    for (unsigned i = 0, sent = 0; i < found->count; i++)
+        if (!found->private[i] &&
+            registry_asks_upstream(worker_of(req)->registry, a, proxy, found->names[i], NULL))
+            strbuf_printf(&form, "%spackages%%5B%u%%5D=%s", form.length ? "&" : "", sent++,
+                          percent_encode(a, found->names[i], false));
+    return form.text;
 }
 
 static void api_ask(struct http_request *req, struct audit *audit);
@@ -170,7 +179,12 @@ static void api_ask(struct http_request *req, struct audit *audit)
         reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' was deleted", php_text(api, "proxy"));
         return;
     }
-    char *body = strdup(audit->form);
+    const char *form = form_write(req, audit->found, proxy);
+    if (!*form) {
+        on_api_answer(req, OK, NULL, "{}", strlen("{}"), audit);
+        return;
+    }
+    char *body = strdup(form);
     check(body != NULL);
     if (audit->has_own || audit->proxy_count > 1)
         registry_forward_read(req, proxy, php_text(api, "url"), body, on_api_answer, audit);
@@ -180,17 +194,14 @@ static void api_ask(struct http_request *req, struct audit *audit)
 
 static void audit_forward(struct http_request *req, struct audit *audit)
 {
-    struct strbuf form = strbuf_in(&req->arena);
+    bool has_public_name = false;
 
-    for (unsigned i = 0, sent = 0; i < audit->found->count; i++)
-        if (!audit->found->private[i])
-            strbuf_printf(&form, "%spackages%%5B%u%%5D=%s", form.length ? "&" : "", sent++,
-                          percent_encode(&req->arena, audit->found->names[i], false));
-    if (!form.length) {
-        reply_no_advisories(req);
+    for (unsigned i = 0; i < audit->found->count; i++)
+        has_public_name |= !audit->found->private[i];
+    if (!has_public_name) {
+        reply_done(req, 200, json_pack("{s:[]}", "advisories"));
         return;
     }
-    audit->form = form.text;
     audit->api_at = json_array_size(audit->apis) - 1;
     reach_lift(req); /* advisories are public */
     api_ask(req, audit);

@@ -57,7 +57,8 @@ static bool named_before(const struct root *r, struct arena *a, const char *name
 
     for (unsigned i = 0; i < r->member; i++) {
         const struct repo *repo = member_of(r, i);
-        if (repo && !registry_list(registry, a, repo, name, NULL, 1, &entries, &count, &more))
+        if (repo && registry_asks_upstream(registry, a, repo, name, NULL) &&
+            !registry_list(registry, a, repo, name, NULL, 1, &entries, &count, &more))
             return true;
     }
     return false;
@@ -73,7 +74,9 @@ static void read_member(struct root *r, struct arena *a, const struct repo *repo
                       &count, &r->more))
         return;
     for (unsigned i = 0; i < count; i++)
-        if (entries[i].directory && entries[i].name[0] != '.' && !named_before(r, a, entries[i].name))
+        if (entries[i].directory && entries[i].name[0] != '.' &&
+            registry_asks_upstream(worker_of(r->req)->registry, a, repo, entries[i].name, NULL) &&
+            !named_before(r, a, entries[i].name))
             put_name(r, entries[i].name);
     r->more = r->more && count;
     if (r->more)

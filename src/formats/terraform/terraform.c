@@ -380,7 +380,7 @@ static const struct repo *mirror_of(struct http_request *req, const struct repo 
     if (!ours)
         registry_private_names(r, repo, &package, 1, &ours);
     for (; !ours && *proxy; proxy++)
-        if (is_at(*proxy, host))
+        if (is_at(*proxy, host) && registry_asks_upstream(r, &req->arena, *proxy, package, NULL))
             return *proxy;
     return repo;
 }

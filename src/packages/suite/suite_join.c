@@ -16,6 +16,7 @@
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
 #include "pantera/packages/gzip.h"
+#include "pantera/registry/denied.h"
 #include "pantera/registry/entry_owners.h"
 #include "pantera/registry/recall.h"
 #include "src/packages/suite/suite_blocks.h"
@@ -140,6 +141,8 @@ static bool is_taken(struct index_file *f, const struct document_source *s, cons
     const char *key = arena_printf(a, "%s %s", s->repo, e->key);
     const struct document_date *date = suite_entry_date(s, e, a);
 
+    if (name_rules_deny(j->rules, s, e->package))
+        return false;
     if (json_object_get(j->seen, e->key)) {
         recall_note_available(s->recall, e->package, e->version);
         return false;

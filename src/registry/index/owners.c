@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "pantera/base/json.h"
+#include "pantera/registry/offer.h"
 #include "pantera/registry/version_owner.h"
 #include "pantera/reply/explain.h"
 
@@ -41,7 +42,12 @@ static void copies_load(struct entry_owners *o, struct meta_reader *r, struct ar
         if (!o->members[position].proxy)
             continue;
         struct served_entries files = served_files_of(r, a, o->members[position].id, package);
+        struct offers *offers = offers_new(a, o->members[position].name);
         for (unsigned i = 0; i < files.count; i++) {
+            const struct artifact_label file = { .path = files.list[i].path, .name = files.list[i].package };
+            /* A proxy does not own what it denies. For one package, members_of has checked that. */
+            if (!package && !offers_name(offers, r, o->members[position].id, &file))
+                continue;
             struct copy copy = { .path = files.list[i].path };
             (void)version_claim(&copy.owner, position, &files.list[i].digests);
             o->copies = arena_grow(a, o->copies, o->copy_count, sizeof *o->copies);

@@ -13,13 +13,18 @@
 #include "pantera/meta/repositories/repository.h"
 #include "src/registry/policy/policy_view.h"
 
+struct offering_member {
+    struct repo repo;
+    struct group names; /* a proxy's own deny_upstream */
+};
+
 struct offers {
     struct arena *arena, scratch;
     struct repo repo;
-    struct group group;       /* any other repository is its own only member */
-    struct repo *members;     /* NULL: nothing is read yet. Each is read when its policy is needed */
-    json_t *ours;             /* {package: true or false} */
-    struct policy_view *view; /* of the last question */
+    struct group group;              /* any other repository is its own only member */
+    struct offering_member *members; /* NULL: nothing is read yet. Each is read when it is needed */
+    json_t *ours;                    /* {package: true or false} */
+    struct policy_view *view;        /* of the last question */
 };
 
 struct offers *offers_new(struct arena *a, const char *repo)
@@ -77,6 +82,20 @@ static const struct group_member *offers_member(struct offers *o, struct meta_re
         if (o->group.members[i].id == id)
             return &o->group.members[i];
     return NULL;
+}
+
+/* NULL: it was deleted. */
+static const struct offering_member *member_load(struct offers *o, struct meta_reader *r,
+                                                 const struct group_member *member)
+{
+    struct offering_member *m = &o->members[member - o->group.members];
+
+    if (m->repo.id)
+        return m;
+    if (!repo_read(r, o->arena, member->name, &m->repo))
+        return NULL;
+    m->names = group_resolve(r, o->arena, m->repo.type, m->repo.config);
+    return m;
 }
 
 /* Generic files have no notation. A group owns their folders, and blocks name their paths. */
@@ -137,12 +156,18 @@ bool offers_name(struct offers *o, struct meta_reader *r, int64_t member_id,
     const char *package = file->path, *slash = strrchr(file->path, '/');
 
     arena_reset(&o->scratch);
-    if (!member || !member->proxy || member_id == o->repo.id)
+    if (!member || !member->proxy)
         return member != NULL;
     if (!is_generic(o))
         package = file_subject(o, file).name;
     else if (slash)
         package = arena_strndup(&o->scratch, package, (size_t)(slash - package));
+    const struct offering_member *proxy = member_load(o, r, member);
+    if (!proxy ||
+        group_name_rule(&proxy->names, package_key(&o->scratch, o->repo.type, package)) == NAME_OURS)
+        return false;
+    if (member_id == o->repo.id)
+        return true;
     if (!json_object_get(o->ours, package))
         json_object_set_new_nocheck(o->ours, package, json_boolean(name_is_ours(o, r, package)));
     return json_is_false(json_object_get(o->ours, package));
@@ -159,15 +184,13 @@ bool offers_from_proxy(struct offers *o, struct meta_reader *r, int64_t member_i
 static bool offers_view_load(struct offers *o, struct meta_reader *r, int64_t member_id, const char *package)
 {
     const struct group_member *member = offers_member(o, r, member_id);
+    const struct offering_member *loaded = member ? member_load(o, r, member) : NULL;
 
-    if (!member)
-        return false;
-    struct repo *repo = &o->members[member - o->group.members];
-    if (!repo->id && !repo_read(r, o->arena, member->name, repo))
+    if (!loaded)
         return false;
     if (!o->view || o->view->repo_id != member_id || strcmp(o->view->package, package) != 0) {
         policy_view_release(o->view);
-        o->view = policy_view_load(r, repo, package, POLICY_FILES);
+        o->view = policy_view_load(r, &loaded->repo, package, POLICY_FILES);
     }
     return true;
 }

@@ -6,15 +6,17 @@
  *   1. deny_upstream of the group, or of a group inside it, has the name: ours
  *   2. allow_upstream of the group has the name: not ours
  *   3. a hosted member has the package, or had it until its last file was deleted: ours. Attachments of
- *      images do not count. */
-#include <fnmatch.h>
+ *      images do not count.
+ *
+ * A proxy has only the first rule. Its deny_upstream excludes that proxy, and leaves the other members of a
+ * group alone (members_of). */
 #include <string.h>
 
 #include "pantera/base/clock.h"
-#include "pantera/base/limits.h"
 #include "pantera/base/shared_cache.h"
 #include "pantera/meta/artifacts/attachment.h"
 #include "pantera/meta/policy/cooldown.h"
+#include "pantera/registry/denied.h"
 #include "src/registry/members.h"
 
 /* --- what a decision depends on --- */
@@ -112,16 +114,33 @@ static bool group_hosts(struct registry *r, struct arena *a, const struct repo *
     return trace.is_hosted;
 }
 
+bool registry_denies_names(const struct repo *proxy)
+{
+    return registry_group(proxy)->denied.count > 0;
+}
+
 bool registry_asks_upstream(struct registry *r, struct arena *a, const struct repo *repo, const char *package,
                             package_owns *owns)
 {
-    if (!package || repository_kind(repo) != REPO_GROUP)
+    bool is_group = repository_kind(repo) == REPO_GROUP;
+
+    if (!package || (!is_group && !registry_denies_names(repo)))
         return true;
     const char *name = package_key(a, repo->type, package);
     enum name_rule rule = group_name_rule(registry_group(repo), name);
 
-    return rule == NAME_OPEN ||
-           (rule == NAME_OURS_IF_HOSTED && !group_hosts(r, a, repo, package, name, owns));
+    if (is_group && rule == NAME_OURS_IF_HOSTED)
+        return !group_hosts(r, a, repo, package, name, owns);
+    return rule != NAME_OURS;
+}
+
+bool registry_asks_every_upstream(struct registry *r, struct arena *a, const struct repo *repo,
+                                  const char *package, package_owns *owns)
+{
+    struct members m;
+
+    members_of(r, a, repo, package, owns, &m);
+    return !m.ours && m.count == registry_group(repo)->member_count;
 }
 
 /* --- lists of packages that a client uses: may upstream learn of them? --- */
@@ -172,7 +191,7 @@ static void add_one(const char *name, const char *type, void *arg)
             shares_proxy = shares_proxy || has_member(&n->asked, m.list[i].id);
         else if (m.list[i].id == repo->id && n->hosted.count < n->room)
             n->hosted.list[n->hosted.count++] = m.list[i];
-    if (shares_proxy && n->group_count < n->room)
+    if (shares_proxy && repository_kind(repo) == REPO_GROUP && n->group_count < n->room)
         n->groups[n->group_count++] = repo;
 }
 
@@ -195,11 +214,21 @@ static bool is_neighbours(struct neighbours *n, const char *package, const char 
     return is_hosted(n->r, n->a, &n->hosted, package, name, NULL);
 }
 
+static bool has_proxy(const struct members *m)
+{
+    for (unsigned i = 0; i < m->count; i++)
+        if (m->list[i].proxy)
+            return true;
+    return false;
+}
+
 static bool is_private(struct neighbours *n, const struct repo *repo, const char *package)
 {
     const char *name = package_key(n->a, repo->type, package);
+    struct members members;
 
-    if (!registry_asks_upstream(n->r, n->a, repo, package, NULL))
+    members_of(n->r, n->a, repo, package, NULL, &members);
+    if (!has_proxy(&members))
         return true;
     if (group_name_rule(registry_group(repo), name) == NAME_OPEN || !is_neighbours(n, package, name))
         return false;
@@ -228,59 +257,4 @@ unsigned registry_private_names(struct registry *r, const struct repo *repo, con
     }
     arena_release(&a);
     return done;
-}
-
-/* --- the same rules as text, for catalogs: "d<pattern>\t", "a<pattern>\t", "h<name>\t" --- */
-
-static void add(struct buf *b, char kind, const char *text)
-{
-    (void)buf_printf(b, "%c%s\t", kind, text);
-}
-
-static void add_name(const char *name, void *arg)
-{
-    add(arg, 'h', name);
-}
-
-const char *registry_name_rules(struct registry *r, struct arena *a, const struct repo *repo)
-{
-    const struct group *group = registry_group(repo);
-    const char *text;
-    struct buf b;
-
-    if (repository_kind(repo) != REPO_GROUP)
-        return "";
-    buf_init(&b, MIB(64));
-    for (unsigned i = 0; i < group->denied.count; i++)
-        add(&b, 'd', group->denied.list[i]);
-    for (unsigned i = 0; i < group->allowed.count; i++)
-        add(&b, 'a', group->allowed.list[i]);
-    for (unsigned i = 0; i < group->member_count; i++)
-        if (!group->members[i].proxy)
-            artifact_retired_each(r->worker->reader, group->members[i].id, add_name, &b);
-    text = buf_err(&b) ? "d*\t" /* too many to list: all are ours */
-                       : arena_strndup(a, b.data ? b.data : "", b.length);
-    buf_free(&b);
-    return text;
-}
-
-bool name_rules_allow(const char *rules, const char *package, bool hosted)
-{
-    size_t length = strlen(package), n;
-    char pattern[LIMIT_PATH + 1];
-    bool allowed = false;
-
-    for (; *rules && *rules != '\n'; rules += n + 1) {
-        n = strcspn(rules, "\t\n");
-        if (*rules == 'h') {
-            hosted = hosted || (n - 1 == length && memcmp(rules + 1, package, length) == 0);
-            continue;
-        }
-        memcpy(pattern, rules + 1, n - 1); /* rules.c limits patterns to LIMIT_PATH bytes */
-        pattern[n - 1] = 0;
-        if (*rules == 'd' && group_pattern_denies(pattern, package))
-            return false;
-        allowed = allowed || (*rules == 'a' && !fnmatch(pattern, package, 0));
-    }
-    return allowed || !hosted;
 }

@@ -7,8 +7,10 @@
 
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
+#include "pantera/base/text.h"
 #include "pantera/http/record.h"
 #include "pantera/meta/repositories/repository.h"
+#include "pantera/registry/denied.h"
 #include "pantera/registry/findings.h"
 #include "pantera/registry/reach.h"
 #include "src/registry/members.h"
@@ -158,6 +160,10 @@ static void on_done(struct upstream_request *r)
         w->read(w->req, OK, NULL, w->collected.data, w->collected.length, w->read_arg);
         return;
     }
+    if (w->read && (r->status == 405 || r->status == 501)) { /* how a file server says that it lacks an API */
+        forward_fail(w, ERR_NOT_FOUND, &r->why);
+        return;
+    }
     if (!w->begun) {
         forward_fail(w, r->err ? r->err : ERR_UPSTREAM, &r->why);
         return;
@@ -277,6 +283,36 @@ void registry_forward(struct http_request *req, const struct repo *repo, const c
 
     w->failed = failed;
     forward_begin(w, repo);
+}
+
+/* Each format has its own name for the search text, so all parameters count. NULL: no word is denied. */
+static const char *denied_word(struct http_request *req, const struct repo *proxy)
+{
+    struct arena *a = &req->arena;
+    char *query = arena_strdup(a, req->query);
+
+    for (const char *field; (field = strsep(&query, "&"));) {
+        const char *key = arena_strndup(a, field, strcspn(field, "="));
+        const char *value = query_get(a, field, key);
+        char *text = value ? arena_strdup(a, value) : NULL;
+        for (const char *word; (word = strsep(&text, " +:,\""));)
+            if (*word && !registry_asks_upstream(worker_of(req)->registry, a, proxy, word, NULL))
+                return word;
+    }
+    return NULL;
+}
+
+void registry_forward_search(struct http_request *req, const struct repo *proxy, const char *url_path,
+                             registry_fail_cb *failed)
+{
+    const char *word = denied_word(req, proxy);
+    struct why why;
+
+    if (word)
+        failed(req, fail(&why, ERR_NOT_FOUND, "the name '%.100s' matches this proxy's deny_upstream", word),
+               &why);
+    else
+        registry_forward(req, proxy, url_path, NULL, failed);
 }
 
 void registry_forward_read(struct http_request *req, const struct repo *repo, const char *url_path,

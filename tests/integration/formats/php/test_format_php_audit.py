@@ -115,6 +115,14 @@ def test_an_audit_reaches_upstream_without_private_names(bench, api):
         assert bench.admin.repo("POST", f"/{group}/security-advisories.json", form, FORM).status == 400
 
 
+def test_an_upstream_does_not_learn_the_names_that_its_proxy_denies(bench, api):
+    offer(bench, api.url)
+    members = [bench.proxy("php", deny_upstream=[pattern]) for pattern in ("*", "secret/*", "other/*")]
+    answer = audit(bench, bench.repository("php-group", members=members), NAME, "secret/plan")
+    assert answer.json() == {"advisories": {NAME: [ADVISORY]}}
+    assert sorted(api.asked) == [[NAME], [NAME, "secret/plan"]]
+
+
 def test_an_audit_fails_while_upstream_does(bench):
     group, hosted = bench.group("php")
     bench.up.every = bench.up.status(500)

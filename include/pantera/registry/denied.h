@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A proxy's own `deny_upstream`, for requests that are not about one package. registry_file and
+ * registry_document apply it to all others, and registry_asks_upstream checks a single name.
+ * Threads:   registry_* run on the worker's loop. */
+#ifndef PANTERA_REGISTRY_DENIED_H
+#define PANTERA_REGISTRY_DENIED_H
+
+#include "pantera/registry/document.h"
+
+/* True if the member of `source` denies `package`. A catalog then treats the entry as absent, so that another
+ * member can supply the package. `rules`: registry_name_rules. Pure. */
+bool name_rules_deny(const char *rules, const struct document_source *source, const char *package);
+
+/* True if `proxy` denies any names, so that its upstream's catalogs cannot pass unchanged. */
+bool registry_denies_names(const struct repo *proxy);
+
+/* As registry_asks_upstream, but also false if only one of a group's proxies denies the package. */
+bool registry_asks_every_upstream(struct registry *r, struct arena *a, const struct repo *repo,
+                                  const char *package, package_owns *owns);
+
+/* registry_forward for a search. Fails with NOT_FOUND if `proxy` denies a word of the request's query. */
+void registry_forward_search(struct http_request *req, const struct repo *proxy, const char *url_path,
+                             registry_fail_cb *failed);
+
+#endif

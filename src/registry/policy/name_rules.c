@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The rules of ownership.c as one line of text, for catalogs, which are merged in the sandbox. Each rule is a
+ * letter, a text and a tab. They come in this order:
+ *
+ *   pPROXY PATTERN   deny_upstream of one proxy
+ *   dPATTERN         deny_upstream of the group
+ *   aPATTERN         allow_upstream of the group
+ *   hNAME            a hosted member used to have the package */
+#include <fnmatch.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "pantera/base/limits.h"
+#include "pantera/registry/denied.h"
+#include "src/registry/members.h"
+
+static void add(struct buf *b, char kind, const char *text)
+{
+    (void)buf_printf(b, "%c%s\t", kind, text);
+}
+
+static void add_name(const char *name, void *arg)
+{
+    add(arg, 'h', name);
+}
+
+static void proxy_rules_add(struct buf *b, const struct repo *proxy)
+{
+    const struct group_texts *denied = &registry_group(proxy)->denied;
+
+    for (unsigned i = 0; i < denied->count; i++)
+        (void)buf_printf(b, "p%s %s\t", proxy->name, denied->list[i]);
+}
+
+static void group_rules_add(struct buf *b, struct registry *r, const struct group *group)
+{
+    for (unsigned i = 0; i < group->denied.count; i++)
+        add(b, 'd', group->denied.list[i]);
+    for (unsigned i = 0; i < group->allowed.count; i++)
+        add(b, 'a', group->allowed.list[i]);
+    for (unsigned i = 0; i < group->member_count; i++)
+        if (!group->members[i].proxy)
+            artifact_retired_each(r->worker->reader, group->members[i].id, add_name, b);
+}
+
+const char *registry_name_rules(struct registry *r, struct arena *a, const struct repo *repo)
+{
+    const char *text;
+    struct buf b;
+
+    buf_init(&b, MIB(64));
+    for (const struct repo **proxy = registry_members(r, a, repo, REPO_PROXY); *proxy; proxy++)
+        proxy_rules_add(&b, *proxy);
+    if (repository_kind(repo) == REPO_GROUP)
+        group_rules_add(&b, r, registry_group(repo));
+    text = buf_err(&b) ? "d*\t" /* too many to list: all are ours */
+                       : arena_strndup(a, b.data ? b.data : "", b.length);
+    buf_free(&b);
+    return text;
+}
+
+bool name_rules_allow(const char *rules, const char *package, bool hosted)
+{
+    size_t length = strlen(package), n;
+    char pattern[LIMIT_PATH + 1];
+    bool allowed = false;
+
+    for (; *rules && *rules != '\n'; rules += n + 1) {
+        n = strcspn(rules, "\t\n");
+        if (*rules == 'p')
+            continue;
+        if (*rules == 'h') {
+            hosted = hosted || (n - 1 == length && memcmp(rules + 1, package, length) == 0);
+            continue;
+        }
+        memcpy(pattern, rules + 1, n - 1); /* rules.c limits patterns to LIMIT_PATH bytes */
+        pattern[n - 1] = 0;
+        if (*rules == 'd' && group_pattern_denies(pattern, package))
+            return false;
+        allowed = allowed || (*rules == 'a' && !fnmatch(pattern, package, 0));
+    }
+    return allowed || !hosted;
+}
+
+bool name_rules_deny(const char *rules, const struct document_source *source, const char *package)
+{
+    char pattern[LIMIT_PATH + 1];
+
+    for (; *rules == 'p'; rules = strchr(rules, '\t') + 1) {
+        const char *proxy = rules + 1;
+        size_t length = strlen(source->repo);
+        if (strncmp(proxy, source->repo, length) != 0 || proxy[length] != ' ')
+            continue;
+        const char *text = proxy + length + 1;
+        snprintf(pattern, sizeof pattern, "%.*s", (int)strcspn(text, "\t"), text);
+        if (group_pattern_denies(pattern, package))
+            return true;
+    }
+    return false;
+}
