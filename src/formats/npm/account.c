@@ -138,6 +138,11 @@ void npm_user_get(struct http_request *req, const struct repo *repo, const char 
                     repo->name);
 }
 
+static bool has_proxy(struct http_request *req, const struct repo *repo)
+{
+    return *registry_members(worker_of(req)->registry, &req->arena, repo, REPO_PROXY) != NULL;
+}
+
 static void reading(struct http_request *req, const struct repo *repo, const struct npm_path *path)
 {
     struct why why;
@@ -146,12 +151,12 @@ static void reading(struct http_request *req, const struct repo *repo, const str
         reply_fail(req, refusal_repo(req->principal, repo->name, true, REPO_READ, &why), &why);
     else if (path->what == NPM_SEARCH)
         npm_search(req, repo);
-    else if ((path->what == NPM_AUDIT || path->what == NPM_BULK) && npm_upstream(req, repo))
+    else if ((path->what == NPM_AUDIT || path->what == NPM_BULK) && has_proxy(req, repo))
         npm_audit(req, repo);
     else if (path->what == NPM_AUDIT)
         reply_done(req, 200, npm_audit_report_fill(json_object()));
     else if (path->what == NPM_KEYS)
-        npm_keys(req, repo);
+        npm_keys_get(req, repo);
     else if (path->what == NPM_BULK)
         reply_done(req, 200, json_object());
     else if (path->what == NPM_ROOT)

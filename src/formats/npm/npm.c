@@ -148,6 +148,8 @@ static const struct repo_field npm_fields[] = {
       .type = FIELD_TEXT,
       .kinds = IN_ALL,
       .since = V0_1 }, /* of old configurations: links use the URL that the client used */
+    { "incomplete_audits", FIELD_WORD, IN_PROXY | IN_GROUP, .since = V0_7, .standard = "warn",
+      .words = "warn fail", .help = "Whether an audit warns or fails when some advisories are unavailable" },
     { 0 },
 };
 

@@ -58,11 +58,11 @@ void npm_keys(struct http_request *req, const struct repo *repo);
 
 /* --- search.c --- */
 void npm_search(struct http_request *req, const struct repo *repo);
-/* The proxy whose upstream answers questions about packages: `repo` itself, or the first proxy in a
- * group. NULL: there is no proxy. Valid until control returns to the loop. */
-const struct repo *npm_upstream(struct http_request *req, const struct repo *repo);
 
-/* --- audit.c: NPM_AUDIT and NPM_BULK, if npm_upstream finds a proxy --- */
+/* --- keys.c --- */
+void npm_keys_get(struct http_request *req, const struct repo *repo);
+
+/* --- audit.c: NPM_AUDIT and NPM_BULK, for a repository that is or has a proxy --- */
 void npm_audit(struct http_request *req, const struct repo *repo);
 
 /* --- account.c: whoami, login, logout, and all other paths that are not about a package --- */

@@ -7,15 +7,11 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/packages/package.h"
+#include "pantera/registry/denied.h"
 #include "src/formats/npm/doc.h"
 #include "src/formats/npm/npm.h"
 
 enum { PAGE = 20, PAGE_MOST = 50, WORDS = 8 };
-
-const struct repo *npm_upstream(struct http_request *req, const struct repo *repo)
-{
-    return *registry_members(worker_of(req)->registry, &req->arena, repo, REPO_PROXY);
-}
 
 static json_t *people(const json_t *list)
 {
@@ -89,8 +85,8 @@ static const char **words_of(struct http_request *req)
 void npm_search(struct http_request *req, const struct repo *repo)
 {
     if (repository_kind(repo) == REPO_PROXY) {
-        registry_forward(req, repo, arena_printf(&req->arena, "-/v1/search?%s", req->query), NULL,
-                         reply_fail);
+        registry_forward_search(req, repo, arena_printf(&req->arena, "-/v1/search?%s", req->query),
+                                reply_fail);
         return;
     }
     package_search(

@@ -87,6 +87,8 @@ struct answer_task {
     struct merger merger;
     const char *upstream;
     size_t upstream_size;
+    audit_join_fn *join;
+    const char *notice; /* a header, or NULL */
     bool upstream_failed, other_failed;
     json_t *answer;
 };
@@ -178,14 +180,14 @@ static void list_join(json_t *list, json_t *more)
 }
 
 /* Joins the lists that both objects have at the same place. PHP writes an empty object as an empty list. */
-static void answer_join(json_t *answer, json_t *more)
+void audit_join_lists(json_t *answer, json_t *more)
 {
     const char *key;
     json_t *value;
 
     json_object_foreach (more, key, value) {
         if (json_is_object(value))
-            answer_join(audit_object_at(answer, key), value);
+            audit_join_lists(audit_object_at(answer, key), value);
         else if (json_array_size(value))
             list_join(audit_list_at(answer, key), value);
     }
@@ -200,17 +202,22 @@ static void answer_merge(struct work *work)
     size_t i;
 
     if (t->upstream) {
-        t->answer = json_in(a, upstream_parse(t->upstream, t->upstream_size));
-        t->upstream_failed = !answer_is_valid(t->answer);
+        json_t *first = json_in(a, upstream_parse(t->upstream, t->upstream_size));
+        t->upstream_failed = !answer_is_valid(first);
+        t->answer = t->upstream_failed ? NULL : first;
     }
-    if (!answer_is_valid(t->answer))
-        t->answer = json_in(a, json_object());
     json_array_foreach (t->merger.others, i, text) {
         json_t *other = json_in(a, upstream_parse(json_string_value(text), json_string_length(text)));
-        if (answer_is_valid(other))
-            answer_join(t->answer, other);
-        else
+        if (!answer_is_valid(other))
             t->other_failed = true;
+        else if (t->answer)
+            t->join(t->answer, other);
+        else
+            t->answer = other;
+    }
+    if (!t->answer) {
+        t->upstream_failed |= t->merger.needs_upstream;
+        t->answer = json_in(a, json_object());
     }
     t->merger.merge(a, t->answer, t->merger.ours);
 }
@@ -250,6 +257,8 @@ static void merged_reply(struct answer_task *t)
         warning_add(t, AUDIT_INCOMPLETE);
     else if (some_failed)
         warning_add(t, "the upstream did not respond; only this server's advisories are shown");
+    if (some_failed && t->notice)
+        http_set_header(t->task.req, t->notice, "the audit is incomplete: " AUDIT_INCOMPLETE);
     if (t->merger.warning)
         warning_add(t, t->merger.warning);
     reply_json(t->task.req, 200, json_incref(t->answer));
@@ -264,23 +273,40 @@ static void on_merged(struct work *work)
     task_free(&t->task);
 }
 
+static void answer_submit(struct answer_task *t, const struct merger *merger)
+{
+    const struct work_input input = { .parsed = t->upstream_size + merger->others_bytes };
+
+    t->merger = *merger;
+    json_in(&t->task.arena, json_incref(merger->ours)); /* the request can end before the pool's work */
+    json_in(&t->task.arena, json_incref(merger->others));
+    work_submit_index(input, &t->work, &t->task.worker->loop, answer_merge, on_merged);
+}
+
 void audit_answer(struct http_request *req, enum err e, const struct why *why, const char *data, size_t size,
                   void *arg)
 {
     struct answer_task *t = task_new(sizeof *t, req, NULL);
+    const struct merger *merger = arg;
 
-    t->merger = *(struct merger *)arg;
-    json_in(&t->task.arena, json_incref(t->merger.ours)); /* the request can end before the pool's work */
-    json_in(&t->task.arena, json_incref(t->merger.others));
+    t->join = audit_join_lists;
     t->upstream_failed = e != OK && e != ERR_NOT_FOUND;
-    if (t->merger.needs_upstream && (e != OK || !size))
+    if (merger->needs_upstream && (e != OK || !size))
         t->upstream_failed = true;
     if (e == OK && size) {
         t->upstream = arena_memdup(&t->task.arena, data, size);
         t->upstream_size = size;
     }
-    const struct work_input input = { .parsed = t->upstream_size + t->merger.others_bytes };
-    work_submit_index(input, &t->work, &t->task.worker->loop, answer_merge, on_merged);
+    answer_submit(t, merger);
+}
+
+void audit_answer_joined(struct http_request *req, void *merger, audit_join_fn *join, const char *notice)
+{
+    struct answer_task *t = task_new(sizeof *t, req, NULL);
+
+    t->join = join;
+    t->notice = notice;
+    answer_submit(t, merger);
 }
 
 void audit_answer_alone(struct http_request *req, void *merger)

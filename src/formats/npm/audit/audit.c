@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* npm audit asks for the advisories about the packages of a project. Upstream
- * is asked too, but it must not learn the names of private packages, which are in the same list.
+/* npm audit asks for the advisories about the packages of a project. Every upstream
+ * is asked too, but must not learn the names of private packages, which are in the same list.
  *
  *   pool   unpack and read the list, collect its names
  *   loop   ask the registry which of them are private and which have findings, some in each turn
- *   pool   write the list without them
- *   loop   forward it; the answer is streamed back, or merged with the findings */
+ *   pool   write a list for each proxy, without them and without the names that the proxy denies
+ *   loop   forward the lists in parallel, and merge the answers with the findings */
 #include <stdlib.h>
 #include <string.h>
 
@@ -26,6 +26,12 @@
 #define VALUES_MOST MIB(128) /* memory for the parsed list */
 enum { VALUE_BYTES = 256, TURNS = 2000 };
 
+struct audit_proxy {
+    struct repo_ref repo;
+    bool *denied; /* for each name */
+    char *list;   /* for its upstream; NULL: no name is left */
+};
+
 struct audit {
     struct request_task task;
     struct work work;
@@ -33,7 +39,8 @@ struct audit {
     bool bulk;
     char *path;
     struct buf list; /* as the client sent it */
-    char *text;      /* for upstream; NULL: no public packages */
+    struct audit_proxy *proxies;
+    unsigned proxy_count;
     json_t *json, *names, *findings;
     const char **name; /* the keys of `names` */
     bool *private;
@@ -51,7 +58,8 @@ static void audit_free(struct audit *a)
     free(a->name);
     free(a->private);
     free(a->path);
-    free(a->text);
+    for (unsigned i = 0; i < a->proxy_count; i++)
+        free(a->proxies[i].list);
     task_free(&a->task);
 }
 
@@ -107,29 +115,36 @@ static void audit_read(struct work *work)
 }
 
 /* Makes a random replacement for each private name, which matches no upstream package. */
-static json_t *hidden_names(const struct audit *a)
+static json_t *hidden_names(const struct audit *a, const struct audit_proxy *proxy)
 {
     json_t *hidden = json_object();
     char random[17];
 
     random_hex(random, 8);
     for (unsigned i = 0; i < a->count; i++)
-        if (a->private[i])
+        if (a->private[i] || proxy->denied[i])
             json_object_set_new(hidden, a->name[i], json_sprintf("private-%u-%s", i + 1, random));
     return hidden;
+}
+
+static void list_write(const struct audit *a, struct audit_proxy *proxy)
+{
+    json_t *hidden = hidden_names(a, proxy), *list = npm_audit_without(a->json, a->bulk, hidden);
+
+    if (!a->bulk || json_object_size(list)) {
+        proxy->list = json_dumps(list, JSON_COMPACT);
+        check(proxy->list != NULL);
+    }
+    json_decref(list);
+    json_decref(hidden);
 }
 
 static void audit_write(struct work *work)
 {
     struct audit *a = container_of(work, struct audit, work);
-    json_t *hidden = hidden_names(a), *list = npm_audit_without(a->json, a->bulk, hidden);
 
-    if (!a->bulk || json_object_size(list)) {
-        a->text = json_dumps(list, JSON_COMPACT);
-        check(a->text != NULL);
-    }
-    json_decref(list);
-    json_decref(hidden);
+    for (unsigned i = 0; i < a->proxy_count; i++)
+        list_write(a, &a->proxies[i]);
     if (json_object_size(a->findings))
         return;
     json_decref(a->json); /* here on the pool, because it takes long */
@@ -145,37 +160,110 @@ static void audit_end(struct audit *a, enum err e)
     audit_free(a);
 }
 
-static void audit_forward(struct audit *a, const struct repo *proxy)
+/* Takes the client's list and the findings. */
+static void *merger_new(struct audit *a, const struct repo *repo)
+{
+    json_t *ours = json_pack("{s:o*, s:o}", "list", a->json, "findings", a->findings);
+    void *merger =
+        audit_merger(a->task.req, repo, a->bulk ? npm_audit_merge_bulk : npm_audit_merge_tree, ours);
+
+    a->json = a->findings = NULL;
+    audit_merger_refuse_stale(merger);
+    return merger;
+}
+
+/* The answer of the only upstream is streamed to the client, unless there is something to add or check. */
+static void forward_to_one(struct audit *a, const struct repo *repo, const struct repo *proxy)
 {
     struct http_request *req = a->task.req;
 
-    reach_lift(req); /* advisories are public */
-    if (json_object_size(a->findings) || registry_has_advisories(req, proxy)) {
-        json_t *ours = json_pack("{s:o*, s:o}", "list", a->json, "findings", a->findings);
-        a->json = a->findings = NULL;
-        void *merger = audit_merger(req, proxy, a->bulk ? npm_audit_merge_bulk : npm_audit_merge_tree, ours);
-        audit_merger_refuse_stale(merger);
-        registry_forward_read(req, proxy, a->path, a->text, audit_answer, merger);
-    } else {
-        registry_forward(req, proxy, a->path, a->text, reply_fail);
+    if (json_object_size(a->findings) || registry_has_advisories(req, repo) ||
+        registry_fails_incomplete_audits(repo))
+        registry_forward_read(req, proxy, a->path, a->proxies->list, audit_answer, merger_new(a, repo));
+    else
+        registry_forward(req, proxy, a->path, a->proxies->list, reply_fail);
+    a->proxies->list = NULL;
+}
+
+struct audit_answers { /* the request's memory */
+    void *merger;
+    audit_join_fn *join;
+    unsigned pending;
+};
+
+/* An upstream without the endpoint has no advisories that the audit could miss. */
+static void on_answer(struct http_request *req, enum err e, const struct why *why, const char *data,
+                      size_t size, void *arg)
+{
+    struct audit_answers *answers = arg;
+
+    if (e == OK && size)
+        audit_merger_add(answers->merger, data, size);
+    else if (e != ERR_NOT_FOUND)
+        audit_merger_add_failure(answers->merger);
+    if (--answers->pending == 0)
+        audit_answer_joined(req, answers->merger, answers->join, "npm-notice");
+}
+
+static void forward_to_all(struct audit *a, const struct repo *repo)
+{
+    struct http_request *req = a->task.req;
+    struct audit_answers *answers = arena_alloc(&req->arena, sizeof *answers);
+
+    answers->merger = merger_new(a, repo);
+    answers->join = a->bulk ? audit_join_lists : npm_audit_join_tree;
+    answers->pending = a->proxy_count;
+    for (struct audit_proxy *p = a->proxies; p < a->proxies + a->proxy_count; p++) {
+        const struct repo *proxy = repo_ref_get(a->task.worker->registry, &p->repo);
+        if (proxy && p->list) {
+            registry_forward_read(req, proxy, a->path, p->list, on_answer, answers);
+            p->list = NULL;
+        } else {
+            on_answer(req, ERR_NOT_FOUND, NULL, NULL, 0, answers);
+        }
     }
-    a->text = NULL;
+}
+
+static void audit_forward(struct audit *a, const struct repo *repo)
+{
+    const struct repo *only =
+        a->proxy_count == 1 ? repo_ref_get(a->task.worker->registry, &a->proxies->repo) : NULL;
+    bool has_list = false;
+
+    for (unsigned i = 0; i < a->proxy_count; i++)
+        has_list |= a->proxies[i].list != NULL;
+    reach_lift(a->task.req); /* advisories are public */
+    if (!has_list)
+        reply_done(a->task.req, 200, json_object());
+    else if (only)
+        forward_to_one(a, repo, only);
+    else
+        forward_to_all(a, repo);
 }
 
 static void audit_written(struct work *work)
 {
     struct audit *a = container_of(work, struct audit, work);
     const struct repo *repo = task_repo(&a->task);
-    const struct repo *proxy = a->task.req && repo ? npm_upstream(a->task.req, repo) : NULL;
 
-    if (a->task.req && !proxy)
+    if (!repo || !a->proxy_count)
         a->err = fail(&a->why, ERR_NOT_FOUND, "cannot run the audit: '%.200s' no longer has an upstream",
                       a->task.repo.name);
-    else if (a->task.req && !a->text)
-        reply_done(a->task.req, 200, json_object());
     else if (a->task.req)
-        audit_forward(a, proxy);
+        audit_forward(a, repo);
     audit_end(a, a->err);
+}
+
+static void denied_mark(const struct audit *a, const struct audit_proxy *proxy, unsigned from)
+{
+    struct registry *r = a->task.worker->registry;
+    const struct repo *repo = repo_ref_get(r, &proxy->repo);
+    struct arena scratch;
+
+    arena_init(&scratch);
+    for (unsigned i = from; i < a->judged; i++)
+        proxy->denied[i] = !repo || !registry_asks_upstream(r, &scratch, repo, a->name[i], NULL);
+    arena_release(&scratch);
 }
 
 static void audit_judge(struct task *task)
@@ -191,8 +279,11 @@ static void audit_judge(struct task *task)
         audit_end(a, fail(&a->why, ERR_TOO_BIG, "the audit request contains too many packages"));
         return;
     }
-    a->judged += registry_findings(a->task.req, repo, a->name + a->judged, a->count - a->judged,
-                                   a->private + a->judged, a->findings);
+    unsigned from = a->judged;
+    a->judged +=
+        registry_findings(a->task.req, repo, a->name + from, a->count - from, a->private + from, a->findings);
+    for (unsigned i = 0; i < a->proxy_count; i++)
+        denied_mark(a, &a->proxies[i], from);
     if (a->judged < a->count)
         loop_post(&a->task.worker->loop, &a->turn);
     else
@@ -203,10 +294,23 @@ static void audit_was_read(struct work *work)
 {
     struct audit *a = container_of(work, struct audit, work);
 
+    for (unsigned i = 0; i < a->proxy_count; i++)
+        a->proxies[i].denied = arena_alloc(&a->task.arena, (a->count + 1) * sizeof(bool));
     if (a->err)
         audit_end(a, a->err);
     else
         audit_judge(&a->turn);
+}
+
+static void proxies_find(struct audit *a, const struct repo *repo)
+{
+    struct arena *arena = &a->task.arena;
+
+    for (const struct repo **m = registry_members(a->task.worker->registry, arena, repo, REPO_PROXY); *m;
+         m++) {
+        a->proxies = arena_grow(arena, a->proxies, a->proxy_count, sizeof *a->proxies);
+        a->proxies[a->proxy_count++] = (struct audit_proxy){ .repo = repo_ref_of(*m) };
+    }
 }
 
 static void on_list(struct http_request *req, char *data, size_t size, enum err e, void *arg)
@@ -220,6 +324,7 @@ static void on_list(struct http_request *req, char *data, size_t size, enum err 
         return;
     }
     a = task_new(sizeof *a, req, repo);
+    proxies_find(a, repo);
     a->turn.run = audit_judge;
     a->bulk = path->what == NPM_BULK;
     a->findings = json_object();

@@ -20,6 +20,8 @@ json_t *npm_audit_without(const json_t *list, bool bulk, const json_t *hidden);
 /* Add this server's findings to an answer. `ours` is {list: the client's, findings: {name: [finding]}}. */
 void npm_audit_merge_bulk(struct arena *a, json_t *answer, json_t *ours);
 void npm_audit_merge_tree(struct arena *a, json_t *answer, json_t *ours);
+/* Adds another upstream's answer to a tree. An advisory that both have is counted once. */
+void npm_audit_join_tree(json_t *answer, json_t *more);
 /* Adds the members that the answer to a tree lacks, and returns `report`. */
 json_t *npm_audit_report_fill(json_t *report);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Adds this server's advisories and malware blocks to both kinds of responses to `npm audit`. Pure. */
+/* Adds this server's advisories and malware blocks, and those of further upstreams, to both kinds of
+ * responses to `npm audit`. Pure. */
 #include <string.h>
 
 #include "pantera/base/json.h"
@@ -173,4 +174,89 @@ void npm_audit_merge_tree(struct arena *a, json_t *answer, json_t *ours)
                               upstream_range(a, entry, json_object_get(upstreams, key)),
                               json_object_get(places, key));
     json_object_del(ours, "list"); /* here on the pool, because it takes long */
+}
+
+/* --- the trees of several upstreams --- */
+
+/* Each registry has its own numbers, so they do not identify an advisory. */
+static const char *advisory_identity(struct arena *a, const json_t *advisory)
+{
+    return arena_printf(a, "%s %s %s %s", json_get_text(advisory, "module_name"),
+                        json_get_text(advisory, "url"), json_get_text(advisory, "vulnerable_versions"),
+                        json_get_text(advisory, "title"));
+}
+
+/* A report counts an advisory once for each path to the package. */
+static size_t advisory_weight(const json_t *advisory)
+{
+    const json_t *finding;
+    size_t i, paths = 0;
+
+    json_array_foreach (json_object_get(advisory, "findings"), i, finding)
+        paths += json_array_size(json_object_get(finding, "paths"));
+    return paths ? paths : 1;
+}
+
+/* Returns the added advisories, by their keys in `more`. One whose number is taken gets a spare number. */
+static json_t *advisories_join(struct arena *a, json_t *answer, json_t *more)
+{
+    json_t *all = json_object_get(answer, "advisories"), *advisory;
+    json_t *counts = json_object_get(json_object_get(answer, "metadata"), "vulnerabilities");
+    json_t *known = json_in(a, json_object()), *added = json_in(a, json_object());
+    json_int_t spare = 900000000; /* above upstream's, and below advisory_number */
+    const char *key;
+
+    json_object_foreach (all, key, advisory)
+        json_object_set_new(known, advisory_identity(a, advisory), json_true());
+    json_object_foreach (json_object_get(more, "advisories"), key, advisory) {
+        if (!json_is_object(advisory) || json_object_get(known, advisory_identity(a, advisory)))
+            continue;
+        const char *number = key;
+        while (json_object_get(all, number)) {
+            number = arena_printf(a, "%lld", ++spare);
+            json_object_set_new(advisory, "id", json_integer(spare));
+        }
+        json_object_set(all, number, advisory);
+        json_object_set(added, key, advisory);
+        count_add(counts, json_get_text(advisory, "severity"), advisory_weight(advisory));
+    }
+    return added;
+}
+
+/* Adds the part of `action` that resolves the added advisories. */
+static void action_join(struct arena *a, json_t *answer, json_t *action, const json_t *added)
+{
+    json_t *kept = json_in(a, json_array()), *resolved;
+    size_t i;
+
+    json_array_foreach (json_object_get(action, "resolves"), i, resolved) {
+        const char *key = arena_printf(a, "%lld", json_integer_value(json_object_get(resolved, "id")));
+        json_t *number = json_object_get(json_object_get(added, key), "id");
+        if (!number)
+            continue;
+        json_object_set(resolved, "id", number);
+        json_array_append(kept, resolved);
+    }
+    if (!json_array_size(kept))
+        return;
+    json_object_set(action, "resolves", kept);
+    json_array_append(json_object_get(answer, "actions"), action);
+}
+
+void npm_audit_join_tree(json_t *answer, json_t *more)
+{
+    json_t *totals = json_object_get(npm_audit_report_fill(answer), "metadata"), *action, *total;
+    const char *key;
+    struct arena a;
+    size_t i;
+
+    arena_init(&a);
+    const json_t *added = advisories_join(&a, answer, more);
+    json_array_foreach (json_object_get(more, "actions"), i, action)
+        action_join(&a, answer, action, added);
+    json_object_foreach (json_object_get(more, "metadata"), key,
+                         total) /* Not every upstream counts packages. */
+        if (json_is_integer(json_object_get(totals, key)) && json_integer_value(total) > 0)
+            json_object_set(totals, key, total);
+    arena_release(&a);
 }
