@@ -10,6 +10,7 @@
 #include "pantera/registry/reach.h"
 #include "pantera/registry/entry_owners.h"
 #include "pantera/registry/recall.h"
+#include "pantera/registry/undated.h"
 
 const char *package_hosted(struct arena *a, const char *path, const char *package)
 {
@@ -29,26 +30,12 @@ struct refusal { /* of the last release that the policy left out */
     const char *version, *reason;
 };
 
-static bool has_any_date(const struct document_source *s)
-{
-    for (unsigned i = 0; i < s->date_count; i++)
-        if (s->dates[i].released_ms > 0)
-            return true;
-    return false;
-}
-
 static struct policy_verdict_of release_verdict(const struct document_source *s, const struct release *r)
 {
     const struct release_file *file = r->file_count ? r->files : NULL;
     const struct digest_values *digests = file ? &file->digests : NULL;
-    const struct document_date *date = r->released_ms ? NULL : document_date_find(s, r->version);
-    int64_t released_ms = date && date->released_ms > 0 ? date->released_ms : r->released_ms;
 
-    if (!released_ms && !date &&
-        has_any_date(s)) /* `undated` has stopped at a newer version that is allowed. */
-        return policy_known(s->policy, r->version, digests);
-    return policy_judge_file(s->policy, r->version, released_ms, digests,
-                             file && s->proxied ? file->path : NULL);
+    return policy_judge_entry(s, r->version, r->released_ms, digests, file && s->proxied ? file->path : NULL);
 }
 
 static bool is_allowed(const struct document_source *s, const struct release *r, struct refusal *last)

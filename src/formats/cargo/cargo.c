@@ -11,6 +11,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
+#include "pantera/packages/undated.h"
 #include "pantera/parse/span.h"
 #include "pantera/reply.h"
 #include "src/formats/common/account_routes.h"
@@ -32,10 +33,14 @@ static void cargo_error(struct http_request *req, struct reply_error *e)
 
 /* --- the index --- */
 
+static enum err crate_locate(const struct document_source *index, const struct file_want *want,
+                             struct arena *a, struct file_facts *ret, struct why *why);
+
 static const struct document_kind crate_index = {
     PACKAGE_INDEX("cargo-index", MIB(32)),
     .parse = crate_lines_parse,
     .render = crate_lines_render,
+    PACKAGE_DATES(crate_locate),
 };
 
 /* "1", "2", "3/a", "ab/cd": the folder of a crate in the index. */

@@ -11,6 +11,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/packages/gzip.h"
+#include "pantera/packages/undated.h"
 #include "src/formats/gem/gem.h"
 
 enum { VERSIONS_MAX = DOCUMENT_PARTS - 1 }; /* of one gem in one list; the last ones count */
@@ -118,9 +119,23 @@ static unsigned main_list_parts(const struct document_source *s, const struct do
     return count + 1;
 }
 
-static const struct document_kind list_for_gem = { .name = "gem-classic",
-                                                   .limit = GEM_LIST_MOST,
-                                                   .parts = main_list_parts };
+/* The list's own kind has no `parse`, because validation would then expect JSON. */
+static unsigned list_undated(const struct document_source *s, const struct document *d, struct arena *a,
+                             struct document_date *ret, unsigned room)
+{
+    static const struct document_kind as_info = { .parse = gem_info_parse };
+    const struct document info = gem_info_document(a, &as_info, d->package);
+
+    return package_undated(s, &info, a, ret, room);
+}
+
+static const struct document_kind list_for_gem = {
+    .name = "gem-classic",
+    .limit = GEM_LIST_MOST,
+    .parts = main_list_parts,
+    .undated = list_undated,
+    .locate_undated = gem_locate_undated,
+};
 static const struct document_kind list_for_all = {
     .name = "gem-classic-all", .limit = GEM_LIST_MOST, .catalog = true, .parts = main_list_parts
 };
@@ -230,4 +245,13 @@ enum err gem_locate(const struct document_source *index, const struct file_want 
                     struct file_facts *ret, struct why *why)
 {
     return gem_is_classic(index) && has_file(index, want, a) ? OK : package_locate(index, want, a, ret, why);
+}
+
+enum err gem_locate_undated(const struct document_source *index, const struct file_want *want,
+                            struct arena *a, struct file_facts *ret, struct why *why)
+{
+    const char *file = percent_encode(a, path_file_name(want->path), false);
+
+    ret->url = arena_printf(a, "%s/%s", gem_is_classic(index) ? "gems" : "../gems", file);
+    return OK;
 }

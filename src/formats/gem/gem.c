@@ -13,6 +13,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/packages/gzip.h"
+#include "pantera/packages/undated.h"
 #include "pantera/registry/denied.h"
 #include "src/formats/common/account_routes.h"
 #include "src/formats/common/clients.h"
@@ -40,6 +41,7 @@ static const struct document_kind info = {
     .instead = gem_info_instead,
     .parse = gem_info_parse,
     .render = gem_info_render,
+    PACKAGE_DATES(gem_locate_undated),
 };
 
 static void info_get(struct http_request *req, const struct repo *repo, const char *const *values)

@@ -66,6 +66,9 @@ enum err gem_classic_versions(const struct document_source *s, struct arena *a, 
 /* Appends the text of /info/NAME for any source of an upstream. */
 enum err gem_info_text(const struct document_source *s, const char *package, struct arena *a, struct buf *ret,
                        struct why *why);
+/* For document_kind.locate_undated: the URL of a gem, relative to either form of the index. */
+enum err gem_locate_undated(const struct document_source *index, const struct file_want *want,
+                            struct arena *a, struct file_facts *ret, struct why *why);
 /* For file_want.locate, with /info/NAME as index. */
 enum err gem_locate(const struct document_source *index, const struct file_want *want, struct arena *a,
                     struct file_facts *ret, struct why *why);

@@ -15,6 +15,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/packages/gzip.h"
+#include "pantera/packages/undated.h"
 #include "pantera/sign.h"
 #include "src/formats/common/semver.h"
 #include "src/formats/hexpm/hexpm.h"
@@ -246,11 +247,19 @@ static enum err registry_render(const struct document_request *q, const struct r
     return e;
 }
 
+static enum err tarball_locate(const struct document_source *index, const struct file_want *want,
+                               struct arena *a, struct file_facts *ret, struct why *why)
+{
+    ret->url = arena_printf(a, "../tarballs/%s", percent_encode(a, path_file_name(want->path), false));
+    return OK;
+}
+
 const struct document_kind hexpm_registry = {
     PACKAGE_INDEX("hexpm-registry", MIB(16)),
     .is_signed = true,
     .parse = registry_parse,
     .render = registry_render,
+    PACKAGE_DATES(tarball_locate),
 };
 
 /* --- for people: mix hex.info, searches --- */
@@ -304,4 +313,5 @@ const struct document_kind hexpm_info = {
     PACKAGE_INDEX("hexpm-info", MIB(16)),
     .parse = registry_parse,
     .render = info_render,
+    PACKAGE_DATES(tarball_locate),
 };

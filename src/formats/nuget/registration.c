@@ -10,6 +10,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/packages/undated.h"
 #include "src/formats/nuget/nuget.h"
 
 /* --- where upstream's indexes are --- */
@@ -58,9 +59,16 @@ static bool registration_instead(const struct document *d, struct arena *a, stru
     return true;
 }
 
-static const struct document_kind content_kind = { .name = "nuget-content",
-                                                   .limit = MIB(32),
-                                                   .instead = registration_instead };
+static enum err registration_parse(const struct document_source *s, const struct document_request *q,
+                                   struct releases *ret, struct why *why);
+
+static const struct document_kind content_kind = {
+    .name = "nuget-content",
+    .limit = MIB(32),
+    .instead = registration_instead,
+    .parse = registration_parse,
+    PACKAGE_DATES(package_locate),
+};
 
 /* A restore needs only the list of the "package content" resource, and some upstreams have no more. */
 static bool content_instead(const struct document *d, struct arena *a, struct document *ret)
@@ -165,7 +173,7 @@ static enum err registration_parse(const struct document_source *s, const struct
     size_t i;
 
     if (s->kind == &content_kind && json_is_array(json_object_get(json, "versions"))) {
-        content_parse(ret, q->package, s->url, json_object_get(json, "versions"));
+        content_parse(ret, q->package, s->url ? s->url : "", json_object_get(json, "versions"));
     } else if (!json_is_array(pages)) {
         json_decref(json);
         return fail(why, ERR_UPSTREAM, "'%.60s' returned an invalid registration index for '%.100s'", s->repo,
@@ -332,10 +340,11 @@ const struct document_kind nuget_registration = {
     .content = &nuget_registration,
     .parse = registration_parse,
     .render = registration_render,
+    PACKAGE_DATES(package_locate),
 };
 const struct document_kind nuget_leaf = {
     PACKAGE_INDEX("nuget-leaf", MIB(32)), .parts = registration_parts, .content = &nuget_registration,
-    .parse = registration_parse,          .render = leaf_render,
+    .parse = registration_parse,          .render = leaf_render,       PACKAGE_DATES(package_locate),
 };
 const struct document_kind nuget_versions = {
     PACKAGE_INDEX("nuget-versions", MIB(32)),
@@ -344,6 +353,7 @@ const struct document_kind nuget_versions = {
     .parse = registration_parse,
     .render = versions_render,
     .instead = content_instead,
+    PACKAGE_DATES(package_locate),
 };
 
 enum err nuget_amend(struct release *r, struct arena *a, struct why *why)

@@ -10,6 +10,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/packages/undated.h"
 #include "src/formats/common/account_routes.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/semver.h"
@@ -398,10 +399,14 @@ static void deprecate(struct http_request *req, const struct repo *repo, const c
 
 /* --- the index of a package --- */
 
+static enum err bundle_locate(const struct document_source *index, const struct file_want *want,
+                              struct arena *a, struct file_facts *ret, struct why *why);
+
 static const struct document_kind bundle_index = {
     PACKAGE_INDEX("pakx-index", MIB(32)),
     .parse = pakx_parse,
     .render = pakx_render,
+    PACKAGE_DATES(bundle_locate),
 };
 
 static struct document index_document(struct arena *a, const char *package)

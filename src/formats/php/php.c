@@ -8,6 +8,7 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/packages/undated.h"
 #include "src/formats/common/audit/audit.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/validate.h"
@@ -25,7 +26,10 @@ static void php_error(struct http_request *req, struct reply_error *e)
 #define METADATA                                                                                             \
     .name = "php-metadata", .limit = MIB(64), .hosted = package_hosted, .compose = php_metadata_compose,     \
     .dated = true, .parts = php_parts, .content = &metadata, .parse = php_parse, .render = php_render
-static const struct document_kind metadata = { METADATA };
+static const struct document_kind metadata = {
+    METADATA,
+    PACKAGE_DATES(package_locate),
+};
 static const struct document_kind branch_metadata = { METADATA, .recalls = true };
 
 /* Development versions have a document of their own. */

@@ -6,9 +6,11 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/packages/undated.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/entry_owners.h"
 #include "pantera/registry/stage.h"
+#include "pantera/registry/undated.h"
 #include "src/formats/common/validate.h"
 #include "src/formats/pypi/names.h"
 #include "src/formats/pypi/page.h"
@@ -57,10 +59,10 @@ static bool is_shown(const void *member, const struct page_entry *entry)
     struct claimed_entry claimed = { .version = entry->version, .unit = entry->name, .digests = &digests };
 
     digests_of(entry->hashes, &digests);
-    if (q->owners)
-        claimed.path = arena_printf(q->arena, "%s/%s/%s", q->package, entry->folder, entry->name);
+    claimed.path = arena_printf(q->arena, "%s/%s/%s", q->package, entry->folder, entry->name);
     return entry_claim(q->owners, s, &claimed) &&
-           (!s->policy || policy_judge(s->policy, entry->version, entry->released_ms, &digests).allowed);
+           (!s->policy ||
+            policy_judge_entry(s, entry->version, entry->released_ms, &digests, claimed.path).allowed);
 }
 
 static enum err compose(const struct document_request *q, const struct document_source *sources,
@@ -103,7 +105,50 @@ static bool has_page_mark(const char *text)
     return strncmp(text, "<a ", 3) == 0;
 }
 
-static const struct document_kind page_kind = { .name = "pypi", .limit = PAGE_BYTES, .compose = compose };
+struct undated_page {
+    struct arena *arena;
+    const char *project;
+    struct undated_files files;
+};
+
+static bool undated_note(json_t *file, void *arg)
+{
+    struct undated_page *page = arg;
+    struct arena *a = page->arena;
+    struct pypi_file parsed;
+
+    if (json_object_get(file, "upload-time"))
+        return true;
+    const char *name = arena_strdup(a, json_get_text(file, "filename"));
+    bool is_regular = pypi_file_parse(a, page->project, name, &parsed);
+    const char *version = is_regular ? parsed.version.text : pypi_odd_file_version(a, page->project, name);
+    undated_add(&page->files, a, version,
+                arena_printf(a, "%s/%s/%s", page->project, is_regular ? version : "unknown", name));
+    return true;
+}
+
+/* Errors are ignored here, because `compose` reports a page that cannot be read. */
+static unsigned undated(const struct document_source *s, const struct document *d, struct arena *a,
+                        struct document_date *ret, unsigned room)
+{
+    struct undated_page found = { .arena = a, .project = d->package };
+    struct page_text page;
+    struct why why;
+
+    if (page_open(&page, s->data, s->size, s->content_type, s->url, &why) != OK)
+        return 0;
+    if (!page_is_dated(&page))
+        page_each(&page, undated_note, &found);
+    page_close(&page);
+    return undated_choose_files(s, &found.files, ret, room);
+}
+
+static enum err locate(const struct document_source *index, const struct file_want *want, struct arena *a,
+                       struct file_facts *ret, struct why *why);
+
+static const struct document_kind page_kind = {
+    .name = "pypi", .limit = PAGE_BYTES, .compose = compose, .undated = undated, .locate_undated = locate
+};
 
 enum err pypi_validate(const struct response *r, struct why *why)
 {

@@ -178,6 +178,21 @@ void page_each(const struct page_text *p, page_file_cb *each, void *arg)
     each_file(p, NULL, each, arg);
 }
 
+bool page_is_dated(const struct page_text *p)
+{
+    struct span_walk w = span_items(p->files);
+
+    for (struct span file; span_next_item(&w, &file);) {
+        struct span time = span_get(file, "upload-time");
+        char text[64] = "";
+        if (time.size > 2 && time.size < sizeof text)
+            memcpy(text, time.at + 1, time.size - 2); /* without the quotes */
+        if (!rfc3339_ms(text))
+            return false;
+    }
+    return !p->html;
+}
+
 struct search {
     const char *name;
     json_t *found;

@@ -32,6 +32,8 @@ void page_close(struct page_text *p);
  * "hashes"; borrowed. Return false to stop. */
 typedef bool page_file_cb(json_t *file, void *arg);
 void page_each(const struct page_text *p, page_file_cb *each, void *arg);
+/* True if the page is JSON and gives a time for each file. Much quicker than reading the files. */
+bool page_is_dated(const struct page_text *p);
 /* Finds a file by name. Returns a new reference; NULL: not found. */
 json_t *page_file(const struct page_text *p, const char *file_name);
 

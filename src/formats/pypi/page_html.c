@@ -22,7 +22,7 @@ struct text { /* a part of the page; from NULL: missing */
     size_t length;
 };
 
-enum attribute { HREF, NAME, CONTENT, PYTHON, YANKED, CORE_METADATA, OLD_METADATA, ATTRIBUTES };
+enum attribute { HREF, NAME, CONTENT, PYTHON, YANKED, CORE_METADATA, OLD_METADATA, UPLOAD_TIME, ATTRIBUTES };
 static const char *const attribute_names[ATTRIBUTES] = {
     "href",
     "name",
@@ -31,6 +31,7 @@ static const char *const attribute_names[ATTRIBUTES] = {
     "data-yanked",
     "data-core-metadata",
     "data-dist-info-metadata",
+    "data-upload-time",
 };
 struct tag {
     struct text name, values[ATTRIBUTES];
@@ -342,6 +343,8 @@ static json_t *file_of(struct arena *a, const struct tag *tag, const char *base)
         json_pack("{s:s, s:s, s:s*, s:o, s:o*}", "filename", name, "url", url, "requires-python",
                   python && utf8_valid(python, strlen(python)) ? python : NULL, "hashes",
                   hashes ? hashes : json_object(), "core-metadata", metadata ? hashes_of(a, metadata) : NULL);
+    if (tag->values[UPLOAD_TIME].from)
+        json_object_set_new(file, "upload-time", json_string(plain(a, tag->values[UPLOAD_TIME])));
     if (yanked) {
         reason = *yanked ? json_string(yanked) : NULL; /* also NULL if it is not UTF-8 */
         json_object_set_new(file, "yanked", reason ? reason : json_true());

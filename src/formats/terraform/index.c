@@ -16,7 +16,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
-#include "pantera/packages/lines.h"
+#include "pantera/packages/undated.h"
 #include "pantera/sign.h"
 #include "src/formats/common/semver.h"
 #include "src/formats/terraform/terraform.h"
@@ -224,43 +224,20 @@ enum err terraform_locate(const struct document_source *index, const struct file
 
 /* --- dates: a list of versions has none, so an archive's Last-Modified counts --- */
 
-static int newest_first(const void *a, const void *b)
-{
-    const struct release *x = a, *y = b;
-    int order = semver_compare(y->version, x->version);
-
-    return order || !x->variant || !y->variant ? order : strcmp(x->variant, y->variant);
-}
-
-/* In each maintained line, asks from the highest version down until one is allowed. */
 static unsigned list_undated(const struct document_source *s, const struct document *d, struct arena *a,
                              struct document_date *ret, unsigned room)
 {
-    const char *above = "";
-    struct line_walk lines = { 0 };
-    unsigned count = 0;
-    bool line_is_settled = false;
+    struct undated_files files = { 0 };
     struct releases all;
     struct why why;
 
     releases_init(&all, a);
     if (list_read(s, d->package, d->variant, &all, &why) != OK || !all.count)
         return 0;
-    qsort(all.list, all.count, sizeof *all.list, newest_first);
-    for (const struct release *r = all.list; r < all.list + all.count && count < room; above = r++->version) {
-        if (line_walk_next(&lines, r->version))
-            line_is_settled = !lines.is_maintained;
-        if (line_is_settled || r->released_ms || strcmp(above, r->version) == 0 ||
-            policy_suppose(s->policy, r->version, clock_wall_ms()).allowed)
-            continue;
-        const struct document_date *date = document_date_find(s, r->version);
-        if (!date)
-            ret[count++] =
-                (struct document_date){ r->version, terraform_file(a, d->package, r->version, r->variant) };
-        line_is_settled = !date || date->released_ms <= 0 ||
-                          policy_suppose(s->policy, r->version, date->released_ms).allowed;
-    }
-    return count;
+    for (const struct release *r = all.list; r < all.list + all.count; r++)
+        if (!r->released_ms)
+            undated_add(&files, a, r->version, terraform_file(a, d->package, r->version, r->variant));
+    return undated_choose_versions(s, &files, ret, room);
 }
 
 static enum err undated_locate(const struct document_source *index, const struct file_want *want,

@@ -98,7 +98,8 @@ static void on_dated(struct source *s)
 
 static void on_parts(struct source *s)
 {
-    if (!s->outcome.err && s->pub.proxied && s->policy && s->document->kind->undated)
+    if (!s->outcome.err && s->pub.proxied && s->policy && s->policy->rule.enabled &&
+        s->document->kind->undated)
         dates_learn(s, on_dated);
     else
         s->done(s, s->arg);

@@ -8,6 +8,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "pantera/registry/denied.h"
+#include "pantera/registry/undated.h"
 #include "pantera/registry/usage.h"
 #include "pantera/base/work.h"
 #include "pantera/sign.h"
@@ -257,6 +259,12 @@ STAND_IN(bool, registry_asks_upstream, struct registry *r, struct arena *a, cons
     return true;
 }
 
+STAND_IN(bool, registry_asks_every_upstream, struct registry *r, struct arena *a, const struct repo *repo,
+         const char *package, package_owns *owns)
+{
+    return true;
+}
+
 STAND_IN(void, registry_count, struct http_request *req, const struct repo *repo)
 {
 }
@@ -292,6 +300,16 @@ STAND_IN(struct policy_verdict_of, policy_judge_file, const struct policy_view *
          int64_t released_ms, const struct digest_values *listed, const char *path)
 {
     return stand_in_policy_known(v, version, listed);
+}
+
+STAND_IN(struct policy_verdict_of, policy_judge_entry, const struct document_source *s, const char *version,
+         int64_t released_ms, const struct digest_values *listed, const char *path)
+{
+    return stand_in_policy_known(s->policy, version, listed);
+}
+
+STAND_IN(void, policy_sort_files, const struct policy_view *v, struct document_date *files, unsigned count)
+{
 }
 
 STAND_IN(struct policy_verdict_of, policy_suppose, const struct policy_view *v, const char *version,

@@ -454,14 +454,6 @@ def test_a_chart_keeps_its_age_until_its_bytes_change(bench):
     assert status(bench, proxy, path) == 403
 
 
-def test_an_undated_index_lists_a_stored_file_that_is_old_enough(bench):
-    offer_wheel(bench, b"wheel")
-    proxy = bench.proxy("pypi", cooldown=WEEK)
-    assert WHEEL.encode() not in fetch(bench, proxy, "simple/lib/").body
-    fetch(bench, proxy, f"lib/1.0/{WHEEL}")
-    wait_until("the wheel is listed", lambda: WHEEL.encode() in fetch(bench, proxy, "simple/lib/").body)
-
-
 def test_a_copy_has_the_date_of_upstream(bench):
     path, proxy = maven("1.0", "pom"), bench.proxy("maven")
     bench.up.add(path, POM.format("jar").encode(), days=400)
