@@ -10,8 +10,7 @@
 #include "pantera/registry/undated.h"
 
 enum {
-    DATELESS_MAX =
-        2, /* After so many versions of a line without Last-Modified, the others have none either. */
+    DATELESS_MAX = 2, /* If so many versions of a line lack Last-Modified, the others do too. */
     FURTHER_FILES = 16,
 };
 

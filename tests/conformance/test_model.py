@@ -38,6 +38,7 @@ class Member:
     builds: dict = field(default_factory=dict)  # version: bytes
     removed: set = field(default_factory=set)  # versions of which it may still have a copy
     stored: set = field(default_factory=set)  # builds of which it certainly has a copy
+    had: set = field(default_factory=set)  # all versions that it has ever had
     cools: bool = False
     fails: bool = False
 
@@ -164,6 +165,7 @@ class World:
             path = f"{member.origin}/{self.kind.file(self.package, version)}"
             import_file(self.admin, self.kind.name, path, build.body, LONG_AGO_MS)
         member.builds[version] = build.body
+        member.had.add(version)
         self.all_builds[version].append(build.body)
         self.is_ours |= member is self.hosted
 
@@ -328,6 +330,8 @@ def check_page(world, group, version, page):
     dropped = [m for m in world.members(group) if version in m.removed and version not in m.builds]
     if any(world.kind.name != "npm" or not member.builds for member in dropped):
         return  # search.md: a page shows stored copies, and reads upstream's index only in npm
+    if any(m.cools and version in m.had - m.builds.keys() for m in world.members(group)):
+        return  # It also shows the versions whose downloads the cooldown has rejected.
     if winner:
         assert [(i.get("repository", page["repository"]), i.get("blocked")) for i in shown] == [
             (winner.name, None)
@@ -361,7 +365,8 @@ def check(world, group):
             certain.append(version)
     if not world.kind.has_versions or not certain:
         return
-    if world.kind.dated_by == "header":  # such indexes learn some dates only from downloads
+    # Some indexes learn only from a download how old a file is, or that a blocked copy is outdated.
+    if world.kind.dated_by == "header" or any(isinstance(key, bytes) for key in world.blocks):
         listed = listed_versions(world, group)
     for proxy in world.proxies if len(world.place.nodes) > 1 else ():
         world.settle(proxy)

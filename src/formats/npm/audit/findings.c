@@ -254,8 +254,8 @@ void npm_audit_join_tree(json_t *answer, json_t *more)
     const json_t *added = advisories_join(&a, answer, more);
     json_array_foreach (json_object_get(more, "actions"), i, action)
         action_join(&a, answer, action, added);
-    json_object_foreach (json_object_get(more, "metadata"), key,
-                         total) /* Not every upstream counts packages. */
+    /* Not every upstream counts packages. */
+    json_object_foreach (json_object_get(more, "metadata"), key, total)
         if (json_is_integer(json_object_get(totals, key)) && json_integer_value(total) > 0)
             json_object_set(totals, key, total);
     arena_release(&a);

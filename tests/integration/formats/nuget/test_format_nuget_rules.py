@@ -162,7 +162,7 @@ def test_a_bad_entry_of_upstream_harms_only_itself(bench):
     bench.admin.get(f"/{proxy}/content/lib/2.0.0/lib.2.0.0.nupkg", 502)
 
 
-def test_a_removed_package_hides_no_other_member_while_its_upstream_fails(bench):
+def test_a_cached_package_keeps_its_bytes_after_its_removal_while_its_upstream_fails(bench):
     offer_package(bench, "Lib", {"version": "1.0.0"})
     proxy, hosted = bench.proxy("nuget"), bench.repository("nuget")
     push(bench, hosted, "Lib", "1.0.0", depends("2.0"))
@@ -175,8 +175,8 @@ def test_a_removed_package_hides_no_other_member_while_its_upstream_fails(bench)
         del bench.up.files[path]
     bench.follow(f"{folder}/lib/index.json")
     bench.up.every = bench.up.status(500)
-    ours = bench.follow(f"{folder}/lib/1.0.0/lib.1.0.0.nupkg")
-    assert (theirs.status, ours.status) == (200, 200) and ours.body != theirs.body
+    again = bench.follow(f"{folder}/lib/1.0.0/lib.1.0.0.nupkg")
+    assert (theirs.status, again.status) == (200, 200) and again.body == theirs.body
 
 
 def test_an_unreadable_page_is_an_error(bench):
