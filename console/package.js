@@ -24,11 +24,15 @@ export const reasonText = (code) => translated(`reason.${code}`) ?? code;
 
 // `release` lets a version pass the cooldown. A block has a reason of its own, and ends on the page of
 // blocks.
-function warning({blocked, state, reason}, release) {
+function warning({blocked, state, reason}, waiting, release) {
   if (!blocked) return state && notice('warn', h('strong', null, t(state)), reason && `: ${reason}`);
   const needsWaiver = blocked.reason.startsWith('VULNERABLE');
   return notice(
-      'bad',
+      waiting ? 'warn' : 'bad',
+      waiting &&
+          h('p', null,
+            t('package.waiting',
+              {name: waiting.name, served: shortName(waiting.served), newest: shortName(waiting.newest)})),
       h('p', null, h('strong', null, t('blocked')), `: ${reasonText(blocked.reason)}. `,
         blocked.until ? t('blocked.until', {when: when(blocked.until), date: dateTime(blocked.until)}) :
                         t(needsWaiver ? 'blocked.waivable' : 'blocked.forever')),
@@ -124,6 +128,14 @@ async function packageParts(repository, about, version) {
       {main: lists, side: versions};
 }
 
+// If `version` is a tag or a tag's newest target, this tells what clients get instead. The page works without
+// it.
+async function waitingTarget(repository, name, version) {
+  const query = new URLSearchParams({repository, package: `${name}@${version}`});
+  const {waiting} = await get(`/explain?${query}`).catch(() => ({}));
+  return [waiting?.name, waiting?.newest].includes(version) && waiting;
+}
+
 export async function packagePage([repository, name], query, reader) {
   const base = `/repositories/${encodeURIComponent(repository)}/packages/${encodePath(name)}`;
   const all = {latest: '', ...await get(base)};  // files without a version have no latest one
@@ -144,6 +156,8 @@ export async function packagePage([repository, name], query, reader) {
   const explain = !reader.me.anonymous &&
       h('a', {href: `/console/explain?${new URLSearchParams({repository, package: name})}`},
         t('explain link'));
+  const waiting = version.blocked && !isHosted && explain && await waitingTarget(repository, name, shown);
+  const isInstallable = !version.blocked || waiting?.name === shown;
   const newer = !image && about.latest && listed.version !== about.latest &&
       h('a', {class: 'tag info', href: packageUrl(repository, about.title, about.latest)},
         t('package.latest is', {version: shortName(about.latest)}));
@@ -159,9 +173,9 @@ export async function packagePage([repository, name], query, reader) {
         lead: version.summary ?? about.summary,
         actions: versionActions(repository, about, version, reader),
       },
-      warning(version, reader.may('api_cooldown_permissions', 'write') && release),
+      warning(version, waiting, reader.may('api_cooldown_permissions', 'write') && release),
       h('div', {class: 'columns package'},
-        !version.blocked && version.install?.length > 0 ?
+        isInstallable && version.install?.length > 0 ?
             card({title: t('install'), actions: explain}, command(version.install.join('\n'))) :
             h('p', null, explain),
         h('aside', {'aria-label': t('package.about')}, aboutCard(repository, about, version), side),

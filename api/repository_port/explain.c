@@ -20,6 +20,8 @@
 #include "pantera/meta/accounts/token.h"
 #include "pantera/meta/policy/advisory_rule.h"
 #include "pantera/meta/policy/notation.h"
+#include "pantera/meta/artifacts/manifest.h"
+#include "pantera/registry/stage.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/pull_gate.h"
 #include "pantera/registry/reach.h"
@@ -185,6 +187,14 @@ static void policy_steps_add(struct http_request *req, struct asked *asked, json
     }
 }
 
+static json_t *waiting_json(const struct waiting_target *waiting)
+{
+    if (!waiting)
+        return NULL;
+    return json_pack("{s:s, s:s, s:s}", "name", waiting->name, "served", waiting->served, "newest",
+                     waiting->newest);
+}
+
 /* See http_instead_cb. */
 static void explained(struct http_request *req, int status, const void *body, size_t size, void *arg)
 {
@@ -200,6 +210,8 @@ static void explained(struct http_request *req, int status, const void *body, si
     req->principal = asked->caller;
     if (asked->method && status < 400)
         status = 0;
+    if (status >= 400)
+        explain_waiting(req, NULL);
     if (status != 404 || e->count) /* a step shows that the permission was enough */
         asked->missing_right = NULL;
     json_t *steps = steps_json(req, asked, status, readable(&req->arena, text));
@@ -217,10 +229,11 @@ static void explained(struct http_request *req, int status, const void *body, si
     req->header_count = asked->header_count;
     text = readable(&req->arena, text);
     reply_json(req, 200,
-               json_pack("{s:s, s:s*, s:s, s:i, s:s*, s:s*, s:s*, s:o}", "summary", summary, "method",
+               json_pack("{s:s, s:s*, s:s, s:i, s:s*, s:s*, s:s*, s:o*, s:o}", "summary", summary, "method",
                          asked->method, "url", readable(&req->arena, asked->url), "status", status, "error",
                          text, "package", readable(&req->arena, e->package), "version",
-                         readable(&req->arena, e->version), "steps", steps));
+                         readable(&req->arena, e->version), "waiting", waiting_json(e->waiting), "steps",
+                         steps));
 }
 
 /* The path and query of a URL; also of one without scheme and host. */
@@ -256,6 +269,18 @@ static const char *suite_choose(struct http_request *req, const struct repo *rep
     return configured ? configured : repo->name;
 }
 
+static bool proxy_has_image(struct http_request *req, const struct repo *repo, struct written image)
+{
+    struct registry *r = worker_of(req)->registry;
+    const char *path = image_reference_path(&req->arena, image.name, image.versions);
+    struct registry_stat copy;
+
+    for (const struct repo **m = registry_members(r, &req->arena, repo, REPO_PROXY); *m; m++)
+        if (registry_stat(r, &req->arena, *m, path, &copy) == OK)
+            return true;
+    return false;
+}
+
 /* The URL of the index of `package`. What the caller may not see looks like a repository that does not exist:
  * its format must not show. */
 static const char *index_url(struct http_request *req, const char *repository, const char *package)
@@ -267,7 +292,8 @@ static const char *index_url(struct http_request *req, const char *repository, c
         return format_index(&req->arena, "", repository, package);
     struct written w = explain_package(req, repo, package);
     const char *url = format_index(&req->arena, repo->format, repository, w.name);
-    if (w.versions && registry_gates_pulls(repo)) /* only a manifest shows what the rule for pulls decides */
+    /* Only a manifest shows what the rule for pulls decides, and which image a proxy's tag resolves to. */
+    if (w.versions && (registry_gates_pulls(repo) || proxy_has_image(req, repo, w)))
         return text_replace(&req->arena, url, "/tags/list",
                             arena_printf(&req->arena, "/manifests/%s", w.versions));
     if (!strstr(url, "{suite}"))

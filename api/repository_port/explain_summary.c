@@ -81,6 +81,12 @@ const char *explain_summary(struct http_request *req, int status, const char *er
 {
     bool is_blocked = policy->refusals && !policy->is_stored;
 
+    const struct waiting_target *waiting = req->explanation->waiting;
+    if (waiting && (!policy->asked.versions || strcmp(policy->asked.versions, waiting->name) == 0))
+        return arena_printf(
+            &req->arena,
+            "The request succeeds: '%s' resolves to %s until the newer %s is allowed and available.",
+            waiting->name, waiting->served, waiting->newest);
     if (policy->asked.versions && (status < 400 || is_blocked))
         return version_summary(req, policy);
     if (status >= 400)

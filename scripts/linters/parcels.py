@@ -23,7 +23,8 @@ CROSSINGS = {
     "release": Crossing(INSPECT, "release_parcel", "shared hosted record is_off_latest"),
     "release_file": Crossing(INSPECT, "release_parcel", "url may_miss"),
     "document": Crossing(READERS, "document_parcel given_document_parcel",
-                         "link owns reach digest_folder signs takes_any_copy is_for_scan stored_only"),
+                         "link owns reach digest_folder signs takes_any_copy is_for_scan stored_only "
+                         "ret_owner"),
     "document_source": Crossing(READERS, "source_parcel"),
     "document_date": Crossing(READERS, "date_parcel"),
     "document_request": Crossing(READERS, "compose_arguments", "arena spool"),
@@ -35,6 +36,8 @@ CROSSINGS = {
                           "stored_indexes_only"),
     "file_facts": Crossing(READERS, "facts_parcel locate_arguments locate_results", "scope"),
     "response": Crossing(READERS, "validate_arguments", "text text_size"),
+    "target": Crossing(READERS, "target_parcel"),
+    "waiting_target": Crossing(READERS, "answer_parcel"),
     "reach": Crossing(READERS, "reach_parcel"),
 }
 

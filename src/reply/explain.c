@@ -25,3 +25,19 @@ void explain(struct http_request *req, const char *name, const char *repo, enum 
         .text = arena_strdup(&req->arena, text.text),
     };
 }
+
+const struct waiting_target *waiting_target_copy(struct arena *a, const struct waiting_target *waiting)
+{
+    if (!waiting)
+        return NULL;
+    const struct waiting_target copy = { .name = arena_strdup(a, waiting->name),
+                                         .served = arena_strdup(a, waiting->served),
+                                         .newest = arena_strdup(a, waiting->newest) };
+    return arena_memdup(a, &copy, sizeof copy);
+}
+
+void explain_waiting(struct http_request *req, const struct waiting_target *waiting)
+{
+    if (req->explanation)
+        req->explanation->waiting = waiting_target_copy(&req->arena, waiting);
+}

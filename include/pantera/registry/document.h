@@ -180,6 +180,8 @@ enum { DOCUMENT_DATES = 64, CATALOG_DATES = 131072 }; /* for each source */
 
 struct entry_owners;
 struct recall;
+struct target;
+struct waiting_target;
 
 /* The index of one group member. Sources are in the order of the members. */
 struct document_source {
@@ -201,6 +203,7 @@ struct document_source {
     struct recall *recall;               /* the proxy's stored files (recall.h); or NULL */
     const struct document_source *parts; /* the documents that `parts` named, in that order */
     unsigned part_count;
+    const char *target_history;       /* for former_targets (targets.h); or NULL */
     const struct document_kind *kind; /* of these bytes, which document_kind.instead may have chosen */
 };
 const struct document_date *document_date_find(const struct document_source *s,
@@ -235,8 +238,9 @@ struct document_answer {
     const char *headers[4][2]; /* further headers: name, value */
     int64_t valid_until_ms;    /* when the result changes for a reason other than the policy; 0: never */
     int64_t batch_ms; /* for costly results: the end of a refusal is rounded up to a multiple of this */
-    int64_t refusal_ends_ms; /* set by the registry: when the first refusal ends; 0: never */
-    const char *held;        /* set by the registry: explanation.held */
+    int64_t refusal_ends_ms;              /* set by the registry: when the first refusal ends; 0: never */
+    const char *held;                     /* set by the registry: explanation.held */
+    const struct waiting_target *waiting; /* a name that resolves to a former target (explain.h); or NULL */
     const struct document_file *files;
     unsigned file_count;
 };
@@ -328,6 +332,9 @@ struct document_kind { /* static const; one for each kind of index */
      *     those with a `file`, if the proxy has the document with the same `file` of the earlier copy.
      * All kinds that read one path must agree. Or NULL. */
     const struct document_kind *content;
+    /* For a document with moving names (targets.h): writes where they point to `ret`, at most `room`. In the
+     * sandbox. All kinds that read one path must agree. Or NULL. */
+    unsigned (*targets)(const struct document_source *s, struct arena *a, struct target *ret, unsigned room);
     /* Clients take what it lacks for "no advisories", so a member that is left out is reported. */
     bool is_audit;
     /* For indexes that upstreams offer in different forms: writes the document to read if upstream lacks or
@@ -394,6 +401,9 @@ struct document {
     /* Of a detached signature: the path of the signed document. Upstream's signature may be that of a newer
      * one, so a copy is revalidated only if upstream has just confirmed the signed copy. Or NULL. */
     const char *signs;
+    /* For a document that is never merged, such as a tag: only its owner and members with the same bytes
+     * count. The registry writes the owner here, into the request's memory. Or NULL. */
+    struct repo_ref *ret_owner;
     const struct digest_values *expected; /* digest that upstream's bytes must have, or NULL */
     const struct reach *reach;            /* set by the registry, for DOCUMENT_FILTERED */
     bool is_for_scan; /* set by the registry: reading a proxy's copy does not delay its eviction */

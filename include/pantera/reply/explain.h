@@ -27,6 +27,13 @@ struct explain_step {
 enum { HELD_BYTES = 256 * 1024 };
 enum { HELD_BY_OWNER = -1 }; /* instead of a date in explanation.held: an earlier member owns the version */
 
+/* A moving name that resolves to a former target (pantera/registry/targets.h). */
+struct waiting_target {
+    const char *name;   /* "latest" */
+    const char *served; /* the version that clients get */
+    const char *newest; /* the version that upstream has under this name */
+};
+
 struct explanation { /* the request's memory */
     struct explain_step *steps;
     size_t count;
@@ -35,11 +42,15 @@ struct explanation { /* the request's memory */
     /* The versions that the cooldown keeps out of the requested index, as lines "REPO_ID RELEASED_MS
      * VERSION", up to about HELD_BYTES. A catalog has "PACKAGE VERSION". NULL: the index judges no dates. */
     const char *held;
-    bool held_is_whole; /* the cooldown allows every other version of the index */
+    bool held_is_whole;                   /* the cooldown allows every other version of the index */
+    const struct waiting_target *waiting; /* or NULL */
 };
 
 /* Adds a step. `repo` may be NULL. */
 void explain(struct http_request *req, const char *name, const char *repo, enum explain_verdict verdict,
              const char *fmt, ...) PRINTF_LIKE(5, 6);
+/* Sets explanation.waiting to a copy. `waiting` may be NULL. */
+void explain_waiting(struct http_request *req, const struct waiting_target *waiting);
+const struct waiting_target *waiting_target_copy(struct arena *a, const struct waiting_target *waiting);
 
 #endif

@@ -85,8 +85,9 @@ enum oci_kind {
 
 struct oci_reference {
     struct oci_digest digest;
-    bool manifest; /* otherwise a blob */
-    bool either;   /* unclear media type: manifest or blob */
+    bool manifest;    /* otherwise a blob */
+    bool either;      /* unclear media type: manifest or blob */
+    bool is_platform; /* an image in an index, and not an attestation */
 };
 enum oci_dated { OCI_DATED_BY_NOTHING, OCI_DATED_BY_CONFIG, OCI_DATED_BY_IMAGE };
 struct oci_manifest {

@@ -97,6 +97,8 @@ static enum err add_child(struct parse *p, const json_t *descriptor)
 
     /* Build caches put layers into an index. */
     r.either = !type || !(is_index(type) || is_image(type));
+    const char *machine = json_get_text(json_object_get(descriptor, "platform"), "architecture");
+    r.is_platform = type && is_image(type) && strcmp(machine, "unknown") != 0;
     if (!e)
         note_first(p, descriptor, type, &r.digest);
     return e ? e : reference_add(p, &r);

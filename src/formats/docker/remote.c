@@ -10,6 +10,7 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/registry/entry_owners.h"
 #include "pantera/registry/stage.h"
 #include "pantera/registry/task.h"
 #include "pantera/worker.h"
@@ -245,7 +246,7 @@ static int by_bytes(const void *left, const void *right)
 }
 
 /* False: the source is not a list of tags. */
-static bool names_read(struct oci_names *n, const struct document_source *s)
+static bool names_read(struct oci_names *n, struct entry_owners *owners, const struct document_source *s)
 {
     json_t *page, *item;
     size_t at = 0, i;
@@ -253,7 +254,9 @@ static bool names_read(struct oci_names *n, const struct document_source *s)
     while (n->count < TAGS_LISTED && (page = page_next(s->data, s->size, &at))) {
         json_array_foreach (json_object_get(page, "tags"), i, item) {
             const char *tag = json_string_value(item);
-            if (n->count < TAGS_LISTED && tag && oci_tag_valid(tag) && !is_held(s, tag))
+            if (n->count == TAGS_LISTED || !tag || !oci_tag_valid(tag))
+                continue;
+            if (entry_claim(owners, s, &(struct claimed_entry){ .version = tag }) && !is_held(s, tag))
                 oci_names_add(n, tag);
         }
         json_decref(page);
@@ -268,7 +271,7 @@ static enum err compose_tags(const struct document_request *q, const struct docu
     struct oci_names names = { .arena = q->arena };
 
     for (unsigned i = 0; i < count; i++)
-        if (!names_read(&names, &sources[i]))
+        if (!names_read(&names, q->owners, &sources[i]))
             return fail(why, ERR_UPSTREAM, "'%.60s' returned an invalid tag list", sources[i].repo);
     json_t *out = json_array();
     if (names.count)

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/docker/remote_manifest.c: manifests of proxies and groups. They are documents:
- * immutable by digest, revalidated by tag. The first member that has the manifest and allows it
- * wins.
+ * immutable by digest, revalidated by tag. A tag belongs to the first member that has it. Any member that
+ * allows the owner's digest can supply the manifest.
  *
  *   is there a policy? ──no──→ ANSWER
  *   FACTS   of each member's manifest: digest, date, parts, and which object has the date if it has none
+ *   TAG     if the owner's tag has moved, remote_tag.c chooses one of its images; then FACTS of that digest
  *   DATES   reads that object: an image's configuration, or one image of an index; then FACTS again
  *   JUDGE   by tag and digest (registry_judge); an allowed manifest allows its parts (registry_parts)
  *           and its attachments
@@ -22,16 +23,16 @@
 #include "pantera/registry/pull_gate.h"
 #include "pantera/registry/stage.h"
 #include "pantera/worker.h"
-#include "src/formats/docker/docker.h"
+#include "src/formats/docker/remote_documents.h"
+#include "src/formats/docker/remote_tag.h"
 
-#define ACCEPT                                                                                               \
-    TYPE_OCI_INDEX ", " TYPE_OCI_MANIFEST ", " TYPE_DOCKER_LIST ", " TYPE_DOCKER_MANIFEST ", */*;q=0.1"
-#define LAYER_LIMIT MIB(32)
-enum { LOOKS = 12, PARTS_MOST = 500, LAYERS_MOST = 64 };
+enum { LOOKS = 12, LAYERS_MOST = 64 };
 
 struct ask { /* the request's memory */
     struct oci_call *call;
-    const char *dates; /* dates found so far, "sha256:…=1700000000000;…"; 0: unknown */
+    const char *reference; /* the client's, or the digest that was chosen for its tag */
+    const char *dates;     /* dates found so far, "sha256:…=1700000000000;…"; 0: unknown */
+    struct repo_ref owner; /* of the tag */
     unsigned looks;
     const char *wanted;      /* the digest that is being read */
     json_t *layers;          /* {digest: whether the layer is harmless} for those that were read */
@@ -49,220 +50,13 @@ static void manifest_failed(struct http_request *req, enum err e, const struct w
     remote_failed(req->context, e, why, "MANIFEST_UNKNOWN", remote_manifest);
 }
 
-/* --- compose functions: on the pool --- */
-
-/* A variant is "<reference>" or "<reference> <rest>". The rest is the judged digest for a manifest
- * and the known dates for facts. */
-static const char *variant_rest(const char *variant)
-{
-    const char *space = strchr(variant, ' ');
-
-    return space ? space + 1 : "";
-}
-
-static bool by_digest(const char *variant)
-{
-    return strchr(variant, ':') && strcspn(variant, ":") < strcspn(variant, " ");
-}
-
-static const char *digest_of(const struct document_request *q, const struct document_source *s)
-{
-    struct digest_values digests = { .kinds = DIGEST_SHA256 };
-    struct oci_digest digest;
-
-    if (by_digest(q->variant))
-        return arena_strndup(q->arena, q->variant, strcspn(q->variant, " "));
-    sha256(s->data, s->size, digests.sha256);
-    digest = oci_digest_of(&digests, DIGEST_SHA256);
-    return oci_digest_text(q->arena, &digest);
-}
-
-static enum err read_manifest(const struct document_request *q, const struct document_source *s,
-                              struct oci_manifest *ret, struct why *why)
-{
-    struct why text;
-
-    if (oci_manifest_read(q->arena, s->data, s->size, s->content_type, ret, &text))
-        return fail(why, ERR_UPSTREAM, "'%.100s' returned an invalid manifest", s->repo);
-    return OK;
-}
-
-/* Gives the first valid manifest or, after JUDGE, the first with the judged digest. */
-static enum err compose_manifest(const struct document_request *q, const struct document_source *sources,
-                                 unsigned count, struct buf *ret, struct document_answer *answer,
-                                 struct why *why)
-{
-    const char *judged = variant_rest(q->variant), *digest;
-    enum err e = fail(why, ERR_AGAIN, "the manifest changed during the request; try again");
-    struct oci_manifest m;
-
-    for (unsigned i = 0; i < count; i++) {
-        digest = digest_of(q, &sources[i]);
-        if ((*judged && strcmp(judged, digest) != 0) || (e = read_manifest(q, &sources[i], &m, why)))
-            continue;
-        answer->content_type = m.media_type;
-        answer->headers[0][0] = "Docker-Content-Digest";
-        answer->headers[0][1] = digest;
-        return buf_add(ret, sources[i].data, sources[i].size);
-    }
-    return e;
-}
-
-static const struct document_kind manifest_kind = {
-    .name = "oci-manifest",
-    .digest_header = "docker-content-digest",
-    .limit = MANIFEST_LIMIT,
-    .compose = compose_manifest,
-    .content = &oci_content,
-};
-
-/* The known date of `digest`. -1: not read yet. */
-static int64_t date_of(const char *dates, const char *digest)
-{
-    const char *at = strstr(dates, digest);
-
-    return at && at[strlen(digest)] == '=' ? strtoll(at + strlen(digest) + 1, NULL, 10) : -1;
-}
-
-static json_t *parts_of(struct arena *a, const struct oci_manifest *m)
-{
-    json_t *parts = json_array();
-
-    for (unsigned i = 0; i < m->reference_count && json_array_size(parts) < PARTS_MOST; i++)
-        if (m->references[i].manifest)
-            json_array_append_new(parts, json_string(oci_digest_text(a, &m->references[i].digest)));
-    return parts;
-}
-
-/* The digest of the image that an attachment accompanies. NULL: the manifest is an image, or the reference
- * is an ordinary tag. */
-static const char *subject_of(const struct document_request *q, const struct oci_manifest *m)
-{
-    const char *reference = arena_strndup(q->arena, q->variant, strcspn(q->variant, " "));
-    struct oci_digest subject = m->subject;
-    bool has_subject = by_digest(reference) ? m->has_subject : oci_tag_subject(q->arena, reference, &subject);
-
-    return m->kind == OCI_KIND_ATTACHMENT && has_subject ? oci_digest_text(q->arena, &subject) : NULL;
-}
-
-/* {repo, judged, digest, created, ask?, image?, parts, subject?, layers?, oci?}. `ask`: the digest of the
- * object that has the date; `image`: that object is an image, not a configuration; `oci`: the manifest has
- * OCI's media type. */
-static json_t *facts_of(const struct document_request *q, const struct document_source *s,
-                        const struct oci_manifest *m)
-{
-    const char *dated_by = oci_digest_text(q->arena, &m->dated_by);
-    /* The publisher chooses the dates in an image, so the registry's own comes first. */
-    int64_t created = s->modified_ms > 0 ? s->modified_ms : oci_manifest_created_ms(m);
-    json_t *facts =
-        json_pack("{s:s, s:b, s:s, s:o, s:s*}", "repo", s->repo, "judged", s->policy != NULL, "digest",
-                  digest_of(q, s), "parts", parts_of(q->arena, m), "subject", subject_of(q, m));
-
-    if (m->doubtful_layers) {
-        json_object_set(facts, "layers", m->doubtful_layers);
-        json_object_set_new(facts, "oci", json_boolean(strcmp(m->media_type, TYPE_OCI_MANIFEST) == 0));
-    }
-    if (!created && m->dated_by_kind != OCI_DATED_BY_NOTHING)
-        created = date_of(variant_rest(q->variant), dated_by);
-    if (created < 0) {
-        json_object_set_new(facts, "ask", json_string(dated_by));
-        json_object_set_new(facts, "image", json_boolean(m->dated_by_kind == OCI_DATED_BY_IMAGE));
-    }
-    json_object_set_new(facts, "created", json_integer(created));
-    return facts;
-}
-
-static enum err compose_facts(const struct document_request *q, const struct document_source *sources,
-                              unsigned count, struct buf *ret, struct document_answer *answer,
-                              struct why *why)
-{
-    json_t *list = json_array();
-    enum err e = OK;
-
-    for (unsigned i = 0; i < count; i++) {
-        struct oci_manifest m;
-        enum err bad = read_manifest(q, &sources[i], &m, why);
-        if (!bad)
-            json_array_append_new(list, facts_of(q, &sources[i], &m));
-        e = bad ? bad : e;
-    }
-    if (json_array_size(list))
-        return document_json(list, ret, answer);
-    json_decref(list);
-    return e;
-}
-
-static const struct document_kind facts_kind = {
-    .name = "oci-facts",
-    .digest_header = "docker-content-digest",
-    .limit = MANIFEST_LIMIT,
-    .compose = compose_facts,
-    .content = &oci_content,
-};
-
-/* image-spec, "Image Configuration": the creation date, in ms. */
-static enum err compose_config(const struct document_request *q, const struct document_source *sources,
-                               unsigned count, struct buf *ret, struct document_answer *answer,
-                               struct why *why)
-{
-    json_t *root = json_read(sources[0].data, sources[0].size, 0, NULL);
-    int64_t ms = oci_created_ms(json_string_value(json_object_get(root, "created")));
-
-    (void)q, (void)count, (void)why;
-    json_decref(root);
-    answer->content_type = "text/plain";
-    return buf_printf(ret, "%lld", (long long)ms);
-}
-
-static const struct document_kind config_kind = {
-    .name = "oci-config",
-    .limit = CONFIG_LIMIT,
-    .compose = compose_config,
-};
-
-/* Gives "archive" or "other". */
-static enum err compose_layer(const struct document_request *q, const struct document_source *sources,
-                              unsigned count, struct buf *ret, struct document_answer *answer,
-                              struct why *why)
-{
-    answer->content_type = "text/plain";
-    return buf_printf(ret, "%s", oci_layer_is_archive(sources->data, sources->size) ? "archive" : "other");
-}
-
-static const struct document_kind layer_kind = {
-    .name = "oci-layer",
-    .limit = LAYER_LIMIT,
-    .compose = compose_layer,
-};
-
-/* --- documents --- */
-
 static struct document document_of(struct ask *q, const struct document_kind *kind, const char *reference,
                                    const char *more)
 {
-    struct arena *a = &q->call->req->arena;
-    struct oci_digest digest;
-    struct digest_values expected;
-    bool blob = kind == &config_kind || kind == &layer_kind;
-    struct document d = {
-        .kind = kind,
-        .package = q->call->image,
-        .accept = blob ? NULL : ACCEPT,
-        .owns = remote_owns,
-        .variant = *more ? arena_printf(a, "%s %s", reference, more) : reference,
-        .url_path = arena_printf(a, "v2/%s/%s/%s", q->call->image, blob ? "blobs" : "manifests", reference),
-    };
+    struct document d = remote_document(q->call, kind, reference, more);
 
-    if (!oci_digest_parse(reference, &digest)) {
-        d.path = tag_path(a, q->call->image, reference);
-        d.digest_folder = arena_printf(a, "%s/_manifests/sha256", q->call->image);
-        return d;
-    }
-    d.path = blob ? blob_path(a, q->call->image, &digest) : manifest_path(a, q->call->image, &digest);
-    d.forever = true;
-    d.takes_any_copy = !q->asks_all;
-    expected = oci_digest_values(&digest);
-    d.expected = arena_memdup(a, &expected, sizeof expected);
+    d.takes_any_copy = d.forever && !q->asks_all;
+    d.ret_owner = d.forever ? NULL : &q->owner;
     return d;
 }
 
@@ -301,7 +95,7 @@ static enum layers_verdict layers_check(struct ask *q, const struct repo *member
             !oci_digest_parse(digest, &(struct oci_digest){ 0 }))
             return LAYERS_OF_IMAGE;
         q->wanted = arena_strdup(a, digest);
-        struct document layer = document_of(q, &layer_kind, q->wanted, "");
+        struct document layer = document_of(q, &remote_layer_kind, q->wanted, "");
         registry_document_read(q->call->req, member, &layer, on_layer, q);
         return LAYERS_PENDING;
     }
@@ -384,7 +178,7 @@ static void manifest_send(void *ask)
 
     if (!repo)
         return;
-    d = document_of(q, &manifest_kind, q->call->reference, q->digest ? q->digest : "");
+    d = document_of(q, &remote_manifest_kind, q->reference, q->digest ? q->digest : "");
     if (!q->call->pull.path)
         http_on_end(q->call->req, on_pulled, q->call);
     q->call->pull.path = d.path;
@@ -481,7 +275,8 @@ static void on_image(struct http_request *req, enum err e, const struct why *why
 /* Reads the date of `digest`, a configuration or an image. */
 static void learn(struct ask *q, const struct repo *member, const char *digest, bool image)
 {
-    struct document d = document_of(q, image ? &facts_kind : &config_kind, digest, image ? q->dates : "");
+    struct document d =
+        document_of(q, image ? &remote_facts_kind : &remote_config_kind, digest, image ? q->dates : "");
 
     q->wanted = digest;
     q->looks++;
@@ -502,7 +297,7 @@ static bool follows_subject(struct ask *q, const struct repo *member, struct pol
     q->subject = arena_strdup(&req->arena, json_get_text(facts, "subject"));
     const struct policy_named subject = { .package = attachment.package,
                                           .version = q->subject,
-                                          .released_ms = date_of(q->dates, q->subject) };
+                                          .released_ms = remote_date_of(q->dates, q->subject) };
     enum err e = registry_judge(worker_of(req), member, &subject, &why, &until_ms);
     if (e == ERR_AGAIN && q->looks < LOOKS) {
         learn(q, member, q->subject, true);
@@ -572,15 +367,32 @@ static void refuse(struct ask *q)
     manifest_failed(q->call->req, q->err ? q->err : ERR_NOT_FOUND, &q->why);
 }
 
+static void on_tag_resolved(const char *digest, void *ask)
+{
+    struct ask *q = ask;
+
+    q->reference = digest;
+    ask_facts(q);
+}
+
+/* True: the request continues with one of the images that the tag has had at its owner. */
+static bool tag_resolve(struct ask *q)
+{
+    const struct repo *owner = repo_ref_get(worker_of(q->call->req)->registry, &q->owner);
+
+    return owner && !strchr(q->reference, ':') && remote_tag_resolve(q->call, owner, on_tag_resolved, q);
+}
+
 static void on_facts(struct http_request *req, enum err e, const struct why *why, const char *data,
                      size_t size, void *arg)
 {
     struct ask *q = arg;
-    json_t *list = e ? NULL : json_read(data, size, 0, NULL);
     const json_t *facts;
     bool settled = false;
     size_t i;
 
+    if ((e == OK || e == ERR_FORBIDDEN) && tag_resolve(q))
+        return;
     if (e) {
         if (q->asks_all && q->err)
             refuse(q);
@@ -588,6 +400,7 @@ static void on_facts(struct http_request *req, enum err e, const struct why *why
             manifest_failed(req, e, why);
         return;
     }
+    json_t *list = json_read(data, size, 0, NULL);
     q->err = OK;
     json_array_foreach (list, i, facts)
         if ((settled = judge(q, facts)))
@@ -596,7 +409,7 @@ static void on_facts(struct http_request *req, enum err e, const struct why *why
     if (settled)
         return;
     const struct repo *repo = repo_ref_get(worker_of(req)->registry, &q->call->repo);
-    if (!q->asks_all && by_digest(q->call->reference) && repo && repository_kind(repo) == REPO_GROUP) {
+    if (!q->asks_all && strchr(q->call->reference, ':') && repo && repository_kind(repo) == REPO_GROUP) {
         q->asks_all = true;
         ask_facts(q);
     } else {
@@ -611,7 +424,7 @@ static void ask_facts(struct ask *q)
 
     if (!repo)
         return;
-    d = document_of(q, &facts_kind, q->call->reference, q->dates);
+    d = document_of(q, &remote_facts_kind, q->reference, q->dates);
     registry_document_read(q->call->req, repo, &d, on_facts, q);
 }
 
@@ -624,7 +437,7 @@ void remote_manifest(struct oci_call *c, const struct repo *repo)
         oci_fail(c->req, 404, "MANIFEST_UNKNOWN", "'%.140s' is not a valid tag or digest", c->reference);
         return;
     }
-    *q = (struct ask){ .call = c, .dates = "" };
+    *q = (struct ask){ .call = c, .reference = c->reference, .dates = "" };
     c->req->context = c;
     if (registry_gates_pulls(repo) || remote_judges(c, repo))
         ask_facts(q);

@@ -18,10 +18,11 @@
 #include "pantera/registry/entry_owners.h"
 #include "pantera/registry/stage.h"
 #include "pantera/reply.h"
-#include "src/formats/go/go.h"
+#include "src/formats/go/moving.h"
 
 enum { LOOKS = 32 };
 
+#define VARIANT_DATE "date" /* of an .info: the result is only its date */
 #define INFO_PREFIX ".go/info/"
 
 /* --- list --- */
@@ -175,6 +176,7 @@ static const char *info_hosted(struct arena *a, const char *path, const char *pa
 struct info {
     const char *version;
     int64_t released_ms;
+    struct targets candidates; /* of a name that has moved */
 };
 
 /* `Time` is the time of the commit, which its author chooses. So upstream's Last-Modified comes first. */
@@ -192,6 +194,29 @@ static bool info_read(struct arena *a, const struct document_source *s, struct i
     return version != NULL;
 }
 
+static unsigned info_target(const struct document_source *s, struct arena *a, struct target *ret,
+                            unsigned room)
+{
+    struct info info;
+
+    if (!info_read(a, s, &info) || strlen(info.version) > LIMIT_PATH_SEGMENT ||
+        !go_version_parse(info.version, &(struct go_version){ 0 }))
+        return 0;
+    *ret = (struct target){ .name = ONLY_NAME, .version = info.version, .date_ms = info.released_ms };
+    return 1;
+}
+
+static bool has_variant(const struct document_request *q, const char *variant)
+{
+    return q->variant && strcmp(q->variant, variant) == 0;
+}
+
+/* The version that a source offers. */
+static const char *info_offer(const struct info *info)
+{
+    return info->candidates.count ? info->candidates.list->version : info->version;
+}
+
 static enum err blocked(const struct document_request *q, const char *version,
                         const struct policy_verdict_of *v, struct why *why)
 {
@@ -202,8 +227,7 @@ static enum err blocked(const struct document_request *q, const char *version,
                 v->until_ms ? clock_rfc3339(v->until_ms, until) : "");
 }
 
-/* Gives the best allowed version (go_version_better). Of equal ones the first source wins. With a variant the
- * result is only its date. */
+/* Gives the best allowed version (go_version_better). Of equal ones the first source wins. */
 static enum err info_compose(const struct document_request *q, const struct document_source *sources,
                              unsigned count, struct buf *ret, struct document_answer *answer, struct why *why)
 {
@@ -212,7 +236,7 @@ static enum err info_compose(const struct document_request *q, const struct docu
     enum err e = ERR_NOT_FOUND;
 
     for (unsigned i = 0; i < count; i++) {
-        struct info info;
+        struct info info = { 0 };
         struct policy_verdict_of v = { .allowed = true };
         if (!info_read(q->arena, &sources[i], &info))
             return fail(why, ERR_UPSTREAM, "'%.60s' returned invalid version information for '%.120s'",
@@ -221,16 +245,20 @@ static enum err info_compose(const struct document_request *q, const struct docu
             continue;
         if (sources[i].policy)
             v = policy_judge(sources[i].policy, info.version, info.released_ms, NULL);
-        if (!v.allowed) {
+        if (has_variant(q, VARIANT_MOVING))
+            info.candidates = go_candidates(q->arena, &sources[i], info.version, v.allowed);
+        if (!v.allowed && !info.candidates.count) {
             e = blocked(q, info.version, &v, why);
-        } else if (!best || go_version_better(info.version, chosen.version)) {
+        } else if (!best || go_version_better(info_offer(&info), info_offer(&chosen))) {
             best = &sources[i];
             chosen = info;
         }
     }
     if (!best)
         return e;
-    if (q->variant)
+    if (chosen.candidates.count)
+        return go_candidates_write(chosen.version, chosen.candidates, ret);
+    if (has_variant(q, VARIANT_DATE))
         return buf_printf(ret, "%lld", (long long)chosen.released_ms);
     answer->content_type = "application/json";
     return buf_add(ret, best->data, best->size);
@@ -246,11 +274,19 @@ static enum err latest_compose(const struct document_request *q, const struct do
     return e == ERR_FORBIDDEN ? ERR_NOT_FOUND : e;
 }
 
+/* The other results are a date and a list of candidates. */
+static bool is_info(const char *data, size_t size)
+{
+    return size > 0 && !strchr("?-0123456789", *data);
+}
+
 static const struct document_kind latest_kind = {
     .name = "go-latest",
     .limit = GO_INFO_LIMIT,
     .source = go_rows,
     .compose = latest_compose,
+    .targets = info_target,
+    .is_for_client = is_info,
 };
 
 static const char *info_listed_in(const struct document *d, struct arena *a)
@@ -263,12 +299,14 @@ static const struct document_kind info_kind = {
     .limit = GO_INFO_LIMIT,
     .hosted = info_hosted,
     .compose = info_compose,
+    .targets = info_target,
+    .is_for_client = is_info,
     .listed_in = info_listed_in,
 };
 
 /* --- URLs for upstream need no escapes, because go_path_judge has checked the paths --- */
 
-static struct document info_document(struct arena *a, const struct go_path *p, const char *version)
+struct document go_info_document(struct arena *a, const struct go_path *p, const char *version)
 {
     const char *url = arena_printf(a, "%s/%s.info", p->folder, go_escape(a, version));
 
@@ -304,7 +342,7 @@ static enum err info_locate(const struct document_source *index, const struct fi
 void go_elsewhere_get(struct http_request *req, const struct repo *repo, const char *path,
                       const struct go_path *p)
 {
-    struct document info = info_document(&req->arena, p, p->version);
+    struct document info = go_info_document(&req->arena, p, p->version);
     struct document list = { .kind = &list_kind,
                              .path = info_listed_in(&info, &req->arena),
                              .package = p->module };
@@ -319,7 +357,7 @@ void go_elsewhere_get(struct http_request *req, const struct repo *repo, const c
                               .owns = go_owns };
 
     if (p->kind == GO_INFO)
-        registry_document(req, repo, &info, reply_fail);
+        go_moving_get(req, repo, p, info);
     else
         registry_file(req, repo, &want, reply_fail);
 }
@@ -365,8 +403,8 @@ static void on_list(struct http_request *req, enum err e, const struct why *why,
         reply_fail(req, e ? e : ERR_NOT_FOUND, why);
     } else {
         q->unknown = arena_strndup(&req->arena, data + 1, size - 1);
-        info = info_document(&req->arena, &q->p, q->unknown);
-        info.variant = "date";
+        info = go_info_document(&req->arena, &q->p, q->unknown);
+        info.variant = VARIANT_DATE;
         registry_document_read(req, repo, &info, on_info, q);
     }
 }
@@ -394,5 +432,5 @@ void go_document_get(struct http_request *req, const struct repo *repo, const ch
     if (p->kind == GO_LIST)
         ask_list(req, repo, q);
     else
-        registry_document(req, repo, &q->list, reply_fail);
+        go_moving_get(req, repo, p, q->list);
 }

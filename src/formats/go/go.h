@@ -28,5 +28,6 @@ void go_elsewhere_get(struct http_request *req, const struct repo *repo, const c
 void go_sumdb_get(struct http_request *req, const struct repo *repo, const char *path);
 void go_document_get(struct http_request *req, const struct repo *repo, const char *path,
                      const struct go_path *p);
+struct document go_info_document(struct arena *a, const struct go_path *p, const char *version);
 
 #endif

@@ -6,6 +6,7 @@
 
 #include "pantera/base/text.h"
 #include "src/formats/common/validate.h"
+#include "src/formats/maven/builds.h"
 #include "src/formats/maven/maven.h"
 #include "src/formats/maven/young.h"
 
@@ -54,6 +55,7 @@ static enum err metadata_compose(const struct document_request *q, const struct 
         if (e)
             return fail(why, ERR_UPSTREAM, "'%.60s' returned an unreadable '%.120s'", sources[i].repo,
                         q->path);
+        maven_build_resolve(&part, &sources[i], q->path, answer);
         maven_leave_out(&part, q->owners, &sources[i]);
         maven_metadata_finish(&part);
         maven_metadata_join(&all, &part);
@@ -79,6 +81,7 @@ const struct document_kind maven_metadata_kind = {
     .generation = maven_rows_generation,
     .compose = metadata_compose,
     .undated = maven_undated,
+    .targets = maven_build_target,
 };
 
 /* --- checksums --- */

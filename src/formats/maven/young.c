@@ -19,6 +19,7 @@
 #include "pantera/base/text.h"
 #include "pantera/packages/lines.h"
 #include "pantera/registry/entry_owners.h"
+#include "src/formats/maven/builds.h"
 #include "src/formats/maven/path.h"
 #include "src/formats/maven/version.h"
 
@@ -152,6 +153,8 @@ unsigned maven_undated(const struct document_source *s, const struct document *d
     maven_metadata_init(&m, a);
     if (maven_metadata_read(&m, s->data, s->size, NULL))
         return 0;
+    if (!m.version_count)
+        return maven_build_undated(&m, s, d->path, ret);
     struct filter f = filter_of(&m, s);
     maven_metadata_finish(&m);
     for (unsigned i = m.version_count; i-- > 0 && n < room;) {

@@ -18,6 +18,8 @@
 #include "pantera/base/text.h"
 #include "pantera/parse/span_stream.h"
 #include "pantera/registry/entry_owners.h"
+#include "pantera/registry/targets.h"
+#include "pantera/reply/explain.h"
 #include "src/formats/common/validate.h"
 #include "src/formats/npm/doc.h"
 #include "src/formats/npm/names.h"
@@ -44,6 +46,7 @@ struct composing {
     json_t *times, *tags;
     struct version_of *list;
     size_t count, capacity;
+    const struct waiting_target *waiting;
     unsigned blocked, vulnerable, young;
     int64_t first_allowed_ms; /* when the first of the young versions leaves the cooldown */
     const char *vulnerable_version, *vulnerable_reason; /* of the last one that a rule refuses */
@@ -318,20 +321,72 @@ static bool is_only_first(const struct composing *c, const char *version)
     return v && v->is_hosted && span_get(manifest_read(v).all, NPM_CHANNEL).size > 0;
 }
 
-/* Merges the tags. If the `latest` version is blocked, the tag moves to the newest allowed version
- * that is not newer, so that a next major version does not become `latest` by accident. */
-static void tags_join(struct composing *c, const json_t *theirs, bool blocked)
+/* The proxy sees only some of the moves of `latest`. A release that came after it last saw `former` there has
+ * probably had the tag too, unless it is deprecated. */
+static const char *latest_since(const struct composing *c, const struct text *text,
+                                const struct target *former, const char *limit)
 {
-    const char *tag, *latest = json_string_value(json_object_get(theirs, "latest"));
-    json_t *value, *tags = json_object();
+    const char *latest = former->version;
 
-    json_object_foreach ((json_t *)theirs, tag, value)
-        if (json_is_string(value) && json_object_get(c->versions, json_string_value(value)))
+    for (const struct version_of *v = c->list; v < c->list + c->count; v++) {
+        bool is_between = npm_version_compare(v->name, latest) > 0 && npm_version_compare(v->name, limit) < 0;
+        bool is_stable_enough = !strchr(v->name, '-') || strchr(limit, '-');
+        if (is_between && is_stable_enough && released_ms(text->times, v->name) > former->date_ms &&
+            !span_get(manifest_read(v).all, "deprecated").at)
+            latest = v->name;
+    }
+    return latest;
+}
+
+/* The version for a tag whose `current` one is hidden, or NULL. `latest` never gets a higher version, so
+ * that a next major version does not become `latest` by accident. */
+static const char *tag_fall_back(const struct composing *c, const struct document_source *s,
+                                 const struct text *text, const char *tag, const char *current)
+{
+    const struct targets former = former_targets(c->q->arena, s->target_history, tag, current);
+    bool is_latest = strcmp(tag, "latest") == 0;
+    const char *limit = current;
+
+    for (const struct target *t = former.list; t < former.list + former.count; t++) {
+        if (is_latest && npm_version_compare(t->version, limit) > 0)
+            continue;
+        if (json_object_get(text->places, t->version) && json_object_get(c->versions, t->version))
+            return is_latest ? latest_since(c, text, t, limit) : t->version;
+        limit = t->version;
+    }
+    return is_latest ? json_string_value(json_in(c->q->arena, stand_in_find(c, text->tags, limit))) : NULL;
+}
+
+/* `explain` shows one tag: the requested one, or else `latest`, or else the first. */
+static void waiting_note(struct composing *c, struct waiting_target waiting)
+{
+    const char *wanted = wanted_of(c->q);
+    bool is_shown = strcmp(waiting.name, wanted ? wanted : "latest") == 0 || (!wanted && !c->waiting);
+
+    if (is_shown && !json_object_get(c->tags, waiting.name))
+        c->waiting = waiting_target_copy(c->q->arena, &waiting);
+}
+
+static void tags_join(struct composing *c, const struct document_source *s, const struct text *text)
+{
+    json_t *value, *tags = json_object();
+    const char *tag;
+
+    json_object_foreach (text->tags, tag, value) {
+        const char *current = json_string_value(value);
+        if (!current || !npm_version_valid(current) || budget_spent())
+            continue;
+        if (json_object_get(c->versions, current)) {
             json_object_set(tags, tag, value);
-    bool is_lost = latest && blocked && !json_object_get(tags, "latest") && npm_version_valid(latest);
-    json_t *stand_in = is_lost ? stand_in_find(c, theirs, latest) : NULL;
-    if (stand_in)
-        json_object_set_new(tags, "latest", stand_in);
+            continue;
+        }
+        bool is_hidden = json_object_get(text->places, current) || c->blocked;
+        const char *served = is_hidden ? tag_fall_back(c, s, text, tag, current) : NULL;
+        if (served) {
+            json_object_set_new(tags, tag, json_string(served));
+            waiting_note(c, (struct waiting_target){ tag, served, current });
+        }
+    }
     if (json_object_get(tags, "latest") && is_only_first(c, json_get_text(c->tags, "latest")))
         json_object_del(c->tags, "latest");
     json_object_update_missing(c->tags, tags);
@@ -344,8 +399,7 @@ static void join(struct composing *c, const struct document_source *s, struct te
     static const char *const names[] = { "modified", "created" };
 
     versions_join(c, s, text);
-    tags_join(c, text->tags,
-              json_object_get(text->places, json_get_text(text->tags, "latest")) || c->blocked);
+    tags_join(c, s, text);
     for (unsigned i = 0; i < sizeof names / sizeof *names; i++) {
         json_t *value = json_object_get(text->times, names[i]);
         if (json_is_string(value) && !json_object_get(c->times, names[i]))
@@ -587,6 +641,7 @@ enum err npm_compose(const struct document_request *q, const struct document_sou
         e = fail(why, ERR_NOT_FOUND, "'%.100s' was unpublished upstream", q->package);
     else
         e = answer_write(&c, ret, answer, why);
+    answer->waiting = c.waiting;
     answer->headers[0][0] = "Vary";
     answer->headers[0][1] = "Accept";
     if (c.vulnerable)
@@ -595,6 +650,28 @@ enum err npm_compose(const struct document_request *q, const struct document_sou
         e = text_end(&texts[i], e, why);
     composing_end(&c);
     return e;
+}
+
+unsigned npm_targets(const struct document_source *s, struct arena *a, struct target *ret, unsigned room)
+{
+    struct text text = { 0 };
+    int64_t newest_ms = 0;
+    unsigned count = 0;
+    const char *key;
+    json_t *value;
+    struct why why;
+
+    (void)text_read(&text, s, false, NULL);
+    json_object_foreach (text.places, key, value)
+        if (released_ms(text.times, key) > newest_ms)
+            newest_ms = released_ms(text.times, key);
+    json_object_foreach (text.tags, key, value) {
+        const char *version = json_get_text(text.tags, key);
+        bool has_room = count + 1 < room || strcmp(key, "latest") == 0;
+        if (has_room && npm_tag_valid(key) && npm_version_valid(version))
+            ret[count++] = (struct target){ arena_strdup(a, key), arena_strdup(a, version), newest_ms };
+    }
+    return text_end(&text, OK, &why) == OK ? count : 0;
 }
 
 /* --- a tarball's URL --- */

@@ -14,6 +14,7 @@ static const struct document_kind packument = {
     .limit = MIB(1024),
     .streamed = true,
     .compose = npm_compose,
+    .targets = npm_targets,
 };
 static const struct document_kind keys = {
     .name = "npm-keys", .limit = MIB(1), .audience = DOCUMENT_SHARED, .compose = document_pass

@@ -13,6 +13,7 @@
 #include "pantera/base/text.h"
 #include "pantera/base/work.h"
 #include "pantera/registry/reach.h"
+#include "pantera/reply/explain.h"
 #include "pantera/sign.h"
 #include "src/registry/index/compose.h"
 #include "src/registry/index/readers.h"
@@ -193,6 +194,7 @@ static void take_answer(struct composed *c, struct composing *m)
                    &c->deciding);
     owners_end(m->request.owners, &c->arena, &c->deciding);
     c->answer.held = kept(c, m->answer.held);
+    c->answer.waiting = waiting_target_copy(&c->arena, m->answer.waiting);
     c->answer.content_type = kept(c, m->answer.content_type);
     for (unsigned i = 0; i < sizeof m->answer.headers / sizeof *m->answer.headers; i++)
         for (unsigned j = 0; j < 2; j++)

@@ -22,6 +22,7 @@
 #include "pantera/http/tether.h"
 #include "pantera/registry/download_recorder.h"
 #include "pantera/registry/reach.h"
+#include "pantera/registry/version_owner.h"
 #include "pantera/reply.h"
 #include "pantera/reply/explain.h"
 #include "pantera/sign.h"
@@ -232,6 +233,8 @@ static void gather_answer(struct gather *g, struct composed *c)
         req->explanation->held_is_whole =
             strlen(c->answer.held) < HELD_BYTES && !(c->kind->catalog && c->kind->undated);
     }
+    if (req && c->answer.waiting)
+        explain_waiting(req, c->answer.waiting);
     if (c->err || !cluster_current(g->worker->cluster)) {
         gather_fail(g, c->err ? c->err : ERR_NOT_CURRENT, c->why);
     } else {
@@ -517,6 +520,28 @@ static enum err audit_report_gap(const struct gather *g, enum err e, struct why 
     return e;
 }
 
+/* For document.ret_owner. A member whose bytes are blocked has the document too. One whose upstream is down
+ * has opened its copy; without a copy, nothing is known about it, and it counts as any failed member does. */
+static void rivals_drop(struct gather *g)
+{
+    struct version_owner owner = { 0 };
+    unsigned kept = 0;
+
+    for (unsigned i = 0; i < g->count; i++) {
+        struct source *s = g->sources[i];
+        struct digest_values digests = { .kinds = s->outcome.err == OK ? DIGEST_SHA256 : 0 };
+        bool has_document = s->outcome.err == OK || s->outcome.err == ERR_FORBIDDEN;
+        memcpy(digests.sha256, s->sha256, sizeof digests.sha256);
+        if (has_document && !owner.is_known)
+            *g->document.ret_owner = s->repo;
+        if (has_document ? version_claim(&owner, i, &digests) : !owner.is_known)
+            g->sources[kept++] = s;
+        else
+            source_free(s);
+    }
+    g->count = kept;
+}
+
 static void gather_opened(struct gather *g)
 {
     struct why why = { "" };
@@ -527,6 +552,8 @@ static void gather_opened(struct gather *g)
         gather_free(g);
         return;
     }
+    if (g->document.ret_owner)
+        rivals_drop(g);
     sources_record(g);
     for (unsigned i = 0; g->req->explanation && i < g->count; i++)
         source_explain(g, g->sources[i]);

@@ -29,7 +29,10 @@ struct stock {
 
 struct comparison {
     struct source *source;
-    void (*done)(struct source *s);
+    const struct document *document;
+    void (*surveyed)(struct comparison *c, const struct stock *stock);
+    void (*done)(struct source *s);                    /* of earlier_compare */
+    void (*checked)(struct source *s, bool is_stored); /* of content_check */
     const char *earlier_path;
     struct artifact_row earlier_row;
     struct stock current, earlier;
@@ -52,7 +55,6 @@ struct survey {
     bool lacks_required, has_choice, has_chosen;
 };
 
-static void on_surveyed(struct comparison *c, const struct stock *stock);
 static void survey_begin(struct comparison *c, struct stock *stock, struct survey *parent,
                          const struct document *d);
 static void survey_continue(struct survey *v);
@@ -88,7 +90,7 @@ static void survey_end(struct survey *v)
         survey_continue(parent);
     } else {
         stock->is_whole = is_whole;
-        on_surveyed(c, stock);
+        c->surveyed(c, stock);
     }
 }
 
@@ -150,7 +152,7 @@ static void on_read(struct source *s, void *survey)
     v->source = s;
     v->err = s->outcome.err;
     if (!v->parent) /* The format derives the paths of the content from the document's own. */
-        v->document.path = v->comparison->source->document->path;
+        v->document.path = v->comparison->document->path;
     if (v->err == OK)
         work_submit_index(sources_input(&s->pub, 1), &v->work, &s->worker->loop, survey_list, on_listed);
     else
@@ -183,7 +185,7 @@ static void survey_begin(struct comparison *c, struct stock *stock, struct surve
 
 static void copy_survey(struct comparison *c, struct stock *stock, const char *path)
 {
-    struct document d = *c->source->document;
+    struct document d = *c->document;
 
     d.kind = d.kind->content;
     d.path = path;
@@ -252,9 +254,29 @@ void earlier_compare(struct source *s, void (*done)(struct source *s))
 {
     struct comparison *c = arena_alloc(&s->arena, sizeof *c);
 
-    *c = (struct comparison){ .source = s, .done = done, .earlier_path = earlier_path(s) };
+    *c = (struct comparison){ .source = s,
+                              .document = s->document,
+                              .surveyed = on_surveyed,
+                              .done = done,
+                              .earlier_path = earlier_path(s) };
     if (artifact_get(s->worker->reader, &s->arena, s->repo.id, c->earlier_path, &c->earlier_row) == OK)
         copy_survey(c, &c->current, s->path);
     else
         done(s);
+}
+
+/* --- one copy alone --- */
+
+static void on_content_surveyed(struct comparison *c, const struct stock *stock)
+{
+    json_decref(stock->files);
+    c->checked(c->source, stock->is_whole);
+}
+
+void content_check(struct source *s, const struct document *d, void (*done)(struct source *s, bool is_stored))
+{
+    struct comparison *c = arena_alloc(&s->arena, sizeof *c);
+
+    *c = (struct comparison){ .source = s, .document = d, .surveyed = on_content_surveyed, .checked = done };
+    copy_survey(c, &c->current, d->path);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The five jobs that read indexes in the sandbox (readers.h), and the data that each takes there and back. */
+/* The jobs that read indexes in the sandbox (readers.h), and the data that each takes there and back. */
 #include "src/registry/index/readers.h"
 
 #include <string.h>
@@ -7,6 +7,8 @@
 
 #include "pantera/base/budget.h"
 #include "pantera/registry/reach.h"
+#include "pantera/registry/targets.h"
+#include "pantera/reply/explain.h"
 #include "pantera/sandbox.h"
 #include "pantera/sign.h"
 #include "src/registry/index/owners.h"
@@ -106,6 +108,7 @@ static void source_parcel(struct parcel *p, struct inputs *in, struct document_s
     parcel_text_or_null(p, &s->content_type);
     parcel_text_or_null(p, &s->url);
     parcel_text_or_null(p, &s->public_key);
+    parcel_text_or_null(p, &s->target_history);
     parcel_bool(p, &s->is_absent);
     parcel_bool(p, &s->proxied);
     PARCEL_NUMBER(p, s->position);
@@ -275,6 +278,12 @@ static void answer_parcel(struct parcel *p, struct document_answer *answer, size
         parcel_line(p, &answer->headers[i][1]);
         parcel_require(p, !answer->headers[i][0] || answer->headers[i][1]);
     }
+    if (parcel_struct(p, &answer->waiting, sizeof *answer->waiting)) {
+        struct waiting_target *waiting = writable(answer->waiting);
+        parcel_text(p, &waiting->name);
+        parcel_text(p, &waiting->served);
+        parcel_text(p, &waiting->newest);
+    }
     parcel_list(p, &answer->files, &answer->file_count, sizeof *answer->files);
     for (unsigned i = 0; i < answer->file_count; i++) {
         struct document_file *f = writable(&answer->files[i]);
@@ -357,7 +366,7 @@ enum err reader_compose(const struct document_request *q, const struct document_
     return e;
 }
 
-/* --- parts and undated, which both fill a list --- */
+/* --- parts, undated and targets, which each fill a list --- */
 
 struct listing {
     struct inputs inputs;
@@ -365,6 +374,7 @@ struct listing {
     unsigned room, count;
     struct document *parts;      /* of `parts` */
     struct document_date *dates; /* of `undated` */
+    struct target *targets;      /* of `targets` */
 };
 
 static void listing_arguments(struct parcel *p, void *call)
@@ -401,6 +411,26 @@ static enum err undated_run(void *call, struct why *why)
     return budget_end(OK, "the index", why);
 }
 
+static enum err targets_run(void *call, struct why *why)
+{
+    struct listing *l = call;
+    struct inputs *in = &l->inputs;
+
+    if (!l->targets)
+        l->targets = arena_alloc(in->arena, l->room * sizeof *l->targets);
+    inputs_budget_begin(in);
+    l->count = l->document->kind->targets(in->sources, in->arena, l->targets, l->room);
+    return budget_end(OK, "the index", why);
+}
+
+static void target_parcel(struct parcel *p, struct target *target)
+{
+    parcel_text(p, &target->name);
+    parcel_text(p, &target->version);
+    PARCEL_NUMBER(p, target->date_ms);
+    parcel_text_or_null(p, &target->entry);
+}
+
 static void listing_results(struct parcel *p, void *call, enum err e)
 {
     struct listing *l = call;
@@ -412,6 +442,8 @@ static void listing_results(struct parcel *p, void *call, enum err e)
     for (unsigned i = 0; i < l->count && i < l->room; i++)
         if (l->parts)
             named_document_parcel(p, &l->parts[i]);
+        else if (l->targets)
+            target_parcel(p, &l->targets[i]);
         else
             date_parcel(p, &l->dates[i]);
 }
@@ -421,6 +453,7 @@ static void listing_results(struct parcel *p, void *call, enum err e)
     .arguments = listing_arguments, .run = (its_run), .results = listing_results
 static const struct sandbox_job parts_job = { LISTING_JOB("parts", parts_run) };
 static const struct sandbox_job undated_job = { LISTING_JOB("undated", undated_run) };
+static const struct sandbox_job targets_job = { LISTING_JOB("targets", targets_run) };
 
 static enum err listing_read(const struct sandbox_job *job, struct listing *l, struct source *s,
                              unsigned *ret_count, struct why *why)
@@ -442,6 +475,12 @@ enum err reader_undated(struct source *s, struct document_date *ret, unsigned ro
                         struct why *why)
 {
     return listing_read(&undated_job, &(struct listing){ .dates = ret, .room = room }, s, ret_count, why);
+}
+
+enum err reader_targets(struct source *s, struct target *ret, unsigned room, unsigned *ret_count,
+                        struct why *why)
+{
+    return listing_read(&targets_job, &(struct listing){ .targets = ret, .room = room }, s, ret_count, why);
 }
 
 /* --- locate --- */

@@ -13,10 +13,12 @@
 enum err reader_compose(const struct document_request *q, const struct document_source *sources,
                         unsigned count, const unsigned char key[32], struct buf *ret,
                         struct document_answer *answer, struct why *why);
-/* document_kind.parts and document_kind.undated. Texts belong to the source's arena. */
+/* document_kind.parts, .undated and .targets. Texts belong to the source's arena. */
 enum err reader_parts(struct source *s, struct document *ret, unsigned room, unsigned *ret_count,
                       struct why *why);
 enum err reader_undated(struct source *s, struct document_date *ret, unsigned room, unsigned *ret_count,
+                        struct why *why);
+enum err reader_targets(struct source *s, struct target *ret, unsigned room, unsigned *ret_count,
                         struct why *why);
 /* file_want.locate, which adds to `facts`. */
 enum err reader_locate(const struct source *s, const struct file_want *want, struct arena *a,

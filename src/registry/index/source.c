@@ -16,6 +16,7 @@
 #include "pantera/http/record.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "pantera/meta/fleet/need.h"
+#include "pantera/registry/targets.h"
 #include "src/registry/index/derived.h"
 #include "src/registry/index/earlier.h"
 #include "src/registry/index/forms.h"
@@ -98,6 +99,8 @@ static void on_dated(struct source *s)
 
 static void on_parts(struct source *s)
 {
+    if (s->policy && s->document->kind->targets && source_repo(s))
+        s->pub.target_history = registry_target_history(s->worker, &s->arena, source_repo(s), s->document);
     if (!s->outcome.err && s->pub.proxied && s->policy && s->policy->rule.enabled &&
         s->document->kind->undated)
         dates_learn(s, on_dated);
@@ -777,6 +780,7 @@ void source_read_bare(struct worker *w, const struct repo *proxy, const struct d
 
     (void)upstream_row_get(w->reader, &s->arena, proxy->id, d->path, &row);
     s->pub.url = row.url ? row.url : default_url(s, proxy);
+    s->pub.modified_ms = row.released_ms;
     s->pub.proxied = s->is_bare = true;
     s->opened = d->path;
     source_read_stored(s, done, arg);

@@ -14,6 +14,7 @@
 #include "pantera/meta/artifacts/upstream.h"
 #include "src/registry/index/result_file.h"
 #include "src/registry/index/served.h"
+#include "src/registry/index/targets.h"
 #include "src/registry/proxy/flying.h"
 
 /* How often the last check of an unchanged document is stored. */
@@ -80,14 +81,25 @@ static void on_landed(struct proposal *p)
     flight_unref(f);
 }
 
-static void land_propose(struct flight *f, const char *op, json_t *args)
+static void land_prepare(struct flight *f, const char *op, json_t *args)
 {
     flight_enter(f, FLIGHT_COMMIT);
     if (flight_has_claim(f))
         json_object_set_new(args, "token", json_string(f->token));
     flight_ref(f);
     f->end = (struct proposal){ .op = op, .args = args, .home = &f->worker->loop, .on_done = on_landed };
-    cluster_propose(f->worker->cluster, &f->end);
+}
+
+static void land_propose(void *flight)
+{
+    struct flight *f = flight;
+
+    if (f->state != FLIGHT_OVER) {
+        cluster_propose(f->worker->cluster, &f->end);
+        return;
+    }
+    json_decref(f->end.args);
+    flight_unref(f);
 }
 
 struct digest_values flight_wanted_digests(struct flight *f)
@@ -273,7 +285,11 @@ void flight_land(struct flight *f)
         json_object_set_new(args, "version", json_string(f->order.file.version ? f->order.file.version : ""));
         (void)served_entry_attach(f->worker, flight_repo(f), f->order.file.package, &f->facts, args);
     }
-    land_propose(f, "artifact.cache", args);
+    land_prepare(f, "artifact.cache", args);
+    if (f->document.kind->targets && flight_repo(f))
+        targets_note(f->worker, flight_repo(f), &f->document, args, land_propose, f);
+    else
+        land_propose(f);
 }
 
 /* Wrong or blocked bytes are left to flight_land. */
@@ -294,10 +310,12 @@ void flight_dated(struct flight *f)
     json_t *args = json_pack("{s:I, s:s, s:o?}", "repo_id", (json_int_t)f->repo.id, "path",
                              f->order.file.path, "upstream", upstream_args(f));
 
-    if (args)
-        land_propose(f, "upstream.seen", args);
-    else
+    if (!args) {
         flight_end(f, ERR_UPSTREAM, &(struct why){ "the upstream response headers are not valid UTF-8" });
+        return;
+    }
+    land_prepare(f, "upstream.seen", args);
+    land_propose(f);
 }
 
 void flight_unchanged(struct flight *f)

@@ -10,7 +10,7 @@
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 
-enum { SEARCHES_KEPT = 1000, LIFETIME_SCHEMA = 63 };
+enum { SEARCHES_KEPT = 1000, LIFETIME_SCHEMA = 63, TARGETS_SCHEMA = 69 };
 
 enum err upstream_row_get(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
                           struct upstream_row *ret)
@@ -42,6 +42,17 @@ int64_t upstream_lifetime_get(struct meta_reader *r, int64_t repo_id, const char
     int64_t lifetime_ms = sql_row(q) ? sql_int(q, 0) : -1;
     sql_end(q);
     return lifetime_ms;
+}
+
+const char *upstream_former_targets(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path)
+{
+    if (meta_reader_schema(r) < TARGETS_SCHEMA)
+        return NULL;
+    struct sql *q = sql_read(r, "SELECT former_targets FROM upstream WHERE repo_id = ? AND path = ?");
+    sql_bind(q, "is", repo_id, path);
+    const char *text = sql_row(q) ? sql_str(q, 0, a) : NULL;
+    sql_end(q);
+    return text;
 }
 
 bool repository_predates_revalidation(struct meta_reader *r, int64_t repo_id)
@@ -196,6 +207,10 @@ enum err op_artifact_cache(struct txn *t, const json_t *args, json_t **ret_resul
         return e;
     claim_end(t, args);
     served_entry_delete(t, arg_int(args, "repo_id", 0), path); /* It describes the replaced bytes. */
+    /* Older schemas lack the column. After a purge there is no row yet, so the history stays deleted. */
+    if (json_object_get(args, "former_targets"))
+        (void)sql_do(t, "UPDATE upstream SET former_targets = ? WHERE repo_id = ? AND path = ?", "sis",
+                     arg_text(args, "former_targets"), arg_int(args, "repo_id", 0), path);
     if (txn_has(t, "evicted_file"))
         check(!sql_do(t, "DELETE FROM evicted_file WHERE repo_id = ? AND path = ?", "is",
                       arg_int(args, "repo_id", 0), arg_text(args, "path")));

@@ -5,6 +5,7 @@
  * A group has a hosted member, two proxies of the same upstream, and a policy. */
 #include <string.h>
 
+#include "pantera/registry/targets.h"
 #include "pantera/base/budget.h"
 #include "src/registry/index/source.h"
 #include "tests/fuzz/harness/node.h"
@@ -119,6 +120,8 @@ static enum err document_read(struct reading r, const struct document *d, struct
     enum err e = r.proxied ? url_find(r, d, &ret->url) : OK;
     if (!e && kind->parts)
         e = parts_read(r, d, ret);
+    if (!e && kind->targets && r.proxied)
+        (void)kind->targets(ret, r.arena, (struct target[2]){ 0 }, 2);
     if (!e && kind->undated && r.proxied && r.judged)
         dates_read(r, d, ret);
     return e;

@@ -17,6 +17,7 @@
 #include "pantera/meta/advisories/reported.h"
 #include "pantera/meta/advisories/age.h"
 #include "pantera/registry/pull_gate.h"
+#include "pantera/registry/targets.h"
 
 struct node node;
 
@@ -326,6 +327,12 @@ STAND_IN(bool, policy_knows_files, const struct policy_view *v, const char *vers
 STAND_IN(bool, registry_gates_pulls, const struct repo *repo)
 {
     return false;
+}
+
+STAND_IN(const char *, registry_target_history, struct worker *w, struct arena *a, const struct repo *member,
+         const struct document *d)
+{
+    return NULL;
 }
 
 /* Asks for the date of an image, and then allows the image. */

@@ -15,6 +15,7 @@ import pytest
 from pantera import PASSWORD, ROOT, USER, Client, wait_until
 from command_line import Cli
 from browser import publish, use
+from moving_names import ImageTag, NpmLatest
 from upgrades import PREVIOUS, TODAY, replace, run_previous, wait_state
 
 CONSOLE = Path(ROOT, "console")
@@ -183,6 +184,16 @@ def test_administrator(make_cluster, tmp_path):
     admin.put_user("wendy", roles=["web"])
     assert admin.login("wendy").must("GET", "/auth/me")["repositories"].keys() == {"web", "web-group"}
     assert admin.must("GET", "/repositories/data-group")["repo"]["members"] == ["data", "data-proxy"]
+
+
+@pytest.mark.long
+def test_waiting_targets(bench, tmp_path):
+    tag, latest = ImageTag(bench), NpmLatest(bench)
+    served = tag.move(30)
+    tag.move(1)
+    latest.move(30)
+    latest.move(1)
+    use("waiting", [bench.node], tmp_path, images=tag.repo, served=served, npm=latest.repo)
 
 
 def test_first_hour(make_node, tmp_path):

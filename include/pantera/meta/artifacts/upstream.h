@@ -7,7 +7,8 @@
  *          upstream.seen {repo_id, path, upstream: {…}, token?, name?, version?}: updates only the row,
  *            because the file has not changed upstream. `name` and `version` correct those of the artifact.
  *          With `digest_folder`, both also store the copy there under its SHA-256. With `keeps_earlier`,
- *            artifact.cache keeps replaced bytes at EARLIER_COPIES + path, unless that exists.
+ *            artifact.cache keeps replaced bytes at EARLIER_COPIES + path, unless that exists. With
+ *            `former_targets`, a text or null, it replaces what upstream_former_targets returns.
  *          upstream.purge {repo_id, path, tree} → {deleted, more}: deletes the artifact and
  *            the row of `path`, with `tree` also everything below it ("": everything), and makes
  *            nodes forget which paths are missing upstream. Repeat it while there is more.
@@ -32,6 +33,9 @@ enum err upstream_row_get(struct meta_reader *r, struct arena *a, int64_t repo_i
                           struct upstream_row *ret);
 /* How long the copy is fresh, as it was stored with it. -1: that is not known. */
 int64_t upstream_lifetime_get(struct meta_reader *r, int64_t repo_id, const char *path);
+/* Where the document's moving names pointed before; or NULL. Only the registry understands the text. */
+const char *upstream_former_targets(struct meta_reader *r, struct arena *a, int64_t repo_id,
+                                    const char *path);
 /* True if the repository was created before the cluster's upgrade to 0.6.0 was complete. */
 bool repository_predates_revalidation(struct meta_reader *r, int64_t repo_id);
 /* The result is the node whose claim lasts beyond `after_ms`, or 0. */

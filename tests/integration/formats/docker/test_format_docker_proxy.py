@@ -208,13 +208,14 @@ def test_cooldown_holds_for_tags_and_digests(cluster, upstream, tmp_path):
     for m in (young, plain, aged):
         expect(c, "GET", f"/v2/cool/app/manifests/{sha(m)}", 200)
     held(c, "cool/app", sha(arm), "TOO_YOUNG")
-    # A moved tag is judged by what it stands for now.
+    # A moved tag keeps its allowed image.
     b.must("PUT", "/repositories/quick", {"repo": {
         "type": "docker-proxy", "storage": "default", "cache": {"metadata": {"ttl": "1s"}},
         "remotes": [{"url": f"http://127.0.0.1:{upstream.port}"}]}})
     expect(a, "GET", "/v2/quick/app/manifests/aged", 200)
     push_manifest(up, "app", arm, "aged")
-    wait_until("the tag moves", lambda: call(a, "GET", "/v2/quick/app/manifests/aged").status == 403)
+    wait_until("the move", lambda: "waiting" in a.must("GET", "/explain?url=/v2/quick/app/manifests/aged"))
+    assert expect(a, "GET", "/v2/quick/app/manifests/aged", 200).body == aged
     # The setting decides of what has no date.
     c.must("PUT", "/cooldown/config", {"unknown": "allow"})
     pull(b, "quick/app:plain")

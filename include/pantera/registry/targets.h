@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Lets a moving name, such as a tag, resolve to its newest allowed target.
+ * What:      before a proxy with a cooldown replaces a document, it notes where the names of the old copy
+ *            point (document_kind.targets). If the policy rejects a name's current target, the format tries
+ *            the former ones, and takes the first that is allowed and can still be downloaded.
+ * Rollbacks: when a name returns to a former target, the targets in between are never offered again.
+ * Threads:   former_targets is pure; the other functions run on the worker's loop. */
+#ifndef PANTERA_TARGETS_H
+#define PANTERA_TARGETS_H
+
+#include "pantera/registry/document.h"
+
+#define ONLY_NAME "" /* for a document that has just one moving name */
+
+struct target {
+    const char *name, *version;
+    int64_t date_ms;   /* for the format's own use; or 0 */
+    const char *entry; /* what else the format needs to offer this target again; or NULL */
+};
+struct targets {
+    struct target *list;
+    unsigned count;
+};
+
+/* The targets that `name` had before `current`, the newest first. `history` may be NULL. */
+struct targets former_targets(struct arena *a, const char *history, const char *name, const char *current);
+
+/* The history that `compose` gets with the member's copy of `d`. NULL: there is none, or no cooldown. */
+const char *registry_target_history(struct worker *w, struct arena *a, const struct repo *member,
+                                    const struct document *d);
+
+/* True if the proxy is offline, or if its upstream failed when it was last asked about `path`. */
+bool registry_is_cut_off(const struct repo *proxy, const char *path);
+
+/* Finds out whether clients can download a target that is an immutable document with `content`. They can if
+ * upstream still has the document. If upstream fails or must not be asked (`stored_only`), the content must
+ * be cached. A document that upstream has removed counts only with keep_vanished, and if it is cached.
+ * Calls `done` once, possibly inside the call, but not if the request ends first. */
+typedef void target_check_cb(bool is_available, void *arg);
+void registry_target_check(struct http_request *req, const struct repo *proxy, const struct document *d,
+                           target_check_cb *done, void *arg);
+
+#endif

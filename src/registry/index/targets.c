@@ -1,0 +1,187 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Stores and loads the history of a document's moving names, and checks that a target is still available.
+ *
+ * The history is a column of the copy's upstream row. It changes in the write that replaces the copy, and is
+ * deleted with that row. The old copy is read, not the new one, so a document that never changes costs
+ * nothing, and a copy counts even if it was cached before the cooldown was turned on. */
+#include "src/registry/index/targets.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "pantera/http/tether.h"
+#include "pantera/meta/artifacts/upstream.h"
+#include "src/registry/index/earlier.h"
+#include "src/registry/index/readers.h"
+#include "src/registry/index/target_history.h"
+
+#define CHECKED_COPIES ".targets/"
+
+/* The SHA-256 of the proxy's copy. False: there is no copy. */
+static bool copy_digest(struct worker *w, const struct repo *proxy, const char *path, char ret_hex[65])
+{
+    struct warm_entry *entry;
+
+    if (entry_get(w->registry, proxy->id, path, &entry) != OK)
+        return false;
+    hex_encode(entry->row.digests.sha256, sizeof entry->row.digests.sha256, ret_hex);
+    warm_release(entry);
+    return true;
+}
+
+const char *registry_target_history(struct worker *w, struct arena *a, const struct repo *member,
+                                    const struct document *d)
+{
+    char hex[65];
+
+    if (repository_kind(member) != REPO_PROXY || !d->package ||
+        !policy_has_cooldown(w->registry, member, d->package))
+        return NULL;
+    const char *history = upstream_former_targets(w->reader, a, member->id, d->path);
+    if (history || !d->digest_folder)
+        return history;
+    /* A tag can have moved before its history began. The copy that is kept for outages tells from where. */
+    if (!copy_digest(w, member, arena_printf(a, EARLIER_COPIES "%s", d->path), hex))
+        return NULL;
+    struct target earlier = { .name = ONLY_NAME, .version = arena_printf(a, "sha256:%s", hex) };
+    return target_history_add(a, NULL, (struct targets){ &earlier, 1 }, &(struct cooldown_rule){ 0 },
+                              clock_wall_ms());
+}
+
+/* --- noting the targets of the old copy --- */
+
+struct target_note {
+    struct work work;
+    struct source *copy;
+    struct cooldown_rule rule;
+    const char *history;
+    json_t *args;
+    void (*done)(void *arg);
+    void *arg;
+};
+
+/* If the old copy cannot be read, the history stays as it is. */
+static void note_run(struct work *work)
+{
+    struct target_note *n = container_of(work, struct target_note, work);
+    struct target list[TARGET_NAMES_MAX] = { 0 };
+    struct targets found = { .list = list };
+    struct why why;
+
+    if (n->copy->outcome.err == OK &&
+        reader_targets(n->copy, list, TARGET_NAMES_MAX, &found.count, &why) == OK)
+        n->history = target_history_add(&n->copy->arena, n->history, found, &n->rule, clock_wall_ms());
+}
+
+static void on_noted(struct work *work)
+{
+    struct target_note *n = container_of(work, struct target_note, work);
+
+    json_object_set_new(n->args, "former_targets", json_pack("s?", n->history));
+    source_free(n->copy);
+    n->done(n->arg);
+    free(n);
+}
+
+static void on_copy_read(struct source *copy, void *note)
+{
+    struct target_note *n = note;
+    const struct repo *proxy = repo_ref_get(copy->worker->registry, &copy->repo);
+
+    n->copy = copy;
+    if (proxy)
+        n->history = registry_target_history(copy->worker, &copy->arena, proxy, copy->document);
+    work_submit_index(sources_input(&copy->pub, 1), &n->work, &copy->worker->loop, note_run, on_noted);
+}
+
+void targets_note(struct worker *w, const struct repo *proxy, const struct document *d, json_t *args,
+                  void (*done)(void *arg), void *arg)
+{
+    char hex[65];
+    bool has_copy = copy_digest(w, proxy, d->path, hex);
+
+    if (has_copy && strcmp(hex, json_get_text(args, "sha256")) == 0) {
+        done(arg);
+        return;
+    }
+    if (!has_copy || !d->package || !policy_has_cooldown(w->registry, proxy, d->package)) {
+        json_object_set_new(args, "former_targets", json_null()); /* A gap could hide a rollback. */
+        done(arg);
+        return;
+    }
+    struct policy_view *policy = policy_view_get(w->registry, proxy, d->package);
+    struct target_note *n = calloc(1, sizeof *n);
+    check(n != NULL);
+    *n = (struct target_note){ .rule = policy->rule, .args = args, .done = done, .arg = arg };
+    policy_view_release(policy);
+    source_read_bare(w, proxy, d, on_copy_read, n);
+}
+
+/* --- checking a target --- */
+
+bool registry_is_cut_off(const struct repo *proxy, const char *path)
+{
+    return repo_entry_of(proxy)->rules.is_offline || path_is_stale(proxy->id, path);
+}
+
+struct target_check {
+    struct http_request *req; /* NULL: it has ended */
+    struct arena arena;
+    struct document target;
+    struct document probe; /* a second copy that expires, so that a 404 leaves the target's own copy alone */
+    target_check_cb *done;
+    void *arg;
+};
+
+static void target_check_end(struct source *probe, bool is_available)
+{
+    struct target_check *c = probe->arg;
+
+    source_free(probe);
+    if (c->req)
+        c->done(is_available, c->arg);
+    arena_release(&c->arena);
+    tether_free(c);
+}
+
+/* In an outage, upstream's last real answer counts. */
+static bool is_withdrawn(const struct source *probe)
+{
+    const struct repo *proxy = repo_ref_get(probe->worker->registry, &probe->repo);
+
+    if (!proxy || probe->outcome.err == OK || path_rules_of(proxy).keeps_vanished)
+        return false;
+    return probe->outcome.err == ERR_NOT_FOUND ||
+           path_record_read(probe->worker, proxy, probe->path, false).absent_ms != 0;
+}
+
+static void on_probed(struct source *probe, void *arg)
+{
+    struct target_check *c = arg;
+
+    if (probe->outcome.err == OK && !probe->stale && !c->probe.stored_only)
+        target_check_end(probe, true);
+    else if (is_withdrawn(probe))
+        target_check_end(probe, false);
+    else
+        content_check(probe, &c->target, target_check_end);
+}
+
+void registry_target_check(struct http_request *req, const struct repo *proxy, const struct document *d,
+                           target_check_cb *done, void *arg)
+{
+    struct target_check *c = tether_new(sizeof *c);
+
+    tether_tie(c, req, &c->req);
+    arena_init(&c->arena);
+    c->probe = c->target = document_copy(&c->arena, d);
+    c->probe.path = arena_printf(&c->arena, CHECKED_COPIES "%016llx-%s",
+                                 (unsigned long long)hash_text(d->path), path_file_name(d->path));
+    c->probe.forever = d->stored_only;
+    c->done = done;
+    c->arg = arg;
+    (void)source_open(worker_of(req), proxy, &c->probe, auth_caller_id(req), on_probed, c);
+}
