@@ -16,6 +16,7 @@ struct finding {
     struct work work;
     struct arena loaded; /* `loaded` holds `text` */
     const char *image, *folder, *digest, *text;
+    unsigned digest_kind; /* of the names in `folder` */
     size_t size;
     struct oci_digest *indexes;
     size_t count, next;
@@ -27,9 +28,9 @@ static void finding_end(struct finding *f, enum err e)
 {
     struct http_request *req = f->task.req;
     format_whole_cb *done = f->done;
-    const char *whole = req && f->found
-                            ? arena_printf(&req->arena, "the index sha256:%s", f->indexes[f->next - 1].hex)
-                            : NULL;
+    const char *whole = req && f->found ? arena_printf(&req->arena, "the index %s",
+                                                       oci_digest_text(&req->arena, &f->indexes[f->next - 1]))
+                                        : NULL;
 
     arena_release(&f->loaded);
     task_free(&f->task);
@@ -103,16 +104,30 @@ static void on_entries(const struct repo *repo, const struct registry_entry *ent
             strcmp(stat.content_type, TYPE_DOCKER_LIST) != 0)
             continue;
         f->indexes = arena_grow(&f->task.arena, f->indexes, f->count, sizeof *f->indexes);
-        f->indexes[f->count++] = oci_digest_of(&stat.digests, DIGEST_SHA256);
+        f->indexes[f->count++] = oci_digest_of(&stat.digests, f->digest_kind);
     }
+}
+
+static void on_listed(const struct repo *repo, enum err e, void *arg);
+
+static void folder_list(struct finding *f, const struct repo *repo, const char *algorithm,
+                        unsigned digest_kind)
+{
+    f->digest_kind = digest_kind;
+    f->folder = arena_printf(&f->task.arena, "%s/_manifests/%s", f->image, algorithm);
+    registry_list_all(f->task.worker, repo, f->folder, on_entries, on_listed, f);
 }
 
 static void on_listed(const struct repo *repo, enum err e, void *arg)
 {
+    struct finding *f = arg;
+
     if (e && e != ERR_NOT_FOUND)
-        finding_end(arg, e);
+        finding_end(f, e);
+    else if (repo && f->digest_kind == DIGEST_SHA256)
+        folder_list(f, repo, "sha512", DIGEST_SHA512);
     else
-        load_next(arg);
+        load_next(f);
 }
 
 void oci_index_of(struct http_request *req, const struct repo *repo, const char *path, format_whole_cb *done)
@@ -130,8 +145,7 @@ void oci_index_of(struct http_request *req, const struct repo *repo, const char 
     arena_init(&f->loaded);
     f->is_attachment = registry_is_attachment(f->task.worker, repo, path);
     f->image = arena_strdup(&f->task.arena, image);
-    f->folder = arena_printf(&f->task.arena, "%s/_manifests/sha256", image);
     f->digest = oci_digest_text(&f->task.arena, &digest);
     f->done = done;
-    registry_list_all(f->task.worker, repo, f->folder, on_entries, on_listed, f);
+    folder_list(f, repo, "sha256", DIGEST_SHA256);
 }

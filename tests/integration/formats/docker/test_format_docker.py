@@ -486,3 +486,14 @@ def test_the_conformance_suite_passes(make_node, tmp_path):
                        timeout=300, check=False, env=dict(os.environ, **{"OCI_" + k: v for k,
                                                                          v in settings.items()}))
     assert p.returncode == 0, p.stdout[-4000:]
+
+
+@pytest.mark.parametrize("algorithm", ["sha256", "sha512"])
+def test_an_index_protects_its_platforms_under_either_digest(bench, algorithm):
+    name = f"{bench.repository('docker')}/app"
+    image = push_image(bench.admin, name, None)
+    listed = {"mediaType": OCI_MANIFEST, "digest": sha(image), "size": len(image)}
+    index = json.dumps({"schemaVersion": 2, "mediaType": OCI_INDEX, "manifests": [listed]}).encode()
+    push_manifest(bench.admin, name, index, sha(index, algorithm), OCI_INDEX)
+    rejection = expect(bench.admin, "DELETE", f"/v2/{name}/manifests/{sha(image)}", 405)
+    assert f"the index {algorithm}:" in rejection.body.decode()
