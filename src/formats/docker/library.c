@@ -4,6 +4,7 @@
  * the short name. The image is then cached and judged under its full name. */
 #include <string.h>
 
+#include "pantera/registry/denied.h"
 #include "pantera/worker.h"
 #include "src/formats/docker/docker.h"
 #include "src/formats/docker/push_probe.h"
@@ -27,7 +28,7 @@ static bool may_help(struct oci_call *c, const struct repo *repo, enum err e, co
     const struct repo **proxies = registry_members(r, &c->req->arena, repo, REPO_PROXY);
     bool outage = err_is_outage(e) && e != ERR_UPSTREAM_REFUSED;
 
-    if (!*proxies || !registry_asks_upstream(r, &c->req->arena, repo, c->image, remote_owns))
+    if (!*proxies || !registry_asks_every_upstream(r, &c->req->arena, repo, c->image, remote_owns))
         return false;
     return e == ERR_NOT_FOUND || e == ERR_UPSTREAM_REFUSED || (outage && is_cached(c, proxies, full));
 }

@@ -160,15 +160,22 @@ static enum err checksum_validate(const struct response *r, struct why *why)
     return r->copy_type ? response_reject(r, "it is not a checksum", why) : ERR_NOT_FOUND;
 }
 
+/* Some POMs that were converted from Maven 1 have another root. In UTF-16, neither name is found. */
+static const char *pom_root(const struct response *r)
+{
+    if (memmem(r->text, r->text_size, "<project", strlen("<project")))
+        return "project";
+    return memmem(r->text, r->text_size, "<model", strlen("<model")) ? "model" : "project";
+}
+
 enum err maven_validate(const struct response *r, struct why *why)
 {
     if (r->body.kind == &maven_checksum_kind)
         return checksum_validate(r, why);
     if (r->body.kind)
         return validate_xml(r, "metadata", why);
-    if (text_has_suffix(r->path, ".pom")) /* Some that were converted from Maven 1 have another root. */
-        return validate_xml(
-            r, memmem(r->text, r->text_size, "<project", strlen("<project")) ? "project" : "model", why);
+    if (text_has_suffix(r->path, ".pom"))
+        return validate_xml(r, pom_root(r), why);
     if (!text_has_suffix(r->path, ".module") || !response_is_text(r))
         return validate_file(r, why);
     /* Gradle writes JSON, but other tools write XML. */

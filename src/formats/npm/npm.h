@@ -54,7 +54,6 @@ enum err npm_tarball_read(int fd, struct arena *a, json_t **ret_manifest, struct
 
 /* --- read.c --- */
 void npm_read(struct http_request *req, const struct repo *repo, const struct npm_path *path);
-void npm_keys(struct http_request *req, const struct repo *repo);
 
 /* --- search.c --- */
 void npm_search(struct http_request *req, const struct repo *repo);

@@ -16,9 +16,6 @@ static const struct document_kind packument = {
     .compose = npm_compose,
     .targets = npm_targets,
 };
-static const struct document_kind keys = {
-    .name = "npm-keys", .limit = MIB(1), .audience = DOCUMENT_SHARED, .compose = document_pass
-};
 
 /* Always requests the full document from upstream, because the abbreviated one lacks the times that
  * policy needs. */
@@ -88,15 +85,6 @@ static void read_attestations(struct http_request *req, const struct repo *repo,
     };
 
     registry_file(req, repo, &want, npm_missing);
-}
-
-void npm_keys(struct http_request *req, const struct repo *repo)
-{
-    const struct document d = {
-        .kind = &keys, .path = ".npm/-/keys.json", .url_path = "-/npm/v1/keys", .accept = "application/json"
-    };
-
-    registry_document(req, repo, &d, npm_missing);
 }
 
 void npm_read(struct http_request *req, const struct repo *repo, const struct npm_path *path)

@@ -52,7 +52,10 @@ def test_a_short_name_finds_the_image_below_library(admin, up):
     assert admin.get("/v2/hub/base/manifests/1").body == IMAGE
     assert admin.get(f"/v2/hub/base/blobs/{sha(EMPTY)}").body == EMPTY
     assert admin.get("/v2/hub/base/tags/list").json() == {"name": "hub/base", "tags": ["1"]}
-    admin.get("/v2/denying/base/manifests/1", 404)
+    create(admin, "closed", "docker-proxy", remotes=[{"url": up.url}], deny_upstream=["base"])
+    create(admin, "outer", "docker-group", members=["closed"])
+    for repo in "denying", "closed", "outer":
+        admin.get(f"/v2/{repo}/base/manifests/1", 404)
     for name in ("base", "library/base"):
         block = admin.must("POST", "/blocks", {"format": "docker", "package": name, "reason": "miner"})
         assert b"miner" in admin.get("/v2/hub/base/manifests/1", 403).body
@@ -123,3 +126,12 @@ def test_a_pakx_package_belongs_to_its_first_publisher(admin):
         answers = [client.repo("PUT", f"{versions}/1.1.0", data), client.repo("DELETE", f"{versions}/1.0.0"),
                    client.request(admin.node.api_port, "PUT", upload, data)]
         assert all(a.status < 300 if allowed else a.status == 403 for a in answers), answers
+
+
+@pytest.mark.parametrize("codec", ["utf-16", "utf-16-be"])
+def test_a_pom_in_utf_16_needs_no_checksum(admin, up, codec):
+    pom = '<?xml version="1.0" encoding="UTF-16"?><project><name>lib</name></project>'.encode(codec)
+    up.files["org/lib/1/lib-1.pom"], up.files["org/lib/2/lib-2.pom"] = pom, pom[:-20]
+    create(admin, codec, "maven-proxy", remotes=[{"url": up.url}])
+    assert admin.get(f"/{codec}/org/lib/1/lib-1.pom").body == pom
+    admin.get(f"/{codec}/org/lib/2/lib-2.pom", 502)
