@@ -46,7 +46,7 @@ class History:
         self.clock, self.minutes, self.random = clock, 0, random.Random(f"{kind} {seed}")
         self.members = [Member(place, kind, relay, position) for position, relay in enumerate(relays)]
         self.group = place.repository(kind, "-group", members=[member.name for member in self.members])
-        self.blocks, self.warm = [], set()
+        self.blocks, self.warm, self.listed_but_blocked = [], set(), set()
 
     def play(self):
         first, second = self.members
@@ -107,8 +107,11 @@ class History:
         build = member.builds[version]
         if all(self.fetch(m, version).status == 200 for m in self.members if m.builds[version] == build):
             self.block({"digest": "sha256:" + sha256(build)})
+            if self.kind.name == "docker":  # docker.md: a list of tags has no digests.
+                self.listed_but_blocked.add(version)
 
     def unblock(self, *_):
+        self.listed_but_blocked.clear()
         while self.blocks:
             self.admin.must("DELETE", f"/blocks/{self.blocks.pop()}")
 
@@ -131,7 +134,8 @@ class History:
         owner = next(member for member in self.members if version in member.builds)
         if owner.is_down and version not in self.warm and not self.kind.has_index:
             return  # The owner is not known.
-        is_listed, got = version in self.listed(), self.download(self.group, version)
+        is_listed = version in self.listed() - self.listed_but_blocked
+        got = self.download(self.group, version)
         print("  download", version, "listed" if is_listed else "unlisted", got.status)
         is_idle = not self.blocks and all(m.cooldown_minutes <= self.minutes for m in self.members)
         if got.status != 200:

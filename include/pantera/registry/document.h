@@ -31,8 +31,7 @@
  * function is optional, NULL means: the repository has a folder or an artifact at the path `package`. */
 typedef bool package_owns(struct registry *r, struct arena *a, const struct repo *repo, const char *package);
 
-/* False if `repo` is a group that does not ask upstream about the package, because the name is ours. On the
- * loop. */
+/* False if `repo` is a group for which the name is ours, or a proxy that denies it. On the loop. */
 bool registry_asks_upstream(struct registry *r, struct arena *a, const struct repo *repo, const char *package,
                             package_owns *owns);
 
@@ -52,8 +51,8 @@ const char *registry_spelling(struct registry *r, struct arena *a, const struct 
 
 /* The rules by which a group decides which packages it asks upstream about, as one line of text.
  * Needed for a document that lists many packages (a catalog): put the rules into its `variant`,
- * and let `compose` call name_rules_allow for each package. On the loop; the text is the
- * arena's. */
+ * and let `compose` call name_rules_deny (denied.h) and name_rules_allow for each package. On the loop; the
+ * text is the arena's. */
 const char *registry_name_rules(struct registry *r, struct arena *a, const struct repo *repo);
 /* True if the catalog may list upstream's `package`. `hosted`: a hosted member has the package
  * now. `rules` end at a line break. Pure. */

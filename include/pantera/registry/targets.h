@@ -33,8 +33,8 @@ const char *registry_target_history(struct worker *w, struct arena *a, const str
 bool registry_is_cut_off(const struct repo *proxy, const char *path);
 
 /* Finds out whether clients can download a target that is an immutable document with `content`. They can if
- * upstream still has the document. If upstream fails or must not be asked (`stored_only`), the content must
- * be cached. A document that upstream has removed counts only with keep_vanished, and if it is cached.
+ * upstream still has the document. Otherwise, and if upstream must not be asked (`stored_only`), the content
+ * must be cached. A removed target counts then too, because registries routinely delete untagged images.
  * Calls `done` once, possibly inside the call, but not if the request ends first. */
 typedef void target_check_cb(bool is_available, void *arg);
 void registry_target_check(struct http_request *req, const struct repo *proxy, const struct document *d,

@@ -4,7 +4,7 @@
  *   DATE   reads its date. An index is as young as its youngest platform, because platforms are often built
  *          hours apart, and a client that gets the index must get its platform too.
  *   JUDGE  asks the policy after each date, so an image in cooldown costs only one platform.
- *   CHECK  makes sure that upstream still has the image or, in an outage, that it is cached.
+ *   CHECK  makes sure that upstream still has the image, or else that it is cached.
  *
  * This only chooses. remote_manifest.c then puts the chosen image through the checks of every pull. */
 #include "src/formats/docker/remote_tag.h"

@@ -147,25 +147,12 @@ static void target_check_end(struct source *probe, bool is_available)
     tether_free(c);
 }
 
-/* In an outage, upstream's last real answer counts. */
-static bool is_withdrawn(const struct source *probe)
-{
-    const struct repo *proxy = repo_ref_get(probe->worker->registry, &probe->repo);
-
-    if (!proxy || probe->outcome.err == OK || path_rules_of(proxy).keeps_vanished)
-        return false;
-    return probe->outcome.err == ERR_NOT_FOUND ||
-           path_record_read(probe->worker, proxy, probe->path, false).absent_ms != 0;
-}
-
 static void on_probed(struct source *probe, void *arg)
 {
     struct target_check *c = arg;
 
     if (probe->outcome.err == OK && !probe->stale && !c->probe.stored_only)
         target_check_end(probe, true);
-    else if (is_withdrawn(probe))
-        target_check_end(probe, false);
     else
         content_check(probe, &c->target, target_check_end);
 }

@@ -45,7 +45,7 @@ def test_a_target_that_was_rolled_back_does_not_return(bench, kind):
     assert name.resolve() == good
 
 
-@pytest.mark.parametrize("kind", OF_VERSIONS)
+@pytest.mark.parametrize("kind", [NpmLatest, NpmNext, GoLatest, GoBranch])
 def test_a_target_that_was_taken_down_does_not_return(bench, kind):
     name = kind(bench)
     good, bad = name.move(30), name.move(20)
@@ -80,10 +80,10 @@ def test_in_an_outage_a_name_keeps_its_cached_target(bench, kind, cooldown):
         assert name.resolve() == targets[6]
 
 
-@pytest.mark.parametrize("kind", [ImageTag, GoLatest, Snapshot])
+@pytest.mark.parametrize("kind", [ImageTag, IndexTag, GoLatest, Snapshot])
 def test_an_upstream_that_deletes_old_targets(bench, kind):
     name = kind(bench)
-    name.change(cache={"keep_vanished": kind is not Snapshot})
+    name.change(cache={"keep_vanished": kind is GoLatest})
     cached, never_pulled, _ = (name.move(days) for days in (30, 5, 1))
     name.remove(cached)
     name.remove(never_pulled)
