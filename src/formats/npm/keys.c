@@ -31,9 +31,11 @@ void npm_keys_get(struct http_request *req, const struct repo *repo)
     static const struct document_kind kind = {
         .name = "npm-keys", .limit = MIB(1), .audience = DOCUMENT_SHARED, .compose = keys_compose
     };
-    const struct document d = {
-        .kind = &kind, .path = ".npm/-/keys.json", .url_path = "-/npm/v1/keys", .accept = "application/json"
-    };
+    const struct document d = { .kind = &kind,
+                                .path = ".npm/-/keys.json",
+                                .url_path = "-/npm/v1/keys",
+                                .accept = "application/json",
+                                .optional = true };
 
     registry_document(req, repo, &d, npm_missing);
 }

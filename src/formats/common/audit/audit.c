@@ -234,11 +234,21 @@ static void warning_add(struct answer_task *t, const char *text)
     json_object_set_new(t->answer, key, json_sprintf("%s%s%s", earlier, *earlier ? "; " : "", text));
 }
 
+/* npm's older kind of report has more than its advisories. */
+static bool report_is_clean(const json_t *report)
+{
+    const json_t *advisories = json_object_get(report, "advisories");
+
+    return json_object_size(json_is_object(advisories) ? advisories : report) == 0;
+}
+
 static void merged_reply(struct answer_task *t)
 {
     bool some_failed = t->upstream_failed || t->other_failed;
+    /* Scripts read only the result, so a notice is not enough if nothing was found. */
+    bool would_mislead = t->notice && some_failed && report_is_clean(t->answer);
 
-    if (t->upstream_failed && t->merger.needs_upstream) {
+    if ((t->upstream_failed || would_mislead) && t->merger.needs_upstream) {
         const char *cause = t->merger.is_stale ? AUDIT_STALE : "no advisory source covers this format";
         reply_fail_text(t->task.req, ERR_UPSTREAM,
                         "the upstream did not respond to the audit request, and %s", cause);

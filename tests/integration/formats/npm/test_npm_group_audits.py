@@ -64,6 +64,15 @@ def test_a_failure_makes_the_audit_incomplete_but_a_missing_endpoint_does_not(be
 
 
 @every_endpoint
+def test_an_incomplete_audit_is_never_clean(bench, path):
+    bench.offer(f"vendor/{path}", {} if path == BULK else {"advisories": {}, "actions": []})
+    bench.up.faults[f"public/{path}"] = bench.up.status(500)
+    assert audit(bench, group_of(bench, "vendor", "vendor"), path).status == 200
+    for folders in ("vendor", "public"), ("public", "vendor"):
+        assert audit(bench, group_of(bench, *folders), path).status == 502
+
+
+@every_endpoint
 def test_each_upstream_learns_only_its_own_names(bench, path):
     vendor = bench.proxy("npm", "/vendor", deny_upstream=["lib"])
     public = bench.proxy("npm", "/public", deny_upstream=["@corp/*"])
@@ -77,5 +86,6 @@ def test_a_group_has_the_keys_of_all_upstreams(bench):
     a, b = {"keyid": "SHA256:a", "expires": None}, {"keyid": "SHA256:b", "expires": None}
     bench.offer(f"vendor/{KEYS}", {"keys": [a]})
     bench.offer(f"public/{KEYS}", {"keys": [b, a]})
-    group = group_of(bench, "unsigned", "vendor", "public")
+    bench.up.faults[f"puzzled/{KEYS}"] = bench.up.status(400)
+    group = group_of(bench, "unsigned", "puzzled", "vendor", "public")
     assert bench.admin.get(f"/{group}/{KEYS}").json() == {"keys": [a, b]}
