@@ -170,6 +170,7 @@ static void ask(struct dates *d, const struct repo *repo, unsigned at)
                                     .package = s->document->package,
                                     .version = d->list[at].version,
                                     .index = s->document,
+                                    .index_optional = true, /* so that a silent upstream is not waited for */
                                     .locate = s->document->kind->locate_undated };
     struct asked *asked = calloc(1, sizeof *asked);
 

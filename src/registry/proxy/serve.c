@@ -201,6 +201,7 @@ void serve_next(struct serve *s, struct outcome o)
     outcome_merge(&s->worst, o);
     explain(s->req, o.err == ERR_FORBIDDEN ? "policy" : "upstream", s->members.list[s->at].name,
             o.err == ERR_NOT_FOUND ? EXPLAIN_SKIPPED : EXPLAIN_REFUSED, "%s", why_text(&o.why, o.err));
+    s->candidates[s->at].is_absent = o.err == ERR_NOT_FOUND;
     if (o.err == ERR_FORBIDDEN) /* A flight asks the policy only about a file that upstream has. */
         (void)serve_claim(s, NULL);
     if (s->unreachable)
@@ -297,9 +298,10 @@ static bool needs_index_first(const struct serve *s)
 /* The current member has no copy. False: it is the next member's turn. */
 static bool serve_upstream(struct serve *s, const struct repo *proxy)
 {
-    const struct candidate *c = &s->candidates[s->at];
+    struct candidate *c = &s->candidates[s->at];
 
-    if (is_known_absent(s, proxy)) {
+    c->is_absent = is_known_absent(s, proxy);
+    if (c->is_absent) {
         serve_pass_over(s, TURN_OVER);
         return true;
     }

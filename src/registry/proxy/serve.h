@@ -32,6 +32,7 @@ struct candidate { /* what the download has learned about one member */
     bool refreshed;   /* upstream was asked whether its copy has changed */
     bool twin_sought; /* its other versions were searched for the same bytes */
     bool sized;       /* Upstream was asked for the length, and that did not answer the HEAD. */
+    bool is_absent;   /* Its answer to this request was "not there". */
     bool has_package; /* by file_facts.presence */
     bool asked;       /* its index has given the rest */
     enum err err;     /* NOT_FOUND: no index names the file */

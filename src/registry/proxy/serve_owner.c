@@ -2,14 +2,14 @@
 /* Finds out whether a proxy that has given no file owns the version anyway. Its upstream may be down, so only
  * what is stored counts. The first row that applies decides:
  *
- *   its index lists the file with a digest       it is the owner
- *   its index lacks the file                     it is not
- *   upstream has answered 404 for the file       it is not; Maven repositories often have only some files
- *   its index lists the file                     it is the owner
- *   it has stored a file of the version          it is the owner
- *   its list of versions has the version         it is the owner
- *   nothing is known                             it is not */
-#include <stdlib.h>
+ *   upstream offered the file, and the policy refused it    owner (serve_next has claimed it)
+ *   its index lists the file with a digest                  owner
+ *   its index lacks the file                                no owner
+ *   upstream's last real answer was "not there"             no owner; a jar may be in a later repository
+ *   its index lists the file                                owner
+ *   it has stored a file of the version                     owner
+ *   its list of versions has the version                    owner
+ *   nothing is known                                        no owner */
 #include <string.h>
 
 #include "pantera/http/record.h"
@@ -44,7 +44,7 @@ static void owner_settle(struct serve *s, bool is_owner, const struct digest_val
 
 static enum absence_status absence_of(const struct serve *s, const struct repo *proxy)
 {
-    if (path_is_absent(proxy, s->want.path))
+    if (s->candidates[s->at].is_absent || path_is_absent(proxy, s->want.path))
         return ABSENCE_BY_404;
     return path_record_read(s->worker, proxy, s->want.path, false).absence;
 }
@@ -99,7 +99,7 @@ static void on_pending_polled(uv_timer_t *timer)
     settle_by_version(timer->data);
 }
 
-/* A version that is guessed from a file name proves nothing, and neither does one whose index lacked the file. */
+/* Other files prove nothing if the version is only a guess, or if the index has lacked this file. */
 static void settle_by_version(struct serve *s)
 {
     const struct repo *proxy = serve_member(s);
@@ -151,8 +151,11 @@ static void on_index_read(enum err e, const struct why *why, const struct file_f
 /* Saves reading an index in the usual case, in which the package comes from a later member. */
 static bool is_surely_no_owner(const struct serve *s, const struct repo *proxy)
 {
-    return s->want.locate && !s->want.index_optional ? serve_known_unlisted(s)
-                                                     : upstream_lacks_file(s, proxy);
+    const struct candidate *c = &s->candidates[s->at];
+
+    if (s->want.locate && !s->want.index_optional)
+        return serve_known_unlisted(s);
+    return c->facts ? c->is_absent : upstream_lacks_file(s, proxy);
 }
 
 void serve_pass_over(struct serve *s, enum turn turn)

@@ -265,6 +265,47 @@ def test_a_failing_maven_proxy_keeps_a_version_that_it_is_known_to_have(bench, k
     assert status(bench, group, maven("1.0")) == (502 if known in ("a POM", "the version list") else 200)
 
 
+@pytest.mark.parametrize("not_there", [403, 404])
+def test_a_jar_comes_from_a_later_member_if_the_owner_of_its_pom_lacks_it(bench, not_there):
+    bench.up.files[f"a/{maven('1.0', 'pom')}"] = POM.format("jar").encode()
+    bench.up.files[f"b/{maven('1.0')}"] = module_zip("pub.example/lib", "v1.0.0")
+    bench.up.faults[f"a/{maven('1.0')}"] = lambda request: request.answer(not_there, b"")
+    first = bench.repository("maven-proxy", remotes=[{"url": f"{bench.up.url}/a"}],
+                             cache={"negative": {"enabled": False}})
+    group = bench.repository("maven-group", members=[first, bench.proxy("maven", "/b")])
+    assert [status(bench, group, maven("1.0", suffix)) for suffix in ("pom", "jar")] == [200, 200]
+
+
+def test_a_mirror_that_catches_up_does_not_put_a_cached_jar_in_cooldown(bench):
+    jar, cache = module_zip("pub.example/lib", "v1.0.0"), {"negative": {"ttl": "1s"}}
+    members = [bench.repository("maven-proxy", remotes=[{"url": bench.up.url + folder}], cache=cache,
+                                cooldown=WEEK) for folder in ("/a", "/b")]
+    group = bench.repository("maven-group", members=members)
+    for folder, days in ("b", 30), ("a", 0.1):
+        bench.up.add(f"{folder}/{maven('1.0')}", jar, days=days)
+        bench.up.files[f"{folder}/{maven('1.0')}.sha1"] = hashlib.sha1(jar).hexdigest().encode()
+        assert fetch(bench, group, maven("1.0")).body == jar
+    time.sleep(2)  # The 404 expires, and is stored for outages.
+    assert [status(bench, repo, maven("1.0")) for repo in (members[0], group)] == [403, 200]
+
+
+def test_a_cached_index_does_not_wait_for_the_dates_of_a_silent_upstream(bench):
+    offer_wheel(bench, b"wheel")
+    bench.up.files["lib/"] += b'<a href="lib-1.1.tar.gz">lib-1.1.tar.gz</a>'
+    proxy, ended, answered = bench.proxy("pypi", cooldown=WEEK), threading.Event(), []
+    fetch(bench, proxy, f"lib/1.0/{WHEEL}")
+
+    def hesitate(request):
+        ended.wait(9)
+        answered.append(True)
+        request.answer(500, b"")
+
+    bench.up.every = hesitate
+    page, waited = bench.admin.get(f"/{proxy}/simple/lib/").body, bool(answered)
+    ended.set()
+    assert WHEEL.encode() in page and not waited
+
+
 def test_a_young_file_does_not_hold_back_the_old_files_of_its_version(bench):
     sources = maven("1.0").replace(".jar", "-sources.jar")
     for path, days in (maven("1.0"), 400), (sources, 1):
