@@ -30,7 +30,8 @@ class Member:
         relay.change = lambda answer: answer.headers.update({"Last-Modified": published})
         if kind.name == "docker":  # so that the image has the same name in both members
             relay.real_path = lambda path: path.replace("/v2/", f"/v2/{self.origin}/")
-        self.name = place.proxy_of(kind, [relay.remote(kind, self.origin)])
+        self.name = place.repository(kind, "-proxy", remotes=[relay.remote(kind, self.origin)],
+                                     cache={"metadata": {"ttl": "0s"}})
         for version, contents in CONTENTS.items():
             if contents[position]:
                 release = place.admin, self.origin, kind.packages[0], version
