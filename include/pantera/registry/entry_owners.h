@@ -11,7 +11,7 @@ struct claimed_entry {
     const char *package; /* only in a catalog */
     const char *version;
     const char *unit; /* what has one owner, if that is not the version: a wheel, or a platform's build */
-    /* Of the entry's file, or NULL. In a catalog, the path may begin at any folder that contains the index. */
+    /* Of the entry's file, or NULL. In a catalog, the path may begin at any folder above the index. */
     const char *path;
     const struct digest_values *digests;
 };

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The two decisions that a proxy makes about a path, for files and indexes alike: what to do before upstream
- * is asked, and what to answer afterwards. README.md shows both as tables.
+ * is asked, and what to answer afterwards. decisions.md shows both as tables.
  * Not here: reading and updating records (path_record.h).
  * Threads:  any; everything here is pure. */
 #ifndef REGISTRY_DECIDE_H

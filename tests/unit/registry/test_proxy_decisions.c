@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Every combination of the proxy's pure decisions, as the tables in src/registry/proxy/README.md. */
+/* Every combination of the proxy's pure decisions, as the tables in src/registry/proxy/decisions.md. */
 #include "src/registry/proxy/decide.h"
 
 #include <string.h>

@@ -38,7 +38,7 @@ document_cb audit_answer;
 typedef void audit_join_fn(json_t *answer, json_t *more);
 audit_join_fn audit_join_lists;
 /* As audit_answer, for the answers that audit_merger_add has kept. If some upstreams have failed, the
- * static header `notice`, which the client prints, says so. A report without advisories then needs a source. */
+ * static header `notice`, which the client prints, says so. A clean report then needs a source. */
 void audit_answer_joined(struct http_request *req, void *merger, audit_join_fn *join, const char *notice);
 /* For an upstream that offers no advisories, and a client that audits in every build. An error would stop
  * all builds, so a missing source only gives the warning. */
