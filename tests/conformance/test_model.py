@@ -338,8 +338,11 @@ def check_page(world, group, version, page):
         ], ("page", page)
     elif world.holders(group, version) and not dropped:
         others = [member.name for member in world.passed_over(group)]
+        owner, *rivals = world.holders(group, version)
+        if world.kind.name != "npm" and world.is_young(owner, version):  # search.md: it may not be known
+            others += [member.name for member in rivals]
         shown = [item for item in shown if item.get("repository", page["repository"]) not in others]
-        assert all("blocked" in item for item in shown), ("page", page)
+        assert all("blocked" in item for item in shown), f"page: {shown}"
 
 
 def check_latest(world, group):
