@@ -25,7 +25,8 @@ struct targets {
 /* The targets that `name` had before `current`, the newest first. `history` may be NULL. */
 struct targets former_targets(struct arena *a, const char *history, const char *name, const char *current);
 
-/* The history that `compose` gets with the member's copy of `d`. NULL: there is none, or no cooldown. */
+/* Returns the earlier targets of the document's moving names, for former_targets. The result is NULL if the
+ * member has no cooldown, or has recorded no targets. */
 const char *registry_target_history(struct worker *w, struct arena *a, const struct repo *member,
                                     const struct document *d);
 

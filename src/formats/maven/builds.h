@@ -12,8 +12,8 @@ unsigned maven_build_target(const struct document_source *s, struct arena *a, st
 /* document_kind.undated for `m`, the metadata of a snapshot at `path`. It asks for one date at a time. */
 unsigned maven_build_undated(const struct maven_metadata *m, const struct document_source *s,
                              const char *path, struct document_date *ret);
-/* Replaces `m` by the metadata of the newest allowed build. If there is none, `m` stays, so that the client's
- * download fails with the reason. */
+/* Changes the snapshot's metadata to that of its newest allowed build. If no build is allowed, the metadata
+ * is left unchanged, so the client's download fails and shows the reason. */
 void maven_build_resolve(struct maven_metadata *m, const struct document_source *s, const char *path,
                          struct document_answer *answer);
 
