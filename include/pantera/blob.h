@@ -62,6 +62,9 @@ enum err blob_store_open(const struct blob_store_options *o, const json_t *confi
                          struct why *why);
 void blob_store_close(struct blob_store *s); /* when no op runs */
 
+/* True if each request to the store is a round trip over the network. */
+bool blob_is_bucket(const struct blob_store *s);
+
 /* True if the store uses parked_open. A folder does not, because it keeps a reserve for indexes. */
 bool blob_can_park(const struct blob_store *s);
 
@@ -93,6 +96,9 @@ struct blob_put {
     /* in, optional; set it after blob_put_begin. Runs between blob_put_finish and on_finished, with the same
      * `arg`, when all bytes are digested. The object is not durable yet, and may still fail. */
     void (*on_digested)(struct blob_put *p, void *arg);
+    /* in, optional; set it before the first write. An object of up to this size is also written to this node's
+     * cache, so reading it after on_finished needs no request. */
+    int64_t keep_bytes_max;
     /* private */
     struct blob_store *store;
     void *impl;
@@ -144,9 +150,6 @@ MUST_USE enum err blob_get_by_digest(struct blob_store *s, struct blob_get *g, c
                                      struct why *why);
 /* A descriptor gave wrong bytes. True: it was a cached copy, which the next read compares again. */
 bool blob_doubt_copy(struct blob_store *s, const char *key);
-/* Offers the whole of a stored object to this node's cache, if the store has one. The bytes are in `data`, or
- * in `fd` if that is NULL. The caller may release both at once. */
-void blob_keep_copy(struct blob_store *s, const char *key, const void *data, int fd, size_t size);
 void blob_get_more(struct blob_get *g);
 void blob_get_close(struct blob_get *g); /* call it always; it also cancels */
 /* A file descriptor of the whole object if that needs no waiting (fs, or s3 if the object is

@@ -599,6 +599,26 @@ static void fill_begin(struct cache_fill *f)
     f->writeback = f->failed ? NULL : writeback_begin(f->fd, f->size);
 }
 
+/* The limit keeps an object that turns out to be too large from emptying the cache first. */
+void cache_fill_make_room(struct cache_fill *f, size_t size)
+{
+    struct blob_cache *c = f->cache;
+    if (!f->begun)
+        fill_begin(f);
+    if (f->failed || f->written + size <= f->size)
+        return;
+    uint64_t more = f->written + size - f->size;
+    pthread_mutex_lock(&c->lock);
+    struct entry *victims = f->size + more <= c->most / 4 ? make_room(c, more, c->most) : NULL;
+    f->failed = c->bytes + more > c->most;
+    if (!f->failed) {
+        c->bytes += more;
+        f->size += more;
+    }
+    pthread_mutex_unlock(&c->lock);
+    remove_victims(c, victims);
+}
+
 void cache_fill_write(struct cache_fill *f, const void *data, size_t size)
 {
     const char *at = data;

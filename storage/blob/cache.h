@@ -41,6 +41,8 @@ uint64_t blob_cache_damaged(void); /* how many copies comparisons have dropped i
  * caches it). Otherwise write all of it and end with commit or discard, on one thread at a time. */
 struct cache_fill *blob_cache_fill(struct blob_cache *c, const char *key, uint64_t size);
 /* These block. */
+/* For an object of unknown size: raises the fill's size, if that is too small for `size` more bytes. */
+void cache_fill_make_room(struct cache_fill *f, size_t size);
 void cache_fill_write(struct cache_fill *f, const void *data, size_t size);
 void cache_fill_commit(struct cache_fill *f); /* Call it only if every byte arrived. */
 void cache_fill_discard(struct cache_fill *f);

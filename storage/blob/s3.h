@@ -87,7 +87,6 @@ bool bucket_origin_is_valid(const char *endpoint);
 void bucket_close(struct blob_store *s);
 int bucket_open_now(struct blob_store *s, const char *key);
 bool bucket_doubt_copy(struct blob_store *s, const char *key);
-void s3_keep_copy(struct blob_store *s, const char *key, const void *data, int fd, size_t size);
 enum err bucket_presign(struct blob_store *s, const char *key, unsigned seconds, struct arena *a,
                         char **ret_url);
 #define BUCKET_OPS                                                                                           \
@@ -95,7 +94,7 @@ enum err bucket_presign(struct blob_store *s, const char *key, unsigned seconds,
     .put_finish = s3_put_finish, .put_abort = s3_put_abort, .get_open = s3_get_open,                         \
     .get_more = s3_get_more, .get_close = s3_get_close, .open_now = bucket_open_now,                         \
     .doubt_copy = bucket_doubt_copy, .is_there = s3_check, .delete = s3_delete, .list = s3_list,             \
-    .test = s3_test, .watch = s3_watch, .presign = bucket_presign, .keep_copy = s3_keep_copy
+    .test = s3_test, .watch = s3_watch, .presign = bucket_presign
 
 /* "name=value&", or "" if the value is empty. */
 const char *query_parameter(struct arena *a, const char *name, const char *value);

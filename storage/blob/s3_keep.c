@@ -1,73 +1,79 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Puts an object into this node's cache from bytes that the caller already has. Without this, the second
- * download of a proxied file would read it back from the bucket, and wait behind the uploads to that bucket.
- * Large files are left to their next download, because copying one would occupy a thread and the disk. */
-#include <fcntl.h>
+/* Runs a fill of the cache on the pool, for an upload (s3_keep.h). */
+#include "s3_keep.h"
+
 #include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
 
-#include "s3.h"
-
-enum { KEEP_BELOW_BYTES = 4 << 20, PIECE_BYTES = 64 << 10 };
-
-struct keep_job {
+struct kept_copy {
     struct work work;
     struct s3_store *store;
-    struct cache_fill *fill;
-    int fd; /* -1: the bytes are in `data` */
+    struct cache_fill *fill; /* NULL after the last piece */
+    const char *data;
     size_t size;
-    char data[];
+    bool is_last;
+    void (*on_step)(void *arg);
+    void *arg;
 };
 
-static void fill_from_file(struct cache_fill *fill, int fd)
+struct kept_copy *kept_copy_new(struct s3_store *s, const char *key, uint64_t size,
+                                void (*on_step)(void *arg), void *arg)
 {
-    char piece[PIECE_BYTES];
-    ssize_t n;
-
-    for (off_t at = 0; (n = pread(fd, piece, sizeof piece, at)) > 0; at += n)
-        cache_fill_write(fill, piece, (size_t)n);
-}
-
-/* The cache discards a fill that ends with the wrong size, so a failed read needs no handling. */
-static void keep_run(struct work *work)
-{
-    struct keep_job *j = container_of(work, struct keep_job, work);
-
-    if (j->fd >= 0) {
-        fill_from_file(j->fill, j->fd);
-        close(j->fd);
-    } else {
-        cache_fill_write(j->fill, j->data, j->size);
-    }
-    cache_fill_commit(j->fill);
-}
-
-static void on_kept(struct work *work)
-{
-    struct keep_job *j = container_of(work, struct keep_job, work);
-
-    s3_unref(j->store);
-    free(j);
-}
-
-void s3_keep_copy(struct blob_store *store, const char *key, const void *data, int fd, size_t size)
-{
-    struct s3_store *s = s3_of(store);
-    struct cache_fill *fill =
-        s->cache && size < KEEP_BELOW_BYTES ? blob_cache_fill(s->cache, key, size) : NULL;
+    struct cache_fill *fill = s->cache ? blob_cache_fill(s->cache, key, size) : NULL;
 
     if (!fill)
-        return;
-    struct keep_job *j = malloc(sizeof *j + (data ? size : 0));
-    check(j != NULL);
-    *j = (struct keep_job){ .store = s, .fill = fill, .fd = -1 };
-    if (data) {
-        j->size = size;
-        memcpy(j->data, data, size);
-    } else {
-        j->fd = fcntl(fd, F_DUPFD_CLOEXEC, 0); /* if this fails, the fill stays empty */
-    }
+        return NULL;
+    struct kept_copy *c = malloc(sizeof *c);
+    check(c != NULL);
+    *c = (struct kept_copy){ .store = s, .fill = fill, .on_step = on_step, .arg = arg };
     s3_ref(s);
-    work_submit(&j->work, store->loop, keep_run, on_kept);
+    return c;
+}
+
+static void append_run(struct work *work)
+{
+    struct kept_copy *c = container_of(work, struct kept_copy, work);
+
+    cache_fill_make_room(c->fill, c->size);
+    cache_fill_write(c->fill, c->data, c->size);
+    if (c->is_last) {
+        cache_fill_commit(c->fill);
+        c->fill = NULL;
+    }
+}
+
+static void on_appended(struct work *work)
+{
+    const struct kept_copy *c = container_of(work, struct kept_copy, work);
+
+    c->on_step(c->arg);
+}
+
+void kept_copy_append(struct kept_copy *c, const char *data, size_t size, bool is_last)
+{
+    check(c->fill != NULL);
+    c->data = data;
+    c->size = size;
+    c->is_last = is_last;
+    work_submit(&c->work, c->store->base.loop, append_run, on_appended);
+}
+
+static void discard_run(struct work *work)
+{
+    cache_fill_discard(container_of(work, struct kept_copy, work)->fill);
+}
+
+static void on_ended(struct work *work)
+{
+    struct kept_copy *c = container_of(work, struct kept_copy, work);
+
+    s3_unref(c->store);
+    free(c);
+}
+
+void kept_copy_free(struct kept_copy *c)
+{
+    if (c && c->fill)
+        work_submit(&c->work, c->store->base.loop, discard_run, on_ended);
+    else if (c)
+        on_ended(&c->work);
 }

@@ -5,9 +5,6 @@
  *
  * libs3 has no multipart uploads. Its parts are "sent" into a file, and completing is one PUT of that file.
  *
- * A part that outgrows WINDOW_BYTES reserves its memory. If the node has none, the part goes through that
- * window into a file. It returns into memory when it can be sent, so no upload waits for another's client.
- *
  * The signature of a request covers the SHA-256 of its body (Signature Version 4, x-amz-content-sha256).
  * The object's digest gives that of the first part. Each later part is hashed again, by another thread.
  *
@@ -18,91 +15,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 #include "answer.h"
-#include "pantera/base/resources.h"
-#include "pantera/base/spool.h"
 #include "pantera/base/text.h"
-#include "s3.h"
-#include "staged_file.h"
+#include "s3_put.h"
 
-enum { BUFFERS = 3, HASH_BYTES = 256 << 10, XML_BYTES = 4 << 20 };
-enum { WINDOW_BYTES = 128 << 10, MEMORY_POLL_MS = 20 };
-
-enum part_state { PART_FREE, PART_FILLING, PART_CLOSED, PART_READY, PART_SENDING };
-enum put_state {
-    PUT_PLAIN,
-    PUT_CREATING,
-    PUT_PARTS,
-    PUT_SINGLE,
-    PUT_COMPLETING,
-    PUT_VERIFYING,
-    PUT_DONE,
-    PUT_ABORTING
-};
-
-struct s3_put;
-struct part {
-    struct s3_call call;
-    struct work work;
-    enum { HASH_MISSING, HASH_RUNNING, HASH_KNOWN } hash_state; /* tells whether `hash` is ready */
-    struct s3_put *put;
-    enum part_state state;
-    unsigned number; /* from 1 */
-    char *data;
-    size_t capacity, size, hashed;
-    enum memory_share share; /* has `capacity` reserved, unless it is MEMORY_NONE */
-    char hash[65];
-    char *query;
-};
-
-struct s3_put {
-    struct work work;
-    struct task later;
-    struct s3_store *store;
-    struct blob_put *put; /* NULL: aborted, or on_finished has been called */
-    char key[96];
-    int64_t expected, total;
-    enum put_state state;
-    struct part parts[BUFFERS];
-    unsigned last_number; /* of the newest part */
-    json_t *etags;        /* by part number - 1; null until the part has arrived */
-    unsigned sent_count;
-    char *upload_query;     /* "uploadId=...", or NULL */
-    struct s3_call control; /* create, single, complete, verify, abort */
-    struct buf xml;
-    char xml_hash[65];
-    struct staged_file *staged; /* has the parts if the protocol cannot send them; or NULL */
-    bool staging;               /* a part is being written there */
-    unsigned calls;             /* counts the running S3 calls and the running hashes of parts */
-    struct part *spooled;       /* the newest part, while its beginning is in the file; or NULL */
-    struct s3_delay memory_poll;
-    bool spooling; /* spool_work or memory_poll runs, and counts as a call */
-    /* used by the pool while `spooling` */
-    struct work spool_work;
-    struct spool spool;
-    enum err spool_err;
-    /* used by the pool while `hashing` */
-    struct digester *whole;
-    struct part *hash_part;
-    const char *hash_at;
-    size_t hash_size;
-    bool hash_last;
-    char whole_hash[65]; /* up to the end of the last digested part */
-    /* used by the loop */
-    const char *pending;
-    size_t pending_size;
-    enum err err;
-    struct why why;
-    bool hashing, later_posted, finishing, digested;
-    void (*on_written)(struct blob_put *p, enum err e, const struct why *why, void *arg);
-    void (*on_finished)(struct blob_put *p, enum err e, const struct why *why, void *arg);
-    void *arg;
-};
-
-static void put_step(struct s3_put *u);
+enum { HASH_BYTES = 256 << 10, XML_BYTES = 4 << 20 };
 
 static void put_fail(struct s3_put *u, enum err e, const struct why *why)
 {
@@ -112,219 +31,10 @@ static void put_fail(struct s3_put *u, enum err e, const struct why *why)
     u->why = *why;
 }
 
-static void put_fail_text(struct s3_put *u, enum err e, const char *text)
+void put_fail_text(struct s3_put *u, enum err e, const char *text)
 {
     struct why why;
     put_fail(u, fail(&why, e, "%s upload: %s", u->store->protocol->name, text), &why);
-}
-
-/* --- part buffers --- */
-
-static bool part_reserve(struct part *p, enum memory_share share)
-{
-    if (p->share == MEMORY_NONE && memory_reserve(share, p->capacity))
-        p->share = share;
-    return p->share != MEMORY_NONE;
-}
-
-static void part_unmap(struct part *p)
-{
-    if (p->data)
-        munmap(p->data, p->capacity);
-    if (p->share != MEMORY_NONE)
-        memory_release(p->share, p->capacity);
-    p->data = NULL;
-    p->share = MEMORY_NONE;
-}
-
-/* mmap, not malloc: only filled pages use memory, and munmap returns them at once. */
-static bool part_map(struct part *p, size_t capacity)
-{
-    if (p->data && p->capacity == capacity)
-        return true;
-    part_unmap(p);
-    void *data = mmap(NULL, capacity, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-    if (data == MAP_FAILED)
-        return false;
-    p->data = data;
-    p->capacity = capacity;
-    return true;
-}
-
-static size_t round_up(size_t size, size_t unit)
-{
-    return (size + unit - 1) / unit * unit;
-}
-
-/* All parts but the last have the same size, because some servers demand it (Cloudflare R2). If the size of
- * the object is known, the parts are large enough for 10,000 to suffice. */
-static size_t part_capacity(const struct s3_put *u, unsigned number)
-{
-    size_t size = u->store->part_bytes, most = S3_PART_MOST;
-    if (u->expected >= 0 && u->expected <= (int64_t)size && number == 1)
-        return u->expected ? (size_t)u->expected : 1;
-    if (u->expected >= 0) {
-        size_t least = round_up((size_t)(u->expected / 9000 + 1), 1 << 20);
-        size = least > size ? least : size;
-    }
-    return size < most ? size : most;
-}
-
-static struct part *part_in(struct s3_put *u, enum part_state state)
-{
-    struct part *lowest = NULL;
-    for (int i = 0; i < BUFFERS; i++) {
-        struct part *p = &u->parts[i];
-        if (p->state == state && (!lowest || p->number < lowest->number))
-            lowest = p;
-    }
-    return lowest;
-}
-
-/* The part that is being filled, or a new one; NULL: wait until one has been sent. */
-static struct part *part_to_fill(struct s3_put *u)
-{
-    struct part *p = part_in(u, PART_FILLING), *held = NULL;
-    if (p)
-        return p;
-    if (u->spooled)
-        return NULL;
-    for (int i = 0; i < BUFFERS; i++) {
-        if (u->parts[i].state != PART_FREE)
-            held = &u->parts[i];
-        else if (!p || u->parts[i].share != MEMORY_NONE)
-            p = &u->parts[i];
-    }
-    size_t capacity = part_capacity(u, u->last_number + 1);
-    /* Each upload may have one buffer: otherwise uploads could wait for each other. It gets more
-     * only while the node's uploads use less than S3_BUFFERED_BYTES, and only in memory. */
-    bool plenty = memory_reserved(MEMORY_PARTS_FILLING) + capacity <= S3_BUFFERED_BYTES;
-    if (!p || (held && p->share == MEMORY_NONE && !plenty))
-        return NULL;
-    if (u->last_number == S3_PARTS_MOST) {
-        put_fail_text(u, ERR_TOO_BIG,
-                      "the upload needs more than 10,000 parts; send Content-Length, or raise the "
-                      "storage's multipart.part-size");
-        return NULL;
-    }
-    if (!part_map(p, capacity)) {
-        put_fail_text(u, ERR_TOO_BIG, "out of memory");
-        return NULL;
-    }
-    if (held && !part_reserve(p, MEMORY_PARTS_FILLING))
-        return NULL;
-    p->put = u;
-    p->state = PART_FILLING;
-    p->number = ++u->last_number;
-    p->size = p->hashed = 0;
-    p->hash_state = HASH_MISSING;
-    return p;
-}
-
-/* The bytes that a part takes now. 0: its window must go to the file first. */
-static size_t part_room(struct s3_put *u, struct part *p)
-{
-    size_t room = p->capacity - p->size, window = u->spool.size + WINDOW_BYTES;
-    if (!u->spooled && p->size == WINDOW_BYTES && !part_reserve(p, MEMORY_PARTS_FILLING))
-        u->spooled = p;
-    if (p->share != MEMORY_NONE || p->capacity <= window)
-        return room;
-    return window - p->size;
-}
-
-static void take_pending(struct s3_put *u)
-{
-    while (u->pending_size && u->err == OK && !u->spooling) {
-        struct part *p = part_to_fill(u);
-        size_t room = p ? part_room(u, p) : 0;
-        if (!room)
-            return;
-        size_t n = room < u->pending_size ? room : u->pending_size;
-        memcpy(p->data + p->size, u->pending, n);
-        p->size += n;
-        u->total += (int64_t)n;
-        u->pending += n;
-        u->pending_size -= n;
-        if (p->size == p->capacity)
-            p->state = PART_CLOSED;
-    }
-}
-
-/* --- a part without memory --- */
-
-static void window_write(struct work *work)
-{
-    struct s3_put *u = container_of(work, struct s3_put, spool_work);
-    struct part *p = u->spooled;
-    if (u->spool.fd < 0) {
-        u->spool.fd = spool_file_open(u->store->spool_dir);
-        madvise(p->data, p->capacity, MADV_NOHUGEPAGE); /* a huge page is larger than the window */
-    }
-    u->spool_err = u->spool.fd < 0 ? ERR_IO : spool_write(&u->spool, p->data + u->spool.size, WINDOW_BYTES);
-    madvise(p->data, p->capacity, MADV_DONTNEED);
-}
-
-static void part_load(struct work *work)
-{
-    struct s3_put *u = container_of(work, struct s3_put, spool_work);
-    u->spool_err = spool_read(&u->spool, u->spooled->data);
-    close(u->spool.fd);
-    u->spool = (struct spool){ .fd = -1 };
-}
-
-static void spooling_end(struct s3_put *u)
-{
-    u->spooling = false;
-    u->calls--;
-    if (u->spool_err != OK)
-        put_fail_text(u, ERR_UNAVAILABLE,
-                      "cannot buffer the upload: this node has no free upload memory, and its cache folder "
-                      "is full or failing; try again");
-    put_step(u);
-}
-
-static void on_window_written(struct work *work)
-{
-    spooling_end(container_of(work, struct s3_put, spool_work));
-}
-
-static void on_part_loaded(struct work *work)
-{
-    struct s3_put *u = container_of(work, struct s3_put, spool_work);
-    u->spooled = NULL;
-    spooling_end(u);
-}
-
-static void on_memory_poll(struct s3_delay *delay)
-{
-    spooling_end(container_of(delay, struct s3_put, memory_poll));
-}
-
-/* True if there is a second part, or there will certainly be one. */
-static bool needs_multipart(const struct s3_put *u)
-{
-    const struct part *first = &u->parts[0];
-    return u->last_number > 1 || (u->last_number == 1 && first->state >= PART_CLOSED &&
-                                  (u->pending_size || u->expected > (int64_t)first->capacity));
-}
-
-static void spool_step(struct s3_put *u)
-{
-    struct part *p = u->spooled;
-    if (!p || u->spooling)
-        return;
-    bool window_full = p->state == PART_FILLING && p->size == u->spool.size + WINDOW_BYTES;
-    bool sendable = p->state == PART_CLOSED && (u->finishing || needs_multipart(u));
-    if (!window_full && !sendable)
-        return;
-    u->spooling = true;
-    u->calls++;
-    if (window_full)
-        work_submit(&u->spool_work, u->store->base.loop, window_write, on_window_written);
-    else if (part_reserve(p, MEMORY_PARTS_SENDING))
-        work_submit(&u->spool_work, u->store->base.loop, part_load, on_part_loaded);
-    else
-        s3_delay_start(u->store, &u->memory_poll, MEMORY_POLL_MS, on_memory_poll);
 }
 
 /* --- digests, on the pool --- */
@@ -401,6 +111,61 @@ static void hash_step(struct s3_put *u)
     u->hash_last = p->state == PART_CLOSED;
     u->hashing = true;
     work_submit(&u->work, u->store->base.loop, hash_run, on_hashed);
+}
+
+/* --- the copy for this node's cache --- */
+
+static void copy_drop(struct s3_put *u)
+{
+    kept_copy_free(u->copy);
+    u->copy = NULL;
+}
+
+static void on_kept(void *put)
+{
+    struct s3_put *u = put;
+    if (u->keeping == KEEPING_END)
+        copy_drop(u);
+    u->keeping = KEEPING_NOTHING;
+    u->kept_count++;
+    u->calls--;
+    put_step(u);
+}
+
+static void copy_append(struct s3_put *u, const char *data, size_t size)
+{
+    u->kept_bytes += (int64_t)size;
+    bool is_last = u->finishing && u->kept_bytes == u->total;
+    u->keeping = is_last ? KEEPING_END : KEEPING_PART;
+    u->calls++;
+    kept_copy_append(u->copy, data, size, is_last);
+}
+
+static struct part *part_to_keep(struct s3_put *u)
+{
+    for (struct part *p = u->parts; p < u->parts + BUFFERS; p++)
+        if (p->state == PART_READY && p->number == u->kept_count + 1)
+            return p;
+    return NULL;
+}
+
+static void keep_step(struct s3_put *u)
+{
+    int64_t size = u->expected > u->total ? u->expected : u->total;
+    const struct part *p;
+    while (u->keeping == KEEPING_NOTHING && (p = part_to_keep(u))) {
+        if (size == 0 || size > u->put->keep_bytes_max)
+            copy_drop(u);
+        else if (p->number == 1)
+            u->copy = kept_copy_new(u->store, u->key, (uint64_t)size, on_kept, u);
+        if (u->copy)
+            copy_append(u, p->data, p->size);
+        else
+            u->kept_count++;
+    }
+    /* A full part can be copied before it turns out to be the last one. */
+    if (u->copy && u->keeping == KEEPING_NOTHING && u->finishing && u->kept_bytes == u->total)
+        copy_append(u, "", 0);
 }
 
 /* --- calls --- */
@@ -594,6 +359,7 @@ static void put_free(struct s3_put *u)
     if (u->spool.fd >= 0)
         close(u->spool.fd);
     staged_file_free(u->staged);
+    kept_copy_free(u->copy);
     json_decref(u->etags);
     free(u->upload_query);
     buf_free(&u->xml);
@@ -630,6 +396,11 @@ static bool digests_are_due(struct s3_put *u)
            !part_in(u, PART_CLOSED);
 }
 
+static bool put_is_over(const struct s3_put *u)
+{
+    return u->err != OK || (u->state == PUT_DONE && !u->copy);
+}
+
 static void on_later(struct task *task)
 {
     struct s3_put *u = container_of(task, struct s3_put, later);
@@ -643,7 +414,7 @@ static void on_later(struct task *task)
         u->digested = true;
         digester_final(u->whole, &digests);
         blob_put_digested(p, u->total, &digests, u->arg);
-    } else if (p && u->on_finished && (u->err != OK || u->state == PUT_DONE)) {
+    } else if (p && u->on_finished && put_is_over(u)) {
         u->put = NULL;
         p->impl = NULL;
         u->on_finished(p, u->err, &u->why, u->arg);
@@ -690,7 +461,7 @@ static void send_step(struct s3_put *u)
     if (u->state == PUT_PLAIN && needs_multipart(u))
         parts_begin(u);
     while (u->state == PUT_PARTS && u->err == OK && !u->staging && (p = part_in(u, PART_READY)) &&
-           p->hash_state == HASH_KNOWN)
+           p->hash_state == HASH_KNOWN && p->number <= u->kept_count)
         part_pass_on(u, p);
     if (!u->finishing || u->pending_size)
         return;
@@ -703,7 +474,7 @@ static void send_step(struct s3_put *u)
         store_single(u, NULL);
 }
 
-static void put_step(struct s3_put *u)
+void put_step(struct s3_put *u)
 {
     if (!u->put) {
         put_let_go(u);
@@ -718,6 +489,7 @@ static void put_step(struct s3_put *u)
         spool_step(u);
         hash_step(u);
         part_hash_step(u);
+        keep_step(u);
         send_step(u);
     }
     if (u->err != OK && !u->calls && !u->hashing) /* a client that pauses learns of the error much later */
@@ -725,7 +497,7 @@ static void put_step(struct s3_put *u)
             part_unmap(&u->parts[i]);
     if (u->on_written && (u->err != OK || u->pending_size == 0))
         post_later(u);
-    else if (u->on_finished && (u->err != OK || u->state == PUT_DONE || digests_are_due(u)))
+    else if (u->on_finished && (put_is_over(u) || digests_are_due(u)))
         post_later(u);
 }
 

@@ -242,10 +242,9 @@ bool blob_doubt_copy(struct blob_store *s, const char *key)
     return s->ops->doubt_copy && s->ops->doubt_copy(s, key);
 }
 
-void blob_keep_copy(struct blob_store *s, const char *key, const void *data, int fd, size_t size)
+bool blob_is_bucket(const struct blob_store *s)
 {
-    if (s->ops->keep_copy)
-        s->ops->keep_copy(s, key, data, fd, size);
+    return s->ops != &blob_fs_ops;
 }
 
 static void on_checked(struct task *task)

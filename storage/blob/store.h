@@ -33,9 +33,7 @@ struct blob_ops {
     void (*get_more)(struct blob_get *g);
     void (*get_close)(struct blob_get *g);
     int (*open_now)(struct blob_store *s, const char *key);
-    bool (*doubt_copy)(struct blob_store *s, const char *key); /* or NULL */
-    void (*keep_copy)(struct blob_store *s, const char *key, const void *data, int fd,
-                      size_t size);                               /* or NULL */
+    bool (*doubt_copy)(struct blob_store *s, const char *key);    /* or NULL */
     void (*is_there)(struct blob_store *s, struct blob_check *c); /* must call blob_check_end */
     enum err (*delete)(struct blob_store *s, struct blob_delete *d, struct why *why);
     void (*list)(struct blob_store *s, struct blob_list *l); /* calls l->on_done later */

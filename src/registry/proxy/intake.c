@@ -57,10 +57,13 @@ void intake_stage(struct flight *f, const struct repo *repo, int64_t length)
 
     if (length < 0 && kinds & DIGEST_GIT_BLOB) /* That digest begins with the size. */
         length = f->facts.size;
-    f->stage = stage_new(f->worker, repo, length, intake_limit(f), kinds);
-    f->room = true;
     if (f->skips_store)
-        stage_break(f->stage, ERR_STORE_DOWN, NULL);
+        f->stage = stage_without_store(f->worker, repo, intake_limit(f), kinds);
+    else
+        f->stage = stage_new(f->worker, repo, length, intake_limit(f), kinds);
+    if (f->order.document) /* An index is read at once, however large it is. */
+        f->stage->keep_bytes_max = INT64_MAX;
+    f->room = true;
 }
 
 void intake_begin(struct flight *f, const char *text)

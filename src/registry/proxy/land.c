@@ -44,25 +44,11 @@ void flight_release(struct flight *f, const unsigned char sha256[32], bool early
         flight_changed(f, change_good, &sha256);
 }
 
-/* The file is being downloaded, so it belongs in the node's cache like one that was read from the bucket.
- * A shared file has the key of an older object. */
-static void land_keep_copy(const struct flight *f, const json_t *result)
-{
-    const struct stage *s = f->stage;
-
-    if (s && s->store && f->scratch && f->scratched == stage_size(s) &&
-        !json_is_true(json_object_get(result, "shared")))
-        blob_keep_copy(s->store->blobs, s->wait.key, f->scratch->memory, f->scratch->fd,
-                       (size_t)f->scratched);
-}
-
 static void on_landed(struct proposal *p)
 {
     struct flight *f = container_of(p, struct flight, end);
     struct why why = p->why;
 
-    if (f->state != FLIGHT_OVER && !p->err)
-        land_keep_copy(f, p->result);
     json_decref(p->result);
     if (f->state != FLIGHT_OVER && p->err) {
         log_warn("registry", "'%s' in '%s' was fetched but cannot be cached: %s", f->order.file.path,

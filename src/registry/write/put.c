@@ -233,7 +233,7 @@ void registry_put_as(struct http_request *req, const struct repo *repo, const ch
     else if ((e = put_check(req, repo, r, &order->expected, &why)))
         done(req, e, &why, NULL);
     else
-        stage_receive(req, repo, -1, digest_kinds | r->expected.kinds, NULL, on_received, r);
+        stage_receive(req, repo, -1, digest_kinds | r->expected.kinds, r->take != NULL, NULL, on_received, r);
 }
 
 void registry_put(struct http_request *req, const struct repo *repo, const char *path,

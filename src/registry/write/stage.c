@@ -24,6 +24,8 @@
 #include "src/registry/write/staging.h"
 
 #define STAGE_FULL KIB(256)
+/* A larger object enters the node's cache only when somebody reads it, because it displaces many others. */
+#define KEEP_BYTES_MAX MIB(32)
 
 static void stage_free(struct stage *s)
 {
@@ -280,6 +282,7 @@ static void stage_pump(struct stage *s)
     if (fill->size) {
         s->writing = !s->writing;
         s->busy = true;
+        s->blob.keep_bytes_max = s->keep_bytes_max;
         blob_put_write(&s->blob, fill->data, fill->size, on_written, s);
     } else if (s->ended) {
         stage_seal(s);
@@ -350,8 +353,6 @@ static void stage_open(struct stage *s, const struct repo *repo)
     struct why why = { "" };
     enum err e;
 
-    s->store_name = strdup(store ? store : "");
-    check(s->store_name != NULL);
     if (!store) {
         e = fail(&why, ERR_STORE_DOWN, "the repository's storage '%s' does not exist",
                  repo->storage ? repo->storage : "");
@@ -376,6 +377,7 @@ static struct stage *stage_make(struct worker *w, const struct repo *repo, int64
                                 unsigned kinds, bool large)
 {
     struct stage *s = calloc(1, sizeof *s);
+    const char *store = repo_entry_of(repo)->store;
     int64_t max = repo->content_length_max;
 
     check(s != NULL);
@@ -386,14 +388,27 @@ static struct stage *stage_make(struct worker *w, const struct repo *repo, int64
     s->large = large;
     s->wait.home = &w->loop;
     s->wait.done = on_key;
-    stage_open(s, repo);
+    s->keep_bytes_max = KEEP_BYTES_MAX;
+    s->store_name = strdup(store ? store : "");
+    check(s->store_name != NULL);
     return s;
 }
 
 struct stage *stage_new(struct worker *w, const struct repo *repo, int64_t expected, int64_t limit,
                         unsigned kinds)
 {
-    return stage_make(w, repo, expected, limit, kinds, true);
+    struct stage *s = stage_make(w, repo, expected, limit, kinds, true);
+
+    stage_open(s, repo);
+    return s;
+}
+
+struct stage *stage_without_store(struct worker *w, const struct repo *repo, int64_t limit, unsigned kinds)
+{
+    struct stage *s = stage_make(w, repo, -1, limit, kinds, true);
+
+    stage_break(s, ERR_STORE_DOWN, NULL);
+    return s;
 }
 
 struct stage *stage_adopt(struct worker *w, const char *store, const char *key, int64_t size,
@@ -525,6 +540,7 @@ struct stage *stage_bytes(struct worker *w, const struct repo *repo, const void 
 {
     struct stage *s = stage_make(w, repo, (int64_t)size, -1, kinds, false);
 
+    stage_open(s, repo);
     if (!stage_write(s, data, size, NULL, NULL))
         s->on_room = NULL; /* there is nothing more to write */
     stage_finish(s, done, arg);

@@ -82,7 +82,7 @@ static void on_chunk(struct http_request *req, const void *data, size_t size, en
 }
 
 void stage_receive(struct http_request *req, const struct repo *repo, int64_t limit, unsigned kinds,
-                   stage_tap *tap, stage_body_cb *done, void *arg)
+                   bool is_read_soon, stage_tap *tap, stage_body_cb *done, void *arg)
 {
     struct receive *r = arena_alloc(&req->arena, sizeof *r);
     enum err e;
@@ -93,6 +93,8 @@ void stage_receive(struct http_request *req, const struct repo *repo, int64_t li
         return;
     }
     r->stage = stage_new(worker_of(req), repo, req->content_length, limit, kinds);
+    if (!is_read_soon)
+        r->stage->keep_bytes_max = 0;
     http_on_end(req, receive_gone, r);
     if ((e = stage_err(r->stage)))
         receive_end(r, e, &r->stage->why);
@@ -133,5 +135,5 @@ void stage_body(struct http_request *req, const struct repo *repo, int64_t limit
         done(req, NULL, e, &why, arg);
         return;
     }
-    stage_receive(req, repo, limit, kinds | r->announced.kinds, pass, on_received, r);
+    stage_receive(req, repo, limit, kinds | r->announced.kinds, true, pass, on_received, r);
 }

@@ -19,6 +19,7 @@ struct stage {
     struct worker *worker;
     char *store_name;
     int64_t expected, limit, taken;
+    int64_t keep_bytes_max; /* as in blob_put; it may be changed before the first write */
     unsigned kinds;
     struct key_wait wait; /* key "": there is none yet, or a commit has named it */
     bool waiting;         /* on_key is still to run */
@@ -51,6 +52,8 @@ struct stage {
  * Dropping the stage leaves the object alone. `done` runs later. */
 struct stage *stage_adopt(struct worker *w, const char *store, const char *key, int64_t size,
                           const struct digest_values *digests, stage_cb *done, void *arg);
+/* Makes a stage that stores nothing, as if its store were down. */
+struct stage *stage_without_store(struct worker *w, const struct repo *repo, int64_t limit, unsigned kinds);
 /* --- park.c --- */
 /* Copies the bytes. Returns NULL if the stage's store or the cluster's version cannot park objects. */
 struct parking *parking_new(struct stage *s, const void *data, size_t size);
@@ -65,9 +68,10 @@ void stage_named(struct stage *s);
 /* The leader does not know the stage's key. Drops all keys that are reserved in its store. */
 void stage_worthless(struct stage *s);
 
-/* As stage_body, but does not read or compare announced digests. */
+/* As stage_body, but does not read or compare announced digests. Without `is_read_soon`, the bytes stay out of
+ * this node's cache. */
 void stage_receive(struct http_request *req, const struct repo *repo, int64_t limit, unsigned kinds,
-                   stage_tap *tap, stage_body_cb *done, void *arg);
+                   bool is_read_soon, stage_tap *tap, stage_body_cb *done, void *arg);
 
 /* An operation's arguments for a stage: {"path", "store", "key", "size", digests,
  * "content_type"}. NULL: a text is not UTF-8. */
