@@ -211,6 +211,7 @@ const struct format deb_format = {
     .rules.variant = variant_deb,
     .rules.model = &deb_model,
     .rules.validate = deb_validate,
+    .rules.searches_stored_indexes = true,
     .rules.notation = &deb_notation,
     .rules.package_key = lower_case_key,
     .rules.package_key_since = V0_3,

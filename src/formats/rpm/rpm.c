@@ -141,6 +141,7 @@ const struct format rpm_format = {
     .rules.variant = variant_rpm,
     .rules.model = &rpm_model,
     .rules.validate = rpm_validate,
+    .rules.searches_stored_indexes = true,
     .rules.notation = &rpm_notation,
     .component = "rpm",
     .rules.stores_names_as_written = true,

@@ -24,18 +24,12 @@
 #include "src/registry/index/parts.h"
 #include "src/registry/proxy/absences.h"
 #include "src/registry/proxy/dates.h"
-#include "src/registry/proxy/unstored.h"
 #include "src/registry/write/staging.h"
 
 #define STREAMED_FROM MIB(1) /* a smaller source is loaded, which saves a descriptor */
 
 /* For so long, a confirmation shows that upstream works and has these bytes. */
 enum { JUST_NOW_MS = 5000 };
-
-struct source_chase {
-    struct follower follower;
-    struct source *source;
-};
 
 static void source_end(struct source *s, struct outcome outcome)
 {
@@ -368,8 +362,6 @@ static void open_cached(struct source *s, const struct repo *repo)
     cached_opened(s, e, &why);
 }
 
-static void open_proxy(struct source *s, const struct repo *repo);
-
 /* The copy was there a moment ago. NOT_FOUND would say that upstream lacks it, so it is fetched again. */
 static void source_evicted(struct source *s)
 {
@@ -522,12 +514,16 @@ static void on_wake(struct follower *f)
     if (v.asked_url)
         s->asked_url = arena_strdup(&s->arena, v.asked_url);
     bool asks_again = flight_failed_for_other(f, &v);
+    bool plans_again = flight_was_for_other(f, &v) && !s->has_planned_again;
+    s->has_planned_again |= plans_again;
     flight_leave(f);
     s->chase = NULL;
     if (!repo)
         source_done(s, ERR_NOT_FOUND, NULL);
     else if (asks_again)
         ask_document(s, repo);
+    else if (plans_again && !s->store_failure)
+        open_proxy(s, repo);
     else if (v.outcome.err && s->store_failure)
         source_done(s, ERR_STORE_DOWN, s->store_failure);
     else
@@ -612,8 +608,8 @@ static void source_unreachable(struct source *s, const struct why *why)
 
 /* --- opening --- */
 
-static struct source *source_new(struct worker *w, const struct repo *repo, const struct document *d,
-                                 uint64_t caller, source_cb *done, void *arg)
+struct source *source_new(struct worker *w, const struct repo *repo, const struct document *d,
+                          uint64_t caller, source_cb *done, void *arg)
 {
     struct source *s = calloc(1, sizeof *s);
 
@@ -630,44 +626,6 @@ static struct source *source_new(struct worker *w, const struct repo *repo, cons
     s->pub.data = "";
     s->pub.kind = d->kind;
     return s;
-}
-
-static void on_refreshed(struct source *s, void *arg)
-{
-    *s->prev = s->next;
-    if (s->next)
-        s->next->prev = s->prev;
-    source_free(s);
-}
-
-/* A loop that stops runs no more tasks, so no flight will wake these sources. */
-void refreshes_stop(struct registry *r)
-{
-    for (struct source *s = r->refreshes, *next; s; s = next) {
-        next = s->next;
-        if (s->chase) {
-            flight_leave(&s->chase->follower);
-            on_refreshed(s, NULL);
-        }
-    }
-}
-
-/* Opens the document once more, with a source that waits for upstream and outlives the request. */
-static void refresh_begin(const struct source *expired, const struct repo *repo)
-{
-    if (flight_is_running(repo->id, expired->path) || expired->worker->registry->closing)
-        return;
-    struct source *s =
-        source_new(expired->worker, repo, expired->document, expired->caller, on_refreshed, NULL);
-    struct document copy = document_copy(&s->arena, expired->document);
-    s->document = arena_memdup(&s->arena, &copy, sizeof copy);
-    s->background = true;
-    s->prev = &s->worker->registry->refreshes;
-    s->next = *s->prev;
-    if (s->next)
-        s->next->prev = &s->next;
-    *s->prev = s;
-    open_proxy(s, repo);
 }
 
 static void open_or_ask(struct source *s, const struct repo *repo)
@@ -719,7 +677,7 @@ static bool needs_comparison(struct source *s, const struct repo *repo)
            (rules->is_offline || !is_cached(s) || !is_just_confirmed(s, repo, s->path, ttl_ms));
 }
 
-static void open_proxy(struct source *s, const struct repo *repo)
+void open_proxy(struct source *s, const struct repo *repo)
 {
     s->pub.proxied = true;
     s->path = s->only_remote ? arena_printf(&s->arena, ".remotes/%016llx/%s",

@@ -12,6 +12,11 @@
 struct source;
 typedef void source_cb(struct source *s, void *arg);
 
+struct source_chase {
+    struct follower follower;
+    struct source *source;
+};
+
 struct source {
     struct document_source pub; /* data: after source_read */
     struct policy_view *policy; /* or NULL */
@@ -46,6 +51,7 @@ struct source {
     bool takes_expired;              /* a copy within its grace period will do */
     bool is_patient;                 /* as in struct follower */
     bool background;                 /* it only refreshes the copy */
+    bool has_planned_again;          /* after following the flight of an earlier request */
     bool reading;                    /* source_read_stored has been called */
     const struct why *store_failure; /* The store does not give the copy; or NULL. */
     unsigned evictions;              /* how often the copy was gone before it was read */
@@ -76,6 +82,12 @@ void source_free(struct source *s); /* not while a `done` is still to run */
 /* For derived.c: the same for the bytes as they are stored, and frees them. */
 void source_read_stored(struct source *s, source_cb *done, void *arg);
 void source_drop_stored(struct source *s);
+
+/* source_refresh.c, and what it needs of source.c */
+void refresh_begin(const struct source *expired, const struct repo *repo);
+struct source *source_new(struct worker *w, const struct repo *repo, const struct document *d,
+                          uint64_t caller, source_cb *done, void *arg);
+void open_proxy(struct source *s, const struct repo *repo);
 
 /* source_link.c: fills s->urls from the remotes' root documents, and then calls source_ask_linked, which asks
  * those that have named a URL. */

@@ -184,6 +184,10 @@ void flight_look(struct follower *f, struct flight_view *ret)
 
     uv_mutex_lock(&lock);
     *ret = flight->view;
+    if (flight->order.document && ret->has_early_copy && !f->late) {
+        ret->over = true;
+        ret->outcome = outcome_of(OK, NULL);
+    }
     if (flight->is_overdue && !ret->over && !flight->begun && !(f->is_patient && ret->record.has_copy)) {
         *ret = (struct flight_view){ .over = true, .record = ret->record, .fd = -1, .length = -1 };
         ret->outcome.err = fail(&ret->outcome.why, ERR_UPSTREAM_TIMEOUT,

@@ -45,6 +45,7 @@ struct flight_view {
     bool over;                 /* the flight has ended */
     bool answered;             /* a remote has begun to send the file */
     bool good;                 /* all bytes are here and verified; the row may follow later */
+    bool has_early_copy;       /* This node serves an unstored copy, so nobody needs to wait for the row. */
     struct outcome outcome;    /* when over; followers pass it to flight_settle */
     struct path_record record; /* when over: what else the flight knows about the path */
     uint64_t caller;           /* the caller that has started the flight */
@@ -92,6 +93,11 @@ static inline bool flight_failed_for_other(const struct follower *f, const struc
 {
     return v->over && v->outcome.err == ERR_TOO_MANY && v->caller != f->caller;
 }
+/* True if upstream gave its answer to an earlier request, here or on another node. It may have expired. */
+static inline bool flight_was_for_other(const struct follower *f, const struct flight_view *v)
+{
+    return v->over && (f->late || (v->outcome.err == OK && !v->asked_url));
+}
 /* path_settle for a flight that is over. `has_copy`: the follower could serve a copy now. */
 enum answer flight_settle(struct flight_view *v, const struct repo *proxy, const char *path, bool has_copy,
                           const struct path_rules *rules);
@@ -102,7 +108,7 @@ void flight_leave(struct follower *f);
 
 void flights_start(struct registry *r);
 void flights_stop(struct registry *r);
-void refreshes_stop(struct registry *r); /* index/source.c; before flights_stop */
+void refreshes_stop(struct registry *r); /* index/source_refresh.c; before flights_stop */
 unsigned flights_count(void);
 bool flight_is_running(int64_t repo_id, const char *path); /* It counts this process, without peeks. */
 

@@ -168,6 +168,7 @@ struct flight {
     int64_t promised;       /* The scratch file will need so many more bytes of its volume. */
     uint64_t full_since_ms; /* It is 0 while the volume has room. */
     struct pending pending; /* from view.good until the end */
+    int64_t purge_serial;   /* of the proxy, when the early copy was made */
 };
 
 /* flight.c */
@@ -190,7 +191,7 @@ bool scratch_fits(const struct flight *f, int64_t length);
 void scratch_begin(struct flight *f, int64_t length);
 bool scratch_has_room(const struct flight *f);
 void scratch_add(struct flight *f, const void *data, size_t size);
-bool scratch_pump(struct flight *f); /* The result is false if the flight has ended. */
+bool scratch_pump(struct flight *f); /* The result is false if the scratch file has failed. */
 void scratch_stop(struct flight *f);
 /* This reads the next piece on the pool. `done` gets the job's work, and calls scratch_job_free. */
 struct scratch_job *scratch_read(struct flight *f, int64_t offset, int64_t end, void (*done)(struct work *));
@@ -206,6 +207,8 @@ void intake_finish(struct flight *f);
 void intake_drop(struct flight *f);
 /* This drops the bytes unless a client has got some, and says whether it did. */
 bool intake_forget(struct flight *f);
+/* The scratch file has failed. Only an index can do without it. */
+void intake_scratch_failed(struct flight *f, enum err e, const struct why *why);
 void flight_pump(struct flight *f); /* moves the bytes on as far as possible now */
 
 /* fetch.c */
@@ -299,6 +302,12 @@ static inline bool scratch_is_written(const struct flight *f)
 static inline bool flight_has_claim(const struct flight *f)
 {
     return f->claim_state == CLAIM_HELD || f->claim_state == CLAIM_RENEWING;
+}
+
+/* A folder stores a file about as fast as a scratch file does, so only a bucket is not worth waiting for. */
+static inline bool flight_stores_in_bucket(const struct flight *f)
+{
+    return f->stage && f->stage->store && blob_is_bucket(f->stage->store->blobs);
 }
 
 /* The store is down, or could not sync the complete file. The flight goes on with the scratch file alone. */

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Receives the body of a fetch from upstream. The bytes go into a stage, which digests and stores them. A
- * package's file also goes into a scratch file for waiting clients, if it fits on the volume. Upstream pauses
- * while the buffer of either is full. If the store fails, the scratch file serves as a temporary copy
- * (unstored.h). */
+/* Receives the body of a fetch from upstream. The bytes go into a stage, which digests and stores them. They
+ * also go into a scratch file for waiting clients, if it fits on the volume. Upstream pauses while the buffer
+ * of either is full. Until the store has the bytes, the scratch file serves as a copy (unstored.h). */
 #include <string.h>
 
 #include "pantera/base/log.h"
@@ -70,8 +69,9 @@ void intake_begin(struct flight *f, const char *text)
 {
     int64_t length = f->request.length;
     bool needs_scratch = f->skips_store || (f->stage->store && blob_is_down(f->stage->store->blobs));
+    bool wants_scratch = !f->order.document || flight_stores_in_bucket(f);
 
-    if (needs_scratch || (!f->order.document && scratch_fits(f, length)))
+    if (needs_scratch || (wants_scratch && scratch_fits(f, length)))
         scratch_begin(f, length);
     else if (!f->order.document)
         log_warn("registry",
@@ -210,6 +210,20 @@ static void change_anew(struct flight *f, void *arg)
     f->view.fd = -1;
     f->view.visible = 0;
     f->view.length = -1;
+}
+
+void intake_scratch_failed(struct flight *f, enum err e, const struct why *why)
+{
+    bool is_dropped = false;
+
+    if (f->order.document && f->stage && stage_err(f->stage) == OK)
+        flight_changed(f, change_anew, &is_dropped);
+    if (!is_dropped) {
+        flight_end(f, e, why);
+        return;
+    }
+    scratch_stop(f);
+    flight_pump(f);
 }
 
 bool intake_forget(struct flight *f)

@@ -1,18 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The end of a fetch: verifies the digests, then stores the artifact's row
  * and what upstream said about the file, both in one operation. */
-#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "pantera/base/clock.h"
 #include "pantera/base/input.h"
 #include "pantera/base/log.h"
-#include "pantera/base/spool.h"
+#include "pantera/base/text.h"
 #include "pantera/base/work.h"
 #include "pantera/meta/artifacts/upstream.h"
-#include "src/registry/index/result_file.h"
 #include "src/registry/index/served.h"
 #include "src/registry/index/targets.h"
 #include "src/registry/proxy/flying.h"
@@ -27,10 +24,83 @@ static json_t *upstream_args(const struct flight *f)
                      (json_int_t)f->released_ms);
 }
 
+/* --- before the row is stored --- */
+
+/* The path that a tag's manifest has under its digest; or NULL. */
+static const char *path_by_digest(struct flight *f)
+{
+    char hex[65];
+
+    if (!f->document.digest_folder || !f->stage)
+        return NULL;
+    hex_encode(stage_digests(f->stage)->sha256, 32, hex);
+    return arena_printf(&f->arena, "%s/%s", f->document.digest_folder, hex);
+}
+
+static void unstored_keep(struct flight *f)
+{
+    int64_t now = clock_wall_ms();
+    struct upstream_row origin = { .remote = f->remote_url,
+                                   .url = f->final_url,
+                                   .last_modified = f->last_modified,
+                                   .released_ms = f->released_ms,
+                                   .checked_ms = now };
+    struct artifact_row row = { .size = f->scratched,
+                                .created_ms = now,
+                                .modified_ms = now,
+                                .content_type = f->content_type,
+                                .store = f->stage->store_name,
+                                .digests = *stage_digests(f->stage),
+                                .hidden = f->order.document || f->order.file.hidden };
+
+    if (!row.hidden && f->order.file.package && !f->order.file.in_folder) {
+        row.name = f->order.file.package;
+        row.version = f->order.file.version ? f->order.file.version : "";
+    }
+    unstored_put(f->worker->reader, f->repo.id, f->order.file.path, &row, &origin, f->scratch);
+    const char *second_path = path_by_digest(f);
+    if (second_path && artifact_get(f->worker->reader, &f->arena, f->repo.id, second_path,
+                                    &(struct artifact_row){ 0 }) != OK)
+        unstored_put(f->worker->reader, f->repo.id, second_path, &row, &origin, f->scratch);
+}
+
+/* True if a client that has got these bytes relies on every node having their row. Without it, another node
+ * would serve the older index, or would not find the index that verifies the client's next download. */
+static bool needs_row_first(struct flight *f, const struct repo *proxy, const unsigned char sha256[32])
+{
+    struct artifact_row stored;
+
+    if (artifact_get(f->worker->reader, &f->arena, f->repo.id, f->order.file.path, &stored) == OK)
+        return memcmp(stored.digests.sha256, sha256, sizeof stored.digests.sha256) != 0;
+    const struct meta_format *format = type_rules(proxy->type);
+    return (f->order.document || f->order.file.hidden) && format && format->searches_stored_indexes;
+}
+
+static bool early_copy_make(struct flight *f, const unsigned char sha256[32])
+{
+    const struct repo *proxy = flight_repo(f);
+
+    if (!proxy || !flight_stores_in_bucket(f) || needs_row_first(f, proxy, sha256))
+        return false;
+    f->purge_serial = upstream_purge_serial(f->worker->reader, f->repo.id);
+    unstored_keep(f);
+    if (f->order.document || f->order.refresh)
+        path_note_checked(f->repo.id, f->order.file.path, false);
+    return true;
+}
+
+struct good_bytes {
+    const unsigned char *sha256;
+    bool has_early_copy;
+};
+
 static void change_good(struct flight *f, void *arg)
 {
+    const struct good_bytes *bytes = arg;
+
+    f->view.has_early_copy = bytes->has_early_copy;
     f->view.good = f->view.has_sha256 = true;
-    memcpy(f->view.sha256, *(const unsigned char **)arg, 32);
+    memcpy(f->view.sha256, bytes->sha256, 32);
     f->view.memory = f->scratch ? f->scratch->memory : NULL;
     if (view_has_bytes(&f->view))
         f->view.visible = f->view.length = f->scratched;
@@ -40,9 +110,13 @@ void flight_release(struct flight *f, const unsigned char sha256[32], bool early
 {
     if (f->view.good) /* no lock: only this thread writes it */
         return;
-    if (!f->scratched || pending_add(&f->pending, f->scratched, early))
-        flight_changed(f, change_good, &sha256);
+    if (f->scratched && !pending_add(&f->pending, f->scratched, early))
+        return;
+    struct good_bytes bytes = { sha256, .has_early_copy = early && early_copy_make(f, sha256) };
+    flight_changed(f, change_good, &bytes);
 }
+
+/* --- verifying and committing --- */
 
 static void on_landed(struct proposal *p)
 {
@@ -55,6 +129,9 @@ static void on_landed(struct proposal *p)
                  f->repo.name, why_text(&why, p->err));
         flight_end(f, p->err, &why);
     } else if (f->state != FLIGHT_OVER) {
+        const char *second_path = path_by_digest(f);
+        if (second_path)
+            unstored_drop(f->repo.id, second_path);
         if (f->stage)
             stage_named(f->stage);
         f->stage = NULL;
@@ -160,10 +237,9 @@ static bool land_accept(struct flight *f)
 
 /* --- without the store --- */
 
-/* Makes a file of the scratch, and computes the digests that the store would have given. */
+/* Computes the digests that the store would have given. */
 struct unstored_job {
     struct scratch_job job;
-    int fd;
     unsigned kinds;
     struct digest_values digests;
 };
@@ -175,37 +251,9 @@ static void unstored_run(struct work *work)
     const struct scratch *s = j->file;
     struct input in;
 
-    u->fd = s->fd >= 0 ? fcntl(s->fd, F_DUPFD_CLOEXEC, 0) : spool_file_open(s->folder);
-    if (u->fd < 0 || (s->memory && pwrite(u->fd, s->memory, j->size, 0) != (ssize_t)j->size)) {
-        j->err = fail(&j->why, ERR_STORE_DOWN,
-                      "the storage is failing, and the file cannot be written to the cache folder");
-        return;
-    }
-    input_init(&in, NULL, u->fd, j->size);
+    input_init(&in, s->memory, s->fd, j->size);
     input_digest(&in, j->size, u->kinds, &u->digests);
     j->err = input_end(&in, OK, &j->why);
-}
-
-static void unstored_keep(struct flight *f, int fd)
-{
-    int64_t now = clock_wall_ms();
-    struct upstream_row origin = {
-        .remote = f->remote_url, .url = f->final_url, .released_ms = f->released_ms, .checked_ms = now
-    };
-    struct artifact_row row = { .size = f->scratched,
-                                .created_ms = now,
-                                .modified_ms = now,
-                                .content_type = f->content_type,
-                                .store = f->stage->store_name,
-                                .digests = *stage_digests(f->stage),
-                                .hidden = f->order.document || f->order.file.hidden };
-
-    if (!row.hidden && f->order.file.package && !f->order.file.in_folder) {
-        row.name = f->order.file.package;
-        row.version = f->order.file.version ? f->order.file.version : "";
-    }
-    unstored_put(f->worker->reader, f->repo.id, f->order.file.path, &row, &origin, fd);
-    flight_end(f, OK, NULL);
 }
 
 static void on_unstored(struct work *work)
@@ -219,12 +267,11 @@ static void on_unstored(struct work *work)
         if (u->job.err) {
             flight_end(f, u->job.err, &u->job.why);
         } else if (land_accept(f)) {
-            unstored_keep(f, u->fd);
-            u->fd = -1;
+            unstored_keep(f);
+            flight_end(f, OK, NULL);
         }
     }
     scratch_unref(u->job.file);
-    result_file_close(u->fd);
     free(u);
 }
 
@@ -260,6 +307,8 @@ void flight_land(struct flight *f)
     json_object_set_new(args, "upstream", upstream_args(f));
     if (f->order.file.change == FILE_MAY_CHANGE)
         json_object_set_new(args, "lifetime_ms", json_integer(f->lifetime_ms));
+    if (f->view.has_early_copy)
+        json_object_set_new(args, "purge_serial", json_integer(f->purge_serial));
     if (f->document.kind->content)
         json_object_set_new(args, "keeps_earlier", json_true());
     if (f->document.digest_folder)

@@ -199,7 +199,7 @@ static void on_scratched(struct work *work)
         else if (j->err == ERR_DIGEST_MISMATCH)
             flight_differs(f);
         else
-            flight_end(f, j->err, &j->why);
+            intake_scratch_failed(f, j->err, &j->why);
     }
     scratch_job_free(j);
 }
@@ -281,7 +281,7 @@ bool scratch_pump(struct flight *f)
     if (e == OK)
         scratch_submit(f);
     if (e == ERR_NO_SPACE)
-        flight_end(f, e, &why);
+        intake_scratch_failed(f, e, &why);
     return e != ERR_NO_SPACE;
 }
 

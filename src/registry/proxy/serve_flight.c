@@ -350,6 +350,8 @@ static void on_wake(struct follower *f)
     } else if (failed_for_other || (may_stream && v.over && v.outcome.err && f->late)) {
         chase_end(s); /* The file was not stored, so this request needs its own flight. */
         serve_members(s);
+    } else if (v.has_early_copy && !f->late) {
+        serve_landed(s);
     } else if (v.over) {
         if (v.outcome.err)
             serve_failed(s, &v);

@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The list of temporary copies that proxies serve while their store fails (unstored.h). It is empty while the
- * stores work, and a lookup then costs one read of memory. */
+/* The list of unstored copies (unstored.h). It is usually empty, and a lookup then costs one read of memory. */
 #include "src/registry/proxy/unstored.h"
 
 #include <fcntl.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #include "pantera/base/clock.h"
 #include "pantera/base/gen.h"
-#include "src/registry/index/result_file.h"
+#include "src/registry/proxy/flying.h"
 
 enum { UNSTORED_MAX = 128, UNSTORED_BYTES_MAX = 1 << 30, UNSTORED_KEEP_MS = 60000 };
 
@@ -23,7 +24,8 @@ struct unstored {
     uint64_t made_ms, purge_stamp;
     struct artifact_row row;
     struct upstream_row origin;
-    int fd;
+    struct scratch *bytes;
+    int fd; /* for bytes in memory, once a reader has needed a descriptor; or -1 */
 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
@@ -44,8 +46,19 @@ static struct upstream_row origin_copy(struct arena *a, const struct upstream_ro
 {
     return (struct upstream_row){ .remote = arena_strdup(a, origin->remote),
                                   .url = arena_strdup_or_null(a, origin->url),
+                                  .last_modified = arena_strdup_or_null(a, origin->last_modified),
                                   .released_ms = origin->released_ms,
                                   .checked_ms = origin->checked_ms };
+}
+
+static int memory_file_new(const char *data, size_t size)
+{
+    int fd = memfd_create("unstored", MFD_CLOEXEC);
+
+    if (fd < 0 || size == 0 || pwrite(fd, data, size, 0) == (ssize_t)size)
+        return fd;
+    close(fd);
+    return -1;
 }
 
 /* --- with the lock held --- */
@@ -68,9 +81,20 @@ static void unstored_remove(struct unstored **at)
     *at = u->older;
     unstored_count--;
     gen_bump(GEN_ARTIFACT, gen_artifact_hash(u->repo_id, u->path));
-    result_file_close(u->fd);
+    if (u->fd >= 0)
+        close(u->fd);
+    scratch_unref(u->bytes);
     arena_release(&u->arena);
     free(u);
+}
+
+static int unstored_open(struct unstored *u)
+{
+    if (u->bytes->fd >= 0)
+        return fcntl(u->bytes->fd, F_DUPFD_CLOEXEC, 0);
+    if (u->fd < 0)
+        u->fd = memory_file_new(u->bytes->memory, (size_t)u->row.size);
+    return u->fd < 0 ? -1 : fcntl(u->fd, F_DUPFD_CLOEXEC, 0);
 }
 
 /* --- without it --- */
@@ -93,7 +117,7 @@ void unstored_sweep(void)
 }
 
 void unstored_put(struct meta_reader *reader, int64_t repo_id, const char *path,
-                  const struct artifact_row *row, const struct upstream_row *origin, int fd)
+                  const struct artifact_row *row, const struct upstream_row *origin, struct scratch *bytes)
 {
     struct unstored *u = calloc(1, sizeof *u);
     struct artifact_row stored;
@@ -109,7 +133,9 @@ void unstored_put(struct meta_reader *reader, int64_t repo_id, const char *path,
     u->row = artifact_row_copy(&u->arena, same_bytes ? stored : *row);
     u->row.owner = NULL;
     u->origin = origin_copy(&u->arena, origin);
-    u->fd = fd;
+    u->bytes = bytes;
+    bytes->refs++;
+    u->fd = -1;
     pthread_mutex_lock(&lock);
     unstored_count++;
     unstored_remove(unstored_find(repo_id, path));
@@ -120,21 +146,25 @@ void unstored_put(struct meta_reader *reader, int64_t repo_id, const char *path,
     unstored_sweep();
 }
 
+/* A copy is dropped once its row is stored. The list is read first, so that one of them is always found. */
 enum err served_row_get(struct meta_reader *reader, struct arena *a, int64_t repo_id, const char *path,
                         struct artifact_row *ret, int *ret_fd)
 {
-    enum err e = artifact_get(reader, a, repo_id, path, ret);
-
     if (!unstored_count)
-        return e;
-    const char *key = e == OK ? ret->key : "";
+        return artifact_get(reader, a, repo_id, path, ret);
     pthread_mutex_lock(&lock);
     struct unstored **at = unstored_find(repo_id, path), *u = *at;
-    if (u && (strcmp(key, u->hidden_key) != 0 || u->purge_stamp != gen_get(GEN_PURGE, (uint64_t)repo_id))) {
+    if (!u) {
+        pthread_mutex_unlock(&lock);
+        return artifact_get(reader, a, repo_id, path, ret);
+    }
+    enum err e = artifact_get(reader, a, repo_id, path, ret);
+    const char *key = e == OK ? ret->key : "";
+    if (strcmp(key, u->hidden_key) != 0 || u->purge_stamp != gen_get(GEN_PURGE, (uint64_t)repo_id)) {
         unstored_remove(at);
-    } else if (u) {
+    } else {
         if (ret_fd)
-            *ret_fd = fcntl(u->fd, F_DUPFD_CLOEXEC, 0);
+            *ret_fd = unstored_open(u);
         if (!ret_fd || *ret_fd >= 0) {
             *ret = artifact_row_copy(a, u->row);
             e = OK;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lets the format validate a response (pantera/registry/response.h). The sandbox reads the scratch file. An
- * index has none, so it is read from the store before it gets its name. */
+/* Lets the format validate a response (pantera/registry/response.h). The sandbox reads the scratch file. If
+ * there is none, it reads the stored object before that gets its name. */
 #include <stdlib.h>
 
 #include "pantera/base/log.h"

@@ -412,7 +412,7 @@ static void load_path(struct load *l, const struct repo *repo, const char *path,
         check(l->path != NULL);
         l->copy_of = repository_kind(repo) == REPO_PROXY ? repo->id : 0;
         l->size = row.size;
-        l->hidden = row.hidden;
+        l->hidden = row.hidden && l->fd < 0; /* An unstored copy has just been digested. */
         l->digests = row.digests;
         load_begin(l, row.store, row.key, limit);
     }

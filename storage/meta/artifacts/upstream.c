@@ -87,6 +87,16 @@ const char *fetch_claim_next(struct meta_reader *r, struct arena *a, int64_t rep
     return path;
 }
 
+int64_t upstream_purge_serial(struct meta_reader *r, int64_t repo_id)
+{
+    struct sql *q = sql_read(r, "SELECT serial FROM upstream_purge WHERE repo_id = ?");
+
+    sql_bind(q, "i", repo_id);
+    int64_t serial = sql_row(q) ? sql_int(q, 0) : 0;
+    sql_end(q);
+    return serial;
+}
+
 bool upstream_rows_ready(struct meta_reader *r)
 {
     return reader_has(r, "upstream_purge");
@@ -196,11 +206,23 @@ static void searches_trim(struct txn *t, int64_t repo_id, const char *path)
     sql_end(q);
 }
 
+static bool is_purged_since(struct txn *t, const json_t *args)
+{
+    struct sql *q = sql_txn(t, "SELECT 1 FROM upstream_purge WHERE repo_id = ? AND serial > ?");
+
+    sql_bind(q, "ii", arg_int(args, "repo_id", 0), arg_int(args, "purge_serial", 0));
+    bool is_purged = sql_row(q);
+    sql_end(q);
+    return is_purged;
+}
+
 enum err op_artifact_cache(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *path = arg_text(args, "path"), *digest = arg_text(args, "sha256");
     enum err e;
 
+    if (json_object_get(args, "purge_serial") && is_purged_since(t, args))
+        return fail(why, ERR_CONFLICT, "the cache was purged while the file was being stored");
     if (path && digest && json_is_true(json_object_get(args, "keeps_earlier")))
         earlier_keep(t, arg_int(args, "repo_id", 0), path, digest);
     if ((e = op_artifact_put(t, args, ret_result, why)))

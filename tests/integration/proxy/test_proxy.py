@@ -22,7 +22,7 @@ def up():
 
 
 def test_a_verified_file_does_not_wait_for_s3(make_node, up, s3, s3_prefix, s3_proxy):
-    """Wrong bytes do wait, and so does a client that comes later: the file may be blocked by then."""
+    """Wrong bytes do wait. A client that comes later is judged again: the file may be blocked by then."""
     admin = make_node({"storage": s3.storage(s3_prefix, f"http://127.0.0.1:{s3_proxy.port}")}).admin()
     put_proxy(admin, "mirror", up.url)
     up.files.update({name: os.urandom(5000) for name in ("first", "good", "wrong")})
@@ -30,11 +30,14 @@ def test_a_verified_file_does_not_wait_for_s3(make_node, up, s3, s3_prefix, s3_p
     admin.get("/mirror/first")  # now the node has keys for objects
     s3_proxy.set_mode("hang")
     assert admin.get("/mirror/good").body == up.files["good"]
-    for name in ("wrong", "good"):
-        impatient = Client(admin.node, timeout=1)
-        impatient.authorization = admin.authorization
-        with pytest.raises(TimeoutError):
-            impatient.repo("GET", f"/mirror/{name}")
+    impatient = Client(admin.node, timeout=1)
+    impatient.authorization = admin.authorization
+    with pytest.raises(TimeoutError):
+        impatient.repo("GET", "/mirror/wrong")
+    digest = hashlib.sha256(up.files["good"]).hexdigest()
+    block = admin.must("POST", "/blocks", {"digest": f"sha256:{digest}", "reason": "test"})
+    assert admin.repo("GET", "/mirror/good").status == 403
+    admin.must("DELETE", f"/blocks/{block['id']}")
     s3_proxy.set_mode("pass")
     assert admin.get("/mirror/good").body == up.files["good"] and up.count("good") == 1
 

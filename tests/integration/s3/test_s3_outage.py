@@ -8,7 +8,7 @@ import pytest
 
 from drivers import FORMATS
 from failing_bucket import FailingBucket
-from pantera import Node, wait_until
+from pantera import Node, figure_of, wait_until
 from places import Place
 from upstream import Upstream
 
@@ -45,8 +45,9 @@ def up():
 
 
 def wait_stored(place, proxy, path):
-    """A range is answered only when the fetch has ended."""
-    assert place.admin.repo("GET", f"/{proxy}/{path}", headers={"Range": "bytes=0-0"}).status == 206
+    assert place.admin.repo("GET", f"/{proxy}/{path}").status == 200
+    wait_until("the fetch has ended",
+               lambda: not any(figure_of(client, "pantera_proxy_flights") for client in place.admin.clients))
 
 
 @pytest.mark.parametrize("kind", FORMATS, ids=str)

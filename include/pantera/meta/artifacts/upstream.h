@@ -9,6 +9,7 @@
  *          With `digest_folder`, both also store the copy there under its SHA-256. With `keeps_earlier`,
  *            artifact.cache keeps replaced bytes at EARLIER_COPIES + path, unless that exists. With
  *            `former_targets`, a text or null, it replaces what upstream_former_targets returns.
+ *            With `purge_serial`, it fails with CONFLICT if the proxy has been purged since that was read.
  *          upstream.purge {repo_id, path, tree} → {deleted, more}: deletes the artifact and
  *            the row of `path`, with `tree` also everything below it ("": everything), and makes
  *            nodes forget which paths are missing upstream. Repeat it while there is more.
@@ -36,6 +37,7 @@ int64_t upstream_lifetime_get(struct meta_reader *r, int64_t repo_id, const char
 /* Where the document's moving names pointed before; or NULL. Only the registry understands the text. */
 const char *upstream_former_targets(struct meta_reader *r, struct arena *a, int64_t repo_id,
                                     const char *path);
+int64_t upstream_purge_serial(struct meta_reader *r, int64_t repo_id); /* Each purge raises it. */
 /* True if the repository was created before the cluster's upgrade to 0.6.0 was complete. */
 bool repository_predates_revalidation(struct meta_reader *r, int64_t repo_id);
 /* The result is the node whose claim lasts beyond `after_ms`, or 0. */

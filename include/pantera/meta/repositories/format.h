@@ -79,6 +79,7 @@ struct meta_format {
     int package_key_since;
     bool has_namesakes; /* several packages can have one key, and only `identify` tells them apart */
     bool stores_names_as_written; /* names with one key can be separate packages of a hosted repository */
+    bool searches_stored_indexes; /* A file's path does not tell which index has it (file_want.indexes). */
     /* What the patterns in roles are compared with (registry/reach.h). */
     enum {
         PATTERNS_NAME_PACKAGES,
