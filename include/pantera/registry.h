@@ -205,6 +205,9 @@ enum err registry_store_open(struct worker *w, const char *name, struct blob_sto
 /* Has a proxy of this process sent a file before `before_us` (clock_mono_us) whose row is not stored yet?
  * Files that have been waiting for a second do not count. Any thread. */
 bool registry_copies_pending(uint64_t before_us);
+/* Who is fetching or storing that file now. */
+enum fetcher { FETCHER_NONE, FETCHER_THIS_NODE, FETCHER_OTHER_NODE };
+enum fetcher registry_fetcher(struct worker *w, const struct repo *proxy, const char *path);
 /* For the stop of the process: ends the fetches whose unverified bytes clients have got, so that the cluster
  * notes those bytes. True: some have not ended yet. Any thread. */
 bool registry_fetches_abandon(void);

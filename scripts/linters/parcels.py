@@ -24,7 +24,7 @@ CROSSINGS = {
     "release_file": Crossing(INSPECT, "release_parcel", "url may_miss"),
     "document": Crossing(READERS, "document_parcel given_document_parcel",
                          "link owns reach digest_folder signs takes_any_copy is_for_scan stored_only "
-                         "ret_owner"),
+                         "ret_owner is_transient"),
     "document_source": Crossing(READERS, "source_parcel"),
     "document_date": Crossing(READERS, "date_parcel"),
     "document_request": Crossing(READERS, "compose_arguments", "arena spool"),
@@ -33,7 +33,7 @@ CROSSINGS = {
     "file_want": Crossing(READERS, "locate_arguments",
                           "hidden in_folder accept content_type digest_kinds looks_up index_optional indexes "
                           "owns here here_most here_once change version_list owned_by_package "
-                          "stored_indexes_only"),
+                          "stored_indexes_only index_is_checksum"),
     "file_facts": Crossing(READERS, "facts_parcel locate_arguments locate_results", "scope"),
     "response": Crossing(READERS, "validate_arguments", "text text_size"),
     "target": Crossing(READERS, "target_parcel"),

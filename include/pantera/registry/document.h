@@ -405,7 +405,8 @@ struct document {
     struct repo_ref *ret_owner;
     const struct digest_values *expected; /* digest that upstream's bytes must have, or NULL */
     const struct reach *reach;            /* set by the registry, for DOCUMENT_FILTERED */
-    bool is_for_scan; /* set by the registry: reading a proxy's copy does not delay its eviction */
+    bool is_transient; /* a proxy that has no copy keeps it for a minute at most, and does not store it */
+    bool is_for_scan;  /* set by the registry: reading a proxy's copy does not delay its eviction */
 };
 
 /* Answers `req` with the document (ETag, conditions, HEAD, "Cache-Control: no-cache"), or calls
@@ -492,6 +493,9 @@ struct file_want {
     /* `locate` only looks up a key in a large table that `compose` has made, and checks its bounds. It runs
      * in the server, because copying the table for each file would cost much more than the search. */
     bool looks_up;
+    /* The optional index has nothing but this file's digest, of a kind in `digest_kinds`. Both are fetched at the
+     * same time. */
+    bool index_is_checksum;
     bool index_optional;      /* a missing index is not an error; the facts are then unknown */
     bool stored_indexes_only; /* however old they are; upstream is not asked */
     /* Instead of `index`, if the path does not tell which index names the file: writes the candidates of one

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/maven/elsewhere.c: files of proxies and groups. Upstream's SHA-1 of a file is
- * requested first, and a file that does not match is not kept. For a cached file, clients get our
+ * requested with it, and a file that does not match is not kept. For a cached file, clients get our
  * checksum; otherwise upstream's. If upstream does not have that kind, the file is fetched to
  * compute it. */
 #include <string.h>
@@ -67,7 +67,7 @@ static struct file_want file_want_of(struct http_request *req, const struct mave
 
     if (p->kind == MAVEN_ARTIFACT && !is_signature(p->name) && strlen(sha1.path) <= LIMIT_PATH) {
         want.index = arena_memdup(a, &sha1, sizeof sha1);
-        want.index_optional = true;
+        want.index_optional = want.index_is_checksum = true;
         want.locate = sha1_locate;
     }
     if (want.locate && want.version && p->home) {
@@ -117,7 +117,7 @@ static void on_missing(struct http_request *req, enum err e, const struct why *w
 /* The checksum must be that of the file that a download gives. Where a proxy has a rival or the file changes,
  * only a download can tell. False: no member that may answer has stored the file. */
 static bool stored_checksum_reply(struct http_request *req, const struct repo *repo,
-                                  const struct maven_path *p)
+                                  const struct maven_path *p, enum fetcher *ret_fetcher)
 {
     struct registry *r = worker_of(req)->registry;
     struct arena *a = &req->arena;
@@ -134,6 +134,12 @@ static bool stored_checksum_reply(struct http_request *req, const struct repo *r
         }
         if (maven_checksum_of(req, *member, p))
             return true;
+        if (is_proxy)
+            *ret_fetcher = registry_fetcher(worker_of(req), *member, p->file);
+        if (*ret_fetcher == FETCHER_THIS_NODE) {
+            on_missing(req, ERR_NOT_FOUND, NULL);
+            return true;
+        }
     }
     return false;
 }
@@ -148,8 +154,10 @@ void maven_elsewhere_checksum(struct http_request *req, const struct repo *repo,
 
     *q = (struct question){ repo_ref_of(repo), *p };
     req->context = q;
-    if (stored_checksum_reply(req, repo, p))
+    enum fetcher fetcher = FETCHER_NONE;
+    if (stored_checksum_reply(req, repo, p, &fetcher))
         return;
+    d.is_transient = fetcher == FETCHER_OTHER_NODE; /* The file's row will soon have the digest. */
     if (is_accepted(req, repo, p->file))
         on_missing(req, ERR_NOT_FOUND, NULL); /* upstream's checksum is wrong */
     else

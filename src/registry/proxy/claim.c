@@ -4,6 +4,7 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/meta/artifacts/upstream.h"
+#include "src/registry/proxy/flight.h"
 #include "src/registry/write/staging.h"
 
 struct claim {
@@ -65,6 +66,14 @@ void note_submit(struct worker *w, int64_t repo_id, const char *name, int life_m
 bool note_exists(struct worker *w, int64_t repo_id, const char *name)
 {
     return fetch_claim_node(w->reader, repo_id, name, clock_wall_ms()) == CLAIM_OF_NO_NODE;
+}
+
+enum fetcher registry_fetcher(struct worker *w, const struct repo *proxy, const char *path)
+{
+    if (flight_is_running(proxy->id, path))
+        return FETCHER_THIS_NODE;
+    return fetch_claim_node(w->reader, proxy->id, path, clock_wall_ms()) > 0 ? FETCHER_OTHER_NODE
+                                                                             : FETCHER_NONE;
 }
 
 void registry_release(struct worker *w, int64_t repo_id, const char *path, const char *token)

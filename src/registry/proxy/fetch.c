@@ -585,6 +585,9 @@ static void flight_none(struct flight *f)
 {
     const struct why removed = { "the remote was removed during the download" };
 
+    f->has_no_remote_left = true;
+    if (f->checksum == CHECKSUM_AWAITED)
+        return;
     if (f->reconnect.active)
         outcome_merge(&f->outcome, outcome_of(ERR_UPSTREAM, &removed));
     if (outcome_kind(&f->outcome) <= OUTCOME_ABSENT) {

@@ -211,7 +211,8 @@ bool flight_commits(struct follower *f, struct flight_view *ret)
     struct flight *flight = f->flight;
 
     uv_mutex_lock(&lock);
-    bool may_send = flight->view.good || (!flight->view.over && !flight->withholds_bytes);
+    bool is_withheld = flight->withholds_bytes || flight->awaits_checksum;
+    bool may_send = flight->view.good || (!flight->view.over && !is_withheld);
     bool good = !f->late && view_has_bytes(&flight->view) && may_send;
     if (good)
         flight->begun = true;
@@ -277,10 +278,8 @@ static void release_claim(struct flight *f)
     flight_claim_ended(f);
 }
 
-static void end_announce(void *flight)
+void flight_announce_end(struct flight *f)
 {
-    struct flight *f = flight;
-
     flight_changed(f, change_over, NULL);
     pending_remove(&f->pending);
     flight_unref(f);
@@ -303,13 +302,13 @@ void flight_end_with(struct flight *f, struct outcome outcome)
     if (f->mine_next)
         f->mine_next->mine_prev = f->mine_prev;
     if (f->view.good || f->view.visible <= 0 || f->worker->registry->closing || intake_forget(f)) {
-        end_announce(f);
+        checksum_settle(f);
         return;
     }
     /* Clients ask for the rest as soon as their downloads are cut, so the note comes first. */
     unverified_note_write(f->worker, f->repo.id,
                           unverified_file_name(&f->arena, f->order.file.path, &f->order.file.expected),
-                          f->view.fd, f->view.visible, end_announce, f);
+                          f->view.fd, f->view.visible, checksum_settle, f);
 }
 
 static _Atomic bool is_abandoning, is_ending_all;
@@ -562,7 +561,7 @@ static bool needs_claim(struct flight *f)
 {
     const struct repo *proxy = flight_repo(f);
 
-    if (cluster_alone(f->worker->cluster) || f->record.has_copy || f->order.peek)
+    if (cluster_alone(f->worker->cluster) || f->record.has_copy || f->order.peek || f->skips_store)
         return false;
     if (proxy && repo_entry_of(proxy)->rules.is_offline)
         return false;
@@ -578,8 +577,8 @@ static void on_begin(struct task *task)
         struct upstream_row origin;
         bool ignores_row =
             f->order.unreachable || unstored_origin(&f->arena, f->repo.id, f->order.file.path, &origin);
-        f->skips_store = f->order.unreachable;
         bool revalidates = (f->order.document || f->order.refresh) && !ignores_row && is_there(f);
+        f->skips_store = f->order.unreachable || (f->document.is_transient && !revalidates);
         if (proxy && !ignores_row)
             f->record = path_record_read(f->worker, proxy, f->order.file.path, revalidates);
         if (ignores_row || !needs_claim(f))

@@ -38,6 +38,7 @@ struct flight_order {
     bool sizes;      /* The peek answers a client's HEAD, so it counts like a download for the policy. */
     bool background; /* no client waits for it, so it is not a miss of the cache */
     bool unreachable; /* the path has a copy, but its store fails: fetch an unstored one (unstored.h) */
+    bool has_rivals;  /* another member may answer if this fetch fails */
     bool unnamed;     /* no index names the file, so its package and version are a guess */
 };
 

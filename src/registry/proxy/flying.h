@@ -39,6 +39,14 @@ enum ask_state {
 
 enum claim_state { CLAIM_NONE, CLAIM_ASKED, CLAIM_HELD, CLAIM_RENEWING };
 
+/* This is the state of checksum.c. */
+enum checksum_state {
+    CHECKSUM_NONE,
+    CHECKSUM_AWAITED,
+    CHECKSUM_DELAYS_END, /* The flight is over, but its followers learn that only when the checksum is here. */
+    CHECKSUM_READ,
+};
+
 /* A job reads or writes the scratch file on the pool. It may outlive the flight. */
 struct scratch_job {
     struct work work;
@@ -109,6 +117,7 @@ struct flight {
     struct follower *followers;
     bool begun;           /* a client has got bytes */
     bool withholds_bytes; /* No download begins before the bytes are verified (suspicion.h). */
+    bool awaits_checksum; /* No download begins yet. */
     struct flight_view view;
     bool is_overdue; /* Upstream is silent, so followers that have another answer stop waiting. */
 
@@ -133,6 +142,8 @@ struct flight {
     struct proposal claim, end;
     /* the request to upstream */
     struct file_facts facts;
+    enum checksum_state checksum;
+    bool has_no_remote_left;   /* What that means depends on the checksum, which is still awaited. */
     unsigned remote;           /* index of the current one */
     unsigned page;             /* number of the current page, if the document is paged */
     const char *next_page;     /* absolute URL; NULL: this is the last page */
@@ -159,7 +170,7 @@ struct flight {
     bool refills; /* The stage was begun late, so it gets its bytes from the scratch file. */
     struct scratch_job *refill_job;
     bool room;        /* in the stage */
-    bool skips_store; /* the store has failed already, so the bytes only go into the scratch file */
+    bool skips_store; /* the bytes only go into the scratch file */
     struct scratch *scratch;
     struct scratch_job *job;
     char *fill;
@@ -183,6 +194,7 @@ bool flight_has_begun(struct flight *f);
 /* Ends the flight. Followers see `e`; OK: the result is stored, or is an unstored copy. */
 void flight_end(struct flight *f, enum err e, const struct why *why);
 void flight_end_with(struct flight *f, struct outcome outcome);
+void flight_announce_end(struct flight *f);       /* the last step of flight_end */
 const struct repo *flight_repo(struct flight *f); /* NULL: deleted meanwhile */
 
 /* scratch.c */
@@ -257,6 +269,10 @@ bool validation_accepts_start(struct flight *f, const char *data, size_t size);
 void validation_reject(struct flight *f); /* after a start that was not accepted; tries the next remote */
 /* Call it when all bytes have come. False: the sandbox must read them first, and then pumps or drops them. */
 bool validation_is_over(struct flight *f);
+void validation_reconsider(struct flight *f); /* The checksum has arrived after the response began. */
+/* checksum.c */
+void checksum_fetch(struct flight *f, const struct repo *proxy); /* and the file, at once or afterwards */
+void checksum_settle(void *flight); /* for a flight that is over; calls flight_announce_end, maybe later */
 /* outage.c */
 void flight_remember_absence(struct flight *f, enum absence_status status);
 /* Is the refusal a web page or plain text, from a remote that does not otherwise refuse unknown names? */
@@ -271,6 +287,7 @@ bool pending_add(struct pending *p, int64_t size_bytes, bool if_room);
 void pending_remove(struct pending *p); /* also if it was never added */
 /* locate.c */
 void flight_locate(struct flight *f);
+void fetch_located(struct flight *f); /* judges the file by f->facts, and fetches it */
 /* Looks a file up in a proxy's indexes. `done` runs once, maybe inside the call, and borrows the
  * facts. Their url is absolute or NULL. */
 struct located {

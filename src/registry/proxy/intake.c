@@ -102,7 +102,7 @@ static enum err unstored_admit(const struct flight *f, size_t more, struct why *
     if (f->stage->limit >= 0 && size > f->stage->limit)
         return fail(why, ERR_UPSTREAM, "the upstream response is larger than %lld bytes",
                     (long long)f->stage->limit);
-    if (cluster_disk(f->worker->cluster) != DISK_OK)
+    if (cluster_disk(f->worker->cluster) != DISK_OK && !f->document.is_transient)
         return fail(why, ERR_STORE_DOWN,
                     "the storage backend is failing, and this node has no disk space to buffer the file");
     return OK;
@@ -174,6 +174,8 @@ void flight_pump(struct flight *f)
         return;
     if (f->state == FLIGHT_RECEIVED)
         flight_enter(f, FLIGHT_SEAL);
+    if (f->checksum == CHECKSUM_AWAITED)
+        return;
     if ((f->state == FLIGHT_SEAL || f->state == FLIGHT_STAGED) && !validation_is_over(f))
         return;
     if (f->state == FLIGHT_SEAL)

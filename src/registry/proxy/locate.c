@@ -366,7 +366,7 @@ static void evicted_date_take(const struct package_file_facts *evicted, void *fl
             identity_date(f->order.file.named_by_index, listed->released_ms, evicted->released_ms);
 }
 
-static void fetch_located(struct flight *f)
+void fetch_located(struct flight *f)
 {
     struct why why = { "" };
 
@@ -405,6 +405,10 @@ void flight_locate(struct flight *f)
     flight_enter(f, FLIGHT_LOCATE);
     if (want->facts || !want->index || !want->locate || !repo) {
         fetch_located(f);
+        return;
+    }
+    if (want->index_is_checksum) {
+        checksum_fetch(f, repo);
         return;
     }
     flight_ref(f);

@@ -289,10 +289,18 @@ static bool is_known_absent(struct serve *s, const struct repo *proxy)
     return true;
 }
 
-/* A flight reads the index too, but the owner must be settled before the policy is asked. */
+/* A flight reads the index too, but the owner must be settled before the policy is asked. A flight stores
+ * its checksum for that purpose. */
 static bool needs_index_first(const struct serve *s)
 {
-    return s->want.named_by_index || (s->want.locate && (serve_has_rivals(s) || s->owner.is_known));
+    if (s->want.named_by_index)
+        return true;
+    return s->want.locate && (s->owner.is_known || (serve_has_rivals(s) && !s->want.index_is_checksum));
+}
+
+static void turn_end(struct serve *s)
+{
+    serve_pass_over(s, TURN_OVER);
 }
 
 /* The current member has no copy. False: it is the next member's turn. */
@@ -320,7 +328,10 @@ static bool serve_upstream(struct serve *s, const struct repo *proxy)
     if (version_is_owned_before(&s->owner, s->at) && !serve_claim(s, c->facts ? &c->facts->digests : NULL))
         return false;
     if (index_failed(s, proxy) || serve_blocked(s, proxy)) {
-        serve_pass_over(s, TURN_OVER);
+        if (!c->asked && s->want.index_is_checksum && serve_has_rivals(s))
+            serve_ask_index(s, turn_end);
+        else
+            turn_end(s);
         return true;
     }
     record_member(s->req, proxy->name, "miss");

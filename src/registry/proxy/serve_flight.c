@@ -380,6 +380,7 @@ void serve_join(struct serve *s, const struct repo *repo)
                               .sizes = s->sizes,
                               .background = c->sized, /* The miss has been counted. */
                               .unreachable = s->unreachable,
+                              .has_rivals = serve_has_rivals(s),
                               .unnamed = unnamed };
 
     o.file.facts = unnamed ? &unknown : c->facts;

@@ -155,7 +155,9 @@ static bool is_surely_no_owner(const struct serve *s, const struct repo *proxy)
 
     if (s->want.locate && !s->want.index_optional)
         return serve_known_unlisted(s);
-    return c->facts ? c->is_absent : upstream_lacks_file(s, proxy);
+    if (c->facts || s->want.index_is_checksum)
+        return c->is_absent;
+    return upstream_lacks_file(s, proxy);
 }
 
 void serve_pass_over(struct serve *s, enum turn turn)

@@ -67,7 +67,25 @@ bool validation_accepts_start(struct flight *f, const char *data, size_t size)
     r.text = data;
     r.text_size = size;
     f->validation.result = type_rules(repo->type)->validate(&r, &f->validation.why);
-    return f->validation.result != ERR_UPSTREAM;
+    return f->validation.result != ERR_UPSTREAM || f->checksum == CHECKSUM_AWAITED;
+}
+
+static void change_withheld(struct flight *f, void *arg)
+{
+    f->withholds_bytes = true;
+}
+
+void validation_reconsider(struct flight *f)
+{
+    if (f->facts.digests.kinds) {
+        if (f->ask == ASK_IDLE && f->validation.result == ERR_AGAIN)
+            remote_answer_note(f);
+        f->validation.result = OK;
+    } else if (f->validation.result ==
+               ERR_UPSTREAM) { /* Only a checksum could have vouched for that start. */
+        f->validation.result = ERR_AGAIN;
+        flight_changed(f, change_withheld, NULL);
+    }
 }
 
 void validation_reject(struct flight *f)

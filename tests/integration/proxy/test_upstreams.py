@@ -78,7 +78,7 @@ def test_forbidden_networks(make_node, up):
     assert not inside.touched()
     assert admin.get("/mirror/x").body == b"outside"
     blocked = 'pantera_upstream_requests_total{remote="%s",result="blocked"}' % inside.url
-    assert figure_of(admin, blocked) == 6  # spelled in three ways, and for three formats
+    assert figure_of(admin, blocked) == 7  # three spellings, three formats, and the checksum of the POM
     # a name is judged by the address that it has
     node = make_node(config={"http_client": {"allow_upstreams": []}})
     admin = node.admin()
