@@ -88,7 +88,8 @@ struct registry {
     uint64_t all_digests;          /* the same for digests */
     struct ownership_trace *trace; /* while ownership.c decides; or NULL */
     uv_timer_t *sweep_timer;
-    struct watch *watch; /* of the first worker; or NULL */
+    struct watch *watch;         /* of the first worker; or NULL */
+    struct preloader *preloader; /* likewise */
     unsigned read_depth;
     uint64_t read_number;
     bool closing;
@@ -118,6 +119,11 @@ static inline struct repo_entry *repo_entry_of(const struct repo *repo)
 enum err store_ref(struct registry *r, const char *name, struct store **ret, struct why *why);
 void store_unref(struct registry *r, struct store *s);
 void stores_close(struct registry *r);
+
+/* proxy/preload.c */
+struct preloader *preloader_new(struct registry *r);
+void preloader_step(struct preloader *p); /* every second */
+void preloader_free(struct preloader *p); /* NULL is fine */
 
 /* watch.c */
 void watch_step(struct registry *r); /* on the first worker, every second */

@@ -30,6 +30,8 @@ static void on_sweep(uv_timer_t *timer)
     composed_trim(cluster_disk(r->worker->cluster) != DISK_OK);
     if (r->worker->loop.index == 0)
         watch_step(r);
+    if (r->preloader)
+        preloader_step(r->preloader);
 }
 
 static void on_sweep_closed(uv_handle_t *timer)
@@ -69,6 +71,8 @@ struct registry *registry_new(struct worker *w)
     r->sweep_timer->data = r;
     check(uv_timer_start(r->sweep_timer, on_sweep, SWEEP_MS, SWEEP_MS) == 0);
     flights_start(r);
+    if (w->loop.index == 0)
+        r->preloader = preloader_new(r);
     return r;
 }
 
@@ -131,6 +135,7 @@ void registry_free(struct registry *r)
         }
     retired_free(r);
     watch_stop(r);
+    preloader_free(r->preloader);
     stores_close(r);
     blob_cache_close(r->disk_cache);
     uv_close((uv_handle_t *)r->sweep_timer, on_sweep_closed);

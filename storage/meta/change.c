@@ -9,6 +9,7 @@
 #include "pantera/base/gen.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/accounts/role.h"
+#include "pantera/meta/artifacts/recent_fetches.h"
 #include "storage/meta/internal.h"
 
 enum key_shape {
@@ -195,6 +196,8 @@ static void hold(struct meta *m, const struct watched *w, sqlite3_changeset_iter
         hold_folders(m, sqlite3_value_int64(first), text_of(key_value(change, op, 1)));
         hold_package(m, sqlite3_value_int64(first), change, op);
     }
+    if (w->kind == GEN_UPSTREAM && op != SQLITE_DELETE)
+        recent_fetch_note(sqlite3_value_int64(first), text_of(key_value(change, op, 1)));
     if (w->kind == GEN_FOLDER && *text_of(key_value(change, op, 1)) == '/') /* a retired "/FOLDER/" */
         hold_folders(m, sqlite3_value_int64(first), text_of(key_value(change, op, 1)) + 1);
     if (m->schema < V0_3 && (w->kind == GEN_BLOCK || w->kind == GEN_COOLDOWN))

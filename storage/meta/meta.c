@@ -21,6 +21,7 @@
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/artifacts/arrival.h"
 #include "storage/meta/audit/audit.h"
+#include "pantera/meta/artifacts/recent_fetches.h"
 #include "storage/meta/internal.h"
 #include "storage/meta/ops.h"
 
@@ -322,6 +323,7 @@ static void commit_at(struct meta *m, uint64_t index, bool migration)
     gen_hold(&m->held, GEN_COMMIT, 0);
     execute(m, "COMMIT");
     gen_release(&m->held);
+    recent_fetches_commit();
     wal_committed();
     m->applied = m->stored_applied = index;
 }
