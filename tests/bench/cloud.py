@@ -2,7 +2,6 @@
 """Three nodes on models of what a cloud gives by default: volumes of 125 MiB/s and 3,000 operations a second,
 and a bucket that answers after 30 ms with 80 MiB/s for each connection. Needs root and cgroup v1."""
 
-import asyncio
 import contextlib
 import os
 import pathlib
@@ -12,6 +11,7 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
+from distant_bucket import DistantBucket
 from large import curl
 from load import RUNS, say
 from s3 import S3
@@ -19,7 +19,7 @@ from writes import direct_cluster
 
 MIB = 1 << 20
 DISK_LIMITS = {"bps": 125 * MIB, "iops": 3000}
-BUCKET_DELAY, BUCKET_RATE = 0.030, 80 * MIB
+BUCKET_RATE = 80 * MIB
 FILE_MIB, FILES = 512, 4
 WRITEBACK_SECONDS = 35  # the kernel writes dirty pages after about 30 s
 
@@ -47,29 +47,6 @@ def volume_mount(stack, folder, limits):
         throttle = pathlib.Path(f"/sys/fs/cgroup/blkio/blkio.throttle.write_{key}_device")
         throttle.write_text(f"{device} {value}", "ascii")
         stack.callback(throttle.write_text, f"{device} 0", "ascii")
-
-
-async def slow_pipe(source, sink):
-    due = 0
-    with contextlib.suppress(OSError), contextlib.closing(sink):
-        while data := await source.read(MIB):
-            if data.startswith(b"HTTP/1.1 ") and not data.startswith(b"HTTP/1.1 100"):
-                await asyncio.sleep(BUCKET_DELAY)
-            sink.write(data)
-            await sink.drain()
-            due = max(due, time.monotonic() - 0.02) + len(data) / BUCKET_RATE
-            await asyncio.sleep(due - time.monotonic())
-
-
-def distant_endpoint(port):
-    async def connected(reader, writer):
-        back, forth = await asyncio.open_connection("127.0.0.1", port, limit=MIB)
-        await asyncio.gather(slow_pipe(reader, forth), slow_pipe(back, writer))
-
-    loop = asyncio.new_event_loop()
-    server = loop.run_until_complete(asyncio.start_server(connected, "127.0.0.1", 0, limit=MIB))
-    threading.Thread(target=loop.run_forever, daemon=True).start()
-    return f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}"
 
 
 def transfer(client, number, *options):
@@ -113,7 +90,8 @@ def measure(limits):
         top = pathlib.Path(name)
         bucket = S3(top / "s3", "strict")
         stack.callback(bucket.stop)
-        cluster = direct_cluster(top.name, storage=bucket.storage(endpoint=distant_endpoint(bucket.port)))
+        relay = DistantBucket(bucket.port, BUCKET_RATE)
+        cluster = direct_cluster(top.name, storage=bucket.storage(endpoint=relay.endpoint))
         for node in cluster.nodes:
             volume_mount(stack, top / f"volume-{node.id}", limits)
             node.data = node.config["home"] = str(top / f"volume-{node.id}/data")
