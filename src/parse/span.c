@@ -2,6 +2,7 @@
 /* A parser for RFC 8259 without a tree and without recursion. */
 #include "pantera/parse/span.h"
 
+#include <endian.h>
 #include <string.h>
 
 #include "pantera/base/budget.h"
@@ -72,10 +73,30 @@ static bool read_escape(struct reader *r)
     return true;
 }
 
+/* Skips the bytes of a string that need no attention, eight at a time. It may stop early near `end`.
+ * Subtracting n from a byte sets its high bit if it was below n, and XOR turns a wanted byte into 0. */
+static inline const char *skip_plain(const char *at, const char *end)
+{
+    const uint64_t ones = 0x0101010101010101u;
+    uint64_t word;
+
+    for (; end - at >= (ptrdiff_t)sizeof word; at += sizeof word) {
+        memcpy(&word, at, sizeof word);
+        word = le64toh(word);
+        uint64_t controls = word - ones * 0x20;
+        uint64_t quotes = (word ^ (ones * '"')) - ones;
+        uint64_t backslashes = (word ^ (ones * '\\')) - ones;
+        uint64_t found = (word | controls | quotes | backslashes) & (ones * 0x80);
+        if (found)
+            return at + __builtin_ctzll(found) / 8;
+    }
+    return at;
+}
+
 /* `at` is the opening quote. */
 static bool read_string(struct reader *r)
 {
-    for (r->at++; r->at < r->end;) {
+    for (r->at++; (r->at = skip_plain(r->at, r->end)) < r->end;) {
         unsigned char c = (unsigned char)*r->at;
         if (c == '"') {
             r->at++;
@@ -255,17 +276,12 @@ bool span_read(const char *data, size_t size, struct span *ret)
 
 /* --- walks over validated text --- */
 
-/* `at` is the opening quote. The string ends at the first quote after an even number of '\'. */
-static const char *behind_string(const char *at, const char *end)
+/* `at` is the opening quote. */
+static inline const char *behind_string(const char *at, const char *end)
 {
-    for (const char *from = at + 1;; from = at + 1) {
-        const char *before;
-        at = memchr(from, '"', (size_t)(end - from));
-        for (before = at; before > from && before[-1] == '\\'; before--)
-            ;
-        if ((at - before) % 2 == 0)
-            return at + 1;
-    }
+    for (at = skip_plain(at + 1, end); *at != '"'; at = skip_plain(at, end))
+        at += *at == '\\' ? 2 : 1;
+    return at + 1;
 }
 
 static const char *behind_container(const char *at, const char *end)
@@ -294,7 +310,7 @@ static const char *behind_value(const char *at, const char *end)
         return behind_string(at, end);
     if (*at == '{' || *at == '[')
         return behind_container(at, end);
-    while (at < end && !strchr(",]} \n\r\t", *at))
+    while (at < end && *at != ',' && *at != ']' && *at != '}' && !is_blank(*at))
         at++;
     return at;
 }
@@ -366,8 +382,8 @@ struct span span_get(struct span object, const char *key)
 /* --- trees --- */
 
 /* jansson's parser was most of the time of composing an index. The text is valid already, so this builds
- * objects and plain strings directly. Each level scans its text again, so deeper ones are left to jansson. */
-enum { TREE_LEVELS = 3 };
+ * objects and plain values directly. Each level scans its text again, so deeper ones are left to jansson. */
+enum { TREE_LEVELS = 3, NATURAL_DIGITS_MAX = 18 };
 
 static json_t *tree_of(struct span value, unsigned levels);
 
@@ -387,6 +403,19 @@ static json_t *object_of(struct span value, unsigned levels)
     return object;
 }
 
+/* NULL unless the value is a natural number that is too short to overflow. */
+static json_t *natural_of(struct span value)
+{
+    json_int_t number = 0;
+
+    for (size_t i = 0; i < value.size; i++) {
+        if (i == NATURAL_DIGITS_MAX || value.at[i] < '0' || value.at[i] > '9')
+            return NULL;
+        number = number * 10 + (value.at[i] - '0');
+    }
+    return json_integer(number);
+}
+
 static json_t *tree_of(struct span value, unsigned levels)
 {
     json_t *tree = NULL;
@@ -395,6 +424,12 @@ static json_t *tree_of(struct span value, unsigned levels)
         tree = json_stringn_nocheck(value.at + 1, value.size - 2);
     else if (levels && span_object(value))
         tree = object_of(value, levels);
+    else if (*value.at == 't' || *value.at == 'f')
+        tree = json_boolean(*value.at == 't');
+    else if (*value.at == 'n')
+        tree = json_null();
+    else
+        tree = natural_of(value);
     return tree ? tree : json_read(value.at, value.size, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
 }
 

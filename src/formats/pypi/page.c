@@ -80,11 +80,13 @@ static bool open_json(struct page_text *p, const char *data, size_t size)
 
     if (!span_read(data, size, &whole))
         return false;
-    p->files = span_get(whole, "files");
-    for (size_t i = 0; i < sizeof kept / sizeof *kept; i++) {
-        json_t *value = span_json(span_get(whole, kept[i]));
-        if (value)
-            json_object_set_new(p->head, kept[i], value);
+    struct span_walk w = span_walk(whole); /* Each lookup would pass over all files again. */
+    for (struct span key, value; span_next(&w, &key, &value);) {
+        if (span_is(key, "files"))
+            p->files = value;
+        for (size_t i = 0; i < sizeof kept / sizeof *kept; i++)
+            if (span_is(key, kept[i]))
+                json_object_set_new(p->head, kept[i], span_json(value));
     }
     return p->files.at && *p->files.at == '[';
 }

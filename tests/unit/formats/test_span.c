@@ -119,11 +119,31 @@ static void objects_are_walked(void **state)
     assert_int_equal(count, 4);
 }
 
+/* Strings are scanned eight bytes at a time, so each byte is tried at each position of two such words. */
+static void strings_are_read_as_jansson_reads_them(void **state)
+{
+    for (unsigned at = 0; at < 16; at++) {
+        for (unsigned byte = 1; byte < 256; byte++) {
+            char text[] =
+                "{\"a\":\"nnnnnnnnnnnnnnnnn\\\"\xc3\xa9\",\"b\":true,\"c\":null,\"d\":9007199254740993}";
+            text[strlen("{\"a\":\"") + at] = (char)byte;
+            json_t *expected = json_loads(text, 0, NULL);
+            struct span whole = { 0 };
+            assert_int_equal(span_read(text, strlen(text), &whole), expected != NULL);
+            json_t *tree = expected ? span_json(whole) : NULL;
+            assert_true(!expected || json_equal(tree, expected));
+            json_decref(tree);
+            json_decref(expected);
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(texts_are_judged),
         cmocka_unit_test(objects_are_walked),
+        cmocka_unit_test(strings_are_read_as_jansson_reads_them),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
