@@ -24,7 +24,7 @@
 #include "pantera/registry/tail.h"
 #include "src/packages/suite/suite_build.h"
 
-enum { CLAIM_MS = 10000, PARALLEL = 8, MENDS_MOST = 8 };
+enum { CLAIM_MS = 10000, PARALLEL = 16, MENDS_MOST = 8 };
 #define CLAIM_PATH ".suites"
 #define FILE_MOST MIB(128)
 

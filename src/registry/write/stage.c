@@ -9,7 +9,8 @@
  *   SEAL    waits until the store has made the bytes durable
  *   PARK    only if a full bucket has rejected an index: writes its bytes to the replica (park.c)
  *   CHECK   if an older object has the same bytes, asks the store whether it still exists. If not,
- *           artifact.put replaces it by ours, or blob.replace if our object gets no name
+ *           artifact.put replaces it by ours, or blob.replace if our object gets no name. A bucket is
+ *           already asked during SEAL, as soon as the digest is known
  *   READY   until a commit names it (commit.c) or it is dropped
  *
  * Memory: two buffers, each of at most 256 KiB and a chunk. */
@@ -183,32 +184,40 @@ static void on_twin(struct blob_check *twin, enum err e, const struct why *why)
             object_lost(NULL, s->store_name, twin->key, why, &text);
         memcpy(s->missing, twin->key, KEY_SIZE);
     }
-    stage_ready(s);
+    if (s->state == STAGE_CHECK)
+        stage_ready(s);
     if (s->dropped)
         stage_let_go(s);
-    else
+    else if (s->state == STAGE_READY)
         stage_tell(s);
 }
 
 /* The older object with the same bytes may have been deleted from the store. */
-static void stage_check(struct stage *s)
+static void twin_check(struct stage *s)
 {
     const char *key;
     struct arena a;
     int64_t size;
 
-    s->state = STAGE_CHECK;
     arena_init(&a);
-    if (blob_find(s->worker->reader, &a, s->store_name, s->blob.digests.sha256, &key, &size) ||
-        strlen(key) >= KEY_SIZE ||
-        (!s->store && store_ref(s->worker->registry, s->store_name, &s->store, NULL))) {
-        stage_ready(s);
-        stage_tell_later(s);
-    } else {
-        s->checking = true;
+    if (blob_find(s->worker->reader, &a, s->store_name, s->blob.digests.sha256, &key, &size) == OK &&
+        strlen(key) < KEY_SIZE &&
+        (s->store || store_ref(s->worker->registry, s->store_name, &s->store, NULL) == OK)) {
+        s->checking = s->has_twin = true;
         blob_check(s->store->blobs, &s->twin, key, size, on_twin, s);
     }
     arena_release(&a);
+}
+
+static void stage_check(struct stage *s)
+{
+    s->state = STAGE_CHECK;
+    if (!s->has_twin)
+        twin_check(s);
+    if (s->checking)
+        return;
+    stage_ready(s);
+    stage_tell_later(s);
 }
 
 /* --- PARK --- */
@@ -254,6 +263,8 @@ static void on_digested(struct blob_put *blob, void *arg)
     struct stage *s = arg;
 
     (void)blob;
+    if (blob_is_bucket(s->store->blobs))
+        twin_check(s);
     if (s->on_digested)
         s->on_digested(s, s->done_arg);
 }

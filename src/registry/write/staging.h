@@ -25,8 +25,9 @@ struct stage {
     bool waiting;         /* on_key is still to run */
     struct store *store;
     struct blob_put blob;
-    struct blob_check twin;  /* the object that holds equal bytes already */
-    char missing[KEY_SIZE];  /* its key, if the store did not confirm its object; or "" */
+    struct blob_check twin; /* the object that holds equal bytes already */
+    char missing[KEY_SIZE]; /* its key, if the store did not confirm its object; or "" */
+    bool has_twin;
     bool checking;           /* on_twin is still to run */
     bool large;              /* not a document of ours: refused while space is short */
     bool blob_open, touched; /* touched: something may be stored under the key */
