@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """An S3 bucket in the test's memory that answers reads late. It checks no signatures, which makes it cheap
 enough to stand behind every request of a suite. Tests of the S3 protocol use the real servers of s3.py."""
+import contextlib
 import hashlib
 import http.server
 import threading
@@ -26,6 +27,9 @@ class BucketHandler(http.server.BaseHTTPRequestHandler):
         return True
 
     def answer(self, status, body=b"", headers=None):
+        if self.target()[0].startswith("blobs/"):
+            self.server.calls.append((self.command, self.target()[0], "Range" in self.headers))
+            self.server.gate.wait()
         self.send_response_only(status)
         for name, value in {"Content-Length": len(body), **(headers or {})}.items():
             self.send_header(name, value)
@@ -99,6 +103,9 @@ class SlowBucket(Server):
         if tls:
             self.socket = tls.wrap_socket(self.socket, server_side=True)
         self.objects, self.parts, self.reads = {}, {}, []
+        self.calls = []  # (method, key, has a range) of each request for a stored file
+        self.gate = threading.Event()
+        self.gate.set()
         self.upload_id, self.etag_start = "1", ""
         threading.Thread(target=self.serve_forever, args=(0.1,), daemon=True).start()
 
@@ -106,6 +113,15 @@ class SlowBucket(Server):
         return {"type": "s3", "bucket": "bucket", "region": "us-east-1", "path-style": True,
                 "endpoint": f"http://127.0.0.1:{self.server_port}",
                 "credentials": {"type": "basic", "accessKeyId": "any", "secretAccessKey": "unchecked"}}
+
+    @contextlib.contextmanager
+    def held_back(self):
+        """Requests for stored files get no response until the block ends."""
+        self.gate.clear()
+        try:
+            yield
+        finally:
+            self.gate.set()
 
     def close(self):
         self.shutdown()
