@@ -270,9 +270,9 @@ CONDITIONS = {
     "three nodes": Condition(),
     "mixed_old_leader": Condition((OldLeader,)),
     "mixed_new_leader": Condition((NewLeader,)),
-    "slow_s3": Condition((Sanitized, SlowS3)),
-    "small_caches": Condition((Sanitized, SmallCaches)),
-    "repeated_gets": Condition((Sanitized, RepeatedGets)),
+    "slow_s3": Condition((SlowS3,)),
+    "small_caches": Condition((SmallCaches,)),
+    "repeated_gets": Condition((RepeatedGets,)),
     "leaving_clients": Condition((Sanitized, LeavingClients)),
     "harsh": Condition((Sanitized, SlowS3, SmallCaches, RepeatedGets, LeavingClients)),
 }
