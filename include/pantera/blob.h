@@ -96,8 +96,8 @@ struct blob_put {
     /* in, optional; set it after blob_put_begin. Runs between blob_put_finish and on_finished, with the same
      * `arg`, when all bytes are digested. The object is not durable yet, and may still fail. */
     void (*on_digested)(struct blob_put *p, void *arg);
-    /* in, optional; set it before the first write. An object of up to this size is also written to this node's
-     * cache, so reading it after on_finished needs no request. */
+    /* in, optional; set it before the first write. An object of up to this size is also written to this
+     * node's cache, so reading it after on_finished needs no request. */
     int64_t keep_bytes_max;
     /* private */
     struct blob_store *store;

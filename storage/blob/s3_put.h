@@ -46,23 +46,23 @@ struct s3_put {
     char key[96];
     int64_t expected, total;
     enum put_state state;
-    struct part parts[BUFFERS];
     unsigned last_number; /* of the newest part */
-    json_t *etags;        /* by part number - 1; null until the part has arrived */
-    unsigned sent_count;
-    char *upload_query;     /* "uploadId=...", or NULL */
-    struct s3_call control; /* create, single, complete, verify, abort */
+    struct part parts[BUFFERS];
+    json_t *etags;              /* by part number - 1; null until the part has arrived */
+    char *upload_query;         /* "uploadId=...", or NULL */
+    struct s3_call control;     /* create, single, complete, verify, abort */
+    struct staged_file *staged; /* has the parts if the protocol cannot send them; or NULL */
     struct buf xml;
     char xml_hash[65];
-    struct staged_file *staged; /* has the parts if the protocol cannot send them; or NULL */
-    bool staging;               /* a part is being written there */
-    unsigned calls;             /* counts the running S3 calls and the running hashes of parts */
-    struct part *spooled;       /* the newest part, while its beginning is in the file; or NULL */
+    bool staging;   /* a part is being written to `staged` */
+    unsigned calls; /* counts the running S3 calls and the running hashes of parts */
+    unsigned sent_count;
+    struct part *spooled; /* the newest part, while its beginning is in the file; or NULL */
     struct s3_delay memory_poll;
     bool spooling;          /* spool_work or memory_poll runs, and counts as a call */
     struct kept_copy *copy; /* for this node's cache; or NULL */
-    unsigned kept_count;    /* how many parts the cache has got, or does not need */
     int64_t kept_bytes;
+    unsigned kept_count; /* how many parts the cache has got, or does not need */
     enum { KEEPING_NOTHING, KEEPING_PART, KEEPING_END } keeping; /* Either of them counts as a call. */
     /* used by the pool while `spooling` */
     struct work spool_work;

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A client waits only for what a promise needs. These cases count the requests to the upstream and the bucket.
+"""A client waits only for what a promise needs. These cases count requests to the upstream and the bucket.
 They measure no time: the bucket holds back its responses, and the client must get its answer anyway."""
 import collections
 import concurrent.futures
@@ -39,7 +39,8 @@ class PatientBucket(Trait):
         self.bucket = SlowBucket()
 
     def prepare(self, node):
-        node.config["storage"] = self.bucket.storage() | {"http": {"stall-timeout": 300_000, "retry-timeout": 300_000}}
+        timeouts = {"stall-timeout": 300_000, "retry-timeout": 300_000}
+        node.config["storage"] = self.bucket.storage() | {"http": timeouts}
 
     def prove(self, place):
         place.bucket = self.bucket
@@ -81,14 +82,11 @@ class Mirror:
     def __init__(self, site, relay, kind, **proxy_keys):
         self.site, self.relay, self.kind = site, relay, kind
         self.hosted = relay.place.repository(kind)
-        self.publish("1.0.0")
+        answer = kind.publish(relay.place.admin, self.hosted, kind.packages[0], "1.0.0", self.hosted)
+        assert answer.status < 300, answer
         self.proxy = site.repository(kind, "-proxy", remotes=[relay.remote(kind, self.hosted)], **proxy_keys)
         self.group = site.repository(kind, "-group", members=[site.repository(kind), self.proxy])
         self.package = kind.proxied(self.hosted, kind.packages[0])
-
-    def publish(self, version):
-        answer = self.kind.publish(self.relay.place.admin, self.hosted, self.kind.packages[0], version, self.hosted)
-        assert answer.status < 300, answer
 
     def update(self, node_index):
         """Returns the paths that the upstream was asked for."""
@@ -206,7 +204,8 @@ def test_a_suite_is_stored_before_a_client_gets_it(site, relay, name):
 
 def packument(version, padding=0):
     versions = {version: {"dist": {"tarball": f"lib/-/lib-{version}.tgz"}}}
-    return json.dumps({"name": "lib", "versions": versions, "readme": os.urandom(padding // 2).hex()}).encode()
+    readme = os.urandom(padding // 2).hex()
+    return json.dumps({"name": "lib", "versions": versions, "readme": readme}).encode()
 
 
 @pytest.mark.parametrize("size", [8 * MIB, 17 * MIB + 1])

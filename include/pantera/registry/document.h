@@ -493,8 +493,8 @@ struct file_want {
     /* `locate` only looks up a key in a large table that `compose` has made, and checks its bounds. It runs
      * in the server, because copying the table for each file would cost much more than the search. */
     bool looks_up;
-    /* The optional index has nothing but this file's digest, of a kind in `digest_kinds`. Both are fetched at the
-     * same time. */
+    /* The optional index has nothing but this file's digest, of a kind in `digest_kinds`. Both are fetched
+     * at the same time. */
     bool index_is_checksum;
     bool index_optional;      /* a missing index is not an error; the facts are then unknown */
     bool stored_indexes_only; /* however old they are; upstream is not asked */

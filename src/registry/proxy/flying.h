@@ -43,7 +43,7 @@ enum claim_state { CLAIM_NONE, CLAIM_ASKED, CLAIM_HELD, CLAIM_RENEWING };
 enum checksum_state {
     CHECKSUM_NONE,
     CHECKSUM_AWAITED,
-    CHECKSUM_DELAYS_END, /* The flight is over, but its followers learn that only when the checksum is here. */
+    CHECKSUM_DELAYS_END, /* The flight is over, but its followers must wait for the checksum. */
     CHECKSUM_READ,
 };
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The list of unstored copies (unstored.h). It is usually empty, and a lookup then costs one read of memory. */
+/* The list of unstored copies (unstored.h). While it is empty, a lookup costs one read of memory. */
 #include "src/registry/proxy/unstored.h"
 
 #include <fcntl.h>

@@ -69,8 +69,8 @@ void stage_named(struct stage *s);
 /* The leader does not know the stage's key. Drops all keys that are reserved in its store. */
 void stage_worthless(struct stage *s);
 
-/* As stage_body, but does not read or compare announced digests. Without `is_read_soon`, the bytes stay out of
- * this node's cache. */
+/* As stage_body, but does not read or compare announced digests. Without `is_read_soon`, the bytes stay out
+ * of this node's cache. */
 void stage_receive(struct http_request *req, const struct repo *repo, int64_t limit, unsigned kinds,
                    bool is_read_soon, stage_tap *tap, stage_body_cb *done, void *arg);
 
