@@ -260,6 +260,11 @@ STAND_IN(bool, registry_asks_upstream, struct registry *r, struct arena *a, cons
     return true;
 }
 
+STAND_IN(enum fetcher, registry_fetcher, struct worker *w, const struct repo *proxy, const char *path)
+{
+    return FETCHER_NONE;
+}
+
 STAND_IN(bool, registry_asks_every_upstream, struct registry *r, struct arena *a, const struct repo *repo,
          const char *package, package_owns *owns)
 {
