@@ -403,7 +403,7 @@ static json_t *object_of(struct span value, unsigned levels)
     return object;
 }
 
-/* NULL unless the value is a natural number that is too short to overflow. */
+/* The result is NULL unless the value is a natural number that is too short to overflow. */
 static json_t *natural_of(struct span value)
 {
     json_int_t number = 0;

@@ -9,8 +9,8 @@
 
 struct kept_copy;
 
-/* `size`: as much of the object's size as is known. `on_step` runs after each append. NULL: the object will
- * not be cached. */
+/* `size` is the number of bytes that are known so far. `on_step` runs after each append. The result is NULL
+ * if the object will not be cached. */
 struct kept_copy *kept_copy_new(struct s3_store *s, const char *key, uint64_t size,
                                 void (*on_step)(void *arg), void *arg);
 /* `data` is borrowed until on_step. After the last piece, readers can find the copy. */

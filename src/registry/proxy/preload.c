@@ -23,7 +23,7 @@ enum {
 
 struct preload_slot {
     struct preloader *preloader;
-    struct store *store; /* NULL: the slot is free */
+    struct store *store; /* It is NULL while the slot is free. */
     struct blob_get get;
     unsigned char sha256[32];
 };
