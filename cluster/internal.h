@@ -185,6 +185,14 @@ struct stream_route {
 
 struct batch; /* batch.c */
 
+struct roster {
+    struct work work;
+    uint64_t index;  /* of the configuration in the file, or on its way there */
+    json_t *writing; /* belongs to the work while it is set */
+    int error;       /* the errno of the last write */
+    uint64_t retry_at_ms;
+};
+
 struct cluster {
     struct loop loop;
     const struct cluster_options *options;
@@ -328,6 +336,7 @@ struct cluster {
     /* without a majority (waiting.c, recover.c) */
     uint64_t waiting_since_us, waiting_warn_at_us;
     uint64_t recover_look_at_us;
+    struct roster roster;
 
     /* keys of secrets (keys.c) */
     struct key_list *key_list; /* the one that `keys` points into */
@@ -609,6 +618,11 @@ void waiting_step(struct cluster *c);
 /* probe.c. A node that hangs, or has a release before 0.5.0, may have data. */
 enum probe_result { PROBE_ABSENT, PROBE_EMPTY, PROBE_MAY_HAVE_DATA };
 enum probe_result probe_peer(struct tls_context *context, const struct cluster_peer *peer);
+
+/* roster.c */
+void roster_step(struct cluster *c);
+/* The configured peers, and the other members that the node knew when it last ran. Blocks. */
+const struct cluster_peer *roster_read(struct arena *a, const struct cluster_options *o, unsigned *ret_count);
 
 /* recover.c */
 void recover_step(struct cluster *c); /* starts the process over if a recovery was ordered */

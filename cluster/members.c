@@ -361,6 +361,7 @@ void members_note_peers(struct cluster *c)
 void members_step(struct cluster *c)
 {
     members_note_peers(c);
+    roster_step(c);
     remote_step(c);
     admission_step(c);
     removal_step(c);

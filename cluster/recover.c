@@ -18,22 +18,32 @@
 
 enum { LOOK_EVERY_US = 500000 };
 
+static enum err refuse_beside(int id, const char *address, struct why *why)
+{
+    return fail(why, ERR_CONFLICT,
+                "node %d is responding at %s and may have newer data; let the nodes reconnect, or keep the "
+                "one with the newest data and stop the others first (docs/operate/recovery.md)",
+                id, address);
+}
+
 /* Empty nodes may run: they have no vote, and found no cluster while a peer has data or is down. */
 static enum err others_are_lost(const struct cluster_options *o, struct why *why)
 {
     struct tls_context *context;
+    struct arena a;
+    unsigned count;
 
     if (!o->cert_file || !o->key_file || !o->ca_file)
         return fail(why, ERR_BAD_REQUEST, "cluster.cert, cluster.key and cluster.ca are all required");
     enum err e = tls_context_new(false, o->cert_file, o->key_file, o->ca_file, &context, why);
     if (e)
         return e;
-    for (unsigned i = 0; i < o->peer_count && e == OK; i++)
-        if (o->peers[i].id != o->id && probe_peer(context, &o->peers[i]) == PROBE_MAY_HAVE_DATA)
-            e = fail(why, ERR_CONFLICT,
-                     "node %d is responding at %s and may have data; start this node without --recover so "
-                     "that the two reconnect, or stop that node first",
-                     o->peers[i].id, o->peers[i].address);
+    arena_init(&a);
+    const struct cluster_peer *members = roster_read(&a, o, &count);
+    for (unsigned i = 0; i < count && e == OK; i++)
+        if (members[i].id != o->id && probe_peer(context, &members[i]) == PROBE_MAY_HAVE_DATA)
+            e = refuse_beside(members[i].id, members[i].address, why);
+    arena_release(&a);
     tls_context_free(context);
     return e;
 }
@@ -95,18 +105,12 @@ void recover_cancel(struct cluster *c, const char *reason)
     folder_drop(c->options, "replace-keys");
 }
 
-/* The settings do not name remote members, or other nodes that an operator has added. A running node knows
- * them from its connections. */
+/* A member may have come back since the command's check, or from another address. */
 static enum err no_peer_has_data(struct cluster *c, struct why *why)
 {
     int id = members_peer_with_data(c);
 
-    if (!id)
-        return OK;
-    return fail(why, ERR_CONFLICT,
-                "node %d is responding at %s and may have newer data; keep the node with the newest data, "
-                "and stop the others first (docs/operate/recovery.md)",
-                id, peer_address(peer_find(c, id)));
+    return id ? refuse_beside(id, peer_address(peer_find(c, id)), why) : OK;
 }
 
 void recover_step(struct cluster *c)

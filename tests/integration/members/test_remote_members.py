@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Members in a second region, 40 ms away. They keep every promise, and home does not depend on them."""
 import concurrent.futures
+import pathlib
 
 import pytest
 
 from command_line import Cli
+from membership import recover
 from pantera import PASSWORD, USER, Client, Patient, figure_of, wait_until
 from people import new_token
 from regions import Regions
@@ -200,13 +202,18 @@ def test_the_cluster_can_be_recovered_from_a_remote_member(regions):
 def test_a_stale_voter_is_not_recovered_while_a_remote_member_responds(regions):
     (far,), (stale, *lost) = regions.remote, regions.home
     Patient(stale).login().put("/files/first", b"first")
+    roster = pathlib.Path(stale.data, "members.json")
+    wait_until("the list of members", lambda: roster.exists() and '"id": 4' in roster.read_text())
     stale.stop()
     Patient(far).login().put("/files/last", b"last")
     for node in lost:
         node.kill()
+    while_stopped = recover(stale)
+    assert while_stopped.returncode != 0 and "node 4 is responding" in while_stopped.stderr
     stale.start(wait=False)
     wait_until("the connection", lambda: b"node 4 has data" in stale.log(), 60)
 
+    assert "node 4 is responding" in recover(stale).stderr
     operator = Client(stale, USER, PASSWORD)
     rejected = operator.api("POST", "/cluster/recover")
     assert rejected.status == 409 and b"node 4 is responding" in rejected.body
