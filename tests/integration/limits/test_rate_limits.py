@@ -184,3 +184,6 @@ def test_the_anonymous_limit_never_hides_a_challenge(make_node):
     assert challenges() == usual
     for path in ("/v2/token", "/v2/public-docker/a/manifests/1", *(f"/{name}/a" for name in public)):
         assert anonymous.repo("GET", path).status == 429, path
+    for query in ("npm/-/npm/v1/security/advisories/bulk", "huggingface/api/models/a/b/paths-info/main"):
+        assert anonymous.repo("POST", f"/public-{query}").status == 429
+        assert anonymous.repo("POST", f"/private-{query}").status == 401
