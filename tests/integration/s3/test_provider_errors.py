@@ -50,14 +50,14 @@ def test_no_status_of_a_rejected_write_reaches_the_client(admin, bucket, size):
 @pytest.mark.parametrize("count", [10, pytest.param(1100, marks=pytest.mark.long)])
 def test_the_collector_steps_over_protected_objects(admin, bucket, count):
     for number in range(count):
-        admin.put(f"/files/old-{number}", b"old %d" % number)
+        admin.put(f"/files/old/{number}", b"old %d" % number)
     protected = blobs(bucket)
     bucket.rejection_of = lambda r: (
         r.command == "DELETE" and r.target()[0] in protected and (409, "SnapshotsPresent"))
     for number in range(20):
-        admin.put(f"/files/new-{number}", b"new %d" % number)
-    for name in [*(f"old-{number}" for number in range(count)), *(f"new-{number}" for number in range(20))]:
-        assert admin.repo("DELETE", f"/files/{name}").status == 204
+        admin.put(f"/files/new/{number}", b"new %d" % number)
+    for folder in ("old", "new"):  # File by file, the collector would have time to back off for minutes.
+        admin.must("DELETE", "/repositories/files/packages", {"path": folder})
     wait_until("the other objects are deleted", lambda: blobs(bucket) == protected, 90)
 
     message = wait_until("the collector's error", lambda: collector_error(admin))

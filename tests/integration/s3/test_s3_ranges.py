@@ -42,7 +42,7 @@ def content():
 
 @pytest.fixture
 def admin(make_node, store, content):
-    client = make_node({"storage": {**store.storage(), "http": {"retry-timeout": 1000}}}).admin()
+    client = make_node({"storage": {**store.storage(), "http": {"retry-timeout": 5000}}}).admin()
     client.put("/files/a", content)
     return client
 
