@@ -148,6 +148,17 @@ class World:
         builds = [(m.builds[version], m) for m in self.holders(group, version) if m.relay]
         return any(build in self.blocks and build not in member.stored for build, member in builds)
 
+    def has_own_url(self, group, version):
+        """proxies.md: only the hosted member has the URL that the driver tries for an unlisted version."""
+        is_hosted = self.kind.name == "php" and self.hosted in self.holders(group, version)
+        return is_hosted and not self.refuses(self.hosted, version)
+
+    def may_list_blocked_image(self, group, version):
+        """images.md: a list of tags has no digests."""
+        if self.kind.name != "docker" or version in self.blocks:
+            return False
+        return any(owner.builds[version] in self.blocks for owner in self.holders(group, version)[:1])
+
     # --- steps ---
 
     def publish(self, member, version):
@@ -297,6 +308,8 @@ def check_download(world, group, version, listed):
     if winner:
         served = [m.name for m in members if m.builds.get(version) == got.body]
         assert served == [winner.name], got
+    elif world.has_own_url(group, version):
+        assert got.body == world.hosted.builds[version], got
     elif any(version in member.removed for member in members):
         assert got.status in (200, 403, 404), got  # a stored copy answers if no other member has the file
         assert got.body not in [member.builds.get(version) for member in members]
@@ -310,7 +323,7 @@ def check_index(world, group, version, listed):
     if world.kind.name == "conda":  # all records of a package come from one member
         first = next((member for member in world.members(group) if member.builds), None)
         winner = winner if winner is first else None
-    if winner or not world.may_recall(group, version):
+    if winner or not (world.may_recall(group, version) or world.may_list_blocked_image(group, version)):
         assert (version in listed) == bool(winner), "index"
 
 
