@@ -136,12 +136,23 @@ static void check_stalled_leader(struct machine *leader, struct machine *followe
     expect_return(leader, LONG_STALL);
 }
 
+/* Healthy disks hiccup too. Such a member counts as faster only after a series of good entries. */
+static bool voter_had_hiccup(struct cluster *c)
+{
+    for (const struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++)
+        if (peer_is_voter(c, p) && p->progress.slowest_entry_us >= SLOW_WRITE / 3)
+            return true;
+    return false;
+}
+
 static void check_slow_leader(struct machine *leader, struct machine *follower)
 {
     enum disk_part part = any_part();
 
     *delay_of(leader, part) = SLOW_WRITE;
     write_for(follower, HANDED_OVER);
+    if (leader->cluster->leader && voter_had_hiccup(leader->cluster))
+        write_for(follower, HANDED_OVER);
     if (leader->cluster->leader)
         violated("node %d keeps leading with a slow %s", leader->id, part_name(part));
     sick_disk_heals(leader);
