@@ -73,6 +73,27 @@ void folder_must_mark(const struct cluster_options *o, const char *name)
         log_fatal("cluster", "cannot write '%s/%s': %s", o->data_dir, name, strerror(errno));
 }
 
+bool folder_write(const struct cluster_options *o, const char *name, const char *text)
+{
+    char path[4096], fresh[4104];
+    folder_path(o, name, path);
+    snprintf(fresh, sizeof fresh, "%s.new", path);
+    int fd = open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return false;
+    bool is_written = dprintf(fd, "%s", text) >= 0 && fsync(fd) == 0 && rename(fresh, path) == 0;
+    close(fd);
+    if (is_written)
+        folder_sync(o);
+    return is_written;
+}
+
+void folder_must_write(const struct cluster_options *o, const char *name, const char *text)
+{
+    if (!folder_write(o, name, text))
+        log_fatal("cluster", "cannot write '%s/%s': %s", o->data_dir, name, strerror(errno));
+}
+
 /* --- files with one number --- */
 
 void folder_write_number(const struct cluster_options *o, const char *name, uint64_t number)

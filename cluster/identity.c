@@ -2,12 +2,9 @@
 /* The files that a node keeps beside its replica: node.json says which cluster it belongs
  * to, and cluster.key (0600) is the cluster's sealing key, which is never in the log, a
  * snapshot or a copy. */
-#include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "cluster/internal.h"
 #include "pantera/base/ids.h"
@@ -54,24 +51,11 @@ static bool key_is_damaged(const struct seal_key *key, json_t *checksums)
     return false;
 }
 
-void identity_write(struct cluster *c, const char *name, const char *text)
-{
-    char path[4096], fresh[4104];
-    folder_path(c->options, name, path);
-    snprintf(fresh, sizeof fresh, "%s.new", path);
-    int fd = open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    size_t size = strlen(text);
-    if (fd < 0 || write(fd, text, size) != (ssize_t)size || fsync(fd) || rename(fresh, path))
-        log_fatal("cluster", "cannot write '%s': %s", path, strerror(errno));
-    close(fd);
-    folder_sync(c->options);
-}
-
 void identity_save(struct cluster *c)
 {
     char text[CLUSTER_KEY_FILE_BYTES];
     keys_text(cluster_seal_key(c), text);
-    identity_write(c, CLUSTER_KEY_FILE, text);
+    folder_must_write(c->options, CLUSTER_KEY_FILE, text);
     json_t *node =
         json_pack("{s:s, s:i, s:I, s:I, s:I, s:o}", "cluster_id", c->cluster_id, "id", c->options->id,
                   "recoveries", (json_int_t)c->recoveries, "copied_index", (json_int_t)c->copied.index,
@@ -80,14 +64,14 @@ void identity_save(struct cluster *c)
     check(size > 0 && size < sizeof text);
     text[size] = '\0';
     json_decref(node);
-    identity_write(c, "node.json", text);
+    folder_must_write(c->options, "node.json", text);
 }
 
 /* The marker lets raft bootstrap once. */
 void identity_found(struct cluster *c)
 {
     c->copied.index = c->copied.term = 0; /* a new log begins */
-    identity_write(c, "founding", "");
+    folder_must_write(c->options, "founding", "");
     identity_save(c);
 }
 

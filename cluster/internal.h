@@ -187,9 +187,9 @@ struct batch; /* batch.c */
 
 struct roster {
     struct work work;
-    uint64_t index;  /* of the configuration in the file, or on its way there */
-    json_t *writing; /* belongs to the work while it is set */
-    int error;       /* the errno of the last write */
+    uint64_t index; /* of the configuration in the file, or on its way there */
+    char *writing;  /* belongs to the work while it is set */
+    int error;      /* the errno of the last write */
     uint64_t retry_at_ms;
 };
 
@@ -622,7 +622,8 @@ enum probe_result probe_peer(struct tls_context *context, const struct cluster_p
 /* roster.c */
 void roster_step(struct cluster *c);
 /* The configured peers, and the other members that the node knew when it last ran. Blocks. */
-const struct cluster_peer *roster_read(struct arena *a, const struct cluster_options *o, unsigned *ret_count);
+enum err roster_read(struct arena *a, const struct cluster_options *o, const struct cluster_peer **ret,
+                     unsigned *ret_count, struct why *why);
 
 /* recover.c */
 void recover_step(struct cluster *c); /* starts the process over if a recovery was ordered */
@@ -630,7 +631,7 @@ void recover_cancel(struct cluster *c, const char *reason); /* if one was ordere
 void recover_if_asked(struct cluster *c);
 void recover_running(struct cluster *c, struct proposal *command); /* then the process starts over */
 
-/* folder.c: files in the data folder. All but folder_mark end the process if they fail. */
+/* folder.c: files in the data folder. All but folder_mark and folder_write end the process if they fail. */
 void folder_path(const struct cluster_options *o, const char *name, char ret[4096]);
 bool folder_has(const struct cluster_options *o, const char *name);
 void folder_sync(const struct cluster_options *o);
@@ -638,6 +639,9 @@ bool folder_mark(const struct cluster_options *o, const char *name); /* an empty
 void folder_rename(const struct cluster_options *o, const char *from, const char *to); /* if it exists */
 void folder_drop(const struct cluster_options *o, const char *name);                   /* may be missing */
 void folder_must_mark(const struct cluster_options *o, const char *name);
+/* Replaces a file atomically and durably. Sets errno if it returns false. */
+bool folder_write(const struct cluster_options *o, const char *name, const char *text);
+void folder_must_write(const struct cluster_options *o, const char *name, const char *text);
 void folder_write_number(const struct cluster_options *o, const char *name, uint64_t number);
 uint64_t folder_number(const struct cluster_options *o, const char *name); /* 0 if the file is missing */
 /* These include the WAL. The replica must not be open, and may be missing. */
@@ -651,7 +655,6 @@ void identity_save(struct cluster *c);
 void identity_new(struct cluster *c);   /* of a new cluster, which this node founds */
 void identity_found(struct cluster *c); /* this node founds the log of its cluster again */
 void identity_read_keys(struct cluster *c, const char *name);
-void identity_write(struct cluster *c, const char *name, const char *text); /* durable and at once */
 
 /* new_log.c */
 bool new_log_is_needed(const struct cluster_options *o); /* for a recovery on this folder */

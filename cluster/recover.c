@@ -31,7 +31,8 @@ static enum err others_are_lost(const struct cluster_options *o, struct why *why
 {
     struct tls_context *context;
     struct arena a;
-    unsigned count;
+    const struct cluster_peer *members = NULL;
+    unsigned count = 0;
 
     if (!o->cert_file || !o->key_file || !o->ca_file)
         return fail(why, ERR_BAD_REQUEST, "cluster.cert, cluster.key and cluster.ca are all required");
@@ -39,7 +40,7 @@ static enum err others_are_lost(const struct cluster_options *o, struct why *why
     if (e)
         return e;
     arena_init(&a);
-    const struct cluster_peer *members = roster_read(&a, o, &count);
+    e = roster_read(&a, o, &members, &count, why);
     for (unsigned i = 0; i < count && e == OK; i++)
         if (members[i].id != o->id && probe_peer(context, &members[i]) == PROBE_MAY_HAVE_DATA)
             e = refuse_beside(members[i].id, members[i].address, why);

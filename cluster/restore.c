@@ -23,7 +23,7 @@ struct replacement {
 static void on_replace(struct task *task)
 {
     struct replacement *r = container_of(task, struct replacement, task);
-    identity_write(r->cluster, MARKER, r->keys);
+    folder_must_write(r->cluster->options, MARKER, r->keys);
     node_restart("with the restored metadata");
 }
 
