@@ -102,7 +102,20 @@ static bool file_save(struct conversion *c, const char *path, const char *old, c
     return true;
 }
 
-/* `notes` are those whose patterns match the path. False: the file may still point elsewhere. */
+/* Some kinds of files, such as uv.lock, have no rules, because only their own client can update them. */
+static bool is_convertible(const json_t *notes)
+{
+    const json_t *note;
+    size_t i;
+
+    json_array_foreach (notes, i, note)
+        if (json_object_get(note, "rewrite"))
+            return true;
+    return false;
+}
+
+/* `notes` are those whose patterns match the path. Returns false if the file is unreadable, or if it is of a
+ * convertible kind and still points elsewhere. */
 static bool file_convert(struct conversion *c, struct arena *a, const char *path, const json_t *notes)
 {
     const char *old = setup_lock_read(a, path);
@@ -137,7 +150,7 @@ static bool file_convert(struct conversion *c, struct arena *a, const char *path
         else
             setup_lock_warn(a, path, destination, note);
     }
-    return is_complete;
+    return is_complete || !is_convertible(notes);
 }
 
 /* --- the command --- */

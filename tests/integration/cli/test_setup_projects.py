@@ -370,6 +370,13 @@ def test_convert_fails_for_a_file_that_it_cannot_convert(project):
     project.cli("convert", "no-locks", code=FAILED)
 
 
+def test_a_script_can_go_on_to_the_command_that_convert_names(project):
+    proxy_url(project, "pypi")
+    project.write("uv.lock", f'source = {{ registry = "{OLD}/simple" }}\n')
+    project.cli("convert", "all-pypi")
+    assert "run `uv lock`" in project.cli.err
+
+
 def test_no_snippet_needs_perl():
     assert not [path for path in Path(ROOT, "src/formats").glob("*/setup.toml") if "perl" in path.read_text()]
 
