@@ -240,6 +240,8 @@ const bool *clients_write(struct machine *m)
 void clients_check_speed(void)
 {
     unsigned slow = 0;
+    if (world.now_us < world.stalls_end_us)
+        run_until(world.stalls_end_us);
     for (int i = 0; i < TIMED_WRITES; i++) {
         struct client *c = calloc(1, sizeof *c);
         check(c != NULL);

@@ -148,8 +148,7 @@ static uint64_t delay(const struct log_disk *d)
 /* Later writes wait behind one that stalls. */
 static uint64_t write_delay(const struct log_disk *d)
 {
-    uint64_t stall_us = d->machine->log_stall_us;
-    d->machine->log_stall_us = 0;
+    uint64_t stall_us = stall_take(&d->machine->log_stall_us);
     return delay(d) + d->machine->log_delay_us + stall_us;
 }
 

@@ -19,6 +19,16 @@ static uint64_t *stall_of(struct machine *m, enum disk_part part)
     return part == LOG ? &m->log_stall_us : &m->writer_stall_us;
 }
 
+uint64_t stall_take(uint64_t *planned_us)
+{
+    uint64_t stall_us = *planned_us;
+
+    *planned_us = 0;
+    if (world.stalls_end_us < world.now_us + stall_us)
+        world.stalls_end_us = world.now_us + stall_us;
+    return stall_us;
+}
+
 static uint64_t *delay_of(struct machine *m, enum disk_part part)
 {
     return part == LOG ? &m->log_delay_us : &m->writer_delay_us;

@@ -55,6 +55,7 @@ struct machine {
 
 struct world {
     uint64_t seed, now_us;
+    uint64_t stalls_end_us; /* a write that has stalled takes its full time, even if the disk heals */
     uint64_t random[2];
     struct machine machines[SIM_NODES];
     struct machine *at; /* whose code runs now; NULL: the simulator's own */
@@ -117,6 +118,9 @@ void log_disk_delay(struct machine *m, uint64_t most_us);
 /* --- replica_disk.c: SQLite's files --- */
 void replica_disk_begin(void);
 void replica_disk_closed(struct machine *m, enum ending how);
+
+/* --- sick_disks.c --- */
+uint64_t stall_take(uint64_t *planned_us); /* uses the planned stall up, and returns its length */
 
 /* --- slow_writer.c --- */
 void writer_thread_submit(struct work *work);

@@ -5,13 +5,6 @@
 
 enum { WAKE_UP_MAX = 150 };
 
-static uint64_t stall_take(struct machine *m)
-{
-    uint64_t stall_us = m->writer_stall_us;
-    m->writer_stall_us = 0;
-    return stall_us;
-}
-
 static void job_done(void *arg)
 {
     struct work *work = arg;
@@ -24,13 +17,15 @@ static void job_run(void *arg)
     world.is_in_writer = true;
     work->run(work);
     world.is_in_writer = false;
-    at(between(1, WAKE_UP_MAX) + world.at->writer_delay_us + stall_take(world.at), world.at, job_done, work);
+    at(between(1, WAKE_UP_MAX) + world.at->writer_delay_us + stall_take(&world.at->writer_stall_us), world.at,
+       job_done, work);
 }
 
 /* A job stalls either before readers can see its changes, or after. */
 void writer_thread_submit(struct work *work)
 {
-    at_thread(between(1, WAKE_UP_MAX) + (chance(2) ? stall_take(world.at) : 0), world.at, job_run, work);
+    at_thread(between(1, WAKE_UP_MAX) + (chance(2) ? stall_take(&world.at->writer_stall_us) : 0), world.at,
+              job_run, work);
 }
 
 /* Every transaction begins here, and may wait for a checkpoint. */
