@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from urllib.parse import unquote
 
-from load import DIR, say
+from load import say
 from tools import TOOLS, locked
 from upstream import Upstream
 
@@ -45,8 +45,8 @@ def recording(project):
 
 def record(project, path):
     partial = path.with_suffix(".partial")
-    with zipfile.ZipFile(partial, "w") as archive:
-        for number, file in enumerate(project.record(Path(tempfile.mkdtemp(dir=DIR)))):
+    with zipfile.ZipFile(partial, "w") as archive, tempfile.TemporaryDirectory() as folder:
+        for number, file in enumerate(project.record(Path(folder))):
             entry = zipfile.ZipInfo(str(number))
             entry.comment = json.dumps({k: v for k, v in vars(file).items() if k != "body"}).encode()
             archive.writestr(entry, file.body)
