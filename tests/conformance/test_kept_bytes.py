@@ -76,7 +76,11 @@ class Releases:
         assert command, refusal
         _, noun, _, repo, *words = shlex.split(command[0])
         body = dict(zip(["path"] if noun == "file" else ["package", "version"], words, strict=True))
-        assert self.admin.must("POST", f"/repositories/{repo}/free", body)["files"] > 0
+        has_more = True
+        while has_more:  # a busy leader can stop after any file of the version
+            freed = self.admin.must("POST", f"/repositories/{repo}/free", body)
+            assert freed["files"] > 0
+            has_more = freed["more"]
 
 
 @pytest.mark.parametrize(("kind", "keys"), [(k, ONCE) for k in PINNED] + [(k, KEEP) for k in IMMUTABLE],
