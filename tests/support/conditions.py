@@ -245,11 +245,12 @@ class Condition:
     traits: tuple = ()
     node_count: int = 3
     remote_count: int = 0
+    config: dict | None = None  # of a cluster's nodes
 
     def cluster(self, folder):
         if not self.remote_count:
-            return Cluster(folder, count=self.node_count) if self.node_count > 1 else None
-        regions = Regions(folder, self.node_count, self.remote_count)
+            return Cluster(folder, config=self.config, count=self.node_count) if self.node_count > 1 else None
+        regions = Regions(folder, self.node_count, self.remote_count, config=self.config)
         regions.move_away(regions.remote, 0.01)
         return regions
 
@@ -274,15 +275,19 @@ class Condition:
         place.watch.check_logs()  # leaks are reported when a node stops
 
 
+# Dozens of nodes, or nodes with sanitizers, can wait for a processor longer than the default lease lasts.
+# They then rightly respond 503, which is the subject of tests/integration/cluster, and not of these cases.
+CROWDED = {"cluster": {"lease_ms": 2000, "election_ms": 2000}}
+
 CONDITIONS = {
     "one node": Condition(node_count=1),
     "three nodes": Condition(),
     "mixed_old_leader": Condition((OldLeader,)),
     "mixed_new_leader": Condition((NewLeader,)),
     "slow_s3": Condition((SlowS3,)),
-    "two_regions": Condition((SlowS3,), remote_count=2),
+    "two_regions": Condition((SlowS3,), remote_count=2, config=CROWDED),
     "small_caches": Condition((SmallCaches,)),
     "repeated_gets": Condition((RepeatedGets,)),
-    "leaving_clients": Condition((Sanitized, LeavingClients)),
-    "harsh": Condition((Sanitized, SlowS3, SmallCaches, RepeatedGets, LeavingClients)),
+    "leaving_clients": Condition((Sanitized, LeavingClients), config=CROWDED),
+    "harsh": Condition((Sanitized, SlowS3, SmallCaches, RepeatedGets, LeavingClients), config=CROWDED),
 }
