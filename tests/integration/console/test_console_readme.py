@@ -212,8 +212,9 @@ def test_in_a_browser(node, admin, tmp_path):
 
 
 @pytest.mark.long
-def test_hostile_readmes_take_less_than_a_second(node, admin, tmp_path):
-    """Of the browser's processor time, with layout; the parser's own limit is test_limits' subject."""
+def test_hostile_readmes_cost_about_as_much_as_prose(node, admin, tmp_path):
+    """In the browser's processor time, with layout; the parser's own limit is test_limits' subject."""
+    publish(admin, "prose", fill("A paragraph with *emphasis*, `code` and " + "some words " * 20 + "\n\n"))
     for number, text in enumerate(HOSTILE.values()):
         publish(admin, f"hostile-{number}", text)
     use("readme_cost", [node], tmp_path, shapes=list(HOSTILE))
