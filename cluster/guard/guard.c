@@ -80,10 +80,8 @@ static void begin_own_term(struct guard *g)
         voters += r->configuration.servers[i].role == RAFT_VOTER;
     if (voters != 1 || !rule(g, GUARD_RULE_TERM))
         return;
-    if (r->io->set_term(r->io, r->current_term + 1) || r->io->set_vote(r->io, r->id)) {
-        fatal(g, "cannot persist the Raft term on the only voting member");
-        return;
-    }
+    if (r->io->set_term(r->io, r->current_term + 1) || r->io->set_vote(r->io, r->id))
+        return; /* rule 1 has reported it */
     r->current_term++;
     r->voted_for = r->id;
 }
@@ -453,6 +451,27 @@ static int guarded_append(struct raft_io *io, struct raft_io_append *req, const 
     return rv;
 }
 
+/* Rule 1. If the successor in a transfer cannot store its term or its vote, 0.15.0 mistakes its state for
+ * a follower's, and frees an invalid pointer. */
+static int election_stored(struct guard *g, int status)
+{
+    if (status != 0 && rule(g, GUARD_RULE_DISK))
+        fatal_status(g, "cannot write the Raft term and vote to the data folder", status);
+    return status;
+}
+
+static int guarded_set_term(struct raft_io *io, raft_term term)
+{
+    struct guard *g = guard_of(io);
+    return election_stored(g, g->inner.set_term(io, term));
+}
+
+static int guarded_set_vote(struct raft_io *io, raft_id id)
+{
+    struct guard *g = guard_of(io);
+    return election_stored(g, g->inner.set_vote(io, id));
+}
+
 #if GUARD_FOR_0_15
 
 /* Rule 6. The disk code of 0.15.0 loses the second of two barriers. A truncation while a snapshot
@@ -583,6 +602,8 @@ void guard_install(struct guard *g, struct raft *r, const struct guard_hooks *ho
     r->io->close = guarded_close;
     r->io->send = guarded_send;
     r->io->append = guarded_append;
+    r->io->set_term = guarded_set_term;
+    r->io->set_vote = guarded_set_vote;
     interpose_disk(g, r->io);
 }
 
@@ -599,7 +620,7 @@ void guard_before_apply(struct guard *g)
 
 void guard_heartbeat_now(struct guard *g)
 {
-    if (!g->started || g->closing || !is_leader(g))
+    if (!g->started || !is_leader(g))
         return;
     g->beat_due = true;
     if (g->depth == 0) {
@@ -610,7 +631,7 @@ void guard_heartbeat_now(struct guard *g)
 
 void guard_append_empty(struct guard *g)
 {
-    if (g->closing || guard_own_index(g) == 0 || g->barrier_busy)
+    if (guard_own_index(g) == 0 || g->barrier_busy)
         return;
     int rv = barrier_append(g);
     if (rv != 0 && rv != RAFT_NOTLEADER)
@@ -714,6 +735,8 @@ int guard_assign(struct guard *g, struct raft_change *req, raft_id id, int role,
 
 int guard_transfer(struct guard *g, raft_id id, raft_transfer_cb cb)
 {
+    if (!is_leader(g))
+        return RAFT_NOTLEADER;
     g->transfer.data = g;
     return raft_transfer(g->raft, &g->transfer, id, cb);
 }

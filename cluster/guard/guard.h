@@ -31,7 +31,7 @@
 
 /* Bits of guard.disabled_rules. Only tests disable rules, to show that the rule's test can fail. */
 enum guard_rule {
-    GUARD_RULE_DISK = 1 << 1,     /* 1: a failed or unaligned append ends the process */
+    GUARD_RULE_DISK = 1 << 1,     /* 1: a failed write or an unaligned append ends the process */
     GUARD_RULE_BARRIER = 1 << 2,  /* 2: a new leader appends an entry of its own term at once */
     GUARD_RULE_CLAMP = 1 << 3,    /* 3: until it is on disk, acknowledgements commit nothing */
     GUARD_RULE_PIPE = 1 << 4,     /* 4: commits what a majority has, though the leader has more */

@@ -21,9 +21,10 @@ static inline bool rule(const struct guard *g, enum guard_rule r)
     return (g->disabled_rules & (unsigned)r) == 0;
 }
 
+/* Rule 25. In libraft 0.22, raft_close frees the leader's state, but the server still says that it leads. */
 static inline bool is_leader(const struct guard *g)
 {
-    return raft_state(g->raft) == RAFT_LEADER;
+    return !g->closing && raft_state(g->raft) == RAFT_LEADER;
 }
 
 void view_rearm_probes(struct guard *g);                 /* rule 5 */

@@ -18,7 +18,7 @@ QUICK = (
     "test_conformance", "test_contract", "test_artifacts", "test_events", "test_settings",
     "test_format_file_index", "test_proxy_faults",
     # Failover
-    "test_failover", "test_partition", "test_cluster_visibility", "test_rolling", "test_gate",
+    "test_failover", "test_partition", "test_cluster_visibility", "test_rolling", "test_gate", "test_exits",
     # Permissions and revocation
     "test_routes", "test_client_deletions", "test_credentials", "test_mfa", "test_revocation",
     "test_token_policy",

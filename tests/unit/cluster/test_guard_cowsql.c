@@ -24,6 +24,7 @@ static struct server {
     struct guard guard;
     raft_time now;
     raft_io_tick_cb tick;
+    raft_io_close_cb closed;
     struct raft_io_append *appends[MOST]; /* these requests wait for the disk */
     unsigned append_count;
     struct raft_io_snapshot_put *put;
@@ -452,6 +453,25 @@ static void commit_is_announced_at_once(void **state)
     stop();
 }
 
+static void io_close_later(struct raft_io *io, raft_io_close_cb cb)
+{
+    s.closed = cb;
+}
+
+static void closing_server_does_not_lead(void **state)
+{
+    start(0);
+    elect();
+    answer(2, 0, 2);
+    assert_int_equal(guard_match_index(&s.guard, 1), 2);
+    s.guard.inner.close = io_close_later;
+    stop();
+    assert_int_equal(guard_match_index(&s.guard, 1), 0);
+    assert_false(guard_own_applied(&s.guard));
+    assert_int_equal(guard_transfer(&s.guard, 2, NULL), RAFT_NOTLEADER);
+    s.closed(&s.io);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -466,6 +486,7 @@ int main(void)
         cmocka_unit_test(follower_that_lost_entries_gets_them_again),
         cmocka_unit_test(old_leader_learns_only_the_term),
         cmocka_unit_test(commit_is_announced_at_once),
+        cmocka_unit_test(closing_server_does_not_lead),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -248,7 +248,7 @@ static void failed_write_is_fatal_wherever_it_happens(void **state)
 static void giving_up_is_fatal(void **state)
 {
     struct fx_raft fx;
-    start(&fx, 0);
+    start(&fx, GUARD_RULE_DISK);
     fx_raft_elect(&fx, S1);
     fx_raft_isolate(&fx, S2, true);
     assert_int_equal(guard_transfer(&fx.s[S1].guard, S3 + 1, NULL), 0);
