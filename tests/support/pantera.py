@@ -490,6 +490,9 @@ class Cluster:
                 node.kill()
         for relay in self.relays.values():
             relay.close()
+        for node in self.nodes:
+            has_crashed = node.process and node.process.returncode == -signal.SIGSEGV
+            assert not has_crashed, f"node {node.id} crashed: {node.tail()}"
 
     def node(self, number):
         return self.nodes[number - 1]
