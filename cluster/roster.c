@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Keeps the members' addresses in a file, for commands that run without raft. The settings do not name
  * remote members, or other nodes that an operator has added. A node can serve without the file, so a write
- * that fails is only tried again later. */
+ * that fails is only tried again later. A folder that cannot be synced still ends the process. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
