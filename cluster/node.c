@@ -640,7 +640,7 @@ static bool others_can_lead(struct cluster *c)
 void node_stop_step(struct cluster *c)
 {
     bool late = clock_mono_us() > c->stop_deadline_us;
-    bool busy = batch_is_under_way(c) || c->inspection.runs;
+    bool busy = batch_is_under_way(c) || c->inspection.runs || c->guard.truncating;
     if (c->stop_posted || (busy && !late))
         return;
     if (c->running && c->leader && others_can_lead(c) && !late) {

@@ -393,6 +393,8 @@ static void append_end(struct guard *g, struct guarded_append *a)
         g->appends_tail = link;
     g->appending_bytes -= a->bytes;
     g->changes_writing -= a->changes;
+    if (g->appends == NULL)
+        g->truncating = false; /* every truncation is followed by an append, which waits for it */
     free(a);
 }
 
@@ -483,6 +485,8 @@ static int guarded_truncate(struct raft_io *io, raft_index index)
     struct guard *g = guard_of(io);
     if (g->putting && g->depth > 0 && rule(g, GUARD_RULE_TRUNCATE))
         fatal(g, "cannot truncate the log while a snapshot is being stored");
+    if (g->depth > 0)
+        g->truncating = true;
     return g->inner.truncate(io, index);
 }
 

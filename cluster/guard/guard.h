@@ -97,6 +97,7 @@ struct guard {
     struct histogram write_times; /* of the log, to the disk */
     uint64_t last_append_us;      /* how long the last of those writes took */
     size_t appending_bytes;       /* of the entries that are not on the disk yet */
+    bool truncating;              /* rule 26: raft_close should wait, or 0.15.0 frees the request twice */
 
     /* private */
     struct raft_io inner; /* raft_io's own methods */

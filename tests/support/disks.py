@@ -38,8 +38,8 @@ def fill(path, name="filler"):
 
 
 @contextlib.contextmanager
-def delayed_calls(node, threads, calls, delay_ms):
-    with subprocess.Popen(["strace", "-o", os.devnull, f"--trace={calls}", *threads,
+def delayed_calls(node, threads, calls, delay_ms, trace=os.devnull):
+    with subprocess.Popen(["strace", "-o", trace, f"--trace={calls}", *threads,
                            f"--inject={calls}:delay_enter={delay_ms}ms"], stderr=subprocess.PIPE) as strace:
         try:
             said = strace.stderr.readline()

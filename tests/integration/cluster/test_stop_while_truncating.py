@@ -1,0 +1,33 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A former leader is told to stop just while it removes an uncommitted entry from its log."""
+from disks import delayed_calls
+from pantera import Patient, wait_until
+
+
+def slow_truncation(node, trace):
+    """Delays the listing of the log's folder, with which a truncation begins."""
+    threads = ["-f", "-p", str(node.process.pid), "-P", f"{node.data}/raft"]
+    return delayed_calls(node, threads, "getdents64", 400, trace)
+
+
+def test_the_truncation_finishes_first(make_cluster, tmp_path):
+    # The leader must still accept a write after it has lost its followers.
+    cluster = make_cluster(config={"cluster": {"election_ms": 2000, "lease_ms": 2000}})
+    leader = cluster.leader()
+    followers, admin = cluster.others(leader), leader.admin()
+    Patient(leader).login().put("/files/before", b"kept")
+    for node in followers:
+        node.kill()
+    assert admin.api("PUT", "/roles/lost", {"permissions": {"files": ["read"]}}).status == 503
+    leader.pause()
+    for node in followers:
+        node.start(wait=False)
+    for node in followers:
+        node.wait_ready(60)
+
+    trace = tmp_path / "trace"
+    with slow_truncation(leader, trace):
+        leader.resume()
+        wait_until("the truncation", lambda: "getdents" in trace.read_text())
+        assert leader.stop() == 0
+    assert Patient(leader.start()).login().get("/files/before").body == b"kept"
