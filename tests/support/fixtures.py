@@ -102,14 +102,13 @@ def make_cluster(request, tmp_path):
         cluster = (Regions(folder, count, remotes, storage=storage, config=config) if remotes
                    else Cluster(folder, storage, config, count))
         made.append(cluster)
+        request.addfinalizer(cluster.stop)
         nodes.extend(cluster.nodes)
         for node in cluster.nodes if prepare else ():
             prepare(node)
         return cluster.start()
 
-    yield make
-    for cluster in made:
-        cluster.stop()
+    return make
 
 
 @pytest.fixture

@@ -307,6 +307,10 @@ class Node:
     def alive(self):
         return self.process is not None and self.process.poll() is None
 
+    def has_crashed(self):
+        statuses = (-signal.SIGSEGV, -signal.SIGBUS, -signal.SIGABRT)
+        return self.process is not None and self.process.poll() in statuses
+
     def announced(self):
         """It has said that it is ready, since this start: the first administrator is there."""
         with open(self.log_path, "rb") as f:
@@ -491,8 +495,7 @@ class Cluster:
         for relay in self.relays.values():
             relay.close()
         for node in self.nodes:
-            has_crashed = node.process and node.process.returncode == -signal.SIGSEGV
-            assert not has_crashed, f"node {node.id} crashed: {node.tail()}"
+            assert not node.has_crashed(), f"node {node.id} crashed: {node.tail()}"
 
     def node(self, number):
         return self.nodes[number - 1]
