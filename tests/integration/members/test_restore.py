@@ -10,6 +10,7 @@ import pytest
 from command_line import Cli
 from pantera import PASSWORD, USER, Client, Patient, binary, figure_of, wait_until
 from membership import members, recover
+from replicas import wait_for_witnesses
 
 
 def stop_all(nodes):
@@ -49,6 +50,7 @@ def test_folders_of_different_times(cluster):
     third had alone is lost if it comes too late, which it logs, and saved if it is there when they elect."""
     old, new = cluster.nodes[:2], cluster.node(3)
     put_roles(cluster.leader(), "before")
+    wait_for_witnesses(cluster)  # or the two would count as one against the third
     stop_all(cluster.nodes)
     back_up(old)
     cluster.start()
