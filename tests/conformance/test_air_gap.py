@@ -15,7 +15,6 @@ KINDS = {kind.name: kind for kind in FORMATS}
 NOT_CARRIED = ("conan",)
 LIST = ".pantera-export.json"
 numbers = itertools.count()
-pytestmark = pytest.mark.upgraded
 every_format = pytest.mark.parametrize("kind", [k for k in FORMATS if k.name not in NOT_CARRIED], ids=str)
 
 

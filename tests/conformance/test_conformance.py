@@ -422,7 +422,6 @@ def test_cooldown_holds_back_what_is_new(place, kind):
 
 
 @pytest.mark.costly
-@pytest.mark.upgraded  # 0.6.0 returns 403 instead of 404 for an unlisted file of a version in cooldown.
 @every_format
 def test_an_explanation_tells_the_real_answer(place, kind):
     """For files that are served, missing, forbidden or blocked, before anything is cached and afterwards."""

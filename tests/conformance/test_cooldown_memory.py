@@ -80,7 +80,6 @@ def test_a_removed_version_needs_a_successor_in_cooldown(story):
     story.assert_offers("1.0.5")
 
 
-@pytest.mark.upgraded
 @formats(lambda kind: kind.name not in REPLACING)
 def test_a_release_that_upstream_took_down_is_not_offered_again(story):
     story.publish("1.0.5")
@@ -100,7 +99,6 @@ def rival_fixture(place, kind):
 
 
 @pytest.mark.costly
-@pytest.mark.upgraded
 @replacing_formats
 def test_a_group_serves_the_first_of_two_recalled_builds(place, kind, story, rival):
     story.replace_served()
@@ -111,7 +109,6 @@ def test_a_group_serves_the_first_of_two_recalled_builds(place, kind, story, riv
 
 
 @pytest.mark.costly
-@pytest.mark.upgraded
 @replacing_formats
 def test_a_young_build_of_a_later_member_hides_no_recalled_one(place, kind, story, rival):
     story.replace_served()
@@ -122,7 +119,6 @@ def test_a_young_build_of_a_later_member_hides_no_recalled_one(place, kind, stor
 
 
 @pytest.mark.costly
-@pytest.mark.upgraded
 @replacing_formats
 def test_a_recalled_build_keeps_its_place_before_a_listed_one(place, kind, story, rival):
     story.replace_served()
@@ -148,7 +144,6 @@ def test_a_copy_of_a_removed_package_hides_no_recalled_build(place, kind, story,
 
 
 @pytest.mark.costly
-@pytest.mark.upgraded
 @formats(shares_urls)
 def test_a_copy_of_a_removed_package_hides_other_builds_until_it_is_deleted(place, kind, story, rival):
     for each in (story, rival):
@@ -165,7 +160,6 @@ def test_a_copy_of_a_removed_package_hides_other_builds_until_it_is_deleted(plac
 
 
 @pytest.mark.costly
-@pytest.mark.upgraded
 @replacing_formats
 def test_a_group_recalls_no_build_for_which_an_earlier_copy_would_answer(place, kind, story, rival):
     story.publish("1.0.0")

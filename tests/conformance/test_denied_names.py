@@ -18,7 +18,6 @@ SEARCHES = {
     "npm": "-/v1/search?text=",
     "nuget": "query?q=other+",
 }
-pytestmark = pytest.mark.upgraded
 
 
 @pytest.fixture(name="relays")

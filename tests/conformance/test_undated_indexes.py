@@ -14,7 +14,6 @@ DEFAULT_CONDITION = "one node"
 AGES = {"1.0.0": 400, "1.0.1": 300, "1.0.2": 1, "1.1.0": 200, "1.2.0": 2}
 MISSING = {"static gem": ("/info/", "/versions"), "static nuget": ("/registration",)}
 KINDS = {kind.name: kind for kind in FORMATS}
-pytestmark = pytest.mark.upgraded
 
 
 def without_dates(path, body):
