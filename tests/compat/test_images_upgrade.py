@@ -10,7 +10,7 @@ from pantera import wait_until
 REVIEWS = {"match": "pr-*", "older_than": "5d"}
 
 
-def test_manifests_and_rules_of_the_last_release(make_node):
+def test_manifests_and_rules_of_0_5_0(make_node):
     node = make_node(start=False)
     node.program = RELEASE.program
     admin = node.start().admin()
