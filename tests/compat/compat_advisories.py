@@ -14,11 +14,19 @@ DOCUMENT = {"source": "platform", "repositories": {"from-git": {"type": "npm", "
             "roles": {"from-git": {"permissions": {"adapter_basic_permissions": {"from-git": ["read"]}}}}}
 
 
+def downloader(site):
+    """Since 0.7.0, the history rounds a download's times when it merges it with others of the same client.
+    A token that downloads nothing else keeps its exact times, so they can be compared."""
+    if not site.release.at_least("0.7.0"):
+        return site.admin
+    return site.client(token=site.admin.must("POST", "/auth/token/generate", {"label": "once"})["token"])
+
+
 def fill(site):
     admin, npm, folder = site.admin, DRIVERS["npm"], pathlib.Path(site.node.dir)
     site.put_repository("advised", "npm")
     publish(admin, npm, "advised", PACKAGE, "1.0.0")
-    assert npm.download(admin, "advised", PACKAGE, "1.0.0").status == 200
+    assert npm.download(downloader(site), "advised", PACKAGE, "1.0.0").status == 200
     import_records(admin, osv_record(ADVISORY, PACKAGE, "introduced 0, fixed 1.0.1", severity=CRITICAL,
                                      aliases=["CVE-2024-1"]), osv_record(WAIVED, PACKAGE))
     admin.must("POST", "/waivers", {"advisory": WAIVED, "reason": "not reachable"})

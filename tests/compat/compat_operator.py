@@ -55,6 +55,13 @@ COMMAND_LINES = {
               "agent delete made --yes", "preset show office", "service show builder", "webhook show ci",
               "provider show 1", "storage show second", "storage allow-deletions second", "exemption list",
               "exemption show 1", "waiver list", "waiver show 1", "block show 1", "backup show backups none"],
+    "0.7.0": ["status", "repo create made file", "repo create made-group file-group --member file-hosted",
+              "repo edit made --set quota=10GB", "repo edit made --unset quota",
+              "repo edit made-group --add-member made", "repo edit made-group --remove-member made",
+              "repo edit none --set quota=10GB", "repo delete made-group", "repo delete made",
+              "audit --repository audited --package npm:tracked --version 1.0.0",
+              "affected npm:risky@1.0.0 --details", "export outgoing second-export --since first-export",
+              "package delete audited none 1.0.0 --yes"],
 }
 SETTING = re.compile(r'^(?:KEY|STORE|ENV)\("([^"]+)",\s*(\w+),(?:\s*[a-z][\w.]*,)?(?:\s*(?:NULL|"([^"]*)"),)?'
                      r"\s*(\d+),\s*(\d+),", re.M)

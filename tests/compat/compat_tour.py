@@ -16,7 +16,7 @@ NOT_TOURED = re.compile("|".join([
     r"/cluster/(members|transfer|recover)",  # other members
     r"/api/v1/restore",  # a new cluster; test_compat.py restores through the command line
     r"^DELETE /api/v1/jobs/",  # a job that is still running
-    r"/auth/callback",  # a provider that signs tokens
+    r"/auth/callback",  # a provider that signs tokens; compat_leavers.py signs in since 0.7.0
     r"/denia/v1/bootstrap",  # a node without an administrator
     r"/(forgot|reset)-password",  # a mail server
     r"/events/stream",  # an answer without an end

@@ -17,6 +17,7 @@ import compat_advisories as advisories
 import compat_automation as automation
 import compat_dialects as dialects
 import compat_fleet as fleet
+import compat_leavers as leavers
 import compat_moving as moving
 import compat_operator as operator
 import compat_packages as packages
@@ -25,18 +26,23 @@ import compat_promotion as promotion
 import compat_publishing as publishing
 import compat_replaced as replaced
 import compat_scans as scans
+import compat_supply as supply
 import compat_tails as tails
 import compat_tour as tour
 from compat_compare import changed_answers, changed_values
 from compat_installation import Installation
 from compat_openapi import changed_operations
 from compat_releases import ACCEPTED, RELEASES, unaccepted
+from format_bench import Bench
+from job_issuer import key_set
+from moving_names import GoLatest, IndexTag, NpmNext, Snapshot
 from oci import sha
 from old_servers import Artifactory
 from pantera import PASSWORD, ROOT, USER, Node, wait_until
 from people import totp
 from shipping import wait_shipped
 from slapd import Slapd
+from upgrades import TODAY, replace, wait_state
 from upstream import Upstream
 
 # pytest shares a fixture by its place in this list, so the newest comes first, as in the lists of since().
@@ -76,15 +82,17 @@ def look(site):
         seen |= scans.look(site)
     if site.release.at_least("0.6.0"):
         seen |= tails.look(site) | publishing.look(site) | replaced.look(site) | fleet.look(site)
+    if site.release.at_least("0.7.0"):
+        seen |= leavers.look(site) | supply.look(site)
     if site.release.at_least("0.3.0"):
         seen |= automation.look(site) | promotion.look(site) | moving.look(site)
     seen |= packages.look(site) | accounts.look(site) | policies.look(site) | policies.look_at_marks(site)
     return seen | dialects.look(site) if site.release.at_least("0.2.0") else seen
 
 
-def use(site, upstream, issuer, directory, old_server):
+def use(site, upstream, provider, directory, old_server):
     """Fills a node with all that its release offers, calls the other endpoints, and notes what it shows."""
-    later = site.release.at_least("0.2.0")
+    later, issuer = site.release.at_least("0.2.0"), provider.url
     packages.fill(site, upstream)
     if site.release.at_least("0.3.0"):
         moving.fill(site, old_server)  # before the blocks, because a blocked file is not exported
@@ -112,6 +120,10 @@ def use(site, upstream, issuer, directory, old_server):
         replaced.fill(site, upstream)
         fleet.fill(site)
         fleet.tour(site)
+    if site.release.at_least("0.7.0"):
+        leavers.fill(site, provider)
+        leavers.tour(site)
+        supply.fill(site, upstream)
     tour.tour(site, issuer)
     tour.knock(site)
     used = SimpleNamespace(site=site, cached=packages.cached_files(site), data=look(site),
@@ -160,11 +172,12 @@ def upstream(tmp_path_factory, release):
 
 @pytest.fixture(scope="module")
 def issuer():
-    """A mock OpenID provider, which has only its description. It also receives the webhooks."""
+    """A mock OpenID provider, which has only its description and its keys. It also receives the webhooks."""
     with contextlib.closing(Upstream()) as mock:
         description = {"issuer": mock.url, "authorization_endpoint": f"{mock.url}/authorize",
                        "token_endpoint": f"{mock.url}/token", "jwks_uri": f"{mock.url}/keys"}
         mock.files[".well-known/openid-configuration"] = json.dumps(description).encode()
+        mock.files["keys"] = json.dumps(key_set()).encode()
         mock.files["hook"] = b""
         yield mock
 
@@ -190,14 +203,14 @@ def old_server():
 def old(tmp_path_factory, release, upstream, issuer, directory, old_server):
     """What the release showed. Its node has stopped."""
     with installation(tmp_path_factory, "release", release) as site:
-        yield use(site.start(release.program), upstream, issuer.url, directory, old_server)
+        yield use(site.start(release.program), upstream, issuer, directory, old_server)
 
 
 @pytest.fixture(scope="module")
 def today(tmp_path_factory, release, upstream, issuer, directory, old_server):
     """What today's program showed for the same calls."""
     with installation(tmp_path_factory, "today", release) as site:
-        yield use(site.start(), upstream, issuer.url, directory, old_server)
+        yield use(site.start(), upstream, issuer, directory, old_server)
 
 
 @pytest.fixture(scope="module")
@@ -469,6 +482,41 @@ def test_an_agent_finds_its_inventory_unchanged(reopened):
         agent = now.site.kept["agent"]
         client = now.site.client(token=agent["token"])
         assert client.must("PUT", f"/agents/{agent['id']}/inventory", agent["inventory"])["written"] == 0
+
+
+@since("0.7.0")
+def test_the_provider_still_manages_its_users(reopened, issuer):
+    """SCIM may enable only the accounts that it has disabled itself, so that fact must be kept too."""
+    for now in reopened.values():
+        site = now.site
+        leavers.set_active(site, site.kept["stayer"], False)
+        assert not leavers.can_read(site, "stayer")
+        leavers.set_active(site, site.kept["leaver"], True)
+        assert leavers.sign_in(site, issuer, "leaver").get("/file-hosted/empty").body == b""
+        assert not leavers.can_read(site, "leaver")  # The old token stays revoked.
+
+
+@since("0.7.0")
+def test_an_export_of_the_release_can_be_continued(upgraded):
+    site = upgraded.site
+    site.admin.put("/outgoing/second", b"2")
+    site.must_run("export outgoing increment --since first-export")
+    assert set(os.listdir(os.path.join(site.node.dir, "increment"))) == {".pantera-export.json", "second"}
+
+
+@since("0.7.0")
+def test_moving_names_keep_the_former_targets_that_the_release_recorded(release, make_node):
+    node = make_node(start=False)
+    node.program = release.program
+    with contextlib.closing(Bench(node.start(), node.admin())) as bench:
+        names = [kind(bench) for kind in (IndexTag, NpmNext, GoLatest, Snapshot)]
+        allowed = [name.move(30) for name in names]
+        for name in names:
+            name.move(5)  # The cached document now points to a target in cooldown.
+        replace(node, TODAY)
+        bench.admin = node.admin()
+        wait_state(bench.admin, "done")
+        assert [name.resolve() for name in names] == allowed
 
 
 def test_the_release_refuses_a_newer_schema(release, tmp_path):

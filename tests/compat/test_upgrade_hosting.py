@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Hosting keeps its records in Kubernetes objects. Today's program must read those that a release has
 written, and respond as the release did. Kubernetes is a mock."""
+import base64
 import contextlib
 import json
 import re
@@ -12,6 +13,7 @@ from compat_compare import changed_answers, changed_values
 from compat_releases import RELEASES, unaccepted
 from compat_tour import HOSTING
 from hosting_site import BUILDS, CONTEXT, PRIVATE_KEY, events, hosting_site, secret_values
+from pantera import Client
 from terminals import Terminal
 from upgrades import PREVIOUS, TODAY, replace, wait_state
 
@@ -21,6 +23,7 @@ STORED = ["/services", "/services/:id", "/services/:id/domains", "/services/:id/
           "/services/:id/deployments", "/services/:id/logs", "/services/:id/metrics",
           "/services/:id/requests", "/services/:id/console/replicas", "/deployments/:id",
           "/jobs?project_id=shop", "/jobs/:id", "/jobs/:id/runs"]
+RUN_LOG = "/jobs/:id/runs/:run/logs"
 STREAMS = {"GET /services/:id/logs/stream", "GET /deployments/:id/logs/stream",
            "GET /services/:id/console/ws"}
 
@@ -32,8 +35,8 @@ pytestmark = pytest.mark.parametrize("release", [
 class Project:
     """The project "shop" with one object of each kind. `answers` has the last response of each route."""
 
-    def __init__(self, site):
-        self.site, self.kubernetes = site, site.kubernetes
+    def __init__(self, site, release):
+        self.site, self.kubernetes, self.release = site, site.kubernetes, release
         self.ids, self.answers = {"projects": "shop"}, {}
 
     def path(self, pattern):
@@ -58,11 +61,27 @@ class Project:
         self.kubernetes.write_log(self.site.complete(self.deploy("external_image")), "listening")
         self.site.await_idle()
         self.create("/jobs", self.site.job_body(name="report", schedule="0 3 * * *"))
-        self.send("POST", "/jobs/:id/run")
+        self.ids["runs"] = self.send("POST", "/jobs/:id/run").json()["id"]
         self.send("POST", "/projects/:project/credentials/git", {"name": "ci", "private_key": PRIVATE_KEY})
         self.ids["uploads"] = self.send("POST", "/services/:id/uploads", CONTEXT).json()["upload_id"]
         self.fill_domain()
         self.fill_usage()
+        if self.release.at_least("0.7.0"):
+            self.fill_other_services()
+            self.fill_failed_run()
+
+    def fill_other_services(self):
+        """A worker and a TCP server, which /services lists."""
+        self.site.service(name="worker", internal_port=None, run_as_user=1234)
+        self.site.service(name="cache", internal_port=None,
+                          endpoints=[{"name": "data", "protocol": "tcp", "internal_port": 6379}])
+
+    def fill_failed_run(self):
+        run = self.kubernetes.objects[APPS, "jobs", self.ids["runs"]]
+        crash = {"name": "app", "state": {"terminated": {"exitCode": 1, "reason": "Error"}}}
+        pod = self.kubernetes.add_pod(run, {"containerStatuses": [crash]})
+        self.kubernetes.write_log(pod, "no such table")
+        run["status"] = {"failed": 1, "conditions": [{"type": "Failed", "status": "True"}]}
 
     def fill_domain(self):
         domain = self.create("/services/:id/domains", {"hostname": HOST})
@@ -86,6 +105,8 @@ class Project:
     def look(self):
         seen = {pattern: self.send("GET", pattern).json() for pattern in STORED}
         seen["the deployment's log"] = self.send("GET", "/deployments/:id/logs").body
+        if self.release.at_least("0.7.0"):
+            seen[RUN_LOG] = self.send("GET", RUN_LOG).json()
         for pattern in ("/services/:id/logs/stream", "/deployments/:id/logs/stream"):
             with self.site.stream(self.path(pattern)) as response:
                 seen[pattern] = next(events(response))
@@ -95,6 +116,11 @@ class Project:
         seen["the console's exit code"] = terminal.finish()["exit"]["code"]
         assert all(seen.values()), seen
         return seen
+
+    def pull_token(self):
+        secret = self.kubernetes.objects[APPS, "secrets", "pantera-pull"]
+        login = json.loads(secret_values(secret).popitem()[1])["auths"][self.site.registry]["auth"]
+        return base64.b64decode(login).decode().split(":")[1]
 
     def build_secrets(self, deployment):
         return secret_values(self.site.await_object(BUILDS, "secrets", deployment))
@@ -113,31 +139,33 @@ class Project:
 
 
 @contextlib.contextmanager
-def filled_project(folder, program):
+def filled_project(folder, release, program):
     with contextlib.ExitStack() as stack:
         with pytest.MonkeyPatch.context() as patch:
             if program is not TODAY:
                 patch.setenv("PANTERA_TEST_BINARY", program)
             site = stack.enter_context(hosting_site(folder, console=True, access_log_namespace="traefik"))
-        project = Project(site)
+        project = Project(site, release)
         project.fill()
         yield project
 
 
 def test_the_objects_of_the_release_keep_working(release, tmp_path):
-    with filled_project(tmp_path, release.program) as project:
+    with filled_project(tmp_path, release, release.program) as project:
         (node,) = project.site.nodes
         assert node.admin().must("GET", "/cluster")["schema"] == release.schema
-        before = project.look()
+        before, pull_token = project.look(), project.pull_token()
         replace(node, TODAY)
         wait_state(node.admin(), "done")
         assert unaccepted(release, changed_values(before, project.look())) == []
+        if release.at_least("0.7.0"):  # Since then, the pull secret is a stored token.
+            assert Client(node, token=pull_token).get("/v2/shop/app/tags/list").json()["tags"] == ["1"]
         project.use_and_delete()
 
 
 def test_every_route_responds_as_in_the_release(release, tmp_path_factory):
     def answers_of(program):
-        with filled_project(tmp_path_factory.mktemp("hosting"), program) as project:
+        with filled_project(tmp_path_factory.mktemp("hosting"), release, program) as project:
             project.look()
             project.use_and_delete()
             return project.answers

@@ -10,6 +10,7 @@ from typing import NamedTuple
 from pantera import ROOT
 
 ROUTE = re.compile(r'^(?:ROUTE|NOT_HERE)\((\w+),\s*"([^"]+)", (.*)', re.M)
+PREFIXES = {"/scim": "/api/v1/scim/v2"}  # The other dialects of the API port are served under their names.
 
 
 class Route(NamedTuple):
@@ -57,7 +58,7 @@ class Release:
         found = []
         for path, dialect in re.findall(r"^(api(?:/dialects(/\w+))?/routes\.def)$", files, re.M):
             on_api_port = dialect not in ("/nexus", "/artifactory")
-            prefix = dialect if on_api_port else ""
+            prefix = PREFIXES.get(dialect, dialect) if on_api_port else ""
             for method, pattern, rest in ROUTE.findall(self.source(path)):
                 works = "," in rest and "dialect_not_here" not in rest
                 found.append(Route(method, prefix + pattern, works, on_api_port))
