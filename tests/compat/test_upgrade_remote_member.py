@@ -1,17 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """A remote member that a release has added serves during a rolling upgrade, and never gets a vote."""
 from pantera import Patient
-from regions import Regions
 from upgrades import TODAY, make_leader, replace, run_previous, wait_state
 
 
-def test_a_remote_member_stays_remote(request, tmp_path):
-    regions = Regions(tmp_path / "regions")
-    request.node.pantera_nodes = regions.nodes
-    request.addfinalizer(regions.stop)
-    for node in regions.nodes:
-        run_previous(node)
-    regions.start()
+def test_a_remote_member_stays_remote(make_cluster):
+    regions = make_cluster(remotes=1, prepare=run_previous)
     (far,), (first, *others) = regions.remote, regions.home
     admin = Patient(first).login()
 
@@ -30,3 +24,8 @@ def test_a_remote_member_stays_remote(request, tmp_path):
         replace(node, TODAY)
     wait_state(admin, "done")
     check("/files/upgraded")
+
+    far.stop()
+    far.wipe()  # It can join again only with the role that the release has stored.
+    far.start(wait=False).wait_ready(60)
+    check("/files/rejoined")
