@@ -323,8 +323,6 @@ enum err bucket_open(const struct blob_store_options *o, const json_t *config,
     s->base.loop = o->loop;
     s->refs = 1;
     s->client = o->client;
-    s->config_reload = o->config_reload;
-    s->reload_arg = o->reload_arg;
     s->name = o->name ? strdup(o->name) : NULL;
     s->config = json_deep_copy(config);
     json_object_del(s->config, "credentials");
@@ -370,9 +368,9 @@ void s3_credentials_refresh(struct s3_store *s)
 {
     uint64_t stamp = gen_get(GEN_REPO, 0) + 1; /* before the alias is read */
 
-    if (stamp == s->config_stamp || !s->config_reload || s->closed)
+    if (stamp == s->config_stamp || !s->base.config_reload || s->closed)
         return;
-    json_t *config = s->config_reload(s->name, s->reload_arg);
+    json_t *config = s->base.config_reload(s->name, s->base.reload_arg);
     /* A key goes only to the location for which it was stored. */
     bool applies = blob_same_location(s->config, config) && credentials_check(config, NULL) == OK;
     if (!applies || credentials_replace(s->credentials, config))

@@ -42,9 +42,7 @@ struct s3_store {
     unsigned refs;
     struct client *client;
     struct credentials *credentials;
-    /* See blob_store_options.config_reload. `config_stamp` is GEN_REPO + 1 at the last reload. */
-    json_t *(*config_reload)(const char *name, void *arg);
-    void *reload_arg;
+    /* `config_stamp` is GEN_REPO + 1 at the last reload of the credentials. */
     char *name;
     uint64_t config_stamp;
     struct blob_cache *cache; /* or NULL */

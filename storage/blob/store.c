@@ -9,6 +9,7 @@
 
 #include "parked.h"
 #include "pantera/base/clock.h"
+#include "pantera/base/gen.h"
 #include "pantera/base/ids.h"
 
 static const struct blob_ops *const kinds[] = { &blob_fs_ops, &blob_s3_ops, &blob_azure_ops, &blob_gcs_ops };
@@ -79,6 +80,9 @@ enum err blob_store_open(const struct blob_store_options *o, const json_t *confi
         check((*ret)->name != NULL);
         (*ret)->parked_open = o->parked_open;
         (*ret)->parked_arg = o->parked_arg;
+        (*ret)->config_reload = o->config_reload;
+        (*ret)->reload_arg = o->reload_arg;
+        (*ret)->opened_config = json_deep_copy(config);
     }
     return e;
 }
@@ -88,6 +92,7 @@ void blob_store_close(struct blob_store *s)
     if (!s)
         return;
     free(s->name);
+    json_decref(s->opened_config);
     s->ops->close(s);
 }
 
@@ -117,6 +122,22 @@ enum err blob_room(struct blob_store *s, int64_t size, struct why *why)
     return s->ops->room ? s->ops->room(s, size, why) : OK;
 }
 
+/* A job or a waiting upload can keep a store open while its alias gets a new address. An object that it
+ * wrote to the old address would be lost. */
+static bool address_is_outdated(struct blob_store *s)
+{
+    uint64_t stamp = gen_get(GEN_REPO, 0) + 1; /* before the alias is read */
+
+    if (!s->config_reload || stamp == s->address_stamp)
+        return false;
+    json_t *config = s->config_reload(s->name, s->reload_arg);
+    bool is_outdated = config && !blob_same_location(s->opened_config, config);
+    json_decref(config);
+    if (!is_outdated)
+        s->address_stamp = stamp;
+    return is_outdated;
+}
+
 enum err blob_put_begin(struct blob_store *s, struct blob_put *p, const char *key, int64_t expected,
                         unsigned digest_kinds, struct why *why)
 {
@@ -124,6 +145,8 @@ enum err blob_put_begin(struct blob_store *s, struct blob_put *p, const char *ke
     p->store = s;
     if (!key_valid(key))
         return key_refused(why);
+    if (address_is_outdated(s))
+        return fail(why, ERR_UNAVAILABLE, "storage '%.100s' has just got a new address; try again", s->name);
     return s->ops->put_begin(s, p, key, expected, digest_kinds, why);
 }
 

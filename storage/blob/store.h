@@ -58,6 +58,11 @@ struct blob_store {
     char *name; /* for parked_open */
     blob_parked_fn *parked_open;
     void *parked_arg;
+    /* See blob_store_options.config_reload. `address_stamp` is GEN_REPO + 1 at the last reload. */
+    json_t *(*config_reload)(const char *name, void *arg);
+    void *reload_arg;
+    json_t *opened_config;
+    uint64_t address_stamp;
 };
 
 /* Call it once, after put_finish and before a good on_finished. The put may be aborted when it returns. */

@@ -34,7 +34,8 @@ struct renewal {
     char *store_name;
     enum claim_subject subject;
     _Atomic uint64_t asked_ms; /* by owner_check; monotonic */
-    /* `lock` guards these three. */
+    /* `lock` guards these four. */
+    int64_t alias_updated_ms; /* The proof applies only to this version of the storage. */
     uint64_t proven_until_ms; /* monotonic */
     struct why problem;       /* of the last round */
     bool is_tolerated;        /* The problem does not prevent a proof. */
@@ -121,7 +122,8 @@ enum err owner_check(const struct worker *w, const char *store, enum claim_subje
     pthread_mutex_lock(&lock);
     struct renewal *r = renewal_of(w, &claim);
     r->asked_ms = clock_mono_ms();
-    bool is_proven = claim.state == CLAIM_OWNED && clock_mono_ms() < r->proven_until_ms;
+    bool is_proven = claim.state == CLAIM_OWNED && claim.alias_updated_ms == r->alias_updated_ms &&
+                     clock_mono_ms() < r->proven_until_ms;
     if (!is_proven && *r->problem.text && !r->is_tolerated)
         e = fail(why, ERR_STORE_DOWN, "%s", r->problem.text);
     else if (!is_proven)
@@ -349,6 +351,16 @@ static void on_listed(struct blob_list *page, enum err e, const struct why *why)
         listing_evaluate(r);
 }
 
+/* A changed storage may have a new address, at which our markers and listings prove nothing yet. */
+static void proof_reset(struct renewal *r)
+{
+    pthread_mutex_lock(&lock);
+    r->alias_updated_ms = r->claim.alias_updated_ms;
+    r->proven_until_ms = 0;
+    pthread_mutex_unlock(&lock);
+    r->written[0] = '\0';
+}
+
 /* Returns false if the storage is gone. */
 static bool round_begin(struct renewal *r, struct takeover takeover)
 {
@@ -359,6 +371,8 @@ static bool round_begin(struct renewal *r, struct takeover takeover)
     claim_id(&r->claim, cluster_name(all.worker->cluster), id);
     if (strcmp(id, r->id) != 0 || (r->claim.is_deleted && clock_mono_ms() > r->asked_ms + PROOF_VALID_MS))
         return false;
+    if (r->alias_updated_ms != r->claim.alias_updated_ms)
+        proof_reset(r);
     bool has_yielded = r->claim.state == CLAIM_YIELDED && r->claim.takeover == takeover.id;
     if (has_yielded || storage_claim_is_dormant(&r->claim, takeover)) {
         r->is_decided = true;

@@ -55,6 +55,7 @@ bool storage_claim_get(struct meta_reader *r, const char *store, enum claim_subj
     if (!exists)
         return false;
     ret->alias_created_ms = alias.created_ms;
+    ret->alias_updated_ms = alias.updated_ms;
     ret->is_deleted = alias.is_deleted;
 
     struct sql *q = sql_query(r, "SELECT 1 FROM blob WHERE store = ? LIMIT 1", store);

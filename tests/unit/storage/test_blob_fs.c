@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "pantera/base/fault.h"
+#include "pantera/base/gen.h"
 #include "pantera/blob.h"
 
 /* after ours: cmocka has a macro fail() */
@@ -487,15 +488,49 @@ static void blob_store_check_names_the_key(void **state)
     }
 }
 
+static json_t *config_copy(const char *name, void *config)
+{
+    return json_deep_copy(config);
+}
+
+static void blob_put_refuses_an_address_that_was_replaced(void **state)
+{
+    struct fx *f = *state;
+    json_t *config = json_pack("{ss ss}", "type", "fs", "path", f->folder);
+    struct blob_store_options options = { .loop = &f->loop,
+                                          .config_reload = config_copy,
+                                          .reload_arg = config };
+    struct blob_put put;
+
+    blob_store_close(f->store);
+    assert_int_equal(blob_store_open(&options, config, &f->store, &f->why), OK);
+    json_object_set_new(config, "shared", json_true());
+    gen_bump(GEN_REPO, 0);
+    assert_int_equal(blob_put_begin(f->store, &put, "blobs/00/a", 1, 0, &f->why), OK);
+    blob_put_abort(&put);
+
+    json_object_set_new(config, "path", json_string("/elsewhere"));
+    gen_bump(GEN_REPO, 0);
+    for (int attempt = 0; attempt < 2; attempt++)
+        assert_int_equal(blob_put_begin(f->store, &put, "blobs/00/b", 1, 0, &f->why), ERR_UNAVAILABLE);
+    json_decref(config);
+}
+
 int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, fx_setup, fx_teardown)
     const struct CMUnitTest tests[] = {
-        CASE(blob_put_stores_what_was_written),  CASE(blob_put_refuses_a_key_that_exists),
-        CASE(blob_put_reports_faults),           CASE(blob_puts_in_a_group_keep_their_own_errors),
-        CASE(blob_put_fails_when_disk_full),     CASE(blob_put_abort_is_silent),
-        CASE(blob_get_reports_what_is_missing),  CASE(blob_delete_removes_and_forgives),
-        CASE(blob_list_names_a_folders_objects), cmocka_unit_test(blob_store_check_names_the_key),
+        CASE(blob_put_stores_what_was_written),
+        CASE(blob_put_refuses_a_key_that_exists),
+        CASE(blob_put_reports_faults),
+        CASE(blob_puts_in_a_group_keep_their_own_errors),
+        CASE(blob_put_fails_when_disk_full),
+        CASE(blob_put_abort_is_silent),
+        CASE(blob_get_reports_what_is_missing),
+        CASE(blob_delete_removes_and_forgives),
+        CASE(blob_put_refuses_an_address_that_was_replaced),
+        CASE(blob_list_names_a_folders_objects),
+        cmocka_unit_test(blob_store_check_names_the_key),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

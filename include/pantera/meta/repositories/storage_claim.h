@@ -21,7 +21,7 @@ enum storage_claim_state { CLAIM_OWNED, CLAIM_DISPUTED, CLAIM_YIELDED };
 struct storage_claim {
     const char *store;
     enum claim_subject subject;
-    int64_t alias_created_ms;
+    int64_t alias_created_ms, alias_updated_ms;
     bool has_artifacts;
     bool is_deleted; /* The operator may remove the place, so only the collector still needs the claim. */
     /* The other members are zero until the claim is first recorded. */
