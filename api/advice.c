@@ -257,8 +257,10 @@ void advise_storage_location(struct http_request *req, int64_t repo_id, const ch
 
     if (alias_get(worker_of(req)->reader, &req->arena, repo_id, name, &row) == OK &&
         !blob_same_location(json_in(&req->arena, json_loads(row.config, 0, NULL)), config))
-        reply_warn(req, "this change points the storage at a different folder or bucket; make sure that no "
-                        "other server uses the new location");
+        reply_warn(req,
+                   "this change points the storage at a different folder or bucket; make sure that no "
+                   "other server uses the new location. The change is accepted only if all of the storage's "
+                   "objects are there, which a dry run does not check");
 }
 
 static void on_group(const char *name, const char *type, void *names)

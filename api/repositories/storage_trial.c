@@ -11,6 +11,7 @@
 #include "pantera/base/digest.h"
 #include "pantera/base/json.h"
 #include "pantera/meta/repositories/alias.h"
+#include "pantera/meta/repositories/store_objects.h"
 #include "pantera/meta/repositories/store_usage.h"
 
 const char *storage_key_id(const json_t *config, char ret[KEY_FINGERPRINT_SIZE])
@@ -65,7 +66,7 @@ static void on_tested(struct blob_test *test)
 {
     struct storage_trial *trial = container_of(test, struct storage_trial, test);
 
-    trial->is_unsafe = trial->must_work && !test->passed;
+    trial->is_unsafe = (trial->must_work && !test->passed) || (trial->must_pass && test->count > 0);
     if (trial->stored && test->count && !trial->is_unsafe)
         test_start(trial, trial->stored, &trial->stored_test, on_stored_tested);
     else
@@ -91,6 +92,7 @@ void storage_trial_start(struct storage_trial *trial, struct worker *w, const ch
         trial->stored = json_incref(stored);
         trial->must_work = !is_empty && !has_same_credentials(stored, config);
     }
+    trial->must_pass = stored && !blob_same_location(stored, config) && store_has_objects(w->reader, store);
     json_decref(stored);
     test_start(trial, config, &trial->test, on_tested);
 }

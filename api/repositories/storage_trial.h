@@ -15,6 +15,7 @@ struct storage_trial {
     struct worker *worker;
     json_t *stored; /* the configuration that is in use for the same location, or NULL */
     bool must_work; /* the storage has files, and gets another key */
+    bool must_pass; /* the storage has files, and gets another address */
     struct blob_store *store;
     struct blob_test stored_test;
     void (*done)(struct storage_trial *trial);

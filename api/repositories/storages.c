@@ -10,11 +10,13 @@
 #include "api/handlers.h"
 #include "api/internal.h"
 #include "api/repositories/repositories.h"
+#include "api/repositories/storage_address.h"
 #include "api/repositories/storage_trial.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/blob.h"
 #include "pantera/http/tether.h"
+#include "pantera/meta/repositories/store_objects.h"
 #include "pantera/meta/repositories/store_usage.h"
 #include "pantera/meta/secret.h"
 #include "pantera/registry.h"
@@ -87,13 +89,28 @@ enum { REPO_ASSUMED = -1 }; /* the id of a repository that exists only for a dry
 
 struct put {
     int64_t repo_id;
-    const char *name;
+    const char *name, *store;
+    const char *stamp;    /* set if a storage with objects gets a new address */
+    int64_t object_count; /* found at that address */
 };
 
 struct testing {
     struct http_request *req;
     struct storage_trial trial;
 };
+
+static void on_saved(struct http_request *req, json_t *result)
+{
+    const struct put *put = req->context;
+
+    if (put->stamp)
+        reply_warn(req,
+                   "the new address has all of the storage's objects (%lld), with the right sizes. Their "
+                   "contents and any backups were not checked. Run `pantera check` before you delete the old "
+                   "folder or bucket",
+                   (long long)put->object_count);
+    api_done_200(req, result);
+}
 
 static void save(struct http_request *req)
 {
@@ -103,9 +120,9 @@ static void save(struct http_request *req)
         dry_run_reply(req, "create");
     else
         api_propose(req, "alias.put",
-                    json_pack("{s:I, s:s, s:O}", "repo_id", (json_int_t)put->repo_id, "name", put->name,
-                              "config", req->call->body),
-                    api_done_200);
+                    json_pack("{s:I, s:s, s:O, s:s*}", "repo_id", (json_int_t)put->repo_id, "name", put->name,
+                              "config", req->call->body, "checked_stamp", put->stamp),
+                    on_saved);
 }
 
 static void on_tested(struct storage_trial *trial)
@@ -127,27 +144,80 @@ static void on_tested(struct storage_trial *trial)
     tether_free(t);
 }
 
-/* Returns the request's configuration with the stored secrets in place of their masks, or NULL if there is
- * nothing to test. A plan cannot wait for other servers, and a dry run connects only to a bucket that is
- * already in use. */
-static json_t *config_to_test(struct http_request *req, const char *store)
+/* Returns the configuration with its secrets sealed, or NULL if the storage is new. */
+static json_t *stored_config(struct http_request *req, const char *store)
 {
-    const struct worker *w = worker_of(req);
-    const struct seal_key *key = cluster_seal_key(w->cluster);
-    struct arena *a = &req->arena;
-    json_t *config = json_in(a, json_deep_copy(req->call->body)), *stored = NULL;
     struct alias_row row;
 
-    if (alias_of_store(w->reader, a, store, &row) == OK)
-        stored = json_in(a, json_loads(row.config, 0, NULL));
-    if (!blob_has_test(config) || req->call->draft ||
-        (req->call->is_dry_run && !blob_same_location(stored, config)))
+    if (alias_of_store(worker_of(req)->reader, &req->arena, store, &row) != OK)
         return NULL;
-    /* If this rejects a mask, the operation will reject it too. */
-    if (secrets_seal(a, key, alias_aad(a, store), config, stored, NULL) != OK ||
-        secrets_unseal(a, key, alias_aad(a, store), config, NULL) != OK)
-        return NULL;
-    return config;
+    return json_in(&req->arena, json_loads(row.config, 0, NULL));
+}
+
+/* Makes the request's configuration with the stored secrets in place of their masks. */
+static enum err config_in_clear(struct http_request *req, const char *store, json_t **ret, struct why *why)
+{
+    const struct seal_key *key = cluster_seal_key(worker_of(req)->cluster);
+    struct arena *a = &req->arena;
+
+    *ret = json_in(a, json_deep_copy(req->call->body));
+    enum err e = secrets_seal(a, key, alias_aad(a, store), *ret, stored_config(req, store), why);
+    return e == OK ? secrets_unseal(a, key, alias_aad(a, store), *ret, why) : e;
+}
+
+/* A plan cannot wait for other servers, and a dry run connects only to a bucket that is already in use. */
+static bool is_testable(struct http_request *req, const char *store)
+{
+    const struct api_call *call = req->call;
+
+    if (!blob_has_test(call->body) || call->draft)
+        return false;
+    return !call->is_dry_run || blob_same_location(stored_config(req, store), call->body);
+}
+
+static void test_and_save(struct http_request *req)
+{
+    const struct put *put = req->context;
+    json_t *config;
+
+    /* If config_in_clear rejects a mask, the operation will reject it too. */
+    if (!is_testable(req, put->store) || config_in_clear(req, put->store, &config, NULL) != OK) {
+        save(req);
+        return;
+    }
+    struct testing *t = tether_new(sizeof *t);
+    tether_tie(t, req, &t->req);
+    storage_trial_start(&t->trial, worker_of(req), put->store, config, on_tested);
+}
+
+static void on_address_checked(struct http_request *req, int64_t object_count)
+{
+    struct put *put = req->context;
+
+    put->object_count = object_count;
+    test_and_save(req);
+}
+
+/* Plans and dry runs do not look at the new address. */
+static void address_change(struct http_request *req)
+{
+    struct put *put = req->context;
+    struct meta_reader *reader = worker_of(req)->reader;
+    struct why why = { "" };
+    json_t *config;
+
+    if (store_has_objects(reader, put->store))
+        put->stamp = store_objects_stamp(reader, &req->arena, put->store);
+    if (req->call->is_dry_run) {
+        advise_storage_location(req, put->repo_id, put->name, req->call->body);
+        save(req);
+        return;
+    }
+    enum err e = config_in_clear(req, put->store, &config, &why);
+    if (e == OK)
+        storage_address_check(req, put->store, config, on_address_checked);
+    else
+        reply_fail(req, e, &why);
 }
 
 /* Every member must be able to open the storage. One that uses libs3 already may still get a new key. */
@@ -155,12 +225,10 @@ static enum err members_check(struct http_request *req, const char *store, struc
 {
     const struct worker *w = worker_of(req);
     int member = cluster_member_without_libs3(w->cluster);
-    struct alias_row row;
 
     if (!member || !blob_wants_libs3(req->call->body))
         return OK;
-    if (alias_of_store(w->reader, &req->arena, store, &row) == OK &&
-        blob_wants_libs3(json_in(&req->arena, json_loads(row.config, 0, NULL))))
+    if (blob_wants_libs3(stored_config(req, store)))
         return OK;
     return fail(why, ERR_CONFLICT,
                 "node %d was built without libs3, or is not running. Start that node with a build that "
@@ -182,17 +250,13 @@ static void put(struct http_request *req, int64_t repo_id, const char *name)
         reply_fail(req, e, &why);
         return;
     }
-    req->context = arena_memdup(&req->arena, &(struct put){ repo_id, name }, sizeof(struct put));
-    if (req->call->is_dry_run)
-        advise_storage_location(req, repo_id, name, body);
-    const json_t *config = config_to_test(req, store);
-    if (!config) {
-        save(req);
-        return;
-    }
-    struct testing *t = tether_new(sizeof *t);
-    tether_tie(t, req, &t->req);
-    storage_trial_start(&t->trial, worker_of(req), store, config, on_tested);
+    struct put context = { .repo_id = repo_id, .name = name, .store = store };
+    req->context = arena_memdup(&req->arena, &context, sizeof context);
+    const json_t *stored = stored_config(req, store);
+    if (stored && !blob_same_location(stored, body))
+        address_change(req);
+    else
+        test_and_save(req);
 }
 
 static void delete (struct http_request *req, int64_t repo_id, const char *name)

@@ -37,6 +37,7 @@ WITHOUT_REQUEST = {
         "scim.put", "scim.delete"],
     "the node leaves it out in an older cluster": ["folder.make", "folder.forget", "open_tail", "append",
                                                    "object.park", "served.forget", "project.token"],
+    "it needs a copy of a storage: test_moved_folders.py has the request": ["alias.put checked_stamp"],
     "it needs a file that was deleted twice": ["artifact.commit deleted_id"],
     "it needs a provider that an earlier request has made": [
         "provider.config enabled", "provider.config priority"],

@@ -10,6 +10,7 @@
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
 #include "pantera/blob.h"
+#include "pantera/meta/repositories/store_objects.h"
 #include "pantera/meta/secret.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
@@ -157,9 +158,7 @@ static json_t *config_before(struct txn *t, const char *scope, const char *name,
     return config;
 }
 
-/* An alias may point to another place only while nothing is stored in it. Deletes the reserved
- * keys, so that uploads in progress fail and start again. */
-static enum err relocate(struct txn *t, const char *store, struct why *why)
+static enum err emptiness_check(struct txn *t, const char *store, struct why *why)
 {
     if (store_has_blobs(t, store))
         return fail(why, ERR_CONFLICT, "Cannot move alias '%s': artifacts are stored in it", store);
@@ -171,8 +170,32 @@ static enum err relocate(struct txn *t, const char *store, struct why *why)
                     "Cannot move alias '%s': deleted artifacts in it are still "
                     "being collected; try again later",
                     store);
-    check(!sql_do(t, "DELETE FROM upload WHERE store = ?", "s", store));
     return OK;
+}
+
+static enum err stamp_check(struct txn *t, const char *store, const char *stamp, struct why *why)
+{
+    if (sql_exists(t, "SELECT 1 FROM job WHERE state = 'running' AND kind IN ('check', 'relocate')"))
+        return fail(why, ERR_CONFLICT,
+                    "the storage was not changed, because a check or a relocation is running, which can add "
+                    "objects to it. Try again when the job has ended");
+    if (strcmp(stamp, store_objects_stamp(txn_reader(t), txn_arena(t), store)) != 0)
+        return fail(why, ERR_CONFLICT,
+                    "the storage was not changed, because it was written to while the new address was being "
+                    "checked. Pause uploads, copy the new objects, and try again");
+    return OK;
+}
+
+/* An alias can point to another place if it is empty, or if the caller has found its objects there. Deletes
+ * the reserved keys, so that uploads in progress fail and start again. */
+static enum err relocate(struct txn *t, const char *store, const json_t *args, struct why *why)
+{
+    const char *stamp = arg_text(args, "checked_stamp");
+    enum err e = stamp ? stamp_check(t, store, stamp, why) : emptiness_check(t, store, why);
+
+    if (e == OK)
+        check(!sql_do(t, "DELETE FROM upload WHERE store = ?", "s", store));
+    return e;
 }
 
 enum err op_alias_put(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
@@ -201,7 +224,7 @@ enum err op_alias_put(struct txn *t, const json_t *args, json_t **ret_result, st
     old = config_before(t, scope, name, &hidden);
     if (!old && (e = typed_name_check(name, why)))
         goto out;
-    if (old && !blob_same_location(old, config) && (e = relocate(t, store, why)))
+    if (old && !blob_same_location(old, config) && (e = relocate(t, store, args, why)))
         goto out;
     e = secrets_seal(a, txn_seal_key(t), alias_aad(a, store), config, old, why);
     if (e)
