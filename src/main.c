@@ -40,6 +40,7 @@
 #include "pantera/worker/periodic.h"
 #include "src/allow_upstreams.h"
 #include "src/cli/cli.h"
+#include "src/home_move.h"
 #include "src/manual.h"
 #include "src/print_key.h"
 #include "src/process.h"
@@ -564,7 +565,11 @@ static enum err start_cluster(struct program *p, struct why *why)
                                  .is_remote = c->cluster_remote,
                                  .upgrade_hold = c->upgrade_hold,
                                  .change_needs = api_change_needs };
-    return p->recover ? cluster_recover(&o, p->replace_keys, why) : cluster_start(&o, &p->cluster, why);
+    if (p->recover)
+        return cluster_recover(&o, p->replace_keys, why);
+    bool was_used = home_is_used(c);
+    enum err e = cluster_start(&o, &p->cluster, why);
+    return e == OK ? home_move_follow(c, p->cluster, was_used, why) : e;
 }
 
 static bool resources_apply(const struct config *config)

@@ -198,6 +198,18 @@ static enum err relocate(struct txn *t, const char *store, const json_t *args, s
     return e;
 }
 
+/* Changes nothing but the configuration, so it also works for a deleted alias or repository, whose objects
+ * the collector must not delete in the old folder. */
+static void home_follow(struct txn *t, const char *scope, const char *name, json_t *config)
+{
+    char *text = json_dumps(config, JSON_COMPACT | JSON_SORT_KEYS);
+
+    check(text != NULL);
+    check(!sql_do(t, "UPDATE storage_alias SET config = ?, updated_ms = ? WHERE repo = ? AND name = ?",
+                  "siss", text, txn_now(t), scope, name));
+    free(text);
+}
+
 enum err op_alias_put(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     struct arena *a = txn_arena(t);
@@ -210,6 +222,10 @@ enum err op_alias_put(struct txn *t, const json_t *args, json_t **ret_result, st
 
     if (!name || !name_valid(name) || !json_is_object(config)) {
         e = fail(why, ERR_BAD_REQUEST, "alias.put: bad arguments");
+        goto out;
+    }
+    if (json_is_true(json_object_get(args, "follows_home"))) {
+        home_follow(t, scope, name, config);
         goto out;
     }
     store = alias_store(a, repo_id, name);

@@ -2,7 +2,9 @@
 /* The objects that a store must have at its address: blobs, and the chunks of unfinished uploads. Garbage and
  * parked indexes do not count.
  * Ops: alias.put {checked_stamp} gives a store with objects a new address. The caller has taken the stamp,
- *        and then found all objects there. CONFLICT: the store may have got more objects since. */
+ *        and then found all objects there. CONFLICT: the store may have got more objects since.
+ *      alias.put {follows_home: true} changes the path of a store that has moved with the data folder. Only a
+ *        single node sends it, before it opens any store. A deleted alias stays deleted. */
 #ifndef PANTERA_META_STORE_OBJECTS_H
 #define PANTERA_META_STORE_OBJECTS_H
 
