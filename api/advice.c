@@ -19,7 +19,10 @@
 #include "pantera/registry/parts.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/policy/range.h"
+#include "pantera/base/clock.h"
+#include "pantera/meta/artifacts/deleted.h"
 #include "pantera/meta/repositories/alias.h"
+#include "pantera/meta/repositories/settings.h"
 #include "pantera/meta/repositories/group.h"
 #include "pantera/meta/repositories/repository.h"
 #include "pantera/meta/repositories/store_usage.h"
@@ -244,10 +247,50 @@ void advise_repository_deletion(struct http_request *req, const char *name)
     if (repository_get(reader, &req->arena, name, &row) != OK || !repository_has_files(reader, row.id))
         return;
     struct store_usage usage = repository_usage_get(reader, row.id);
-    reply_warn(req,
-               "this permanently deletes %lld %s (%lld bytes) and any previously deleted files that can "
-               "still be restored",
-               (long long)usage.files, usage.files == 1 ? "file" : "files", (long long)usage.bytes);
+    const json_t *config = json_in(&req->arena, json_loads(row.config, 0, NULL));
+    const char *period = json_string_value(json_get_nested(config, "repo.keep_deleted"));
+    const char *files = usage.files == 1 ? "file" : "files";
+    if (!type_is_proxy(row.type) && meta_reader_schema(reader) >= V0_8 && keeping_period_ms(period) > 0)
+        reply_warn(req, "this deletes %lld %s (%lld bytes); the deletion can be undone for %s",
+                   (long long)usage.files, files, (long long)usage.bytes,
+                   period ? period : KEEP_DELETED_DEFAULT);
+    else
+        reply_warn(req,
+                   "this permanently deletes %lld %s (%lld bytes) and any previously deleted files that can "
+                   "still be restored",
+                   (long long)usage.files, files, (long long)usage.bytes);
+}
+
+void advise_keep_deleted(struct http_request *req, const char *name, const json_t *repo)
+{
+    struct meta_reader *reader = worker_of(req)->reader;
+    struct arena *a = &req->arena;
+    struct repository_row row;
+
+    if (!may_repo(req->principal, name, REPO_READ) || meta_reader_schema(reader) < V0_8 ||
+        repository_get(reader, a, name, &row) != OK)
+        return;
+    const json_t *old = json_in(a, json_loads(row.config, 0, NULL));
+    int64_t period_ms = keeping_period_ms(json_string_at(repo, "keep_deleted"));
+    if (period_ms == keeping_period_ms(json_string_value(json_get_nested(old, "repo.keep_deleted"))))
+        return;
+    struct deleted_sum sum =
+        deleted_add_up(reader, a, row.id, "", period_ms ? clock_wall_ms() - period_ms : INT64_MAX);
+    if (sum.bytes > 0 || sum.files > 0 || sum.is_partial)
+        reply_warn(req, "with this 'keep_deleted', %s%lld deleted %s (%lld bytes) will be purged for good",
+                   sum.is_partial ? "at least " : "", (long long)sum.files, sum.files == 1 ? "file" : "files",
+                   (long long)sum.bytes);
+}
+
+void advise_storage_deletion(struct http_request *req, int64_t repo_id, const char *name)
+{
+    struct store_usage spare =
+        store_spare_get(worker_of(req)->reader, alias_store(&req->arena, repo_id, name));
+
+    if (spare.files > 0)
+        reply_warn(req,
+                   "this purges %lld deleted %s (%lld bytes), whose deletion can then no longer be undone",
+                   (long long)spare.files, spare.files == 1 ? "file" : "files", (long long)spare.bytes);
 }
 
 void advise_storage_location(struct http_request *req, int64_t repo_id, const char *name,

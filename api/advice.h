@@ -34,5 +34,8 @@ void advise_storage_location(struct http_request *req, int64_t repo_id, const ch
 
 /* Reads past the registry's cache, which does not know drafts. NULL: there is no such repository. */
 const char *api_repository_type(struct http_request *req, const char *name);
+/* Says how much a change of the repository's `keep_deleted` will purge. `repo` has its new keys. */
+void advise_keep_deleted(struct http_request *req, const char *name, const json_t *repo);
+void advise_storage_deletion(struct http_request *req, int64_t repo_id, const char *name);
 
 #endif

@@ -75,6 +75,11 @@ static bool admits_restorer(struct http_request *req)
     return artifacts_repo(req, REPO_WRITE) && artifacts_repo(req, REPO_DELETE);
 }
 
+static bool admits_purger(struct http_request *req)
+{
+    return artifacts_repo(req, REPO_DELETE);
+}
+
 static bool admits_state_change(struct http_request *req)
 {
     return artifacts_part_named(req, req->params[1], req->method == HTTP_M_PUT ? REPO_WRITE : REPO_YANK);
@@ -102,6 +107,9 @@ static const struct admission {
     { artifacts_delete, admits_deleter },
     { packages_delete, admits_deleter },
     { restore_files_post, admits_restorer },
+    { deleted_purge_post, admits_purger },
+    { deletions_undo, deletions_undo_admits },
+    { deletions_purge, deletions_purge_admits },
     { packages_yank_post, admits_state_change },
     { packages_status_put, admits_state_change },
 };

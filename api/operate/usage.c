@@ -10,6 +10,7 @@
 #include "pantera/base/typed.h"
 #include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/repositories/dashboard.h"
+#include "pantera/meta/repositories/store_usage.h"
 #include "pantera/meta/repositories/usage.h"
 #include "pantera/worker/address.h"
 
@@ -115,6 +116,8 @@ static json_t *item_json(struct http_request *req, const struct repository_figur
                              "artifact_count", (json_int_t)f->artifact_count, "package_count",
                              (json_int_t)(packages > PACKAGES_MAX ? PACKAGES_MAX : packages), "more_packages",
                              packages > PACKAGES_MAX);
+    json_object_set_new(item, "deleted_size",
+                        json_integer(repository_usage_get(worker_of(req)->reader, f->id).deleted_bytes));
     if (json_object_get(repo, "order"))
         json_object_set(item, "order", json_object_get(repo, "order"));
     if (json_object_get(repo, "remotes"))

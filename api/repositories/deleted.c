@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lists and restores deleted files that a repository still keeps (pantera/meta/artifacts/deleted.h), and
+/* Lists, restores and purges deleted files that a repository still keeps (pantera/meta/artifacts/deleted.h), and
  * frees the versions of deleted files for other content. */
 #include "pantera/meta/artifacts/deleted.h"
 
@@ -8,10 +8,12 @@
 #include "api/artifacts/artifacts.h"
 #include "api/internal.h"
 #include "pantera/base/clock.h"
+#include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/format.h"
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/artifacts/manifest.h"
+#include "pantera/meta/artifacts/retention.h"
 #include "pantera/packages/package.h"
 #include "pantera/packages/package_restore.h"
 
@@ -105,7 +107,7 @@ static enum err copy_choose(struct http_request *req, const struct repo *repo, c
     bool is_default = strcmp(copy.path, path) == 0 &&
                       deleted_before(reader, a, repo->id, path, INT64_MAX, &newest) == OK && newest.id == id;
     if (!is_default) /* only an older copy has to wait for the end of an upgrade */
-        way->deleted_id = deleted_last_of_commit(reader, &copy);
+        way->choice.deleted_id = deleted_last_of_commit(reader, &copy);
     return OK;
 }
 
@@ -130,7 +132,7 @@ void restore_files_post(struct http_request *req)
     if (!format || !(path = path_read(req, repo, text, PATH_ANY)))
         return;
     if (format->rules.is_its_files)
-        way->restored = format->restored;
+        way->restore = format->restore;
     else
         *way = (struct restore_way){ format->import_digests, format->importable, format->import, NULL };
     enum err e = json_is_integer(id) ? copy_choose(req, repo, path, json_integer_value(id), way, &why) : OK;
@@ -138,6 +140,36 @@ void restore_files_post(struct http_request *req)
         package_restore(req, repo, path, way, on_restored);
     else
         reply_refuse(req, e, &why);
+}
+
+static void on_purged(struct http_request *req, json_t *result)
+{
+    reply_done(req, 200, json_incref(result));
+}
+
+void deleted_purge_post(struct http_request *req)
+{
+    const struct repo *repo = artifacts_repo(req, REPO_DELETE);
+    const char *text = json_string_at(req->call->body, "path");
+    const char *path = repo ? path_read(req, repo, text ? text : "", text ? PATH_ANY : PATH_ROOT_TOO) : NULL;
+
+    if (!path)
+        return;
+    if (type_has_parts(repo->type) && image_reference_at(&req->arena, path).package) {
+        reply_fail_input(req, "path",
+                         "this would leave the image's layers. Find its deletion with `pantera deletion list "
+                         "%s`, and purge that",
+                         repo->name);
+    } else if (json_flag_at(req->call->body, "dry_run")) {
+        struct deleted_sum sum =
+            deleted_add_up(worker_of(req)->reader, &req->arena, repo->id, path, INT64_MAX);
+        reply_json(req, 200,
+                   json_pack("{s:I, s:I, s:b}", "files", (json_int_t)sum.files, "bytes",
+                             (json_int_t)sum.bytes, "more", sum.is_partial));
+    } else {
+        api_propose(req, "deleted.purge",
+                    json_pack("{s:I, s:s}", "repo_id", (json_int_t)repo->id, "path", path), on_purged);
+    }
 }
 
 static void on_freed(struct http_request *req, json_t *result)

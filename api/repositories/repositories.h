@@ -20,5 +20,8 @@ void members_show(const struct principal *p, json_t *repo);
 
 /* Checks {"repo": ...} by the rules of its format, and gives its values their usual spelling. */
 enum err repository_body_check(struct arena *a, const json_t *body, const char **ret_type, struct why *why);
+/* deletions.c: the same for undoing and purging. */
+bool deletions_undo_admits(struct http_request *req);
+bool deletions_purge_admits(struct http_request *req);
 
 #endif

@@ -48,6 +48,8 @@ static json_t *item_json(struct http_request *req, int64_t repo_id, const struct
     if (store_usage_get(w->reader, store, &usage)) {
         json_object_set_new(item, "files", json_integer(usage.files));
         json_object_set_new(item, "bytes", json_integer(usage.bytes));
+        json_object_set_new(item, "deleted_files", json_integer(usage.deleted_files));
+        json_object_set_new(item, "deleted_bytes", json_integer(usage.deleted_bytes));
     }
     return item;
 }
@@ -267,6 +269,7 @@ static void delete (struct http_request *req, int64_t repo_id, const char *name)
         reply_fail_text(req, ERR_CONFLICT, "Cannot delete alias '%s': the continuous backup uses it", name);
         return;
     }
+    advise_storage_deletion(req, repo_id, name);
     api_propose(req, "alias.delete",
                 json_pack("{s:I, s:s, s:s}", "repo_id", (json_int_t)repo_id, "name", name, "by",
                           principal_of(req)->name),

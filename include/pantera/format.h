@@ -13,7 +13,9 @@
 
 struct account_route;
 struct copy_plan;
+struct deleted_row;
 struct format_clients;
+struct restore_way;
 struct suite_kind;
 
 enum format_caps { FORMAT_LOCAL = 1, FORMAT_PROXY = 2, FORMAT_GROUP = 4 };
@@ -92,10 +94,10 @@ struct format {
      * part `path` with these bytes needs. False: the bytes cannot be understood, so the part might need
      * anything. Pure. */
     bool (*needs)(struct arena *a, const char *path, const char *data, size_t size, struct format_needs *ret);
-    /* The rows of these deleted files are back (meta_format.is_its_files): restores what they need, and their
-     * entries in other files. `paths` lives as long as the request. NULL: the rows are enough. */
-    void (*restored)(struct http_request *req, const struct repo *repo, const char *const *paths,
-                     unsigned count, registry_done_cb *done);
+    /* Restores deleted files together with what they need (meta_format.is_its_files), as a restore_fn of
+     * registry/restore.h. NULL: their rows are enough. */
+    void (*restore)(struct http_request *req, const struct repo *repo, const struct restore_way *way,
+                    const struct deleted_row *rows, unsigned count, registry_done_cb *done);
     /* Adds what a version needs besides its visible files to a copy between repositories. NULL: the document
      * of its model is enough. */
     enum err (*copy)(struct copy_plan *plan, struct why *why);

@@ -19,6 +19,21 @@
 #include "src/auth/internal.h"
 #include "src/auth/sign_ins.h"
 
+/* For the record of a deletion: "DELETE /libs/a.zip (curl/8.5.0)". The query could have secrets. */
+static json_t *request_reason(const struct http_request *req)
+{
+    const char *agent = http_header(req, "user-agent"), *method = http_method_name(req->method);
+    char text[300];
+    int length = snprintf(text, sizeof text, "%s %.200s", method, req->target);
+
+    if (agent && *agent) {
+        size_t product_length = strcspn(agent, " ");
+        length += snprintf(text + length, sizeof text - (size_t)length, " (%.*s)",
+                           product_length < 60 ? (int)product_length : 60, agent);
+    }
+    return json_text_foreign(text, (size_t)length);
+}
+
 json_t *audit_envelope(const struct http_request *req)
 {
     const struct principal *p = req->principal;
@@ -26,6 +41,8 @@ json_t *audit_envelope(const struct http_request *req)
     json_t *envelope =
         json_pack("{s:s*, s:s, s:s, s:s*}", "actor", actor, "address", req->peer ? req->peer : "",
                   "request_id", req->id, "token_id", p ? p->token_id : NULL);
+    if (req->peer && *req->peer)
+        json_object_set_new(envelope, "reason", request_reason(req));
     if (p) {
         struct revocable revocable = principal_revocable(p);
         json_object_set_new(envelope, "credential", revocable_json(&revocable));

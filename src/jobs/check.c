@@ -172,11 +172,14 @@ static enum err handle_bad(struct check *c, struct why *why)
         if (!object_is_needed(c->job, c->name, bad)) /* the row may have changed while the object was read */
             continue;
         const char *user = first_user(c, &c->arena, bad);
+        const char *key = arena_printf(&c->arena, "%s/%s", c->folder, bad->name);
         if (bad->damaged)
-            damage_note(c, arena_printf(&c->arena, "%s/%s", c->folder, bad->name));
+            damage_note(c, key);
         if (c->repairs)
             e = repair_object(&c->repair, c->store, c->name, bad, &from, why);
-        if (!e && !from && c->repairs && !bad->archived)
+        if (!e && !from && object_is_spare(c->job->worker.reader, key))
+            job_warn(c->job, "the content of %s is lost, so its deletion can no longer be undone", user);
+        else if (!e && !from && c->repairs && !bad->archived)
             rebuild_later(c, bad);
         else if (!e)
             note_problem(c, bad, user, from);

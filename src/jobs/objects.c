@@ -80,6 +80,12 @@ static void lose(struct copying *c, const struct object_record *r, const struct 
         job_add(c->job, "left_to_upstream", 1);
         return;
     }
+    if (object_is_spare(c->metadata, key)) {
+        const char *file = object_user(c->metadata, &c->job->arena, key);
+        job_warn(c->job, "the content of %s is lost, so its deletion can no longer be undone",
+                 file ? file : key);
+        return;
+    }
     json_t *users = object_users(c->metadata, key), *user;
     log_warn("jobs", "%s: object %s: %s", c->job->kind, key, why->text);
     json_array_foreach (users, i, user)

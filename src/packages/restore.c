@@ -23,7 +23,8 @@ enum { FILES = 200 }; /* of one request */
 struct restore {
     struct request_task task;
     const struct package_model *model;
-    const char *path, *package; /* package NULL: no document lists the files */
+    const char *path;    /* NULL: the caller has chosen the files */
+    const char *package; /* NULL: no document lists the files */
     struct deleted_row document;
     const char **files;
     unsigned file_count;
@@ -49,18 +50,19 @@ struct answer { /* the request's memory */
     struct repo_ref repo;
     struct restored result;
     registry_restored_cb *done;
-    int64_t deleted_id;
 };
 
 static void on_committed(struct http_request *req, enum err e, const struct why *why)
 {
     struct answer *a = req->context;
-    struct deleted_row *rows = arena_alloc(&req->arena, FILES * sizeof *rows);
-    unsigned count =
-        deleted_list(worker_of(req)->reader, &req->arena, a->repo.id, a->path, a->deleted_id, FILES, rows);
 
-    for (unsigned i = 0; e == OK && i < count; i++)
-        a->result.more = a->result.more || !rows[i].hidden;
+    if (e == OK && a->path) {
+        struct deleted_row *rows = arena_alloc(&req->arena, FILES * sizeof *rows);
+        unsigned count = deleted_list(worker_of(req)->reader, &req->arena, a->repo.id, a->path,
+                                      a->result.way->choice.deleted_id, FILES, rows);
+        for (unsigned i = 0; i < count; i++)
+            a->result.more = a->result.more || !rows[i].hidden;
+    }
     a->done(req, e, why, &a->result);
 }
 
@@ -107,15 +109,16 @@ static bool is_stand_in(const struct meta_format *rules, const struct releases *
     for (const struct release *r = all->list; r < all->list + all->count; r++)
         if (!r->is_off_latest && !version_is_prerelease(rules, r->version) &&
             rules->version_compare(r->version, latest) > 0 &&
-            rules->version_compare(r->version, restored) < 0)
+            (!restored || rules->version_compare(r->version, restored) < 0))
             return false;
     return true;
 }
 
 /* The first version of a package is the latest under any tag. Such a version brings `latest` only to a
- * package that was empty too, and loses it to any regular release. */
+ * package that was empty too, and loses it to any regular release. A version that was published after the
+ * deletion keeps `latest`. */
 static bool takes_latest(const struct package_restoring *r, struct releases *all,
-                         const struct release *release)
+                         const struct releases *before, const struct release *release)
 {
     const char *now = json_get_text(all->tags, "latest");
     const struct release *holder = releases_find(all, now, NULL);
@@ -124,37 +127,79 @@ static bool takes_latest(const struct package_restoring *r, struct releases *all
         return all->count == 1;
     if (!*now || (holder && holder->is_off_latest))
         return true;
-    if (!r->rules->version_compare || r->rules->version_compare(release->version, now) <= 0)
+    if (!r->rules->version_compare)
         return false;
-    return r->copied_version || is_stand_in(r->rules, all, now, release->version);
+    bool is_higher = r->rules->version_compare(release->version, now) > 0;
+    if (r->copied_version)
+        return is_higher;
+    if (holder && holder->released_ms > r->deleted_ms)
+        return false;
+    if (is_higher)
+        return is_stand_in(r->rules, all, now, release->version);
+    /* `latest` was deliberately below the highest version, to which the deletion has moved it. */
+    return releases_find(before, now, NULL) && is_stand_in(r->rules, all, now, NULL);
 }
 
 /* A restored version gets a tag back only if no other version has it now. A copy also moves tags forwards,
  * as a publication would. */
-static bool takes_tag(const struct package_restoring *r, struct releases *all, const char *tag,
-                      const struct release *release)
+static bool takes_tag(const struct package_restoring *r, struct releases *all, const struct releases *before,
+                      const char *tag, const struct release *release)
 {
     const char *now = json_get_text(all->tags, tag);
 
     if (strcmp(tag, "latest") == 0)
-        return takes_latest(r, all, release);
+        return takes_latest(r, all, before, release);
     return !*now || (r->copied_version && r->rules->version_compare &&
                      r->rules->version_compare(release->version, now) > 0);
 }
 
-static void tags_restore(const struct package_restoring *r, struct releases *all, json_t *before,
-                         const struct release *release)
+static void tags_restore(const struct package_restoring *r, struct releases *all,
+                         const struct releases *before, const struct release *release)
 {
     const char *tag;
     json_t *tagged;
 
-    json_object_foreach (before, tag, tagged)
+    json_object_foreach (before->tags, tag, tagged)
         if (json_is_string(tagged) && strcmp(json_string_value(tagged), release->version) == 0 &&
-            takes_tag(r, all, tag, release))
+            takes_tag(r, all, before, tag, release))
             json_object_set_new(all->tags, tag, json_string(release->version));
     if (r->copied_version && !release->is_off_latest && !version_is_prerelease(r->rules, release->version) &&
-        takes_latest(r, all, release))
+        takes_latest(r, all, before, release))
         json_object_set_new(all->tags, "latest", json_string(release->version));
+}
+
+/* Where the old list has both releases, its order decides. */
+static bool comes_later(const struct releases *before, const struct release *present,
+                        const struct release *restored)
+{
+    const struct release *old = releases_find(before, release_key(present), present->variant);
+
+    return old ? old > restored : present->released_ms > restored->released_ms;
+}
+
+/* Moves the releases from `first` on, which were restored in the order of `before`, back to their places. */
+static void order_restore(struct releases *all, const struct releases *before, unsigned first)
+{
+    const struct releases mixed = *all;
+    unsigned present = 0;
+
+    all->list = NULL;
+    all->count = 0;
+    json_object_clear(all->index);
+    for (const struct release *r = mixed.list + first; r < mixed.list + mixed.count; r++) {
+        const struct release *old = releases_find(before, release_key(r), r->variant);
+        while (present < first && !comes_later(before, &mixed.list[present], old))
+            releases_add(all, &mixed.list[present++]);
+        releases_add(all, r);
+    }
+    while (present < first)
+        releases_add(all, &mixed.list[present++]);
+}
+
+/* A release can be published again under another path, for example with another spelling of its version. */
+static bool is_superseded(const struct release *release, const struct release *known)
+{
+    return !known->file_count || strcmp(known->files[0].path, release->files[0].path) != 0;
 }
 
 enum err releases_restore(const struct releases_edit *edit, struct releases *all, struct upload *u,
@@ -164,13 +209,17 @@ enum err releases_restore(const struct releases_edit *edit, struct releases *all
     struct releases before;
     enum err e = package_read_releases(edit->model, all->arena, edit->package, r->before, r->before_size,
                                        &before, why);
+    unsigned present_count = all->count;
 
     for (unsigned i = 0; e == OK && i < before.count; i++) {
         const struct release *release = &before.list[i];
         if (!is_among(release, r))
             continue;
         struct release *known = releases_find(all, release_key(release), release->variant);
-        if (known && edit->model->kind == MODEL_CATALOG) /* its files can be replaced, with their digests */
+        if (known && r->is_undo && is_superseded(release, known))
+            return fail(why, ERR_CONFLICT, "version %.100s has been published again", release->version);
+        /* A copy can replace its files, with their digests. */
+        if (known && edit->model->kind == MODEL_CATALOG && r->copied_version)
             *known = *release;
         if (known && edit->model->kind == MODEL_RELEASE_LIST && !r->copied_version)
             additions_restore(r, release, known, all->arena, u);
@@ -178,12 +227,15 @@ enum err releases_restore(const struct releases_edit *edit, struct releases *all
             continue;
         releases_add(all, release);
         if (all->tags)
-            tags_restore(r, all, before.tags, release);
+            tags_restore(r, all, &before, release);
         for (unsigned f = 0; f < release->file_count; f++)
             if (!release->files[f].may_miss)
                 upload_restore(u, arena_strdup(&u->arena, release->files[f].path));
     }
-    return e;
+    if (e == OK && !r->copied_version && all->count > present_count)
+        order_restore(all, &before, present_count);
+    u->needless = e == OK && r->is_dry_run;
+    return u->needless ? ERR_AGAIN : e;
 }
 
 static void release_restore(void *arg)
@@ -197,25 +249,27 @@ static void restore_commit(struct restore *r)
     struct http_request *req = r->task.req;
 
     if (!repo) {
-        r->done(req, ERR_NOT_FOUND, NULL, NULL);
+        r->done(req, ERR_NOT_FOUND, NULL, &(struct restored){ r->way });
         restore_free(r);
         return;
     }
     struct answer *a = arena_alloc(&req->arena, sizeof *a);
-    *a = (struct answer){ arena_strdup(&req->arena, r->path),
-                          r->task.repo,
-                          { r->file_count, false },
-                          r->done,
-                          r->way->deleted_id };
+    *a = (struct answer){ .path = r->path ? arena_strdup(&req->arena, r->path) : NULL,
+                          .repo = r->task.repo,
+                          .result = { r->way, r->file_count },
+                          .done = r->done };
     req->context = a;
     struct upload *u = package_change(req, repo, on_committed);
-    container_of(u, struct publication, upload)->deleted_id = r->way->deleted_id;
+    container_of(u, struct publication, upload)->restores_from = r->way->choice;
     r->restoring = (struct package_restoring){ .edit = { r->model, r->package, releases_restore },
                                                .rules = type_rules(repo->type),
                                                .before = r->before.data,
                                                .before_size = r->before.length,
                                                .files = r->files,
-                                               .file_count = r->file_count };
+                                               .file_count = r->file_count,
+                                               .deleted_ms = r->document.deleted_ms,
+                                               .is_undo = r->way->choice.deletion_id != 0,
+                                               .is_dry_run = r->way->is_dry_run };
     arena_on_release(&u->arena, release_restore, r); /* the change may outlive the request */
     for (unsigned i = 0; i < r->file_count; i++)
         upload_restore(u, arena_strdup(&u->arena, r->files[i]));
@@ -260,7 +314,7 @@ static enum err document_look(int fd, struct why *why, void *arg)
 
     if (e == OK)
         e = tail_verify_and_merge(r->type, &r->before, r->document.digests.sha256, &r->before_tail, why);
-    return e == OK && r->model->kind == MODEL_DOCUMENT ? unlisted_files_skip(r, why) : e;
+    return e == OK && r->path && r->model->kind == MODEL_DOCUMENT ? unlisted_files_skip(r, why) : e;
 }
 
 static void on_document(enum err e, const struct why *why, void *arg)
@@ -276,7 +330,7 @@ static void on_document(enum err e, const struct why *why, void *arg)
     if (repo && e == OK)
         registry_restore(req, repo, arena_strdup(&req->arena, r->path), r->way, r->done);
     else if (req)
-        r->done(req, e == OK ? ERR_NOT_FOUND : e, why, NULL);
+        r->done(req, e == OK ? ERR_NOT_FOUND : e, why, &(struct restored){ r->way });
     restore_free(r);
 }
 
@@ -306,7 +360,7 @@ static void files_find(struct restore *r)
 {
     struct deleted_row *rows = arena_alloc(&r->task.arena, FILES * sizeof *rows), document;
     unsigned n = deleted_list(r->task.worker->reader, &r->task.arena, r->task.repo.id, r->path,
-                              r->way->deleted_id, FILES, rows);
+                              r->way->choice.deleted_id, FILES, rows);
 
     r->files = arena_alloc(&r->task.arena, FILES * sizeof *r->files);
     for (unsigned i = 0; i < n; i++) {
@@ -321,21 +375,50 @@ static void files_find(struct restore *r)
     }
 }
 
-void package_restore(struct http_request *req, const struct repo *repo, const char *path,
-                     const struct restore_way *way, registry_restored_cb *done)
+static struct restore *restore_new(struct http_request *req, const struct repo *repo,
+                                   const struct restore_way *way, registry_restored_cb *done)
 {
-    struct worker *w = worker_of(req);
     struct restore *r = task_new(sizeof *r, req, repo);
-    struct why why = { "" };
-    enum err e = OK;
 
     r->model = package_model(repo->type);
-    r->path = arena_strdup(&r->task.arena, path);
     r->way = way;
     r->done = done;
     r->type = arena_strdup(&r->task.arena, repo->type);
     buf_init(&r->before, r->model->limit);
     buf_init(&r->before_tail, TAIL_BYTES_MAX);
+    return r;
+}
+
+static void document_load(struct restore *r)
+{
+    document_tail_read_kept(r->task.worker->reader, r->document.id, &r->before_tail);
+    registry_look_deleted(r->task.worker, &r->document, document_look, on_document, r);
+}
+
+void package_restore_listed(struct http_request *req, const struct repo *repo, const struct restore_way *way,
+                            const char *package, const struct deleted_row *document,
+                            const struct deleted_row *rows, unsigned count, registry_restored_cb *done)
+{
+    struct restore *r = restore_new(req, repo, way, done);
+    struct arena *a = &r->task.arena;
+
+    r->package = arena_strdup(a, package);
+    r->document = *document;
+    r->files = arena_alloc(a, count * sizeof *r->files);
+    for (; r->file_count < count; r->file_count++)
+        r->files[r->file_count] = arena_strdup(a, rows[r->file_count].path);
+    document_load(r);
+}
+
+void package_restore(struct http_request *req, const struct repo *repo, const char *path,
+                     const struct restore_way *way, registry_restored_cb *done)
+{
+    struct worker *w = worker_of(req);
+    struct restore *r = restore_new(req, repo, way, done);
+    struct why why = { "" };
+    enum err e = OK;
+
+    r->path = arena_strdup(&r->task.arena, path);
     if (model_has_package_documents(r->model))
         files_find(r);
     /* A list of releases need not name every file, and such a file only needs its row back. */
@@ -350,13 +433,11 @@ void package_restore(struct http_request *req, const struct repo *repo, const ch
         e = fail(&why, ERR_NOT_FOUND, "no restorable files found at '%.200s'", path);
     if (e) {
         restore_free(r);
-        done(req, e, &why, NULL);
+        done(req, e, &why, &(struct restored){ way });
         return;
     }
-    if (!r->package) {
+    if (r->package)
+        document_load(r);
+    else
         restore_commit(r);
-        return;
-    }
-    document_tail_read_kept(w->reader, r->document.id, &r->before_tail);
-    registry_look_deleted(w, &r->document, document_look, on_document, r);
 }

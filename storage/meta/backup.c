@@ -18,6 +18,7 @@
 #include "pantera/meta/setting.h"
 #include "pantera/meta/time.h"
 
+#include "storage/meta/artifacts/deletion.h"
 #include "storage/meta/downloads/write.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/audit/audit.h"
@@ -82,6 +83,11 @@ enum err meta_objects(struct meta_reader *frozen, bool only_indexes,
     "SELECT r.name || '/' || a.path || '" mark "' FROM blob b JOIN " table " a ON a.blob_id = b.id "         \
     "JOIN repository r ON r.id = a.repo_id WHERE b.key = ?"
 
+#define PATH_IN_DELETED_REPOSITORY                                                                           \
+    "SELECT d.repository || '/' || a.path || ' (deleted)' FROM blob b JOIN artifact a ON a.blob_id = b.id "  \
+    "JOIN deleted_repository k ON k.repo_id = a.repo_id JOIN deletion d ON d.id = k.deletion_id WHERE "      \
+    "b.key = ?"
+
 static const char *path_of_key(struct sql *q, struct arena *a, const char *key)
 {
     sql_bind(q, "s", key);
@@ -94,6 +100,8 @@ const char *object_user(struct meta_reader *r, struct arena *a, const char *key)
 {
     const char *user = path_of_key(sql_read(r, PATH_OF_KEY("artifact", "")), a, key);
 
+    if (!user && reader_has(r, DELETION_SCHEMA))
+        user = path_of_key(sql_read(r, PATH_IN_DELETED_REPOSITORY), a, key);
     if (user || !reader_has(r, "deleted_artifact"))
         return user;
     return path_of_key(sql_read(r, PATH_OF_KEY("deleted_artifact", " (deleted)")), a, key);
@@ -114,6 +122,8 @@ json_t *object_users(struct meta_reader *r, const char *key)
     json_t *paths = json_array();
 
     paths_append(sql_read(r, PATH_OF_KEY("artifact", "")), key, paths);
+    if (json_array_size(paths) == 0 && reader_has(r, DELETION_SCHEMA))
+        paths_append(sql_read(r, PATH_IN_DELETED_REPOSITORY), key, paths);
     if (json_array_size(paths) == 0 && reader_has(r, "deleted_artifact"))
         paths_append(sql_read(r, PATH_OF_KEY("deleted_artifact", " (deleted)")), key, paths);
     return paths;
@@ -140,7 +150,27 @@ bool object_is_only_cached(struct meta_reader *r, const char *key)
     sql_end(q);
     if (!cached || !reader_has(r, "deleted_artifact"))
         return cached;
+    if (reader_has(r, DELETION_SCHEMA) && path_of_key(sql_read(r, PATH_IN_DELETED_REPOSITORY), NULL, key))
+        return false;
     return !path_of_key(sql_read(r, PATH_OF_KEY("deleted_artifact", "")), NULL, key);
+}
+
+bool object_is_spare(struct meta_reader *r, const char *key)
+{
+    if (!reader_has(r, DELETION_SCHEMA))
+        return false;
+    return sql_number(
+               r,
+               "SELECT min(is_spare) FROM (SELECT " KEEPS_BY_DEFAULT(
+                   "k") " AND k.repo_id IS NOT NULL AS is_spare "
+                        "FROM blob b CROSS JOIN artifact a ON a.blob_id = b.id "
+                        "LEFT JOIN deleted_repository k ON k.repo_id = a.repo_id WHERE b.key = ?1 UNION ALL "
+                        "SELECT " KEEPS_BY_DEFAULT("r") " AND " KEEPS_BY_DEFAULT(
+                            "k") " AND d.deletion_id IS NOT NULL "
+                                 "FROM blob b CROSS JOIN deleted_artifact d ON d.blob_id = b.id "
+                                 "LEFT JOIN repository r ON r.id = d.repo_id "
+                                 "LEFT JOIN deleted_repository k ON k.repo_id = d.repo_id WHERE b.key = ?1)",
+               key) != 0;
 }
 
 bool deletions_held(struct meta_reader *r)

@@ -24,6 +24,7 @@ static const char *const copies[] = {
     COPY("block") " WHERE substr(created_by, 1, 5) IS NOT 'feed:'",
     COPY("cooldown_exemption"),
     COPY("counter"),
+    COPY("deletion_usage"),
     COPY("object_mark"),
     COPY("read_only"),
     COPY("repository"),

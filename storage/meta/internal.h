@@ -31,6 +31,7 @@ struct txn {
     const struct seal_key *key;
     struct arena arena;
     json_t *arrivals;          /* {path: it is new}, or NULL: artifacts/arrival.h */
+    struct keeping *keeping;   /* or NULL: artifacts/deletion.h */
     struct audit_trace *trace; /* of the innermost operation that is running, or NULL */
     bool has_unlisted_change;  /* The operation counts even if its configuration object looks unchanged. */
     bool is_discarded;         /* the operation has succeeded, but its changes are rolled back */

@@ -31,6 +31,9 @@ json_t *object_users(struct meta_reader *r, const char *key);
 bool storage_is_named(struct meta_reader *r, const char *name); /* by a repository */
 /* Do only proxies have files with that object? They fetch a missing one again. */
 bool object_is_only_cached(struct meta_reader *r, const char *key);
+/* Is the object only there because of the default period of `keep_deleted`? Then nobody has asked to keep it,
+ * and its loss is no failure. */
+bool object_is_spare(struct meta_reader *r, const char *key);
 
 /* The size of the WAL's file, which grows while a copy of the replica is open. Does not block. */
 uint64_t meta_wal_bytes(void);

@@ -15,6 +15,9 @@ struct package_restoring {
     size_t before_size;
     const char *const *files; /* the paths that come back */
     unsigned file_count;
+    int64_t deleted_ms; /* What was published after this time is newer than the deletion. */
+    bool is_undo;       /* CONFLICT if one of the releases has been published again */
+    bool is_dry_run;
     const char *copied_version; /* if `before` is of another repository (copy.h); else NULL */
 };
 /* The `apply` of a package_restoring: adds the releases of `files`, with their other files and their tags. */
@@ -27,5 +30,10 @@ void upload_restore(struct upload *u, const char *path);
 /* As registry_restore, to which it leaves the files that no kept document lists. */
 void package_restore(struct http_request *req, const struct repo *repo, const char *path,
                      const struct restore_way *way, registry_restored_cb *done);
+/* Restores files of one package with the releases that `document`, the kept copy of its index, has for them.
+ * The arguments must live as long as the request. */
+void package_restore_listed(struct http_request *req, const struct repo *repo, const struct restore_way *way,
+                            const char *package, const struct deleted_row *document,
+                            const struct deleted_row *rows, unsigned count, registry_restored_cb *done);
 
 #endif

@@ -6,18 +6,25 @@
 #ifndef PANTERA_RESTORE_H
 #define PANTERA_RESTORE_H
 
+#include "pantera/meta/artifacts/deleted.h"
 #include "pantera/registry/stage.h"
+
+struct restore_way;
+/* Restores these files with all that they need, each of them whole or not at all. CONFLICT: one of them cannot
+ * be made whole. `way` and `rows` live as long as the request. */
+typedef void restore_fn(struct http_request *req, const struct repo *repo, const struct restore_way *way,
+                        const struct deleted_row *rows, unsigned count, registry_done_cb *done);
 
 struct restore_way {  /* of a format; must outlive the request */
     unsigned digests; /* that `import` needs */
     enum err (*importable)(const struct repo *repo, const char *path, struct why *why); /* NULL: all are */
     void (*import)(struct imported *m); /* NULL: the rows are enough */
-    /* Runs after the rows are back, as format.restored; or NULL. */
-    void (*restored)(struct http_request *req, const struct repo *repo, const char *const *paths,
-                     unsigned count, registry_done_cb *done);
-    int64_t deleted_id; /* copies with a higher id are ignored; 0: none is */
+    restore_fn *restore;                /* format.restore; NULL: one commit gives the files their rows back */
+    struct deleted_choice choice;
+    bool is_dry_run; /* only with choice.deletion_id: checks the files, and changes nothing */
 };
 struct restored {
+    const struct restore_way *way;
     unsigned files;
     bool more; /* there is more to restore: repeat the call */
 };
@@ -27,18 +34,20 @@ typedef void registry_restored_cb(struct http_request *req, enum err e, const st
  * the client disconnects, the file at hand is still restored. */
 void registry_restore(struct http_request *req, const struct repo *repo, const char *path,
                       const struct restore_way *way, registry_restored_cb *done);
+/* The same for these files, without an import. `rows` must live as long as the request. */
+void registry_restore_rows(struct http_request *req, const struct repo *repo, const struct restore_way *way,
+                           const struct deleted_row *rows, unsigned count, registry_restored_cb *done);
 
-/* When the file was deleted last. 0: the repository keeps no deleted file with this path. */
-int64_t registry_deleted_ms(struct worker *w, struct arena *a, const struct repo *repo, const char *path);
+/* As deleted_serves_pushes. */
+bool registry_deleted_serves_pushes(struct worker *w, const struct repo *repo, const char *path);
 /* The paths of the tags that were deleted together with this manifest, as an array in the arena. */
 json_t *registry_deleted_tags(struct worker *w, struct arena *a, const struct repo *repo,
                               const char *manifest);
 /* In a commit (stage.h): gives a deleted file its row back, if the path does not exist. */
 void commit_restore(struct commit *c, const char *path);
-/* Makes the commit's restores ignore newer copies, as restore_way.deleted_id does. */
-void commit_restore_up_to(struct commit *c, int64_t deleted_id);
+/* Chooses the copies that the commit's restores take. */
+void commit_restore_from(struct commit *c, struct deleted_choice choice);
 /* As stage_look, for the bytes of a deleted file. */
-struct deleted_row;
 void registry_look_deleted(struct worker *w, const struct deleted_row *row, stage_look_fn *look,
                            stage_looked_cb *done, void *arg);
 /* The same for the newest copy of a path. False: no copy is kept, and nothing is called. */

@@ -9,6 +9,9 @@
 periodic_fn settled_time_advance, repositories_sweep, tokens_sweep, imports_sweep, audit_log_sweep,
     upload_sessions_sweep, deleted_files_sweep, download_records_sweep;
 
+/* --- full_store.c --- */
+periodic_fn full_stores_relieve;
+
 /* --- garbage.c --- */
 periodic_fn garbage_grace_measure, garbage_collect;
 

@@ -20,6 +20,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/registry.h"
 #include "pantera/registry/document.h"
+#include "pantera/registry/restore.h"
 #include "pantera/reply.h"
 
 #define MANIFEST_LIMIT MIB(4)   /* spec: registries should accept at least 4 MB */
@@ -228,8 +229,7 @@ struct format_needs;
 bool oci_needs(struct arena *a, const char *path, const char *data, size_t size, struct format_needs *ret);
 /* Adds the manifest and the blob of each digest in the text to ret->paths, except that of a base image. */
 void oci_digests_need(struct arena *a, const char *image, const char *text, struct format_needs *ret);
-void oci_restored(struct http_request *req, const struct repo *repo, const char *const *paths, unsigned count,
-                  registry_done_cb *done); /* restore.c */
+restore_fn oci_restore; /* restore.c */
 /* False: `path` is not that of a manifest. */
 bool oci_manifest_at(struct arena *a, const char *path, const char **ret_image, struct oci_digest *ret);
 void oci_remove(struct http_request *req, const struct repo *repo, const char *path, bool tree,

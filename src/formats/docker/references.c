@@ -89,7 +89,7 @@ static bool part_restore(struct reference_check *c, const char *path, bool is_ma
     struct deleted_manifest *d = *c->read;
     unsigned read_count = 0;
 
-    if (registry_deleted_ms(c->worker, &c->upload->arena, c->repo, path) == 0)
+    if (!registry_deleted_serves_pushes(c->worker, c->repo, path))
         return false;
     for (; is_manifest && d && strcmp(d->path, path) != 0; d = d->next)
         read_count++;

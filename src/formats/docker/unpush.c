@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "pantera/base/text.h"
+#include "pantera/registry/background.h"
 #include "pantera/registry/if_match.h"
 #include "pantera/registry/parts.h"
 #include "pantera/registry/stage.h"
@@ -24,6 +25,7 @@ struct unpush {
     struct work work;
     struct task turn;
     registry_done_cb *done;
+    const json_t *envelope;
     struct arena tags_arena;
     const char *image, *path;
     struct oci_digest digest;
@@ -100,6 +102,7 @@ static void add_names(void *arg, struct commit *c)
     struct unpush *u = arg;
     const struct repo *repo = repo_again(u);
 
+    commit_attribute(c, u->envelope);
     for (unsigned i = 0; i < u->tag_count; i++)
         commit_delete(c, tag_path(&u->tags_arena, u->image, u->tags[i]), u->hex, true);
     if (u->gone)
@@ -243,6 +246,7 @@ static void unpush(struct http_request *req, const struct repo *repo, const char
 
     arena_init(&u->tags_arena);
     u->done = done;
+    u->envelope = commit_envelope(&u->task.arena, req);
     u->image = arena_strdup(&u->task.arena, image);
     u->digest = *digest;
     u->path = manifest_path(&u->task.arena, image, digest);

@@ -78,8 +78,11 @@ static enum err packument_write(const struct releases *all, struct buf *ret)
     const char *version;
     void *next;
 
-    if (all->count && !json_object_size(versions))
+    if (all->count && !json_object_size(versions)) {
         json_object_update_missing(doc, all->list->shared); /* the description and the readme */
+        json_object_set(json_object_get(doc, "time"), "created",
+                        json_object_get(json_object_get(all->list->shared, "time"), "created"));
+    }
     json_object_foreach_safe (versions, next, version, manifest)
         if (!releases_find(all, version, NULL)) /* the key is freed with its version */
             (void)npm_doc_remove(doc, arena_strdup(all->arena, version), NULL);

@@ -42,6 +42,37 @@ static json_t *unchanged_item(const struct parts_plan *plan)
                      "stamp", stamp);
 }
 
+/* --- the record of a part's deletion (pantera/meta/artifacts/deletion.h) --- */
+
+static void image_note(const struct retention_part *part, void *image_path)
+{
+    container_of(part, struct part_node, part)->deleted_with = image_path;
+}
+
+/* One collection can serve several deletions, and the daily job finishes those that were interrupted. */
+static void images_note(struct parts_plan *plan)
+{
+    for (struct part_node *node = plan->nodes; node < plan->nodes + plan->count; node++)
+        if (node->is_gone && node->is_marked) {
+            node->deleted_with = node->part.path;
+            parts_plan_claim(plan, node->part.path, image_note, (void *)node->part.path);
+        }
+}
+
+/* A part belongs to the deletion of its image. Without one, it belongs to this run. */
+static void cause_set(const struct run *r, json_t *item, const struct part_node *node)
+{
+    struct arena a;
+
+    arena_init(&a);
+    const char *request_id = r->judge.order ? NULL : run_request_id(r, &a);
+    json_object_set_new(item, "cause",
+                        json_pack("{s:s*, s:s*}", "with", node->deleted_with, "request_id", request_id));
+    arena_release(&a);
+}
+
+/* --- deleting --- */
+
 static void deletion_prepare(struct run *r, json_t *deletions, struct part_node *node, json_t *unchanged)
 {
     json_t *deletion = deletion_append(r, deletions);
@@ -55,8 +86,9 @@ static void deletion_prepare(struct run *r, json_t *deletions, struct part_node 
     json_t *item = deletion_add(deletion, node->part.path,
                                 (struct file_dates_seen){ node->part.changed_ms, node->part.used_ms });
     json_object_set_new(item, "collected", json_true());
+    cause_set(r, item, node);
     if (node->list)
-        deletion_add(deletion, node->list, any_dates);
+        cause_set(r, deletion_add(deletion, node->list, any_dates), node);
 }
 
 static void deletion_note(struct run *r, struct part_node *node)
@@ -95,6 +127,7 @@ static enum err doomed_delete(struct run *r, struct parts_plan *plan, struct why
     unsigned at = 0, deleted = 0;
     enum err e = OK;
 
+    images_note(plan);
     while (e == OK && at < plan->doomed_count) {
         e = some_delete(r, plan, &at, why);
         if (e != ERR_PRECONDITION)
@@ -123,7 +156,7 @@ static void mark_deletion_prepare(struct run *r, struct arena *a, json_t *deleti
     json_array_append_new(
         json_object_get(deletion, "items"),
         json_pack("{s:s, s:s, s:b}", "do", "expect", "path", node->part.path, "exists", false));
-    deletion_add(deletion, node->list, any_dates);
+    cause_set(r, deletion_add(deletion, node->list, any_dates), node);
 }
 
 static enum err marks_delete(struct run *r, const struct parts_plan *plan, struct why *why)

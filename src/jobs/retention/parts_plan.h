@@ -36,6 +36,7 @@ struct part_node { /* a part or a version */
     bool lacks_subject;        /* it names a subject that the package does not have */
     const char *list;          /* a hidden file that goes with it; or NULL */
     bool is_gone;              /* it is deleted, and at most its mark is left */
+    const char *deleted_with;  /* the path of the deleted manifest that it belonged to; or NULL */
     bool is_marked, is_claimed;
     int64_t marked_ms;
     bool is_own_mark; /* this run or request has written it, and nobody has pushed the part since */

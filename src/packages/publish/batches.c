@@ -64,13 +64,15 @@ static void batch_fill(struct publication *p, struct commit *c, json_t *files)
         if (c)
             linked_add(p, c, &p->links[i]);
     }
-    for (unsigned i = 0; i < p->deleted_count && json_object_size(files) < BATCH_FILES; i++) {
-        if (!p->deleted[i].restored || batches_wrote(p, p->deleted[i].path, NULL))
+    /* The first file of a restore waits for the document too, so a repeated request finds work to do. */
+    for (unsigned i = 1; i < p->deleted_count && json_object_size(files) < BATCH_FILES; i++) {
+        if (!p->deleted[i].restored || strcmp(p->deleted[i].path, p->deleted->path) == 0 ||
+            batches_wrote(p, p->deleted[i].path, NULL))
             continue;
         written_note(files, p->deleted[i].path, NULL);
         if (c) {
             commit_restore(c, p->deleted[i].path);
-            commit_restore_up_to(c, p->deleted_id);
+            commit_restore_from(c, p->restores_from);
         }
     }
 }
@@ -165,6 +167,7 @@ void batches_delete(struct publication *p, commit_cb *done)
         done(OK, NULL, p);
         return;
     }
+    commit_attribute(c, p->envelope);
     commit_as_cleanup(c);
     for (unsigned count = 0; b->deleted < p->deleted_count && count < BATCH_FILES; count++)
         commit_delete(c, p->deleted[b->deleted++].path, NULL, true);

@@ -4,6 +4,7 @@
 #ifndef PACKAGES_PUBLICATION_H
 #define PACKAGES_PUBLICATION_H
 
+#include "pantera/meta/artifacts/deleted.h"
 #include "src/packages/publish/body.h"
 
 enum publication_state { RECEIVE, SEAL, INSPECT, COMPARE, STORE, COMMIT, INDEX, STATES };
@@ -82,7 +83,7 @@ struct publication {
     const char *queued;      /* the package whose entries in the indexes of the repository must change */
     const char *if_match;    /* of a DELETE, until its first commit; or NULL */
     unsigned deleted_before; /* without those that package_document.change has added */
-    int64_t deleted_id;      /* of a restore: restore_way.deleted_id */
+    struct deleted_choice restores_from;
     enum err err;
     struct why why;
 };

@@ -443,7 +443,7 @@ static void deletions_add(struct publication *p, struct commit *c)
         else if (!batches_wrote(p, file->path, NULL))
             commit_restore(c, file->path);
     }
-    commit_restore_up_to(c, p->deleted_id);
+    commit_restore_from(c, p->restores_from);
     p->batches.deleted = count;
 }
 

@@ -217,10 +217,12 @@ void commit_restore(struct commit *c, const char *path)
     commit_add(c, json_pack("{s:s}", "path", path), "restore");
 }
 
-void commit_restore_up_to(struct commit *c, int64_t deleted_id)
+void commit_restore_from(struct commit *c, struct deleted_choice choice)
 {
-    if (deleted_id)
-        json_object_set_new(c->args, "deleted_id", json_integer(deleted_id));
+    if (choice.deleted_id)
+        json_object_set_new(c->args, "deleted_id", json_integer(choice.deleted_id));
+    if (choice.deletion_id)
+        json_object_set_new(c->args, "deletion_id", json_integer(choice.deletion_id));
 }
 
 void commit_expect(struct commit *c, const char *path, bool exists, const char *if_sha256)

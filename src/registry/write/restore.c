@@ -12,7 +12,7 @@ enum { FILES = 200 }; /* of one request */
 struct restoring { /* the request's memory; req->context */
     struct repo_ref repo;
     const struct restore_way *way;
-    struct deleted_row *rows;
+    const struct deleted_row *rows;
     unsigned count, at;
     struct restored result;
     registry_restored_cb *done;
@@ -31,42 +31,34 @@ struct rows_back { /* outlives the request */
     struct http_request *req;
 };
 
-static void relations_restore(struct http_request *req)
-{
-    const struct restoring *r = req->context;
-    const struct repo *repo = repo_ref_get(worker_of(req)->registry, &r->repo);
-    const char **paths = arena_alloc(&req->arena, r->count * sizeof *paths);
-
-    for (unsigned i = 0; i < r->count; i++)
-        paths[i] = r->rows[i].path;
-    if (repo && r->way->restored)
-        r->way->restored(req, repo, paths, r->count, restore_end);
-    else
-        restore_end(req, OK, NULL);
-}
-
 static void on_rows_back(enum err e, const struct why *why, void *arg)
 {
     struct rows_back *b = arg;
     struct http_request *req = b->req;
 
     tether_free(b);
-    if (req && e)
+    if (req)
         restore_end(req, e == ERR_PRECONDITION ? ERR_CONFLICT : e, why);
-    else if (req)
-        relations_restore(req);
 }
 
 static void rows_restore(struct http_request *req, const struct repo *repo)
 {
     struct restoring *r = req->context;
+
+    r->result.files = r->count;
+    if (r->way->restore) {
+        r->way->restore(req, repo, r->way, r->rows, r->count, restore_end);
+        return;
+    }
+    if (r->way->is_dry_run) {
+        restore_end(req, OK, NULL);
+        return;
+    }
     struct commit *c = commit_new(worker_of(req), repo, req);
     struct rows_back *b = tether_new(sizeof *b);
-
     for (unsigned i = 0; i < r->count; i++)
         commit_restore(c, r->rows[i].path);
-    commit_restore_up_to(c, r->way->deleted_id);
-    r->result.files = r->count;
+    commit_restore_from(c, r->way->choice);
     tether_tie(b, req, &b->req);
     commit_run(c, on_rows_back, b);
 }
@@ -221,11 +213,9 @@ bool registry_look_deleted_at(struct worker *w, struct arena *a, const struct re
     return true;
 }
 
-int64_t registry_deleted_ms(struct worker *w, struct arena *a, const struct repo *repo, const char *path)
+bool registry_deleted_serves_pushes(struct worker *w, const struct repo *repo, const char *path)
 {
-    struct deleted_row row;
-
-    return deleted_before(w->reader, a, repo->id, path, INT64_MAX, &row) == OK ? row.deleted_ms : 0;
+    return deleted_serves_pushes(w->reader, repo->id, path);
 }
 
 json_t *registry_deleted_tags(struct worker *w, struct arena *a, const struct repo *repo,
@@ -236,21 +226,38 @@ json_t *registry_deleted_tags(struct worker *w, struct arena *a, const struct re
 
 /* --- entrance --- */
 
+static struct restoring *restoring_begin(struct http_request *req, const struct repo *repo,
+                                         const struct restore_way *way, const struct deleted_row *rows,
+                                         unsigned count, registry_restored_cb *done)
+{
+    struct restoring *r = arena_alloc(&req->arena, sizeof *r);
+
+    *r = (struct restoring){
+        .repo = repo_ref_of(repo), .way = way, .rows = rows, .count = count, .result.way = way, .done = done
+    };
+    req->context = r;
+    return r;
+}
+
+void registry_restore_rows(struct http_request *req, const struct repo *repo, const struct restore_way *way,
+                           const struct deleted_row *rows, unsigned count, registry_restored_cb *done)
+{
+    restoring_begin(req, repo, way, rows, count, done);
+    rows_restore(req, repo);
+}
+
 void registry_restore(struct http_request *req, const struct repo *repo, const char *path,
                       const struct restore_way *way, registry_restored_cb *done)
 {
-    struct restoring *r = arena_alloc(&req->arena, sizeof *r);
+    struct deleted_row *rows = arena_alloc(&req->arena, FILES * sizeof *rows);
     struct worker *w = worker_of(req);
+    unsigned count =
+        deleted_list(w->reader, &req->arena, repo->id, path, way->choice.deleted_id, FILES, rows);
+    struct restoring *r = restoring_begin(req, repo, way, rows, count, done);
     struct why why = { "" };
     enum err e = OK;
 
-    r->rows = arena_alloc(&req->arena, FILES * sizeof *r->rows);
-    r->count = deleted_list(w->reader, &req->arena, repo->id, path, way->deleted_id, FILES, r->rows);
-    r->result.more = r->count == FILES;
-    r->repo = repo_ref_of(repo);
-    r->way = way;
-    r->done = done;
-    req->context = r;
+    r->result.more = count == FILES;
     if (!cluster_current(w->cluster))
         e = ERR_NOT_CURRENT;
     else if (!r->count)

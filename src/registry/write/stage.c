@@ -23,6 +23,7 @@
 #include "pantera/meta/repositories/settings.h"
 #include "pantera/registry/mend.h"
 #include "src/registry/internal.h"
+#include "src/registry/full_store.h"
 #include "src/registry/write/staging.h"
 
 #define STAGE_FULL KIB(256)
@@ -235,6 +236,8 @@ static void store_failed(struct stage *s, enum err e, const struct why *why)
 {
     if (e == ERR_CONFLICT) /* The key is taken, but a client would conclude that its file exists. */
         e = ERR_STORE_DOWN;
+    if (e == ERR_NO_SPACE)
+        full_store_note(s->store_name, FULL_FOR_ANY_SIZE);
     if (e != ERR_NO_SPACE || !s->parking) {
         stage_break(s, e, why);
         return;
@@ -358,7 +361,10 @@ static enum err stage_room(struct stage *s, int64_t size, struct why *why)
         return fail(why, ERR_NO_SPACE,
                     "uploads are rejected because a server's disk is nearly full; free up space or contact "
                     "the operator");
-    return blob_room(s->store->blobs, size, why);
+    enum err e = blob_room(s->store->blobs, size, why);
+    if (e == ERR_NO_SPACE && size > 0)
+        full_store_note(s->store_name, size);
+    return e;
 }
 
 static void stage_open(struct stage *s, const struct repo *repo)
@@ -478,6 +484,7 @@ bool stage_write(struct stage *s, const void *data, size_t size, void (*on_room)
         return true;
     }
     if (s->large && s->store && (e = blob_room(s->store->blobs, (int64_t)size, &why))) {
+        full_store_note(s->store_name, FULL_FOR_ANY_SIZE);
         stage_break(s, e, &why);
         return true;
     }

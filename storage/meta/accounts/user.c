@@ -18,6 +18,7 @@
 #include "storage/meta/accounts/sessions.h"
 #include "storage/meta/accounts/token_end.h"
 #include "storage/meta/downloads/write.h"
+#include "storage/meta/artifacts/deletion.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/sql.h"
@@ -399,7 +400,10 @@ enum err users_erase_due(struct txn *t, int64_t now, struct why *why)
     if (sql_row(q))
         name = sql_str(q, 0, txn_arena(t));
     sql_end(q);
-    return name ? user_remove(t, name, why) : OK;
+    if (!name)
+        return OK;
+    deleted_review_owner(t, name);
+    return user_remove(t, name, why);
 }
 
 enum err op_user_password(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)

@@ -16,6 +16,7 @@
 #include "pantera/meta/contents/queue.h"
 #include "pantera/meta/time.h"
 #include "storage/meta/artifacts/arrival.h"
+#include "storage/meta/artifacts/deletion.h"
 #include "storage/meta/artifacts/file_use.h"
 #include "storage/meta/artifacts/import_label.h"
 #include "storage/meta/artifacts/origin.h"
@@ -392,15 +393,18 @@ void artifact_row_delete(struct txn *t, int64_t repo_id, const char *path)
     summary_file_changed(t, repo_id, path);
 }
 
-/* `is_collected`: nobody has asked to delete this very file, so an unfinished push may get it back. */
-static enum err file_delete(struct txn *t, int64_t repo_id, const char *path, bool is_collected,
+/* `item` is that of a commit, or NULL. */
+static enum err file_delete(struct txn *t, int64_t repo_id, const char *path, const json_t *item,
                             struct why *why)
 {
+    const struct file_removal removal = { .repo_id = repo_id,
+                                          .path = path,
+                                          .is_collected = json_is_true(json_object_get(item, "collected")),
+                                          .cause = json_object_get(item, "cause") };
     struct sql *q = sql_txn(t, "SELECT blob_id, size, iif(doc IS NULL, NULL, name) FROM artifact "
                                "WHERE repo_id = ? AND path = ?");
     int64_t blob = 0, size = 0;
     const char *name = NULL;
-    bool hidden = false;
 
     sql_bind(q, "is", repo_id, path);
     if (sql_row(q)) {
@@ -417,9 +421,8 @@ static enum err file_delete(struct txn *t, int64_t repo_id, const char *path, bo
         return ERR_FORBIDDEN;
     retired_add(t, repo_id, retired_type(t, repo_id), path, name);
     pin_deleted(t, repo_id, path);
-    int64_t period = deleted_period(t, repo_id, &hidden);
-    bool kept = (is_collected ? deleted_keep_for_pushes : deleted_keep)(t, repo_id, path, period, hidden);
-    if (is_collected)
+    bool kept = deleted_keep(t, &removal);
+    if (removal.is_collected)
         collected_part_add(t, repo_id, path);
     else
         part_claims_drop(t, repo_id, path);
@@ -435,7 +438,7 @@ static enum err file_delete(struct txn *t, int64_t repo_id, const char *path, bo
 
 enum err path_delete(struct txn *t, int64_t repo_id, const char *path, struct why *why)
 {
-    return file_delete(t, repo_id, path, false, why);
+    return file_delete(t, repo_id, path, NULL, why);
 }
 
 enum err op_artifact_delete(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
@@ -489,47 +492,51 @@ static enum err item_link(struct txn *t, const json_t *item, struct put *p, stru
     return path_set(t, p, &c, blob, why);
 }
 
-/* Gives a deleted file its row back, from its newest copy up to `deleted_id`. If the path exists, there is
- * nothing to do. */
-static enum err item_restore(struct txn *t, struct put *p, int64_t deleted_id, struct why *why)
+/* The path exists, so there is nothing to restore. An undo is done with its copy, unless the bytes differ. */
+static enum err restore_present(struct txn *t, const struct put *p, const struct current *c,
+                                const struct deleted_row *own_copy, struct why *why)
 {
+    file_use_note(t, p->repo_id, p->path);
+    if (!own_copy)
+        return OK;
+    if (!own_copy->hidden && memcmp(c->sha256, own_copy->digests.sha256, sizeof c->sha256) != 0)
+        return fail(why, ERR_CONFLICT, "'%.200s' has been published again with different content", p->path);
+    deleted_drop(t, own_copy->id, DELETION_FILE_RESTORED);
+    return OK;
+}
+
+/* Gives a deleted file its row back, from the copy that the commit chooses. */
+static enum err item_restore(struct txn *t, const json_t *args, struct put *p, struct why *why)
+{
+    const struct deleted_choice choice = { arg_int(args, "deleted_id", 0), arg_int(args, "deletion_id", 0) };
+    struct deleted_row copy;
     struct current c;
-    int64_t blob = 0, created = 0;
-    struct sql *q;
     enum err e;
 
+    bool found = deleted_chosen(txn_reader(t), txn_arena(t), p->repo_id, p->path, choice, &copy) == OK;
+    bool is_own =
+        found && choice.deletion_id && deleted_deletion_id(txn_reader(t), copy.id) == choice.deletion_id;
     current_get(t, p, &c);
-    if (c.exists) {
-        file_use_note(t, p->repo_id, p->path);
-        return OK;
-    }
-    q = sql_txn(t, "SELECT blob_id, size, content_type, owner, name, version, hidden, created_ms, "
-                   "(SELECT sha256 FROM blob WHERE id = blob_id) "
-                   "FROM deleted_artifact WHERE repo_id = ? AND path = ? AND id <= ? "
-                   "ORDER BY id DESC LIMIT 1");
-    sql_bind(q, "isi", p->repo_id, p->path, deleted_id);
-    if (sql_row(q)) {
-        blob = sql_int(q, 0);
-        p->size = sql_int(q, 1);
-        p->content_type = sql_str(q, 2, txn_arena(t));
-        p->owner = sql_str(q, 3, txn_arena(t));
-        p->name = sql_str(q, 4, txn_arena(t));
-        p->version = sql_str(q, 5, txn_arena(t));
-        p->hidden = (sql_int(q, 6) & DELETED_WAS_HIDDEN) != 0;
-        created = sql_int(q, 7);
-        sql_digest(q, 8, p->digests.sha256, sizeof p->digests.sha256);
-    }
-    sql_end(q);
-    if (!blob)
+    if (c.exists)
+        return restore_present(t, p, &c, is_own ? &copy : NULL, why);
+    if (!found || (choice.deletion_id && !is_own && !repository_hosts_images(t, p->repo_id)))
         return fail(why, ERR_NOT_FOUND, "the content of '%.200s' is no longer in storage", p->path);
+    p->size = copy.size;
+    p->content_type = copy.content_type;
+    p->owner = copy.owner;
+    p->name = copy.name;
+    p->version = copy.version;
+    p->hidden = copy.hidden;
+    p->digests = copy.digests;
+    p->restored = true;
     if ((e = place_check(t, p, why)))
         return e;
-    check(!sql_do(t, "UPDATE blob SET refs = refs + 1 WHERE id = ?", "i", blob));
-    p->restored = true;
-    if ((e = path_set(t, p, &c, blob, why)))
+    check(!sql_do(t, "UPDATE blob SET refs = refs + 1 WHERE id = ?", "i", copy.blob_id));
+    if ((e = path_set(t, p, &c, copy.blob_id, why)))
         return e;
-    return sql_do(t, "UPDATE artifact SET created_ms = ? WHERE repo_id = ? AND path = ?", "iis", created,
-                  p->repo_id, p->path);
+    deleted_restored(t, &copy);
+    return sql_do(t, "UPDATE artifact SET created_ms = ? WHERE repo_id = ? AND path = ?", "iis",
+                  copy.created_ms, p->repo_id, p->path);
 }
 
 /* With an `_audit` of its own, the item is logged like the operation artifact.delete. */
@@ -539,11 +546,11 @@ static enum err path_delete_logged(struct txn *t, const json_t *item, const stru
     struct audit_trace trace;
 
     if (!envelope)
-        return file_delete(t, p->repo_id, p->path, json_is_true(json_object_get(item, "collected")), why);
+        return file_delete(t, p->repo_id, p->path, item, why);
     json_t *args =
         json_pack("{s:I, s:s, s:O}", "repo_id", (json_int_t)p->repo_id, "path", p->path, "_audit", envelope);
     audit_begin(t, "artifact.delete", args, &trace);
-    enum err e = path_delete(t, p->repo_id, p->path, why);
+    enum err e = file_delete(t, p->repo_id, p->path, item, why);
     audit_end(t, args, NULL, e == OK, &trace);
     json_decref(args);
     return e;
@@ -681,7 +688,7 @@ static enum err item_run(struct txn *t, const json_t *args, const json_t *item, 
     if (strcmp(what, "inherit") == 0)
         return item_inherit(t, item, &p, why);
     if (strcmp(what, "restore") == 0)
-        return item_restore(t, &p, arg_int(args, "deleted_id", INT64_MAX), why);
+        return item_restore(t, args, &p, why);
     if (strcmp(what, "delete") == 0)
         return item_delete(t, item, &p, why);
     if (strcmp(what, "expect") == 0)

@@ -8,6 +8,7 @@
 #include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/search/search.h"
 #include "pantera/meta/contents/queue.h"
+#include "storage/meta/artifacts/deletion.h"
 #include "storage/meta/artifacts/import_label.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/artifacts/pin.h"
@@ -65,9 +66,9 @@ static bool bare_labels_delete(struct txn *t, int64_t repo_id, const char *path)
 enum err op_artifact_delete_tree(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *path = arg_text(args, "path"), *type;
-    int64_t repo_id = arg_int(args, "repo_id", 0), deleted = 0, bytes = 0, period;
+    int64_t repo_id = arg_int(args, "repo_id", 0), deleted = 0, bytes = 0;
     struct victim file;
-    bool hidden = false, more;
+    bool more;
 
     if (!path || !*path)
         return fail(why, ERR_BAD_REQUEST, "artifact.delete_tree: bad arguments");
@@ -80,11 +81,12 @@ enum err op_artifact_delete_tree(struct txn *t, const json_t *args, json_t **ret
     if (protected_image_refuses(t, repo_id, path, why) != OK)
         return ERR_FORBIDDEN;
     type = retired_type(t, repo_id);
-    period = deleted_period(t, repo_id, &hidden);
     do {
         retired_add(t, repo_id, type, file.path, file.name);
         pin_deleted(t, repo_id, file.path);
-        bool kept = deleted_keep_for_pushes(t, repo_id, file.path, period, true);
+        bool kept = deleted_keep(
+            t, &(struct file_removal){
+                   .repo_id = repo_id, .path = file.path, .keeps_hidden = true, .is_collected = true });
         artifact_row_delete(t, repo_id, file.path);
         if (!kept) {
             blob_unref(t, file.blob);

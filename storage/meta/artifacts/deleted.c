@@ -2,22 +2,20 @@
 /* Keeps deleted files for a while (pantera/meta/artifacts/deleted.h). */
 #include "pantera/meta/artifacts/deleted.h"
 
-#include <string.h>
-
-#include "pantera/base/clock.h"
 #include "pantera/base/typed.h"
 #include "pantera/meta/repositories/format.h"
 #include "pantera/meta/repositories/settings.h"
 #include "pantera/meta/time.h"
-#include "storage/meta/artifacts/arrival.h"
-#include "storage/meta/artifacts/import_label.h"
+#include "storage/meta/artifacts/deletion.h"
 #include "storage/meta/artifacts/objects.h"
-#include "storage/meta/artifacts/part_claim.h"
-#include "storage/meta/ops.h"
 
-static bool period_read(const char *text, int64_t *ret_ms)
+int64_t keeping_period_ms(const char *keep_deleted)
 {
-    return typed_duration(text, ret_ms) != TYPED_BAD && *ret_ms && *ret_ms <= KEEP_DELETED_MAX_MS;
+    int64_t ms = 0;
+
+    if (typed_duration(keep_deleted ? keep_deleted : KEEP_DELETED_DEFAULT, &ms) == TYPED_BAD)
+        return 0;
+    return ms <= KEEP_DELETED_MAX_MS ? ms : 0;
 }
 
 /* --- reading --- */
@@ -33,11 +31,13 @@ static void row_read(struct sql *q, struct arena *a, struct deleted_row *ret)
                                  .created_ms = sql_int(q, 4),
                                  .owner = sql_str(q, 5, a),
                                  .version = sql_str(q, 6, a),
-                                 .hidden = sql_int(q, 7) != 0,
+                                 .hidden = (sql_int(q, 7) & DELETED_WAS_HIDDEN) != 0,
                                  .deleted_ms = sql_int(q, 8),
                                  .until_ms = sql_int(q, 9),
                                  .store = sql_str(q, 10, a),
-                                 .key = sql_str(q, 11, a) };
+                                 .key = sql_str(q, 11, a),
+                                 .blob_id = sql_int(q, 16),
+                                 .name = sql_str(q, 17, a) };
     d->kinds = (sql_digest(q, 12, d->sha256, sizeof d->sha256) ? DIGEST_SHA256 : 0u) |
                (sql_digest(q, 13, d->sha1, sizeof d->sha1) ? DIGEST_SHA1 : 0u) |
                (sql_digest(q, 14, d->md5, sizeof d->md5) ? DIGEST_MD5 : 0u) |
@@ -57,7 +57,7 @@ static unsigned rows_read(struct sql *q, struct arena *a, unsigned limit, struct
 
 #define COLUMNS                                                                                              \
     "SELECT d.id, d.path, d.size, d.content_type, d.created_ms, d.owner, d.version, d.hidden, "              \
-    "d.deleted_ms, d.until_ms, b.store, b.key, b.sha256, b.sha1, b.md5, b.sha512 "
+    "d.deleted_ms, d.until_ms, b.store, b.key, b.sha256, b.sha1, b.md5, b.sha512, d.blob_id, d.name "
 
 enum err deleted_before(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path, int64_t id,
                         struct deleted_row *ret)
@@ -84,6 +84,14 @@ enum err deleted_find(struct meta_reader *r, struct arena *a, int64_t repo_id, i
     return rows_read(q, a, 1, ret) == 1 ? OK : ERR_NOT_FOUND;
 }
 
+enum err deleted_get_row(struct meta_reader *r, struct arena *a, int64_t id, struct deleted_row *ret)
+{
+    struct sql *q =
+        sql_query(r, COLUMNS "FROM deleted_artifact d JOIN blob b ON b.id = d.blob_id WHERE d.id = ?", id);
+
+    return rows_read(q, a, 1, ret) == 1 ? OK : ERR_NOT_FOUND;
+}
+
 int64_t deleted_last_of_commit(struct meta_reader *r, const struct deleted_row *row)
 {
     struct sql *q = sql_read(r, "SELECT id, deleted_ms FROM deleted_artifact WHERE id > ? ORDER BY id");
@@ -96,11 +104,44 @@ int64_t deleted_last_of_commit(struct meta_reader *r, const struct deleted_row *
     return last_id;
 }
 
-struct path_range {
-    const char *from, *to;
-};
+int64_t deleted_deletion_id(struct meta_reader *r, int64_t id)
+{
+    if (!reader_has(r, DELETION_SCHEMA))
+        return 0;
+    return sql_number(r, "SELECT deletion_id FROM deleted_artifact WHERE id = ?", id);
+}
 
-static struct path_range paths_below(struct arena *a, const char *folder)
+/* The files of a deletion that has ended are about to go. Only a push that has claimed one still gets it. */
+enum err deleted_chosen(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
+                        struct deleted_choice choice, struct deleted_row *ret)
+{
+    int64_t last_id = choice.deleted_id ? choice.deleted_id : INT64_MAX;
+
+    if (!reader_has(r, DELETION_SCHEMA))
+        return deleted_before(r, a, repo_id, path, choice.deleted_id ? last_id + 1 : last_id, ret);
+    struct sql *q = sql_query(r,
+                              COLUMNS "FROM deleted_artifact d CROSS JOIN blob b ON b.id = d.blob_id "
+                                      "LEFT JOIN deletion e ON e.id = d.deletion_id "
+                                      "WHERE d.repo_id = ?1 AND d.path = ?2 AND d.id <= ?3 "
+                                      "AND (ifnull(e.state, '" DELETION_KEPT "') IN ('" DELETION_KEPT
+                                      "', '" DELETION_UNDONE "') OR claimed_until_ms > 0) "
+                                      "ORDER BY d.deletion_id IS ?4 DESC, d.id DESC LIMIT 1",
+                              repo_id, path, last_id, choice.deletion_id);
+    return rows_read(q, a, 1, ret) == 1 ? OK : ERR_NOT_FOUND;
+}
+
+bool deleted_serves_pushes(struct meta_reader *r, int64_t repo_id, const char *path)
+{
+    if (!reader_has(r, DELETION_SCHEMA))
+        return sql_exists(r, "SELECT 1 FROM deleted_artifact WHERE repo_id = ? AND path = ?", repo_id, path);
+    return sql_exists(r,
+                      "SELECT 1 FROM deleted_artifact d CROSS JOIN repository r ON r.id = d.repo_id "
+                      "WHERE repo_id = ? AND path = ? AND (claimed_until_ms IS NULL OR claimed_until_ms > ? "
+                      "OR NOT " KEEPS_BY_DEFAULT("r") ")",
+                      repo_id, path, time_settled(r));
+}
+
+struct path_range paths_below(struct arena *a, const char *folder)
 {
     if (!*folder)
         return (struct path_range){ "", "\xf4\x90" };
@@ -145,106 +186,28 @@ unsigned deleted_list(struct meta_reader *r, struct arena *a, int64_t repo_id, c
     return rows_read(q, a, limit, ret);
 }
 
-bool deleted_sweep_due(struct meta_reader *r, int64_t now_ms)
+struct deleted_sum deleted_add_up(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
+                                  int64_t before_ms)
 {
-    struct sql *q;
-    bool due;
+    enum { COUNTED_MAX = 50000 };
+    struct path_range below = paths_below(a, path);
+    struct deleted_sum sum = { 0 };
 
     if (!reader_has(r, "deleted_artifact"))
-        return false;
-    q = sql_read(r, "SELECT 1 FROM deleted_artifact WHERE until_ms < ? LIMIT 1");
-    sql_bind(q, "i", now_ms);
-    due = sql_row(q);
+        return sum;
+    const char *type = sql_text(r, a, "SELECT type FROM repository WHERE id = ?", repo_id);
+    struct sql *q = sql_query(
+        r,
+        "SELECT sum(deleted_ms < ?5 AND (NOT hidden OR ?7)), sum(size * (deleted_ms < ?5)), "
+        "count(*) FROM (" DELETED_AT_OR_BELOW " LIMIT ?6)",
+        repo_id, path, below.from, below.to, before_ms, COUNTED_MAX, type && type_is_its_files(type));
+    if (sql_row(q))
+        sum = (struct deleted_sum){ sql_int(q, 0), sql_int(q, 1), sql_int(q, 2) == COUNTED_MAX };
     sql_end(q);
-    return due || properties_sweep_due(r);
+    return sum;
 }
 
-/* --- operations --- */
-
-int64_t deleted_period(struct txn *t, int64_t repo_id, bool *ret_hidden)
-{
-    struct sql *q = sql_txn(t, "SELECT json_extract(config, '$.repo.keep_deleted'), type FROM repository "
-                               "WHERE id = ? AND type NOT LIKE '%-proxy'");
-    int64_t ms = 0;
-
-    sql_bind(q, "i", repo_id);
-    if (sql_row(q) && period_read(sql_str(q, 0, NULL), &ms))
-        *ret_hidden = type_is_its_files(sql_str(q, 1, NULL));
-    sql_end(q);
-    return ms && txn_has(t, "deleted_artifact") ? ms : 0;
-}
-
-bool deleted_keep(struct txn *t, int64_t repo_id, const char *path, int64_t period_ms, bool hidden)
-{
-    if (!period_ms)
-        return false;
-    int64_t date_ms = txn_date(t), id = counter_next(t, "deleted");
-    check(!sql_do(t,
-                  "INSERT INTO deleted_artifact (id, repo_id, path, blob_id, size, content_type, created_ms, "
-                  "owner, name, version, hidden, deleted_ms, until_ms) "
-                  "SELECT ?3, repo_id, path, blob_id, size, content_type, created_ms, owner, name, version, "
-                  "doc IS NULL, ?4, ?5 FROM artifact WHERE repo_id = ?1 AND path = ?2 "
-                  "AND (doc IS NOT NULL OR ?6)",
-                  "isiiii", repo_id, path, id, date_ms, date_ms + period_ms, (int64_t)hidden));
-    if (!sql_changes(t))
-        return false;
-    if (hidden)
-        document_tail_keep(t, repo_id, path, id);
-    store_count_deleted(t, id, 1);
-    return true;
-}
-
-bool deleted_keep_for_pushes(struct txn *t, int64_t repo_id, const char *path, int64_t period_ms, bool hidden)
-{
-    if (period_ms >= PART_CLAIM_MS || !part_is_claimed(t, repo_id, path))
-        return deleted_keep(t, repo_id, path, period_ms, hidden);
-    bool is_kept = deleted_keep(t, repo_id, path, PART_CLAIM_MS, true);
-    if (is_kept && period_ms == 0)
-        check(sql_do(t,
-                     "UPDATE deleted_artifact SET hidden = hidden | ? "
-                     "WHERE id = (SELECT max(id) FROM deleted_artifact)",
-                     "i", (int64_t)DELETED_FOR_PUSH) == OK);
-    return is_kept;
-}
-
-static bool is_hidden(struct txn *t, int64_t repo_id, const char *path, bool hidden)
-{
-    struct sql *q = sql_txn(t, "SELECT doc IS NULL FROM artifact WHERE repo_id = ? AND path = ?");
-    bool found;
-
-    sql_bind(q, "is", repo_id, path);
-    found = sql_row(q) && (sql_int(q, 0) != 0) == hidden;
-    sql_end(q);
-    return found;
-}
-
-/* Is there an item that does this to such a file? */
-static bool item_fits(struct txn *t, int64_t repo_id, const json_t *item, const char *what, bool hidden)
-{
-    const char *path = arg_text(item, "path"), *does = arg_text(item, "do");
-
-    return path && does && strcmp(does, what) == 0 && is_hidden(t, repo_id, path, hidden);
-}
-
-void deleted_documents(struct txn *t, int64_t repo_id, const json_t *items)
-{
-    bool all = false, deletes = false;
-    const json_t *item;
-    int64_t period;
-    size_t i;
-
-    json_array_foreach ((json_t *)items, i, item)
-        deletes = deletes || item_fits(t, repo_id, item, "delete", false);
-    if (!deletes || !(period = deleted_period(t, repo_id, &all)) || all)
-        return;
-    json_array_foreach ((json_t *)items, i, item)
-        if ((item_fits(t, repo_id, item, "put", true) || item_fits(t, repo_id, item, "delete", true)) &&
-            deleted_keep(t, repo_id, arg_text(item, "path"), period, true))
-            check(!sql_do(t,
-                          "UPDATE blob SET refs = refs + 1 WHERE id = (SELECT blob_id FROM artifact "
-                          "WHERE repo_id = ? AND path = ?)",
-                          "is", repo_id, arg_text(item, "path")));
-}
+/* --- for operations --- */
 
 bool deleted_holds(struct txn *t, const char *key, const char *store)
 {
@@ -264,66 +227,4 @@ bool deleted_last_is(struct txn *t, int64_t repo_id, const char *path, int64_t b
     bool is_last = sql_row(q) && sql_int(q, 0) == blob_id;
     sql_end(q);
     return is_last;
-}
-
-static void deleted_row_drop(struct txn *t, int64_t id)
-{
-    struct sql *q = sql_txn(t, "DELETE FROM deleted_artifact WHERE id = ? RETURNING repo_id, path");
-
-    sql_bind(q, "i", id);
-    check(sql_row(q));
-    int64_t repo_id = sql_int(q, 0);
-    const char *path = sql_str(q, 1, txn_arena(t));
-    sql_end(q);
-    import_label_file_gone(t, repo_id, path);
-    incomplete_release_prune(t, repo_id, path);
-}
-
-/* Forgets the files whose id and blob `q` selects, and ends `q`. True: more may be left. */
-static bool forget(struct txn *t, struct sql *q)
-{
-    bool is_spent = false;
-
-    while (!is_spent && sql_row(q)) {
-        int64_t id = sql_int(q, 0), blob = sql_int(q, 1);
-        properties_forget(t, id);
-        store_count_deleted(t, id, -1);
-        deleted_row_drop(t, id);
-        blob_unref(t, blob);
-        is_spent = txn_spent(t);
-    }
-    sql_end(q);
-    return is_spent;
-}
-
-bool deleted_forget(struct txn *t, int64_t repo_id)
-{
-    struct sql *q = sql_txn(t, "SELECT id, blob_id FROM deleted_artifact WHERE repo_id = ?");
-
-    sql_bind(q, "i", repo_id);
-    return forget(t, q);
-}
-
-enum err op_deleted_sweep(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
-{
-    struct sql *q =
-        sql_txn(t, "SELECT id, blob_id FROM deleted_artifact WHERE until_ms < ? ORDER BY until_ms");
-
-    sql_bind(q, "i", txn_settled(t));
-    *ret_result = json_pack("{s:b}", "more", forget(t, q) || properties_sweep(t));
-    return OK;
-}
-
-enum err op_deleted_lose(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
-{
-    const char *store = arg_text(args, "store"), *key = arg_text(args, "key");
-    struct sql *q;
-
-    if (!store || !key)
-        return fail(why, ERR_BAD_REQUEST, "deleted.lose: expected store and key");
-    q = sql_txn(t, "SELECT id, blob_id FROM deleted_artifact WHERE blob_id = "
-                   "(SELECT id FROM blob INDEXED BY blob_by_key WHERE key = ? AND store = ?)");
-    sql_bind(q, "ss", key, store);
-    *ret_result = json_pack("{s:b}", "more", forget(t, q));
-    return OK;
 }

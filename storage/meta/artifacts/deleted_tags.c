@@ -2,18 +2,22 @@
 /* Finds the tags that one deletion has removed with an image (pantera/meta/artifacts/deleted.h). */
 #include "pantera/base/json.h"
 #include "pantera/meta/artifacts/deleted.h"
+#include "pantera/meta/artifacts/deletion.h"
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/artifacts/retention.h"
 #include "storage/meta/artifacts/same_bytes.h"
 #include "storage/meta/sql.h"
 
-/* Retention deletes the tags first, and writes the manifest's mark in that commit. */
+/* Retention deletes the tags first. Without a record, the manifest's mark dates that commit. */
 static int64_t deletion_began_ms(struct meta_reader *r, struct arena *a, int64_t repo_id,
                                  const struct deleted_row *manifest)
 {
     const char *path = arena_printf(a, RETENTION_MARKS "%s", manifest->path);
+    struct deletion deletion;
     struct deleted_row mark;
 
+    if (deletion_get(r, a, deleted_deletion_id(r, manifest->id), &deletion) == OK)
+        return deletion.deleted_ms;
     if (deleted_before(r, a, repo_id, path, INT64_MAX, &mark) == OK && mark.id > manifest->id)
         return mark.created_ms;
     return manifest->deleted_ms;

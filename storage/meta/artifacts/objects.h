@@ -51,7 +51,7 @@ bool absences_purge(struct txn *t, int64_t repo_id, const char *first, const cha
 void store_count_file(struct txn *t, int64_t repo_id, const char *path, int64_t change);
 void store_count_deleted(struct txn *t, int64_t id, int64_t change);
 bool stores_are_counted(struct txn *t);
-/* Returns a hosted repository with a live or restorable file in the store, or NULL. Until stores_are_counted,
+/* Returns a hosted repository with a file in the store that is live, or that its `keep_deleted` asks to keep; or NULL. Until stores_are_counted,
  * this can read all files of the store. */
 const char *store_needed_by(struct txn *t, const char *store);
 /* Steps of repo.sweep: each deletes one family of rows of a deleted repository, within the budget of the
@@ -133,19 +133,11 @@ void document_tail_drop(struct txn *t, int64_t repo_id, const char *path);
 void document_tail_keep(struct txn *t, int64_t repo_id, const char *path, int64_t deleted_id);
 enum err document_tail_open(struct txn *t, int64_t repo_id, const json_t *item, struct why *why);
 enum err document_tail_append(struct txn *t, int64_t repo_id, const json_t *item, struct why *why);
-/* deleted.c. For how long a repository keeps deleted files; 0: not at all. *ret_hidden: also hidden ones. */
-int64_t deleted_period(struct txn *t, int64_t repo_id, bool *ret_hidden);
-/* Call it before the row of a deleted file goes. True: the file is kept, with the reference to the blob. */
-bool deleted_keep(struct txn *t, int64_t repo_id, const char *path, int64_t period_ms, bool hidden);
-/* The same, but if an unfinished push relies on the file, it is kept for that push too (part_claim.h). */
-bool deleted_keep_for_pushes(struct txn *t, int64_t repo_id, const char *path, int64_t period_ms,
-                             bool hidden);
 void collected_part_add(struct txn *t, int64_t repo_id, const char *path); /* collected_part.c */
 /* The bits of deleted_artifact.hidden. Users can neither list nor restore a file that is kept for a push. */
 enum { DELETED_WAS_HIDDEN = 1, DELETED_FOR_PUSH = 2 };
 #define KEPT_FOR_USERS "hidden < 2"
-/* Before a commit that deletes files: also keeps the documents that it changes, as they list the files. */
-void deleted_documents(struct txn *t, int64_t repo_id, const json_t *items);
+/* deleted.c */
 bool deleted_holds(struct txn *t, const char *key, const char *store); /* the object of a deleted file */
 bool deleted_last_is(struct txn *t, int64_t repo_id, const char *path, int64_t blob_id);
 /* protected_tag.c: FORBIDDEN if the file is a protected tag. The second function also refuses a folder with

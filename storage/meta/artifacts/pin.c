@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "pantera/base/text.h"
+#include "pantera/meta/artifacts/deleted.h"
 #include "pantera/meta/artifacts/pin_preview.h"
 #include "pantera/meta/repositories/format.h"
 #include "pantera/meta/repositories/identity.h"
@@ -26,7 +27,7 @@ struct pin_policy {
 
 #define POLICY_SQL                                                                                           \
     "SELECT name, type, coalesce(config ->> '$.repo.write_policy', ''), "                                    \
-    "config ->> '$.repo.redeploy' IS 'allow', config ->> '$.repo.keep_deleted' IS NOT NULL, "                \
+    "config ->> '$.repo.redeploy' IS 'allow', config ->> '$.repo.keep_deleted', "                            \
     "EXISTS (SELECT 1 FROM pin WHERE repo_id = ?1), "                                                        \
     "(SELECT value ->> '$.reuse_versions' FROM setting WHERE name = 'publishing') "                          \
     "FROM repository WHERE id = ?1 AND type NOT LIKE '%-proxy'"
@@ -50,7 +51,8 @@ static bool policy_load(int64_t repo_id, struct pin_policy *ret)
         ret->rules = type_rules(ret->type);
         ret->is_once = strcmp(policy, "once") == 0;
         ret->allows_overwrites = !ret->is_once && (strcmp(policy, "allow") == 0 || sql_int(q, 3));
-        ret->promises = !ret->allows_overwrites && (*policy || sql_int(q, 4));
+        bool asks_to_keep = !sql_null(q, 4) && keeping_period_ms(sql_str(q, 4, NULL)) > 0;
+        ret->promises = !ret->allows_overwrites && (*policy || asks_to_keep);
         ret->has_pins = sql_int(q, 5) != 0;
         ret->allows_reuse = sql_int(q, 6) != 0;
     }

@@ -32,6 +32,8 @@ AUDIT_FAMILY(repository);
 AUDIT_FAMILY(artifact);
 AUDIT_FAMILY(commit);
 AUDIT_FAMILY(pin);
+AUDIT_FAMILY(purge); /* these two: artifacts/deleted_purge.c */
+AUDIT_FAMILY(deletion);
 AUDIT_FAMILY(prefixes); /* from here on: audit_access.c */
 AUDIT_FAMILY(cooldown);
 AUDIT_FAMILY(plain);
@@ -112,6 +114,8 @@ void audit_hash(const struct audit_row *row, const unsigned char prev[32], unsig
 
 /* Lets the webhooks that name a repository follow it to its new name. */
 void webhooks_rename(struct txn *t, const char *repo, const char *new_name); /* NULL: it was deleted */
+/* What stands for a repository in their lists after the running operation has deleted it. */
+const char *webhooks_deleted_name(struct txn *t, const char *repo);
 
 /* --- for families; all return new references --- */
 struct sql;

@@ -184,16 +184,21 @@ static void lists_replace(struct txn *t, const char *repo, const char *new_name)
                   "ss", repo, new_name));
 }
 
+/* The next entry of the audit log is that of the deletion. */
+const char *webhooks_deleted_name(struct txn *t, const char *repo)
+{
+    long long event = sql_number(t, "SELECT ifnull(max(seq), 0) + 1 FROM audit");
+
+    return arena_printf(txn_arena(t), WEBHOOK_DELETED "%s:%lld", repo, event);
+}
+
 void webhooks_rename(struct txn *t, const char *repo, const char *new_name)
 {
     if (!txn_has(t, "webhook"))
         return;
     /* Lists that 0.3.0 stored can still have `new_name` from a deleted repository. */
     const char *deleted = new_name ? new_name : repo;
-    struct sql *q = sql_txn(t, "SELECT ifnull(max(seq), 0) + 1 FROM audit");
-    long long event = sql_row(q) ? sql_int(q, 0) : 0;
-    sql_end(q);
-    lists_replace(t, deleted, arena_printf(txn_arena(t), WEBHOOK_DELETED "%s:%lld", deleted, event));
+    lists_replace(t, deleted, webhooks_deleted_name(t, deleted));
     if (new_name)
         lists_replace(t, repo, new_name);
 }

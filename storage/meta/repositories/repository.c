@@ -11,10 +11,12 @@
 #include "pantera/meta/repositories/alias.h"
 #include "pantera/meta/repositories/format.h"
 #include "pantera/meta/repositories/group.h"
+#include "pantera/meta/repositories/settings.h"
 #include "pantera/meta/search/summary.h"
 #include "pantera/meta/secret.h"
 #include "pantera/meta/contents/queue.h"
 #include "storage/meta/artifacts/arrival.h"
+#include "storage/meta/artifacts/deletion.h"
 #include "storage/meta/artifacts/import_label.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/artifacts/pin.h"
@@ -281,6 +283,7 @@ enum err op_repo_put(struct txn *t, const json_t *args, json_t **ret_result, str
         goto out;
     row_write(t, id, exists, args, config);
     retention_note_change(t, id, old, config);
+    deleted_review_repository(t, id, old, config);
     if (arg_text(args, "project") && (e = project_repo_add(t, arg_text(args, "project"), name, why)))
         goto out;
     *ret_result = exists ? cooldown_review(t, id) : json_pack("{s:b}", "more", false);
@@ -371,12 +374,18 @@ static void members_rename(struct txn *t, const char *name, const char *new_name
     }
 }
 
-static bool has_restorable_files(struct txn *t, const char *name)
+/* The default period does not count, because it changes nothing that a client can see. */
+static bool has_restorable_files(struct txn *t, int64_t id)
 {
-    return sql_exists(t,
-                      "SELECT 1 FROM deleted_artifact WHERE repo_id = (SELECT id FROM repository WHERE name "
-                      "= ?) AND " KEPT_FOR_USERS,
-                      name);
+    return repo_settings_get(t, id)->keep_deleted_ms > 0 &&
+           sql_exists(t, "SELECT 1 FROM deleted_artifact WHERE repo_id = ? AND " KEPT_FOR_USERS, id);
+}
+
+void repository_discard(struct txn *t, int64_t repo_id)
+{
+    check(
+        !sql_do(t, "INSERT INTO repo_sweep (repo_id, deleted_ms) VALUES (?, ?)", "ii", repo_id, txn_now(t)));
+    repo_keys_drop(t, repo_id);
 }
 
 enum err op_repo_delete(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
@@ -393,12 +402,12 @@ enum err op_repo_delete(struct txn *t, const json_t *args, json_t **ret_result, 
     if ((e = read_only_refuses(t, row.id, why)))
         return e;
     if (json_is_true(json_object_get(args, "if_empty")) &&
-        (has_artifacts(t, row.id) || has_restorable_files(t, name)))
+        (has_artifacts(t, row.id) || has_restorable_files(t, row.id)))
         return fail_because(why, ERR_CONFLICT, CAUSE_NOT_EMPTY, "'%s' is not empty", name);
+    if (!deleted_repository_keep(t, row.id))
+        repository_discard(t, row.id);
     check(!sql_do(t, "DELETE FROM repository WHERE id = ?", "i", row.id));
-    check(!sql_do(t, "INSERT INTO repo_sweep (repo_id, deleted_ms) VALUES (?, ?)", "ii", row.id, txn_now(t)));
     stats_drop(t, row.id);
-    repo_keys_drop(t, row.id);
     retention_drop(t, row.id);
     members_rename(t, name, NULL);
     project_repo_renamed(t, name, NULL);

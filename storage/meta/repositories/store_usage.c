@@ -7,6 +7,7 @@
  * counts only the rows that the rewrite has passed, because the rewrite will find the others. */
 #include "pantera/meta/repositories/store_usage.h"
 
+#include "storage/meta/artifacts/deletion.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 
@@ -17,6 +18,27 @@
 #define AFTER_PATH "replace(substr(substr(after, 1, length(after) - 1), instr(after, ',') + 2), '''''', '''')"
 
 /* --- reading --- */
+
+/* A deleted repository is no longer in store_usage_get's sum, so it is added to both figures. */
+static void deleted_usage_add(struct meta_reader *r, const char *store, struct store_usage *usage)
+{
+    struct sql *q =
+        sql_query(r,
+                  "SELECT sum(files), sum(bytes), false FROM deletion_usage u CROSS JOIN repository r "
+                  "ON r.id = u.repo_id WHERE store = ?1 UNION ALL SELECT sum(files), sum(bytes), true "
+                  "FROM store_usage CROSS JOIN deleted_repository USING (repo_id) WHERE store = ?1",
+                  store);
+
+    while (sql_row(q)) {
+        usage->deleted_files += sql_int(q, 0);
+        usage->deleted_bytes += sql_int(q, 1);
+        if (sql_int(q, 2)) {
+            usage->files += sql_int(q, 0);
+            usage->bytes += sql_int(q, 1);
+        }
+    }
+    sql_end(q);
+}
 
 bool store_usage_get(struct meta_reader *r, const char *store, struct store_usage *ret)
 {
@@ -30,7 +52,28 @@ bool store_usage_get(struct meta_reader *r, const char *store, struct store_usag
     if (is_counted)
         *ret = (struct store_usage){ .files = sql_int(q, 0), .bytes = sql_int(q, 1) };
     sql_end(q);
+    if (is_counted && reader_has(r, DELETION_SCHEMA))
+        deleted_usage_add(r, store, ret);
     return is_counted;
+}
+
+struct store_usage store_spare_get(struct meta_reader *r, const char *store)
+{
+    struct store_usage spare = { 0 };
+
+    if (!reader_has(r, DELETION_SCHEMA))
+        return spare;
+    struct sql *q =
+        sql_query(r,
+                  "SELECT sum(files), sum(bytes) FROM (SELECT files, bytes FROM deletion_usage u "
+                  "CROSS JOIN repository r ON r.id = u.repo_id WHERE store = ?1 AND " KEEPS_BY_DEFAULT(
+                      "r") " UNION ALL SELECT files, bytes FROM store_usage CROSS JOIN deleted_repository k "
+                           "USING (repo_id) WHERE store = ?1 AND " KEEPS_BY_DEFAULT("k") ")",
+                  store);
+    if (sql_row(q))
+        spare = (struct store_usage){ .files = sql_int(q, 0), .bytes = sql_int(q, 1) };
+    sql_end(q);
+    return spare;
 }
 
 struct store_usage repository_usage_get(struct meta_reader *r, int64_t repo_id)
@@ -41,6 +84,14 @@ struct store_usage repository_usage_get(struct meta_reader *r, int64_t repo_id)
 
     if (sql_row(q))
         usage = (struct store_usage){ .files = sql_int(q, 0), .bytes = sql_int(q, 1) };
+    sql_end(q);
+    if (!reader_has(r, DELETION_SCHEMA))
+        return usage;
+    q = sql_query(r, "SELECT sum(files), sum(bytes) FROM deletion_usage WHERE repo_id = ?", repo_id);
+    if (sql_row(q)) {
+        usage.deleted_files = sql_int(q, 0);
+        usage.deleted_bytes = sql_int(q, 1);
+    }
     sql_end(q);
     return usage;
 }
@@ -70,8 +121,25 @@ void store_count_file(struct txn *t, int64_t repo_id, const char *path, int64_t 
                      change) == OK);
 }
 
+static void deletion_usage_count(struct txn *t, int64_t id, int64_t change)
+{
+    check(sql_do(t,
+                 "INSERT INTO deletion_usage SELECT store, repo_id, ?2, ?2 * b.size FROM deleted_artifact d "
+                 "CROSS JOIN blob b ON b.id = d.blob_id WHERE d.id = ?1 AND deletion_id IS NOT NULL "
+                 "ON CONFLICT DO UPDATE SET files = files + excluded.files, bytes = bytes + excluded.bytes",
+                 "ii", id, change) == OK);
+    if (change < 0)
+        check(sql_do(
+                  t,
+                  "DELETE FROM deletion_usage WHERE files <= 0 AND (store, repo_id) = (SELECT store, repo_id "
+                  "FROM deleted_artifact d CROSS JOIN blob b ON b.id = d.blob_id WHERE d.id = ?)",
+                  "i", id) == OK);
+}
+
 void store_count_deleted(struct txn *t, int64_t id, int64_t change)
 {
+    if (txn_has(t, DELETION_SCHEMA))
+        deletion_usage_count(t, id, change);
     if (txn_has(t, "store_usage"))
         check(sql_do(t,
                      "INSERT INTO store_usage_change SELECT repo_id, blob_id, ?2 FROM deleted_artifact "
@@ -93,7 +161,12 @@ const char *store_needed_by(struct txn *t, const char *store)
 {
     struct sql *q;
 
-    if (stores_are_counted(t))
+    if (stores_are_counted(t) && txn_has(t, DELETION_SCHEMA))
+        q = sql_txn(t, "SELECT r.name FROM store_usage u CROSS JOIN repository r ON r.id = u.repo_id "
+                       "LEFT JOIN deletion_usage d ON d.store = u.store AND d.repo_id = u.repo_id "
+                       "AND " KEEPS_BY_DEFAULT("r") " WHERE u.store = ?1 AND u.files > ifnull(d.files, 0) "
+                                                    "AND " IS_HOSTED);
+    else if (stores_are_counted(t))
         q = sql_txn(t, "SELECT r.name FROM store_usage u CROSS JOIN repository r ON r.id = u.repo_id "
                        "WHERE u.store = ?1 AND " IS_HOSTED);
     else

@@ -8,6 +8,7 @@
 #include "pantera/base/field.h"
 
 enum { IN_LOCAL = 1, IN_PROXY = 2, IN_GROUP = 4, IN_ALL = 7 }; /* the repositories that have a key */
+#define KEEP_DELETED_DEFAULT "7d"
 #define KEEP_DELETED_MAX_MS (366LL * 24 * 3600 * 1000)
 
 typedef const char *setting_TEXT, *setting_NAME, *setting_WORD;

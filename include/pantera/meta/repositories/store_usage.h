@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* How many files each store holds. Indexes, cached files and deleted files that can be restored count too,
- * and files with the same bytes count separately. The files of deleted repositories do not count. */
+ * and files with the same bytes count separately. A deleted repository counts while it can be restored. */
 #ifndef PANTERA_META_STORE_USAGE_H
 #define PANTERA_META_STORE_USAGE_H
 
@@ -8,10 +8,13 @@
 
 struct store_usage {
     int64_t files, bytes;
+    int64_t deleted_files, deleted_bytes; /* of deletions that can be undone; in a store, part of the above */
 };
 
 /* Returns false until an upgrade has counted the existing files. */
 bool store_usage_get(struct meta_reader *r, const char *store, struct store_usage *ret);
+/* The files that would leave the store if the deletions that only the default period keeps gave way. */
+struct store_usage store_spare_get(struct meta_reader *r, const char *store);
 /* True if the repository has a file in any store. */
 bool repository_has_files(struct meta_reader *r, int64_t repo_id);
 /* As the dashboard counts them: without indexes and restorable files. */

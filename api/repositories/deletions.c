@@ -1,0 +1,386 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Lists, undoes and purges deletions (pantera/meta/artifacts/deletion.h). */
+#include <stdio.h>
+#include <string.h>
+
+#include "api/artifacts/artifacts.h"
+#include "api/internal.h"
+#include "api/repositories/repositories.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/artifacts/deletion.h"
+#include "pantera/meta/repositories/settings.h"
+#include "pantera/meta/repositories/store_usage.h"
+#include "pantera/packages/undo.h"
+
+enum { DELETIONS_PER_PAGE = 100, FILES_PER_PAGE = 500 };
+
+/* --- permissions --- */
+
+/* Permissions go by name, and the name of a deleted repository may now be another team's. So seeing a deleted
+ * repository also needs the permission that deleting it did. Its earlier deletions return with it. */
+static bool may_see_deletion(const struct principal *p, const struct deletion *d)
+{
+    if (!d->has_repository && !(d->is_of_repository && may(p, PERM_REPO_REMOVE)))
+        return false;
+    return may_repo(p, d->repository, REPO_READ);
+}
+
+/* These return false if the error has been sent. */
+
+static bool deletion_find(struct http_request *req, struct deletion *ret)
+{
+    int64_t id;
+    struct why why;
+
+    if (api_number(req->params[0], &id) && deletion_get(worker_of(req)->reader, &req->arena, id, ret) == OK &&
+        may_see_deletion(req->principal, ret))
+        return true;
+    fail(&why, ERR_NOT_FOUND, "deletion '%.40s' not found; it may have expired", req->params[0]);
+    reply_refuse(req, ERR_NOT_FOUND, &why);
+    return false;
+}
+
+static bool permission_check(struct http_request *req, enum permission permission)
+{
+    struct why why;
+
+    if (may(req->principal, permission))
+        return true;
+    reply_refuse(req, refusal(req->principal, permission, &why), &why);
+    return false;
+}
+
+/* As for a restore by path: otherwise any publisher could bring back a withdrawn version. */
+bool deletions_undo_admits(struct http_request *req)
+{
+    struct deletion d;
+
+    if (!deletion_find(req, &d))
+        return false;
+    if (d.is_of_repository)
+        return permission_check(req, PERM_REPO_CREATE);
+    return artifacts_repo_named(req, d.repository, REPO_WRITE) &&
+           artifacts_repo_named(req, d.repository, REPO_DELETE);
+}
+
+/* A purge does what a `keep_deleted` of 0 would, so it needs the permission to change that. */
+bool deletions_purge_admits(struct http_request *req)
+{
+    struct deletion d;
+
+    if (!deletion_find(req, &d))
+        return false;
+    if (d.is_of_repository)
+        return permission_check(req, PERM_REPO_REMOVE);
+    return permission_check(req, PERM_REPO_UPDATE) && artifacts_repo_named(req, d.repository, REPO_DELETE);
+}
+
+/* --- reading --- */
+
+static const char *subject_of(struct http_request *req, const struct deletion *d)
+{
+    struct deletion_file file;
+
+    if (!d->subject_id ||
+        deletion_files(worker_of(req)->reader, &req->arena, d->id, d->subject_id - 1, false, 1, &file) == 0)
+        return NULL;
+    return deletion_file_title(&req->arena, d->type, &file);
+}
+
+static bool is_kept(const struct deletion *d)
+{
+    return strcmp(d->state, DELETION_KEPT) == 0;
+}
+
+static json_t *deletion_json(struct http_request *req, const struct deletion *d)
+{
+    char deleted[32], until[32];
+
+    return json_pack("{s:I, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s?, s:s?, s:I, s:I, s:I}", "id",
+                     (json_int_t)d->id, "kind", d->is_of_repository ? "repository" : "files", "repository",
+                     d->repository, "type", d->type, "state", d->state, "by", d->actor, "reason", d->reason,
+                     "request_id", d->request_id, "deleted", clock_rfc3339(d->deleted_ms, deleted), "until",
+                     is_kept(d) ? clock_rfc3339(d->until_ms, until) : NULL, "first", subject_of(req, d),
+                     "files", (json_int_t)d->files, "bytes", (json_int_t)d->bytes, "kept_files",
+                     (json_int_t)d->kept_files);
+}
+
+/* *ret stays as it is without a marker. False: the error has been sent. */
+static bool marker_read(struct http_request *req, int64_t *ret)
+{
+    const char *marker = query_get(&req->arena, req->query, "marker");
+
+    if (!marker || api_number(marker, ret))
+        return true;
+    reply_fail_input(req, "marker", "invalid 'marker'; use the value from the previous page");
+    return false;
+}
+
+/* `last_id` 0: this is the last page. */
+static void page_reply(struct http_request *req, json_t *items, int64_t last_id)
+{
+    const char *marker = last_id ? arena_printf(&req->arena, "%lld", (long long)last_id) : NULL;
+
+    reply_json(req, 200,
+               json_pack("{s:o, s:s?, s:b}", "items", items, "marker", marker, "hasMore", !!marker));
+}
+
+void deletions_list(struct http_request *req)
+{
+    struct arena *a = &req->arena;
+    const char *name = query_get(a, req->query, "repository");
+    const struct repo *repo = name ? artifacts_repo_named(req, name, REPO_READ) : NULL;
+    struct deletion_query query = { .repo_id = repo ? repo->id : 0,
+                                    .request_id = query_get(a, req->query, "request_id"),
+                                    .before_id = INT64_MAX,
+                                    .limit = DELETIONS_PER_PAGE };
+
+    if ((name && !repo) || !marker_read(req, &query.before_id))
+        return;
+    struct deletion *rows = arena_alloc(a, query.limit * sizeof *rows);
+    unsigned count = deletion_list(worker_of(req)->reader, a, &query, rows);
+    json_t *items = json_array();
+    for (unsigned i = 0; i < count; i++)
+        if (may_see_deletion(req->principal, &rows[i]))
+            json_array_append_new(items, deletion_json(req, &rows[i]));
+    page_reply(req, items, count == query.limit ? rows[count - 1].id : 0);
+}
+
+void deletions_get(struct http_request *req)
+{
+    struct deletion d;
+
+    if (deletion_find(req, &d))
+        reply_json(req, 200, deletion_json(req, &d));
+}
+
+/* The sweep has yet to reach the files of a deletion that has just ended. */
+static const char *file_state(const struct deletion *d, const struct deletion_file *file)
+{
+    if (file->state == DELETION_FILE_RESTORED)
+        return "restored";
+    return file->state == DELETION_FILE_KEPT && is_kept(d) ? "kept" : "purged";
+}
+
+void deletions_files_list(struct http_request *req)
+{
+    struct arena *a = &req->arena;
+    struct deletion d;
+    int64_t after_id = 0;
+
+    if (!deletion_find(req, &d) || !marker_read(req, &after_id))
+        return;
+    struct deletion_file *files = arena_alloc(a, FILES_PER_PAGE * sizeof *files);
+    unsigned count = deletion_files(worker_of(req)->reader, a, d.id, after_id, false, FILES_PER_PAGE, files);
+    json_t *items = json_array();
+    for (const struct deletion_file *file = files; file < files + count; file++)
+        if (file->role != DELETION_INDEX)
+            json_array_append_new(
+                items, json_pack("{s:s, s:s, s:I, s:s, s:b}", "name", deletion_file_title(a, d.type, file),
+                                 "path", file->path, "size", (json_int_t)file->size, "state",
+                                 file_state(&d, file), "is_part", file->role == DELETION_PART));
+    page_reply(req, items, count == FILES_PER_PAGE ? files[count - 1].id : 0);
+}
+
+/* --- undoing --- */
+
+static json_t *outcome_json(const char *name, int64_t files, int64_t bytes, const char *obstacle)
+{
+    return json_pack("{s:s, s:I, s:I, s:b, s:o*}", "name", name, "files", (json_int_t)files, "bytes",
+                     (json_int_t)bytes, "skipped", obstacle != NULL, "reason",
+                     obstacle ? json_text_foreign(obstacle, strlen(obstacle)) : NULL);
+}
+
+static bool is_dry_run(const struct http_request *req)
+{
+    return json_flag_at(req->call->body, "dry_run");
+}
+
+/* Takes `items`. `marker` NULL: the undo is finished. */
+static void undo_reply(struct http_request *req, json_t *items, const char *marker)
+{
+    json_t *body = json_pack("{s:o, s:s?, s:b, s:b}", "items", items, "marker", marker, "hasMore", !!marker,
+                             "dry_run", is_dry_run(req));
+
+    if (is_dry_run(req))
+        reply_json(req, 200, body);
+    else
+        reply_done(req, 200, body);
+}
+
+static void on_files_undone(struct http_request *req, enum err e, const struct why *why,
+                            const struct undo_result *result)
+{
+    struct arena *a = &req->arena;
+
+    if (e != OK) {
+        reply_fail(req, e, why);
+        return;
+    }
+    json_t *items = json_array();
+    for (const struct undone_version *v = result->versions; v < result->versions + result->count; v++)
+        json_array_append_new(items, outcome_json(v->title, v->files, v->bytes, v->obstacle));
+    const char *marker = arena_printf(a, "%u.%lld", result->next.pass, (long long)result->next.after_id);
+    undo_reply(req, items, result->more ? marker : NULL);
+}
+
+/* A marker is "PASS.ID". */
+static bool position_read(const char *marker, struct undo_position *ret)
+{
+    if (!marker)
+        return true;
+    ret->pass = (unsigned)(*marker - '0');
+    return *marker >= '0' && *marker <= '9' && marker[1] == '.' && api_number(marker + 2, &ret->after_id);
+}
+
+static void obstacles_warn(struct http_request *req, const struct repo *repo, const struct deletion *d)
+{
+    const struct repo_settings *settings = repo_settings_of(&req->arena, repo->config);
+    int64_t used = repository_usage_get(worker_of(req)->reader, repo->id).bytes;
+
+    if (is_dry_run(req) && settings->quota > 0 && used + d->bytes > settings->quota)
+        reply_warn(req, "these files may exceed the quota of '%s' (%lld of %lld bytes are in use)",
+                   repo->name, (long long)used, (long long)settings->quota);
+    if (strcmp(d->reason, "retention") == 0 && json_array_size(settings->retention) > 0)
+        reply_warn(req,
+                   "retention deletes these versions again if a rule still selects them; check with "
+                   "`pantera retention show %s`",
+                   repo->name);
+}
+
+static void files_undo(struct http_request *req, const struct deletion *d)
+{
+    const struct repo *repo = artifacts_repo_named(req, d->repository, REPO_WRITE);
+    const struct format *format = repo ? format_find(repo->format) : NULL;
+    const char *marker = json_string_at(req->call->body, "marker");
+    struct undo_order order = { .deletion_id = d->id, .is_dry_run = is_dry_run(req) };
+
+    if (!repo)
+        return;
+    if (json_string_at(req->call->body, "name")) {
+        reply_fail_input(req, "name", "'name' applies only to the deletion of a repository");
+    } else if (!position_read(marker, &order.from)) {
+        reply_fail_input(req, "marker", "invalid 'marker'; use the value from the previous response");
+    } else if (!format || strcmp(repo->type, d->type) != 0) {
+        reply_fail_text(req, ERR_CONFLICT, "'%.100s' was a %.40s repository then; change its type back first",
+                        repo->name, d->type);
+    } else {
+        if (!marker && is_kept(d))
+            obstacles_warn(req, repo, d);
+        order.restore = format->restore;
+        deletion_undo(req, repo, &order, on_files_undone);
+    }
+}
+
+static void repository_reply(struct http_request *req, const char *name)
+{
+    const struct deletion *d = req->context;
+
+    undo_reply(req, json_pack("[o]", outcome_json(name, d->files, d->bytes, NULL)), NULL);
+}
+
+static const char *restored_name(const struct http_request *req, const struct deletion *d)
+{
+    const char *name = json_string_at(req->call->body, "name");
+
+    return name ? name : d->repository;
+}
+
+static void on_repository_restored(struct http_request *req, json_t *result)
+{
+    json_int_t left = json_integer_value(json_object_get(result, "left_groups"));
+
+    if (left > 0)
+        reply_warn(req,
+                   "the repository was a member of %lld %s that you are not allowed to change; ask an "
+                   "administrator to add it again",
+                   (long long)left, left == 1 ? "group" : "groups");
+    repository_reply(req, restored_name(req, req->context));
+}
+
+/* Clients may still use the name, so restoring under it is like publishing to them. */
+static enum err name_check(struct http_request *req, const struct deletion *d, const char *name,
+                           struct why *why)
+{
+    enum err e = repo_name_check_for(d->type, name, why);
+
+    if (e != OK)
+        return e;
+    if (!may_repo(req->principal, name, REPO_WRITE))
+        return fail(why, ERR_FORBIDDEN, "permission denied: restoring '%.100s' requires 'write' on it", name);
+    if (strcmp(name, d->repository) != 0 &&
+        grants_cover_rename(req->principal, d->repository, name, why) != OK)
+        return ERR_FORBIDDEN;
+    if (registry_repo(worker_of(req)->registry, name))
+        return fail(why, ERR_CONFLICT,
+                    "the name '%.100s' is in use. Restore the repository under another name, with "
+                    "`pantera deletion undo %lld --name NAME`",
+                    name, (long long)d->id);
+    return OK;
+}
+
+static void repository_undo(struct http_request *req, const struct deletion *d)
+{
+    const char *name = restored_name(req, d);
+    struct why why;
+
+    req->context = arena_memdup(&req->arena, d, sizeof *d);
+    if (!is_kept(d)) { /* it is back already */
+        repository_reply(req, d->repository);
+        return;
+    }
+    enum err e = name_check(req, d, name, &why);
+    if (e != OK)
+        reply_refuse(req, e, &why);
+    else if (is_dry_run(req))
+        repository_reply(req, name);
+    else
+        api_propose(req, "repo.restore",
+                    json_pack("{s:I, s:s, s:s, s:b}", "deletion_id", (json_int_t)d->id, "name", name, "by",
+                              principal_of(req)->name, "joins_groups", may(req->principal, PERM_REPO_UPDATE)),
+                    on_repository_restored);
+}
+
+void deletions_undo(struct http_request *req)
+{
+    struct deletion d;
+    struct why why;
+
+    if (!deletion_find(req, &d))
+        return;
+    if (!is_kept(&d) && strcmp(d.state, DELETION_UNDONE) != 0) {
+        fail(&why, ERR_CONFLICT,
+             "deletion %lld has %s, so it cannot be undone; restore its files from a backup", (long long)d.id,
+             strcmp(d.state, DELETION_PURGED) == 0 ? "been purged" : "expired");
+        reply_refuse(req, ERR_CONFLICT, &why);
+    } else if (d.is_of_repository) {
+        repository_undo(req, &d);
+    } else {
+        files_undo(req, &d);
+    }
+}
+
+/* --- purging --- */
+
+static void on_purged(struct http_request *req, json_t *result)
+{
+    reply_done(req, 200, json_incref(result));
+}
+
+void deletions_purge(struct http_request *req)
+{
+    struct deletion d;
+    struct why why;
+
+    if (!deletion_find(req, &d))
+        return;
+    if (strcmp(d.state, DELETION_UNDONE) == 0) {
+        fail(&why, ERR_CONFLICT, "deletion %lld has been undone, so its files are in '%.100s' again",
+             (long long)d.id, d.repository);
+        reply_refuse(req, ERR_CONFLICT, &why);
+        return;
+    }
+    api_propose(req, "deletion.purge", json_pack("{s:I}", "id", (json_int_t)d.id), on_purged);
+}

@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The record of a deletion: what one request or one retention run has deleted in one hosted repository.
+ * What:  who deleted what, when and why, and what has become of each file. Requests of one user that have the
+ *        same request ID share a record. The deletion of a repository is a record without files.
+ * Not:   the kept files themselves (deleted.h), and how they are put back (pantera/packages/undo.h).
+ *
+ *                ┌─ its last file is restored ──────────────────────▶ undone  ─┐  the sweep removes what is
+ *        kept ───┼─ keep_deleted is over, or its storage is full ───▶ expired ─┼─ left of its files, and the
+ *                └─ deletion.purge, or its last file is purged ─────▶ purged  ─┘  record a day later
+ *
+ * Ops:   deletion.purge {id} → {files, freed_bytes, more}
+ *        deletion.give_way {store} → {deletions, more}: ends the deletions that only the default keeps.
+ *        repo.restore {deletion_id, name, by, joins_groups} → {groups, left_groups}
+ * An older schema has no records, and neither have the files that were deleted under it. */
+#ifndef PANTERA_META_DELETION_H
+#define PANTERA_META_DELETION_H
+
+#include "pantera/base/arena.h"
+#include "pantera/meta.h"
+
+#define DELETION_KEPT "kept"
+#define DELETION_UNDONE "undone"
+#define DELETION_EXPIRED "expired"
+#define DELETION_PURGED "purged"
+
+struct deletion {
+    int64_t id, repo_id;
+    const char *repository; /* its present name, or the last one */
+    const char *type;       /* of the repository when the files were deleted */
+    bool has_repository;    /* the repository exists */
+    bool is_of_repository;  /* the repository itself was deleted */
+    const char *request_id, *actor, *reason, *state;
+    int64_t deleted_ms, until_ms;
+    int64_t files, bytes, kept_files;
+    int64_t subject_id; /* the first visible file, or 0 */
+};
+
+/* The numbers are stored. */
+enum deletion_role {
+    DELETION_VISIBLE, /* a file that users see */
+    DELETION_PART,    /* a hidden file that is content, such as a layer */
+    DELETION_INDEX,   /* a hidden file of the server, such as a package's index before the deletion */
+};
+enum deletion_file_state { DELETION_FILE_KEPT, DELETION_FILE_RESTORED, DELETION_FILE_PURGED };
+
+struct deletion_file {
+    int64_t id; /* of its deleted_row */
+    const char *unit, *path, *name, *version;
+    int64_t size;
+    enum deletion_role role;
+    enum deletion_file_state state;
+};
+
+struct deletion_query {
+    int64_t repo_id;        /* 0: any */
+    const char *request_id; /* NULL: any */
+    int64_t before_id;
+    unsigned limit;
+};
+
+/* NOT_FOUND. */
+enum err deletion_get(struct meta_reader *r, struct arena *a, int64_t id, struct deletion *ret);
+/* Newest first. `ret` has room for the limit. */
+unsigned deletion_list(struct meta_reader *r, struct arena *a, const struct deletion_query *query,
+                       struct deletion *ret);
+/* The files in the order of their deletion, or in the reverse order. `after_id` 0: from the start. */
+unsigned deletion_files(struct meta_reader *r, struct arena *a, int64_t id, int64_t after_id,
+                        bool is_reversed, unsigned limit, struct deletion_file *ret);
+/* All files of a version, in the order of their deletion. The arena owns *ret. */
+unsigned deletion_unit_files(struct meta_reader *r, struct arena *a, int64_t id, const char *unit,
+                             struct deletion_file **ret);
+bool deletion_unit_ends_with(struct meta_reader *r, int64_t id, const struct deletion_file *file);
+/* The copy of the index at `path` that was made last before the file `file_id` was deleted. NOT_FOUND. */
+enum err deletion_index_before(struct meta_reader *r, struct arena *a, int64_t id, const char *path,
+                               int64_t file_id, struct deletion_file *ret);
+/* "lib 1.0", "app:prod", or the path of a file without a version. */
+const char *deletion_file_title(struct arena *a, const char *type, const struct deletion_file *file);
+
+#endif

@@ -1,0 +1,146 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Lets the deleted files that only the default period keeps give way when their store is full. All of them go
+ * at once, because nobody knows how much a bucket lacks, and each attempt would cost the garbage collector's
+ * grace period. Every node looks at its own failures. */
+#include "src/registry/full_store.h"
+
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "pantera/base/clock.h"
+#include "pantera/base/log.h"
+#include "pantera/meta/backup.h"
+#include "pantera/meta/repositories/alias.h"
+#include "pantera/meta/repositories/store_usage.h"
+#include "pantera/registry/upkeep.h"
+#include "src/registry/internal.h"
+
+/* An operator who reacts to the failure deletes files, and expects that to free space. */
+enum { FULL_FOR_MS = 10 * 60 * 1000 };
+
+struct shortage {
+    uint64_t ran_out_until_ms;  /* until then, the store counts as full */
+    uint64_t rejected_until_ms; /* until then, it counts as full if it has no room for `rejected_size` */
+    int64_t rejected_size;
+};
+
+struct noted_store {
+    struct noted_store *next;
+    struct shortage shortage;
+    char name[];
+};
+
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* guards the list and its items */
+static struct noted_store *noted;
+
+/* The caller has the lock. */
+static struct noted_store *noted_find(const char *store)
+{
+    struct noted_store *s = noted;
+
+    while (s && strcmp(s->name, store) != 0)
+        s = s->next;
+    return s;
+}
+
+void full_store_note(const char *store, int64_t size)
+{
+    uint64_t until_ms = clock_mono_ms() + FULL_FOR_MS;
+
+    pthread_mutex_lock(&lock);
+    struct noted_store *s = noted_find(store);
+    if (!s) {
+        size_t name_size = strlen(store) + 1;
+        s = calloc(1, sizeof *s + name_size);
+        check(s != NULL);
+        memcpy(s->name, store, name_size);
+        s->next = noted;
+        noted = s;
+    }
+    if (size == FULL_FOR_ANY_SIZE) {
+        s->shortage.ran_out_until_ms = until_ms;
+    } else {
+        s->shortage.rejected_until_ms = until_ms;
+        s->shortage.rejected_size = size;
+    }
+    pthread_mutex_unlock(&lock);
+}
+
+static struct shortage shortage_of(const char *store)
+{
+    pthread_mutex_lock(&lock);
+    const struct noted_store *s = noted_find(store);
+    struct shortage shortage = s ? s->shortage : (struct shortage){ 0 };
+    pthread_mutex_unlock(&lock);
+    return shortage;
+}
+
+static bool has_room(struct blob_store *blobs, int64_t size)
+{
+    return blob_room(blobs, size, &(struct why){ "" }) == OK;
+}
+
+/* An upload that would not fit even without the deleted files is no reason to give them up. */
+static bool is_full(struct worker *w, const char *name, int64_t spare_bytes)
+{
+    const struct shortage shortage = shortage_of(name);
+    uint64_t now_ms = clock_mono_ms();
+    struct store *store;
+
+    if (now_ms < shortage.ran_out_until_ms)
+        return true;
+    if (store_ref(w->registry, name, &store, &(struct why){ "" }) != OK)
+        return false;
+    int64_t size = now_ms < shortage.rejected_until_ms ? shortage.rejected_size : 0;
+    bool would_help = !has_room(store->blobs, size) && has_room(store->blobs, size - spare_bytes);
+    bool is_low = !has_room(store->blobs, 0);
+    store_unref(w->registry, store);
+    return is_low || would_help;
+}
+
+/* NULL: the deleted files can stay. */
+static const char *reason_to_give_way(struct periodic_run *run, const char *store)
+{
+    struct meta_reader *reader = run->worker->reader;
+    struct store_usage spare = store_spare_get(reader, store);
+    struct alias_row alias;
+
+    if (spare.files == 0)
+        return NULL;
+    if (alias_of_store(reader, &run->arena, store, &alias) == OK && alias.is_deleted)
+        return "deleted";
+    return is_full(run->worker, store, spare.bytes) ? "full" : NULL;
+}
+
+static void on_given_way(struct periodic_run *run)
+{
+    json_int_t count = json_integer_value(json_object_get(run->proposal.result, "deletions"));
+
+    if (count > 0)
+        log_warn("registry", "%s: purging %lld deletions early; they can no longer be undone",
+                 (const char *)run->state, (long long)count);
+    periodic_again_if_changed(run);
+}
+
+void full_stores_relieve(struct periodic_run *run)
+{
+    struct meta_reader *reader = run->worker->reader;
+    const char **stores;
+    unsigned count;
+
+    if (deletions_held(reader)) {
+        periodic_skip(run);
+        return;
+    }
+    alias_stores(reader, &run->arena, &stores, &count);
+    for (unsigned i = 0; i < count; i++) {
+        const char *reason = reason_to_give_way(run, stores[i]);
+        if (!reason)
+            continue;
+        run->state = arena_printf(&run->arena, "storage '%s' is %s", stores[i], reason);
+        periodic_propose(run, "deletion.give_way", json_pack("{s:s}", "store", stores[i]), on_given_way);
+        return;
+    }
+    periodic_done(run);
+}

@@ -1,0 +1,299 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Removes kept files for good: when their time is over, when their storage is full, when their object is
+ * lost, or because a user asks for it. A deletion ends as a whole before its first file goes, so an undo never
+ * finds half of one, and the sweep finishes a purge that was interrupted. */
+#include <string.h>
+
+#include "pantera/base/json.h"
+#include "pantera/meta/artifacts/retention.h"
+#include "pantera/meta/time.h"
+#include "storage/meta/artifacts/deletion.h"
+#include "storage/meta/artifacts/objects.h"
+#include "storage/meta/audit/audit.h"
+#include "storage/meta/ops.h"
+
+#define ENDED_RECORD_MS DAY_MS /* for so long, users can see what became of a deletion */
+
+struct purged {
+    int64_t files, freed_bytes;
+};
+
+bool deleted_is_index(struct txn *t, int64_t file_id)
+{
+    return txn_has(t, DELETION_SCHEMA) &&
+           sql_exists(t,
+                      "SELECT 1 FROM deleted_artifact f CROSS JOIN deletion_file e "
+                      "ON e.deletion_id = f.deletion_id AND e.file_id = f.id WHERE f.id = ? AND role = ?",
+                      file_id, (int64_t)DELETION_INDEX);
+}
+
+static void file_purge(struct txn *t, int64_t file_id, struct purged *sum)
+{
+    sum->files += !deleted_is_index(t, file_id);
+    sum->freed_bytes += deleted_drop(t, file_id, DELETION_FILE_PURGED);
+}
+
+/* Purges the files whose ids `q` selects, and ends `q`. True: more may be left. */
+static bool files_purge(struct txn *t, struct sql *q, struct purged *sum)
+{
+    bool is_spent = false;
+
+    while (!is_spent && sql_row(q)) {
+        file_purge(t, sql_int(q, 0), sum);
+        is_spent = txn_spent(t);
+    }
+    sql_end(q);
+    return is_spent;
+}
+
+static json_t *purged_json(struct purged sum, bool more)
+{
+    return json_pack("{s:I, s:I, s:b}", "files", (json_int_t)sum.files, "freed_bytes",
+                     (json_int_t)sum.freed_bytes, "more", more);
+}
+
+/* --- deletions that have ended --- */
+
+/* A purge is meant to leave nothing behind. Otherwise an unfinished push keeps what it has claimed. */
+static bool is_left_to_push(struct txn *t, int64_t file_id)
+{
+    return sql_exists(t,
+                      "SELECT 1 FROM deleted_artifact f CROSS JOIN deletion d ON d.id = f.deletion_id "
+                      "WHERE f.id = ? AND claimed_until_ms > ? AND state <> '" DELETION_PURGED "'",
+                      file_id, txn_settled(t));
+}
+
+/* True: more may be left. */
+static bool deletion_empty(struct txn *t, int64_t id, struct purged *sum)
+{
+    enum { FILES_MAX = 1000 }; /* Files that are gone already cost the budget no rows. */
+    struct deletion_file *files = arena_alloc(txn_arena(t), FILES_MAX * sizeof *files);
+    int64_t swept_id = sql_number(t, "SELECT swept_id FROM deletion WHERE id = ?", id);
+    unsigned count = deletion_files(txn_reader(t), txn_arena(t), id, swept_id, false, FILES_MAX, files);
+    bool is_spent = false;
+
+    for (unsigned i = 0; i < count && !is_spent; i++) {
+        swept_id = files[i].id;
+        if (files[i].state != DELETION_FILE_KEPT)
+            continue;
+        if (is_left_to_push(t, files[i].id))
+            deleted_leave_to_push(t, files[i].id);
+        else
+            file_purge(t, files[i].id, sum);
+        is_spent = txn_spent(t);
+    }
+    bool more = is_spent || count == FILES_MAX;
+    check(sql_do(t, "UPDATE deletion SET swept_id = ?, sweep_ms = ? WHERE id = ? AND sweep_ms = 0", "iii",
+                 swept_id, more ? 0 : txn_date(t) + ENDED_RECORD_MS, id) == OK);
+    return more;
+}
+
+static void record_remove(struct txn *t, int64_t id)
+{
+    if (!sql_repeat(t,
+                    "DELETE FROM deletion_file WHERE deletion_id = ?1 AND file_id = "
+                    "(SELECT min(file_id) FROM deletion_file WHERE deletion_id = ?1)",
+                    "i", id))
+        check(sql_do(t, "DELETE FROM deletion WHERE id = ?", "i", id) == OK);
+}
+
+/* --- deleted.sweep --- */
+
+#define ENDED_DELETION "SELECT id, sweep_ms FROM deletion WHERE sweep_ms <= ? ORDER BY sweep_ms LIMIT 1"
+#define EXPIRED_REPOSITORY "SELECT deletion_id FROM deleted_repository WHERE until_ms < ? LIMIT 1"
+#define EXPIRED_FILE "SELECT id FROM deleted_artifact WHERE until_ms < ? ORDER BY until_ms LIMIT 1"
+
+bool deleted_sweep_due(struct meta_reader *r, int64_t now_ms)
+{
+    if (!reader_has(r, "deleted_artifact"))
+        return false;
+    if (sql_exists(r, EXPIRED_FILE, now_ms) || properties_sweep_due(r))
+        return true;
+    return reader_has(r, DELETION_SCHEMA) &&
+           (sql_exists(r, ENDED_DELETION, now_ms) || sql_exists(r, EXPIRED_REPOSITORY, now_ms) ||
+            sql_exists(r, "SELECT 1 FROM deleted_review"));
+}
+
+/* Each of these does one piece of work. False: it has found none. */
+
+static bool ended_deletion_sweep(struct txn *t)
+{
+    struct sql *q = sql_query(t, ENDED_DELETION, txn_settled(t));
+    int64_t id = sql_row(q) ? sql_int(q, 0) : 0;
+    bool is_empty = id && sql_int(q, 1) > 0;
+
+    sql_end(q);
+    if (is_empty)
+        record_remove(t, id);
+    else if (id)
+        deletion_empty(t, id, &(struct purged){ 0 });
+    return id != 0;
+}
+
+static bool expired_repository_end(struct txn *t)
+{
+    int64_t id = sql_number(t, EXPIRED_REPOSITORY, txn_settled(t));
+
+    if (id)
+        deletion_end(t, id, DELETION_EXPIRED);
+    return id != 0;
+}
+
+static bool expired_file_end(struct txn *t)
+{
+    int64_t file_id = sql_number(t, EXPIRED_FILE, txn_settled(t)), deletion_id = 0;
+
+    if (file_id && txn_has(t, DELETION_SCHEMA))
+        deletion_id = sql_number(t, "SELECT deletion_id FROM deleted_artifact WHERE id = ?", file_id);
+    if (deletion_id)
+        deletion_end(t, deletion_id, DELETION_EXPIRED);
+    else if (file_id)
+        deleted_drop(t, file_id, DELETION_FILE_PURGED);
+    return file_id != 0;
+}
+
+static bool sweep_one(struct txn *t)
+{
+    if (txn_has(t, DELETION_SCHEMA) && (ended_deletion_sweep(t) || expired_repository_end(t)))
+        return true;
+    return expired_file_end(t);
+}
+
+enum err op_deleted_sweep(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    bool more = txn_has(t, DELETION_SCHEMA) && deleted_reviews_run(t);
+
+    while (!more && sweep_one(t))
+        more = txn_spent(t);
+    *ret_result = json_pack("{s:b}", "more", more || properties_sweep(t));
+    return OK;
+}
+
+/* --- on request --- */
+
+enum err op_deletion_purge(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    struct deletion deletion;
+    struct purged sum = { 0 };
+
+    if (deletion_get(txn_reader(t), txn_arena(t), arg_int(args, "id", 0), &deletion) != OK)
+        return fail(why, ERR_NOT_FOUND, "deletion %lld not found", (long long)arg_int(args, "id", 0));
+    if (read_only_refuses(t, deletion.repo_id, why) != OK)
+        return ERR_FORBIDDEN;
+    if (deletion.is_of_repository && strcmp(deletion.state, DELETION_KEPT) == 0)
+        sum.files = deletion.files;
+    deletion_end(t, deletion.id, DELETION_PURGED);
+    bool more = deletion_empty(t, deletion.id, &sum);
+    *ret_result = purged_json(sum, more);
+    return OK;
+}
+
+enum err op_deleted_purge(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    int64_t repo_id = arg_int(args, "repo_id", 0);
+    const char *path = arg_text(args, "path");
+    struct purged sum = { 0 };
+
+    if (!path)
+        return fail(why, ERR_BAD_REQUEST, "deleted.purge: no path");
+    struct path_range below = paths_below(txn_arena(t), path);
+    struct sql *q =
+        sql_query(t, "SELECT id FROM (" DELETED_AT_OR_BELOW ")", repo_id, path, below.from, below.to);
+    bool more = files_purge(t, q, &sum);
+    *ret_result = purged_json(sum, more);
+    return OK;
+}
+
+enum err op_deleted_lose(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    const char *store = arg_text(args, "store"), *key = arg_text(args, "key");
+
+    if (!store || !key)
+        return fail(why, ERR_BAD_REQUEST, "deleted.lose: expected store and key");
+    struct sql *q = sql_query(t,
+                              "SELECT id FROM deleted_artifact WHERE blob_id = "
+                              "(SELECT id FROM blob INDEXED BY blob_by_key WHERE key = ? AND store = ?)",
+                              key, store);
+    *ret_result = json_pack("{s:b}", "more", files_purge(t, q, &(struct purged){ 0 }));
+    return OK;
+}
+
+bool deleted_forget(struct txn *t, int64_t repo_id)
+{
+    return files_purge(t, sql_query(t, "SELECT id FROM deleted_artifact WHERE repo_id = ?", repo_id),
+                       &(struct purged){ 0 });
+}
+
+/* --- when a storage is full --- */
+
+/* 0: there is none. */
+static int64_t spare_deletion_find(struct txn *t, const char *store)
+{
+    return sql_number(
+        t,
+        "SELECT k.deletion_id FROM store_usage CROSS JOIN deleted_repository k USING (repo_id) "
+        "WHERE store = ?1 AND " KEEPS_BY_DEFAULT(
+            "k") " UNION ALL "
+                 "SELECT d.id FROM deletion_usage u CROSS JOIN repository r ON r.id = u.repo_id "
+                 "CROSS JOIN deletion d INDEXED BY deletion_still_kept ON d.repo_id = r.id "
+                 "WHERE store = ?1 AND " KEEPS_BY_DEFAULT("r") " AND state = '" DELETION_KEPT "' LIMIT 1",
+        store);
+}
+
+bool deletions_give_way(struct txn *t, const char *store, int64_t *ret_count)
+{
+    for (int64_t id; (id = spare_deletion_find(t, store));) {
+        deletion_end(t, id, DELETION_EXPIRED);
+        ++*ret_count;
+        if (txn_spent(t))
+            return true;
+    }
+    return false;
+}
+
+enum err op_deletion_give_way(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    const char *store = arg_text(args, "store");
+    int64_t count = 0;
+
+    if (!store)
+        return fail(why, ERR_BAD_REQUEST, "deletion.give_way: no store");
+    bool more = deletions_give_way(t, store, &count);
+    *ret_result = json_pack("{s:I, s:b}", "deletions", (json_int_t)count, "more", more);
+    return OK;
+}
+
+/* --- the audit log --- */
+
+static const char *deletion_name(struct txn *t, const json_t *args)
+{
+    struct deletion deletion;
+
+    if (deletion_get(txn_reader(t), txn_arena(t), arg_int(args, "id", 0), &deletion) != OK)
+        return "";
+    return deletion.repository;
+}
+
+static json_t *deletion_state(struct txn *t, const json_t *args, bool after)
+{
+    struct deletion d;
+
+    if (deletion_get(txn_reader(t), txn_arena(t), arg_int(args, "id", 0), &d) != OK)
+        return NULL;
+    return json_pack("{s:I, s:s, s:I, s:I}", "deletion", (json_int_t)d.id, "state", d.state, "files",
+                     (json_int_t)d.files, "bytes", (json_int_t)d.bytes);
+}
+const struct audit_family audit_family_deletion = { deletion_name, deletion_state };
+
+static const char *purge_name(struct txn *t, const json_t *args)
+{
+    const char *store = arg_text(args, "store");
+
+    return store ? arena_strdup(txn_arena(t), store) : audit_family_artifact.name(t, args);
+}
+
+static json_t *no_state(struct txn *t, const json_t *args, bool after)
+{
+    return NULL;
+}
+const struct audit_family audit_family_purge = { purge_name, no_state };

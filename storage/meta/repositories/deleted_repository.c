@@ -1,0 +1,181 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Keeps a deleted hosted repository for the time of its `keep_deleted`, and brings it back.
+ *
+ * Only the repository's own row goes away, which frees its name. All other rows name it by its id, so they
+ * stay as they are and nobody sees them. Deleting and restoring therefore cost the same for any size. */
+#include <string.h>
+
+#include "pantera/base/json.h"
+#include "pantera/meta/repositories/format.h"
+#include "pantera/meta/repositories/repository.h"
+#include "pantera/meta/time.h"
+#include "storage/meta/artifacts/deletion.h"
+#include "storage/meta/artifacts/objects.h"
+#include "storage/meta/audit/audit.h"
+#include "storage/meta/ops.h"
+
+/* --- deleting --- */
+
+bool deleted_repository_keep(struct txn *t, int64_t repo_id)
+{
+    const struct keeping *keeping = keeping_of(t, repo_id);
+
+    if (!keeping->period_ms || !txn_has(t, DELETION_SCHEMA))
+        return false;
+    int64_t id = deletion_begin(t, repo_id, NULL);
+    check(sql_do(t, "UPDATE deletion SET is_of_repository = true WHERE id = ?", "i", id) == OK);
+    check(sql_do(t,
+                 "UPDATE deletion SET files = artifact_count, kept_files = artifact_count, bytes = s.bytes "
+                 "FROM repository_stats s WHERE id = ? AND s.repo_id = deletion.repo_id",
+                 "i", id) == OK);
+    const char *name = sql_text(t, txn_arena(t), "SELECT name FROM repository WHERE id = ?", repo_id);
+    check(sql_do(t,
+                 "INSERT INTO deleted_repository SELECT id, ?2, ?3, storage, config, created_ms, created_by, "
+                 "(SELECT json_group_array(json_object('group_id', g.id, 'position', m.key, 'takes_uploads', "
+                 "g.config ->> '$.repo.upload_to' IS r.name)) FROM repository g, "
+                 "json_each(g.config, '$.repo.members') m WHERE m.value = r.name), ?4 "
+                 "FROM repository r WHERE id = ?1",
+                 "iiis", repo_id, id, txn_date(t) + keeping->period_ms,
+                 webhooks_deleted_name(t, name)) == OK);
+    return true;
+}
+
+void deleted_repository_release(struct txn *t, int64_t deletion_id)
+{
+    int64_t repo_id = sql_number(t,
+                                 "DELETE FROM deleted_repository WHERE deletion_id = ?1 AND repo_id = "
+                                 "(SELECT repo_id FROM deletion WHERE id = ?1) RETURNING repo_id",
+                                 deletion_id);
+
+    if (!repo_id)
+        return;
+    check(sql_do(t, "UPDATE deletion SET kept_files = 0 WHERE id = ?", "i", deletion_id) == OK);
+    repository_discard(t, repo_id);
+}
+
+/* --- restoring --- */
+
+struct kept_repository {
+    struct deletion deletion;
+    const char *storage, *webhook_name;
+    json_t *config, *memberships;
+};
+
+static enum err kept_repository_get(struct txn *t, int64_t deletion_id, struct kept_repository *ret,
+                                    struct why *why)
+{
+    enum { STORAGE, CONFIG, MEMBERSHIPS, WEBHOOK_NAME };
+    struct arena *a = txn_arena(t);
+
+    if (deletion_get(txn_reader(t), a, deletion_id, &ret->deletion) != OK)
+        return fail(why, ERR_NOT_FOUND, "deletion %lld not found", (long long)deletion_id);
+    struct sql *q = sql_query(t,
+                              "SELECT storage, config, memberships, webhook_name FROM deleted_repository "
+                              "WHERE repo_id = ? AND deletion_id = ?",
+                              ret->deletion.repo_id, deletion_id);
+    bool found = sql_row(q);
+    if (found) {
+        ret->storage = sql_str(q, STORAGE, a);
+        ret->config = json_in(a, json_loads(sql_str(q, CONFIG, NULL), 0, NULL));
+        ret->memberships = json_in(a, json_loads(sql_str(q, MEMBERSHIPS, NULL), 0, NULL));
+        ret->webhook_name = sql_str(q, WEBHOOK_NAME, a);
+    }
+    sql_end(q);
+    return found ? OK : fail(why, ERR_CONFLICT, "deletion %lld is no longer kept", (long long)deletion_id);
+}
+
+static enum err place_check(struct txn *t, const struct kept_repository *kept, const char *name,
+                            struct why *why)
+{
+    enum err e = repo_name_check_for(kept->deletion.type, name, why);
+
+    if (e != OK)
+        return e;
+    if (sql_exists(t, "SELECT 1 FROM repository WHERE name = ?", name) || prefix_taken(t, name))
+        return fail(why, ERR_CONFLICT,
+                    "the name '%.100s' is in use again. Restore the repository under another name, with "
+                    "`pantera deletion undo %lld --name NAME`",
+                    name, (long long)kept->deletion.id);
+    if (!sql_exists(t,
+                    "SELECT 1 FROM storage_alias WHERE repo IN ('', CAST(? AS TEXT)) AND name = ? "
+                    "AND deleted_ms IS NULL",
+                    kept->deletion.repo_id, kept->storage))
+        return fail(why, ERR_CONFLICT, "the repository's storage location '%.100s' has been deleted",
+                    kept->storage);
+    return read_only_refuses(t, kept->deletion.repo_id, why);
+}
+
+/* Puts the repository back at its place in a group, and changes nothing else there. */
+static void group_rejoin(struct txn *t, const char *name, const json_t *membership, json_t *config)
+{
+    json_t *settings = json_object_get(config, "repo"), *members = json_object_get(settings, "members");
+    size_t position = (size_t)arg_int(membership, "position", 0), count = json_array_size(members);
+
+    json_array_insert_new(members, position < count ? position : count, json_string(name));
+    if (arg_int(membership, "takes_uploads", 0) && !json_object_get(settings, "upload_to"))
+        json_object_set_new(settings, "upload_to", json_string(name));
+    char *text = json_dumps(config, JSON_COMPACT | JSON_SORT_KEYS);
+    check(text != NULL);
+    check(sql_do(t, "UPDATE repository SET config = ?, updated_ms = ? WHERE id = ?", "sii", text, txn_now(t),
+                 arg_int(membership, "group_id", 0)) == OK);
+    free(text);
+}
+
+/* Returns {groups, left_groups}: the names of those that it has joined, and the number of the others. Joining
+ * changes a group, so the caller needs the permissions for that. */
+static json_t *groups_rejoin(struct txn *t, const struct kept_repository *kept, const json_t *args)
+{
+    enum { NAME, TYPE, CONFIG };
+    struct arena *a = txn_arena(t);
+    json_t *joined = json_array(), *membership;
+    json_int_t left = 0;
+    size_t i;
+
+    json_array_foreach (kept->memberships, i, membership) {
+        struct sql *q =
+            sql_query(t, "SELECT name, type, config FROM repository WHERE id = ? AND type LIKE '%-group'",
+                      arg_int(membership, "group_id", 0));
+        bool fits = sql_row(q) && types_fit(sql_str(q, TYPE, NULL), kept->deletion.type);
+        const char *group = fits ? sql_str(q, NAME, a) : NULL;
+        json_t *config = fits ? json_in(a, json_loads(sql_str(q, CONFIG, NULL), 0, NULL)) : NULL;
+        sql_end(q);
+        if (!fits)
+            continue;
+        if (!json_flag_at(args, "joins_groups") || caller_hidden(t, args, &group, 1)) {
+            left++;
+            continue;
+        }
+        group_rejoin(t, arg_text(args, "name"), membership, config);
+        json_array_append_new(joined, json_string(group));
+    }
+    return json_pack("{s:o, s:I}", "groups", joined, "left_groups", left);
+}
+
+enum err op_repo_restore(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    const char *name = arg_text(args, "name");
+    struct kept_repository kept;
+
+    if (!name)
+        return fail(why, ERR_BAD_REQUEST, "repo.restore: no name");
+    enum err e = kept_repository_get(t, arg_int(args, "deletion_id", 0), &kept, why);
+    if (e == OK)
+        e = place_check(t, &kept, name, why);
+    if (e != OK)
+        return e;
+    int64_t repo_id = kept.deletion.repo_id;
+    check(
+        sql_do(t,
+               "INSERT INTO repository (id, name, type, storage, config, created_ms, updated_ms, created_by, "
+               "updated_by) SELECT repo_id, ?, ?, storage, config, created_ms, ?, created_by, ? "
+               "FROM deleted_repository WHERE repo_id = ?",
+               "ssisi", name, kept.deletion.type, txn_now(t), arg_text(args, "by"), repo_id) == OK);
+    check(sql_do(t, "DELETE FROM deleted_repository WHERE repo_id = ?", "i", repo_id) == OK);
+    check(sql_do(t, "UPDATE deletion SET kept_files = 0 WHERE id = ?", "i", kept.deletion.id) == OK);
+    deletion_end(t, kept.deletion.id, DELETION_UNDONE);
+    stats_add(t, repo_id, kept.deletion.files, kept.deletion.bytes);
+    retention_note_change(t, repo_id, NULL, kept.config); /* Its rules wait, as new ones do. */
+    webhooks_rename(t, kept.webhook_name, name);
+    *ret_result = groups_rejoin(t, &kept, args);
+    return OK;
+}

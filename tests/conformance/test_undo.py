@@ -1,0 +1,182 @@
+# SPDX-License-Identifier: Apache-2.0
+"""With default settings, every way to delete in every format is one deletion. Undoing it gives clients and pages
+what they had before, and purging it leaves nothing."""
+import gzip
+import json
+import re
+from urllib.parse import quote
+
+import pytest
+
+from client_deletions import client_deletions
+from deletions import Deletions
+from drivers import FORMATS
+
+DEFAULT_CONDITION = "one node"
+VERSIONS = ("1.0.0", "1.1.0", "1.2.0")
+every_format = pytest.mark.parametrize("kind", FORMATS, ids=str)
+pytestmark = pytest.mark.upgraded
+
+# An index says when it was last written, npm's revision counts the changes, and pakx signs its URLs.
+CHANGING = re.compile(rb'("(?:modified|_rev|generated|tarballUrl)": ?")[^"]*|(<lastUpdated>)\d+|(generated: ).*')
+
+
+def comparable(index):
+    """The order of a JSON object's members has no meaning."""
+    text = CHANGING.sub(rb"\1\2\3", gzip.decompress(index) if index.startswith(b"\x1f\x8b") else index)
+    try:
+        return json.loads(text)
+    except ValueError:
+        return text
+
+
+class Site:
+    def __init__(self, place, kind, **keys):
+        self.place, self.kind, self.admin, self.package = place, kind, place.admin, kind.packages[0]
+        self.repo = place.repository(kind, **keys)
+        self.api = f"/repositories/{self.repo}"
+        self.deletions = Deletions(self.admin, self.repo)
+        for version in VERSIONS:
+            self.publish(version)
+        self.before = self.seen()
+
+    def publish(self, version, content="x"):
+        assert self.kind.publish(self.admin, self.repo, self.package, version, f"{content} {version}").status < 300
+
+    def download(self, version):
+        response = self.kind.download(self.admin, self.repo, self.package, version)
+        return response.body if response.status == 200 else None
+
+    def versions(self):
+        """The rows of all package pages, in their order."""
+        titles = [item["title"] for item in self.admin.must("GET", f"{self.api}/packages")["items"]]
+        pages = [self.admin.must("GET", f"{self.api}/packages/{quote(title)}") for title in titles]
+        return [(page["title"], page.get("tags"), row["version"], row.get("size"))
+                for page in pages for row in page["versions"]]
+
+    def seen(self):
+        listed = self.kind.versions(self.admin, self.repo, self.package)
+        index = self.kind.index(self.admin, self.repo, self.package).body
+        if self.kind.name in ("deb", "rpm") and listed:  # Their index is a dated list of other indexes.
+            index = self.kind.digests(self.admin, self.repo, self.package, VERSIONS[0])
+        return {"listed": listed, "index": comparable(index), "pages": self.versions(),
+                "files": [self.download(version) for version in VERSIONS]}
+
+    def delete_version(self, version):
+        if not self.kind.has_versions:
+            assert self.kind.delete(self.admin, self.repo, self.package, version).status < 300
+            return
+        name, spelled = self.kind.named(self.package), self.kind.full_version(version)
+        self.admin.must("DELETE", f"{self.api}/packages/{quote(name)}?version={quote(spelled)}")
+
+    def expect_undo(self):
+        changed = self.seen()
+        assert changed["files"] != self.before["files"]
+        deletion = self.deletions.only()
+        preview = self.deletions.undo(deletion, dry_run=True)
+        assert preview and self.seen() == changed
+        assert self.deletions.undo(deletion) == preview
+        assert not any(item["skipped"] for item in preview)
+        assert self.seen() == self.before
+        assert self.deletions.get(deletion)["state"] == "undone"
+
+
+@every_format
+@pytest.mark.parametrize("version", VERSIONS)
+def test_a_version(place, kind, version):
+    site = Site(place, kind)
+    site.delete_version(version)
+    site.expect_undo()
+
+
+@every_format
+def test_a_file(place, kind):
+    site = Site(place, kind)
+    assert kind.delete(site.admin, site.repo, site.package, "1.1.0").status < 300
+    site.expect_undo()
+
+
+@every_format
+def test_a_top_folder(place, kind):
+    site = Site(place, kind)
+    path = site.package if kind.name == "docker" else kind.file(site.package, "1.0.0")
+    site.admin.must("DELETE", f"{site.api}/packages", {"path": path.split("/")[0]})
+    site.expect_undo()
+
+
+@pytest.mark.parametrize(("kind", "path_of"), client_deletions())
+def test_a_clients_request(place, kind, path_of):
+    site = Site(place, kind)
+    assert site.admin.repo("DELETE", path_of(site.admin, site.repo)).status < 300
+    site.expect_undo()
+
+
+@pytest.mark.parametrize("kind", [kind for kind in FORMATS if kind.has_versions], ids=str)
+def test_a_retention_run(place, kind):
+    site = Site(place, kind, retention=[{"keep_versions": 1}])
+    place.run_retention()
+    site.admin.must("PATCH", site.api, {"repo": {"retention": None}})
+    assert site.deletions.get(site.deletions.only())["reason"] == "retention"
+    site.expect_undo()
+
+
+@every_format
+def test_a_repository(place, kind):
+    site = Site(place, kind)
+    size = site.deletions.sizes()
+    site.admin.must("DELETE", site.api)
+    deletion = site.deletions.of_repository()
+    assert site.download("1.0.0") is None
+    site.deletions.undo(deletion)
+    assert (site.seen(), site.deletions.sizes()) == (site.before, size)
+    site.publish("1.3.0")
+
+
+@every_format
+def test_an_undo_leaves_other_deletions_alone(place, kind):
+    site = Site(place, kind)
+    site.delete_version("1.2.0")
+    site.before = site.seen()
+    withdrawal = site.deletions.only()
+    site.delete_version("1.0.0")
+    site.deletions.undo(site.deletions.kept()[0])
+    assert site.seen() == site.before
+    assert site.deletions.kept() == [withdrawal]
+
+
+@every_format
+def test_a_repeated_undo_revives_nothing(place, kind):
+    site = Site(place, kind)
+    site.delete_version("1.0.0")
+    first = site.deletions.only()
+    site.deletions.undo(first)
+    site.delete_version("1.0.0")
+    site.deletions.undo(first)
+    assert site.download("1.0.0") is None
+
+
+@pytest.mark.parametrize("kind", [kind for kind in FORMATS if kind.name != "huggingface"], ids=str)
+def test_an_undo_replaces_nothing_newer(place, kind):
+    """Other content would be another commit in huggingface."""
+    site = Site(place, kind)
+    site.delete_version("1.1.0")
+    site.publish("1.1.0", "other")
+    newer = site.seen()
+    assert newer["files"][1] not in (None, site.before["files"][1])
+    (outcome,) = site.deletions.undo(site.deletions.only())
+    assert outcome["skipped"] and "published again" in outcome["reason"]
+    assert site.seen() == newer
+
+
+@every_format
+def test_a_purge_leaves_nothing(place, kind):
+    site = Site(place, kind)
+    site.delete_version("1.1.0")
+    deletion, remaining = site.deletions.only(), site.seen()
+    assert site.deletions.sizes()["deleted_size"] > 0
+    assert site.deletions.purge(deletion)["files"] > 0
+    assert site.deletions.sizes()["deleted_size"] == 0
+    refusal = site.admin.api("POST", f"/deletions/{deletion}/undo", {})
+    assert refusal.status == 409 and "purged" in json.dumps(refusal.json())
+    assert not site.admin.must("GET", f"{site.api}/deleted")["items"]
+    assert site.seen() == remaining
