@@ -12,6 +12,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/typed.h"
 #include "src/cli/changes.h"
+#include "src/cli/deletions.h"
 #include "src/cli/usage/usage.h"
 
 static const struct cli_command commands[] = {
@@ -88,13 +89,16 @@ static int run_and_report(struct cli *cli, const struct cli_command *c, const st
 {
     struct change change;
     int code = change_begin(cli, c, arguments, &change);
+    deletions_begin(cli, c);
     if (code == CLI_OK)
         code = (c->run)(cli, arguments->count, arguments->words);
-    if (code != CLI_OK)
-        return code;
-    command_confirm(cli, c, arguments);
-    change_show(cli, &change);
-    return CLI_OK;
+    if (code == CLI_OK) {
+        command_confirm(cli, c, arguments);
+        change_show(cli, &change);
+    }
+    if (code == CLI_OK || code == CLI_FAILED) /* a command can fail after it has deleted something */
+        deletions_tell(cli);
+    return code;
 }
 
 static int run(struct cli *cli, const struct cli_command *c, const struct arguments *arguments,

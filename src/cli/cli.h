@@ -40,10 +40,11 @@ struct cli {
     /* Bodies have keys that the user wrote, in a command whose earlier releases ignored unknown ones. The
      * server then warns of such a key, and does not refuse it. */
     bool lenient;
-    bool only_creates;  /* the user typed `create` for a command that can also replace an object */
-    const char *commit; /* of the source */
-    json_t *result;     /* what --json prints if the command itself prints no JSON; the arena's, or NULL */
-    json_t *warned;     /* the warnings that were printed, as keys */
+    bool only_creates;      /* the user typed `create` for a command that can also replace an object */
+    const char *commit;     /* of the source */
+    const char *request_id; /* for all requests to the server; NULL: it gives each one its own */
+    json_t *result; /* what --json prints if the command itself prints no JSON; the arena's, or NULL */
+    json_t *warned; /* the warnings that were printed, as keys */
     struct cli_option {
         const char *name, *value; /* a flag's value is "" */
     } options[CLI_OPTIONS];

@@ -70,7 +70,7 @@ static const char *authorization_of(struct cli *cli)
 
 static const char *const *request_headers(struct cli *cli, const struct cli_request *r)
 {
-    const char **headers = arena_alloc(&cli->arena, (CLI_HEADERS + 5) * sizeof *headers), **next = headers;
+    const char **headers = arena_alloc(&cli->arena, (CLI_HEADERS + 6) * sizeof *headers), **next = headers;
     *next++ = r->from ? "Content-Type: application/octet-stream" : "Content-Type: application/json";
     for (size_t i = 0; i < CLI_HEADERS; i++)
         if (r->headers[i])
@@ -79,6 +79,8 @@ static const char *const *request_headers(struct cli *cli, const struct cli_requ
         *next++ = "Prefer: handling=strict";
     if (cli->only_creates && strcmp(r->method, "PUT") == 0)
         *next++ = "If-None-Match: *";
+    if (!r->url && cli->request_id)
+        *next++ = arena_printf(&cli->arena, "X-Request-Id: %s", cli->request_id);
     if (!r->url)
         *next = authorization_of(cli);
     return headers;

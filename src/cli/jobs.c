@@ -189,6 +189,8 @@ static int wait_for(struct cli *cli, long long id)
             fprintf(stderr, "\r\033[K%s", active ? progress_text(cli, job) : "");
         if (job && !active) {
             code = ended(cli, job);
+            if (strcmp(json_get_text(job, "kind"), "retention") == 0) /* for deletions_tell */
+                cli->request_id = arena_printf(&cli->arena, "retention-%lld", id);
             json_decref(job);
             return code;
         }

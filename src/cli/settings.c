@@ -204,7 +204,7 @@ int cli_storage_list(struct cli *cli, int argc, char **argv)
 {
     return cli_get(cli, "/storages", NULL,
                    (const char *const[]){ "NAME:name", "FILES:files", "BYTES:bytes", "KEY:key_id",
-                                          "CONFIGURATION:config", NULL });
+                                          "CONFIGURATION:config", "DELETED:deleted_bytes", NULL });
 }
 
 int cli_storage_put(struct cli *cli, int argc, char **argv)

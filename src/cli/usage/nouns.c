@@ -27,6 +27,7 @@ static const struct noun_row {
     COMMAND("search"),
     NOUN("go", "Pack and publish Go modules"),
     NOUN("retention", "Preview and run the cleanup of old versions"),
+    NOUN("deletion", "Undo a deletion, or purge its files"),
     NOUN("preset", "Save upstream URLs for new proxies"),
 
     GROUP("Supply chain security"),

@@ -1,0 +1,290 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `pantera deletion` and `pantera repo purge`: list, undo and purge deletions. */
+#include "src/cli/deletions.h"
+
+#include <string.h>
+
+#include "pantera/base/ids.h"
+#include "pantera/base/json.h"
+
+enum { RETRIES = 30, RETRY_PAUSE_MS = 1000 };
+
+static const char *path_of(struct cli *cli, const char *id, const char *rest)
+{
+    return cli_path(cli, "deletions", id, rest);
+}
+
+static long long number_at(const json_t *object, const char *key)
+{
+    return json_integer_value(json_object_get(object, key));
+}
+
+static const char *files_text(struct cli *cli, long long count)
+{
+    return arena_printf(&cli->arena, "%lld %s", count, count == 1 ? "file" : "files");
+}
+
+/* The items of all pages. NULL: the error has been printed. */
+static json_t *pages_get(struct cli *cli, const char *path, int *ret_exit)
+{
+    json_t *items = json_in(&cli->arena, json_array());
+
+    for (const char *next = path; next;) {
+        json_t *page = json_in(&cli->arena, cli_must(cli, "GET", next, NULL, ret_exit));
+        if (!page)
+            return NULL;
+        json_array_extend(items, json_object_get(page, "items"));
+        const char *marker = json_string_at(page, "marker");
+        next = marker
+                   ? arena_printf(&cli->arena, "%s%cmarker=%s", path, strchr(path, '?') ? '&' : '?', marker)
+                   : NULL;
+    }
+    return items;
+}
+
+/* Each step of an undo or a purge can be repeated, so the command outlasts a failover. The arena owns the
+ * response. NULL: the error has been printed. */
+static json_t *step_send(struct cli *cli, const char *path, const json_t *body, int *ret_exit)
+{
+    const char *text = body ? json_text(&cli->arena, json_deep_copy(body)) : NULL;
+
+    for (unsigned tries = 0;; tries++) {
+        struct cli_request request = { .method = "POST", .path = path, .text = text };
+        json_t *answer = json_in(&cli->arena, cli_send(cli, &request));
+        if (request.status != 503 || tries == RETRIES) {
+            *ret_exit = cli_report(cli, &request, answer);
+            return *ret_exit == CLI_OK ? answer : NULL;
+        }
+        cli_pause(cli, RETRY_PAUSE_MS);
+    }
+}
+
+/* --- after a command that deletes --- */
+
+static bool can_delete(const struct cli_command *c)
+{
+    return c->run == cli_package_delete || c->run == cli_file_delete || c->run == cli_repo_delete;
+}
+
+void deletions_begin(struct cli *cli, const struct cli_command *command)
+{
+    enum { ID_BYTES = 16 };
+
+    if (!can_delete(command) || cli_option(cli, "dry-run"))
+        return;
+    char *id = arena_alloc(&cli->arena, 2 * ID_BYTES + 1);
+    random_hex(id, ID_BYTES);
+    cli->request_id = id;
+}
+
+/* A server before 0.8.0 has no such list, and then there is nothing to say. */
+void deletions_tell(struct cli *cli)
+{
+    int status;
+
+    if (!cli->request_id)
+        return;
+    const char *path = arena_printf(&cli->arena, "/deletions?request_id=%s", cli->request_id);
+    const json_t *page = json_in(&cli->arena, cli_call(cli, "GET", path, NULL, &status)), *deletion;
+    size_t i;
+
+    json_array_foreach (json_object_get(page, "items"), i, deletion)
+        if (json_string_at(deletion, "until"))
+            cli_say("to undo the deletion in '%s', run `pantera deletion undo %lld` before %s",
+                    json_get_text(deletion, "repository"), number_at(deletion, "id"),
+                    json_get_text(deletion, "until"));
+}
+
+/* --- reading --- */
+
+static const char *what_text(struct cli *cli, const json_t *deletion)
+{
+    const char *first = json_string_at(deletion, "first");
+
+    if (strcmp(json_get_text(deletion, "kind"), "repository") == 0)
+        return "the repository";
+    if (!first)
+        return "layers";
+    return number_at(deletion, "files") > 1 ? arena_printf(&cli->arena, "%s, ...", first) : first;
+}
+
+int cli_deletion_list(struct cli *cli, int argc, char **argv)
+{
+    static const char *const columns[] = { "ID:id",     "DELETED:deleted", "REPOSITORY:repository",
+                                           "WHAT:what", "FILES:files",     "SIZE:bytes",
+                                           "BY:by",     "STATE:state",     "UNTIL:until",
+                                           NULL };
+    const char *path =
+        argc ? arena_printf(&cli->arena, "/deletions?repository=%s", cli_escape(cli, argv[0])) : "/deletions";
+    int code;
+    json_t *rows = pages_get(cli, path, &code), *row;
+    size_t i;
+
+    if (!rows)
+        return code;
+    json_array_foreach (cli->json ? NULL : rows, i, row) {
+        json_object_set_new(row, "what", json_string(what_text(cli, row)));
+        if (strcmp(json_get_text(row, "reason"), "retention") == 0)
+            json_object_set_new(row, "by", json_string("retention"));
+    }
+    return cli_show(cli, json_incref(rows), columns);
+}
+
+int cli_deletion_show(struct cli *cli, int argc, char **argv)
+{
+    int code;
+    json_t *deletion = json_in(&cli->arena, cli_must(cli, "GET", path_of(cli, argv[0], ""), NULL, &code));
+    json_t *files = deletion ? pages_get(cli, path_of(cli, argv[0], "/files"), &code) : NULL;
+
+    if (!files)
+        return code;
+    if (cli->json) {
+        json_object_set(deletion, "items", files);
+        cli_print_json(deletion);
+        return CLI_OK;
+    }
+    const char *until = json_string_at(deletion, "until");
+    cli_print_line(arena_printf(&cli->arena, "Deletion:    %lld (%s%s%s)", number_at(deletion, "id"),
+                                json_get_text(deletion, "state"), until ? " until " : "",
+                                until ? until : ""));
+    cli_print_line(arena_printf(&cli->arena, "Repository:  %s", json_get_text(deletion, "repository")));
+    cli_print_line(arena_printf(&cli->arena, "Deleted:     %s by %s", json_get_text(deletion, "deleted"),
+                                json_get_text(deletion, "by")));
+    cli_print_line(arena_printf(&cli->arena, "Reason:      %s", json_get_text(deletion, "reason")));
+    cli_print_line(arena_printf(&cli->arena, "Size:        %s, %s",
+                                files_text(cli, number_at(deletion, "files")),
+                                cli_size_text(&cli->arena, (double)number_at(deletion, "bytes"))));
+    if (json_array_size(files) > 0) {
+        cli_print_line("");
+        cli_table(files, (const char *const[]){ "NAME:name", "PATH:path", "SIZE:size", "STATE:state", NULL });
+    }
+    return CLI_OK;
+}
+
+/* --- undoing --- */
+
+static int outcomes_show(struct cli *cli, json_t *items)
+{
+    const char *success = cli_option(cli, "dry-run") ? "would be restored" : "restored";
+    json_t *item;
+    size_t i;
+
+    json_array_foreach (cli->json ? NULL : items, i, item) {
+        const char *reason = json_string_at(item, "reason");
+        json_object_set_new(item, "result",
+                            reason ? json_sprintf("skipped: %s", reason) : json_string(success));
+    }
+    return cli_show(cli, json_incref(items),
+                    (const char *const[]){ "NAME:name", "FILES:files", "RESULT:result", NULL });
+}
+
+/* False: nothing was skipped. */
+static bool skipped_tell(const json_t *items)
+{
+    size_t skipped = 0, i;
+    const json_t *item;
+
+    json_array_foreach (items, i, item)
+        if (json_flag_at(item, "skipped")) {
+            cli_say_tamed("skipped %s: %s", json_get_text(item, "name"), json_get_text(item, "reason"));
+            skipped++;
+        }
+    if (skipped > 0)
+        cli_say("%zu restored, %zu skipped", json_array_size(items) - skipped, skipped);
+    return skipped > 0;
+}
+
+int cli_deletion_undo(struct cli *cli, int argc, char **argv)
+{
+    json_t *items = json_in(&cli->arena, json_array());
+    json_t *body =
+        json_in(&cli->arena, json_pack("{s:b, s:s*}", "dry_run", cli_option(cli, "dry-run") != NULL, "name",
+                                       cli_option(cli, "name")));
+    int code;
+
+    for (bool more = true; more;) {
+        const json_t *answer = step_send(cli, path_of(cli, argv[0], "/undo"), body, &code);
+        if (!answer && (code == CLI_UNAVAILABLE || json_array_size(items) > 0) && !cli_option(cli, "dry-run"))
+            cli_say("some versions may be back already; run the command again to restore the rest");
+        if (!answer)
+            return code;
+        json_array_extend(items, json_object_get(answer, "items"));
+        json_object_set(body, "marker", json_object_get(answer, "marker"));
+        more = json_flag_at(answer, "hasMore");
+    }
+    if (!cli_option(cli, "dry-run") && skipped_tell(items))
+        return CLI_FAILED;
+    return outcomes_show(cli, items);
+}
+
+/* --- purging --- */
+
+static int purge_run(struct cli *cli, const char *path, const json_t *body)
+{
+    long long files = 0, freed_bytes = 0;
+    int code;
+
+    for (bool more = true; more;) {
+        const json_t *answer = step_send(cli, path, body, &code);
+        if (!answer)
+            return code;
+        files += number_at(answer, "files");
+        freed_bytes += number_at(answer, "freed_bytes");
+        more = json_flag_at(answer, "more");
+    }
+    cli->result = json_in(&cli->arena, json_pack("{s:I, s:I}", "files", files, "freed_bytes", freed_bytes));
+    if (cli->json)
+        return CLI_OK;
+    if (freed_bytes == 0)
+        printf("%s purged\n", files_text(cli, files));
+    else
+        printf("%s purged; the garbage collector will free %s\n", files_text(cli, files),
+               cli_size_text(&cli->arena, (double)freed_bytes));
+    return CLI_OK;
+}
+
+/* Prints or confirms a purge, and then runs it. `preview` has the numbers. */
+static int purge(struct cli *cli, const char *what, json_t *preview, const char *path, const json_t *body)
+{
+    if (cli_option(cli, "dry-run")) {
+        cli->result = preview;
+        if (!cli->json)
+            cli_print_line(arena_printf(&cli->arena, "would purge %s", what));
+        return CLI_OK;
+    }
+    const char *warning = arena_printf(&cli->arena, "This purges %s. It cannot be undone.", what);
+    return cli_confirm_deletions(cli, warning) ? purge_run(cli, path, body) : CLI_FAILED;
+}
+
+int cli_deletion_purge(struct cli *cli, int argc, char **argv)
+{
+    int code;
+    json_t *deletion = json_in(&cli->arena, cli_must(cli, "GET", path_of(cli, argv[0], ""), NULL, &code));
+
+    if (!deletion)
+        return code;
+    bool is_of_repository = strcmp(json_get_text(deletion, "kind"), "repository") == 0;
+    const char *what = arena_printf(
+        &cli->arena, is_of_repository ? "%s with the repository '%s'" : "%s of '%s'",
+        files_text(cli, number_at(deletion, "kept_files")), json_get_text(deletion, "repository"));
+    return purge(cli, what, deletion, path_of(cli, argv[0], "/purge"), NULL);
+}
+
+int cli_repo_purge(struct cli *cli, int argc, char **argv)
+{
+    const char *path = cli_path(cli, "repositories", argv[0], "/purge");
+    json_t *body =
+        json_in(&cli->arena, json_pack("{s:s*, s:b}", "path", argc > 1 ? argv[1] : NULL, "dry_run", true));
+    int code;
+    json_t *preview = step_send(cli, path, body, &code);
+
+    if (!preview)
+        return code;
+    json_object_del(body, "dry_run");
+    const char *what = arena_printf(&cli->arena, "%s%s (%s) that %s deleted from '%s'",
+                                    json_flag_at(preview, "more") ? "at least " : "",
+                                    files_text(cli, number_at(preview, "files")),
+                                    cli_size_text(&cli->arena, (double)number_at(preview, "bytes")),
+                                    number_at(preview, "files") == 1 ? "was" : "were", argv[0]);
+    return purge(cli, what, preview, path, body);
+}
