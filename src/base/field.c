@@ -52,6 +52,8 @@ static bool has_rows_inside(const struct fields *table, const char *key)
 
 /* --- what people type --- */
 
+#define NO_TIME "0s" /* people write zero without a unit */
+
 static json_t *understood(struct arena *a, enum field_type type, const char *text)
 {
     char room[TYPED_DURATION_ROOM];
@@ -64,7 +66,8 @@ static json_t *understood(struct arena *a, enum field_type type, const char *tex
     case FIELD_SWITCH: return typed_switch(text, &on) == TYPED_GOOD ? json_boolean(on) : NULL;
     case FIELD_NUMBER:
     case FIELD_BYTES: return typed_size(text, &number) == TYPED_GOOD ? json_integer(number) : NULL;
-    case FIELD_DURATION: return json_string(typed_duration_stored(text, room));
+    case FIELD_DURATION:
+        return json_string(strcmp(text, "0") == 0 ? NO_TIME : typed_duration_stored(text, room));
     default: return NULL;
     }
 }
@@ -78,6 +81,8 @@ void field_understand(struct arena *a, enum field_type type, json_t *object, con
         if (type == FIELD_LIST && json_is_string(item))
             json_string_set(item, typed_trim(a, json_string_value(item)));
     json_t *better = json_is_string(value) ? understood(a, type, json_string_value(value)) : NULL;
+    if (type == FIELD_DURATION && json_is_integer(value) && json_integer_value(value) == 0)
+        better = json_string(NO_TIME);
     if (better)
         json_object_set_new(object, key, better);
 }
