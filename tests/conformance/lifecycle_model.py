@@ -58,6 +58,8 @@ class Repository:
         self.versions = {}  # by Name
         self.images = {}  # by Name, with the digest as its version
         self.builds = collections.defaultdict(list)  # the digests that each tag has had, oldest first
+        self.deletions = {}  # by ID: {Name: Version} for what can still be undone
+        self.purged = set()  # IDs
 
     def names(self):
         return {*self.versions, *self.images}
@@ -81,6 +83,22 @@ class Repository:
         if name in self.images:
             return {name: self.images.pop(name)} | {tag: self.versions.pop(tag) for tag in self.tags_of(name)}
         return {name: self.versions.pop(name)} if name in self.versions else {}
+
+    def contents(self):
+        return self.images | self.versions
+
+    def forget_copies(self, names):
+        """A restore by path takes the newest copy of each."""
+        for name in names:
+            del self.deletions[max(each for each, kept in self.deletions.items() if name in kept)][name]
+
+    def may_stay_deleted(self, deletion, name, is_image):
+        """Images share layers, so any purge can have taken one. A tag does not revive its image."""
+        content = self.deletions[deletion][name].content
+        if name in self.names():
+            return self.get(name).content != content
+        image = Name(name.package, content)
+        return is_image and image not in self.images and (self.purged or image not in self.deletions[deletion])
 
     def selects(self, rule, name, today):
         version = self.versions[name]

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Whatever no command named and no current rule selects stays downloadable, and each preview equals its run.
+Each step that deletes is one deletion, which can be undone until it is purged.
 
 Seeded histories in a staging and a release repository are compared with lifecycle_model.py after each step.
 A failed test prints its history."""
@@ -11,6 +12,7 @@ import pytest
 
 from backups import wait_job
 from command_line import Cli
+from deletions import Deletions
 from drivers import FORMATS
 from fake_clock import Clock, skip_days
 from lifecycle_model import Moment, Name, Repository, Version
@@ -39,12 +41,15 @@ class History:
 
     def play(self):
         weights = {self.publish: 12, self.pull: 1, self.promote: 3, self.delete: 3, self.restore: 2,
-                   self.repeat: 3, self.edit_rules: 5, self.retain: 2, self.wait: 2, self.restart: 0.3}
+                   self.repeat: 3, self.edit_rules: 5, self.retain: 2, self.wait: 2, self.restart: 0.3,
+                   self.undo: 3, self.purge: 0.7}
         for step in self.random.choices(list(weights), list(weights.values()), k=STEPS):
             self.now = self.now._replace(step=self.now.step + 1)
+            earlier = [repo.contents() for repo in self.repos]
             step(self.random.choices(self.repos, (4, 1))[0])
-            for repo in self.repos:
+            for repo, contents in zip(self.repos, earlier, strict=True):
                 assert self.site.listed(repo.name) == repo.names(), f"{repo.name} after {step.__name__}"
+                self.note_deletion(repo, {name: contents[name] for name in contents.keys() - repo.names()})
         for repo in self.repos:
             for name in sorted(repo.names()):
                 self.download(repo, name)
@@ -146,6 +151,47 @@ class History:
         for each, version in removed.items():
             repo.put(each, dataclasses.replace(version, touched=self.now, pulled_day=None),
                      self.site.has_images)
+        repo.forget_copies(removed)
+        self.last_deletion = None
+
+    def note_deletion(self, repo, removed):
+        if not removed:
+            return
+        newest = Deletions(self.site.client, repo.name).kept()[0]
+        assert newest not in repo.deletions and newest not in repo.purged
+        repo.deletions[newest] = removed
+
+    def undo(self, repo):
+        if not (undoable := sorted(each for each, kept in repo.deletions.items() if kept)):
+            return
+        deletion, deletions = self.random.choice(undoable), Deletions(self.site.client, repo.name)
+        preview, outcomes = deletions.undo(deletion, dry_run=True), deletions.undo(deletion)
+        print("undo", deletion, outcomes)
+        if [item["skipped"] for item in preview] != [item["skipped"] for item in outcomes]:
+            self.fault(f"the dry run said {preview}")
+        listed, kept = self.site.listed(repo.name), repo.deletions[deletion]
+        skipped = {name for name in kept if name not in listed or repo.get(name) and
+                   repo.get(name).content != kept[name].content}
+        if unexpected := [name for name in skipped
+                          if not repo.may_stay_deleted(deletion, name, self.site.has_images)]:
+            self.fault(f"the undo left out {unexpected}")
+        if skipped and not any(item["skipped"] for item in outcomes):
+            self.fault(f"the undo did not report {skipped}")
+        for name in sorted(kept.keys() - skipped, key=lambda each: each.version != kept[each].content):
+            version = kept.pop(name)
+            if name not in repo.names():
+                repo.put(name, dataclasses.replace(version, touched=self.now, pulled_day=None),
+                         self.site.has_images)
+        self.last_deletion = None
+
+    def purge(self, repo):
+        if not (kept := sorted(each for each, names in repo.deletions.items() if names)):
+            return
+        deletion = self.random.choice(kept)
+        assert self.run("deletion", "purge", str(deletion)) is None
+        assert "purged" in self.run("deletion", "undo", str(deletion))
+        del repo.deletions[deletion]
+        repo.purged.add(deletion)
         self.last_deletion = None
 
     def scope(self):

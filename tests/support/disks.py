@@ -1,9 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Volumes that are small enough to fill, or slow. Needs root, for tmpfs mounts and strace."""
 import contextlib
+import errno
 import os
 import pathlib
 import subprocess
+
+from pantera import wait_until
 
 
 class SmallDisks:
@@ -34,6 +37,24 @@ def fill(path, name="filler"):
                     f.write(b"\0" * size)
             except OSError:
                 pass
+    return name
+
+
+def leave(path, mebibytes):
+    """Takes the free space of a volume, except for so much. Returns the name of the file that holds it."""
+    name = os.path.join(path, "filler")
+
+    def fill():
+        with open(name, "wb") as f:
+            volume = os.statvfs(path)
+            try:
+                os.posix_fallocate(f.fileno(), 0, volume.f_bavail * volume.f_frsize - (mebibytes << 20))
+            except OSError as error:
+                assert error.errno == errno.ENOSPC  # the node has written since statvfs
+                return False
+        return True
+
+    wait_until("the volume is filled", fill)
     return name
 
 

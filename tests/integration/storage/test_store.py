@@ -1,13 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """The blob store behind our back: objects disappear, disks fill up, the server refuses. What was acknowledged
 after it must be readable, and clients and operators hear what is wrong."""
-import errno
 import glob
 import os
 
 import pytest
 
-from disks import fill
+from disks import fill, leave
 from oci import call, make_repo, sha
 from pantera import PASSWORD, USER, Patient, figure_of, wait_until
 from s3_driver import drive
@@ -134,24 +133,6 @@ def test_a_proxy_fetches_a_missing_copy_again(make_node, up):
         assert r.status == 200 and r.body in (b"", up.files["x"]), r
         assert admin.get("/mirror/x").body == up.files["x"]
         assert sum(asked == "GET" for asked, _, _ in up.log) == n + 2
-
-
-def leave(path, mebibytes):
-    """Takes the free space of a volume, except for so much. Returns the name of the file that holds it."""
-    name = os.path.join(path, "filler")
-
-    def fill():
-        with open(name, "wb") as f:
-            volume = os.statvfs(path)
-            try:
-                os.posix_fallocate(f.fileno(), 0, volume.f_bavail * volume.f_frsize - (mebibytes << 20))
-            except OSError as error:
-                assert error.errno == errno.ENOSPC  # the node has written since statvfs
-                return False
-        return True
-
-    wait_until("the volume is filled", fill)
-    return name
 
 
 def test_a_full_volume_refuses_uploads_and_nothing_else(make_node, small_disk):

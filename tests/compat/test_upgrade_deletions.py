@@ -1,0 +1,52 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What 0.7.0 has kept survives the upgrade, and the default period begins only when the upgrade is final."""
+from command_line import Cli
+from deletions import Deletions
+from fake_clock import Clock, skip_days
+from image_site import ImageSite, image_of
+from oci import sha
+from pantera import wait_until
+from upgrades import TODAY, replace, run_release, wait_state
+
+
+def delete_file(admin, path):
+    admin.put(path, path.encode())
+    assert admin.repo("DELETE", path).status == 204
+
+
+def kept(admin, repo):
+    return [item["path"] for item in admin.must("GET", f"/repositories/{repo}/deleted")["items"]]
+
+
+def test_the_upgrade_purges_nothing(make_node, tmp_path):
+    clock = Clock(tmp_path)
+    node = make_node(env=clock.env, start=False)
+    run_release(node, "0.7.0")
+    images = ImageSite([node.start()], tmp_path, "images", keep_deleted="90d")
+    admin = node.admin()
+    image = images.push("images/app", image_of("app", b"layer"), "1")
+    images.delete("images/app", sha(image.data))
+    admin.must("PUT", "/repositories/files", {"repo": {"type": "file", "storage": "default", "keep_deleted": "90d"}})
+    delete_file(admin, "/files/old")
+    admin.must("PATCH", "/repositories/files", {"repo": {"keep_deleted": "1h"}})  # 0.7.0 leaves the deadline.
+    admin.put_repo("plain")
+
+    replace(node, TODAY, hold=True)
+    admin = node.admin()
+    delete_file(admin, "/plain/held")
+    assert (kept(admin, "plain"), Deletions(admin, "plain").all()) == ([], [])
+    admin.must("POST", "/cluster/upgrade/finalize")
+    wait_state(admin, "done")
+    delete_file(admin, "/plain/final")
+    assert kept(admin, "plain") == ["final"]
+
+    skip_days(node, clock, 30)
+    admin = node.admin()
+    wait_until("the sweep has run", lambda: not kept(admin, "plain"))
+    assert kept(admin, "files") == ["old"]
+    cli = Cli(tmp_path / "home", f"http://127.0.0.1:{node.api_port}").login()
+    cli("repo", "restore", "images", f"app@{sha(image.data)}")
+    assert ImageSite([node], tmp_path).pull("images/app", "1") == sha(image.data)
+    cli("repo", "edit", "files", "--set", "keep_deleted=2h")
+    assert "1 deleted file" in cli.err
+    wait_until("the new period applies", lambda: not kept(admin, "files"))

@@ -1,0 +1,81 @@
+# SPDX-License-Identifier: Apache-2.0
+"""An undo or a purge loses its leader in the middle. Every version stays whole, and the command finishes."""
+import contextlib
+import sqlite3
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from command_line import Cli
+from deletions import Deletions
+from drivers import FORMATS
+from pantera import Patient, wait_until
+
+KINDS = {kind.name: kind for kind in FORMATS}
+# Each package of npm and each image has a commit of its own. Maven's versions share theirs.
+COUNTS = {"npm": 100, "docker": 100, "maven": 600}
+
+
+def number(node, query):
+    with contextlib.closing(sqlite3.connect(f"file:{node.data}/replica.db?mode=ro", uri=True)) as db:
+        return db.execute(query).fetchone()[0]
+
+
+class Site:
+    """One deletion has all packages of the repository."""
+
+    def __init__(self, cluster, kind, home):
+        self.kind, self.leader = kind, cluster.leader()
+        self.node = cluster.others(self.leader)[0]
+        self.admin = Patient(self.node, token=self.node.admin().authorization[7:])
+        self.cli = Cli(home, f"http://127.0.0.1:{self.node.api_port}").login()
+        self.admin.must("PUT", "/repositories/libs", {"repo": {"type": kind.name, "storage": "default"}})
+        prefix = {"npm": "@corp/lib", "docker": "corp/lib", "maven": "corp.libs:lib"}[kind.name]
+        self.packages = [f"{prefix}{n}" for n in range(COUNTS[kind.name])]
+        with ThreadPoolExecutor(8) as pool:
+            published = pool.map(lambda name: kind.publish(self.admin, "libs", name, "1.0.0", name), self.packages)
+            assert {response.status < 300 for response in published} == {True}
+        self.before = self.files()
+        self.admin.must("DELETE", "/repositories/libs/packages", {"path": "@corp" if kind.name == "npm" else "corp"})
+        self.deletion = Deletions(self.admin, "libs").only()
+
+    def files(self):
+        return number(self.node, "SELECT group_concat(path) FROM (SELECT path FROM artifact ORDER BY path)")
+
+    def kept_files(self):
+        return number(self.node, "SELECT kept_files FROM deletion")
+
+    def lose_leader_during(self, verb):
+        """Returns the running command."""
+        total = self.kept_files()
+        command = self.cli.start("deletion", verb, str(self.deletion))
+        wait_until(f"the {verb} has begun", lambda: self.kept_files() < total, pause=0.001)
+        self.leader.kill()
+        assert self.kept_files() > 0, "the command was finished before the leader was lost"
+        return command
+
+
+def finish(command):
+    _, errors = command.communicate(timeout=120)
+    assert command.returncode == 0, errors
+
+
+@pytest.mark.parametrize("kind", [KINDS["npm"], KINDS["docker"], pytest.param(KINDS["maven"], marks=pytest.mark.long)],
+                         ids=str)
+def test_an_undo_finishes_under_the_next_leader(cluster, tmp_path, kind):
+    site = Site(cluster, kind, tmp_path / "home")
+    finish(site.lose_leader_during("undo"))
+    assert site.files() == site.before
+    for package in site.packages:
+        assert kind.versions(site.admin, "libs", package) == {"1.0.0"}
+    site.cli("check")
+
+
+def test_a_purge_finishes_even_without_its_client(cluster, tmp_path):
+    site = Site(cluster, KINDS["maven"], tmp_path / "home")
+    command = site.lose_leader_during("purge")
+    command.kill()
+    command.communicate()
+    assert site.admin.api("POST", f"/deletions/{site.deletion}/undo", {}).status == 409
+    wait_until("no blob is left", lambda: number(site.node, "SELECT count(*) FROM blob") == 0)
+    assert Deletions(site.admin, "libs").sizes() == {"size": 0, "artifact_count": 0, "deleted_size": 0}
