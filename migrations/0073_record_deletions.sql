@@ -75,6 +75,7 @@ CREATE TABLE deleted_repository (
     created_ms INTEGER NOT NULL,
     created_by TEXT,
     memberships TEXT NOT NULL,              -- [{group_id, position, takes_uploads}]
-    webhook_name TEXT NOT NULL              -- what stands for it in the lists of webhooks
+    webhook_name TEXT NOT NULL,             -- what stands for it in the lists of webhooks
+    summaries_cursor INTEGER NOT NULL       -- its files after this one have no summary yet
 );
 CREATE INDEX deleted_repository_by_end ON deleted_repository (until_ms);

@@ -36,14 +36,23 @@ static unsigned content_files_read(struct sql *q, struct arena *a, struct conten
     return count;
 }
 
+#define SELECT_FILES_AFTER(other_type)                                                                       \
+    "SELECT a.doc, a.repo_id, coalesce(r.name, ''), coalesce(r.type, " other_type "), a.path, false, false " \
+    "FROM artifact a LEFT JOIN repository r ON r.id = a.repo_id WHERE a.doc > ? ORDER BY a.doc LIMIT ?"
+#define TYPE_OF_DELETED_REPOSITORY                                                                           \
+    "(SELECT d.type FROM deleted_repository k JOIN deletion d ON d.id = k.deletion_id "                      \
+    "WHERE k.repo_id = a.repo_id), ''"
+
+/* The cursor passes each file once. So the files of a deleted repository are queued too, and wait there in
+ * case it is restored. */
 unsigned contents_after(struct meta_reader *r, struct arena *a, int64_t cursor, unsigned limit,
                         struct content_file *ret)
 {
-    struct sql *q = sql_query(r,
-                              "SELECT a.doc, a.repo_id, coalesce(r.name, ''), coalesce(r.type, ''), a.path, "
-                              "false, false FROM artifact a LEFT JOIN repository r ON r.id = a.repo_id "
-                              "WHERE a.doc > ? ORDER BY a.doc LIMIT ?",
-                              cursor, (int64_t)limit);
+    struct sql *q =
+        sql_query(r,
+                  reader_has(r, "deleted_repository") ? SELECT_FILES_AFTER(TYPE_OF_DELETED_REPOSITORY)
+                                                      : SELECT_FILES_AFTER("''"),
+                  cursor, (int64_t)limit);
 
     return content_files_read(q, a, ret);
 }

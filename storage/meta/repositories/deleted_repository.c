@@ -8,6 +8,7 @@
 #include "pantera/base/json.h"
 #include "pantera/meta/repositories/format.h"
 #include "pantera/meta/repositories/repository.h"
+#include "pantera/meta/search/summary.h"
 #include "pantera/meta/time.h"
 #include "storage/meta/artifacts/deletion.h"
 #include "storage/meta/artifacts/objects.h"
@@ -33,10 +34,10 @@ bool deleted_repository_keep(struct txn *t, int64_t repo_id)
                  "INSERT INTO deleted_repository SELECT id, ?2, ?3, storage, config, created_ms, created_by, "
                  "(SELECT json_group_array(json_object('group_id', g.id, 'position', m.key, 'takes_uploads', "
                  "g.config ->> '$.repo.upload_to' IS r.name)) FROM repository g, "
-                 "json_each(g.config, '$.repo.members') m WHERE m.value = r.name), ?4 "
+                 "json_each(g.config, '$.repo.members') m WHERE m.value = r.name), ?4, ?5 "
                  "FROM repository r WHERE id = ?1",
-                 "iiis", repo_id, id, txn_date(t) + keeping->period_ms,
-                 webhooks_deleted_name(t, name)) == OK);
+                 "iiisi", repo_id, id, txn_date(t) + keeping->period_ms, webhooks_deleted_name(t, name),
+                 summaries_cursor(txn_reader(t))) == OK);
     return true;
 }
 
@@ -170,7 +171,9 @@ enum err op_repo_restore(struct txn *t, const json_t *args, json_t **ret_result,
                "updated_by) SELECT repo_id, ?, ?, storage, config, created_ms, ?, created_by, ? "
                "FROM deleted_repository WHERE repo_id = ?",
                "ssisi", name, kept.deletion.type, txn_now(t), arg_text(args, "by"), repo_id) == OK);
-    check(sql_do(t, "DELETE FROM deleted_repository WHERE repo_id = ?", "i", repo_id) == OK);
+    summaries_rewind(
+        t, sql_number(t, "DELETE FROM deleted_repository WHERE repo_id = ? RETURNING summaries_cursor",
+                      repo_id));
     check(sql_do(t, "UPDATE deletion SET kept_files = 0 WHERE id = ?", "i", kept.deletion.id) == OK);
     deletion_end(t, kept.deletion.id, DELETION_UNDONE);
     stats_add(t, repo_id, kept.deletion.files, kept.deletion.bytes);

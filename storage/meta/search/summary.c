@@ -111,6 +111,12 @@ bool summaries_forget(struct txn *t, int64_t repo_id)
                                            "i", repo_id);
 }
 
+void summaries_rewind(struct txn *t, int64_t cursor)
+{
+    check(sql_do(t, "UPDATE counter SET value = min(value, ?) WHERE name = 'summaries_cursor'", "i",
+                 cursor) == OK);
+}
+
 static void summary_write(struct txn *t, int64_t repo_id, const json_t *package)
 {
     const char *name = json_get_text(package, "name");

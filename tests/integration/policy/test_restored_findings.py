@@ -8,6 +8,8 @@ import pytest
 
 import image_kinds
 from command_line import Cli
+from deletions import Deletions
+from drivers import FORMATS
 from fake_clock import stopped_replica
 from oci import make_repo
 from osv_feeds import CRITICAL, import_records, osv_record
@@ -84,6 +86,40 @@ def test_findings_stay_for_as_long_as_the_image_can_be_restored(make_node, tmp_p
     site.wait_for_none("deleted_artifact")
     site.sweep()
     site.wait_for_none("content_file")
+
+
+@pytest.mark.parametrize("source", SOURCES)
+@pytest.mark.parametrize("deleted", ["images/packages/web?version={index}", "images"])
+def test_findings_apply_from_the_first_pull_after_an_undo(make_node, tmp_path, source, deleted):
+    site = Site(make_node(), tmp_path, source)
+    site.node.admin().must("DELETE", "/repositories/" + deleted.format(index=site.index))
+    site.sweep()
+    deletions = Deletions(site.node.admin(), "images")
+    deletions.undo(deletions.all("")[0]["id"])
+    assert [site.pull("1"), site.pull(site.platform)] == [403, 403]
+
+
+def test_files_that_were_not_read_before_their_repository_was_deleted_are_read_after_the_undo(make_node, tmp_path):
+    site = Site(make_node(), tmp_path, "referrer")
+    admin, (npm,) = site.node.admin(), [kind for kind in FORMATS if kind.name == "npm"]
+    for repo in "libraries", "other":
+        admin.must("PUT", f"/repositories/{repo}", {"repo": {"type": "npm", "storage": "default"}})
+        assert npm.publish(admin, repo, "lib", "1.0.0").status < 300
+    for repo in "images", "libraries":
+        admin.must("DELETE", f"/repositories/{repo}")
+    with stopped_replica(site.node) as db:
+        for table in "content_file", "content_item", "content_link", "package_summary":
+            db.execute(f"DELETE FROM {table}")
+        db.execute("UPDATE counter SET value = 0 WHERE name IN ('contents_cursor', 'summaries_cursor')")
+        db.execute("UPDATE deleted_repository SET summaries_cursor = 0")
+    for table in "content_file", "package_summary":
+        wait_until("the last file is read", lambda table=table: site.select("1", table))
+
+    for repo in "images", "libraries":
+        deletions = Deletions(site.node.admin(), repo)
+        deletions.undo(deletions.of_repository())
+    wait_until("the image is read", lambda: site.pull("1") == 403)
+    wait_until("both packages have a summary", lambda: len(site.select("1", "package_summary")) == 2)
 
 
 def test_a_scan_stays_if_its_image_was_deleted_before_it_was_read(make_node, tmp_path):

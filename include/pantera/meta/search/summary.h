@@ -45,5 +45,7 @@ void summary_file_changed(struct txn *t, int64_t repo_id, const char *path);
 void files_set_yanked(struct txn *t, int64_t repo_id, const json_t *yanks);
 /* Deletes the summaries of a repository. True: the budget is spent. */
 bool summaries_forget(struct txn *t, int64_t repo_id);
+/* The leader looks at the files after `cursor` once more. */
+void summaries_rewind(struct txn *t, int64_t cursor);
 
 #endif
