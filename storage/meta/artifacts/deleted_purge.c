@@ -67,22 +67,23 @@ static bool is_left_to_push(struct txn *t, int64_t file_id)
 static bool deletion_empty(struct txn *t, int64_t id, struct purged *sum)
 {
     enum { FILES_MAX = 1000 }; /* Files that are gone already cost the budget no rows. */
-    struct deletion_file *files = arena_alloc(txn_arena(t), FILES_MAX * sizeof *files);
+    enum { FILE_ID, STATE };
     int64_t swept_id = sql_number(t, "SELECT swept_id FROM deletion WHERE id = ?", id);
-    unsigned count = deletion_files(txn_reader(t), txn_arena(t), id, swept_id, false, FILES_MAX, files);
-    bool is_spent = false;
+    struct sql *q = sql_query(
+        t, "SELECT file_id, state FROM deletion_file WHERE deletion_id = ? AND file_id > ? ORDER BY file_id",
+        id, swept_id);
+    bool more = false;
 
-    for (unsigned i = 0; i < count && !is_spent; i++) {
-        swept_id = files[i].id;
-        if (files[i].state != DELETION_FILE_KEPT)
-            continue;
-        if (is_left_to_push(t, files[i].id))
-            deleted_leave_to_push(t, files[i].id);
-        else
-            file_purge(t, files[i].id, sum);
-        is_spent = txn_spent(t);
+    for (unsigned count = 1; !more && sql_row(q); count++) {
+        bool is_kept = sql_int(q, STATE) == DELETION_FILE_KEPT;
+        swept_id = sql_int(q, FILE_ID);
+        if (is_kept && is_left_to_push(t, swept_id))
+            deleted_leave_to_push(t, swept_id);
+        else if (is_kept)
+            file_purge(t, swept_id, sum);
+        more = count == FILES_MAX || txn_spent(t);
     }
-    bool more = is_spent || count == FILES_MAX;
+    sql_end(q);
     check(sql_do(t, "UPDATE deletion SET swept_id = ?, sweep_ms = ? WHERE id = ? AND sweep_ms = 0", "iii",
                  swept_id, more ? 0 : txn_date(t) + ENDED_RECORD_MS, id) == OK);
     return more;
