@@ -141,6 +141,23 @@ def test_campaigns_and_audit_entries_cross_the_upgrade(make_cluster, leader):
     assert admin.must("GET", "/audit/verify")["ok"]
 
 
+@EACH_LEADER
+def test_deletions_are_recorded_only_after_the_upgrade(make_cluster, leader):
+    mixed = Mixed(make_cluster, RELEASES[6], leader, lambda admin: admin.put_repo("files"))
+    admin = mixed.admin
+    waiting = [Request("POST", "/repositories/files/purge", {}),
+               Request("PATCH", "/repositories/files", {"repo": {"keep_deleted": "0"}})]
+    for path in ("/files/early", "/files/late"):
+        admin.put(path, b"x")
+    assert admin.repo("DELETE", "/files/early").status == 204
+    assert admin.must("GET", "/deletions")["items"] == []
+    assert mixed.not_refused(waiting) == []
+    mixed.finish()
+    assert admin.repo("DELETE", "/files/late").status == 204
+    assert [deletion["first"] for deletion in admin.must("GET", "/deletions")["items"]] == ["late"]
+    assert mixed.not_accepted(waiting) == []
+
+
 def ordinary_work(mixed, release, address):
     admin = mixed.admin
     creations = [put_repository("target", "file", address, {}),

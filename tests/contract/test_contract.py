@@ -7,6 +7,7 @@ import threading
 import pytest
 
 import cases_advisories  # noqa: F401
+import cases_deletions  # noqa: F401
 import cases_exceptions  # noqa: F401
 import cases_fleet  # noqa: F401
 import cases_identity  # noqa: F401  (registers its cases)

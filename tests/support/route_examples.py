@@ -371,6 +371,11 @@ class Scene:
         return self.new
 
     @once_per_repository
+    def deletion(self):
+        assert self.deleted_file
+        return self.must("GET", f"{API}/deletions?repository={self.repo}")["items"][0]["id"]
+
+    @once_per_repository
     def download_token(self):
         return self.must("POST", f"{API}/repositories/{self.repo}/artifact/download-token?path=dir/f")[
             "token"
@@ -435,6 +440,7 @@ PARAMETERS = {
     "scans/:digest": "digest",
     "waivers/:id": "waiver",
     "jobs/:id": "job",
+    "deletions/:id": "deletion",
     "storages/:name": "storage",
     "storages/:alias": "own_storage",
     "signing-keys/:id": "signing_key",
@@ -589,6 +595,9 @@ EXAMPLES = {
     "config_objects_put": lambda s: Example({"source": "other"}, last=s.marked_role),
     "config_plan_post": Example({"steps": [[{"method": "PUT", "path": "/roles/planned", "body": {}}]]}),
     "restore_files_post": lambda s: Example({"path": s.deleted_file}),
+    "deleted_purge_post": lambda s: Example({"path": s.deleted_file}),
+    "deletions_list": lambda s: s.deletion and Example(),
+    "deletions_undo": Example({}),
     "free_version_post": lambda s: Example({"path": s.deleted_file}),
     "read_only_put": read_only,
     "artifacts_get": FILE,

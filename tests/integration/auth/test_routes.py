@@ -40,13 +40,13 @@ READING_THE_API = """repositories_list repositories_get deleted_get retention_ge
     artifacts_get artifacts_pull artifacts_setup artifacts_download artifacts_download_token packages_list
     search_packages_get properties_show tag_history_get
     packages_get signing_keys_list search_get search_locate_get denia_images_list denia_registry_status
-    denia_cache_status markdown_post"""
+    denia_cache_status markdown_post deletions_list deletions_get deletions_files_list"""
 # These answers are filtered, or are not about packages.
 READING_A_PART = """cargo.login_page hexpm.user_get repositories_list repositories_get artifacts_tree
     artifacts_setup packages_list search_packages_get search_get search_locate_get denia_images_list
     denia_registry_status denia_cache_status markdown_post nexus_repositories_get nexus_browse
     artifactory_repositories_get artifactory_storage_get nexus_components_list nexus_assets_list
-    tag_history_get"""
+    tag_history_get deletions_list"""
 OWN_TOKEN = "auth_me_get explain_get"
 OWN_ACCOUNT = """auth_sessions_get auth_me_get auth_generate_post auth_tokens_get devices_get devices_put
     mfa_status_get mfa_enrol_post mfa_confirm_post mfa_backup_codes_post mfa_disable_post denia_me
@@ -253,7 +253,7 @@ def check_unknown_key(scene):
 @pytest.mark.parametrize("route", ROUTES, ids=str)
 def test_no_weak_caller_gains_anything(world, route):
     scene, first, callers = Scene(world, route), world.audit()[0]["seq"], {}
-    has_repository = re.search(r"/:repo|repositories/:name|projects/:project", route.pattern)
+    has_repository = re.search(r"/:repo|repositories/:name|projects/:project|deletions/:id", route.pattern)
     try:
         request_of(scene)  # prepares what it refers to, which can replace the owner's tokens
         for kind in ALLOWED:

@@ -590,6 +590,34 @@ def test_a_freed_name_takes_other_content_and_the_original_comes_back(cli):
     assert cli("file", "download", "final", jar, "-") == "first"
 
 
+def test_a_deletion_is_shown_undone_and_purged(cli):
+    cli("repo", "create", "regret", "file")
+    for path in ("docs/a", "docs/b", "secret"):
+        cli("file", "upload", "regret", "-", path, stdin=path)
+
+    def delete(path):
+        cli("file", "delete", "regret", path)
+        return re.search(r"`pantera deletion undo (\d+)`", cli.err)[1]
+
+    first = delete("docs/a")
+    assert [row[0] for row in rows(cli("deletion", "list", "regret"))] == ["ID", first]
+    assert rows(cli("deletion", "show", first))[-1][:2] == ["docs/a", "docs/a"]
+    assert "would be restored" in cli("deletion", "undo", first, "--dry-run")
+    cli("file", "download", "regret", "docs/a", "-", code=NOT_FOUND)
+    cli("deletion", "undo", first)
+    assert cli("file", "download", "regret", "docs/a", "-") == "docs/a"
+
+    leak = delete("secret")
+    assert "would purge 1 file" in cli("deletion", "purge", leak, "--dry-run")
+    assert cli.json("deletion", "purge", leak, "--yes") == {"files": 1, "freed_bytes": len("secret")}
+    cli("deletion", "undo", leak, code=FAILED)
+
+    delete("docs/b")
+    assert "would purge 1 file" in cli("repo", "purge", "regret", "docs", "--dry-run")
+    assert cli.json("repo", "purge", "regret", "--yes") == {"files": 1, "freed_bytes": len("docs/b")}
+    assert [row["state"] for row in cli.json("deletion", "list", "regret")] == ["purged", "purged", "undone"]
+
+
 def test_dry_runs_say_so(cli):
     cli("repo", "create", "dry", "file", "--set", "keep_deleted=1d")
     cli("file", "upload", "dry", "-", "--", "-n", stdin="x")

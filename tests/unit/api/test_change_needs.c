@@ -95,6 +95,8 @@ static void contents_have_their_marks(void **state)
     } cases[] = {
         { V0_3, "repo.put",
           "{'type': 'npm-proxy', 'config': {'repo': {'remotes': [{'refuses_unknown': 1}]}}}" },
+        { V0_2, "repo.put", "{'type': 'file', 'config': {'repo': {'keep_deleted': '1d'}}}" },
+        { V0_8, "repo.put", "{'type': 'file', 'config': {'repo': {'keep_deleted': '0'}}}" },
         { V0_1, "alias.put", "{'config': {'type': 's3', 'bucket': 'b'}}" },
         { V0_3, "alias.put", "{'config': {'type': 's3', 'encryption': {}}}" },
         { V0_3, "alias.put", "{'config': {'type': 's3', 'credentials': {'type': 'container'}}}" },
