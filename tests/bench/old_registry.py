@@ -10,6 +10,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from artifacts import fill, make_repositories, rows
+from deletions import delete_repository_for_good
 from job_issuer import job_token, key_set, trust_rule
 from load import option, say
 from pantera import Client, wait_until
@@ -106,7 +107,7 @@ def files_of(admin, repository):
 # --- the four actions; each returns when its rows are gone ---
 
 def delete_repository(admin, files):
-    admin.must("DELETE", "/repositories/doomed")
+    delete_repository_for_good(admin, "doomed")
     wait_until_gone(admin.node, files)
 
 

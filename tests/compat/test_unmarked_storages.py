@@ -53,6 +53,7 @@ def assert_collects(site, store):
     site.admin.put("/files/short-lived", data)
     (path,) = objects(store, data)
     site.run("file", "delete", "files", "short-lived")
+    site.run("repo", "purge", "files", "--yes")
     wait_until("the object is collected", lambda: not path.exists(), 60)
 
 

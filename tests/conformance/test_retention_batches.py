@@ -172,8 +172,9 @@ def test_a_restore_lists_a_version_whose_kept_document_is_lost(site, name):
         site.publish(version)
         site.run()
     with stopped_replica(site.node) as db:  # the remaining document lacks the third version
-        db.execute("DELETE FROM deleted_artifact WHERE id IN (SELECT id FROM deleted_artifact "
-                   "WHERE path LIKE '.%.json' ORDER BY id DESC LIMIT 2)")
+        lost = "SELECT id FROM deleted_artifact WHERE path LIKE '.%.json' ORDER BY id DESC LIMIT 2"
+        db.execute(f"UPDATE deletion_file SET state = 2 WHERE file_id IN ({lost})")  # DELETION_FILE_PURGED
+        db.execute(f"DELETE FROM deleted_artifact WHERE id IN ({lost})")
     site.client.close()
     restore_all(site, visible_paths(site))
     assert site.versions() == set(VERSIONS[:4])

@@ -3,6 +3,23 @@
 import collections
 
 
+def delete_for_good(client, path):
+    """Deletes /REPOSITORY/FILE, and purges the repository's deleted files."""
+    assert (answer := client.repo("DELETE", path)).status == 204, answer
+    Deletions(client, path.split("/")[1]).purge()
+
+
+def delete_repository_for_good(client, repo):
+    client.must("DELETE", f"/repositories/{repo}?force=true")
+    deletions = Deletions(client, repo)
+    deletions.purge(deletions.of_repository())
+
+
+def keep_nothing(client, repo):
+    """From now on, the repository hands the objects of deleted files straight to the garbage collector."""
+    client.must("PATCH", f"/repositories/{repo}", {"repo": {"keep_deleted": "0"}})
+
+
 class Deletions:
     def __init__(self, client, repo):
         self.client, self.repo = client, repo

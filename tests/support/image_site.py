@@ -5,6 +5,7 @@ import glob
 import sqlite3
 
 import image_group
+from deletions import keep_nothing
 from oci import call, expect, make_repo, manifest, push_blob, push_manifest, sha
 from pantera import wait_until
 
@@ -78,12 +79,19 @@ class ImageSite:
             node.stop()
         for node in self.nodes:
             with contextlib.closing(sqlite3.connect(f"{node.data}/replica.db", isolation_level=None)) as db:
-                db.execute("UPDATE deleted_artifact SET until_ms = 1")
+                db.execute("UPDATE deleted_artifact SET until_ms = 1, claimed_until_ms = 0")
             node.start(wait=False)
         for node in self.nodes:
             node.wait_ready()
         self.client = self.nodes[0].admin()
 
+    def keep_nothing(self):
+        """Unlike a purge, this leaves the files that a push has claimed."""
+        for (repo,) in self.select("SELECT name FROM repository WHERE type = 'docker'"):
+            keep_nothing(self.client, repo)
+        wait_until("the end of the deletions", lambda: not self.select("SELECT 1 FROM deletion_usage"))
+
     def wait_empty(self):
         assert (self.paths(), self.used()) == (set(), 0)
+        self.keep_nothing()
         wait_until("an empty store", lambda: not self.objects())

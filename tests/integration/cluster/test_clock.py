@@ -4,6 +4,7 @@ import glob
 import os
 import time
 
+from deletions import delete_for_good
 from pantera import Client, wait_until
 from fake_clock import Clock
 
@@ -22,7 +23,7 @@ def test_a_clock_that_jumps_loses_nothing(make_node, tmp_path):
         before = set(glob.glob(f"{node.data}/blobs/blobs/*/*"))
         plain.put("/files/x", os.urandom(100))
         mine = set(glob.glob(f"{node.data}/blobs/blobs/*/*")) - before
-        assert plain.repo("DELETE", "/files/x").status == 204
+        delete_for_good(plain, "/files/x")
         wait_until("collected", lambda: not any(os.path.exists(p) for p in mine))
 
     plain = node.client()  # with a password: no token of it expires

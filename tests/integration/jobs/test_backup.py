@@ -12,6 +12,7 @@ import time
 
 import pytest
 
+from deletions import delete_for_good
 from download_record import affected
 from pantera import PASSWORD, Client, Patient, figure, figure_of, scale, wait_until
 from command_line import Cli
@@ -63,7 +64,7 @@ def test_backup_under_load(cluster, tmp_path):
     assert first["progress"]["copied"] == first["progress"]["objects"] >= len(before)
 
     gone = next(iter(before))
-    assert admin.repo("DELETE", gone).status == 204
+    delete_for_good(admin, gone)
     second = back_up(admin, cluster.nodes)
     assert second["progress"]["copied"] < len(files) - len(before) + 10
     del files[gone]
@@ -225,7 +226,7 @@ def test_restore_into_a_new_cluster(make_cluster, cluster, tmp_path, count):
         assert Patient(node, "alice", PASSWORD).api("GET", "/auth/me").status == 200
     assert other.status()["cluster_id"] != cluster.status()["cluster_id"]
     client = Patient(other.node(1), "alice", PASSWORD)
-    assert client.repo("DELETE", "/files/1").status == 204
+    delete_for_good(client, "/files/1")
     client.put("/files/new", b"only here")
     client.must("DELETE", "/restore/hold")
     wait_until("an empty garbage table", lambda: figure_of(client, "pantera_store_garbage_objects") == 0)

@@ -7,6 +7,7 @@ import pytest
 
 from backup_site import Site
 from backups import check, put_storage
+from deletions import delete_for_good
 from fake_clock import Clock
 from pantera import wait_until
 from shared_folder import SharedFolder, restore
@@ -60,7 +61,7 @@ def test_an_archived_backup_harms_no_other(make_node, vault):
     site = vault.site(make_node())
     site.admin.put("/files/old", b"only in the archive")
     old = site.back_up()
-    site.admin.repo("DELETE", "/files/old")
+    delete_for_good(site.admin, "/files/old")
     vault.refusals = {f"GET backups/{old}": "InvalidObjectState"}
     site.back_up()
     cli, warning = site.cli(), f"warning: backup {old} is archived"

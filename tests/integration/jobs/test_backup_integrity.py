@@ -11,6 +11,7 @@ import pytest
 
 from backup_site import QUICK_GC, Site, objects, spoil
 from backups import put_storage
+from deletions import Deletions, delete_for_good
 from drivers import FORMATS
 from pantera import ROOT, figure_of, wait_until
 
@@ -76,7 +77,7 @@ def test_damaged_copies_are_replaced(site):
 
 def test_a_lost_copy_marks_every_backup_that_needs_it(site):
     first, second = site.back_up(), site.back_up()
-    site.admin.repo("DELETE", "/files/precious")
+    delete_for_good(site.admin, "/files/precious")
     third = site.back_up()
     (copy,) = objects(site.backups, b"precious")
     spoil(copy)
@@ -112,7 +113,7 @@ def test_pruning_spares_the_last_good_backup(site):
     small = [site.back_up(metadata_only=True, keep=2) for _ in range(3)]
     assert list(site.listed()) == [full, *small[1:]]
 
-    site.admin.repo("DELETE", "/files/precious")
+    delete_for_good(site.admin, "/files/precious")
     site.admin.put("/files/lost", b"lost")
     objects(site.node.data, b"lost")[0].unlink()
     failed = site.back_up("failed", keep=1)
@@ -174,13 +175,14 @@ def test_a_restored_cluster_deletes_nothing_until_it_may(site, make_site):
     assert refused.status == 403 and b"legal hold" in refused.body
     refused = new.admin.api("POST", "/retention")
     assert refused.status == 409 and b"allow-deletions" in refused.body
-    new.admin.repo("DELETE", "/files/other")
+    delete_for_good(new.admin, "/files/other")
     time.sleep(0.5)  # five grace periods; there is no event to wait for
     assert objects(new.node.data, b"other") and new.admin.get("/open/org/lib/1/lib-1.jar")
     assert figure_of(new.admin, "pantera_deletions_held") == 1
 
     new.cli()("backup", "allow-deletions")
     assert new.job("/retention")["state"] == "done"
+    Deletions(new.admin, "open").purge()
     new.collect_garbage()
     assert not objects(new.node.data, b"other") and not objects(new.node.data, b"open 1")
     assert new.admin.get("/frozen/org/lib/1/lib-1.jar").body == b"frozen 1"

@@ -6,6 +6,7 @@ import time
 
 import pytest
 
+from deletions import delete_for_good
 from pantera import PASSWORD, Client, Patient, figure, scale, wait_until
 from backups import Load, back_up, folder_storage, objects, put_storage, wait_job
 from command_line import Cli
@@ -37,7 +38,7 @@ def test_check_under_load(make_cluster):
         wait_until("some files", lambda: len(load.acknowledged) > 30)
         for _ in range(scale(20, 4)):
             for path in list(load.acknowledged)[:10]:
-                assert admin.repo("DELETE", path).status == 204
+                delete_for_good(admin, path)
                 del load.acknowledged[path]
             found = check(admin, cluster.nodes)
             assert found["objects"] > 0 and found.get("surplus", 0) == 0, found

@@ -10,6 +10,7 @@ import pytest
 from backup_site import objects, spoil
 from backups import put_storage
 from command_line import Cli
+from deletions import delete_for_good, delete_repository_for_good
 from membership import recover
 from npm_clients import Home
 from pantera import PASSWORD, Client, figure_of, wait_until
@@ -58,7 +59,7 @@ def test_npm_installs_from_a_deleted_repository_of_the_moment_before(place, tmp_
     home = npm_home(first, "publisher")
     home.npm("publish", cwd=home.package("left", "1.0.0"))
     before = moment()
-    first.admin.must("DELETE", "/repositories/libs")
+    delete_repository_for_good(first.admin, "libs")
     wait_until("garbage", lambda: figure_of(first.admin, "pantera_store_garbage_objects"))
     place.write(first, "later")
     assert "restore point:" in restore(first, "--time", before, "--dry-run")
@@ -101,7 +102,7 @@ def test_a_bad_piece_is_named_and_never_skipped(place, harm):
 def test_the_period_decides_what_is_kept(place):
     site = place.shipping_site()
     piece, (base,) = place.write(site, "old"), place.bases()
-    site.admin.repo("DELETE", "/files/old")
+    delete_for_good(site.admin, "/files/old")
     for name in "ab":
         place.write(site, name)
     assert objects(place.path, b"old")
@@ -154,7 +155,7 @@ def test_a_failing_storage_stops_the_collector_but_no_write(place):
     log.rename(away)
     log.touch()
     site.node.resume()
-    site.admin.repo("DELETE", "/files/old")
+    delete_for_good(site.admin, "/files/old")
     site.admin.put("/files/new", b"new")
     assert wait_state(site.admin, "failing")["problem"]
     wait_until("a long lag", lambda: figure_of(site.admin, "pantera_backup_lag_seconds") > 4)

@@ -47,6 +47,7 @@ class Drill(contextlib.ExitStack):
         copy.admin.put("/files/of-the-copy", b"of the copy")
         assert NPM.publish(copy.admin, "libs", "lib", "9.0.0").status == 201
         copy.run("file", "delete", "files", "1.bin")
+        copy.run("repo", "purge", "files", "--yes")
         copy.run("settings", "set", "backup", "period=0s")
         copy.run("backup", "allow-deletions", code=None)
         copy.run("check", "--quick", "--delete-surplus", code=None)

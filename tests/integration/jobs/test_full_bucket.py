@@ -9,6 +9,7 @@ import pytest
 from backup_site import QUICK_GC, Site
 from backups import put_storage
 from compat_releases import RELEASES
+from deletions import delete_for_good
 from failing_bucket import FailingBucket
 from minio import Minio
 from ownership import clone_of, wait_claim, wait_renewals
@@ -94,7 +95,7 @@ def test_an_unknown_rejection_needs_the_operator(make_site, bucket):
     put(site, "old")
     fill(site, bucket, UNKNOWN)
     site.cli()("storage", "allow-deletions", "backups")
-    delete(site, "old")
+    delete_for_good(site.admin, "/files/old")
     wait_collector_error(site, "run `pantera storage allow-deletions default`")
     assert has(bucket, "old")
     site.cli()("storage", "allow-deletions", "default")
@@ -113,7 +114,7 @@ def test_the_operator_does_not_overrule_a_rival(make_site, make_node, bucket):
     wait_claim(site.admin, "disputed")
     bucket.rejections["PUT"] = UNKNOWN
     wait_rejections(bucket, "PUT", 4)
-    delete(site, "old")
+    delete_for_good(site.admin, "/files/old")
     wait_collector_error(site, "another copy of this cluster")
     assert has(bucket, "old")
 

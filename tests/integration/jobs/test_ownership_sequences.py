@@ -9,6 +9,7 @@ import random
 
 import pytest
 
+from deletions import delete_for_good
 from disaster_site import Operator
 from ownership import EAGER, clone_of, is_copy, wait_claim, wait_renewals
 from package_sequence import LONG_SEEDS
@@ -88,7 +89,7 @@ class Sequence:
 
     def delete(self, party):
         path = self.random.choice(list(party.needs))
-        assert party.admin.repo("DELETE", path).status < 300
+        delete_for_good(party.admin, path)
         return party.needs.pop(path)
 
     def wait_renewals(self, count):

@@ -7,6 +7,7 @@ import pytest
 
 from backup_site import objects
 from backups import put_storage
+from deletions import delete_for_good
 from shared_folder import SharedFolder, present, restore
 from shipping import wait_shipped
 
@@ -81,7 +82,7 @@ def test_a_backup_of_the_metadata_does_not_hide_lost_artifacts(place):
     site = place.site(backup={})
     site.admin.put("/files/a", b"a")
     full, small = site.back_up(), site.back_up(metadata_only=True)
-    site.admin.repo("DELETE", "/files/a")
+    delete_for_good(site.admin, "/files/a")
     objects(site.backups, b"a")[0].unlink()
     assert site.verify()["state"] == "failed"
     assert site.listed() == {full: False, small: True}

@@ -15,6 +15,7 @@ from backups import wait_job
 from browser import use
 from command_line import Cli
 from deb_kit import put_repo, small_deb
+from deletions import delete_for_good, delete_repository_for_good
 from fake_clock import Clock
 from pantera import ROOT, figure_of, wait_until
 from webhook_receiver import Receiver
@@ -162,7 +163,7 @@ def test_a_sweep_that_changes_nothing_waits_for_its_interval(make_node, tmp_path
     admin.must("PUT", "/storages/old", {"type": "fs", "path": str(tmp_path)})
     admin.must("PUT", "/repositories/old", {"repo": {"type": "file", "storage": "old"}})
     admin.put("/old/file", b"garbage keeps the deleted storage alive")
-    admin.must("DELETE", "/repositories/old")
+    delete_repository_for_good(admin, "old")
     admin.must("DELETE", "/storages/old")
     wait_until("the repository is gone", lambda: not sql(admin.node, "SELECT 1 FROM repo_sweep"))
 
@@ -204,10 +205,10 @@ def test_a_store_that_hangs_or_fails_is_visible_and_stops_nothing_else(make_node
                lambda: sum("blobs/" in key for key in s3.keys(s3_prefix)) == 1
                and figure_of(admin, "pantera_store_garbage_objects") == 0)
     s3_proxy.set_mode("hang")
-    assert admin.repo("DELETE", "/far/file").status == 204
+    delete_for_good(admin, "/far/file")
     assert "no progress" in wait_row(admin, "garbage", "hanging")["last_error"]
     assert failing_in_metrics(admin) == {"garbage"}
-    admin.must("DELETE", "/repositories/doomed")
+    delete_repository_for_good(admin, "doomed")
     wait_until("the sweep", lambda: figure_of(admin, "pantera_store_garbage_objects") == 2)
 
     s3_proxy.set_mode("error")

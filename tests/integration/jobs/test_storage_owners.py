@@ -6,6 +6,7 @@ import time
 import pytest
 
 from backup_site import QUICK_GC, Site, objects
+from deletions import delete_for_good
 from panguard import ask
 from pantera import figure_of, wait_until
 from shared_folder import SharedFolder, claims, present, restore
@@ -53,7 +54,7 @@ def test_a_clone_is_silent_and_both_stop_deleting_until_one_takes_over(place):
         clone.admin.put("/files/of-clone", b"of-clone")
         for site, name in ((clone, "a"), (first, "b")):
             wait_claims(site, "disputed")
-            site.admin.repo("DELETE", f"/files/{name}")
+            delete_for_good(site.admin, f"/files/{name}")
             wait_until("the collector's refusal", lambda site=site: "take-over" in collector_error(site))
             assert figure_of(site.admin, "pantera_storages_disputed") == 2
             assert figure_of(site.admin, "pantera_copy") == (site is clone)
@@ -82,7 +83,7 @@ def test_unrelated_clusters_share_a_storage_but_delete_no_surplus(place):
     for name, site in sites.items():
         site.admin.put(f"/files/{name}", name.encode())
         site.admin.put("/files/old", b"old")
-        site.admin.repo("DELETE", "/files/old")
+        delete_for_good(site.admin, "/files/old")
     wait_until("the collectors", lambda: not objects(place.path, b"old"))
     for name, site in sites.items():
         assert "also has objects in this storage" in site.job("/check", delete_surplus=True)["message"]
@@ -94,7 +95,7 @@ def test_nothing_is_deleted_without_markers(place):
     (place.path / "owners").touch()
     site = place.site(**NO_LOG)
     site.admin.put("/files/old", b"old")
-    site.admin.repo("DELETE", "/files/old")
+    delete_for_good(site.admin, "/files/old")
     wait_until("the collector's refusal", lambda: "owners/" in collector_error(site))
     assert objects(place.path, b"old")
     (place.path / "owners").unlink()

@@ -7,6 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from backups import wait_job
+from deletions import delete_repository_for_good
 from npm_kit import publish
 from pantera import wait_until
 from replicas import change_replica, check_replicas
@@ -59,7 +60,7 @@ def test_a_repository_with_many_properties_is_collected(make_node):
     admin = node.admin()
     put_labelled_files(admin)
     assert object_count(node) == 40
-    admin.must("DELETE", "/repositories/labelled")
+    delete_repository_for_good(admin, "labelled")
     wait_until("the objects are gone", lambda: object_count(node) == 0)
 
 

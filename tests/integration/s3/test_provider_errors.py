@@ -6,6 +6,7 @@ from contextlib import closing
 import pytest
 
 from backup_site import QUICK_GC
+from deletions import keep_nothing
 from failing_bucket import FailingBucket
 from pantera import Client, figure_of, wait_until
 
@@ -23,6 +24,7 @@ def _admin(make_node, bucket):
     storage = bucket.storage() | {"http": {"retry-timeout": 1000}}
     admin = make_node(QUICK_GC | {"storage": storage}).admin()
     admin.put_repo("files")
+    keep_nothing(admin, "files")
     return admin
 
 

@@ -12,6 +12,7 @@ import pytest
 from backup_site import Site
 from backups import back_up, check, wait_job
 from command_line import Cli
+from deletions import delete_repository_for_good
 from ownership import EAGER, clone_of, wait_claim, wait_renewals
 from pantera import Node, wait_until
 from relay import FaultProxy
@@ -81,7 +82,7 @@ def test_a_deleted_file_leaves_the_store(admin, repo, store):
     admin.put(f"/{name}/a", b"short-lived")
     assert len(blobs(store, name)) == 1
     assert admin.repo("DELETE", f"/{name}/a").status == 204
-    admin.must("DELETE", f"/repositories/{name}?force=true", status=(200, 202, 204))
+    delete_repository_for_good(admin, name)
     wait_until("an empty store", lambda: not blobs(store, name), 60, 0.1)
 
 
@@ -161,7 +162,7 @@ def test_an_outage_is_a_503_and_passes(make_node, store, s3_prefix, failure):
         admin.must("PUT", f"/storages/{name}?force=true", store.storage(name, relay.port))
         for path in ("before", "after"):
             assert admin.repo("DELETE", f"/{name}/{path}").status == 204
-        admin.must("DELETE", f"/repositories/{name}?force=true", status=(200, 202, 204))
+        delete_repository_for_good(admin, name)
         wait_until("an empty store", lambda: not blobs(store, name), 60, 0.1)
 
 

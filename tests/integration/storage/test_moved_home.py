@@ -8,6 +8,7 @@ import pytest
 
 from backups import back_up, check, put_storage
 from command_line import FAILED, Cli
+from deletions import delete_for_good
 from moves import (
     assert_served,
     contents,
@@ -59,7 +60,7 @@ def test_a_copy_neither_writes_to_the_original_nor_deletes_from_it(make_node, tm
     original = contents(node.data)
     admin = start_in(node, new)
     upload(admin, "added")
-    assert admin.repo("DELETE", "/files/deleted").status < 300
+    delete_for_good(admin, "/files/deleted")
     wait_until("the collector", lambda: set(objects_in(new / "blobs")) == {b"kept", b"added"})
     node.stop()
     assert contents(node.data) == original

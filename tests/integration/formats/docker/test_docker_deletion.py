@@ -158,9 +158,11 @@ def test_keep_deleted_restores_an_image_whole(site, way):
     assert len(referrers(site.client, APP, platforms[0].digest).json()["manifests"]) == 1
 
 
+@pytest.mark.parametrize("keep_deleted", [None, "0"])
 @pytest.mark.parametrize("way", ["registry", "name"])
-def test_a_push_in_progress_loses_no_layer(site, way):
+def test_a_push_in_progress_loses_no_layer(site, way, keep_deleted):
     """Another push finds the same layers and ends first."""
+    site.client.must("PATCH", "/repositories/images", {"repo": {"keep_deleted": keep_deleted}})
     layers = (b"found", b"uploaded", b"mounted")
     old, new = site.push(APP, image_of("old", *layers), "1"), image_of("new", *layers)
     push_blob(site.client, "other/base", b"mounted")
@@ -171,14 +173,17 @@ def test_a_push_in_progress_loses_no_layer(site, way):
     site.delete(APP, site.push(APP, image_of("faster", *layers), "2").digest)
     WAYS[way](site, old)
     assert site.used() <= len(b"mounted") + len(new.blobs[0])
+    site.keep_nothing()
     assert site.client.must("GET", "/repositories/images/deleted")["items"] == []
     wait_until("the garbage", lambda: not site.select("SELECT 1 FROM garbage"))
     push_manifest(site.client, APP, new.data, "3")
     site.pull(APP, "3")
 
 
+@pytest.mark.parametrize("keep_deleted", [None, "0"])
 @pytest.mark.parametrize("way", ["registry", "name"])
-def test_a_push_in_progress_loses_no_platform(site, way):
+def test_a_push_in_progress_loses_no_platform(site, way, keep_deleted):
+    site.client.must("PATCH", "/repositories/images", {"repo": {"keep_deleted": keep_deleted}})
     index, (found, sent) = signed_index(site)
     expect(site.client, "HEAD", f"/v2/{APP}/manifests/{found.digest}", 200)
     push_manifest(site.client, APP, sent.data)
