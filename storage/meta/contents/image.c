@@ -68,8 +68,16 @@ const char *image_family_among(struct sql *select_types, struct arena *a)
     return family;
 }
 
+/* A deleted repository keeps its rows for an undo, but its images count as deleted. */
+static bool repository_exists(struct meta_reader *r, int64_t repo_id)
+{
+    return sql_exists(r, "SELECT 1 FROM repository WHERE id = ?", repo_id);
+}
+
 const char *manifest_file(struct meta_reader *r, struct arena *a, const struct manifest_name *m)
 {
+    if (!repository_exists(r, m->repo_id))
+        return NULL;
     struct sql *q =
         sql_query(r, "SELECT 1 FROM artifact WHERE repo_id = ? AND path = ?", m->repo_id, m->path);
 
@@ -209,7 +217,8 @@ static void platform_add(struct image_walk *w, struct contents_part *index, stru
     unsigned links_before = ++w->platform_links;
 
     platform.digest = m.digest;
-    platform.is_stored = platform.is_stored || manifest_file(w->reader, h->arena, &m);
+    platform.is_stored = (platform.is_stored && repository_exists(w->reader, h->repo_id)) ||
+                         manifest_file(w->reader, h->arena, &m);
     if (!platform.is_stored && !w->takes_absent &&
         !manifest_was_pulled(sql_read(w->reader, SELECT_PULL), h->arena, h->family, &m))
         return;
