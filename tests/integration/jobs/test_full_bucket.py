@@ -9,7 +9,7 @@ import pytest
 from backup_site import QUICK_GC, Site
 from backups import put_storage
 from compat_releases import RELEASES
-from deletions import delete_for_good
+from deletions import Deletions, delete_for_good
 from failing_bucket import FailingBucket
 from minio import Minio
 from ownership import clone_of, wait_claim, wait_renewals
@@ -92,14 +92,15 @@ def test_a_full_bucket_is_cleaned_up(make_site, bucket, rejection):
 
 def test_an_unknown_rejection_needs_the_operator(make_site, bucket):
     site = make_site(bucket)
-    put(site, "old")
+    put(site, "old", "purged")
     fill(site, bucket, UNKNOWN)
     site.cli()("storage", "allow-deletions", "backups")
-    delete_for_good(site.admin, "/files/old")
+    delete_for_good(site.admin, "/files/purged")
+    delete(site, "old")
     wait_collector_error(site, "run `pantera storage allow-deletions default`")
-    assert has(bucket, "old")
+    assert has(bucket, "old") and has(bucket, "purged") and Deletions(site.admin, "files").kept()
     site.cli()("storage", "allow-deletions", "default")
-    wait_until("the object is deleted", lambda: not has(bucket, "old"))
+    wait_until("the objects are deleted", lambda: not has(bucket, "old") and not has(bucket, "purged"))
 
 
 @pytest.mark.long
