@@ -15,6 +15,7 @@ from contextlib import closing
 
 import pytest
 
+from deletions import keep_nothing
 from pantera import Client, figure, figure_of, wait_until
 from faults import Counters, Faults, all_ready, repeat_faults, seconds_of
 from register import ask
@@ -22,6 +23,8 @@ from replicas import check_replicas
 from people import new_token
 from relay import FaultProxy
 from stores import running_store
+
+REPOSITORIES = ("files", "unkept")  # The second one keeps the garbage collector busy.
 
 
 class Files:
@@ -43,7 +46,7 @@ class Files:
                 self.delete(rng, rng.choice(clients))
                 continue
             number += 1
-            path = f"/files/{seed % 1000}/{number}"
+            path = f"/{rng.choice(REPOSITORIES)}/{seed % 1000}/{number}"
             data = rng.randbytes(rng.choice([0, 10, 5000, 200_000]))
             status, _ = ask(rng.choice(clients), "PUT", path, data)
             if status in (200, 201):
@@ -165,8 +168,9 @@ def test_nothing_is_lost_in_a_bucket(small_disk, make_cluster, tmp_path, tmp_pat
 
 def survive(cluster, faults, seed, seconds):
     admin = cluster.nodes[0].admin()
-    for name in ("chaos", "files"):
+    for name in ("chaos", *REPOSITORIES):
         admin.put_repo(name)
+    keep_nothing(admin, "unkept")
     token, _ = new_token(admin, days=30)  # no jump of a clock ends it
     loads = [Counters(cluster, token, seed), Files(cluster.nodes, token, seed),
              Revocations(cluster.nodes, seed)]

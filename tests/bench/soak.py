@@ -126,8 +126,9 @@ def prepare(cluster, upstream):
     admin.authorization = bearer(admin).removeprefix("Authorization: ")
     make_groups(admin, upstream)
     for kind in ("maven", "npm"):
-        admin.must("PUT", f"/repositories/{kind}-own",
-                   {"repo": {"type": kind, "storage": "default", "retention": [{"keep_versions": 5}]}})
+        # The run is too short for kept files to expire, so they would look like a leak.
+        keys = {"retention": [{"keep_versions": 5}], "keep_deleted": "0"}
+        admin.must("PUT", f"/repositories/{kind}-own", {"repo": {"type": kind, "storage": "default", **keys}})
     admin.must("PUT", "/settings/downloads", {"max_rows": 2_000})
     return admin
 

@@ -3,6 +3,7 @@
 import os
 import random
 
+from deletions import Deletions
 from pantera import wait_until
 
 FIRST, LAST = map(int, os.environ.get("PANTERA_TEST_BACKUP_SEEDS", "1-4").split("-"))
@@ -60,6 +61,7 @@ class PackageSequence:
                 assert response.status < 300, (name, response)
                 del self.packages[name][version]
                 self.await_index(self.site, name, self.packages[name])
+                Deletions(self.site.admin, name[0]).purge()  # Those of `retain` stay restorable.
 
     def retain(self):
         """Other tests judge what retention deletes. Here it must keep the newest two versions."""

@@ -263,7 +263,8 @@ def test_mistyped_empty_and_repeated_options(cli, stub, step):
 def test_a_name_cannot_lead_to_another_object(cli, stub):
     for line in ("file delete . x", "service revoke ci ..", "role delete default/", "package delete a .. 1"):
         cli(*line.split(), code=FAILED)
-    assert {path for _, path, _ in stub.requests} == {"/api/v1/auth/token"}
+    paths = {path.split("=")[0] for _, path, _ in stub.requests}
+    assert paths == {"/api/v1/auth/token", "/api/v1/deletions?request_id"}  # It asks what it has deleted.
 
 
 def test_an_old_server_gets_no_dry_run(cli, stub):

@@ -13,6 +13,7 @@ from dataclasses import dataclass
 import pytest
 
 from backup_site import QUICK_GC, Site, objects, spoil
+from deletions import Deletions
 from drivers import FORMATS
 from package_sequence import LONG_SEEDS, PackageSequence
 from pantera import wait_until
@@ -39,6 +40,9 @@ class Sequence(PackageSequence):
     # --- the steps ---
 
     def collect(self):
+        """Also purges the deleted files, so that every object left is one that a backup must not lose."""
+        for repo in self.kinds:
+            Deletions(self.site.admin, repo).purge()
         self.site.collect_garbage()
 
     def back_up(self, may_fail=False):

@@ -8,7 +8,7 @@ import pytest
 
 import image_kinds
 from command_line import Cli
-from deletions import Deletions
+from deletions import Deletions, delete_repository_for_good
 from drivers import FORMATS
 from fake_clock import stopped_replica
 from oci import make_repo
@@ -140,7 +140,7 @@ def test_findings_apply_after_a_promotion(make_node, tmp_path, source):
     if source == "scan":
         assert site.pull(site.platform, "production") == 403
     wait_until("the copy is read", lambda: site.pull("1", "production") == 403)
-    site.node.admin().must("DELETE", "/repositories/images")
+    delete_repository_for_good(site.node.admin(), "images")
     site.wait_for_none("deleted_artifact")
     site.sweep()
     assert [site.pull("1", "production"), site.pull(site.platform, "production")] == [403, 403]

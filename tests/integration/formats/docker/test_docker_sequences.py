@@ -180,11 +180,12 @@ class Sequence:
     (0, 80), *(pytest.param(seed, 300, marks=pytest.mark.long) for seed in range(1, 21))])
 def test_one_node(make_node, seed, steps):
     node = make_node(QUICK_GARBAGE)
-    config = {"keep_deleted": "7d"} if seed % 4 == 3 else {}
+    config = [{}, {"keep_deleted": "0"}, {}, {"keep_deleted": "7d"}][seed % 4]
     Sequence(ImageSite([node], node.dir, *REPOS, **config), seed).run(steps)
 
 
 @pytest.mark.parametrize("seed", range(21, 26))
 def test_three_nodes(make_cluster, seed):
     cluster = make_cluster(config=QUICK_GARBAGE)
-    Sequence(ImageSite(cluster.nodes, cluster.blobs, *REPOS), seed).run(200)
+    config = {"keep_deleted": "0"} if seed % 2 else {}
+    Sequence(ImageSite(cluster.nodes, cluster.blobs, *REPOS, **config), seed).run(200)
