@@ -1,26 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 // The tab with a repository's files: folders, downloads, uploads and deletion.
 import {call, get} from '../../api.js';
-import {
-  carefully,
-  downloadUrl,
-  endless,
-  filesUrl,
-  path,
-  repositoryUrl,
-  row,
-  tag,
-  time
-} from '../../components.js';
+import {carefully, downloadUrl, endless, filesUrl, path, row, tag, time} from '../../components.js';
 import {h} from '../../dom.js';
 import {number, size, t} from '../../texts.js';
 import {kindOf} from '../../ui/formats.js';
+import {keepingText} from '../deletions/keeping.js';
+import {deletionHeaders, offerUndo} from '../deletions/undo.js';
 import {repositoryApi as api, repositoryScreen} from '../repositories/frame.js';
 
 import {uploader} from './upload.js';
-
-/** A time of zero keeps nothing. @type {(repo: Json) => boolean} */
-const keepsDeleted = (repo) => /[1-9]/.test(repo.keep_deleted ?? '');
 
 // Deletes what is hosted here, or forgets what a proxy has cached.
 /** @type {(name: string, repo: Json, reader: Reader) => (item: Json) => Content} */
@@ -29,33 +18,35 @@ function remover(name, repo, reader) {
       repo.type.endsWith('-group'))
     return () => null;
   const cached = repo.type.endsWith('-proxy');
-  const deletion = keepsDeleted(repo) ? 'deleted.ask' : 'ask.delete';
-  const [label, question] = cached ? [t('forget'), 'ask.forget'] : [t('delete'), deletion];
-  async function ask(/** @type {Json} */ item) {
-    const values = {name: item.path, time: repo.keep_deleted};
-    if (cached || item.type !== 'directory') return t(question, values);
+  const label = t(cached ? 'forget' : 'delete');
+  async function question(/** @type {Json} */ item) {
+    if (item.type !== 'directory') return t('deletion.ask', {name: item.path});
     const {file_count: count, file_count_exact: isExact} =
         await get(`${api(name)}/tree?limit=1&count=true&path=${encodeURIComponent(item.path)}`);
     const amount = t(count === 1 ? 'one file' : 'n files', {n: `${number(count)}${isExact ? '' : '+'}`});
-    return t(`${question} folder`, {...values, files: amount});
+    return t('ask.delete folder', {name: item.path, files: amount});
   }
+  async function ask(/** @type {Json} */ item) {
+    if (cached) return t('ask.forget', {name: item.path});
+    return `${await question(item)} ${await keepingText(repo, reader)}`;
+  }
+  async function forget(/** @type {Json} */ item) {
+    const tree = item.type === 'directory';
+    await call('DELETE', `${api(name)}/cache?path=${encodeURIComponent(item.path)}&tree=${tree}`);
+    await reader.reload();
+  }
+  async function remove(/** @type {Json} */ item) {
+    const headers = deletionHeaders();
+    const route = item.type === 'directory' ? 'packages' : 'artifacts';
+    await call('DELETE', `${api(name)}/${route}`, {path: item.path}, headers);
+    await reader.reload();
+    await offerUndo(t('deletion.done', {name: item.path}), headers, reader);
+  }
+  const run = cached ? forget : remove;
   // Versions consist of internal files, so people delete those on the page of the package.
   return (item) => item.internal && !cached ?
       tag(t('internal'), '', t('about internal')) :
-      carefully(
-             label,
-             () => ask(item),
-             async () => {
-               const tree = item.type === 'directory';
-               if (cached)
-                 await call(
-                     'DELETE', `${api(name)}/cache?path=${encodeURIComponent(item.path)}&tree=${tree}`);
-               else
-                 await call('DELETE', `${api(name)}/${tree ? 'packages' : 'artifacts'}`, {path: item.path});
-               await reader.reload();
-             },
-             {kind: 'quiet', name: `${label}: ${item.name}`},
-      );
+      carefully(label, () => ask(item), () => run(item), {kind: 'quiet', name: `${label}: ${item.name}`});
 }
 
 /** @type {ScreenMaker} */
@@ -100,8 +91,6 @@ export async function files([name, folder], query, reader) {
               ),
       kindOf(repo.type) === 'hosted' && reader.mayRepo(name, 'write') &&
           uploader(name, repo.type, at, reader.reload),
-      keepsDeleted(repo) &&
-          h('p', null, h('a', {href: `${repositoryUrl(name)}/deleted`}, t('deleted.files'))),
       list.element,
   );
 }

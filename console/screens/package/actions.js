@@ -8,6 +8,8 @@ import {formDialog} from '../../form.js';
 import {t} from '../../texts.js';
 import {formatOf} from '../../ui/formats.js';
 import {icon} from '../../ui/icons.js';
+import {keepingNotes} from '../deletions/keeping.js';
+import {deletionHeaders, offerUndo} from '../deletions/undo.js';
 
 import {shortName} from './image.js';
 
@@ -134,9 +136,9 @@ function copy({about, version, reader, name}) {
 const packageApi = (repository, name) =>
     `/repositories/${encodeURIComponent(repository)}/packages/${encodePath(name)}`;
 
-/** @type {(repository: string, name: string, version: string) => Promise<unknown>} */
-export const deleteVersion = (repository, name, version) =>
-    call('DELETE', `${packageApi(repository, name)}?version=${encodeURIComponent(version)}`);
+/** @type {(repository: string, name: string, version: string, headers: object) => Promise<unknown>} */
+export const deleteVersion = (repository, name, version, headers) => call(
+    'DELETE', `${packageApi(repository, name)}?version=${encodeURIComponent(version)}`, undefined, headers);
 
 /** @type {(repository: string, name: string) => Promise<boolean>} */
 export const packageExists = (repository, name) =>
@@ -153,22 +155,24 @@ export const nameList = (names) =>
 function remove({repository, about, version, reader, name}) {
   /** @param {string} doomed */
   async function run(doomed) {
-    await deleteVersion(about.repository, about.title, doomed);
+    const headers = deletionHeaders();
+    await deleteVersion(about.repository, about.title, doomed, headers);
     document.querySelector('dialog')?.close();
     const remains = await packageExists(repository, about.title);
     await reader.go(remains ? packageUrl(repository, about.title) : repositoryUrl(repository));
-    tell(t('package.deleted', {name}));
+    await offerUndo(t('package.deleted', {name}), headers, reader);
   }
   const {digest} = version;
   const choices = digest ?
       [digest !== version.version && [t('image.delete tag'), version.version], [t('image.delete'), digest]] :
       [[t('delete'), version.version]];
   const lost = digest ? version.imageTags : pathsOf(version.files);
-  return action([icon('trash'), t('delete')], () => {
+  return action([icon('trash'), t('delete')], async () => {
+    const notes = await keepingNotes([about.repository], reader);
     const box = dialog(
         t('package.ask delete', {name}),
         lost.length > 0 && h('p', null, t(digest ? 'image.about delete' : 'package.about delete')),
-        lost.length > 0 && nameList(lost),
+        lost.length > 0 && nameList(lost), notes,
         buttons(
             action(t('cancel'), () => box.close()),
             choices.map((choice) => choice && action(choice[0], () => run(choice[1]), {kind: 'bad'}))));

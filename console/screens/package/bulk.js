@@ -8,6 +8,8 @@ import {number, t} from '../../texts.js';
 import {formatOf} from '../../ui/formats.js';
 import {icon} from '../../ui/icons.js';
 import {notice, progressBar} from '../../ui/parts.js';
+import {keepingNotes} from '../deletions/keeping.js';
+import {deletionHeaders, offerUndo} from '../deletions/undo.js';
 
 import {deleteVersion, nameList, packageExists} from './actions.js';
 import {isDigest, shortName} from './image.js';
@@ -37,11 +39,12 @@ function otherTagsNotice(entries, text) {
 
 /**
  * Replaces the open dialog with a progress bar, which the user can close to stop. A rejected entry does not
- * stop the others. `summary` is the key of the text that reports the result.
- * @type {(place: Place, entries: Json[], send: (entry: Json) => Promise<unknown>, summary: string) =>
- *     Promise<void>}
+ * stop the others. `summary` is the key of the text that reports the result. If `send` deletes, it uses
+ * `headers`, so that one undo restores all entries.
+ * @type {(place: Place, entries: Json[], send: (entry: Json) => Promise<unknown>, summary: string,
+ *     headers?: import('../deletions/undo.js').DeletionHeaders) => Promise<void>}
  */
-async function sendEach({repository, about, reader}, entries, send, summary) {
+async function sendEach({repository, about, reader}, entries, send, summary, headers) {
   document.querySelector('dialog')?.close();
   const bar = progressBar(t('tags.working'), 0);
   const progress =
@@ -65,10 +68,11 @@ async function sendEach({repository, about, reader}, entries, send, summary) {
       await packageExists(repository, about.title) ? reader.reload() : reader.go(repositoryUrl(repository)));
   const result = t(summary, {n: number(done), all: number(entries.length)});
   if (failures.length === 0) {
-    tell(result);
+    await (headers ? offerUndo(result, headers, reader) : tell(result));
     return;
   }
   const report = dialog(result, rows(failures), buttons(action(t('close'), () => report.close())));
+  if (headers && done > 0) report.addEventListener('close', () => offerUndo(result, headers, reader));
 }
 
 /** @type {(place: Place, entries: Json[]) => void} */
@@ -90,22 +94,25 @@ function askToBlock(place, entries) {
 
 /**
  * An incomplete list cannot show all the tags that would be lost with an image, so it only deletes tags.
- * @type {(place: Place, entries: Json[]) => void}
+ * @type {(place: Place, entries: Json[]) => Promise<void>}
  */
-function askToDelete(place, entries) {
+async function askToDelete(place, entries) {
   const {repository, title, hasMore} = place.about;
   const isGroup = place.repository !== repository;  // One member can hide the tags of another.
   const gap = isGroup ? t('tags.in group') : hasMore && t('tags.incomplete');
   const tags = entries.filter((entry) => !isDigest(entry.version));
+  const headers = deletionHeaders();
   /** @type {(entry: Json, version: string) => Promise<unknown>} */
-  const remove = (entry, version) => deleteVersion(entry.repository ?? repository, title, version);
-  const deleteTags = () => sendEach(place, tags, (entry) => remove(entry, entry.version), 'tags.deleted');
-  const deleteImages = () =>
-      sendEach(place, onePerImage(entries), (entry) => remove(entry, imageOf(entry)), 'tags.images deleted');
+  const remove = (entry, version) => deleteVersion(entry.repository ?? repository, title, version, headers);
+  const deleteTags = () =>
+      sendEach(place, tags, (entry) => remove(entry, entry.version), 'tags.deleted', headers);
+  const deleteImages = () => sendEach(
+      place, onePerImage(entries), (entry) => remove(entry, imageOf(entry)), 'tags.images deleted', headers);
+  const notes = await keepingNotes(entries.map((entry) => entry.repository ?? repository), place.reader);
   const box = dialog(
       t('tags.ask delete', {n: number(entries.length)}), nameList(namesOf(entries)),
       tags.length > 0 && h('p', null, t('tags.about delete')),
-      gap ? notice('info', gap) : otherTagsNotice(entries, t('tags.also deleted')),
+      gap ? notice('info', gap) : otherTagsNotice(entries, t('tags.also deleted')), notes,
       buttons(
           action(t('cancel'), () => box.close()),
           tags.length > 0 && action(t('tags.delete tags'), deleteTags, {kind: 'bad'}),

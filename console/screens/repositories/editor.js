@@ -8,6 +8,8 @@ import {Stored} from '../../stored.js';
 import {t} from '../../texts.js';
 import {formatOf, kindOf} from '../../ui/formats.js';
 import {card, notice} from '../../ui/parts.js';
+import {keepingText} from '../deletions/keeping.js';
+import {deletionHeaders, offerUndo} from '../deletions/undo.js';
 
 import {fieldsOf} from './fields.js';
 import {repositoryApi, repositoryScreen} from './frame.js';
@@ -56,8 +58,8 @@ export async function newRepository(_, query, reader) {
       h('div', {class: 'narrow'}, editor));
 }
 
-/** @type {(name: string, readOnly: boolean, reader: Reader) => Content} */
-function management(name, readOnly, reader) {
+/** @type {(name: string, repo: Json, readOnly: boolean, reader: Reader) => Content} */
+function management(name, repo, readOnly, reader) {
   const api = repositoryApi(name);
   const freeze = () => formDialog(
       {title: t('make read-only'), manual: 'docs/guide/repositories.md#read-only-mode'},
@@ -69,9 +71,12 @@ function management(name, readOnly, reader) {
         await call('PUT', `${api}/move`, value);
         await reader.go(`${repositoryUrl(value.new_name)}/settings`);
       }, t('rename'));
+  const ask = async () => `${t('deletion.ask', {name})} ${await keepingText(repo, reader, 'repository')}`;
   const remove = async () => {
-    await call('DELETE', api);
+    const headers = deletionHeaders();
+    await call('DELETE', api, undefined, headers);
     await reader.go('/console/repositories');
+    await offerUndo(t('deletion.done', {name}), headers, reader);
   };
   /** @type {(text: string, button: Content) => HTMLElement} */
   const line = (text, button) => row(h('span', {class: 'grow'}, t(text)), button);
@@ -83,10 +88,7 @@ function management(name, readOnly, reader) {
             readOnly ? action(t('allow changes'), () => reader.send('DELETE', `${api}/read-only`)) :
                        action(t('make read-only'), freeze)),
     may('move') && line('about rename', action(t('rename'), rename)),
-    may('delete') &&
-        line(
-            'about deleting',
-            carefully(t('delete repository'), t('ask.delete', {name}), remove, {kind: 'bad'})),
+    may('delete') && line('about deleting', carefully(t('delete repository'), ask, remove, {kind: 'bad'})),
   ].filter(Boolean);
   return lines.length > 0 && card(t('manage'), rows(lines));
 }
@@ -111,5 +113,5 @@ export async function settings([name], query, reader) {
                 disabledForm(fields, repo));
   const readOnly = items.some((/** @type {Json} */ item) => item.repository === name);
   return repositoryScreen(
-      name, repo, reader, h('div', {class: 'narrow'}, editor, management(name, readOnly, reader)));
+      name, repo, reader, h('div', {class: 'narrow'}, editor, management(name, repo, readOnly, reader)));
 }

@@ -33,6 +33,11 @@ const nameColumns = (all, sourceTag) =>
      {title: t('kind'), minor: true, sort: (r) => t(`kind.${kindOf(r.type)}`), cell: (r) => kindTag(r.type)},
 ];
 
+/** @param {Json} r */
+const sizeCell = (r) =>
+    h('span', {class: 'stack'}, size(r.size),
+      r.deleted_size > 0 && h('small', null, t('size.deleted', {size: size(r.deleted_size)})));
+
 /** A group stores nothing itself, so it has no figures. @type {import('../../ui/table.js').Column[]} */
 export const figureColumns = [
   {
@@ -42,7 +47,7 @@ export const figureColumns = [
     sort: (r) => r.package_count,
     cell: (r) => !isGroup(r) && number(r.package_count) + (r.more_packages ? '+' : '')
   },
-  {title: t('size'), numeric: true, sort: (r) => r.size, cell: (r) => !isGroup(r) && size(r.size)},
+  {title: t('size'), numeric: true, sort: (r) => r.size, cell: (r) => !isGroup(r) && sizeCell(r)},
   {
     title: t('upstream'),
     sort: (r) => ['failing', 'unknown', 'ok', undefined].indexOf(r.upstream?.state),

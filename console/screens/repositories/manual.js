@@ -16,7 +16,7 @@ export const EXPLANATIONS = {
   'cooldown.enabled': 'docs/guide/cooldown.md#configuration',
   'group deny_upstream': 'docs/guide/repositories.md#preventing-dependency-confusion',
   'incomplete_audits': 'docs/guide/vulnerabilities.md#make-an-incomplete-audit-fail',
-  'keep_deleted': 'docs/operate/retention.md#restoring',
+  'keep_deleted': 'docs/guide/deletions.md#how-long-deletions-are-kept',
   'offline': 'docs/guide/upstreams.md#offline',
   'partial_indexes': 'docs/reference/proxies.md#groups',
   'protect_immutable_tags': 'docs/guide/promotion.md#protect-tags-from-deletion',

@@ -68,14 +68,27 @@ function whereAndKey(config, key) {
   return `${config.path ?? config.bucket}${key ? ` · ${t('storage.key', {key})}` : ''}`;
 }
 
+/** @type {(files: number, bytes: number, deletedBytes: number) => string} */
+function usageText(files, bytes, deletedBytes) {
+  const total = t('storage.usage', {files: number(files), size: size(bytes)});
+  return deletedBytes ? `${total}, ${t('storage.usage deleted', {size: size(deletedBytes)})}` : total;
+}
+
+/** @param {string} name */
+async function deletionQuestion(name) {
+  const item = (await get('/storages')).find((/** @type {Json} */ one) => one.name === name);
+  if (!item?.deleted_files) return t('ask.delete', {name});
+  return t('storage.ask delete', {name, size: size(item.deleted_bytes)});
+}
+
 /** @type {(sourceTag: SourceTag) => (storage: Json) => HTMLElement} */
-const storageRow = (sourceTag) => ({name, config, files, bytes, key_id: key}) => row(
-    h('span', {class: 'symbol'}, icon(config.type === 'fs' ? 'folder' : 'cloud')),
-    h('span', {class: 'stack grow'},
-      h('a', {class: 'plain', href: `${LIST}/${encodeURIComponent(name)}`}, name),
-      h('small', null, whereAndKey(config, key))),
-    files !== undefined && h('small', null, t('storage.usage', {files: number(files), size: size(bytes)})),
-    sourceTag(name), config.shared && tag(t('shared')), tag(t(`storage.${config.type}`)));
+const storageRow = (sourceTag) => ({name, config, files, bytes, deleted_bytes: deletedBytes, key_id: key}) =>
+    row(h('span', {class: 'symbol'}, icon(config.type === 'fs' ? 'folder' : 'cloud')),
+        h('span', {class: 'stack grow'},
+          h('a', {class: 'plain', href: `${LIST}/${encodeURIComponent(name)}`}, name),
+          h('small', null, whereAndKey(config, key))),
+        files !== undefined && h('small', null, usageText(files, bytes, deletedBytes)), sourceTag(name),
+        config.shared && tag(t('shared')), tag(t(`storage.${config.type}`)));
 
 /** @type {ScreenMaker} */
 export async function storages(_, query, reader) {
@@ -126,7 +139,7 @@ export async function storage([name], query, reader) {
         trial: isStoredBucket ? {label: t('storage.test'), run: test} : undefined,
         buttons: [
           known && reader.may('api_alias_permissions', 'delete') &&
-              carefully(t('delete'), t('ask.delete', {name}), remove, {kind: 'bad'}),
+              carefully(t('delete'), () => deletionQuestion(name), remove, {kind: 'bad'}),
           isStoredBucket && h('label', {class: 'line'}, force, t('storage.force')),
         ],
       }));

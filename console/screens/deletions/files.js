@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-// The deleted files that a repository still keeps, and their way back.
-import {currentPath} from '../../address.js';
+// The deleted files that a repository still keeps, by path. This view restores part of a deletion, and files
+// that were deleted before there were records of deletions.
 import {call, get} from '../../api.js';
-import {action, endless, filesUrl, path, row, tell, time} from '../../components.js';
+import {action, row, tell, time} from '../../components.js';
 import {h} from '../../dom.js';
 import {formDialog} from '../../form.js';
 import {dateTime, size, t} from '../../texts.js';
 import {repositoryApi as api, repositoryScreen} from '../repositories/frame.js';
+
+import {markedList, viewSwitch} from './list.js';
 
 /**
  * A large folder takes several requests. `id` chooses one of a file's copies.
@@ -28,7 +30,7 @@ async function restore(name, at, reader, id) {
 }
 
 /** @type {ScreenMaker} */
-export async function deleted([name], query, reader) {
+export async function deletedFiles([name], query, reader) {
   const {repo} = await get(api(name));
   const mayRestore = reader.mayRepo(name, 'write') && reader.mayRepo(name, 'delete');
   const label = t('deleted.restore');
@@ -39,17 +41,11 @@ export async function deleted([name], query, reader) {
       mayRestore &&
           action(label, () => restore(name, item.path, reader, item.id), {name: `${label}: ${item.path}`}));
   const askForFolder = () => formDialog(
-      {title: t('deleted.restore folder'), manual: 'docs/operate/retention.md#restoring'},
+      {title: t('deleted.restore folder'), manual: 'docs/guide/deletions.md#restoring-single-files'},
       [{name: 'path', type: 'text', required: true, label: t('folder')}],
       (/** @type {Json} */ value) => restore(name, value.path, reader), label);
-  let marker = '';
-  const list = endless(async () => {
-    const part = await get(`${api(name)}/deleted?marker=${encodeURIComponent(marker)}`);
-    marker = part.marker;
-    return part;
-  }, line, t('deleted.none'));
-  await list.first;
   return repositoryScreen(
-      name, repo, reader, path(t('folder'), [name, filesUrl(name)], [t('deleted.files'), currentPath()]),
-      mayRestore && h('p', null, action(t('deleted.restore folder'), askForFolder)), list.element);
+      name, repo, reader, viewSwitch(name, mayRestore && action(t('deleted.restore folder'), askForFolder)),
+      h('p', {class: 'quiet'}, t('deleted.about')),
+      await markedList(`${api(name)}/deleted`, {}, line, t('deleted.none')));
 }

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+// Tells the user whether a deletion can be undone, and for how long.
+import {get} from '../../api.js';
+import {h} from '../../dom.js';
+import {duration, t} from '../../texts.js';
+import {kindOf} from '../../ui/formats.js';
+import {repositoryApi} from '../repositories/frame.js';
+
+const DEFAULT_PERIOD = '7d';  // KEEP_DELETED_DEFAULT in pantera/meta/repositories/settings.h
+
+/** @param {string} period a value of `keep_deleted` */
+function periodText(period) {
+  const days = period.match(/^(\d+)d$/)?.[1];
+  return days ? duration(Number(days) * 86400, 'long') : period;
+}
+
+/**
+ * Until the upgrade to 0.8.0 is finalized, only an explicit `keep_deleted` keeps anything, and it keeps no
+ * repository. The server shows its version only to administrators.
+ * @param {Reader} reader
+ */
+async function isBeforeRecords(reader) {
+  if (!reader.may('api_admin_permissions', 'admin')) return false;
+  const {version = ''} = await get('/cluster').catch(() => ({}));
+  return /^0\.[1-7]\./.test(version);
+}
+
+/**
+ * The sentence for a dialog that asks whether to delete files of `repo`, or the repository itself.
+ * @type {(repo: Json, reader: Reader, what?: 'files'|'repository') => Promise<string>}
+ */
+export async function keepingText(repo, reader, what = 'files') {
+  const isDefault = !repo.keep_deleted;
+  const period = repo.keep_deleted || DEFAULT_PERIOD;
+  if (kindOf(repo.type) !== 'hosted' || !/[1-9]/.test(period)) return t('keeping.none');
+  if ((isDefault || what === 'repository') && await isBeforeRecords(reader)) return t('keeping.none');
+  return t(isDefault ? 'keeping.default' : 'keeping.set', {time: periodText(period)});
+}
+
+/**
+ * The same for files in these repositories. It promises nothing if the reader cannot see their settings.
+ * @type {(names: string[], reader: Reader) => Promise<Content>}
+ */
+export function keepingNotes(names, reader) {
+  const distinct = [...new Set(names)];
+  return Promise.all(distinct.map(async (name) => {
+    const {repo} = await get(repositoryApi(name)).catch(() => ({}));
+    return repo && h('p', null, distinct.length > 1 && `${name}: `, await keepingText(repo, reader));
+  }));
+}
