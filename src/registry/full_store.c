@@ -19,10 +19,10 @@
 /* An operator who reacts to the failure deletes files, and expects that to free space. */
 enum { FULL_FOR_MS = 10 * 60 * 1000 };
 
-struct shortage {
-    uint64_t ran_out_until_ms;  /* until then, the store counts as full */
-    uint64_t rejected_until_ms; /* until then, it counts as full if it has no room for `rejected_size` */
-    int64_t rejected_size;
+struct shortage { /* the last one */
+    uint64_t until_ms;
+    int64_t size;
+    enum shortage_source source;
 };
 
 struct noted_store {
@@ -44,10 +44,8 @@ static struct noted_store *noted_find(const char *store)
     return s;
 }
 
-void full_store_note(const char *store, int64_t size)
+void full_store_note(const char *store, int64_t size, enum shortage_source source)
 {
-    uint64_t until_ms = clock_mono_ms() + FULL_FOR_MS;
-
     pthread_mutex_lock(&lock);
     struct noted_store *s = noted_find(store);
     if (!s) {
@@ -58,12 +56,7 @@ void full_store_note(const char *store, int64_t size)
         s->next = noted;
         noted = s;
     }
-    if (size == FULL_FOR_ANY_SIZE) {
-        s->shortage.ran_out_until_ms = until_ms;
-    } else {
-        s->shortage.rejected_until_ms = until_ms;
-        s->shortage.rejected_size = size;
-    }
+    s->shortage = (struct shortage){ clock_mono_ms() + FULL_FOR_MS, size, source };
     pthread_mutex_unlock(&lock);
 }
 
@@ -71,7 +64,8 @@ static struct shortage shortage_of(const char *store)
 {
     pthread_mutex_lock(&lock);
     const struct noted_store *s = noted_find(store);
-    struct shortage shortage = s ? s->shortage : (struct shortage){ 0 };
+    struct shortage shortage =
+        s && clock_mono_ms() < s->shortage.until_ms ? s->shortage : (struct shortage){ 0 };
     pthread_mutex_unlock(&lock);
     return shortage;
 }
@@ -81,19 +75,17 @@ static bool has_room(struct blob_store *blobs, int64_t size)
     return blob_room(blobs, size, &(struct why){ "" }) == OK;
 }
 
-/* An upload that would not fit even without the deleted files is no reason to give them up. */
+/* An upload that would not fit even without the deleted files is no reason to give them up. If a write has failed
+ * although there seems to be room, the store has a limit that cannot be measured, as a bucket does. */
 static bool is_full(struct worker *w, const char *name, int64_t spare_bytes)
 {
-    const struct shortage shortage = shortage_of(name);
-    uint64_t now_ms = clock_mono_ms();
+    const struct shortage last = shortage_of(name);
     struct store *store;
 
-    if (now_ms < shortage.ran_out_until_ms)
-        return true;
     if (store_ref(w->registry, name, &store, &(struct why){ "" }) != OK)
         return false;
-    int64_t size = now_ms < shortage.rejected_until_ms ? shortage.rejected_size : 0;
-    bool would_help = !has_room(store->blobs, size) && has_room(store->blobs, size - spare_bytes);
+    bool would_help = has_room(store->blobs, last.size) ? last.source == SHORTAGE_REPORTED
+                                                        : has_room(store->blobs, last.size - spare_bytes);
     bool is_low = !has_room(store->blobs, 0);
     store_unref(w->registry, store);
     return is_low || would_help;

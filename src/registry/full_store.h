@@ -5,9 +5,12 @@
 
 #include <stdint.h>
 
-enum { FULL_FOR_ANY_SIZE = 0 }; /* the store ran out of space in the middle of a write */
+enum shortage_source {
+    SHORTAGE_MEASURED, /* the free space of a volume was too small */
+    SHORTAGE_REPORTED, /* a write has failed, for example because of a quota */
+};
 
-/* The store has rejected an object of this size. Any thread. */
-void full_store_note(const char *store, int64_t size);
+/* The store has no room for an object of this size. Any thread. */
+void full_store_note(const char *store, int64_t size, enum shortage_source source);
 
 #endif

@@ -215,7 +215,7 @@ static void marker_rejected(struct renewal *r, enum err e, const struct why *why
     struct why advice;
 
     if (e == ERR_NO_SPACE || marker_is_waived(all.worker->reader, r->store_name, clock_wall_ms())) {
-        full_store_note(r->store_name, FULL_FOR_ANY_SIZE);
+        full_store_note(r->store_name, 0, SHORTAGE_REPORTED);
         memcpy(r->written, r->claim.marker, sizeof r->written);
         round_finish(r, e, why, true);
         return;

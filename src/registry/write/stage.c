@@ -232,12 +232,19 @@ static void on_parked(struct stage *s, enum err e, const struct why *why)
         stage_check(s);
 }
 
+/* An upload of unknown size counts as half done. So deleted files give way only if they free more room than the
+ * upload has had, and an endless one purges nothing on a nearly empty volume. */
+static int64_t size_guess(const struct stage *s)
+{
+    return s->expected >= 0 ? s->expected : 2 * s->taken;
+}
+
 static void store_failed(struct stage *s, enum err e, const struct why *why)
 {
     if (e == ERR_CONFLICT) /* The key is taken, but a client would conclude that its file exists. */
         e = ERR_STORE_DOWN;
     if (e == ERR_NO_SPACE)
-        full_store_note(s->store_name, FULL_FOR_ANY_SIZE);
+        full_store_note(s->store_name, size_guess(s), SHORTAGE_REPORTED);
     if (e != ERR_NO_SPACE || !s->parking) {
         stage_break(s, e, why);
         return;
@@ -363,7 +370,7 @@ static enum err stage_room(struct stage *s, int64_t size, struct why *why)
                     "the operator");
     enum err e = blob_room(s->store->blobs, size, why);
     if (e == ERR_NO_SPACE && size > 0)
-        full_store_note(s->store_name, size);
+        full_store_note(s->store_name, size, SHORTAGE_MEASURED);
     return e;
 }
 
@@ -484,7 +491,7 @@ bool stage_write(struct stage *s, const void *data, size_t size, void (*on_room)
         return true;
     }
     if (s->large && s->store && (e = blob_room(s->store->blobs, (int64_t)size, &why))) {
-        full_store_note(s->store_name, FULL_FOR_ANY_SIZE);
+        full_store_note(s->store_name, size_guess(s), SHORTAGE_MEASURED);
         stage_break(s, e, &why);
         return true;
     }

@@ -4,7 +4,7 @@ import glob
 import json
 import os
 import time
-from contextlib import closing
+from contextlib import closing, suppress
 
 import pytest
 
@@ -157,6 +157,17 @@ def test_a_full_volume_purges_only_what_the_default_keeps(make_node, small_disk)
     wait_until("the deletion gives way", lambda: site.state(spare) == "expired")
     assert site.state(wanted) == "kept"
     wait_until("room", lambda: os.statvfs(volume).f_bavail * os.statvfs(volume).f_frsize > 55 * MIB)
+
+
+def test_an_endless_upload_purges_nothing_on_a_nearly_empty_volume(make_node, small_disk):
+    volume = small_disk(64)
+    site = Site(make_node({"storage": {"type": "fs", "path": f"{volume}/blobs"}}))
+    spare = site.deleted("spare", os.urandom(4 * MIB))
+    with suppress(OSError):  # The node may close the connection first.
+        site.admin.repo("PUT", "/spare/endless", (os.urandom(MIB) for _ in range(200)))
+    site.connect()
+    time.sleep(3.5)  # The node looks every second.
+    assert site.admin.repo("GET", "/spare/endless").status == 404 and site.state(spare) == "kept"
 
 
 def test_a_full_bucket_purges_only_what_the_default_keeps(make_cluster):
