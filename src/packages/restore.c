@@ -243,6 +243,19 @@ static void release_restore(void *arg)
     restore_free(arg);
 }
 
+/* An undo takes only the copy of its own deletion. */
+static void side_document_restore(const struct restore *r, struct upload *u, const char *file)
+{
+    const char *path = r->model->side_document ? r->model->side_document(&u->arena, file) : NULL;
+    const struct deleted_choice choice = r->way->choice;
+    struct meta_reader *reader = r->task.worker->reader;
+    struct deleted_row copy;
+
+    if (path && deleted_chosen(reader, &u->arena, r->task.repo.id, path, choice, &copy) == OK &&
+        (!choice.deletion_id || deleted_deletion_id(reader, copy.id) == choice.deletion_id))
+        upload_restore(u, path);
+}
+
 static void restore_commit(struct restore *r)
 {
     const struct repo *repo = task_repo(&r->task);
@@ -271,8 +284,10 @@ static void restore_commit(struct restore *r)
                                                .is_undo = r->way->choice.deletion_id != 0,
                                                .is_dry_run = r->way->is_dry_run };
     arena_on_release(&u->arena, release_restore, r); /* the change may outlive the request */
-    for (unsigned i = 0; i < r->file_count; i++)
+    for (unsigned i = 0; i < r->file_count; i++) {
         upload_restore(u, arena_strdup(&u->arena, r->files[i]));
+        side_document_restore(r, u, r->files[i]);
+    }
     if (r->package)
         package_model_change(u, &r->restoring.edit);
     else

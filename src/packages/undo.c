@@ -74,8 +74,11 @@ static const char *file_take(struct undo *u, const struct deletion_file *file, s
     struct deleted_row *row = &unit->rows[unit->count];
     struct artifact_row present;
 
-    if (file->state == DELETION_FILE_RESTORED)
-        return NULL;
+    if (file->state == DELETION_FILE_RESTORED) {
+        bool is_gone = file->role == DELETION_VISIBLE &&
+                       artifact_get(u->reader, a, u->repo.id, file->path, &present) != OK;
+        return is_gone ? "it was restored, and has been deleted again; undo the later deletion" : NULL;
+    }
     if (deleted_get_row(u->reader, a, file->id, row) != OK || file->state == DELETION_FILE_PURGED)
         return arena_printf(a, "'%s' has been purged", file->path);
     unit->count++;

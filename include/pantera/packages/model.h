@@ -38,6 +38,8 @@ struct package_model { /* static const */
     /* Some releases can come from another document. An empty result deletes the document. */
     enum err (*write)(const struct releases *all, struct buf *ret);
     bool needs_all_files; /* a release goes with any of its files, and not only with the first */
+    /* A second document that describes the file `path`, and is restored with it; or NULL. Optional. */
+    const char *(*side_document)(struct arena *a, const char *path);
 
     /* --- states; all optional --- */
     bool can_yank; /* release.key must then be the version's key (meta_format.version_key) */

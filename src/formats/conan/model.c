@@ -99,4 +99,15 @@ const char *variant_conan(struct arena *a, const char *path)
     return path;
 }
 
-const struct package_model conan_model = { RELEASE_LIST, .plan = plan, .uploads = uploads };
+static const char *side_document(struct arena *a, const char *path)
+{
+    struct file_identity file = { 0 };
+
+    identify_conan(a, path, &file);
+    if (!file.package || strcmp(path_file_name(path), "conaninfo.txt") != 0)
+        return NULL;
+    return conan_packages_path(a, file.package, file.version);
+}
+
+const struct package_model conan_model = { RELEASE_LIST, .side_document = side_document, .plan = plan,
+                                           .uploads = uploads };
