@@ -21,6 +21,7 @@
 #include "pantera/meta/policy/range.h"
 #include "pantera/base/clock.h"
 #include "pantera/meta/artifacts/deleted.h"
+#include "pantera/meta/artifacts/deletion.h"
 #include "pantera/meta/repositories/alias.h"
 #include "pantera/meta/repositories/settings.h"
 #include "pantera/meta/repositories/group.h"
@@ -291,6 +292,12 @@ void advise_storage_deletion(struct http_request *req, int64_t repo_id, const ch
         reply_warn(req,
                    "this purges %lld deleted %s (%lld bytes), whose deletion can then no longer be undone",
                    (long long)spare.files, spare.files == 1 ? "file" : "files", (long long)spare.bytes);
+    int64_t count = repo_id ? 0 : deleted_repositories_in_storage(worker_of(req)->reader, name);
+    if (count > 0)
+        reply_warn(req,
+                   "%lld deleted %s this storage. To undo such a deletion, you must keep the storage's files "
+                   "and create it again",
+                   (long long)count, count == 1 ? "repository needs" : "repositories need");
 }
 
 void advise_storage_location(struct http_request *req, int64_t repo_id, const char *name,

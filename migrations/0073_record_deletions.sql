@@ -14,6 +14,7 @@ CREATE TABLE deletion (
     files INTEGER NOT NULL DEFAULT 0,       -- these three leave out the copies of indexes
     bytes INTEGER NOT NULL DEFAULT 0,
     kept_files INTEGER NOT NULL DEFAULT 0,
+    checked_id INTEGER,                     -- a purge has read other deletions' manifests down to this one
     sweep_ms INTEGER,                       -- when the sweep has work here; NULL while the state is 'kept'
     swept_id INTEGER NOT NULL DEFAULT 0     -- the files up to this one are gone
 );
@@ -55,6 +56,16 @@ CREATE TABLE deletion_usage (
     PRIMARY KEY (store, repo_id)
 ) WITHOUT ROWID;
 CREATE INDEX deletion_usage_by_repository ON deletion_usage (repo_id);
+
+-- The stores in which a deletion has files, while it is kept.
+CREATE TABLE deletion_store (
+    deletion_id INTEGER NOT NULL,
+    store TEXT NOT NULL,
+    repo_id INTEGER NOT NULL,
+    files INTEGER NOT NULL,                 -- 0 never stays
+    PRIMARY KEY (deletion_id, store)
+) WITHOUT ROWID;
+CREATE INDEX deletion_store_by_repository ON deletion_store (store, repo_id);
 
 -- Deleted files whose deadlines must be set again (storage/meta/artifacts/deleted_review.c).
 CREATE TABLE deleted_review (

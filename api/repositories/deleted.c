@@ -2,6 +2,7 @@
 /* Lists, restores and purges deleted files that a repository still keeps (pantera/meta/artifacts/deleted.h), and
  * frees the versions of deleted files for other content. */
 #include "pantera/meta/artifacts/deleted.h"
+#include "pantera/meta/artifacts/deletion.h"
 
 #include <string.h>
 
@@ -147,6 +148,18 @@ static void on_purged(struct http_request *req, json_t *result)
     reply_done(req, 200, json_incref(result));
 }
 
+static void namesake_warn(struct http_request *req, const char *name)
+{
+    struct deletion d;
+
+    if (may(req->principal, PERM_REPO_REMOVE) &&
+        deleted_repositories_named(worker_of(req)->reader, &req->arena, name, 1, &d))
+        reply_warn(req,
+                   "this leaves the files of an earlier repository with this name; purge those with "
+                   "`pantera deletion purge %lld`",
+                   (long long)d.id);
+}
+
 void deleted_purge_post(struct http_request *req)
 {
     const struct repo *repo = artifacts_repo(req, REPO_DELETE);
@@ -163,6 +176,7 @@ void deleted_purge_post(struct http_request *req)
     } else if (json_flag_at(req->call->body, "dry_run")) {
         struct deleted_sum sum =
             deleted_add_up(worker_of(req)->reader, &req->arena, repo->id, path, INT64_MAX);
+        namesake_warn(req, repo->name);
         reply_json(req, 200,
                    json_pack("{s:I, s:I, s:b}", "files", (json_int_t)sum.files, "bytes",
                              (json_int_t)sum.bytes, "more", sum.is_partial));

@@ -6,6 +6,7 @@
 #include "api/artifacts/artifacts.h"
 #include "api/internal.h"
 #include "api/repositories/repositories.h"
+#include "api/repositories/shared_parts.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
@@ -31,13 +32,21 @@ static bool may_see_deletion(const struct principal *p, const struct deletion *d
 
 static bool deletion_find(struct http_request *req, struct deletion *ret)
 {
+    struct meta_reader *r = worker_of(req)->reader;
+    struct deletion whole;
     int64_t id;
     struct why why;
 
-    if (api_number(req->params[0], &id) && deletion_get(worker_of(req)->reader, &req->arena, id, ret) == OK &&
-        may_see_deletion(req->principal, ret))
+    bool found = api_number(req->params[0], &id) && deletion_get(r, &req->arena, id, ret) == OK;
+    if (found && may_see_deletion(req->principal, ret))
         return true;
-    fail(&why, ERR_NOT_FOUND, "deletion '%.40s' not found; it may have expired", req->params[0]);
+    if (found && deletion_get(r, &req->arena, deleted_repository_deletion(r, ret->repo_id), &whole) == OK &&
+        may_see_deletion(req->principal, &whole))
+        fail(&why, ERR_NOT_FOUND,
+             "the repository of deletion %lld has been deleted too; undo or purge deletion %lld",
+             (long long)id, (long long)whole.id);
+    else
+        fail(&why, ERR_NOT_FOUND, "deletion '%.40s' not found; it may have expired", req->params[0]);
     reply_refuse(req, ERR_NOT_FOUND, &why);
     return false;
 }
@@ -127,24 +136,49 @@ static void page_reply(struct http_request *req, json_t *items, int64_t last_id)
                json_pack("{s:o, s:s?, s:b}", "items", items, "marker", marker, "hasMore", !!marker));
 }
 
+static json_t *visible_json(struct http_request *req, const struct deletion *rows, unsigned count)
+{
+    json_t *items = json_array();
+
+    for (unsigned i = 0; i < count; i++)
+        if (may_see_deletion(req->principal, &rows[i]))
+            json_array_append_new(items, deletion_json(req, &rows[i]));
+    return items;
+}
+
+/* The deleted repositories with this name that the caller may see, as a new array. */
+static json_t *namesakes_json(struct http_request *req, const char *name)
+{
+    struct deletion *rows = arena_alloc(&req->arena, DELETIONS_PER_PAGE * sizeof *rows);
+    unsigned count =
+        deleted_repositories_named(worker_of(req)->reader, &req->arena, name, DELETIONS_PER_PAGE, rows);
+
+    return visible_json(req, rows, count);
+}
+
+/* The last page for a name also has the deleted repositories that had this name. */
 void deletions_list(struct http_request *req)
 {
     struct arena *a = &req->arena;
     const char *name = query_get(a, req->query, "repository");
-    const struct repo *repo = name ? artifacts_repo_named(req, name, REPO_READ) : NULL;
-    struct deletion_query query = { .repo_id = repo ? repo->id : 0,
-                                    .request_id = query_get(a, req->query, "request_id"),
+    struct deletion_query query = { .request_id = query_get(a, req->query, "request_id"),
                                     .before_id = INT64_MAX,
                                     .limit = DELETIONS_PER_PAGE };
+    json_t *namesakes = name && !query.request_id ? json_in(a, namesakes_json(req, name)) : NULL;
 
+    if (json_array_size(namesakes) > 0 && !registry_repo(worker_of(req)->registry, name)) {
+        page_reply(req, json_incref(namesakes), 0);
+        return;
+    }
+    const struct repo *repo = name ? artifacts_repo_named(req, name, REPO_READ) : NULL;
     if ((name && !repo) || !marker_read(req, &query.before_id))
         return;
+    query.repo_id = repo ? repo->id : 0;
     struct deletion *rows = arena_alloc(a, query.limit * sizeof *rows);
     unsigned count = deletion_list(worker_of(req)->reader, a, &query, rows);
-    json_t *items = json_array();
-    for (unsigned i = 0; i < count; i++)
-        if (may_see_deletion(req->principal, &rows[i]))
-            json_array_append_new(items, deletion_json(req, &rows[i]));
+    json_t *items = visible_json(req, rows, count);
+    if (count < query.limit && namesakes)
+        json_array_extend(items, namesakes);
     page_reply(req, items, count == query.limit ? rows[count - 1].id : 0);
 }
 
@@ -288,16 +322,44 @@ static const char *restored_name(const struct http_request *req, const struct de
     return name ? name : d->repository;
 }
 
+/* Under another name, the repository could take the place of its replacement in a group. */
+static bool joins_groups(const struct http_request *req, const struct deletion *d)
+{
+    return may(req->principal, PERM_REPO_UPDATE) && strcmp(restored_name(req, d), d->repository) == 0;
+}
+
+static void left_groups_warn(struct http_request *req, const struct deletion *d, int64_t count)
+{
+    bool is_renamed = strcmp(restored_name(req, d), d->repository) != 0;
+
+    if (count > 0)
+        reply_warn(req, "the repository does not rejoin %lld %s, because %s", (long long)count,
+                   count == 1 ? "group" : "groups",
+                   is_renamed ? "it has another name now"
+                              : "you are not allowed to change that; ask an administrator");
+}
+
+static void groups_preview(struct http_request *req, const struct deletion *d)
+{
+    int64_t count = deleted_repository_group_count(worker_of(req)->reader, d->repo_id);
+
+    if (!joins_groups(req, d))
+        left_groups_warn(req, d, count);
+    else if (count > 0)
+        reply_warn(req, "the repository would return to its place in %lld %s", (long long)count,
+                   count == 1 ? "group" : "groups");
+}
+
 static void on_repository_restored(struct http_request *req, json_t *result)
 {
-    json_int_t left = json_integer_value(json_object_get(result, "left_groups"));
+    const struct deletion *d = req->context;
+    const json_t *group;
+    size_t i;
 
-    if (left > 0)
-        reply_warn(req,
-                   "the repository was a member of %lld %s that you are not allowed to change; ask an "
-                   "administrator to add it again",
-                   (long long)left, left == 1 ? "group" : "groups");
-    repository_reply(req, restored_name(req, req->context));
+    json_array_foreach (json_object_get(result, "groups"), i, group)
+        reply_warn(req, "the repository is a member of the group '%s' again", json_string_value(group));
+    left_groups_warn(req, d, json_integer_value(json_object_get(result, "left_groups")));
+    repository_reply(req, restored_name(req, d));
 }
 
 /* Clients may still use the name, so restoring under it is like publishing to them. */
@@ -321,26 +383,43 @@ static enum err name_check(struct http_request *req, const struct deletion *d, c
     return OK;
 }
 
+/* An undo can be repeated, for example after a failover. It succeeds if its result still holds. */
+static enum err repetition_check(const struct deletion *d, const char *name, struct why *why)
+{
+    if (!d->has_repository)
+        return fail(
+            why, ERR_CONFLICT,
+            "deletion %lld has been undone, and the repository was deleted again; undo the later deletion",
+            (long long)d->id);
+    if (strcmp(name, d->repository) != 0)
+        return fail(why, ERR_CONFLICT,
+                    "deletion %lld has been undone already; the repository is named '%.100s'",
+                    (long long)d->id, d->repository);
+    return OK;
+}
+
 static void repository_undo(struct http_request *req, const struct deletion *d)
 {
     const char *name = restored_name(req, d);
     struct why why;
 
     req->context = arena_memdup(&req->arena, d, sizeof *d);
-    if (!is_kept(d)) { /* it is back already */
-        repository_reply(req, d->repository);
-        return;
-    }
-    enum err e = name_check(req, d, name, &why);
-    if (e != OK)
+    enum err e = is_kept(d) ? name_check(req, d, name, &why) : repetition_check(d, name, &why);
+    if (e == OK && is_kept(d))
+        e = deleted_repository_storage_check(worker_of(req)->reader, d->repo_id, &why);
+    if (e != OK) {
         reply_refuse(req, e, &why);
-    else if (is_dry_run(req))
+    } else if (!is_kept(d)) {
         repository_reply(req, name);
-    else
+    } else if (is_dry_run(req)) {
+        groups_preview(req, d);
+        repository_reply(req, name);
+    } else {
         api_propose(req, "repo.restore",
                     json_pack("{s:I, s:s, s:s, s:b}", "deletion_id", (json_int_t)d->id, "name", name, "by",
-                              principal_of(req)->name, "joins_groups", may(req->principal, PERM_REPO_UPDATE)),
+                              principal_of(req)->name, "joins_groups", joins_groups(req, d)),
                     on_repository_restored);
+    }
 }
 
 void deletions_undo(struct http_request *req)
@@ -369,6 +448,29 @@ static void on_purged(struct http_request *req, json_t *result)
     reply_done(req, 200, json_incref(result));
 }
 
+static void purge_propose(struct http_request *req, enum err e, const struct why *why,
+                          const struct shared_parts *shared)
+{
+    const struct deletion *d = req->context;
+    size_t count = json_array_size(shared->needs);
+
+    if (e != OK) {
+        reply_fail(req, e, why);
+        return;
+    }
+    if (count > 0) {
+        json_int_t manifest_id =
+            json_integer_value(json_object_get(json_array_get(shared->needs, 0), "manifest_id"));
+        reply_warn(req, "%zu %s kept, because other deleted images need %s, such as those of deletion %lld",
+                   count, count == 1 ? "layer is" : "layers are", count == 1 ? "it" : "them",
+                   (long long)deleted_deletion_id(worker_of(req)->reader, manifest_id));
+    }
+    api_propose(req, "deletion.purge",
+                json_pack("{s:I, s:O*, s:I}", "id", (json_int_t)d->id, "needs", shared->needs, "checked_id",
+                          (json_int_t)shared->checked_id),
+                on_purged);
+}
+
 void deletions_purge(struct http_request *req)
 {
     struct deletion d;
@@ -377,10 +479,17 @@ void deletions_purge(struct http_request *req)
     if (!deletion_find(req, &d))
         return;
     if (strcmp(d.state, DELETION_UNDONE) == 0) {
-        fail(&why, ERR_CONFLICT, "deletion %lld has been undone, so its files are in '%.100s' again",
-             (long long)d.id, d.repository);
+        fail(&why, ERR_CONFLICT, "deletion %lld has been undone, so it has nothing left to purge",
+             (long long)d.id);
         reply_refuse(req, ERR_CONFLICT, &why);
         return;
     }
-    api_propose(req, "deletion.purge", json_pack("{s:I}", "id", (json_int_t)d.id), on_purged);
+    const struct repo *repo =
+        d.is_of_repository ? NULL : registry_repo(worker_of(req)->registry, d.repository);
+    const struct format *format = repo ? format_find(repo->format) : NULL;
+    req->context = arena_memdup(&req->arena, &d, sizeof d);
+    if (is_kept(&d) && format && format->needs)
+        shared_parts_find(req, d.id, format, purge_propose);
+    else
+        purge_propose(req, OK, NULL, &(struct shared_parts){ 0 });
 }

@@ -151,7 +151,7 @@ def test_a_repeated_undo_revives_nothing(place, kind):
     first = site.deletions.only()
     site.deletions.undo(first)
     site.delete_version("1.0.0")
-    site.deletions.undo(first)
+    assert any("deleted again" in item.get("reason", "") for item in site.deletions.undo(first))
     assert site.download("1.0.0") is None
 
 

@@ -172,6 +172,45 @@ enum err op_deleted_sweep(struct txn *t, const json_t *args, json_t **ret_result
 
 /* --- on request --- */
 
+/* Moves a layer from the deletion `id` to that of a deleted manifest, unless either has changed meanwhile. */
+static void part_hand_over(struct txn *t, int64_t id, int64_t manifest_id, const char *path)
+{
+    struct deletion_file part;
+    struct deletion heir;
+
+    if (deletion_get(txn_reader(t), txn_arena(t), deleted_deletion_id(txn_reader(t), manifest_id), &heir) !=
+            OK ||
+        strcmp(heir.state, DELETION_KEPT) != 0 ||
+        deletion_kept_part(txn_reader(t), txn_arena(t), heir.id, path, &part) ||
+        !deletion_kept_part(txn_reader(t), txn_arena(t), id, path, &part))
+        return;
+    store_count_deleted(t, part.id, -1);
+    deletion_file_settle(t, id, part.id, DELETION_FILE_PURGED);
+    check(sql_do(t, "DELETE FROM deletion_file WHERE deletion_id = ? AND file_id = ?", "ii", id, part.id) ==
+          OK);
+    check(sql_do(t,
+                 "UPDATE deleted_artifact SET (deletion_id, deleted_ms, until_ms) = (SELECT deletion_id, "
+                 "deleted_ms, "
+                 "until_ms FROM deleted_artifact WHERE id = ?) WHERE id = ?",
+                 "ii", manifest_id, part.id) == OK);
+    deletion_file_add(t, heir.id, heir.type, &part);
+    store_count_deleted(t, part.id, 1);
+}
+
+/* True: more manifests must be read before the purge can begin. */
+static bool needed_parts_spare(struct txn *t, int64_t id, const json_t *args)
+{
+    const json_t *need;
+    size_t i;
+
+    json_array_foreach (json_object_get(args, "needs"), i, need)
+        part_hand_over(t, id, arg_int(need, "manifest_id", 0), json_get_text(need, "path"));
+    int64_t checked_id = arg_int(args, "checked_id", 0);
+    if (checked_id)
+        check(sql_do(t, "UPDATE deletion SET checked_id = ? WHERE id = ?", "ii", checked_id, id) == OK);
+    return checked_id != 0;
+}
+
 enum err op_deletion_purge(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     struct deletion deletion;
@@ -181,8 +220,12 @@ enum err op_deletion_purge(struct txn *t, const json_t *args, json_t **ret_resul
         return fail(why, ERR_NOT_FOUND, "deletion %lld not found", (long long)arg_int(args, "id", 0));
     if (read_only_refuses(t, deletion.repo_id, why) != OK)
         return ERR_FORBIDDEN;
-    if (deletion.is_of_repository && strcmp(deletion.state, DELETION_KEPT) == 0)
-        sum.files = deletion.files;
+    if (needed_parts_spare(t, deletion.id, args)) {
+        *ret_result = purged_json(sum, true);
+        return OK;
+    }
+    if (deletion.is_of_repository)
+        sum.files = deletion.kept_files;
     deletion_end(t, deletion.id, DELETION_PURGED);
     bool more = deletion_empty(t, deletion.id, &sum);
     *ret_result = purged_json(sum, more);
@@ -227,23 +270,17 @@ bool deleted_forget(struct txn *t, int64_t repo_id)
 
 /* --- when a storage is full --- */
 
-/* 0: there is none. */
-static int64_t spare_deletion_find(struct txn *t, const char *store)
-{
-    return sql_number(
-        t,
-        "SELECT k.deletion_id FROM store_usage CROSS JOIN deleted_repository k USING (repo_id) "
-        "WHERE store = ?1 AND " KEEPS_BY_DEFAULT(
-            "k") " UNION ALL "
-                 "SELECT d.id FROM deletion_usage u CROSS JOIN repository r ON r.id = u.repo_id "
-                 "CROSS JOIN deletion d INDEXED BY deletion_still_kept ON d.repo_id = r.id "
-                 "WHERE store = ?1 AND " KEEPS_BY_DEFAULT("r") " AND state = '" DELETION_KEPT "' LIMIT 1",
-        store);
-}
+#define SPARE_REPOSITORIES                                                                                   \
+    "SELECT k.deletion_id FROM store_usage CROSS JOIN deleted_repository k USING (repo_id) "                 \
+    "WHERE store = ?1 AND " KEEPS_BY_DEFAULT("k")
+#define SPARE_FILES                                                                                          \
+    "SELECT s.deletion_id FROM deletion_usage u CROSS JOIN repository r ON r.id = u.repo_id "                \
+    "CROSS JOIN deletion_store s ON s.store = u.store AND s.repo_id = r.id "                                 \
+    "WHERE u.store = ?1 AND " KEEPS_BY_DEFAULT("r")
 
 bool deletions_give_way(struct txn *t, const char *store, int64_t *ret_count)
 {
-    for (int64_t id; (id = spare_deletion_find(t, store));) {
+    for (int64_t id; (id = sql_number(t, SPARE_REPOSITORIES " UNION ALL " SPARE_FILES " LIMIT 1", store));) {
         deletion_end(t, id, DELETION_EXPIRED);
         ++*ret_count;
         if (txn_spent(t))

@@ -153,6 +153,7 @@ void deletion_end(struct txn *t, int64_t id, const char *state)
                  "si", state, id) == OK);
     if (sql_changes(t) == 0)
         return;
+    check(sql_do(t, "DELETE FROM deletion_store WHERE deletion_id = ?", "i", id) == OK);
     if (t->keeping && t->keeping->deletion_id == id)
         t->keeping->deletion_id = 0;
     deleted_repository_release(t, id);

@@ -79,6 +79,23 @@ unsigned deletion_list(struct meta_reader *r, struct arena *a, const struct dele
     return count;
 }
 
+unsigned deleted_repositories_named(struct meta_reader *r, struct arena *a, const char *name, unsigned limit,
+                                    struct deletion *ret)
+{
+    unsigned count = 0;
+
+    if (!reader_has(r, DELETION_SCHEMA))
+        return 0;
+    struct sql *q = sql_query(r,
+                              SELECT_DELETIONS("") "d.id IN (SELECT deletion_id FROM deleted_repository) "
+                                                   "AND d.repository = ? ORDER BY d.id DESC LIMIT ?",
+                              name, limit);
+    while (sql_row(q))
+        deletion_read(q, a, &ret[count++]);
+    sql_end(q);
+    return count;
+}
+
 /* --- files --- */
 
 #define SELECT_FILES(index)                                                                                  \
@@ -138,6 +155,41 @@ bool deletion_unit_ends_with(struct meta_reader *r, int64_t id, const struct del
                        "SELECT 1 FROM deletion_file " BY_UNIT " WHERE deletion_id = ? AND unit = ? "
                        "AND file_id > ?",
                        id, file->unit, file->id);
+}
+
+bool deletion_kept_part(struct meta_reader *r, struct arena *a, int64_t id, const char *path,
+                        struct deletion_file *ret)
+{
+    struct sql *q = sql_query(r, SELECT_FILES(BY_UNIT) "unit = ? AND role = ? AND state = ?", id, path,
+                              (int64_t)DELETION_PART, (int64_t)DELETION_FILE_KEPT);
+    bool found = sql_row(q);
+
+    if (found)
+        *ret = file_read(q, a);
+    sql_end(q);
+    return found;
+}
+
+#define IMAGE_FOLDER "substr(m.path, 1, instr(m.path, '/_manifests/'))"
+
+unsigned deletion_other_manifests(struct meta_reader *r, int64_t id, unsigned limit, int64_t *ret)
+{
+    struct sql *q = sql_query(
+        r,
+        "SELECT m.file_id FROM deletion d CROSS JOIN deletion other INDEXED BY deletion_still_kept "
+        "ON other.repo_id = d.repo_id AND other.state = '" DELETION_KEPT "' AND other.id <> d.id "
+        "CROSS JOIN deletion_file m ON m.deletion_id = other.id AND m.file_id < ifnull(d.checked_id, ?2) "
+        "WHERE d.id = ?1 AND m.state = ?3 AND instr(m.path, '/_manifests/') AND EXISTS (SELECT 1 FROM "
+        "deletion_file " BY_UNIT " WHERE deletion_id = ?1 AND unit > " IMAGE_FOLDER
+        " || '_blobs/' AND unit < " IMAGE_FOLDER " || '_blobs0') "
+        "ORDER BY m.file_id DESC LIMIT ?4",
+        id, INT64_MAX, (int64_t)DELETION_FILE_KEPT, limit);
+    unsigned count = 0;
+
+    while (sql_row(q))
+        ret[count++] = sql_int(q, 0);
+    sql_end(q);
+    return count;
 }
 
 enum err deletion_index_before(struct meta_reader *r, struct arena *a, int64_t id, const char *path,

@@ -8,12 +8,63 @@
 #include "pantera/base/json.h"
 #include "pantera/meta/repositories/format.h"
 #include "pantera/meta/repositories/repository.h"
+#include "pantera/meta/repositories/store_usage.h"
 #include "pantera/meta/search/summary.h"
 #include "pantera/meta/time.h"
 #include "storage/meta/artifacts/deletion.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
+
+/* --- reading --- */
+
+int64_t deleted_repository_deletion(struct meta_reader *r, int64_t repo_id)
+{
+    if (!reader_has(r, DELETION_SCHEMA))
+        return 0;
+    return sql_number(r, "SELECT deletion_id FROM deleted_repository WHERE repo_id = ?", repo_id);
+}
+
+int64_t deleted_repository_group_count(struct meta_reader *r, int64_t repo_id)
+{
+    return sql_number(r,
+                      "SELECT count(*) FROM deleted_repository k, json_each(k.memberships) m "
+                      "CROSS JOIN repository g ON g.id = m.value ->> 'group_id' WHERE k.repo_id = ?",
+                      repo_id);
+}
+
+/* It needs the location of its uploads, and each global one that has files of it. */
+enum err deleted_repository_storage_check(struct meta_reader *r, int64_t repo_id, struct why *why)
+{
+    struct sql *q = sql_query(
+        r,
+        "SELECT storage FROM deleted_repository k WHERE repo_id = ?1 AND NOT EXISTS (SELECT 1 FROM "
+        "storage_alias "
+        "WHERE repo IN ('', CAST(?1 AS TEXT)) AND name = k.storage AND deleted_ms IS NULL) UNION ALL "
+        "SELECT name FROM storage_alias s CROSS JOIN store_usage u ON u.store = s.name AND u.repo_id = ?1 "
+        "WHERE s.repo = '' AND deleted_ms IS NOT NULL",
+        repo_id);
+    enum err e = OK;
+
+    if (sql_row(q))
+        e = fail(
+            why, ERR_CONFLICT,
+            "the repository's storage location '%.100s' has been deleted; create it again as it was first",
+            sql_str(q, 0, NULL));
+    sql_end(q);
+    return e;
+}
+
+int64_t deleted_repositories_in_storage(struct meta_reader *r, const char *name)
+{
+    if (!reader_has(r, DELETION_SCHEMA))
+        return 0;
+    return sql_number(
+        r,
+        "SELECT count(*) FROM deleted_repository k LEFT JOIN store_usage u ON u.store = ?1 "
+        "AND u.repo_id = k.repo_id WHERE iif(u.store IS NULL, k.storage = ?1, NOT " KEEPS_BY_DEFAULT("k") ")",
+        name);
+}
 
 /* --- deleting --- */
 
@@ -29,6 +80,9 @@ bool deleted_repository_keep(struct txn *t, int64_t repo_id)
                  "UPDATE deletion SET files = artifact_count, kept_files = artifact_count, bytes = s.bytes "
                  "FROM repository_stats s WHERE id = ? AND s.repo_id = deletion.repo_id",
                  "i", id) == OK);
+    /* A purge takes the files of its earlier deletions too. */
+    check(sql_do(t, "UPDATE deletion SET kept_files = kept_files + ? WHERE id = ?", "ii",
+                 repository_usage_get(txn_reader(t), repo_id).deleted_files, id) == OK);
     const char *name = sql_text(t, txn_arena(t), "SELECT name FROM repository WHERE id = ?", repo_id);
     check(sql_do(t,
                  "INSERT INTO deleted_repository SELECT id, ?2, ?3, storage, config, created_ms, created_by, "
@@ -58,25 +112,24 @@ void deleted_repository_release(struct txn *t, int64_t deletion_id)
 
 struct kept_repository {
     struct deletion deletion;
-    const char *storage, *webhook_name;
+    const char *webhook_name;
     json_t *config, *memberships;
 };
 
 static enum err kept_repository_get(struct txn *t, int64_t deletion_id, struct kept_repository *ret,
                                     struct why *why)
 {
-    enum { STORAGE, CONFIG, MEMBERSHIPS, WEBHOOK_NAME };
+    enum { CONFIG, MEMBERSHIPS, WEBHOOK_NAME };
     struct arena *a = txn_arena(t);
 
     if (deletion_get(txn_reader(t), a, deletion_id, &ret->deletion) != OK)
         return fail(why, ERR_NOT_FOUND, "deletion %lld not found", (long long)deletion_id);
     struct sql *q = sql_query(t,
-                              "SELECT storage, config, memberships, webhook_name FROM deleted_repository "
+                              "SELECT config, memberships, webhook_name FROM deleted_repository "
                               "WHERE repo_id = ? AND deletion_id = ?",
                               ret->deletion.repo_id, deletion_id);
     bool found = sql_row(q);
     if (found) {
-        ret->storage = sql_str(q, STORAGE, a);
         ret->config = json_in(a, json_loads(sql_str(q, CONFIG, NULL), 0, NULL));
         ret->memberships = json_in(a, json_loads(sql_str(q, MEMBERSHIPS, NULL), 0, NULL));
         ret->webhook_name = sql_str(q, WEBHOOK_NAME, a);
@@ -97,12 +150,8 @@ static enum err place_check(struct txn *t, const struct kept_repository *kept, c
                     "the name '%.100s' is in use again. Restore the repository under another name, with "
                     "`pantera deletion undo %lld --name NAME`",
                     name, (long long)kept->deletion.id);
-    if (!sql_exists(t,
-                    "SELECT 1 FROM storage_alias WHERE repo IN ('', CAST(? AS TEXT)) AND name = ? "
-                    "AND deleted_ms IS NULL",
-                    kept->deletion.repo_id, kept->storage))
-        return fail(why, ERR_CONFLICT, "the repository's storage location '%.100s' has been deleted",
-                    kept->storage);
+    if (deleted_repository_storage_check(txn_reader(t), kept->deletion.repo_id, why) != OK)
+        return ERR_CONFLICT;
     return read_only_refuses(t, kept->deletion.repo_id, why);
 }
 

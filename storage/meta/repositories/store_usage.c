@@ -136,10 +136,28 @@ static void deletion_usage_count(struct txn *t, int64_t id, int64_t change)
                   "i", id) == OK);
 }
 
+static void deletion_store_count(struct txn *t, int64_t id, int64_t change)
+{
+    int64_t emptied_id =
+        sql_number(t,
+                   "INSERT INTO deletion_store SELECT e.id, store, e.repo_id, ?2 FROM deleted_artifact d "
+                   "CROSS JOIN deletion e ON e.id = d.deletion_id CROSS JOIN blob b ON b.id = d.blob_id "
+                   "WHERE d.id = ?1 AND e.state = '" DELETION_KEPT
+                   "' ON CONFLICT DO UPDATE SET files = files + excluded.files "
+                   "RETURNING iif(files > 0, 0, deletion_id)",
+                   id, change);
+
+    if (emptied_id)
+        check(sql_do(t, "DELETE FROM deletion_store WHERE deletion_id = ? AND files <= 0", "i", emptied_id) ==
+              OK);
+}
+
 void store_count_deleted(struct txn *t, int64_t id, int64_t change)
 {
-    if (txn_has(t, DELETION_SCHEMA))
+    if (txn_has(t, DELETION_SCHEMA)) {
         deletion_usage_count(t, id, change);
+        deletion_store_count(t, id, change);
+    }
     if (txn_has(t, "store_usage"))
         check(sql_do(t,
                      "INSERT INTO store_usage_change SELECT repo_id, blob_id, ?2 FROM deleted_artifact "

@@ -9,12 +9,12 @@ import re
 import pytest
 
 import image_kinds
-from command_line import FAILED, Cli
+from command_line import FAILED, NOT_FOUND, Cli
 from deletions import Deletions
 from drivers import FORMATS
 from image_site import ImageSite, image_of, index_of
 from oci import call, sha
-from pantera import PASSWORD, Client
+from pantera import PASSWORD, Client, wait_until
 from places import Place
 from sboms import attach, cyclonedx
 
@@ -237,6 +237,24 @@ def test_an_image_gets_its_shared_layers_from_a_later_deletion(place, admin, ima
     assert images.pull(name, "a") == sha(first.data)
 
 
+@pytest.mark.parametrize("count", [1, 110], ids=("one step", "several steps"))
+def test_a_purge_leaves_the_layers_that_other_deleted_images_need(place, cli, admin, images, count):
+    repo = place.repository(KINDS["docker"])
+    name, deletions = f"{repo}/app", Deletions(admin, repo)
+    leak = images.push(name, image_of("leak", b"base", b"tools", b"secret"), "leak")
+    oldest = images.push(name, image_of("oldest", b"base", b"tools"), "oldest")
+    others = [images.push(name, image_of(f"{n}", b"base"), f"{n}") for n in range(count)]
+    for image in oldest, *others, leak:
+        images.delete(name, sha(image.data))
+    of_leak, of_newest, *_, of_oldest = deletions.kept()
+    cli("deletion", "purge", str(of_leak))
+    assert "because other deleted images need" in cli.err and f"deletion {of_newest}" in cli.err
+    assert not images.select(f"SELECT 1 FROM deleted_artifact WHERE instr(path, '{sha(b'secret')[7:]}')")
+    deletions.purge(of_newest)
+    assert not any(item["skipped"] for item in deletions.undo(of_oldest))
+    assert images.pull(name, "oldest") == sha(oldest.data)
+
+
 def test_an_image_without_one_of_its_layers_stays_deleted(place, admin, images):
     repo = place.repository(KINDS["docker"])
     name, deletions = f"{repo}/app", Deletions(admin, repo)
@@ -245,8 +263,8 @@ def test_an_image_without_one_of_its_layers_stays_deleted(place, admin, images):
     other = images.push(name, image_of("other", b"arm64"), "b")
     for image in index, other:
         images.delete(name, sha(image.data))
-    of_other, of_index = deletions.kept()
-    deletions.purge(of_other)
+    _, of_index = deletions.kept()
+    admin.must("POST", f"/repositories/{repo}/purge", {"path": f"app/_blobs/sha256/{sha(b'arm64')[7:]}"})
     skipped = {item["name"]: item["reason"] for item in deletions.undo(of_index) if item["skipped"]}
     assert sha(b"arm64") in skipped["app:a"]
     assert not any(images.has(name, "manifests", reference) for reference in ("a", sha(index.data)))
@@ -291,8 +309,50 @@ def test_a_repository_returns_to_its_groups_with_its_signing_key(place, cli, adm
     before = seen()
     cli("repo", "delete", repo)
     assert deb.versions(admin, group, "lib") == set()
-    cli("deletion", "undo", printed_id(cli))
+    deletion = printed_id(cli)
+    cli("deletion", "undo", deletion, "--dry-run")
+    assert "would return to its place in 1 group" in cli.err
+    cli("deletion", "undo", deletion)
+    assert f"a member of the group '{group}' again" in cli.err
     assert seen() == before and deb.versions(admin, group, "lib") == {"1.0.0"}
+
+
+def test_under_another_name_a_repository_joins_no_group(place, cli, admin):
+    repo, other = (place.repository(KINDS["file"]) for _ in range(2))
+    group = place.repository(KINDS["file"], "-group", members=[repo, other], upload_to=repo)
+    cli("repo", "delete", repo)
+    deletion, before = printed_id(cli), admin.must("GET", f"/repositories/{group}")
+    cli("deletion", "undo", deletion, "--name", f"{repo}-old")
+    assert "does not rejoin 1 group" in cli.err and admin.must("GET", f"/repositories/{group}") == before
+
+
+def test_a_repeated_undo_succeeds_only_while_its_result_holds(place, cli, admin):
+    repo = place.repository(KINDS["file"])
+    cli("repo", "delete", repo)
+    deletion = printed_id(cli)
+    for _ in range(2):
+        cli("deletion", "undo", deletion)
+    cli("deletion", "undo", deletion, "--name", f"{repo}-old", code=FAILED)
+    cli("repo", "delete", repo)
+    cli("deletion", "undo", deletion, code=FAILED)
+    assert "deleted again" in cli.err
+
+
+def test_the_earlier_deletions_of_a_deleted_repository_lead_to_it(place, cli, admin):
+    repo = place.repository(KINDS["file"])
+    admin.put(f"/{repo}/secret", b"password")
+    cli("file", "delete", repo, "secret")
+    of_file = printed_id(cli)
+    cli("repo", "delete", repo)
+    of_repository = printed_id(cli)
+    cli("deletion", "purge", of_file, code=NOT_FOUND)
+    assert f"undo or purge deletion {of_repository}" in cli.err
+    assert [row["id"] for row in cli.json("deletion", "list", repo)] == [int(of_repository)]
+    admin.put_repo(repo)
+    assert [row["id"] for row in cli.json("deletion", "list", repo)] == [int(of_repository)]
+    cli("repo", "purge", repo)
+    assert f"pantera deletion purge {of_repository}" in cli.err
+    assert cli.json("deletion", "purge", of_repository)["files"] == 1
 
 
 def test_the_name_of_a_deleted_repository_is_free_at_once(place, cli, admin):
@@ -319,3 +379,54 @@ def test_only_an_explicit_period_keeps_a_repository_or_a_storage_from_being_dele
     deleted = admin.api("DELETE", f"/storages/{name}")
     assert deleted.status == status and (status == 409 or "purges 1 deleted file" in json.dumps(deleted.json()))
     assert admin.api("DELETE", f"/repositories/{name}?if_empty=true").status == status
+
+
+def test_deleting_a_storage_ends_only_the_deletions_with_files_there(admin, tmp_path):
+    name = f"moved{next(numbers)}"
+    deletions = Deletions(admin, name)
+    admin.must("PUT", f"/storages/{name}", {"type": "fs", "path": str(tmp_path / "files")})
+    for storage in name, "default":
+        admin.put_repo(name, storage)
+        admin.put(f"/{name}/{storage}", storage.encode())
+        assert admin.repo("DELETE", f"/{name}/{storage}").status == 204
+    elsewhere, there = deletions.kept()
+    admin.must("DELETE", f"/storages/{name}")
+    wait_until("the end of the deletion", lambda: deletions.get(there)["state"] == "expired")
+    assert deletions.kept() == [elsewhere]
+
+
+def test_a_kept_repository_can_be_restored_once_its_storage_is_back(cli, admin, tmp_path):
+    name, storage = f"kept{next(numbers)}", {"type": "fs", "path": str(tmp_path / "files")}
+    admin.must("PUT", f"/storages/{name}", storage)
+    admin.must("PUT", f"/repositories/{name}", {"repo": {"type": "file", "storage": name, "keep_deleted": "30d"}})
+    admin.put(f"/{name}/a", b"a")
+    cli("repo", "delete", name)
+    deletion = printed_id(cli)
+    cli("storage", "delete", name)
+    assert "1 deleted repository needs this storage" in cli.err
+    for options in ["--dry-run"], []:
+        cli("deletion", "undo", deletion, *options, code=FAILED)
+        assert "create it again" in cli.err
+    admin.must("PUT", f"/storages/{name}", storage)
+    cli("deletion", "undo", deletion)
+    assert admin.get(f"/{name}/a").body == b"a"
+
+
+# --- conan ---
+
+@pytest.mark.parametrize("by_path", [False, True], ids=("undo", "by path"))
+def test_a_conan_revision_returns_with_its_list_of_binaries(place, cli, admin, by_path):
+    conan = KINDS["conan"]
+    repo, recipe = place.repository(conan), conan.packages[0]
+    revision = f"/{repo}/v2/conans/{recipe}/revisions/{'a' * 32}"
+    assert conan.publish(admin, repo, recipe, "a" * 32).status < 300
+    for binary, file in itertools.product("12", ("conaninfo.txt", "conan_package.tgz", "conanmanifest.txt")):
+        path = f"{revision}/packages/{binary * 40}/revisions/{'c' * 32}/files/{file}"
+        admin.repo("PUT", path, b"[settings]\nos=Linux\n")
+    before = admin.get(f"{revision}/search").json()
+    assert len(before) == 2 and admin.repo("DELETE", revision).status == 200
+    if by_path:
+        cli("repo", "restore", repo, recipe)
+    else:
+        cli("deletion", "undo", str(Deletions(admin, repo).only()))
+    assert admin.get(f"{revision}/search").json() == before

@@ -8,7 +8,8 @@
  *        kept ───┼─ keep_deleted is over, or its storage is full ───▶ expired ─┼─ left of its files, and the
  *                └─ deletion.purge, or its last file is purged ─────▶ purged  ─┘  record a day later
  *
- * Ops:   deletion.purge {id} → {files, freed_bytes, more}
+ * Ops:   deletion.purge {id, needs?: [{manifest_id, path}], checked_id?} → {files, freed_bytes, more}: the layers
+ *          in `needs` move to the deletions of those manifests first. With `checked_id`, that is all for now.
  *        deletion.give_way {store} → {deletions, more}: ends the deletions that only the default keeps.
  *        repo.restore {deletion_id, name, by, joins_groups} → {groups, left_groups}
  * An older schema has no records, and neither have the files that were deleted under it. */
@@ -70,10 +71,28 @@ unsigned deletion_files(struct meta_reader *r, struct arena *a, int64_t id, int6
 unsigned deletion_unit_files(struct meta_reader *r, struct arena *a, int64_t id, const char *unit,
                              struct deletion_file **ret);
 bool deletion_unit_ends_with(struct meta_reader *r, int64_t id, const struct deletion_file *file);
+/* False: the deletion does not keep a DELETION_PART with this path. */
+bool deletion_kept_part(struct meta_reader *r, struct arena *a, int64_t id, const char *path,
+                        struct deletion_file *ret);
+/* The kept manifests of other deletions that may need a layer of this one, newest first. It leaves out those
+ * that a purge has read already. `ret` gets the ids of their deleted_rows. */
+unsigned deletion_other_manifests(struct meta_reader *r, int64_t id, unsigned limit, int64_t *ret);
 /* The copy of the index at `path` that was made last before the file `file_id` was deleted. NOT_FOUND. */
 enum err deletion_index_before(struct meta_reader *r, struct arena *a, int64_t id, const char *path,
                                int64_t file_id, struct deletion_file *ret);
 /* "lib 1.0", "app:prod", or the path of a file without a version. */
 const char *deletion_file_title(struct arena *a, const char *type, const struct deletion_file *file);
+
+/* --- deleted repositories that are still kept --- */
+
+/* Their deletions, newest first. `ret` has room for the limit. */
+unsigned deleted_repositories_named(struct meta_reader *r, struct arena *a, const char *name, unsigned limit,
+                                    struct deletion *ret);
+int64_t deleted_repository_deletion(struct meta_reader *r, int64_t repo_id); /* 0: it is not kept */
+int64_t deleted_repository_group_count(struct meta_reader *r, int64_t repo_id);
+/* CONFLICT: a storage location that it needs has been deleted. */
+enum err deleted_repository_storage_check(struct meta_reader *r, int64_t repo_id, struct why *why);
+/* How many of them need this global storage location, apart from those that are purged along with it. */
+int64_t deleted_repositories_in_storage(struct meta_reader *r, const char *name);
 
 #endif

@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads deleted manifests to find the layers that a purge must spare (shared_parts.h). */
+#include "api/repositories/shared_parts.h"
+
+#include "pantera/base/json.h"
+#include "pantera/meta/artifacts/deletion.h"
+#include "pantera/registry/restore.h"
+#include "pantera/registry/task.h"
+
+enum { STEP_MANIFESTS = 100, STEP_PARTS = 100, MANIFEST_BYTES_MAX = MIB(8) };
+
+struct search {
+    struct request_task task;
+    int64_t deletion_id;
+    const struct format *format;
+    shared_parts_cb *done;
+    json_t *needs, *seen_paths;
+
+    int64_t manifest_ids[STEP_MANIFESTS];
+    unsigned count, read_count;
+    struct deleted_row manifest; /* the one that is being read */
+    struct format_needs mentioned;
+};
+
+static void search_end(struct search *s, enum err e, const struct why *why)
+{
+    bool more = s->read_count < s->count || s->count == STEP_MANIFESTS;
+    const struct shared_parts found = { s->needs, more ? s->manifest.id : 0 };
+
+    if (s->task.req)
+        s->done(s->task.req, e, why, &found);
+    task_free(&s->task);
+}
+
+/* Pool thread. A manifest that cannot be parsed needs nothing. */
+static enum err manifest_look(int fd, struct why *why, void *arg)
+{
+    struct search *s = arg;
+    struct buf text;
+
+    buf_init(&text, MANIFEST_BYTES_MAX);
+    enum err e = look_read(fd, &text, why);
+    if (e == OK)
+        (void)s->format->needs(&s->task.arena, s->manifest.path, text.data, text.length, &s->mentioned);
+    buf_free(&text);
+    return e;
+}
+
+static void need_note(struct search *s, const char *path)
+{
+    struct deletion_file part;
+
+    if (json_object_get(s->seen_paths, path))
+        return;
+    json_object_set_new(s->seen_paths, path, json_true());
+    if (deletion_kept_part(s->task.worker->reader, &s->task.arena, s->deletion_id, path, &part))
+        json_array_append_new(
+            s->needs, json_pack("{s:I, s:s}", "manifest_id", (json_int_t)s->manifest.id, "path", path));
+}
+
+static void manifest_next(struct search *s);
+
+/* The image of a lost manifest cannot be restored anyway. */
+static void on_looked(enum err e, const struct why *why, void *arg)
+{
+    struct search *s = arg;
+
+    if (e != OK && e != ERR_NOT_FOUND && e != ERR_GONE && e != ERR_DIGEST_MISMATCH) {
+        search_end(s, e, why);
+        return;
+    }
+    for (unsigned i = 0; i < s->mentioned.count; i++)
+        need_note(s, s->mentioned.paths[i]);
+    manifest_next(s);
+}
+
+static void manifest_next(struct search *s)
+{
+    while (s->task.req && s->read_count < s->count && json_array_size(s->needs) < STEP_PARTS) {
+        s->manifest.id = s->manifest_ids[s->read_count++];
+        s->mentioned = (struct format_needs){ 0 };
+        if (deleted_get_row(s->task.worker->reader, &s->task.arena, s->manifest.id, &s->manifest) == OK) {
+            registry_look_deleted(s->task.worker, &s->manifest, manifest_look, on_looked, s);
+            return;
+        }
+    }
+    search_end(s, OK, NULL);
+}
+
+void shared_parts_find(struct http_request *req, int64_t deletion_id, const struct format *format,
+                       shared_parts_cb *done)
+{
+    struct search *s = task_new(sizeof *s, req, NULL);
+
+    s->deletion_id = deletion_id;
+    s->format = format;
+    s->done = done;
+    s->needs = json_in(&s->task.arena, json_array());
+    s->seen_paths = json_in(&s->task.arena, json_object());
+    s->count = deletion_other_manifests(s->task.worker->reader, deletion_id, STEP_MANIFESTS, s->manifest_ids);
+    manifest_next(s);
+}
