@@ -66,7 +66,7 @@ void repository_needs(const json_t *repo, struct version_need *need)
 
     fields_needs(&table, repo, "the key", need);
     upstream_needs(repo, need);
-    if (json_object_get(repo, "keep_deleted") && repo_settings_read(repo).keep_deleted_ms == 0)
+    if (json_string_at(repo, "keep_deleted") && repo_settings_read(repo).keep_deleted_ms == 0)
         version_need_note(need, V0_8, "a 'keep_deleted' of 0");
     retention_needs(json_object_get(repo, "retention"), need);
 }
