@@ -13,6 +13,7 @@ import pytest
 from backups import wait_job
 from deb_kit import packages as deb_packages
 from deb_kit import small_deb
+from deletions import delete_repository_for_good
 from drivers import FORMATS
 from pantera import Cluster, wait_until
 from places import Place
@@ -192,5 +193,5 @@ def test_helm_serves_the_bytes_that_a_rewrite_produces(site):
 def test_a_deleted_repository_leaves_no_tail(site):
     package = Package(site, KINDS["cargo"]).grow()
 
-    site.admin.must("DELETE", f"/repositories/{package.repo}")
+    delete_repository_for_good(site.admin, package.repo)
     wait_until("the sweep", lambda: package.appended() == 0)

@@ -5,6 +5,7 @@ import sqlite3
 
 import pytest
 
+from deletions import Deletions
 from fleet import Agent, FleetSite, data_of, events_of, workload
 from image_site import image_of, index_of
 from oci import sha
@@ -99,6 +100,7 @@ def test_a_deleted_image_keeps_its_contents_while_it_runs(make_node):
                 [item["workload"] for item in answer["running"]["items"]])
 
     assert found() == ([used.digest], ["web"])
+    Deletions(site.client, "prod").purge()
     (node,) = site.nodes
     node.stop()
     with contextlib.closing(sqlite3.connect(f"{node.data}/replica.db", isolation_level=None)) as db:

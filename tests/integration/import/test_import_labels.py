@@ -11,6 +11,7 @@ import urllib.parse
 import pytest
 
 from backup_site import Site
+from deletions import Deletions
 from pantera import wait_until
 
 DATA = b"the bytes"
@@ -88,7 +89,9 @@ def test_search_and_description_have_the_headers(admin, data):
     admin.get("/files/a/b.bin", 200 if data else 404)
     for route, path in ("artifacts", "a/b.bin"), ("packages", "a"):
         admin.must("DELETE", f"/repositories/files/{route}", {"path": path})
-        assert found(admin) == [] and rows(admin.node) == (0, 0)
+        assert found(admin) == []
+        Deletions(admin, "files").purge()
+        assert rows(admin.node) == (0, 0)
         send(admin, "files/a/b.bin", data)
 
 
@@ -110,6 +113,8 @@ def test_a_label_follows_its_bytes(admin):
     send(admin, "moved/bare")
     admin.must("DELETE", "/repositories/moved")
     assert found(admin) == []
+    deletions = Deletions(admin, "moved")
+    deletions.purge(deletions.of_repository())
     wait_until("the labels are swept", lambda: rows(admin.node) == (0, 0))
 
 

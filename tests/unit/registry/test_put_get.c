@@ -304,10 +304,18 @@ static void put_on_a_failing_disk_is_refused(void **state)
     await_objects(1);
 }
 
+static void keep_nothing(void)
+{
+    json_t *repo = json_pack("{s:s, s:s, s:s}", "type", "file", "storage", "default", "keep_deleted", "0s");
+
+    assert_int_equal(fx_repo_put(&fx, repo), OK);
+}
+
 /* Equal bytes are one object; it goes when the last name is gone, a deleted repository's too. */
 static void gc_collects_what_nothing_names(void **state)
 {
     (void)state;
+    keep_nothing();
     fx_on_loop(&fx, gc_start);
     assert_int_equal(fx_status(&fx, "PUT", "one", "", "same"), 201);
     assert_int_equal(fx_status(&fx, "PUT", "two", "", "same"), 201);
@@ -330,6 +338,7 @@ static void gc_collects_what_nothing_names(void **state)
 static void gc_waits_for_the_grace(void **state)
 {
     (void)state;
+    keep_nothing();
     fx.config.gc_grace_ms = 1u << 30;
     fx_on_loop(&fx, gc_start);
     assert_int_equal(fx_status(&fx, "PUT", "one", "", "same"), 201);
@@ -382,6 +391,7 @@ static void store_is_reopened_when_its_alias_changes(void **state)
     char moved[100];
 
     (void)state;
+    keep_nothing();
     fx_on_loop(&fx, gc_start);
     assert_int_equal(fx_status(&fx, "PUT", "before", "", "x"), 201);
     assert_int_equal(fx_status(&fx, "DELETE", "before", "", NULL), 204);

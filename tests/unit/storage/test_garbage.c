@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The life of a key: every key that was ever reserved is in exactly one of upload, blob, garbage, or done;
- * a blob's references are the artifact rows that name it. Checked after every step of long random runs. */
+ * a blob's references are the rows of live and deleted files that name it. Checked after every step of long
+ * random runs. */
 #include "fx_meta.h"
 
 #include "pantera/meta/artifacts/blob.h"
@@ -43,7 +44,8 @@ static void check_invariants(struct model *m)
     struct fx_meta *fx = &m->fx;
 
     assert_int_equal(fx_int(fx, "SELECT count(*) FROM blob b WHERE refs <> "
-                                "(SELECT count(*) FROM artifact a WHERE a.blob_id = b.id)"),
+                                "(SELECT count(*) FROM artifact a WHERE a.blob_id = b.id) + "
+                                "(SELECT count(*) FROM deleted_artifact d WHERE d.blob_id = b.id)"),
                      0);
     assert_int_equal(fx_int(fx, "SELECT count(*) FROM blob WHERE refs < 1"), 0);
     assert_int_equal(fx_int(fx, "SELECT count(*) FROM artifact a WHERE NOT EXISTS "
@@ -96,6 +98,9 @@ static void step_delete(struct model *m)
 
     assert_int_equal(e, m->content[path] < 0 ? ERR_NOT_FOUND : OK);
     m->content[path] = -1;
+    if (dice(m, 2) == 0)
+        assert_int_equal(
+            fx_run(&m->fx, "deleted.purge", json_pack("{s:i, s:s}", "repo_id", 1, "path", ""), NULL), OK);
 }
 
 static void step_abandon(struct model *m)

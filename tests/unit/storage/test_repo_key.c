@@ -66,6 +66,8 @@ static void last_key_stays_until_its_repository_goes(void **state)
     assert_int_equal(drop(&fx, "a"), ERR_CONFLICT);
     assert_string_equal(keys(&fx), "a");
     assert_int_equal(fx_run(&fx, "repo.delete", json_pack("{s:s}", "name", "files"), NULL), OK);
+    assert_string_equal(keys(&fx), "a"); /* for an undo */
+    assert_int_equal(fx_run(&fx, "deletion.purge", json_pack("{s:i}", "id", 1), NULL), OK);
     assert_string_equal(keys(&fx), "");
     assert_int_equal(add(&fx, "a", false, NULL), ERR_NOT_FOUND);
     fx_meta_close(&fx);

@@ -146,6 +146,8 @@ static void repository_delete_sweeps_in_steps(void **state)
     assert_int_equal(repository_get(fx->reader, &fx->arena, "files", &row), OK);
     assert_true(row.id > 3);
     assert_int_equal(fx_int(fx, "SELECT count(*) FROM artifact WHERE repo_id > 3"), 0);
+    assert_false(sweep_pending(fx->reader)); /* it is kept for an undo */
+    assert_int_equal(fx_run(fx, "deletion.purge", json_pack("{s:i}", "id", 1), NULL), OK);
     fx->meta->budget.rows = 28; /* a file, its blob and its garbage are three rows */
     for (unsigned steps = 0;; steps++) {
         assert_true(steps < 4);
@@ -248,6 +250,8 @@ static void alias_stays_while_objects_live_in_it(void **state)
     assert_int_equal(fx_repo(fx, "x", fx_file_repo("default")), ERR_BAD_REQUEST);
     assert_int_equal(fx_reserve(fx, "a", "default", "blobs/00/x"), ERR_NOT_FOUND);
     assert_int_equal(fx_alias(fx, 0, "default", fs("/elsewhere")), ERR_CONFLICT);
+    assert_int_equal(fx_run(fx, "deletion.give_way", json_pack("{s:s}", "store", "default"), NULL), OK);
+    assert_int_equal(fx_run(fx, "deleted.sweep", json_object(), NULL), OK);
     assert_true(sweep_pending(fx->reader));
     assert_int_equal(fx_run(fx, "repo.sweep", json_pack("{}"), NULL), OK);
     assert_int_equal(alias_of_store(fx->reader, &fx->arena, "default", &row), OK);

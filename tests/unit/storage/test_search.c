@@ -156,7 +156,7 @@ static void search_follows_deletes(void **state)
     store(1, "gone/a/two-2.0.txt");
     store(1, "gone/b.txt");
     assert_int_equal(total_of(t(SEARCH_ANY, "gone"), 3), 3);
-    fx.meta->budget.rows = 8; /* more than the first file changes */
+    fx.meta->budget.rows = 14; /* more than the first file changes */
     assert_int_equal(
         fx_run(&fx, "artifact.delete_tree", json_pack("{s:i, s:s}", "repo_id", 1, "path", "gone"), &result),
         OK);

@@ -151,7 +151,8 @@ static void deletions_run_on_a_full_disk(void **state)
 {
     const char *const deletions[] = { "artifact.delete", "artifact.delete_tree", "upstream.purge",
                                       "cache.evict",     "repo.delete",          "repo.sweep",
-                                      "deleted.sweep",   "garbage.done" };
+                                      "deleted.sweep",   "garbage.done",         "deleted.purge",
+                                      "deletion.purge",  "deletion.give_way" };
 
     for (size_t i = 0; i < sizeof deletions / sizeof *deletions; i++)
         assert_true(frees_space(deletions[i], "{}"));
@@ -189,6 +190,10 @@ static void a_purge_takes_the_rows_of_evicted_files_in_steps(void **state)
 
 static void properties_that_do_not_fit_into_a_commit_go_later(void **state)
 {
+    json_t *keeps_nothing = fx_file_repo("default");
+
+    json_object_set_new(json_object_get(keeps_nothing, "repo"), "keep_deleted", json_string("0s"));
+    assert_int_equal(fx_repo(&fx, "files", keeps_nothing), OK);
     files_store("file", "", 3);
     rows_insert("property", "1, 'file' || (1 + n % 3), 'key' || n, 'old'", 30);
     fx.meta->budget.rows = 10;
