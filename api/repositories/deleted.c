@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lists, restores and purges deleted files that a repository still keeps (pantera/meta/artifacts/deleted.h), and
- * frees the versions of deleted files for other content. */
+/* Lists, restores and purges deleted files that a repository still keeps (pantera/meta/artifacts/deleted.h),
+ * and frees the versions of deleted files for other content. */
 #include "pantera/meta/artifacts/deleted.h"
 #include "pantera/meta/artifacts/deletion.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Finds the layers of a deletion that the images of other deletions need.
- * Why:     a shared layer belongs to the deletion that removed its last image. Purging that deletion must not make
- *          the earlier ones unrecoverable.
+ * Why:     a shared layer belongs to the deletion that removed its last image. Purging that deletion must
+ *          not make the earlier ones unrecoverable.
  * Threads: the worker's loop. */
 #ifndef API_REPOSITORIES_SHARED_PARTS_H
 #define API_REPOSITORIES_SHARED_PARTS_H

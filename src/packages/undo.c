@@ -4,8 +4,8 @@
  *   GATHER the next versions that share a commit → RESTORE them → GATHER …, until the step is long enough
  *
  * Versions come back in the reverse order of their deletion, so each kept index meets the state that it was
- * replaced by, and tags return to where they were. Images go from the top down instead, in three passes: tags,
- * which bring their images, then the remaining manifests, then the layers that no image has needed. */
+ * replaced by, and tags return to where they were. Images go from the top down instead, in three passes:
+ * tags, which bring their images, then the remaining manifests, then the layers that no image has needed. */
 #include "pantera/packages/undo.h"
 
 #include <string.h>

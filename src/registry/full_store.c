@@ -75,8 +75,8 @@ static bool has_room(struct blob_store *blobs, int64_t size)
     return blob_room(blobs, size, &(struct why){ "" }) == OK;
 }
 
-/* An upload that would not fit even without the deleted files is no reason to give them up. If a write has failed
- * although there seems to be room, the store has a limit that cannot be measured, as a bucket does. */
+/* An upload that would not fit even without the deleted files is no reason to give them up. If a write has
+ * failed although there seems to be room, the store has a limit that cannot be measured, as a bucket does. */
 static bool is_full(struct worker *w, const char *name, int64_t spare_bytes)
 {
     const struct shortage last = shortage_of(name);

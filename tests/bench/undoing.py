@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Three nodes with a bucket and default settings delete two repositories, apply a wrong retention rule to them,
-and undo each mistake, while clients read and upload. Maven and npm then install what came back."""
+"""Three nodes with a bucket and default settings delete two repositories, apply a wrong retention rule to
+them, and undo each mistake, while clients read and upload. Maven and npm then install what came back."""
 import contextlib
 import itertools
 import os
@@ -27,9 +27,9 @@ PATIENCE_SECONDS = 3600
 POM = ("<project><modelVersion>4.0.0</modelVersion>{}<groupId>com.acme</groupId><artifactId>{}</artifactId>"
        "<version>{}</version><packaging>pom</packaging></project>")
 PARENT = "<parent><groupId>com.acme</groupId><artifactId>lib0</artifactId><version>1.0.0</version></parent>"
-SETTINGS = ("<settings><mirrors><mirror><id>pantera</id><mirrorOf>*</mirrorOf><url>{}</url></mirror></mirrors>"
-            "<servers><server><id>pantera</id><username>{}</username><password>{}</password></server></servers>"
-            "</settings>")
+SETTINGS = ("<settings><mirrors><mirror><id>pantera</id><mirrorOf>*</mirrorOf><url>{}</url></mirror>"
+            "</mirrors><servers><server><id>pantera</id><username>{}</username><password>{}</password>"
+            "</server></servers></settings>")
 
 
 def fill(admin):
@@ -62,7 +62,7 @@ def install_oldest(admin):
                         f"-Dmaven.repo.local={folder}/local", "validate"], cwd=folder, check=True)
         (folder / "package.json").write_text("{}")
         (folder / ".npmrc").write_text(f"//{address}/npm/:_authToken={admin.authorization[7:]}\n")
-        subprocess.run(["npm", "install", "--silent", "--no-audit", "--no-update-notifier", "--ignore-scripts",
+        subprocess.run(["npm", "install", "--silent", "--no-audit", "--no-update-notifier",
                         f"--registry=http://{address}/npm/", f"--cache={folder}/cache", "lib0@1.0.0"],
                        cwd=folder, check=True)
         assert (folder / "node_modules/lib0/package.json").exists()

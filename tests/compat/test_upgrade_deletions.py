@@ -26,7 +26,8 @@ def test_the_upgrade_purges_nothing(make_node, tmp_path):
     admin = node.admin()
     image = images.push("images/app", image_of("app", b"layer"), "1")
     images.delete("images/app", sha(image.data))
-    admin.must("PUT", "/repositories/files", {"repo": {"type": "file", "storage": "default", "keep_deleted": "90d"}})
+    admin.must("PUT", "/repositories/files",
+               {"repo": {"type": "file", "storage": "default", "keep_deleted": "90d"}})
     delete_file(admin, "/files/old")
     admin.must("PATCH", "/repositories/files", {"repo": {"keep_deleted": "1h"}})  # 0.7.0 leaves the deadline.
     admin.put_repo("plain")

@@ -98,7 +98,8 @@ class Repository:
         if name in self.names():
             return self.get(name).content != content
         image = Name(name.package, content)
-        return is_image and image not in self.images and (self.purged or image not in self.deletions[deletion])
+        return (is_image and image not in self.images
+                and (self.purged or image not in self.deletions[deletion]))
 
     def selects(self, rule, name, today):
         version = self.versions[name]

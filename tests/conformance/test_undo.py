@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""With default settings, every way to delete in every format is one deletion. Undoing it gives clients and pages
-what they had before, and purging it leaves nothing."""
+"""With default settings, every way to delete in every format is one deletion. Undoing it gives clients and
+pages what they had before, and purging it leaves nothing."""
 import gzip
 import json
 import re
@@ -18,7 +18,8 @@ every_format = pytest.mark.parametrize("kind", FORMATS, ids=str)
 pytestmark = pytest.mark.upgraded
 
 # An index says when it was last written, npm's revision counts the changes, and pakx signs its URLs.
-CHANGING = re.compile(rb'("(?:modified|_rev|generated|tarballUrl)": ?")[^"]*|(<lastUpdated>)\d+|(generated: ).*')
+CHANGING = re.compile(rb'("(?:modified|_rev|generated|tarballUrl)": ?")[^"]*'
+                      rb'|(<lastUpdated>)\d+|(generated: ).*')
 
 
 def comparable(index):
@@ -41,7 +42,8 @@ class Site:
         self.before = self.seen()
 
     def publish(self, version, content="x"):
-        assert self.kind.publish(self.admin, self.repo, self.package, version, f"{content} {version}").status < 300
+        response = self.kind.publish(self.admin, self.repo, self.package, version, f"{content} {version}")
+        assert response.status < 300
 
     def download(self, version):
         response = self.kind.download(self.admin, self.repo, self.package, version)

@@ -10,8 +10,8 @@
 #include "pantera/registry/stage.h"
 
 struct restore_way;
-/* Restores these files with all that they need, each of them whole or not at all. CONFLICT: one of them cannot
- * be made whole. `way` and `rows` live as long as the request. */
+/* Restores these files with all that they need, each of them whole or not at all. CONFLICT: one of them
+ * cannot be made whole. `way` and `rows` live as long as the request. */
 typedef void restore_fn(struct http_request *req, const struct repo *repo, const struct restore_way *way,
                         const struct deleted_row *rows, unsigned count, registry_done_cb *done);
 

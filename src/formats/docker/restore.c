@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/docker/restore.c: restores tags and manifests (format.restore). One commit brings back a whole
- * image: the tag, its manifests and their layers, the signatures that were deleted with it, and its entry among
- * the referrers of its subject. If a part is gone for good, nothing of that image comes back.
+ * image: the tag, its manifests and their layers, the signatures that were deleted with it, and its entry
+ * among the referrers of its subject. If a part is gone for good, nothing of that image comes back.
  *
  * An image's tags return only if the user named the manifest: someone who restores "1.0" has not asked for
  * "prod". A path that exists is never replaced, so no tag moves.
@@ -11,8 +11,8 @@
 #include <string.h>
 
 #include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "pantera/format.h"
-#include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/repositories/settings.h"
 #include "pantera/registry/restore.h"
 #include "pantera/registry/task.h"
@@ -222,14 +222,16 @@ static void on_committed(enum err e, const struct why *why, void *arg)
 /* The other images are restored anyway. */
 static void obstacle_note(struct image_restore *r)
 {
-    const char *name = image_path_to_name(&r->plan.arena, r->plan.files->row.path);
+    const struct planned_file *file = r->plan.files;
+    const char *reference = path_file_name(file->row.path);
 
     if (*r->first_obstacle.text)
         return;
     if (r->choice.deletion_id)
         fail(&r->first_obstacle, ERR_CONFLICT, "%s", r->plan.obstacle);
     else
-        fail(&r->first_obstacle, ERR_CONFLICT, "cannot restore %.200s: %s", name, r->plan.obstacle);
+        fail(&r->first_obstacle, ERR_CONFLICT, "cannot restore %.100s of %.100s: %s", reference, file->image,
+             r->plan.obstacle);
 }
 
 static void plan_commit(struct image_restore *r, const struct repo *repo)
@@ -329,7 +331,7 @@ static void next_file(struct image_restore *r, const struct repo *repo)
 
 /* --- the named files --- */
 
-/* An undo names a file that exists too, so that the leader settles its copy. It has all tags in its own list. */
+/* An undo names a file that exists too, so that the leader settles its copy. It lists all tags itself. */
 static void named_plan(struct image_restore *r, const struct repo *repo, const char *path)
 {
     struct deleted_row row;

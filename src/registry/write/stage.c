@@ -232,8 +232,8 @@ static void on_parked(struct stage *s, enum err e, const struct why *why)
         stage_check(s);
 }
 
-/* An upload of unknown size counts as half done. So deleted files give way only if they free more room than the
- * upload has had, and an endless one purges nothing on a nearly empty volume. */
+/* An upload of unknown size counts as half done. So deleted files give way only if they free more room than
+ * the upload has had, and an endless one purges nothing on a nearly empty volume. */
 static int64_t size_guess(const struct stage *s)
 {
     return s->expected >= 0 ? s->expected : 2 * s->taken;

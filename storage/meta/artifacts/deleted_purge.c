@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Removes kept files for good: when their time is over, when their storage is full, when their object is
- * lost, or because a user asks for it. A deletion ends as a whole before its first file goes, so an undo never
- * finds half of one, and the sweep finishes a purge that was interrupted. */
+ * lost, or because a user asks for it. A deletion ends as a whole before its first file goes, so an undo
+ * never finds half of one, and the sweep finishes a purge that was interrupted. */
 #include <string.h>
 
 #include "pantera/base/json.h"

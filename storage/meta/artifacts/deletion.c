@@ -27,7 +27,7 @@ static const json_t *request_envelope(const struct txn *t)
     return trace ? trace->envelope : NULL;
 }
 
-/* Only the envelope of a client's request has a reason. Of the server's own work, only retention has an ID. */
+/* Only a client's request has a reason. Of the server's own work, only retention has an ID. */
 static bool is_retention(const json_t *cause)
 {
     return !arg_text(cause, "reason") && *json_get_text(cause, "request_id");

@@ -51,8 +51,8 @@ bool absences_purge(struct txn *t, int64_t repo_id, const char *first, const cha
 void store_count_file(struct txn *t, int64_t repo_id, const char *path, int64_t change);
 void store_count_deleted(struct txn *t, int64_t id, int64_t change);
 bool stores_are_counted(struct txn *t);
-/* Returns a hosted repository with a file in the store that is live, or that its `keep_deleted` asks to keep; or NULL. Until stores_are_counted,
- * this can read all files of the store. */
+/* Returns a hosted repository with a file in the store that is live, or that its `keep_deleted` asks to keep;
+ * or NULL. Until stores_are_counted, this can read all files of the store. */
 const char *store_needed_by(struct txn *t, const char *store);
 /* Steps of repo.sweep: each deletes one family of rows of a deleted repository, within the budget of the
  * write. True: more may be left. */

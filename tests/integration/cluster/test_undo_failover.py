@@ -33,10 +33,12 @@ class Site:
         prefix = {"npm": "@corp/lib", "docker": "corp/lib", "maven": "corp.libs:lib"}[kind.name]
         self.packages = [f"{prefix}{n}" for n in range(COUNTS[kind.name])]
         with ThreadPoolExecutor(8) as pool:
-            published = pool.map(lambda name: kind.publish(self.admin, "libs", name, "1.0.0", name), self.packages)
+            published = pool.map(lambda name: kind.publish(self.admin, "libs", name, "1.0.0", name),
+                                 self.packages)
             assert {response.status < 300 for response in published} == {True}
         self.before = self.files()
-        self.admin.must("DELETE", "/repositories/libs/packages", {"path": "@corp" if kind.name == "npm" else "corp"})
+        folder = "@corp" if kind.name == "npm" else "corp"
+        self.admin.must("DELETE", "/repositories/libs/packages", {"path": folder})
         self.deletion = Deletions(self.admin, "libs").only()
 
     def files(self):
@@ -60,8 +62,8 @@ def finish(command):
     assert command.returncode == 0, errors
 
 
-@pytest.mark.parametrize("kind", [KINDS["npm"], KINDS["docker"], pytest.param(KINDS["maven"], marks=pytest.mark.long)],
-                         ids=str)
+@pytest.mark.parametrize("kind", [KINDS["npm"], KINDS["docker"],
+                                  pytest.param(KINDS["maven"], marks=pytest.mark.long)], ids=str)
 def test_an_undo_finishes_under_the_next_leader(cluster, tmp_path, kind):
     site = Site(cluster, kind, tmp_path / "home")
     finish(site.lose_leader_during("undo"))

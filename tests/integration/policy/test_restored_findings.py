@@ -99,7 +99,7 @@ def test_findings_apply_from_the_first_pull_after_an_undo(make_node, tmp_path, s
     assert [site.pull("1"), site.pull(site.platform)] == [403, 403]
 
 
-def test_files_that_were_not_read_before_their_repository_was_deleted_are_read_after_the_undo(make_node, tmp_path):
+def test_the_unread_files_of_a_deleted_repository_are_read_after_the_undo(make_node, tmp_path):
     site = Site(make_node(), tmp_path, "referrer")
     admin, (npm,) = site.node.admin(), [kind for kind in FORMATS if kind.name == "npm"]
     for repo in "libraries", "other":

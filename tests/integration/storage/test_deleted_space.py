@@ -31,7 +31,8 @@ class Site:
 
     def deleted(self, repo, content, **keys):
         """Makes a repository in which one file was deleted. Returns the deletion."""
-        self.admin.must("PUT", f"/repositories/{repo}", {"repo": {"type": "file", "storage": "default", **keys}})
+        self.admin.must("PUT", f"/repositories/{repo}",
+                        {"repo": {"type": "file", "storage": "default", **keys}})
         self.admin.put(f"/{repo}/file", content)
         assert self.admin.repo("DELETE", f"/{repo}/file").status == 204
         return next(iter(Deletions(self.admin, repo).kept()), None)
@@ -74,7 +75,7 @@ def test_each_period_ends_in_its_time(make_node, tmp_path):
         skip_days(site.node, clock, day)
         site.connect()
         site.expect_objects(*contents)
-        wait_until(f"{states}", lambda s=states: [site.state(each) for each in (week, month, repository)] == s)
+        wait_until(f"{states}", lambda s=states: list(map(site.state, (week, month, repository))) == s)
         size = sum(map(len, contents))
         assert site.storage() == [len(contents), size, len(contents), size]
 
@@ -139,7 +140,8 @@ def test_only_an_erasure_purges_what_a_user_has_uploaded(make_node):
 def test_a_full_volume_purges_only_what_the_default_keeps(make_node, small_disk):
     volume = small_disk(250)
     site = Site(make_node(QUICK_GARBAGE | {"storage": {"type": "fs", "path": f"{volume}/blobs"}}))
-    spare, wanted = site.deleted("spare", os.urandom(30 * MIB)), site.deleted("wanted", b"w", keep_deleted="7d")
+    spare = site.deleted("spare", os.urandom(30 * MIB))
+    wanted = site.deleted("wanted", b"w", keep_deleted="7d")
     leave(volume, 30)  # The reserve is 16 MiB.
     free_bytes = 'pantera_disk_free_bytes{volume="store default"}'
     wait_until("the volume is measured", lambda: 0 < figure_of(site.admin, free_bytes) < 32 * MIB)
@@ -220,4 +222,5 @@ def test_deletions_can_be_undone_after_a_restore(make_node, tmp_path):
     restored.connect()
     for each in deletion, Deletions(restored.admin, "gone").of_repository():
         restored.cli("deletion", "undo", str(each))
-    assert [restored.admin.get(path).body for path in ("/files/file", "/gone/other")] == [b"file", b"repository"]
+    assert restored.admin.get("/files/file").body == b"file"
+    assert restored.admin.get("/gone/other").body == b"repository"

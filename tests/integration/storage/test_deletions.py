@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Deletions as users meet them: their records, who may undo them, and images and repositories. The rules for all
-formats are in tests/conformance/test_undo.py."""
+"""Deletions as users meet them: their records, who may undo them, and images and repositories. The rules for
+all formats are in tests/conformance/test_undo.py."""
 import itertools
 import json
 import os
@@ -158,7 +158,8 @@ def test_each_step_needs_its_permissions(place, admin):
         user = user_with(admin, permissions)
         listed = [item["repository"] for item in Deletions(user, repo).all("")]
         assert (repo in listed) == (repo in permissions)
-        return [user.api("GET", f"{path}/files").status, user.api("POST", f"{path}/undo", {"dry_run": True}).status,
+        return [user.api("GET", f"{path}/files").status,
+                user.api("POST", f"{path}/undo", {"dry_run": True}).status,
                 user.api("POST", f"{path}/purge").status]
 
     update = {"api_repository_permissions": ["update"]}
@@ -177,7 +178,8 @@ def test_the_next_owner_of_a_name_gets_nothing_of_the_deleted_repository(place, 
     admin.must("DELETE", f"/repositories/{repo}")
     of_repository = Deletions(admin, repo).of_repository()
     admin.put_repo(repo)
-    owner = user_with(admin, {"*": ["read", "write", "delete"], "api_repository_permissions": ["create", "update"]})
+    owner = user_with(admin, {"*": ["read", "write", "delete"],
+                              "api_repository_permissions": ["create", "update"]})
     for deletion in of_file, of_repository:
         assert owner.api("POST", f"/deletions/{deletion}/undo", {"name": "mine"}).status == 404
     assert owner.api("POST", f"/repositories/{repo}/restore", {"path": "a"}).status == 404
@@ -206,7 +208,8 @@ def test_an_image_returns_with_its_platforms_and_attachments(place, cli, admin, 
     name = f"{repo}/app"
     index = image_kinds.push_platforms(admin, name, "1")
     platform = call(admin, "GET", f"/v2/{name}/manifests/1").json()["manifests"][0]
-    attach(admin, name, cyclonedx("pkg:npm/inside@1.0.0"), subject={k: platform[k] for k in ("mediaType", "digest", "size")})
+    attach(admin, name, cyclonedx("pkg:npm/inside@1.0.0"),
+           subject={k: platform[k] for k in ("mediaType", "digest", "size")})
     attach(admin, name, cyclonedx("pkg:npm/other@1.0.0"), tag=index.replace(":", "-") + ".sbom")
 
     def seen():
@@ -369,7 +372,7 @@ def test_the_name_of_a_deleted_repository_is_free_at_once(place, cli, admin):
 
 
 @pytest.mark.parametrize(("keys", "status"), [({}, 200), ({"keep_deleted": "1d"}, 409)])
-def test_only_an_explicit_period_keeps_a_repository_or_a_storage_from_being_deleted(admin, tmp_path, keys, status):
+def test_only_an_explicit_period_protects_a_repository_or_a_storage(admin, tmp_path, keys, status):
     name = f"kept{next(numbers)}"
     admin.must("PUT", f"/storages/{name}", {"type": "fs", "path": str(tmp_path / "files")})
     admin.must("PUT", f"/repositories/{name}", {"repo": {"type": "file", "storage": name, **keys}})
@@ -377,7 +380,8 @@ def test_only_an_explicit_period_keeps_a_repository_or_a_storage_from_being_dele
     assert admin.repo("DELETE", f"/{name}/a").status == 204
     admin.must("PATCH", f"/repositories/{name}", {"repo": {"storage": "default"}})
     deleted = admin.api("DELETE", f"/storages/{name}")
-    assert deleted.status == status and (status == 409 or "purges 1 deleted file" in json.dumps(deleted.json()))
+    assert deleted.status == status
+    assert status == 409 or "purges 1 deleted file" in json.dumps(deleted.json())
     assert admin.api("DELETE", f"/repositories/{name}?if_empty=true").status == status
 
 
@@ -398,7 +402,8 @@ def test_deleting_a_storage_ends_only_the_deletions_with_files_there(admin, tmp_
 def test_a_kept_repository_can_be_restored_once_its_storage_is_back(cli, admin, tmp_path):
     name, storage = f"kept{next(numbers)}", {"type": "fs", "path": str(tmp_path / "files")}
     admin.must("PUT", f"/storages/{name}", storage)
-    admin.must("PUT", f"/repositories/{name}", {"repo": {"type": "file", "storage": name, "keep_deleted": "30d"}})
+    admin.must("PUT", f"/repositories/{name}",
+               {"repo": {"type": "file", "storage": name, "keep_deleted": "30d"}})
     admin.put(f"/{name}/a", b"a")
     cli("repo", "delete", name)
     deletion = printed_id(cli)

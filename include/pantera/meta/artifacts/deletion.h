@@ -8,8 +8,8 @@
  *        kept ───┼─ keep_deleted is over, or its storage is full ───▶ expired ─┼─ left of its files, and the
  *                └─ deletion.purge, or its last file is purged ─────▶ purged  ─┘  record a day later
  *
- * Ops:   deletion.purge {id, needs?: [{manifest_id, path}], checked_id?} → {files, freed_bytes, more}: the layers
- *          in `needs` move to the deletions of those manifests first. With `checked_id`, that is all for now.
+ * Ops:   deletion.purge {id, needs?: [{manifest_id, path}], checked_id?} → {files, freed_bytes, more}:
+ *          first the layers in `needs` move to their manifests' deletions. With `checked_id`, it stops there.
  *        deletion.give_way {store} → {deletions, more}: ends the deletions that only the default keeps.
  *        repo.restore {deletion_id, name, by, joins_groups} → {groups, left_groups}
  * An older schema has no records, and neither have the files that were deleted under it. */
