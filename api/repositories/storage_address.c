@@ -17,6 +17,7 @@
 #include "pantera/cluster/folder_copy.h"
 #include "pantera/http/tether.h"
 #include "pantera/meta/repositories/store_objects.h"
+#include "pantera/meta/repositories/store_usage.h"
 
 struct address_check {
     struct http_request *req; /* NULL: the client has left */
@@ -59,6 +60,8 @@ static void check_end(struct address_check *c)
         reply_fail_at_length(
             c->req, c->err, CAUSE_NONE,
             arena_printf(&c->req->arena, "the storage was not changed, because %s", c->why.text));
+    else if (c->req && c->missing && store_is_spare(c->worker->reader, c->store))
+        c->then(c->req, ONLY_DELETED_OBJECTS);
     else if (c->req && c->missing)
         missing_reply(c);
     else if (c->req)

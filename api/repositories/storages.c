@@ -93,7 +93,7 @@ struct put {
     int64_t repo_id;
     const char *name, *store;
     const char *stamp;    /* set if a storage with objects gets a new address */
-    int64_t object_count; /* found at that address */
+    int64_t object_count; /* found at that address, or ONLY_DELETED_OBJECTS */
 };
 
 struct testing {
@@ -105,7 +105,10 @@ static void on_saved(struct http_request *req, json_t *result)
 {
     const struct put *put = req->context;
 
-    if (put->stamp)
+    if (put->object_count == ONLY_DELETED_OBJECTS)
+        reply_warn(req, "the storage had only deleted files, whose deletion can no longer be undone. Their "
+                        "objects stay at the old address");
+    else if (put->stamp)
         reply_warn(req,
                    "the new address has all of the storage's objects (%lld), with the right sizes. Their "
                    "contents and any backups were not checked. Run `pantera check` before you delete the old "
@@ -122,8 +125,10 @@ static void save(struct http_request *req)
         dry_run_reply(req, "create");
     else
         api_propose(req, "alias.put",
-                    json_pack("{s:I, s:s, s:O, s:s*}", "repo_id", (json_int_t)put->repo_id, "name", put->name,
-                              "config", req->call->body, "checked_stamp", put->stamp),
+                    json_pack("{s:I, s:s, s:O, s:s*, s:o*}", "repo_id", (json_int_t)put->repo_id, "name",
+                              put->name, "config", req->call->body, "checked_stamp", put->stamp,
+                              "leaves_deleted",
+                              put->object_count == ONLY_DELETED_OBJECTS ? json_true() : NULL),
                     on_saved);
 }
 

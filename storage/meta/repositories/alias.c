@@ -6,12 +6,15 @@
 #include <string.h>
 
 #include "pantera/base/buf.h"
+#include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
 #include "pantera/blob.h"
 #include "pantera/meta/repositories/store_objects.h"
+#include "pantera/meta/repositories/store_usage.h"
 #include "pantera/meta/secret.h"
+#include "storage/meta/artifacts/deletion.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/repositories/storage_key.h"
@@ -186,6 +189,17 @@ static enum err stamp_check(struct txn *t, const char *store, const char *stamp,
     return OK;
 }
 
+/* Deletions that exceed the budget stay listed, and their files count as lost. */
+static enum err deleted_files_leave(struct txn *t, const char *store, struct why *why)
+{
+    int64_t count = 0;
+
+    if (!store_is_spare(txn_reader(t), store))
+        return fail(why, ERR_CONFLICT, "the storage was not changed, because it has files again");
+    (void)deletions_give_way(t, store, &count);
+    return OK;
+}
+
 /* An alias can point to another place if it is empty, or if the caller has found its objects there. Deletes
  * the reserved keys, so that uploads in progress fail and start again. */
 static enum err relocate(struct txn *t, const char *store, const json_t *args, struct why *why)
@@ -193,6 +207,8 @@ static enum err relocate(struct txn *t, const char *store, const json_t *args, s
     const char *stamp = arg_text(args, "checked_stamp");
     enum err e = stamp ? stamp_check(t, store, stamp, why) : emptiness_check(t, store, why);
 
+    if (e == OK && json_flag_at(args, "leaves_deleted"))
+        e = deleted_files_leave(t, store, why);
     if (e == OK)
         check(!sql_do(t, "DELETE FROM upload WHERE store = ?", "s", store));
     return e;

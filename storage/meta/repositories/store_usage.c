@@ -76,6 +76,13 @@ struct store_usage store_spare_get(struct meta_reader *r, const char *store)
     return spare;
 }
 
+bool store_is_spare(struct meta_reader *r, const char *store)
+{
+    struct store_usage all;
+
+    return store_usage_get(r, store, &all) && all.files > 0 && all.files == store_spare_get(r, store).files;
+}
+
 struct store_usage repository_usage_get(struct meta_reader *r, int64_t repo_id)
 {
     struct sql *q =

@@ -6,6 +6,7 @@ import shutil
 
 from backups import Load, put_storage
 from command_line import FAILED, OK, Cli
+from deletions import Deletions
 from moves import assert_served, copy, folder, manual_scripts, objects_in, path_of, run_script, upload
 from ownership import EAGER, wait_claim
 from pantera import Patient, wait_until
@@ -57,6 +58,20 @@ def test_each_missing_object_is_counted(make_node, tmp_path):
     shutil.copytree(f"{node.data}/blobs", new, dirs_exist_ok=True)
     put_storage(admin, "default", folder(new))
     assert_served(admin, *names)
+
+
+def test_files_that_only_the_default_keeps_allow_an_empty_address(make_node, tmp_path):
+    admin = make_node().admin()
+    for name, keys in ("trial", {}), ("wanted", {"keep_deleted": "1d"}):
+        admin.must("PUT", f"/repositories/{name}", {"repo": {"type": "file", "storage": "default", **keys}})
+        upload(admin, name, repository=name)
+        admin.must("DELETE", f"/repositories/{name}")
+    trial, wanted = (Deletions(admin, name) for name in ("trial", "wanted"))
+    assert "2 of its 2 objects are missing" in rejection(admin, folder(tmp_path / "new"))
+    wanted.purge(wanted.of_repository())
+    deletion = trial.of_repository()
+    assert "had only deleted files" in str(admin.must("PUT", "/storages/default", folder(tmp_path / "new")))
+    assert trial.get(deletion)["state"] == "expired"
 
 
 def test_a_configuration_file_gets_the_same_check(make_node, tmp_path):

@@ -15,6 +15,7 @@ struct store_usage {
 bool store_usage_get(struct meta_reader *r, const char *store, struct store_usage *ret);
 /* The files that would leave the store if the deletions that only the default period keeps gave way. */
 struct store_usage store_spare_get(struct meta_reader *r, const char *store);
+bool store_is_spare(struct meta_reader *r, const char *store); /* it has such files, and no others */
 /* True if the repository has a file in any store. */
 bool repository_has_files(struct meta_reader *r, int64_t repo_id);
 /* As the dashboard counts them: without indexes and restorable files. */
