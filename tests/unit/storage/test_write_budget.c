@@ -177,8 +177,17 @@ static void a_step_does_one_item_even_without_a_budget(void **state)
     assert_int_equal(fx_int(&fx, "SELECT count(*) FROM audit WHERE action = 'artifact.delete_tree'"), 1);
 }
 
+static void keep_nothing(void)
+{
+    json_t *config = fx_file_repo("default");
+
+    json_object_set_new(json_object_get(config, "repo"), "keep_deleted", json_string("0s"));
+    assert_int_equal(fx_repo(&fx, "files", config), OK);
+}
+
 static void a_purge_takes_the_rows_of_evicted_files_in_steps(void **state)
 {
+    keep_nothing(); /* as a proxy does */
     files_store("org/", ".jar", 3);
     rows_insert("upstream (repo_id, path, remote, released_ms, checked_ms)", "1, 'org/' || n, '', 1, 1", 50);
     rows_insert("upstream (repo_id, path, remote, released_ms, checked_ms)", "1, 'org0' || n, '', 1, 1", 2);
@@ -190,10 +199,7 @@ static void a_purge_takes_the_rows_of_evicted_files_in_steps(void **state)
 
 static void properties_that_do_not_fit_into_a_commit_go_later(void **state)
 {
-    json_t *keeps_nothing = fx_file_repo("default");
-
-    json_object_set_new(json_object_get(keeps_nothing, "repo"), "keep_deleted", json_string("0s"));
-    assert_int_equal(fx_repo(&fx, "files", keeps_nothing), OK);
+    keep_nothing();
     files_store("file", "", 3);
     rows_insert("property", "1, 'file' || (1 + n % 3), 'key' || n, 'old'", 30);
     fx.meta->budget.rows = 10;
