@@ -141,7 +141,7 @@ def wait_full(site):
 def test_a_failing_shipper_releases_only_what_the_backup_does_not_need(make_site, bucket):
     site = make_site(bucket, period="1h")
     put(site, "early", "late")
-    delete(site, "early")
+    delete_for_good(site.admin, "/files/early")
     wait_shipped(site.admin)
     fill(site, bucket, MINIO_QUOTA)
     delete(site, "late")
