@@ -27,7 +27,7 @@ static void review_order(struct txn *t, int64_t repo_id, const char *owner)
 
 static int64_t period_in(const json_t *config)
 {
-    return keeping_period_ms(json_string_value(json_get_nested(config, "repo.keep_deleted")));
+    return keeping_period_ms(json_string_at(json_object_get(config, "repo"), "keep_deleted"));
 }
 
 void deleted_review_repository(struct txn *t, int64_t repo_id, const json_t *old, const json_t *config)
