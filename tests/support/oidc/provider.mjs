@@ -131,7 +131,7 @@ const forge = (token, f) => {
     const pem = createPublicKey(state.keys.rsa).export({ type: 'spki', format: 'pem' });
     return `${text}.${createHmac('sha256', pem).update(text).digest('base64url')}`;
   }
-  const key = f.key === 'other' ? newKeys('x').rsa : state.keys.rsa;
+  const key = f.key === 'other' ? state.otherKey : state.keys.rsa;
   return `${text}.${sign('sha256', Buffer.from(text), key).toString('base64url')}`;
 };
 
@@ -177,6 +177,8 @@ const answer = (res, status, value) => {
 
 const control = (req, res) => receive(req, (order) => {
   if (order.forge) state.forge = order.forge;
+  // Making a key can take longer than a node waits for its token.
+  if (order.forge?.key === 'other') state.otherKey = newKeys('x').rsa;
   state.endless = order.endless ?? false;
   state.claims = order.claims ?? {};
   state.userinfo = order.userinfo;
