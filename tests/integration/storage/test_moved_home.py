@@ -4,8 +4,6 @@ import os
 import pathlib
 import shutil
 
-import pytest
-
 from backups import back_up, check, put_storage
 from command_line import FAILED, Cli
 from deletions import delete_for_good
@@ -214,7 +212,6 @@ def test_a_backup_from_before_the_move_restores_into_another_folder(make_node, t
     assert_served(admin, "a")
 
 
-@pytest.mark.long
 def test_the_shared_folder_of_a_cluster_stays(make_cluster, tmp_path):
     def share_first_home(node):
         node.config["storage"] = folder(os.path.join(os.path.dirname(node.dir), "home/shared"), shared=True)
