@@ -26,6 +26,7 @@ struct outcome {
     /* The writer has its own name and arguments, because it may outlive an abandoned proposal. */
     char op[64];
     json_t *args;
+    uint64_t attempt_id;
     enum err err;
     struct why why;
     json_t *result;
@@ -40,6 +41,8 @@ struct batch {
     const struct seal_key *key;
     const void *changes; /* of the open transaction */
     size_t changes_size;
+    struct buf receipts;
+    bool has_receipts;
     bool is_background;
     atomic_bool is_abandoned; /* its proposals have gone back while the writer was running it */
     bool waited;              /* its answers had to wait for a member */
@@ -89,6 +92,7 @@ static void batch_free(struct cluster *c, struct batch *b)
         c->background_at_us = now + (now - b->began_us);
     for (unsigned i = 0; i < b->count; i++)
         json_decref(b->outcomes[i].result);
+    buf_free(&b->receipts);
     free(b);
 }
 
@@ -100,15 +104,28 @@ static void outcome_answer(struct cluster *c, const struct batch *b, struct outc
     o->result = NULL;
 }
 
-/* Answers all proposals of a batch, with their own outcomes or with the error `all`. Frees it. */
-static void answer(struct cluster *c, struct batch *b, enum err all)
+/* Answers all proposals of a batch with their outcomes. Frees it. */
+static void answer(struct cluster *c, struct batch *b)
 {
-    for (unsigned i = 0; i < b->count; i++) {
-        struct outcome *o = &b->outcomes[i];
-        if (o->proposal && all)
-            proposal_finish(c, o->proposal, all, NULL, NULL, 0);
-        else if (o->proposal)
+    for (struct outcome *o = b->outcomes; o < b->outcomes + b->count; o++)
+        if (o->proposal)
             outcome_answer(c, b, o);
+    batch_free(c, b);
+}
+
+/* This leader cannot confirm the batch. The node that has proposed each operation finds out what became of
+ * it. Frees the batch. */
+static void leave_in_doubt(struct cluster *c, struct batch *b)
+{
+    bool is_committed = b->index != 0 && b->changes_size > 0;
+
+    for (struct outcome *o = b->outcomes; o < b->outcomes + b->count; o++) {
+        if (!o->proposal)
+            continue;
+        if (b->has_receipts && !forward_is_remote(o->proposal))
+            forward_own_in_doubt(c, o->proposal, is_committed && !o->err, o->result);
+        else
+            proposal_finish(c, o->proposal, ERR_OUTCOME_UNKNOWN, NULL, NULL, 0);
     }
     batch_free(c, b);
 }
@@ -166,7 +183,10 @@ void batch_fence_step(struct cluster *c)
             c->fencing_tail = &c->fencing;
         if (agreed && b->index > c->acked_index)
             c->acked_index = b->index;
-        answer(c, b, agreed ? OK : ERR_OUTCOME_UNKNOWN);
+        if (agreed)
+            answer(c, b);
+        else
+            leave_in_doubt(c, b);
     }
 }
 
@@ -189,18 +209,22 @@ static void on_applied(struct raft_apply *req, int status, void *result)
         to_fence(c, b);
         return;
     }
-    log_warn("cluster", "cannot confirm that a batch of %u writes was committed: %s; its outcome is unknown",
-             b->count, raft_strerror(status));
-    answer(c, b, ERR_OUTCOME_UNKNOWN);
+    log_warn("cluster", "cannot confirm that a batch of %u writes was committed: %s", b->count,
+             raft_strerror(status));
+    leave_in_doubt(c, b);
 }
 
 static bool propose(struct cluster *c, struct batch *b, enum entry_kind kind, const void *data, size_t size)
 {
     struct raft_buffer buf;
     struct meta_history history = c->replica.history;
-    struct entry e = {
-        .kind = kind, .batch_id = b->id, .payload = data, .payload_size = size, .chain = history.chain
-    };
+    struct entry e = { .kind = kind,
+                       .batch_id = b->id,
+                       .payload = data,
+                       .payload_size = size,
+                       .chain = history.chain,
+                       .receipts = b->receipts.data,
+                       .receipts_size = b->receipts.length };
     if (!entry_encode(&e, &buf))
         return false;
     b->apply.data = b;
@@ -262,7 +286,8 @@ static void execute_run(struct cluster *c, struct meta *meta)
         if (o->err == ERR_TOO_BIG && b->executed > 0)
             break; /* it may fit into an entry of its own */
         b->executed++;
-        if (meta_batch_is_spent(meta))
+        bool has_room = o->err || !b->has_receipts || receipt_append(&b->receipts, o->attempt_id, o->result);
+        if (!has_room || meta_batch_is_spent(meta))
             break;
     }
     meta_batch_changeset(meta, &b->changes, &b->changes_size);
@@ -331,6 +356,7 @@ static bool admit(struct cluster *c, struct proposal *p)
         members_command(c, p); /* it was waiting for a leader, and this node leads now */
         return false;
     }
+    receipt_barrier_admit(c, p);
     /* A member with a full disk cannot store the entry: its process would end, and again at every start. */
     if (lease_worst_disk(c, &full_node) == DISK_FULL && !(p->flags & OP_FREES_SPACE))
         e = fail(&why, ERR_NO_SPACE, "the disk on node %d is full; only deletions are allowed", full_node);
@@ -360,8 +386,13 @@ static void execute_waiting(struct cluster *c)
     b->id = batch_id_new(b->now_ms);
     b->key = cluster_seal_key(c);
     b->is_background = taken[0]->flags & OP_BACKGROUND;
+    b->has_receipts = receipts_are_on(c);
+    buf_init(&b->receipts, ENTRY_RECEIPTS_MAX);
     b->count = count;
     for (unsigned i = 0; i < count; i++) {
+        if (!forward_is_remote(taken[i]))
+            taken[i]->attempt_id = ++c->next_forward_id;
+        b->outcomes[i].attempt_id = taken[i]->attempt_id;
         b->outcomes[i].proposal = taken[i];
         snprintf(b->outcomes[i].op, sizeof b->outcomes[i].op, "%s", taken[i]->op);
         b->outcomes[i].args = json_incref(taken[i]->args);
@@ -413,12 +444,13 @@ void batch_give_up(struct cluster *c)
     if (c->in_flight) {
         struct batch *b = c->in_flight;
         c->in_flight = NULL;
-        answer(c, b, ERR_OUTCOME_UNKNOWN);
+        leave_in_doubt(c, b);
     }
     while (c->fencing) {
         struct batch *b = c->fencing;
         c->fencing = b->next;
-        answer(c, b, ERR_OUTCOME_UNKNOWN);
+        leave_in_doubt(c, b);
     }
     c->fencing_tail = &c->fencing;
+    forward_stop(c);
 }

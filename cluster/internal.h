@@ -10,6 +10,7 @@
 #include <stdatomic.h>
 
 #include "cluster/dependencies.h"
+#include "cluster/forward.h"
 #include "cluster/guard/guard.h"
 #include "cluster/health.h"
 #include "cluster/progress.h"
@@ -133,6 +134,7 @@ struct peer {
     uint64_t heard_ms;         /* when its last frame arrived */
     struct hello hello;
     struct confirmation confirmation;
+    uint64_t last_attempt_id; /* of the operations that it has forwarded to us */
     struct {
         uint64_t term, after_index;
     } offer; /* the last log entries that were queued for it */
@@ -160,19 +162,6 @@ struct peer {
     uint64_t remove_at_us;  /* it is excluded but still a member (removal.c); 0: it is not */
     uint64_t warned_us;     /* do not log again before then that it wants to join */
     char key_ids[KEY_IDS];  /* the keys that it has confirmed (keys.c) */
-};
-
-struct forward { /* our operation, which the leader runs */
-    struct forward *next;
-    struct proposal *proposal;
-    uint64_t id;
-    int to;
-    raft_term term; /* in which `to` led when we sent it */
-    bool answered;
-    enum err err;
-    struct why why;
-    json_t *result;
-    uint64_t index;
 };
 
 /* Streams to a peer go to this address. All threads share it, under the lock in peer_stream.c. */
@@ -440,6 +429,8 @@ void proposal_finish(struct cluster *c, struct proposal *p, enum err e, const st
 void proposal_queue_return(struct cluster *c, struct proposal *p); /* to the front */
 /* Removes the operations of the next batch. Returns their number, which is 0 while uploads gather. */
 unsigned proposal_queue_take(struct cluster *c, struct proposal *ret[MOST_BATCH_OPS]);
+/* Removes a peer's operation. NULL: it is not in the queue. */
+struct proposal *proposal_queue_withdraw(struct cluster *c, uint64_t attempt_id);
 void proposal_queue_gather(struct cluster *c, unsigned committed); /* after a commit of so many operations */
 
 /* commit_notice.c */

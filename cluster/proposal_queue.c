@@ -77,3 +77,17 @@ unsigned proposal_queue_take(struct cluster *c, struct proposal *ret[MOST_BATCH_
     unsigned count = take_kind(c, false, MOST_BATCH_OPS, ret);
     return count > 0 ? count : take_kind(c, true, 1, ret);
 }
+
+struct proposal *proposal_queue_withdraw(struct cluster *c, uint64_t attempt_id)
+{
+    for (struct proposal **link = &c->queue, *p; (p = *link); link = &p->next) {
+        if (p->attempt_id != attempt_id || !forward_is_remote(p))
+            continue;
+        *link = p->next;
+        if (!*link)
+            c->queue_tail = link;
+        c->queued--;
+        return p;
+    }
+    return NULL;
+}

@@ -379,8 +379,10 @@ void wire_message_release(struct raft_message *m)
     }
 }
 
-/* ---- log entries: magic u32, version u8, kind u8, zero u16, batch id u64, payload size u64,
- *      payload, zeroes up to a multiple of 8 ---- */
+/* ---- log entries: magic u32, version u8, kind u8, flags u16, batch id u64, payload size u64,
+ *      [chain u64], [receipts size u64], payload, [receipts], zeroes up to a multiple of 8 ---- */
+
+enum { ENTRY_HAS_RECEIPTS = 1 }; /* the only flag; releases before 0.8.0 reject it */
 
 static size_t padded(size_t size)
 {
@@ -405,9 +407,10 @@ static bool payload_fits(enum entry_kind kind, size_t size)
 
 bool entry_encode(const struct entry *e, struct raft_buffer *ret)
 {
-    if (!payload_fits(e->kind, e->payload_size))
+    if (!payload_fits(e->kind, e->payload_size) || e->receipts_size > ENTRY_RECEIPTS_MAX)
         return false;
-    size_t head_size = head_bytes(e->kind), size = padded(head_size + e->payload_size);
+    size_t head_size = head_bytes(e->kind) + (e->receipts_size ? sizeof(uint64_t) : 0);
+    size_t size = padded(head_size + e->payload_size + e->receipts_size);
     char *base = raft_calloc(1, size);
     if (base == NULL)
         return false;
@@ -416,16 +419,20 @@ bool entry_encode(const struct entry *e, struct raft_buffer *ret)
     buf_u32(&head, ENTRY_MAGIC);
     buf_u8(&head, ENTRY_VERSION);
     buf_u8(&head, (uint8_t)e->kind);
-    buf_u16(&head, 0);
+    buf_u16(&head, e->receipts_size ? ENTRY_HAS_RECEIPTS : 0);
     buf_u64(&head, e->batch_id);
     buf_u64(&head, e->payload_size);
     if (e->kind == ENTRY_CHAINED)
         buf_u64(&head, e->chain);
+    if (e->receipts_size)
+        buf_u64(&head, e->receipts_size);
     check(head.length == head_size);
     memcpy(base, head.data, head_size);
     buf_free(&head);
     if (e->payload_size > 0)
         memcpy(base + head_size, e->payload, e->payload_size);
+    if (e->receipts_size > 0)
+        memcpy(base + head_size + e->payload_size, e->receipts, e->receipts_size);
     *ret = (struct raft_buffer){ base, size };
     return true;
 }
@@ -435,20 +442,23 @@ bool entry_decode(const void *data, size_t size, struct entry *ret)
     struct cursor c = cursor_of(data, size);
     bool known = cursor_u32(&c) == ENTRY_MAGIC && cursor_u8(&c) == ENTRY_VERSION;
     uint8_t kind = cursor_u8(&c);
-    uint16_t zero = cursor_u16(&c);
+    uint16_t flags = cursor_u16(&c);
     uint64_t batch_id = cursor_u64(&c);
     uint64_t payload_size = cursor_u64(&c);
     uint64_t chain = kind == ENTRY_CHAINED ? cursor_u64(&c) : 0;
-    if (c.bad || !known || zero != 0 || kind < ENTRY_CHANGESET || kind > ENTRY_CHAINED ||
-        payload_size > LIMIT_ENTRY || !payload_fits((enum entry_kind)kind, payload_size) ||
-        size != padded(head_bytes((enum entry_kind)kind) + payload_size))
+    uint64_t receipts_size = flags == ENTRY_HAS_RECEIPTS ? cursor_u64(&c) : 0;
+    if (c.bad || !known || (flags != 0 && receipts_size == 0) || kind < ENTRY_CHANGESET ||
+        kind > ENTRY_CHAINED || payload_size > LIMIT_ENTRY ||
+        !payload_fits((enum entry_kind)kind, payload_size) || receipts_size > ENTRY_RECEIPTS_MAX ||
+        cursor_left(&c) != padded(payload_size + receipts_size))
         return false;
-    const void *payload = cursor_bytes(&c, payload_size);
+    const void *payload = cursor_bytes(&c, payload_size), *receipts = cursor_bytes(&c, receipts_size);
     while (cursor_left(&c) > 0) {
         if (cursor_u8(&c) != 0)
             return false;
     }
-    *ret = (struct entry){ (enum entry_kind)kind, batch_id, payload, payload_size, chain };
+    *ret = (struct entry){ (enum entry_kind)kind, batch_id, payload, payload_size, chain, receipts,
+                           receipts_size };
     return true;
 }
 

@@ -55,6 +55,7 @@ void wire_message_release(struct raft_message *m);
 enum entry_kind { ENTRY_CHANGESET = 1, ENTRY_MIGRATE = 2, ENTRY_NOOP = 3, ENTRY_CHAINED = 4 };
 
 #define ENTRY_HEAD_BYTES 24
+#define ENTRY_RECEIPTS_MAX MIB(4) /* beside LIMIT_ENTRY */
 
 /* CHANGESET: the payload is the SQLite changeset. MIGRATE: the migration's number,
  * u32. NOOP: no payload. CHAINED: a changeset, with `chain` between the head and the payload. */
@@ -63,7 +64,9 @@ struct entry {
     uint64_t batch_id;   /* from batch_id_new, so that a leader recognizes its own open batch */
     const void *payload; /* borrowed by the encoder; the decoder points into its input */
     size_t payload_size;
-    uint64_t chain; /* of the replica on which the changeset was made */
+    uint64_t chain;       /* of the replica on which the changeset was made */
+    const void *receipts; /* of the operations in a changeset (receipt.c); borrowed like the payload */
+    size_t receipts_size;
 };
 
 /* Returns a buffer from raft_malloc, padded to a multiple of 8 (libraft's rule). False: larger than

@@ -20,9 +20,9 @@ struct committed_entry {
     struct committed_entry *next;
     uint64_t index, added_us;
     struct entry entry;
-    bool is_own;      /* the open batch has its changes */
-    bool was_skipped; /* it does not fit this replica (agreement.c) */
-    unsigned char payload[];
+    bool is_own;             /* the open batch has its changes */
+    bool was_skipped;        /* it does not fit this replica (agreement.c) */
+    unsigned char payload[]; /* and the receipts */
 };
 
 /* --- jobs --- */
@@ -73,14 +73,17 @@ void writer_submit(struct cluster *c, const struct writer_job *job)
 void writer_add_entry(struct cluster *c, uint64_t index, const struct entry *e)
 {
     struct writer *w = &c->writer;
-    struct committed_entry *added = malloc(sizeof *added + e->payload_size);
+    struct committed_entry *added = malloc(sizeof *added + e->payload_size + e->receipts_size);
 
     check(added != NULL);
     *added = (struct committed_entry){ .index = index, .entry = *e, .is_own = batch_is_ours(c, e->batch_id) };
     added->added_us = clock_mono_us();
     if (e->payload_size)
         memcpy(added->payload, e->payload, e->payload_size);
+    if (e->receipts_size)
+        memcpy(added->payload + e->payload_size, e->receipts, e->receipts_size);
     added->entry.payload = added->payload;
+    added->entry.receipts = added->payload + e->payload_size;
     *w->backlog_tail = added;
     w->backlog_tail = &added->next;
     w->backlog_bytes += e->payload_size;
@@ -134,6 +137,7 @@ static void apply_done(struct cluster *c)
     history_applied(c);
     agreement_applied(c);
     compare_applied(c);
+    receipts_collect(c, first->entry.receipts, first->entry.receipts_size, first->was_skipped);
     outbox_applied(c, first->index, &first->entry);
     backlog_drop_first(&c->writer);
 }

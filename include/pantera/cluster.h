@@ -82,7 +82,8 @@ struct proposal {
     struct loop *home;
     void (*on_done)(struct proposal *p);
     void *arg;
-    /* 0: 10,000. After it, NOT_LEADER if the proposal was never sent, else OUTCOME_UNKNOWN. */
+    /* 0: 10,000. Until then, the operation survives changes of the leader, and is applied at most once. After
+     * it, NOT_LEADER if it was certainly not applied, else OUTCOME_UNKNOWN. */
     unsigned timeout_ms;
     /* out */
     enum err err;
@@ -95,7 +96,8 @@ struct proposal {
     struct proposal *next;
     struct cluster *cluster;
     uint64_t deadline_ms;
-    unsigned flags; /* enum op_flag */
+    uint64_t attempt_id; /* new each time that it is handed to a leader */
+    unsigned flags;      /* enum op_flag */
 };
 /* Calls on_done exactly once, later. The memory of `p` is yours again when on_done begins. */
 void cluster_propose(struct cluster *c, struct proposal *p);

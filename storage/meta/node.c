@@ -113,3 +113,9 @@ void meta_drop_signing_keys(struct meta *m)
     if (m->schema > 0) /* from migration 1 on, there is the table */
         connection_exec(m->connection.db, "DELETE FROM signing_key");
 }
+
+/* Its answer alone is the point: everything that the leader had before it is settled (cluster/receipt.c). */
+enum err op_node_barrier(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    return OK;
+}

@@ -361,7 +361,7 @@ static void entry_survives_the_trip(void **state)
     for (size_t size = 1; size < 40; size++) {
         char payload[40];
         memset(payload, 'x', sizeof payload);
-        struct entry in = { ENTRY_CHANGESET, 0x1122334455667788u, payload, size, 0 }, out;
+        struct entry in = { ENTRY_CHANGESET, 0x1122334455667788u, payload, size, 0, NULL, 0 }, out;
         struct raft_buffer b;
         assert_true(entry_encode(&in, &b));
         assert_int_equal(b.len % 8, 0);
@@ -376,7 +376,7 @@ static void entry_survives_the_trip(void **state)
 
 static void migration_carries_its_number(void **state)
 {
-    struct entry in = { ENTRY_MIGRATE, 1, "\x07\0\0\0", 4, 0 }, out;
+    struct entry in = { ENTRY_MIGRATE, 1, "\x07\0\0\0", 4, 0, NULL, 0 }, out;
     struct raft_buffer b;
     uint32_t number = 0;
     assert_true(entry_encode(&in, &b));
@@ -384,7 +384,7 @@ static void migration_carries_its_number(void **state)
     assert_true(entry_migration(&out, &number));
     assert_int_equal(number, 7);
     raft_free(b.base);
-    in = (struct entry){ ENTRY_NOOP, 1, NULL, 0, 0 };
+    in = (struct entry){ ENTRY_NOOP, 1, NULL, 0, 0, NULL, 0 };
     assert_true(entry_encode(&in, &b));
     assert_int_equal(b.len, ENTRY_HEAD_BYTES);
     assert_true(entry_decode(b.base, b.len, &out));
@@ -392,23 +392,41 @@ static void migration_carries_its_number(void **state)
     raft_free(b.base);
 }
 
+static void receipts_survive_the_trip(void **state)
+{
+    for (size_t size = 1; size <= 9; size++) {
+        struct entry in = { ENTRY_CHAINED, 1, "changed", 7, 99, "receipts!", size }, out;
+        struct raft_buffer b;
+        assert_true(entry_encode(&in, &b));
+        assert_int_equal(b.len % 8, 0);
+        assert_true(entry_decode(b.base, b.len, &out));
+        assert_int_equal(out.chain, 99);
+        assert_int_equal(out.payload_size, 7);
+        assert_memory_equal(out.payload, "changed", 7);
+        assert_int_equal(out.receipts_size, size);
+        assert_memory_equal(out.receipts, "receipts!", size);
+        assert_false(entry_decode(b.base, b.len - 8, &out));
+        raft_free(b.base);
+    }
+}
+
 static void entry_of_the_wrong_size_is_not_made(void **state)
 {
     struct raft_buffer b;
-    struct entry e = { ENTRY_CHANGESET, 1, "", 0, 0 };
+    struct entry e = { ENTRY_CHANGESET, 1, "", 0, 0, NULL, 0 };
     assert_false(entry_encode(&e, &b));
-    e = (struct entry){ ENTRY_MIGRATE, 1, "xxx", 3, 0 };
+    e = (struct entry){ ENTRY_MIGRATE, 1, "xxx", 3, 0, NULL, 0 };
     assert_false(entry_encode(&e, &b));
-    e = (struct entry){ ENTRY_NOOP, 1, "x", 1, 0 };
+    e = (struct entry){ ENTRY_NOOP, 1, "x", 1, 0, NULL, 0 };
     assert_false(entry_encode(&e, &b));
-    e = (struct entry){ ENTRY_CHANGESET, 1, "x", LIMIT_ENTRY, 0 };
+    e = (struct entry){ ENTRY_CHANGESET, 1, "x", LIMIT_ENTRY, 0, NULL, 0 };
     assert_false(entry_encode(&e, &b));
 }
 
 /* Only one encoding of an entry is one: every bit of head and padding counts. */
 static void damaged_entry_is_refused(void **state)
 {
-    struct entry in = { ENTRY_CHANGESET, 1, "changed", 7, 0 }, out; /* and one byte of padding */
+    struct entry in = { ENTRY_CHANGESET, 1, "changed", 7, 0, NULL, 0 }, out; /* and one byte of padding */
     struct raft_buffer b;
     assert_true(entry_encode(&in, &b));
     char *bytes = b.base;
@@ -439,6 +457,7 @@ int main(void)
         cmocka_unit_test(backlog_is_sent_in_pieces),
         cmocka_unit_test(entry_survives_the_trip),
         cmocka_unit_test(migration_carries_its_number),
+        cmocka_unit_test(receipts_survive_the_trip),
         cmocka_unit_test(entry_of_the_wrong_size_is_not_made),
         cmocka_unit_test(damaged_entry_is_refused),
     };
