@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Holds requests back while this node cannot prove that it is current, for up to
  * meta.cluster.wait_ms, instead of responding 503 at once. That is long enough for an election or a
- * stalled process; a node that is cut off responds 503 after the wait (ADR 0007).
+ * stalled process; a node that is cut off responds 503 after the wait (ADR 0007). A read that loses the
+ * lease later, before its reply has begun, comes back here and starts over (src/reply/reply.c).
  *
  * A proxy sends a file before its row is stored. Requests that read or delete such rows wait here for the
  * files that were sent before they came, so a client finds what it has just downloaded.
@@ -10,6 +11,7 @@
  * it is empty. An entry is in its request's memory and leaves the list when the request ends. */
 #include "api/internal.h"
 #include "pantera/http/record.h"
+#include "pantera/http/restart.h"
 #include "pantera/registry/download_recorder.h"
 #include "pantera/base/clock.h"
 #include "pantera/registry.h"
@@ -19,7 +21,6 @@ enum { LOOK_MS = 5 };
 struct gate_waiter {
     struct gate_waiter *next, **at;
     struct http_request *req;
-    void (*enter)(struct http_request *req);
     uint64_t until_ms;
     uint64_t copies_us; /* it waits for the copies that were pending at this time; 0: for none */
 };
@@ -70,32 +71,25 @@ static void look(uv_timer_t *timer)
         struct gate_waiter *w = gate->first;
         leave(w);
         record_wait(w->req, WAIT_NONE);
-        if (w->req->began_stale || !current)
+        if (w->req->began_stale || !current) {
             metrics_waited(w->req, current);
+            w->req->gate_pass->wait_left_ms = w->until_ms > now ? (unsigned)(w->until_ms - now) : 0;
+        }
         w->req->began_stale = !current;
-        w->enter(w->req);
+        w->req->gate_pass->enter(w->req);
         current = is_current(worker);
     }
 }
 
-void gate_enter(struct http_request *req, bool needs_copies, void (*enter)(struct http_request *req))
+static void wait_begin(struct http_request *req, uint64_t copies_us)
 {
-    struct worker *worker = worker_of(req);
-    struct gate *gate = &worker->gate;
-    uint64_t copies_us = needs_copies ? clock_mono_us() : 0;
-    struct gate_waiter *w;
+    struct gate *gate = &worker_of(req)->gate;
+    struct gate_waiter *w = arena_alloc(&req->arena, sizeof *w);
 
-    req->began_stale = !is_current(worker);
-    if (!worker->config->wait_ms || (!req->began_stale && !writes_pending(copies_us))) {
-        enter(req);
-        return;
-    }
-    w = arena_alloc(&req->arena, sizeof *w);
     *w = (struct gate_waiter){
         .at = gate->tail,
         .req = req,
-        .enter = enter,
-        .until_ms = clock_mono_ms() + worker->config->wait_ms,
+        .until_ms = clock_mono_ms() + req->gate_pass->wait_left_ms,
         .copies_us = copies_us,
     };
     record_wait(req, req->began_stale ? WAIT_LEASE : WAIT_COMMIT);
@@ -104,6 +98,28 @@ void gate_enter(struct http_request *req, bool needs_copies, void (*enter)(struc
     http_on_end(req, leave, w);
     if (!uv_is_active((uv_handle_t *)&gate->timer))
         check(uv_timer_start(&gate->timer, look, LOOK_MS, LOOK_MS) == 0);
+}
+
+/* It waits even if the lease is back already, so that each restart uses up some of its time. */
+static void on_restart(struct http_request *req)
+{
+    req->began_stale = true;
+    wait_begin(req, 0);
+}
+
+void gate_enter(struct http_request *req, bool needs_copies, void (*enter)(struct http_request *req))
+{
+    struct worker *worker = worker_of(req);
+    uint64_t copies_us = needs_copies ? clock_mono_us() : 0;
+
+    req->gate_pass = arena_alloc(&req->arena, sizeof *req->gate_pass);
+    *req->gate_pass = (struct gate_pass){ .enter = enter, .wait_left_ms = worker->config->wait_ms };
+    http_checkpoint(req, on_restart);
+    req->began_stale = !is_current(worker);
+    if (worker->config->wait_ms && (req->began_stale || writes_pending(copies_us)))
+        wait_begin(req, copies_us);
+    else
+        enter(req);
 }
 
 void gate_start(struct worker *w)

@@ -52,7 +52,7 @@ enum err rate_limit_charge(struct http_request *req, struct why *why)
 {
     char buffer[CALLER_NAME_BYTES];
 
-    if (req->explanation ||
+    if (req->explanation || req->record.is_charged /* before it was restarted */ ||
         (!limits.per_account && !limits.per_anonymous_address && !limits.has_account_limits))
         return OK;
     const char *caller = auth_caller_name(req, buffer);

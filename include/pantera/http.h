@@ -49,6 +49,7 @@ struct http_request;
 struct reply_error;
 struct explanation;
 struct reach;
+struct gate_pass;
 /* Writes the body of an error in the form that a protocol's clients expect: reply.h. */
 typedef void http_error_form(struct http_request *req, struct reply_error *e);
 
@@ -106,6 +107,7 @@ struct http_request {
     const struct reach *reach;       /* the caller may use only these packages (reach.h); NULL: no limit */
     struct api_call *call;           /* the checked input of a route of the management API, or NULL */
     struct json_t *warnings;         /* texts for the next successful answer (reply_warn), or NULL */
+    struct gate_pass *gate_pass;     /* worker.h; NULL: the request does not need a lease */
     void *context;
     /* The result, for the access log and metrics; valid in on_finished. */
     int status;

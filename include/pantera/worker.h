@@ -22,6 +22,12 @@ struct gate {
     bool founded; /* this worker has seen that the cluster's first start is complete */
 };
 
+/* A request comes back to the gate if this node loses its lease before the reply. */
+struct gate_pass {
+    void (*enter)(struct http_request *req);
+    unsigned wait_left_ms; /* of meta.cluster.wait_ms, for all of its waits for a lease */
+};
+
 struct worker {
     struct loop loop;
     const struct config *config;

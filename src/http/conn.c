@@ -323,6 +323,10 @@ static bool step_exchange(struct http_conn *c)
             after_exchange(c);
         return true;
     }
+    if (ex->is_restarting) {
+        exchange_restart(ex);
+        return true;
+    }
     if (ex->sent_due) {
         ex->sent_due = false;
         ex->on_sent(&ex->req, ex->on_sent_arg);

@@ -244,6 +244,8 @@ struct exchange {
     void *instead_arg;
     struct extra **kept_tail;
     size_t kept_size;
+    struct checkpoint *checkpoint; /* restart.c; NULL: none */
+    bool is_restarting;
     struct output out;
     /* head: names, values and target as NUL-terminated pieces of text; see parse.c */
     bool in_value;
@@ -261,6 +263,8 @@ struct exchange *exchange_new(struct http_conn *c);
 void exchange_dispatch(struct exchange *ex);
 void exchange_refuse(struct exchange *ex, enum err e, const char *text);
 void exchange_finish(struct exchange *ex); /* calls on_finished, runs hooks, frees */
+void exchange_run_hooks(struct exchange *ex, const struct hook *kept); /* those that are newer than `kept` */
+void exchange_restart(struct exchange *ex);
 
 /* --- connection --- */
 enum conn_state {

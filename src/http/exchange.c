@@ -82,9 +82,9 @@ void exchange_refuse(struct exchange *ex, enum err e, const char *text)
         http_reply(req, err_status(e), "text/plain", text, strlen(text));
 }
 
-static void run_hooks(struct exchange *ex)
+void exchange_run_hooks(struct exchange *ex, const struct hook *kept)
 {
-    while (ex->hooks) {
+    while (ex->hooks != kept) {
         struct hook *hook = ex->hooks;
         ex->hooks = hook->older;
         hook->fn(hook->arg);
@@ -100,7 +100,7 @@ void exchange_finish(struct exchange *ex)
     record_finish(ex);
     if (req->id[0] && req->listener->on_finished)
         req->listener->on_finished(req);
-    run_hooks(ex);
+    exchange_run_hooks(ex, NULL);
     c->ex = NULL;
     server_give_exchange(c->server, ex);
 }
@@ -132,7 +132,7 @@ struct http_request *http_own_request(struct http_server *s, const struct http_l
 void http_own_end(struct http_request *req)
 {
     struct exchange *ex = exchange_of(req);
-    run_hooks(ex);
+    exchange_run_hooks(ex, NULL);
     server_give_exchange(req->server, ex);
 }
 

@@ -180,11 +180,13 @@ static void waiting_end(struct exchange *ex)
         ex->req.record.client_gave_up = true;
 }
 
-/* False: the client is gone, this was a rehearsal, or the handler has replied already, which is a bug.
+/* False: the client is gone, this was a rehearsal or a restart, or the handler has replied already, which is a bug.
  * `body`: the whole reply, if it is in memory. */
 static bool begin(struct exchange *ex, int status, const void *body, int64_t length)
 {
     struct http_request *req = &ex->req;
+    if (ex->is_restarting)
+        return false;
     if (ex->instead) {
         end_rehearsal(ex, status, body, length);
         return false;

@@ -11,6 +11,7 @@
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
 #include "pantera/http/record.h"
+#include "pantera/http/restart.h"
 #include "pantera/reply/explain.h"
 #include "pantera/worker.h"
 
@@ -59,10 +60,19 @@ static bool quotes_the_provider(const struct reply_error *r)
     return r->cause == CAUSE_NONE && (r->err == ERR_STORE_DOWN || r->err == ERR_NO_SPACE || r->err == ERR_IO);
 }
 
+/* Such a request goes back to api/gate.c. Until its caller is known, a request has changed nothing. */
+static bool may_wait_for_lease(const struct http_request *req)
+{
+    bool only_reads = req->method & (HTTP_M_GET | HTTP_M_HEAD);
+    return req->gate_pass && req->gate_pass->wait_left_ms > 0 && (only_reads || !req->principal);
+}
+
 static void failure_send(struct http_request *req, struct reply_error r)
 {
     enum err e = r.err;
     check(e != OK);
+    if (e == ERR_NOT_CURRENT && may_wait_for_lease(req) && http_restart(req))
+        return;
     record_failure(req, e, r.text);
     /* src/upstream logs failures of other registries (502); a 503 ends by itself. */
     if (r.status >= 500 && r.status != 502 && r.status != 503)
