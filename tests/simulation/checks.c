@@ -85,7 +85,7 @@ static void check_forwards(const struct machine *m)
     if (!m->cluster->running || m->paused_until_us + patience > world.now_us)
         return;
     for (const struct forward *f = m->cluster->forwards; f; f = f->next)
-        if (!f->answered && f->term < m->cluster->raft.current_term &&
+        if (f->state == FORWARD_SENT && f->term < m->cluster->raft.current_term &&
             network_cut_for(f->to, m->id) > patience)
             violated("a write of node %d still waits for node %d, which is cut off and replaced", m->id,
                      f->to);
