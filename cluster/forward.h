@@ -17,7 +17,7 @@ enum forward_state { FORWARD_SENT, FORWARD_ANSWERED, FORWARD_IN_DOUBT, FORWARD_S
 enum receipt_state {
     RECEIPT_NONE, /* No entry that this node has applied contains the attempt. */
     RECEIPT_FOUND,
-    RECEIPT_UNRELIABLE, /* The leader issues none, the result was too large, or this replica is damaged. */
+    RECEIPT_UNRELIABLE, /* The leader issues none, or the result was too large. */
 };
 
 struct forward {
@@ -46,8 +46,8 @@ void forward_stop(struct cluster *c); /* raft is closed: ends the attempts that 
 bool receipts_are_on(const struct cluster *c);
 /* Any thread. Returns false if the entry has no room for further receipts. */
 bool receipt_append(struct buf *receipts, uint64_t attempt_id, const json_t *result);
-/* Call it for each committed entry, when this replica has applied or skipped it. */
-void receipts_collect(struct cluster *c, const void *receipts, size_t size, bool was_skipped);
+/* Call it for each committed entry, when this replica has applied it. */
+void receipts_collect(struct cluster *c, const void *receipts, size_t size);
 /* Moves `f` to IN_DOUBT, and calls forward_settle later. False: its outcome cannot be determined. */
 bool receipt_await(struct cluster *c, struct forward *f);
 /* On the leader, before `p` runs: if it is a barrier, the attempt that it asks about must not run later. */

@@ -47,7 +47,7 @@ bool receipt_append(struct buf *receipts, uint64_t attempt_id, const json_t *res
     return receipts->length < RESULT_BYTES_MAX;
 }
 
-void receipts_collect(struct cluster *c, const void *receipts, size_t size, bool was_skipped)
+void receipts_collect(struct cluster *c, const void *receipts, size_t size)
 {
     if (!c->forwards || size == 0)
         return;
@@ -60,7 +60,7 @@ void receipts_collect(struct cluster *c, const void *receipts, size_t size, bool
         struct forward *f = forward_find(c, attempt_id);
         if (!f || f->state == FORWARD_ANSWERED || f->receipt != RECEIPT_NONE)
             continue;
-        f->receipt = is_whole && !was_skipped ? RECEIPT_FOUND : RECEIPT_UNRELIABLE;
+        f->receipt = is_whole ? RECEIPT_FOUND : RECEIPT_UNRELIABLE;
         f->receipt_result = result_size ? strndup(result, result_size) : NULL;
         check(f->receipt_result || !result_size);
     }

@@ -137,7 +137,8 @@ static void apply_done(struct cluster *c)
     history_applied(c);
     agreement_applied(c);
     compare_applied(c);
-    receipts_collect(c, first->entry.receipts, first->entry.receipts_size, first->was_skipped);
+    if (!first->was_skipped) /* If the majority has skipped it too, its operations must be sent again. */
+        receipts_collect(c, first->entry.receipts, first->entry.receipts_size);
     outbox_applied(c, first->index, &first->entry);
     backlog_drop_first(&c->writer);
 }
