@@ -217,6 +217,8 @@ static bool remembers_silent_leader(const struct guard *g)
 static void on_vote_asked(struct guard *g, struct raft_message *m)
 {
     struct raft_server *self = rule(g, GUARD_RULE_VOTE) ? without_vote(g) : NULL;
+    if (vote_is_taken(g, &m->request_vote))
+        return;
     if (g->hooks.may_vote != NULL && !g->hooks.may_vote(g->hooks.arg, &m->request_vote))
         return;
     if (remembers_silent_leader(g))
@@ -260,6 +262,7 @@ static int guarded_start(struct raft_io *io, unsigned msecs, raft_io_tick_cb tic
     struct guard *g = guard_of(io);
     g->tick = tick;
     g->recv = recv;
+    g->vote = (struct guard_vote){ .term = g->raft->current_term, .candidate = g->raft->voted_for };
     view_settle_members(g);
     int rv = g->inner.start(io, msecs, on_tick, on_recv);
     if (rv == 0)
@@ -465,13 +468,13 @@ static int election_stored(struct guard *g, int status)
 static int guarded_set_term(struct raft_io *io, raft_term term)
 {
     struct guard *g = guard_of(io);
-    return election_stored(g, g->inner.set_term(io, term));
+    return election_stored(g, vote_store_term(g, term));
 }
 
 static int guarded_set_vote(struct raft_io *io, raft_id id)
 {
     struct guard *g = guard_of(io);
-    return election_stored(g, g->inner.set_vote(io, id));
+    return election_stored(g, vote_store(g, id));
 }
 
 #if GUARD_FOR_0_15

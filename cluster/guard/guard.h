@@ -53,6 +53,8 @@ enum guard_rule {
     GUARD_RULE_RESUME = 1 << 21,  /* 21: a follower that answers a probe gets new entries at once */
     GUARD_RULE_RESEND = 1 << 22,  /* 22: a follower that has lost entries gets them again */
     GUARD_RULE_STALE = 1 << 23,   /* 23: the answer to a leader of an older term confirms no entry */
+    /* Both versions need the following rules. */
+    GUARD_RULE_ONE_VOTE = 1 << 27, /* 27: a server votes once in a term */
 };
 
 /* Hooks may be NULL where their comment says so. No hook may call raft_close. */
@@ -115,6 +117,11 @@ struct guard {
     struct raft_barrier barrier;
     bool barrier_busy;
     struct raft_transfer transfer; /* libraft keeps pointers into it, so it must not be freed */
+
+    struct guard_vote { /* rule 27: what the disk has */
+        raft_term term;
+        raft_id candidate; /* 0: no vote in this term yet */
+    } vote;
 
     raft_term heard_term; /* rule 10: in this term ... */
     raft_index heard;     /* our log matches the leader's up to this index */

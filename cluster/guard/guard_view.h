@@ -44,6 +44,11 @@ void view_before_send(struct guard *g, struct raft_message *m);
 void view_ask_again(struct guard *g); /* after rule 3 has held something back */
 void view_send_heartbeats(struct guard *g);
 
+/* Rule 27 (guard_votes.c). The last two functions are raft_io's set_term and set_vote. */
+bool vote_is_taken(const struct guard *g, const struct raft_request_vote *request);
+int vote_store_term(struct guard *g, raft_term term);
+int vote_store(struct guard *g, raft_id candidate);
+
 /* These two functions replace the configuration in `to`. */
 void view_copy_members(struct raft_configuration *to, const struct raft_configuration *from);
 void view_decode_members(struct raft_configuration *to, const struct raft_buffer *from);
