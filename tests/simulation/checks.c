@@ -51,6 +51,16 @@ static void check_leaders(int group)
     world.at = outer;
 }
 
+void check_visible(int group, uint64_t index)
+{
+    struct machine *outer = world.at;
+    for (struct machine *m = world.machines; m < world.machines + SIM_NODES; m++)
+        if (m->group == group && machine_serves(m) && meta_applied(m->cluster->writer.meta) < index)
+            violated("node %d serves reads without entry %llu, which is acknowledged", m->id,
+                     (unsigned long long)index);
+    world.at = outer;
+}
+
 /* votes[term][machine] has one bit for each candidate. A machine that has lost its disk can vote twice. */
 enum { MOST_TERMS = 4096 };
 static unsigned votes[MOST_TERMS][SIM_NODES];

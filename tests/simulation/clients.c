@@ -5,20 +5,21 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/base/clock.h"
 #include "tests/simulation/scenario.h"
 
-enum { MOST_VALUES = 100000, ENTRIES_AN_EPOCH = 1000000 };
+enum { MOST_VALUES = 100000 };
 enum { TIMED_WRITES = 20, SLOW_WRITES_ALLOWED = 6, SLOW_WRITE = 20 * MS, LONGEST_BREAK = 200 * MS };
 
 enum fate { NEVER_RUN, UNKNOWN, ACKNOWLEDGED };
 
 static struct {
     enum fate fate[MOST_VALUES]; /* by value */
-    uint64_t index[MOST_VALUES]; /* of the log entry, if acknowledged */
-    int name[MOST_VALUES];
+    uint64_t run[MOST_VALUES];   /* the write's result (runs.c), if acknowledged */
+    int name[MOST_VALUES], group[MOST_VALUES];
     int count;
     uint64_t think_us;
-    uint64_t acknowledged[NAMES]; /* index of the newest acknowledged write */
+    uint64_t acknowledged[NAMES]; /* the run of the newest acknowledged write */
     bool looking;
     bool wrote[SIM_NODES], read[SIM_NODES]; /* since clients_look */
 } history;
@@ -32,9 +33,10 @@ struct client {
     struct proposal proposal;
     int value;
     bool is_acknowledged;
+    bool is_repeatable; /* the node knew a schema in which the cluster repeats operations */
     /* a read */
     int name;
-    uint64_t must_see; /* index of the newest write that was acknowledged when the read began */
+    uint64_t must_see; /* the run of the newest write that was acknowledged when the read began */
 };
 
 void clients_name(int name, char ret[32])
@@ -51,12 +53,15 @@ static void think(struct client *c)
 
 /* --- writes --- */
 
-static void acknowledged(const struct client *c, uint64_t index)
+static void acknowledged(const struct client *c, uint64_t run)
 {
+    if (!run)
+        violated("the write of value %d is acknowledged without its result", c->value);
+    check_visible(c->node->group, c->proposal.index);
     history.fate[c->value] = ACKNOWLEDGED;
-    history.index[c->value] = index;
-    if (index > history.acknowledged[c->name])
-        history.acknowledged[c->name] = index;
+    history.run[c->value] = run;
+    if (run > history.acknowledged[c->name])
+        history.acknowledged[c->name] = run;
     if (history.looking)
         history.wrote[c->node->id - 1] = true;
 }
@@ -64,17 +69,20 @@ static void acknowledged(const struct client *c, uint64_t index)
 static void on_done(struct proposal *p)
 {
     struct client *c = p->arg;
+    uint64_t run = (uint64_t)json_integer_value(p->result);
     json_decref(p->result);
-    trace("client %d: value %d: %s, entry %llu", c->number, c->value, err_name(p->err),
-          (unsigned long long)p->index);
+    trace("client %d: value %d: %s, entry %llu, run %llu", c->number, c->value, err_name(p->err),
+          (unsigned long long)p->index, (unsigned long long)run);
     c->is_acknowledged = p->err == OK;
     if (p->err == OK)
-        acknowledged(c, (uint64_t)c->epoch * ENTRIES_AN_EPOCH + p->index);
+        acknowledged(c, run);
     else if (p->err == ERR_NOT_LEADER || p->err == ERR_UNAVAILABLE ||
              (p->err == ERR_CONFLICT && c->node->group))
         history.fate[c->value] = NEVER_RUN;
     else if (p->err != ERR_OUTCOME_UNKNOWN)
         violated("a write ends with %s: %s", err_name(p->err), p->why.text);
+    else if (c->is_repeatable && clock_mono_ms() < p->deadline_ms && !c->node->cluster->stopping)
+        violated("node %d gives up the write of value %d before its deadline", c->node->id, c->value);
     c->value = NOBODY;
     at(chance(history.think_us), NULL, next_request, c);
 }
@@ -85,12 +93,16 @@ static void write_value(void *arg)
     char name[32];
     clients_name(c->name, name);
     c->proposal = (struct proposal){ .op = "setting.put",
-                                     .args = json_pack("{s:s, s:i}", "name", name, "value", c->value),
+                                     .args = json_pack("{s:s, s:i, s:b}", "name", name, "value", c->value,
+                                                       "is_recorded", true),
                                      .home = &c->node->home,
                                      .on_done = on_done,
                                      .arg = c };
     if (chance(4) == 0)
         json_object_set_new(c->proposal.args, "background", json_true());
+    if (!world.quiet && chance(8) == 0) /* so that deadlines also pass during an election */
+        c->proposal.timeout_ms = (unsigned)between(1, 2000);
+    c->is_repeatable = c->node->cluster->replica.schema >= V0_8;
     if (c->node->group)
         groups_fence(c->proposal.args, c->epoch);
     cluster_propose(c->node->cluster, &c->proposal);
@@ -101,6 +113,7 @@ static void write_begins(struct client *c)
     c->value = history.count++;
     history.fate[c->value] = UNKNOWN;
     history.name[c->value] = c->name;
+    history.group[c->value] = c->node->group;
     at_thread(0, c->node, write_value, c);
 }
 
@@ -125,13 +138,13 @@ static void answer(void *arg)
         history.read[c->node->id - 1] = true;
     if (a.value < 0) {
         if (c->must_see)
-            violated("node %d has no value of setting %d, although entry %llu is acknowledged", c->node->id,
+            violated("node %d has no value of setting %d, although run %llu is acknowledged", c->node->id,
                      c->name, (unsigned long long)c->must_see);
     } else if (history.fate[a.value] == NEVER_RUN) {
         violated("node %d has value %d, whose write was said never to have run", c->node->id, a.value);
-    } else if (history.fate[a.value] == ACKNOWLEDGED && history.index[a.value] < c->must_see) {
-        violated("node %d answers with value %d of entry %llu, although entry %llu was acknowledged before",
-                 c->node->id, a.value, (unsigned long long)history.index[a.value],
+    } else if (history.fate[a.value] == ACKNOWLEDGED && history.run[a.value] < c->must_see) {
+        violated("node %d answers with value %d of run %llu, although run %llu was acknowledged before",
+                 c->node->id, a.value, (unsigned long long)history.run[a.value],
                  (unsigned long long)c->must_see);
     }
 }
@@ -233,6 +246,18 @@ const bool *clients_write(struct machine *m)
     c->node = m;
     write_begins(c);
     return &c->is_acknowledged;
+}
+
+void clients_check_outcomes(void)
+{
+    for (int value = 0; value < history.count; value++) {
+        uint64_t run = runs_find(machine_of(history.group[value] * GROUP_NODES + 1), value);
+        if (history.fate[value] == NEVER_RUN && run)
+            violated("the write of value %d was said never to have run, but was applied", value);
+        if (history.fate[value] == ACKNOWLEDGED && run != history.run[value])
+            violated("the write of value %d was acknowledged as run %llu, but the replicas have run %llu",
+                     value, (unsigned long long)history.run[value], (unsigned long long)run);
+    }
 }
 
 /* A write that waits for a timer is correct, so no other check notices it. Some slow writes are allowed,

@@ -27,9 +27,7 @@ static int stored(struct txn *t, const char *name)
 }
 
 /* Gives setting.put two conditions, which the leader checks in the transaction of the write. */
-enum err __real_op_setting_put(struct txn *t, const json_t *args, json_t **ret_result, struct why *why);
-enum err __wrap_op_setting_put(struct txn *t, const json_t *args, json_t **ret_result, struct why *why);
-enum err __wrap_op_setting_put(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+enum err groups_check_conditions(struct txn *t, const json_t *args, struct why *why)
 {
     const json_t *expects = json_object_get(args, "expects"), *value = json_object_get(args, "value");
     const char *name = json_string_value(json_object_get(args, "name"));
@@ -38,7 +36,7 @@ enum err __wrap_op_setting_put(struct txn *t, const json_t *args, json_t **ret_r
         return fail(why, ERR_CONFLICT, "the repository has moved on");
     if (json_object_get(args, "grows") && stored(t, name) >= json_integer_value(value))
         return fail(why, ERR_CONFLICT, "another mover was faster");
-    return __real_op_setting_put(t, args, ret_result, why);
+    return OK;
 }
 
 /* --- routing --- */

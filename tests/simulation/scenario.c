@@ -238,6 +238,8 @@ static void begin(uint64_t seed, const char *dir)
         chance(2);
     log_divisor = chance(3) ? (unsigned)between(100, 1000) : 1;
     scenario.bad_disks = !scenario.groups && chance(3) == 0;
+    /* Operations are not repeated until an upgrade has ended, so some seeds must do without one. */
+    bool upgrades = !scenario.remote && !scenario.bad_disks && chance(3);
     json_object_seed(1);
     replica_disk_begin();
     network_begin();
@@ -254,8 +256,7 @@ static void begin(uint64_t seed, const char *dir)
             m->distance_us = between(10 * MS, 90 * MS);
             m->wanted = true;
         }
-        if (m->wanted && !scenario.remote &&
-            !scenario.bad_disks) /* a node that is added later must know the schema of that time */
+        if (m->wanted && upgrades) /* a node that is added later must know the schema of that time */
             m->schema = (int)between(V0_1, (uint64_t)m->schema);
         at(chance(500 * MS), NULL, start_again, m);
     }
@@ -373,6 +374,8 @@ bool scenario_run(uint64_t seed, const char *dir)
     for (int group = 0; group < SIM_GROUPS && !*world.violation; group++)
         if (!replicas_are_equal(group))
             violated("the replicas or the members of the nodes differ");
+    if (!*world.violation)
+        clients_check_outcomes();
     if (*world.violation)
         printf("seed %llu: %s\n", (unsigned long long)seed, world.violation);
     fflush(stdout);

@@ -53,6 +53,8 @@ void bad_disk_fails_reads(uint64_t most_us);   /* on any set of machines */
 void disasters_strike(void);
 
 /* groups.c */
+struct txn;
+enum err groups_check_conditions(struct txn *t, const json_t *args, struct why *why);
 void groups_keep_moving(void *arg);
 struct machine *groups_route(int *ret_epoch); /* a node that has the repository; NULL: 503 */
 uint64_t groups_delay(void);                  /* of a request from one group to another */

@@ -131,6 +131,9 @@ void sick_disk_heals(struct machine *m);
 /* Gives the healthy cluster a sick disk, or a pair of faults, and checks how it reacts. */
 void sick_disks_check(void);
 
+/* --- runs.c --- */
+uint64_t runs_find(const struct machine *m, int value); /* the run that wrote it in this replica; 0: none */
+
 /* --- clients.c, checks.c --- */
 enum { NAMES = 4, ROOT_NAMES = 1, NOBODY = -1 }; /* the first names never leave group 0; no value */
 void clients_name(int name, char ret[32]);
@@ -139,10 +142,12 @@ void clients_look(void);                               /* from now on, note on w
 /* This function makes single writes and checks their duration. The other clients must have stopped. */
 void clients_check_speed(void);
 const bool *clients_write(struct machine *m); /* one write; the flag is set when it is acknowledged */
+void clients_check_outcomes(void);            /* compares what each client was told with the replicas */
 bool clients_satisfied(void); /* a write and a read have succeeded on each running node since then */
 void check_note_vote(const struct machine *m, raft_term term, raft_id candidate);
-void check_turn(struct machine *m);     /* after each turn of a node */
-bool replicas_are_equal(int group);     /* and whole, with the same history and members */
-struct machine *replicas_odd_one(void); /* the founder that differs from two equal ones, or NULL */
+void check_visible(int group, uint64_t index); /* when a write in this entry is acknowledged */
+void check_turn(struct machine *m);            /* after each turn of a node */
+bool replicas_are_equal(int group);            /* and whole, with the same history and members */
+struct machine *replicas_odd_one(void);        /* the founder that differs from two equal ones, or NULL */
 
 #endif
