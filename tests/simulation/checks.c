@@ -64,6 +64,7 @@ void check_visible(int group, uint64_t index)
 /* votes[term][machine] has one bit for each candidate. A machine that has lost its disk can vote twice. */
 enum { MOST_TERMS = 4096 };
 static unsigned votes[MOST_TERMS][SIM_NODES];
+static int leaders[SIM_GROUPS][MOST_TERMS];
 
 void check_note_vote(const struct machine *m, raft_term term, raft_id candidate)
 {
@@ -71,12 +72,16 @@ void check_note_vote(const struct machine *m, raft_term term, raft_id candidate)
     votes[term][m->id - 1] |= 1u << candidate;
 }
 
-/* A majority of the voters must have stored its vote for a new leader. */
+/* A new leader is the first of its term, and a majority of the voters has stored its vote for it. */
 static void check_election(const struct machine *m)
 {
     const struct raft *r = &m->cluster->raft;
     unsigned voters = 0, granted = 0;
     check(r->current_term < MOST_TERMS);
+    int *leader = &leaders[m->group][r->current_term];
+    if (*leader)
+        violated("nodes %d and %d both lead term %llu", *leader, m->id, r->current_term);
+    *leader = m->id;
     for (unsigned i = 0; i < r->configuration.n; i++) {
         const struct raft_server *s = &r->configuration.servers[i];
         voters += s->role == RAFT_VOTER;

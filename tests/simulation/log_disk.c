@@ -35,6 +35,10 @@ struct log_disk {
     struct machine *machine;
     raft_term term;
     raft_id vote;
+    struct {
+        raft_term term;
+        raft_id candidate;
+    } last_vote;                    /* for the check: storing a term erases `vote` */
     struct raft_snapshot *snapshot; /* NULL: none */
     raft_index first;               /* of entries[0] */
     struct stored *entries;
@@ -297,8 +301,16 @@ static int io_set_term(struct raft_io *io, raft_term term)
 
 static int io_set_vote(struct raft_io *io, raft_id vote)
 {
-    disk_of(io)->vote = vote;
-    check_note_vote(disk_of(io)->machine, disk_of(io)->term, vote);
+    struct log_disk *d = disk_of(io);
+    d->vote = vote;
+    if (!vote)
+        return 0;
+    if (d->term == d->last_vote.term && vote != d->last_vote.candidate)
+        violated("node %d votes for nodes %llu and %llu in term %llu", d->machine->id, d->last_vote.candidate,
+                 vote, d->term);
+    d->last_vote.term = d->term;
+    d->last_vote.candidate = vote;
+    check_note_vote(d->machine, d->term, vote);
     return 0;
 }
 

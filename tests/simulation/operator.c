@@ -44,8 +44,7 @@ static void propose(void *arg)
     cluster_propose(c->node->cluster, &c->proposal);
 }
 
-/* The node that leads, or NULL. */
-static struct machine *leader(void)
+struct machine *operator_leader(void)
 {
     for (unsigned i = 0; i < GROUP_NODES; i++) {
         struct machine *m = &world.machines[i];
@@ -69,7 +68,7 @@ void operator_sends(struct machine *m, const char *op, int id)
 /* Asks any member. A node outside of the cluster would only let the command run into its deadline. */
 static void command(const char *op, int id)
 {
-    struct machine *m = scenario_any(), *l = leader();
+    struct machine *m = scenario_any(), *l = operator_leader();
     if (l && !node_is_member(l->cluster, m->id, NULL))
         return;
     if (under_way && world.now_us < under_way->until_us && under_way->node->life == under_way->life)
@@ -111,7 +110,7 @@ static void look(void *arg)
 {
     if (has_left)
         return;
-    struct machine *l = leader();
+    struct machine *l = operator_leader();
     satisfied = l != NULL;
     for (unsigned i = 0; l && i < GROUP_NODES; i++) {
         struct machine *m = &world.machines[i];
@@ -153,7 +152,7 @@ void operator_resizes(void)
 /* The operator does not repeat this command, so the cluster must complete or undo the removal by itself. */
 void operator_removes_by_mistake(void)
 {
-    struct machine *m = scenario_any(), *l = leader();
+    struct machine *m = scenario_any(), *l = operator_leader();
     if (!l || m->group || l->cluster->replica.schema < V0_2 || scenario.bad_disks)
         return;
     satisfied = false;
@@ -165,7 +164,7 @@ void operator_removes_by_mistake(void)
 /* Every member has all there is, so one of them may lose it. */
 bool operator_all_have_all(void)
 {
-    const struct machine *l = leader();
+    const struct machine *l = operator_leader();
     for (unsigned i = 0; l && i < GROUP_NODES; i++) {
         const struct machine *m = &world.machines[i];
         if (m->wanted && (!m->runs || !m->cluster || !m->cluster->running || m->cluster->diverged ||
@@ -203,7 +202,7 @@ bool operator_copies_are_confirmed(void)
 
 bool operator_sees_dispute(void)
 {
-    return leader() && *leader()->cluster->health.dispute;
+    return operator_leader() && *operator_leader()->cluster->health.dispute;
 }
 
 /* The operator sides with the two equal replicas, because they have all acknowledged writes. */
@@ -274,7 +273,7 @@ void check_hold(const struct machine *m)
 /* Ends the hold. True when the cluster has the newest schema that all its members know. */
 bool operator_finishes_upgrade(void)
 {
-    const struct machine *l = leader();
+    const struct machine *l = operator_leader();
     int common = meta_schema_newest();
     for (unsigned i = 0; i < GROUP_NODES; i++)
         if (world.machines[i].wanted && world.machines[i].schema < common)

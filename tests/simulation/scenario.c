@@ -180,6 +180,7 @@ static void some_fault(void *arg)
                                             slow_network,
                                             slow_disk,
                                             operator_hands_over,
+                                            handovers_overlap,
                                             operator_resizes,
                                             operator_removes_by_mistake,
                                             operator_replaces_a_disk,
@@ -317,17 +318,38 @@ static bool repaired(void)
     return operator_all_have_all() && replicas_are_equal(0);
 }
 
+static bool all_serve(void)
+{
+    for (struct machine *m = world.machines; m < world.machines + GROUP_NODES; m++)
+        if (m->wanted && !machine_serves(m))
+            return false;
+    return operator_all_have_all();
+}
+
+bool scenario_awaits_health(const char *occasion)
+{
+    uint64_t deadline_us = world.now_us + HEALS_WITHIN + (scenario.remote ? PROBATION : 0);
+
+    while (!*world.violation && !all_serve()) {
+        if (world.now_us > deadline_us) {
+            describe();
+            violated("%s: a node does not serve again, or a log stays behind", occasion);
+        }
+        run_until(world.now_us + 100 * MS);
+    }
+    return !*world.violation;
+}
+
+/* These sequences are too rare among random faults. */
+static void invariants_check(void)
+{
+    handovers_check();
+    scenario_awaits_health("after the planned faults");
+}
+
 /* The remote members stay in the configuration, but writes at home must become as fast as without them. */
 static void remote_region_fails(void)
 {
-    uint64_t deadline_us = world.now_us + PROBATION + HEALS_WITHIN;
-
-    for (struct machine *m = world.machines; m < world.machines + GROUP_NODES; m++)
-        while (m->wanted && !(machine_serves(m) && operator_all_have_all()) && !*world.violation) {
-            if (world.now_us > deadline_us)
-                violated("node %d does not serve again, or a log stays behind", m->id);
-            run_until(world.now_us + 100 * MS);
-        }
     run_until(world.now_us + QUIET);
     if (!replicas_are_equal(0))
         violated("the replicas or the members of the regions differ");
@@ -362,6 +384,8 @@ bool scenario_run(uint64_t seed, const char *dir)
         operator_ends_dispute();
         run_until(world.now_us + SECOND);
     }
+    if (!*world.violation && !scenario.groups)
+        invariants_check();
     if (!*world.violation && scenario.remote)
         remote_region_fails();
     if (!*world.violation)

@@ -24,7 +24,11 @@ void scenario_elected(struct machine *m);
 
 struct machine *scenario_any(void); /* one that is wanted as a member */
 
+/* Runs until all members serve and have the whole log. False: the seed has failed. */
+bool scenario_awaits_health(const char *occasion);
+
 /* operator.c */
+struct machine *operator_leader(void); /* or NULL */
 void operator_begins(void);
 void operator_leaves(void);    /* Nobody starts stopped nodes any more. */
 bool operator_satisfied(void); /* the members are those that are wanted */
@@ -51,6 +55,10 @@ void bad_disk_fails_reads(uint64_t most_us);   /* on any set of machines */
 
 /* disasters.c */
 void disasters_strike(void);
+
+/* handovers.c */
+void handovers_overlap(void); /* a fault */
+void handovers_check(void);
 
 /* groups.c */
 struct txn;
