@@ -10,6 +10,7 @@
 #include <stdatomic.h>
 
 #include "cluster/dependencies.h"
+#include "cluster/durations.h"
 #include "cluster/forward.h"
 #include "cluster/guard/guard.h"
 #include "cluster/health.h"
@@ -265,6 +266,8 @@ struct cluster {
 
     /* leases (lease.c) */
     uint64_t ping_at_us, elected_us, acked_index;
+    uint64_t released_us; /* leader: when it last ended the members' promises */
+    struct known_durations durations;
     uint64_t promise_until_us; /* follower: until then we vote for `promised_to` only */
     int promised_to;
     bool is_released; /* from that promise, because the leader is handing over */

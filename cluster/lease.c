@@ -18,6 +18,12 @@
  * valid until the member has answered in the new term (a PING of a new term ends older leases) or a
  * lease's time has passed.
  *
+ * Settings differ between nodes, so each duration travels with the messages. PONG has the member's
+ * election_ms, and GRANT the leader's lease_ms. PING has the length of the longest lease that may be
+ * running, and a member stores it before it promises (durations.c). It repeats that length in PONG and
+ * APPLIED. A new leader acknowledges nothing before a majority has sent one of these (agreement.c), and
+ * every majority includes a node on whose promise an earlier leader has relied.
+ *
  * A member has no lease if its history differs (agreement.c, history.c), if it stands aside (health.c), or
  * if it would delay every write (pace.c, remote.c). */
 #include <stdlib.h>
@@ -29,21 +35,11 @@
 enum { NEARLY_THERE = 256 };    /* a member fewer entries behind: acknowledgements already wait for it */
 enum { ENTRY_EVERY_US = 1000 }; /* under full load, so a distant member seems to be further behind */
 
-static uint64_t promise_us(const struct cluster *c)
+/* Releases before 0.8.0 send no durations, and expect that all nodes have the same settings. */
+static unsigned duration_read(struct cursor *at, unsigned own_ms)
 {
-    return (uint64_t)c->options->election_ms * 1000;
-}
-static uint64_t lease_us(const struct cluster *c)
-{
-    return (uint64_t)c->options->lease_ms * 1000;
-}
-static uint64_t shorter(uint64_t us)
-{
-    return us - us / 100;
-} /* clock rates may differ */
-static uint64_t longer(uint64_t us)
-{
-    return us + us / 100;
+    unsigned ms = cursor_left(at) > 0 ? cursor_u32(at) : own_ms;
+    return ms < DURATION_MAX_MS ? ms : DURATION_MAX_MS;
 }
 
 /* --- leader --- */
@@ -97,6 +93,7 @@ static void ping(struct cluster *c, struct peer *p)
     buf_u64(&b, c->raft.current_term);
     buf_u64(&b, clock_mono_us());
     distances_write(c, &b);
+    buf_u32(&b, c->durations.longest.lease_ms);
     peer_send(c, p->id, FRAME_PING, &b);
     buf_free(&b);
 }
@@ -104,7 +101,8 @@ static void ping(struct cluster *c, struct peer *p)
 void lease_elected(struct cluster *c)
 {
     uint64_t now = clock_mono_us();
-    c->elected_us = now;
+    c->elected_us = c->durations.term_began_us = now;
+    durations_note_lease(c, c->options->lease_ms);
     c->acked_index = raft_last_index(&c->raft);
     c->ping_at_us = 0;
     atomic_store(&c->current_until_us, 0);
@@ -114,7 +112,7 @@ void lease_elected(struct cluster *c)
         if (p->id == 0 || p->id == c->options->id)
             continue;
         p->confirmed = false;
-        p->lease_until_us = now + longer(lease_us(c));
+        p->lease_until_us = now + at_most_us(c->durations.longest.lease_ms);
         p->promise_until_us = 0;
         p->applied = 0;
         p->told_commit = 0;
@@ -123,6 +121,19 @@ void lease_elected(struct cluster *c)
         p->link = (struct link_record){ 0 };
     }
     lease_step(c);
+}
+
+/* A member knows that an earlier leader may have granted leases of this length. */
+static void leases_inherit(struct cluster *c, unsigned lease_ms)
+{
+    uint64_t until_us = c->elected_us + at_most_us(lease_ms);
+
+    if (!c->leader || lease_ms <= c->durations.longest.lease_ms || until_us <= clock_mono_us())
+        return;
+    durations_note_lease(c, lease_ms);
+    for (struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++)
+        if (p->id && p->id != c->options->id && !p->confirmed)
+            p->lease_until_us = until_us;
 }
 
 void lease_lost(struct cluster *c)
@@ -138,6 +149,9 @@ void lease_release(struct cluster *c)
 {
     struct buf b;
     c->transferring = true;
+    c->released_us = clock_mono_us();
+    for (struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++)
+        p->promise_until_us = 0; /* They may be longer than a handover that fails. */
     atomic_store(&c->current_until_us, 0);
     buf_init(&b, 64);
     buf_u64(&b, c->raft.current_term);
@@ -155,6 +169,7 @@ void lease_step(struct cluster *c)
     if (lease_leader_valid(c))
         election_succeeded(c);
     pace_step(c, now);
+    durations_note_lease(c, c->options->lease_ms);
     bool all = now >= c->ping_at_us;
     if (all) {
         c->ping_at_us = now + (uint64_t)c->options->lease_renew_ms * 1000;
@@ -200,9 +215,21 @@ static void grant(struct cluster *c, struct peer *p, uint64_t member_time)
     buf_u64(&b, history.index);
     buf_u64(&b, agreement_is_on(c) ? 0 : history.chain); /* 0: the leader has compared */
     buf_u8(&b, (uint8_t)lease_worst_disk(c, NULL));
-    p->lease_until_us = clock_mono_us() + longer(lease_us(c));
+    p->lease_until_us = clock_mono_us() + at_most_us(c->options->lease_ms);
     peer_send(c, p->id, FRAME_GRANT, &b);
     buf_free(&b);
+}
+
+/* A member's promise can be shorter than this leader's lease_renew_ms, so it may have to be renewed early. */
+static void promise_received(struct cluster *c, struct peer *p, uint64_t ping_us, unsigned promise_ms)
+{
+    uint64_t renew_at_us = ping_us + at_least_us(promise_ms) / 2;
+
+    if (!promise_ms || ping_us <= c->released_us)
+        return;
+    p->promise_until_us = ping_us + at_least_us(promise_ms);
+    if (renew_at_us < c->ping_at_us && renew_at_us > clock_mono_us())
+        c->ping_at_us = renew_at_us;
 }
 
 bool lease_pong(struct cluster *c, int from, const void *data, size_t size)
@@ -221,10 +248,11 @@ bool lease_pong(struct cluster *c, int from, const void *data, size_t size)
         p->lease_until_us = 0; /* the PING has ended the lease of our predecessor */
     }
     p->leaving = false;
-    p->promise_until_us = our_time + shorter(promise_us(c));
     p->hello.health.disk = disk;
     agreement_report_read(c, p, &at);
     p->progress = progress_report_read(&at);
+    promise_received(c, p, our_time, duration_read(&at, c->options->election_ms));
+    leases_inherit(c, duration_read(&at, c->options->lease_ms));
     if (applied > p->applied && !p->chain.forked_at)
         p->applied = applied;
     uint64_t round_trip_us = clock_mono_us() - our_time;
@@ -233,7 +261,8 @@ bool lease_pong(struct cluster *c, int from, const void *data, size_t size)
     lease_refresh(c);
     if (remote_link_is_unfit(c, p, round_trip_us) || !lease_leader_valid(c) ||
         !agreement_confirms_leader(c) || !node_is_member(c, from, NULL) || upgrade_pauses_reads(c) ||
-        pace_withholds_lease(c, p) || p->chain.forked_at || member_stands_aside(c, from))
+        pace_withholds_lease(c, p) || p->chain.forked_at || member_stands_aside(c, from) ||
+        !durations_are_stored(c, c->options->lease_ms))
         return true;
     uint64_t reached = agreement_is_on(c) ? p->chain.matched : p->applied;
     if (reached >= c->acked_index)
@@ -242,7 +271,7 @@ bool lease_pong(struct cluster *c, int from, const void *data, size_t size)
         /* Under steady load this member would always be a little behind. Let the next
          * acknowledgements wait for it, as if it had a lease: then it will have caught
          * up by its next PONG. */
-        p->lease_until_us = clock_mono_us() + longer(lease_us(c));
+        p->lease_until_us = clock_mono_us() + at_most_us(c->options->lease_ms);
     return true;
 }
 
@@ -256,6 +285,7 @@ bool lease_applied(struct cluster *c, int from, const void *data, size_t size)
     if (!c->running || !p || term != c->raft.current_term)
         return true;
     agreement_report_read(c, p, &at);
+    leases_inherit(c, duration_read(&at, c->options->lease_ms));
     if (index > p->applied && !p->chain.forked_at) {
         p->applied = index;
         pace_applied(c, p, clock_mono_us());
@@ -302,12 +332,16 @@ bool lease_ping(struct cluster *c, int from, const void *data, size_t size)
     if (!node_follows(c, from, term))
         return true;
     distances_read(c, &at);
+    unsigned lease_ms = duration_read(&at, c->options->lease_ms);
+    uint64_t now = clock_mono_us(), until_us = now + (uint64_t)c->options->election_ms * 1000;
     if (c->lease_term != term) { /* a new term ends older leases */
         atomic_store(&c->current_until_us, 0);
         c->lease_term = term;
+        c->durations.term_began_us = now;
     }
-    uint64_t now = clock_mono_us();
-    c->promise_until_us = now + promise_us(c);
+    durations_note_lease(c, lease_ms);
+    if (until_us > c->promise_until_us) /* A promise from before a restart may be longer. */
+        c->promise_until_us = until_us;
     c->promised_to = from;
     c->is_released = false;
     election_succeeded(c);
@@ -320,6 +354,8 @@ bool lease_ping(struct cluster *c, int from, const void *data, size_t size)
     buf_u8(&b, (uint8_t)disk_state(c->disk));
     agreement_report_write(c, &b);
     progress_report_write(c, &b);
+    buf_u32(&b, durations_are_stored(c, lease_ms) ? c->options->election_ms : 0);
+    buf_u32(&b, c->durations.longest.lease_ms);
     peer_send(c, from, FRAME_PONG, &b);
     buf_free(&b);
     return true;
@@ -334,7 +370,7 @@ bool lease_grant(struct cluster *c, int from, const void *data, size_t size)
     uint32_t lease_ms = cursor_u32(&at);
     bool told = cursor_left(&at) > 0; /* older versions do not send it */
     uint64_t index = told ? cursor_u64(&at) : 0, chain = told ? cursor_u64(&at) : 0;
-    if (at.bad || lease_ms > 60000)
+    if (at.bad || lease_ms > DURATION_MAX_MS)
         return false;
     if (!c->running || c->leader || c->stopping || term != c->raft.current_term || term != c->lease_term ||
         node_leader(c) != from || c->replica.schema == 0 || c->diverged || c->health.outvoted ||
@@ -342,7 +378,7 @@ bool lease_grant(struct cluster *c, int from, const void *data, size_t size)
         return true;
     if (cursor_left(&at) > 0) /* older versions do not send it */
         atomic_store(&c->worst_disk, cursor_u8(&at));
-    uint64_t until = our_time + shorter((uint64_t)lease_ms * 1000);
+    uint64_t until = our_time + at_least_us(lease_ms);
     if (until > atomic_load(&c->current_until_us))
         atomic_store(&c->current_until_us, until);
     return true;
@@ -359,6 +395,7 @@ void lease_tell_applied(struct cluster *c)
     buf_u64(&b, c->raft.current_term);
     buf_u64(&b, applied);
     agreement_report_write(c, &b);
+    buf_u32(&b, c->durations.longest.lease_ms);
     if (peer_send(c, leader, FRAME_APPLIED, &b))
         c->applied_told = applied;
     buf_free(&b);
@@ -385,12 +422,12 @@ bool lease_leader_is_handing_over(const struct cluster *c, int leader)
     return c->is_released && c->promised_to == leader;
 }
 
-/* Promises are not on disk. This node may have made one just before it stopped, so it
+/* Only the length of promises is on disk. This node may have made one just before it stopped, so it
  * acts as if it had. */
 void lease_started(struct cluster *c)
 {
     c->promised_to = 0;
-    c->promise_until_us = clock_mono_us() + promise_us(c);
+    c->promise_until_us = clock_mono_us() + (uint64_t)c->durations.longest.promise_ms * 1000;
 }
 
 /* Keeps the promise: no vote for another candidate, and no candidacy of our own. libraft's

@@ -388,6 +388,7 @@ static void on_tick(uv_timer_t *timer)
     } else {
         progress_step(c);
         lease_step(c);
+        durations_step(c);
         members_step(c);
         dependencies_step(c);
         health_step(c);
@@ -482,6 +483,7 @@ void node_start_raft(struct cluster *c)
     recover_if_asked(c);
     outbox_applied(c, 0, NULL);
     c->running = true;
+    durations_load(c);
     lease_started(c);
     check_loaded(c, damage_load_log(c), "raft_start");
     if (c->alone && raft_last_index(&c->raft) < c->replica.applied)

@@ -79,7 +79,8 @@ static void promise_binds_until_it_ends(void **state)
 /* A promise made just before a crash is kept after it, though nothing on disk tells of it. */
 static void start_keeps_a_promise_unseen(void **state)
 {
-    struct cluster *c = cluster_made(10000);
+    struct cluster *c = cluster_made(0);
+    c->durations.longest.promise_ms = 10000;
     lease_started(c);
     assert_false(may_vote(c, 1, false));
     assert_false(may_vote(c, 0, false));
@@ -198,6 +199,92 @@ static void fence_waits_for_lease_holders(void **state)
     free(c);
 }
 
+/* --- settings that differ --- */
+
+/* Node 2 has just been elected, and has the default settings. */
+static struct cluster *leader_of_three(struct raft_server servers[3])
+{
+    struct cluster *c = cluster_of_three(servers);
+    c->running = true;
+    c->raft.current_term = 7;
+    c->leader = true;
+    c->elected_us = c->durations.term_began_us = clock_mono_us();
+    c->durations.longest.lease_ms = 500;
+    c->ping_at_us = UINT64_MAX;
+    c->peers[0] = (struct peer){ .id = 1 };
+    c->peers[1] = (struct peer){ .id = 3 };
+    return c;
+}
+
+/* Node 1 answers. Without `durations`, it has release 0.7.0. */
+static void pong(struct cluster *c, uint64_t ping_us, const struct durations *durations)
+{
+    enum { REPORT_BYTES = 8 + 8 + 1 + 16 + 17 }; /* from its time to its progress */
+    struct buf b;
+    buf_init(&b, 256);
+    buf_u64(&b, 7);
+    buf_u64(&b, ping_us);
+    for (int i = 0; i < REPORT_BYTES; i++)
+        buf_u8(&b, 0);
+    if (durations) {
+        buf_u32(&b, durations->promise_ms);
+        buf_u32(&b, durations->lease_ms);
+    }
+    assert_true(lease_pong(c, 1, b.data, b.length));
+    buf_free(&b);
+}
+
+static void a_promise_lasts_as_long_as_the_member_says(void **state)
+{
+    struct raft_server servers[3];
+    struct cluster *c = leader_of_three(servers);
+    uint64_t now = clock_mono_us();
+    pong(c, now, &(struct durations){ .promise_ms = 0 });
+    assert_int_equal(c->peers[0].promise_until_us, 0);
+    pong(c, now, &(struct durations){ .promise_ms = 100 });
+    assert_int_equal(c->peers[0].promise_until_us, now + 99000);
+    pong(c, now, NULL);
+    assert_int_equal(c->peers[0].promise_until_us, now + 495000);
+    c->ping_at_us = UINT64_MAX;
+    pong(c, now, &(struct durations){ .promise_ms = 60000 });
+    assert_int_equal(c->ping_at_us, now + 29700000);
+    free(c);
+}
+
+/* The second PONG was on its way during the release. */
+static void a_failed_handover_revives_no_promise(void **state)
+{
+    struct raft_server servers[3];
+    struct cluster *c = leader_of_three(servers);
+    uint64_t now = clock_mono_us();
+    pong(c, now, &(struct durations){ .promise_ms = 60000 });
+    assert_true(lease_leader_valid(c));
+    lease_release(c);
+    pong(c, now, &(struct durations){ .promise_ms = 60000 });
+    c->transferring = false;
+    assert_false(lease_leader_valid(c));
+    free(c);
+}
+
+static void a_leader_waits_for_leases_that_only_a_member_knows(void **state)
+{
+    struct raft_server servers[3];
+    struct cluster *c = leader_of_three(servers);
+    struct buf applied;
+    buf_init(&applied, 64);
+    buf_u64(&applied, 7);
+    for (int i = 0; i < 3; i++)
+        buf_u64(&applied, 0);
+    buf_u32(&applied, 50000);
+    assert_true(lease_applied(c, 1, applied.data, applied.length));
+    assert_int_equal(c->peers[1].lease_until_us, c->elected_us + 50500000);
+    pong(c, clock_mono_us(), &(struct durations){ .lease_ms = 60000 });
+    assert_int_equal(c->peers[1].lease_until_us, c->elected_us + 60600000);
+    assert_int_equal(c->peers[0].lease_until_us, 0);
+    buf_free(&applied);
+    free(c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -209,6 +296,9 @@ int main(void)
         cmocka_unit_test(a_copy_ahead_of_the_log_decides_the_vote),
         cmocka_unit_test(a_pre_vote_has_no_term),
         cmocka_unit_test(fence_waits_for_lease_holders),
+        cmocka_unit_test(a_promise_lasts_as_long_as_the_member_says),
+        cmocka_unit_test(a_failed_handover_revives_no_promise),
+        cmocka_unit_test(a_leader_waits_for_leases_that_only_a_member_knows),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
