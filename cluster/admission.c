@@ -10,8 +10,6 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
 
-enum { WARN_EVERY_S = 60 };
-
 /* Named in this node's own settings. */
 static bool configured(const struct cluster *c, int id)
 {
@@ -25,6 +23,29 @@ static bool others_configured(const struct cluster *c)
 {
     for (unsigned i = 0; i < c->options->peer_count; i++)
         if (c->options->peers[i].id != c->options->id)
+            return true;
+    return false;
+}
+
+/* The settings do not name remote members, and one of them may be the leader now, after a recovery. */
+void admission_begin(struct cluster *c)
+{
+    const struct cluster_peer *members = NULL;
+    unsigned count = 0;
+    struct why why;
+    struct arena a;
+
+    arena_init(&a);
+    if (roster_read(&a, c->options, &members, &count, &why) == OK)
+        for (unsigned i = 0; i < count && i < MOST_MEMBERS; i++)
+            c->former_members[i] = members[i].id;
+    arena_release(&a);
+}
+
+static bool was_member(const struct cluster *c, int id)
+{
+    for (unsigned i = 0; i < MOST_MEMBERS; i++)
+        if (c->former_members[i] == id)
             return true;
     return false;
 }
@@ -53,7 +74,7 @@ static bool known_here(struct cluster *c, int id)
         return true;
     if (c->running && c->raft.configuration.n > 0 && !history_log_is_behind(c))
         return false;
-    return configured(c, id) || !others_configured(c);
+    return configured(c, id) || was_member(c, id) || !others_configured(c);
 }
 
 bool admission_excludes(struct cluster *c, int id)
@@ -128,19 +149,22 @@ void admission_step(struct cluster *c)
     }
 }
 
+bool admission_refuse(struct cluster *c, struct peer *p, const char *address, bool is_remote)
+{
+    return refuse_peer(c, p, LOG_WARN,
+                       "node %d (%s) wants to join%s; to admit it, run 'pantera cluster add %d %s%s'", p->id,
+                       address, admission_excludes(c, p->id) ? ", but was removed" : "", p->id, address,
+                       is_remote ? " --remote" : "");
+}
+
 /* May this node join without an operator's command? Yes, if our settings name it or it is
  * a member that has lost its data, and nobody removed it. */
 bool admission_may_join(struct cluster *c, struct peer *p, const char *address)
 {
     if (admission_welcome(c, p->id))
         return true;
-    bool excluded = admission_excludes(c, p->id);
-    uint64_t now = clock_mono_us();
-    if (now >= p->warned_us)
-        log_warn("cluster", "node %d (%s) wants to join%s; to admit it, run 'pantera cluster add %d %s%s'",
-                 p->id, address, excluded ? ", but was removed" : "", p->id, address,
-                 p->hello.is_remote ? " --remote" : "");
-    p->warned_us = now + WARN_EVERY_S * 1000000u;
+    admission_refuse(c, p, address, p->hello.is_remote);
+    refusal_send(c, p);
     return false;
 }
 

@@ -67,6 +67,8 @@ static bool done_frame(struct cluster *c, int id)
 
 bool frame_received(struct cluster *c, int id, enum frame_type type, const void *data, size_t size)
 {
+    if (type == FRAME_REFUSAL) /* It need not come from a member, and is no sign of life. */
+        return refusal_received(c, data, size);
     if (!admission_allows(c, id, type))
         return true; /* dropped: it may come from a new member that we do not know yet */
     struct peer *p = peer_find(c, id);
@@ -96,6 +98,7 @@ bool frame_received(struct cluster *c, int id, enum frame_type type, const void 
     case FRAME_VERDICT: return verdict_received(c, id, data, size);
     case FRAME_SHIPPED: return outbox_told(c, id, data, size);
     case FRAME_DEPENDENCIES: return dependencies_received(c, id, data, size);
+    case FRAME_REFUSAL:
     case FRAME_STREAM:
     case FRAME_PROBE:
     case FRAME_HELLO: break;

@@ -19,6 +19,7 @@
 #include "cluster/writer.h"
 #include "pantera/base/buf.h"
 #include "pantera/base/histogram.h"
+#include "pantera/base/log.h"
 #include "pantera/base/loop.h"
 #include "pantera/cluster.h"
 #include "pantera/cluster/key.h"
@@ -65,6 +66,7 @@ enum frame_type {
     FRAME_STREAM,       /* As the first frame, it turns the connection into a stream (peer_stream.c). */
     FRAME_PROBE,        /* As the first frame, it asks whether the node has data (probe.c). */
     FRAME_DEPENDENCIES, /* to every member: which storages and upstreams fail (dependencies.c) */
+    FRAME_REFUSAL,      /* Why the receiver is kept out. It may come back on a connection that it dialled. */
 };
 
 struct key_list {
@@ -107,7 +109,7 @@ struct hello {
 
 struct link; /* link.c */
 
-enum { MOST_COMPLAINTS = 16, COMPLAINT_BYTES = 512 };
+enum { MOST_COMPLAINTS = 16, COMPLAINT_BYTES = 512, REFUSAL_BYTES = 448 };
 struct complaint { /* a logged warning, not repeated before `until_us` */
     uint64_t until_us;
     char text[COMPLAINT_BYTES];
@@ -157,12 +159,13 @@ struct peer {
         uint64_t debt_us;
         uint64_t charged_us, judged_us; /* until when the debt has grown, and shrunk */
     } pace;
-    bool excluded;          /* an operator removed it (admission.c) */
-    bool is_rejoining;      /* a member that has lost its data, and is removed only to be added again */
-    uint64_t was_member_us; /* when it was last seen in the configuration; 0: never */
-    uint64_t remove_at_us;  /* it is excluded but still a member (removal.c); 0: it is not */
-    uint64_t warned_us;     /* do not log again before then that it wants to join */
-    char key_ids[KEY_IDS];  /* the keys that it has confirmed (keys.c) */
+    bool excluded;               /* an operator removed it (admission.c) */
+    bool is_rejoining;           /* a member that has lost its data, and is removed only to be added again */
+    uint64_t was_member_us;      /* when it was last seen in the configuration; 0: never */
+    uint64_t remove_at_us;       /* it is excluded but still a member (removal.c); 0: it is not */
+    uint64_t warned_us;          /* do not log again before then that it wants to join */
+    char key_ids[KEY_IDS];       /* the keys that it has confirmed (keys.c) */
+    char refusal[REFUSAL_BYTES]; /* why this node last kept it out (refusal.c); "": it gave no reason */
 };
 
 /* Streams to a peer go to this address. All threads share it, under the lock in peer_stream.c. */
@@ -248,6 +251,7 @@ struct cluster {
     uv_poll_t listen_poll;
     struct link *accepted; /* list, newest first */
     struct complaint complaints[MOST_COMPLAINTS];
+    struct complaint refused; /* why another node last kept this one out (refusal.c) */
 
     /* batches (batch.c) */
     struct proposal *queue, **queue_tail;
@@ -324,6 +328,7 @@ struct cluster {
     /* admission (admission.c) */
     uint64_t greeted_index; /* index of the configuration in the last HELLO that we sent */
     bool greeted_leading;
+    int former_members[MOST_MEMBERS]; /* when this node last ran; ids, or 0 */
 
     /* without a majority (waiting.c, recover.c) */
     uint64_t waiting_since_us, waiting_warn_at_us;
@@ -383,8 +388,18 @@ void hello_write(struct cluster *c, struct buf *b);
 bool hello_names(const struct hello *h, int id);                   /* as a member */
 bool hello_read(const void *data, size_t size, struct hello *ret); /* false: malformed */
 bool hello_offers_copy(const struct hello *h);                     /* of its replica */
-/* Stores what the peer says about itself. false: refuse the connection. */
+/* Stores what the peer says about itself. false: close the connection, after sending p->refusal. */
 bool hello_accept(struct cluster *c, struct peer *p, const struct hello *h);
+
+/* refusal.c */
+void complain(struct cluster *c, enum log_level level, const char *text); /* logs it, but not every time */
+/* Logs why the peer is kept out, and keeps that in p->refusal. Returns false. */
+bool refuse_peer(struct cluster *c, struct peer *p, enum log_level level, const char *fmt, ...)
+    PRINTF_LIKE(4, 5);
+void refusal_write(const struct peer *p, struct buf *b);
+void refusal_send(struct cluster *c, const struct peer *p);
+bool refusal_received(struct cluster *c, const void *data, size_t size);
+const char *refusal_current(const struct cluster *c); /* NULL unless this node is being kept out now */
 
 /* frame.c */
 /* `payload` may be NULL. Returns false and appends nothing if the payload is incomplete or does not fit. */
@@ -490,12 +505,14 @@ bool election_keeps_failing(const struct cluster *c);
 bool election_has_majority(struct cluster *c);
 
 /* admission.c: which nodes this node listens to, and which stay excluded */
+void admission_begin(struct cluster *c); /* blocks */
 bool admission_allows(struct cluster *c, int from, enum frame_type type);
 bool admission_welcome(struct cluster *c, int id);  /* it may join without an operator's command */
 bool admission_excludes(struct cluster *c, int id); /* an operator has removed it */
 bool admission_member(struct cluster *c, int id);
 uint64_t admission_index(const struct cluster *c);
 bool admission_may_join(struct cluster *c, struct peer *p, const char *address);
+bool admission_refuse(struct cluster *c, struct peer *p, const char *address, bool is_remote); /* false */
 void admission_step(struct cluster *c);
 /* Stores the operator's decision about `id` in the replica, then changes the configuration
  * (members_change, removal.c). Takes `command`, which is answered once, later. */

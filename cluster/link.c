@@ -22,8 +22,7 @@ enum {
     HANDSHAKE_MS = 2000,
     GONE_MS = 2000,
     READ_PIECE = 64 << 10,
-    MOST_STRANGERS = 64,          /* accepted connections that have not sent a HELLO yet */
-    REPEAT_US = 3600 * 1000000ll, /* a warning that is still true is logged again after an hour */
+    MOST_STRANGERS = 64, /* accepted connections that have not sent a HELLO yet */
 };
 
 enum link_state { LINK_RESOLVING, LINK_CONNECTING, LINK_HANDSHAKE, LINK_OPEN, LINK_CLOSED };
@@ -114,27 +113,6 @@ static void link_close(struct link *l, const char *reason)
 
 /* --- certificates --- */
 
-/* Logs a warning, but the same text only once an hour, because both sides try again several
- * times a second. Strangers could cause many different texts, so there is a limit of
- * MOST_COMPLAINTS an hour. */
-static void complain(struct cluster *c, const char *text)
-{
-    uint64_t now = clock_mono_us();
-    struct complaint *free_one = NULL;
-    for (unsigned i = 0; i < MOST_COMPLAINTS; i++) {
-        struct complaint *old = &c->complaints[i];
-        if (old->until_us <= now)
-            free_one = old;
-        else if (strcmp(old->text, text) == 0)
-            return;
-    }
-    if (!free_one)
-        return;
-    free_one->until_us = now + REPEAT_US;
-    snprintf(free_one->text, sizeof free_one->text, "%s", text);
-    log_warn("cluster", "%s", text);
-}
-
 static void other_side(const struct link *l, char *ret, size_t size)
 {
     struct sockaddr_storage address = { 0 };
@@ -159,7 +137,7 @@ static void explain_failure(struct link *l)
     other_side(l, who, sizeof who);
     snprintf(text, sizeof text, "no connection %s %s: %s: %s", l->dialled ? "to" : "from", who, blame,
              tls_error(l->tls));
-    complain(l->cluster, text);
+    complain(l->cluster, LOG_WARN, text);
 }
 
 /* Does the peer's certificate name node `id`? It may name other nodes too. */
@@ -174,7 +152,7 @@ static bool is_certified(struct link *l, int id)
     snprintf(text, sizeof text,
              "no connection %s %s: expected a certificate with the common name or DNS name '%s', found %s",
              l->dialled ? "to" : "from", who, name, names[0] ? names : "none");
-    complain(l->cluster, text);
+    complain(l->cluster, LOG_WARN, text);
     return false;
 }
 
@@ -275,11 +253,26 @@ static bool identify(struct link *l, int id)
     return l->peer != NULL;
 }
 
+/* The reason goes back on the peer's own connection, because this node may never dial it. */
+static void link_refuse(struct link *l)
+{
+    struct buf reason;
+    buf_init(&reason, COMPLAINT_BYTES);
+    refusal_write(l->peer, &reason);
+    if (*l->peer->refusal && frame_append(&l->out, FRAME_REFUSAL, &reason))
+        flush(l);
+    buf_free(&reason);
+    link_close(l, "the peer was rejected");
+}
+
 static bool hello_received(struct link *l, const void *data, size_t size)
 {
     struct hello h;
-    return hello_read(data, size, &h) && (l->peer || identify(l, h.id)) && h.id == l->peer->id &&
-           hello_accept(l->cluster, l->peer, &h);
+    if (!hello_read(data, size, &h) || !(l->peer || identify(l, h.id)) || h.id != l->peer->id)
+        return false;
+    if (!hello_accept(l->cluster, l->peer, &h))
+        link_refuse(l);
+    return true;
 }
 
 /* A member wants a stream, so the connection leaves this thread. */

@@ -499,6 +499,7 @@ static void setup(struct loop *loop, void *arg)
     struct cluster *c = arg;
     restore_if_asked(c);
     history_begin(c);
+    admission_begin(c);
     damage_begin(c);
     new_log_if_asked(c);
     compare_open(c);

@@ -157,13 +157,25 @@ bool hello_offers_copy(const struct hello *h)
     return h->member && !h->diverged && (!h->is_remote || h->leads);
 }
 
+/* Both sides reject each other. Only a cluster that works may advise giving up the other side's data. */
+static bool foreigner_refuse(struct cluster *c, struct peer *p, const struct hello *h)
+{
+    if (c->options->is_remote && !node_leader(c))
+        return false;
+    return refuse_peer(c, p, LOG_ERROR, "node %d belongs to another cluster (%s instead of %s)%s", h->id,
+                       h->cluster_id, c->cluster_id,
+                       node_leader(c) ? ". If its cluster was replaced, as after a restore, start that node "
+                                        "with an empty data folder. Otherwise, check its meta.cluster.peers"
+                                      : "");
+}
+
 bool hello_accept(struct cluster *c, struct peer *p, const struct hello *h)
 {
-    if (c->running && h->member && strcmp(h->cluster_id, c->cluster_id) != 0) {
-        log_error("cluster", "rejected node %d, which belongs to another cluster (%s; this cluster is %s)",
-                  h->id, h->cluster_id, c->cluster_id);
-        return false;
-    }
+    p->refusal[0] = '\0';
+    if (c->running && h->member && strcmp(h->cluster_id, c->cluster_id) != 0)
+        return foreigner_refuse(c, p, h);
+    if (p->excluded)
+        return admission_refuse(c, p, h->address, h->is_remote);
     if (c->running && !c->diverged && h->recoveries > c->recoveries && node_is_member(c, h->id, NULL))
         history_diverged(c, "this node was left out when the cluster was recovered");
     history_greeted(c, h);

@@ -50,6 +50,28 @@ static const char *waiting_advice(struct cluster *c)
     return "Start all configured nodes; if none of them has data, they will form a new cluster";
 }
 
+/* A node without data listens only to the nodes that it knows, or that they call members. */
+static const struct peer *unknown_leader(struct cluster *c)
+{
+    for (const struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++)
+        if (p->greeted && p->hello.leads && !admission_member(c, p->id))
+            return p;
+    return NULL;
+}
+
+static void advice_write(struct cluster *c, struct buf *b)
+{
+    const struct peer *leader = c->running ? NULL : unknown_leader(c);
+
+    if (refusal_current(c))
+        buf_printf(b, "The cause is that %s", refusal_current(c));
+    else if (leader)
+        buf_printf(b, "Add node %d (%s) to this node's meta.cluster.peers, and restart this node", leader->id,
+                   leader->hello.address);
+    else
+        buf_printf(b, "%s", waiting_advice(c));
+}
+
 static const char *peer_condition(const struct peer *p)
 {
     if (!p->up || !p->greeted)
@@ -71,12 +93,14 @@ void waiting_step(struct cluster *c)
     if (now - c->waiting_since_us < FIRST_AFTER_US || now < c->waiting_warn_at_us)
         return;
     c->waiting_warn_at_us = now + REPEAT_US;
-    buf_init(&others, 1024);
+    buf_init(&others, 2048);
     buf_printf(&others, "for %llu s", (unsigned long long)(now - c->waiting_since_us) / 1000000);
     for (const struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++)
         if (p->id && p->id != c->options->id && !p->excluded)
             buf_printf(&others, "; node %d %s", p->id, peer_condition(p));
-    log_warn("cluster", "%s (%.*s). %s; see docs/operate/recovery.md", waiting_reason(c), (int)others.length,
-             others.data, waiting_advice(c));
+    buf_printf(&others, "). ");
+    advice_write(c, &others);
+    log_warn("cluster", "%s (%.*s; see docs/operate/recovery.md", waiting_reason(c), (int)others.length,
+             others.data);
     buf_free(&others);
 }

@@ -1,0 +1,83 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A node that cannot join finds the reason in its own log."""
+import json
+import pathlib
+
+from membership import members, recover
+from pantera import Patient, wait_until
+
+REJECTED = b"another node rejects this one: "
+
+
+def test_a_removed_node_is_told_how_to_come_back(cluster):
+    leader = cluster.leader()
+    removed, admin = cluster.others(leader)[0], Patient(leader).login()
+    address = members(admin)[removed.id]["address"]
+    admin.must("DELETE", f"/cluster/members/{removed.id}")
+    wait_until("the reason", lambda: REJECTED in removed.log())
+    assert f"but was removed; to admit it, run 'pantera cluster add {removed.id} {address}'".encode() \
+        in removed.log()
+    admin.must("POST", "/cluster/members", {"id": removed.id, "address": address})
+    removed.wait_ready(60)
+
+
+def test_a_remote_member_of_a_replaced_cluster_gets_one_message(make_cluster):
+    """A restore begins with such a new cluster."""
+    regions = make_cluster(remotes=1)
+    (far,) = regions.remote
+    for node in regions.nodes:
+        node.kill()
+    for node in regions.home:
+        node.wipe()
+    regions.start_home()
+    admin = Patient(regions.home[0]).login()
+    wait_until("the addition", lambda: admin.api("POST", "/cluster/members", {
+        "id": far.id, "address": regions.address(far), "remote": True}).status == 200)
+
+    far.start(wait=False)
+    wait_until("the repeated advice", lambda: "The cause is that" in far.tail(50), 60)
+    for node in regions.nodes:
+        lines = node.log(node.log_at).splitlines()
+        advice = [line for line in lines if b"with an empty data folder" in line and b"The cause" not in line]
+        assert len(advice) == 1 and b"node 4 belongs to another cluster" in advice[0]
+        assert sum(b"another cluster" in line for line in lines) <= 4  # One has no advice, without a leader.
+        assert not any(b"malformed" in line for line in lines)
+    far.stop()
+    far.wipe()
+    far.start()
+
+
+def test_a_node_that_was_not_added_is_told_the_command(make_cluster):
+    regions = make_cluster(remotes=1)
+    (far,) = regions.remote
+    for node in regions.nodes:
+        node.kill()
+        node.wipe()
+    regions.start_home()
+    far.start(wait=False)
+    command = f"run 'pantera cluster add 4 {regions.address(far)} --remote'"
+    wait_until("the reason", lambda: command in far.tail(50))
+
+
+def test_home_nodes_return_after_a_recovery_on_a_remote_member(make_cluster):
+    regions = make_cluster(remotes=1)
+    (far,), (*unchanged, empty) = regions.remote, regions.home
+    for node in regions.home:
+        roster = pathlib.Path(node.data, "members.json")
+        wait_until("the list of members",
+                   lambda r=roster: r.exists() and len(json.loads(r.read_text(encoding="ascii"))) == 4)
+    for node in regions.home:
+        node.kill()
+    wait_until("the recovery", lambda: recover(far).returncode == 0, 90)
+    wait_until("the restart", lambda: "this node is now the only member" in far.tail(200))
+    far.wait_ready(60)
+    admin = Patient(far).login()
+    admin.put("/files/later", b"later")
+
+    empty.wipe()
+    empty.start(wait=False)
+    advice = f"Add node 4 ({regions.address(far)}) to this node's meta.cluster.peers"
+    wait_until("the advice", lambda: advice in empty.tail(50), 60)
+    for node in unchanged:
+        node.start(wait=False).wait_ready(90)
+        assert admin.at(node).get("/files/later").body == b"later"
