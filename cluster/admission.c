@@ -106,10 +106,16 @@ bool admission_member(struct cluster *c, int id)
     return member;
 }
 
+/* Its log is of no use here, whatever its term. The oldest releases, which send no version, do not count. */
+static bool has_missed_recovery(const struct cluster *c, const struct peer *p)
+{
+    return p && p->hello.member && *p->hello.version && p->hello.recoveries < c->recoveries;
+}
+
 /* Any node may ask to join. All other frames must come from members. */
 bool admission_allows(struct cluster *c, int from, enum frame_type type)
 {
-    return type == FRAME_JOIN || admission_member(c, from);
+    return type == FRAME_JOIN || (admission_member(c, from) && !has_missed_recovery(c, peer_find(c, from)));
 }
 
 /* Closes the connections of removed nodes, and stops dialling them. */

@@ -30,7 +30,6 @@
 
 #include "cluster/internal.h"
 #include "pantera/base/clock.h"
-#include "pantera/base/json.h"
 #include "pantera/base/log.h"
 
 enum { VOTE_WARN_EVERY_S = 10 };
@@ -78,16 +77,6 @@ bool history_has_left(const struct cluster_options *o)
     return folder_has(o, ASIDE_FILE) || !folder_replica_is_blank(o, META_FILE); /* new_log.c moves it back */
 }
 
-/* HELLO tells this name, so that empty nodes found no new cluster beside the last replica of the old one. */
-static void former_cluster_recall(struct cluster *c)
-{
-    char path[4096];
-    folder_path(c->options, LEFT_FILE, path);
-    json_t *node = json_load_file(path, 0, NULL);
-    snprintf(c->cluster_id, sizeof c->cluster_id, "%s", json_get_text(node, "cluster_id"));
-    json_decref(node);
-}
-
 /* Runs before the replica is opened. After a crash all steps are repeated, so the
  * marker is removed last. */
 void history_begin(struct cluster *c)
@@ -105,8 +94,9 @@ void history_begin(struct cluster *c)
                  "nothing is missing",
                  c->options->data_dir);
     }
+    /* HELLO tells the name, so that empty nodes found no new cluster beside the last replica of the old one. */
     if (history_has_left(c->options))
-        former_cluster_recall(c);
+        identity_peek(c->options, c->cluster_id);
     else if (folder_has(c->options, "node.json"))
         folder_drop(c->options, LEFT_FILE);
     c->diverged = !c->alone && folder_has(c->options, META_DIVERGED);
@@ -176,7 +166,7 @@ bool history_matches(struct cluster *c, uint64_t index, uint64_t chain)
 static bool has_outgrown_us(struct cluster *c, const struct hello *h)
 {
     return c->leader && c->raft.configuration.n == 1 && h->leads && h->claim.term >= c->raft.current_term &&
-           h->recoveries >= c->recoveries && admission_welcome(c, h->id);
+           admission_welcome(c, h->id);
 }
 
 /* A leader applies an entry before any other member does. So a leader in charge has applied everything
@@ -185,6 +175,8 @@ void history_greeted(struct cluster *c, const struct hello *h)
 {
     char text[160];
     if (c->diverged || strcmp(h->cluster_id, c->cluster_id) != 0 || !hello_names(h, c->options->id))
+        return;
+    if (h->recoveries < c->recoveries) /* The peer decides (rival.c). */
         return;
     if (has_outgrown_us(c, h)) {
         log_error(

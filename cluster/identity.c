@@ -8,6 +8,7 @@
 
 #include "cluster/internal.h"
 #include "pantera/base/ids.h"
+#include "pantera/base/json.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
 
@@ -56,10 +57,10 @@ void identity_save(struct cluster *c)
     char text[CLUSTER_KEY_FILE_BYTES];
     keys_text(cluster_seal_key(c), text);
     folder_must_write(c->options, CLUSTER_KEY_FILE, text);
-    json_t *node =
-        json_pack("{s:s, s:i, s:I, s:I, s:I, s:o}", "cluster_id", c->cluster_id, "id", c->options->id,
-                  "recoveries", (json_int_t)c->recoveries, "copied_index", (json_int_t)c->copied.index,
-                  "copied_term", (json_int_t)c->copied.term, "key_checksums", key_checksums(c));
+    json_t *node = json_pack("{s:s, s:i, s:I, s:I, s:I, s:o, s:b}", "cluster_id", c->cluster_id, "id",
+                             c->options->id, "recoveries", (json_int_t)c->recoveries, "copied_index",
+                             (json_int_t)c->copied.index, "copied_term", (json_int_t)c->copied.term,
+                             "key_checksums", key_checksums(c), "is_restored", c->is_restored);
     size_t size = json_dumpb(node, text, sizeof text, 0);
     check(size > 0 && size < sizeof text);
     text[size] = '\0';
@@ -102,6 +103,15 @@ void identity_read_keys(struct cluster *c, const char *name)
     keys_use(c, &l);
 }
 
+void identity_peek(const struct cluster_options *o, char ret_cluster_id[37])
+{
+    char path[4096];
+    folder_path(o, folder_has(o, "node.json") ? "node.json" : LEFT_FILE, path);
+    json_t *node = json_load_file(path, 0, NULL);
+    snprintf(ret_cluster_id, 37, "%s", json_get_text(node, "cluster_id"));
+    json_decref(node);
+}
+
 bool identity_load(struct cluster *c)
 {
     char path[4096];
@@ -118,6 +128,7 @@ bool identity_load(struct cluster *c)
                   c->options->id);
     snprintf(c->cluster_id, sizeof c->cluster_id, "%s", cluster_id);
     c->recoveries = (unsigned)json_integer_value(json_object_get(node, "recoveries"));
+    c->is_restored = json_flag_at(node, "is_restored");
     c->copied.index = (uint64_t)json_integer_value(json_object_get(node, "copied_index"));
     c->copied.term = (uint64_t)json_integer_value(json_object_get(node, "copied_term"));
     identity_read_keys(c, CLUSTER_KEY_FILE);

@@ -104,7 +104,8 @@ struct hello {
     bool is_remote;    /* by its own settings */
     char version[24];  /* of its program; "" before 0.4.0 */
     struct health health;
-    int origin; /* as in cluster.copied */
+    int origin;           /* as in cluster.copied */
+    bool may_be_restored; /* A restore gave it its `recoveries`, or its release does not say. */
 };
 
 struct link; /* link.c */
@@ -186,6 +187,15 @@ struct roster {
     uint64_t retry_at_ms;
 };
 
+struct rivalry {
+    uint64_t majority_us; /* when this node last led a majority, or heard from its leader; 0: never */
+    uint64_t first_met_us, last_met_us;
+    struct work work;
+    int writing_id; /* While it is set, the rest belongs to the work. */
+    bool rejects;
+    int error;
+};
+
 struct cluster {
     struct loop loop;
     const struct cluster_options *options;
@@ -217,6 +227,7 @@ struct cluster {
     /* state of this node */
     char cluster_id[37];
     unsigned recoveries; /* how often the cluster was recovered with one member (recover.c) */
+    bool is_restored;    /* This node counted the last of them itself, for a restore (restore.c). */
     struct {
         uint64_t index, term; /* 0: not known */
         int origin;           /* the node whose rows it repeats, until it is confirmed (witness.c); or 0 */
@@ -334,6 +345,7 @@ struct cluster {
     uint64_t waiting_since_us, waiting_warn_at_us;
     uint64_t recover_look_at_us;
     struct roster roster;
+    struct rivalry rivalry;
 
     /* keys of secrets (keys.c) */
     struct key_list *key_list; /* the one that `keys` points into */
@@ -636,6 +648,11 @@ void roster_step(struct cluster *c);
 enum err roster_read(struct arena *a, const struct cluster_options *o, const struct cluster_peer **ret,
                      unsigned *ret_count, struct why *why);
 
+/* rival.c */
+/* Call it for each HELLO. It may end the process. The result is that of hello_accept. */
+bool rival_check(struct cluster *c, struct peer *p, const struct hello *h);
+bool rival_suspends_voting(const struct cluster *c);
+
 /* recover.c */
 void recover_step(struct cluster *c); /* starts the process over if a recovery was ordered */
 void recover_cancel(struct cluster *c, const char *reason); /* if one was ordered */
@@ -662,6 +679,7 @@ void folder_move_replica(const struct cluster_options *o, const char *from, cons
 
 /* identity.c: the files that this node keeps beside its replica, node.json and cluster.key */
 bool identity_load(struct cluster *c); /* false: this node has none yet */
+void identity_peek(const struct cluster_options *o, char ret_cluster_id[37]); /* also a former one; or "" */
 void identity_save(struct cluster *c);
 void identity_new(struct cluster *c);   /* of a new cluster, which this node founds */
 void identity_found(struct cluster *c); /* this node founds the log of its cluster again */

@@ -166,8 +166,10 @@ void lease_step(struct cluster *c)
     uint64_t now = clock_mono_us();
     if (!c->leader)
         return;
-    if (lease_leader_valid(c))
+    if (lease_leader_valid(c)) {
         election_succeeded(c);
+        c->rivalry.majority_us = now;
+    }
     pace_step(c, now);
     durations_note_lease(c, c->options->lease_ms);
     bool all = now >= c->ping_at_us;
@@ -344,6 +346,7 @@ bool lease_ping(struct cluster *c, int from, const void *data, size_t size)
         c->promise_until_us = until_us;
     c->promised_to = from;
     c->is_released = false;
+    c->rivalry.majority_us = now;
     election_succeeded(c);
     struct buf b;
     buf_init(&b, 256);
@@ -439,13 +442,14 @@ bool lease_may_vote(void *arg, const struct raft_request_vote *rv)
     struct cluster *c = arg;
     bool free = (c->promised_to != 0 && (int)rv->candidate_id == c->promised_to) ||
                 clock_mono_us() >= c->promise_until_us;
-    return free && !c->diverged && history_may_vote(c, rv);
+    return free && !c->diverged && !rival_suspends_voting(c) && history_may_vote(c, rv);
 }
 
 bool lease_may_campaign(void *arg)
 {
     struct cluster *c = arg;
-    if (c->stopping || progress_log_is_blocked(c) || election_is_paused(c) || !history_may_lead(c))
+    if (c->stopping || progress_log_is_blocked(c) || election_is_paused(c) || rival_suspends_voting(c) ||
+        !history_may_lead(c))
         return false;
     return clock_mono_us() >= c->promise_until_us + progress_campaign_delay_us(c);
 }

@@ -83,6 +83,7 @@ void hello_write(struct cluster *c, struct buf *b)
     health_write(&c->health, b);
     buf_u32(b, (uint32_t)meta_schema_known());
     buf_u32(b, (uint32_t)c->copied.origin);
+    buf_u8(b, c->is_restored);
 }
 
 /* Reads the fields that older versions do not send. */
@@ -136,6 +137,7 @@ bool hello_read(const void *data, size_t size, struct hello *ret)
         ret->schema_known = (int)cursor_u32(&at);
     if (cursor_left(&at))
         ret->origin = (int)cursor_u32(&at);
+    ret->may_be_restored = !cursor_left(&at) || cursor_u8(&at);
     if (at.bad || id_size >= sizeof ret->cluster_id || address_size >= sizeof ret->address)
         return false;
     memcpy(ret->cluster_id, cluster_id, id_size);
@@ -176,8 +178,8 @@ bool hello_accept(struct cluster *c, struct peer *p, const struct hello *h)
         return foreigner_refuse(c, p, h);
     if (p->excluded)
         return admission_refuse(c, p, h->address, h->is_remote);
-    if (c->running && !c->diverged && h->recoveries > c->recoveries && node_is_member(c, h->id, NULL))
-        history_diverged(c, "this node was left out when the cluster was recovered");
+    if (!rival_check(c, p, h))
+        return false;
     history_greeted(c, h);
     p->hello = *h;
     p->greeted = true;

@@ -6,7 +6,7 @@
  * A lost member that comes back would not know of the recovery, and might even find a majority
  * of the old configuration. So each recovery increments a number in node.json, which HELLO
  * carries. A node that receives a higher number from a member gives up its own data and joins
- * again (history.c). */
+ * again, unless it is part of a working majority (rival.c). */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,8 +15,16 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
 #include "pantera/base/work.h"
+#include "pantera/cluster/survivors.h"
 
 enum { LOOK_EVERY_US = 500000 };
+
+static survivor_check_fn *rule_out_survivors;
+
+void cluster_set_survivor_check(survivor_check_fn *survivor_check)
+{
+    rule_out_survivors = survivor_check;
+}
 
 static enum err refuse_beside(int id, const char *address, struct why *why)
 {
@@ -24,6 +32,15 @@ static enum err refuse_beside(int id, const char *address, struct why *why)
                 "node %d is responding at %s and may have newer data; let the nodes reconnect, or keep the "
                 "one with the newest data and stop the others first (docs/operate/recovery.md)",
                 id, address);
+}
+
+/* Members behind a broken link do not respond either, but their storage shows that they work. */
+static enum err storage_consult(const struct cluster_options *o, struct why *why)
+{
+    char cluster_id[37];
+
+    identity_peek(o, cluster_id);
+    return rule_out_survivors ? rule_out_survivors(o->data_dir, cluster_id, why) : OK;
 }
 
 /* Empty nodes may run: they have no vote, and found no cluster while a peer has data or is down. */
@@ -44,6 +61,9 @@ static enum err others_are_lost(const struct cluster_options *o, struct why *why
     for (unsigned i = 0; i < count && e == OK; i++)
         if (members[i].id != o->id && probe_peer(context, &members[i]) == PROBE_MAY_HAVE_DATA)
             e = refuse_beside(members[i].id, members[i].address, why);
+    bool has_others = count > 1 || (count == 1 && members[0].id != o->id);
+    if (e == OK && has_others) /* A copy that knows no others may be recovered beside its original. */
+        e = storage_consult(o, why);
     arena_release(&a);
     tls_context_free(context);
     return e;
@@ -90,6 +110,7 @@ void recover_if_asked(struct cluster *c)
         log_warn("cluster", "the token signing keys were deleted; all users must sign in again");
     }
     c->recoveries++;
+    c->is_restored = false;
     identity_save(c);
     folder_drop(c->options, "replace-keys");
     folder_drop(c->options, "recover"); /* last: after a crash all of this runs again */

@@ -52,6 +52,7 @@ void restore_if_asked(struct cluster *c)
     }
     history_drop_log(c);
     c->recoveries++;
+    c->is_restored = true;
     identity_found(c);
     folder_drop(c->options, MARKER);
     folder_sync(c->options);

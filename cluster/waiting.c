@@ -32,7 +32,10 @@ static const char *waiting_advice(struct cluster *c)
     if (c->running && election_keeps_failing(c))
         return "Check the members' disks and network. If they are just slow, raise meta.cluster.election_ms";
     if (c->running && !members_peer_leads(c))
-        return "Start the other members. If their data is permanently lost, run `panterad --recover` on this "
+        return "Check the network, and start the other members. They may still be serving clients. Only if "
+               "you "
+               "have confirmed that they are stopped and their data is lost, run `panterad --recover` on "
+               "this "
                "node";
     if (c->suspect.has_failed_again)
         return "Repair the volume, or start a member with a healthy replica. If there is none, restore a "
@@ -45,8 +48,8 @@ static const char *waiting_advice(struct cluster *c)
         return "Start the other members. If no member has a usable log, recover the cluster from one node's "
                "replica";
     if (members_peer_with_data(c) || *c->cluster_id)
-        return "Start the other members. If most are permanently lost, run `panterad --recover` on one that "
-               "has data";
+        return "Check the network, and start the other members. Only if you have confirmed that most are "
+               "stopped and their data is lost, run `panterad --recover` on one that has data";
     return "Start all configured nodes; if none of them has data, they will form a new cluster";
 }
 

@@ -23,6 +23,7 @@
 #include "pantera/base/work.h"
 #include "pantera/client/libs3.h"
 #include "pantera/cluster/key.h"
+#include "pantera/cluster/survivors.h"
 #include "pantera/config.h"
 #include "pantera/format.h"
 #include "pantera/http/tls.h"
@@ -689,6 +690,7 @@ static int run_server(const char *config_file, bool recover, bool replace_keys, 
     meta_set_hidden(roles_hidden);
     meta_set_rights_lost(grants_are_lost);
     formats_connect();
+    cluster_set_survivor_check(owner_rule_out_survivors);
     registry_set_rebuild(package_rebuild, package_relist);
     if (!e)
         e = start_cluster(&p, &why);

@@ -17,6 +17,10 @@ MUST_USE enum err owner_check(const struct worker *w, const char *store, enum cl
 bool owner_is_undecided(const struct worker *w);
 bool owner_idle(void); /* no request to a storage is under way */
 
+/* Watches the storages of the replica in `data_dir` for up to 17 seconds, and blocks meanwhile. CONFLICT: the
+ * cluster still renews its markers. Only one call may run at a time. */
+MUST_USE enum err owner_rule_out_survivors(const char *data_dir, const char *cluster_id, struct why *why);
+
 /* --- markers --- */
 
 /* A marker is an empty object, whose name is a file format:
