@@ -94,7 +94,7 @@ void history_begin(struct cluster *c)
                  "nothing is missing",
                  c->options->data_dir);
     }
-    /* HELLO tells the name, so that empty nodes found no new cluster beside the last replica of the old one. */
+    /* HELLO tells the name, so that empty nodes found no new cluster beside the old one's last replica. */
     if (history_has_left(c->options))
         identity_peek(c->options, c->cluster_id);
     else if (folder_has(c->options, "node.json"))

@@ -77,6 +77,7 @@ def test_a_leader_relies_on_a_promise_only_as_long_as_the_member_keeps_it(make_c
     first, admin = cluster.node(1), Patient(cluster.node(2)).login()
     token = token_known_at(first, admin)
     cluster.cut(first)
+    wait_until("a new leader", lambda: admin.must("GET", "/cluster")["leader"] in (2, 3))
     assert_revocation_applies(admin, first, *token)
 
 
