@@ -41,7 +41,7 @@ static void check_leaders(int group)
     for (unsigned i = 0; i < SIM_NODES; i++) {
         struct machine *m = &world.machines[i];
         world.at = m; /* its clock counts */
-        if (m->group != group || !m->runs || !m->cluster || !m->cluster->leader ||
+        if (m->group != group || !m->runs || !m->cluster || !m->cluster->leader || m->is_split_off ||
             !cluster_current(m->cluster))
             continue;
         if (first)
@@ -55,7 +55,8 @@ void check_visible(int group, uint64_t index)
 {
     struct machine *outer = world.at;
     for (struct machine *m = world.machines; m < world.machines + SIM_NODES; m++)
-        if (m->group == group && machine_serves(m) && meta_applied(m->cluster->writer.meta) < index)
+        if (m->group == group && !m->is_split_off && machine_serves(m) &&
+            meta_applied(m->cluster->writer.meta) < index)
             violated("node %d serves reads without entry %llu, which is acknowledged", m->id,
                      (unsigned long long)index);
     world.at = outer;
@@ -96,7 +97,7 @@ static void check_election(const struct machine *m)
  * paused reads old frames first, so it notices the silence later. */
 static void check_forwards(const struct machine *m)
 {
-    const uint64_t patience = SECOND;
+    const uint64_t patience = (uint64_t)m->timeouts.election_ms * MS + SECOND / 2;
     if (!m->cluster->running || m->paused_until_us + patience > world.now_us)
         return;
     for (const struct forward *f = m->cluster->forwards; f; f = f->next)
@@ -108,6 +109,9 @@ static void check_forwards(const struct machine *m)
 
 void check_turn(struct machine *m)
 {
+    if (m->is_split_off)
+        return;
+    recovery_check_turn(m);
     check_forwards(m);
     check_hold(m);
     if (m->cluster->writer.meta && !m->cluster->diverged && !scenario.bad_disks)

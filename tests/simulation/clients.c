@@ -248,6 +248,21 @@ const bool *clients_write(struct machine *m)
     return &c->is_acknowledged;
 }
 
+bool clients_write_beside(const struct machine *left_out, uint64_t duration_us, uint64_t every_us)
+{
+    int first = history.count;
+    for (uint64_t end_us = world.now_us + duration_us; world.now_us < end_us;) {
+        struct machine *m = scenario_any();
+        if (m != left_out && machine_listens(m))
+            clients_write(m);
+        run_until(world.now_us + every_us);
+    }
+    for (int value = first; value < history.count; value++)
+        if (history.fate[value] == ACKNOWLEDGED)
+            return true;
+    return false;
+}
+
 void clients_check_outcomes(void)
 {
     for (int value = 0; value < history.count; value++) {

@@ -28,7 +28,7 @@ static void hand_over_to(void *arg)
 static uint64_t overlap_begin(const struct machine *leader)
 {
     struct machine *late = voter_other_than(leader, NULL), *chosen = voter_other_than(leader, late);
-    uint64_t expired_us = (uint64_t)leader->cluster->options->election_ms * MS + between(60 * MS, 200 * MS);
+    uint64_t expired_us = (uint64_t)leader->timeouts.election_ms * MS + between(60 * MS, 200 * MS);
     uint64_t awake_us = expired_us + (chance(4) ? chance(MS / 2) : chance(20 * MS));
 
     trace("handovers to nodes %d and %d overlap", late->id, chosen->id);

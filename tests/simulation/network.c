@@ -60,6 +60,15 @@ void network_cut(int from, int to, bool cut)
     net.cut[from - 1][to - 1] = cut;
 }
 
+void network_isolate(const struct machine *m, bool cut)
+{
+    trace("node %d is %s", m->id, cut ? "cut off" : "connected again");
+    for (int other = 1; other <= SIM_NODES; other++) {
+        network_cut(m->id, other, cut);
+        network_cut(other, m->id, cut);
+    }
+}
+
 uint64_t network_cut_for(int from, int to)
 {
     return net.cut[from - 1][to - 1] ? world.now_us - net.cut_us[from - 1][to - 1] : 0;
@@ -427,8 +436,9 @@ void network_process_ended(struct machine *m, enum ending how)
     }
 }
 
-/* The simulated operator recovers no cluster. */
 enum probe_result probe_peer(struct tls_context *context, const struct cluster_peer *peer)
 {
-    return PROBE_MAY_HAVE_DATA;
+    const struct machine *m = machine_of(peer->id);
+
+    return !m->runs || is_cut(world.at, m) || is_cut(m, world.at) ? PROBE_ABSENT : PROBE_MAY_HAVE_DATA;
 }

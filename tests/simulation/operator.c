@@ -48,7 +48,7 @@ struct machine *operator_leader(void)
 {
     for (unsigned i = 0; i < GROUP_NODES; i++) {
         struct machine *m = &world.machines[i];
-        if (m->runs && m->cluster && m->cluster->running && m->cluster->leader)
+        if (m->runs && m->cluster && m->cluster->running && m->cluster->leader && !m->is_split_off)
             return m;
     }
     return NULL;

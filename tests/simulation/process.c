@@ -112,6 +112,8 @@ static void start(void *arg)
                                  .peers = peers[m->group],
                                  .peer_count = FOUNDERS,
                                  .is_remote = m->distance_us > 0,
+                                 .election_ms = m->timeouts.election_ms,
+                                 .lease_ms = m->timeouts.lease_ms,
                                  .cert_file = "",
                                  .key_file = "",
                                  .ca_file = "" };
@@ -137,6 +139,7 @@ void machine_start(struct machine *m)
     m->prepare = NULL;
     m->reader = NULL;
     trace("node %d starts", m->id);
+    timeouts_choose(m);
     in_process(m, start, m, true);
 }
 

@@ -239,6 +239,7 @@ static void begin(uint64_t seed, const char *dir)
         chance(2);
     log_divisor = chance(3) ? (unsigned)between(100, 1000) : 1;
     scenario.bad_disks = !scenario.groups && chance(3) == 0;
+    scenario.timeouts_differ = !scenario.groups && chance(2);
     /* Operations are not repeated until an upgrade has ended, so some seeds must do without one. */
     bool upgrades = !scenario.remote && !scenario.bad_disks && chance(3);
     json_object_seed(1);
@@ -344,6 +345,12 @@ bool scenario_awaits_health(const char *occasion)
 static void invariants_check(void)
 {
     handovers_check();
+    if (scenario.timeouts_differ) {
+        timeouts_check();
+        timeouts_reset();
+    }
+    if (chance(2) && scenario_awaits_health("before a recovery"))
+        recovery_check();
     scenario_awaits_health("after the planned faults");
 }
 

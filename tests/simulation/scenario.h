@@ -6,9 +6,11 @@
 #include "tests/simulation/sim.h"
 
 struct scenario {
-    bool groups;    /* also two data groups (groups.c) */
-    bool remote;    /* The last one or two nodes are remote members. */
-    bool bad_disks; /* the seed damages files, instead of changing members, disks and versions */
+    bool groups;          /* also two data groups (groups.c) */
+    bool remote;          /* The last one or two nodes are remote members. */
+    bool bad_disks;       /* the seed damages files, instead of changing members, disks and versions */
+    bool timeouts_differ; /* each start of a node chooses election_ms and lease_ms anew */
+    bool keeps_replicas;  /* no voter has a reason to give up its replica now (recovery.c) */
     /* Planted defects, to see that the simulation finds them. */
     unsigned disabled_rules; /* of cluster/guard/guard.h */
     bool without_fence;      /* data groups take writes in any state */
@@ -56,9 +58,19 @@ void bad_disk_fails_reads(uint64_t most_us);   /* on any set of machines */
 /* disasters.c */
 void disasters_strike(void);
 
+/* The checks of the next three files need a healthy cluster without other clients. */
+
 /* handovers.c */
 void handovers_overlap(void); /* a fault */
 void handovers_check(void);
+
+/* timeouts.c */
+void timeouts_check(void);
+void timeouts_reset(void); /* restarts one node after the other with the default values */
+
+/* recovery.c */
+void recovery_check(void);
+void recovery_check_turn(const struct machine *m);
 
 /* groups.c */
 struct txn;

@@ -21,6 +21,10 @@ enum { SECOND = 1000000, MS = 1000 };
 
 struct log_disk;
 
+struct timeouts {
+    unsigned election_ms, lease_ms;
+};
+
 struct machine {
     int id; /* 1 … SIM_NODES */
     int group;
@@ -31,6 +35,7 @@ struct machine {
     bool needs_adding;    /* it will not join without the operator's command */
     bool member;          /* it may be one still, so the operator keeps it running */
     uint64_t distance_us; /* to the home region, in one direction. Only remote members have one. */
+    bool is_split_off;    /* recovered beside a working majority, so the checks ignore it */
     /* its clocks: `boot_us` and the rate belong to the monotonic one */
     uint64_t boot_us;
     double rate;
@@ -38,6 +43,7 @@ struct machine {
     /* the process on it */
     bool runs;
     unsigned life; /* changes when a process ends: events of the old one are dropped */
+    struct timeouts timeouts;
     struct cluster *cluster;
     struct loop home; /* of its clients */
     struct meta_reader *reader;
@@ -104,6 +110,7 @@ void machine_restore(struct machine *m);
 void network_begin(void);
 void network_cut(int from, int to, bool cut); /* one direction; packets wait for its end */
 uint64_t network_cut_for(int from, int to);   /* how long that direction has been cut; 0: it is not */
+void network_isolate(const struct machine *m, bool cut); /* from all others, in both directions */
 void network_delay(uint64_t least_us, uint64_t most_us);
 void network_process_ended(struct machine *m, enum ending how);
 
@@ -131,6 +138,9 @@ void sick_disk_heals(struct machine *m);
 /* Gives the healthy cluster a sick disk, or a pair of faults, and checks how it reacts. */
 void sick_disks_check(void);
 
+/* --- timeouts.c --- */
+void timeouts_choose(struct machine *m); /* for its next start */
+
 /* --- runs.c --- */
 uint64_t runs_find(const struct machine *m, int value); /* the run that wrote it in this replica; 0: none */
 
@@ -142,8 +152,10 @@ void clients_look(void);                               /* from now on, note on w
 /* This function makes single writes and checks their duration. The other clients must have stopped. */
 void clients_check_speed(void);
 const bool *clients_write(struct machine *m); /* one write; the flag is set when it is acknowledged */
-void clients_check_outcomes(void);            /* compares what each client was told with the replicas */
-bool clients_satisfied(void); /* a write and a read have succeeded on each running node since then */
+/* Writes through the other members for some time. Returns whether one of these writes was acknowledged. */
+bool clients_write_beside(const struct machine *left_out, uint64_t duration_us, uint64_t every_us);
+void clients_check_outcomes(void); /* compares what each client was told with the replicas */
+bool clients_satisfied(void);      /* a write and a read have succeeded on each running node since then */
 void check_note_vote(const struct machine *m, raft_term term, raft_id candidate);
 void check_visible(int group, uint64_t index); /* when a write in this entry is acknowledged */
 void check_turn(struct machine *m);            /* after each turn of a node */
