@@ -49,6 +49,7 @@ static raft_index applied(const struct guard *g)
 }
 
 static void resume_snapshot(struct guard *g);
+static void delay_revived_entries(struct guard *g, struct raft_message *m);
 
 /* ---- in and out of libraft ---- */
 
@@ -150,6 +151,12 @@ static void leave(struct guard *g)
     g->depth--;
 }
 
+/* Rule 29. The snapshot brings other members, but a candidate or leader has arrays for the old ones. */
+static bool is_installing(const struct guard *g)
+{
+    return g->putting && g->installing && rule(g, GUARD_RULE_INSTALL);
+}
+
 static void on_tick(struct raft_io *io)
 {
     struct guard *g = guard_of(io);
@@ -158,7 +165,7 @@ static void on_tick(struct raft_io *io)
     /* Rule 14: libraft ignores a configuration whose write ends when the server is a candidate. */
     bool is_changing = raft_state(g->raft) == RAFT_FOLLOWER && g->changes_writing;
     bool is_held = !is_leader(g) && g->hooks.may_campaign != NULL && !g->hooks.may_campaign(g->hooks.arg);
-    if (!is_changing && !is_held) {
+    if (!is_changing && !is_held && !is_installing(g)) {
         view_rearm_probes(g);
         g->tick(io);
     }
@@ -183,6 +190,7 @@ static void on_message(struct guard *g, struct raft_message *m)
     if (replaces)
         view_settle_members(g);
     g->offered = 0;
+    g->snapshot_term = 0;
     view_restore_last_stored(g, saved);
     if (rejected)
         view_note_rejection(g, from);
@@ -240,6 +248,10 @@ static void on_recv(struct raft_io *io, struct raft_message *m)
     struct guard *g = guard_of(io);
     if (m->type == RAFT_IO_TIMEOUT_NOW && g->changes_writing && rule(g, GUARD_RULE_MEMBERS))
         return; /* as in on_tick; the leader's transfer expires */
+    if (m->type == RAFT_IO_TIMEOUT_NOW && is_installing(g))
+        return;
+    if (m->type == RAFT_IO_APPEND_ENTRIES)
+        delay_revived_entries(g, m);
     if (m->type == RAFT_IO_REQUEST_VOTE)
         on_vote_asked(g, m);
     else
@@ -376,7 +388,26 @@ struct guarded_append {
     uint64_t began_us;
     size_t bytes;
     unsigned changes;
+    raft_index last_index;
+    raft_term last_term;
 };
+
+/* Rule 28. One leader can replace an entry, and the next one can bring it back (Raft, figure 8). libraft
+ * counts references by index and term, so it confuses the two copies if a send or a write still uses the
+ * first. Sends can end now. During such a write, the message becomes a heartbeat, and the leader retries. */
+static void delay_revived_entries(struct guard *g, struct raft_message *m)
+{
+    if (m->append_entries.n_entries == 0 || !rule(g, GUARD_RULE_REVIVE))
+        return;
+    guard_flush(g);
+    for (const struct guarded_append *a = g->appends; a != NULL; a = a->next) {
+        bool is_replaced = guard_term_of(g, a->last_index) != a->last_term;
+        if (is_replaced && m->append_entries.entries[0].term <= a->last_term) {
+            view_drop_entries(m);
+            return;
+        }
+    }
+}
 
 static void append_begin(struct guard *g, struct guarded_append *a)
 {
@@ -442,6 +473,8 @@ static int guarded_append(struct raft_io *io, struct raft_io_append *req, const 
     view_before_append(g, entries, n);
     *a = (struct guarded_append){ .outer = req, .cb = cb, .guard = g, .began_us = clock_mono_us() };
     a->req.data = a;
+    a->last_index = raft_last_index(g->raft);
+    a->last_term = entries[n - 1].term;
     for (unsigned i = 0; i < n; i++) {
         a->bytes += entries[i].buf.len;
         a->changes += entries[i].type == RAFT_CHANGE;
@@ -513,7 +546,7 @@ static int guarded_put(struct raft_io *io, unsigned trailing, struct raft_io_sna
     struct guard *g = guard_of(io);
     g->installing = trailing == 0; /* it is the leader's snapshot */
     if (g->installing)
-        view_offer_taken(g);
+        view_snapshot_taken(g, snapshot);
     view_note_snapshot(g, snapshot);
     g->put_cb = cb;
     g->putting = true;

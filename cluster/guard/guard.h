@@ -53,8 +53,11 @@ enum guard_rule {
     GUARD_RULE_RESUME = 1 << 21,  /* 21: a follower that answers a probe gets new entries at once */
     GUARD_RULE_RESEND = 1 << 22,  /* 22: a follower that has lost entries gets them again */
     GUARD_RULE_STALE = 1 << 23,   /* 23: the answer to a leader of an older term confirms no entry */
-    /* Both versions need the following rules. */
+    /* Both versions need rules 27 and 28. Only libraft 0.15 needs rules 29 and 30. */
     GUARD_RULE_ONE_VOTE = 1 << 27, /* 27: a server votes once in a term */
+    GUARD_RULE_REVIVE = 1 << 28,   /* 28: a replaced entry does not return while libraft still uses it */
+    GUARD_RULE_INSTALL = 1 << 29,  /* 29: a server does not campaign while it installs a snapshot */
+    GUARD_RULE_REPLACE = 1 << 30,  /* 30: the leader's snapshot also replaces entries of a higher term */
 };
 
 /* Hooks may be NULL where their comment says so. No hook may call raft_close. */
@@ -126,6 +129,8 @@ struct guard {
     raft_term heard_term; /* rule 10: in this term ... */
     raft_index heard;     /* our log matches the leader's up to this index */
     raft_index offered;   /* the next `heard` if libraft accepts the current message; 0: none */
+
+    raft_term snapshot_term; /* rule 30: the true term of the snapshot in the current message; or 0 */
 
     struct raft_configuration snapshot_members; /* rule 14: of the newest snapshot */
     raft_index snapshot_members_index;

@@ -1,27 +1,32 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a leader believes of its followers' logs, and they of its own: rules 3, 4, 5, 10 and 15 of guard.h,
- * and early heartbeats. */
+/* What a leader believes of its followers' logs, and they of its own: rules 3, 4, 5, 10, 15 and 30 of
+ * guard.h, and early heartbeats. */
 #include "cluster/guard/guard_view.h"
 
 #include "cluster/wire.h"
+
+void view_drop_entries(struct raft_message *m)
+{
+    struct raft_message beat = *m;
+    beat.append_entries.entries = NULL;
+    beat.append_entries.n_entries = 0;
+    wire_message_release(m);
+    *m = beat;
+}
 
 /* Rule 15. A leader repeats its whole log to a new member until that answers. If the member has taken a
  * snapshot meanwhile, libraft misses entry 1, appends everything again, and crashes. So make a heartbeat of
  * the message, which compares the snapshot's last entry if it has that. */
 void view_skip_compacted(struct guard *g, struct raft_message *m, raft_index compacted, raft_index snapshot)
 {
-    struct raft_message beat = *m;
-    struct raft_append_entries *ae = &beat.append_entries;
+    struct raft_append_entries *ae = &m->append_entries;
     if (ae->prev_log_index != 0 || ae->n_entries == 0 || compacted == 0 || !rule(g, GUARD_RULE_REPEAT))
         return;
     if (ae->n_entries >= snapshot) {
         ae->prev_log_index = snapshot;
         ae->prev_log_term = ae->entries[ae->prev_log_index - 1].term;
     }
-    ae->entries = NULL;
-    ae->n_entries = 0;
-    wire_message_release(m);
-    *m = beat;
+    view_drop_entries(m);
 }
 
 #if GUARD_FOR_0_15
@@ -149,6 +154,27 @@ void view_restore_last_stored(struct guard *g, raft_index saved)
         g->raft->last_stored = saved;
 }
 
+/* Rule 30. If our entry at the snapshot's index has a higher term than the snapshot, it was never committed.
+ * libraft takes it for a newer copy, keeps it, and confirms the snapshot. So show libraft a term that is
+ * higher still, until view_snapshot_taken puts the true one back. */
+static void force_snapshot(struct guard *g, struct raft_install_snapshot *snapshot)
+{
+    raft_term own = guard_term_of(g, snapshot->last_index);
+    if (own <= snapshot->last_term || !rule(g, GUARD_RULE_REPLACE))
+        return;
+    g->snapshot_term = snapshot->last_term;
+    snapshot->last_term = own + 1;
+}
+
+void view_snapshot_taken(struct guard *g, const struct raft_snapshot *s)
+{
+    view_offer_taken(g);
+    if (g->snapshot_term == 0)
+        return;
+    ((struct raft_snapshot *)(uintptr_t)s)->term = g->snapshot_term; /* a part of libraft's request */
+    g->raft->log.snapshot.last_term = g->snapshot_term;
+}
+
 /* Rule 10, for followers. In Raft's figure 2 a follower confirms prevLogIndex and the entries
  * that came with the message, and commits no further than that. libraft 0.15.0 (up to 0.18.1)
  * confirms, and commits up to, the end of its log, where entries of a leader that lost may be
@@ -163,6 +189,8 @@ bool view_before_offer(struct guard *g, struct raft_message *m)
         return true;
     if (entries)
         view_skip_compacted(g, m, g->raft->log.offset, g->raft->log.snapshot.last_index);
+    else
+        force_snapshot(g, &m->install_snapshot);
     if (g->heard_term != term) {
         g->heard_term = term;
         g->heard = 0;

@@ -38,7 +38,9 @@ bool view_before_offer(struct guard *g, struct raft_message *m);
 /* This function applies rule 15. The log lacks the entries up to `compacted`, and the last entry in the
  * snapshot is `snapshot`. */
 void view_skip_compacted(struct guard *g, struct raft_message *m, raft_index compacted, raft_index snapshot);
-void view_offer_taken(struct guard *g); /* libraft has accepted the entries or the snapshot */
+void view_drop_entries(struct raft_message *m); /* turns an AppendEntries into a heartbeat */
+void view_offer_taken(struct guard *g);         /* libraft has accepted the entries or the snapshot */
+void view_snapshot_taken(struct guard *g, const struct raft_snapshot *s); /* libraft is about to store it */
 void view_before_append(struct guard *g, const struct raft_entry entries[], unsigned count);
 void view_before_send(struct guard *g, struct raft_message *m);
 void view_ask_again(struct guard *g); /* after rule 3 has held something back */

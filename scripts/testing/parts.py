@@ -252,7 +252,7 @@ def second_libraft(tier: Tier) -> list[Result]:
     seeds = tier.budget("SEEDS", 500, 500) // 4 + 1
     results = simulate("simulation-0.22", "--libraft-0.22", "--seeds", seeds)
     results += simulate("simulation-0.22-remote", "--libraft-0.22", "--remote", "--seeds", seeds)
-    tests = [pathlib.Path(f"test_guard_{name}.c") for name in ("cowsql", "votes")]
+    tests = [pathlib.Path(f"test_guard_{name}.c") for name in ("cowsql", "upstream", "votes")]
     return results + ctest("libraft-0.22", tests)
 
 

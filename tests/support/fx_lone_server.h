@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Runs server 1 of three behind the guard, on a disk in memory, with either version of libraft. The test plays
- * the other two servers, and decides when a write ends. */
+/* Runs server 1 of three behind the guard, on a disk in memory, with either version of libraft. The test
+ * plays the other two servers, and decides when a write ends. */
 #ifndef FX_LONE_SERVER_H
 #define FX_LONE_SERVER_H
 
@@ -18,7 +18,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { HEARTBEAT_MS = 100, ELECTION_MS = 1000, MOST = 16 };
+enum { HEARTBEAT_MS = 100, ELECTION_MS = 1000, SILENCE_MS = 3 * ELECTION_MS, MOST = 16 };
 
 static struct server {
     struct raft raft;
@@ -29,10 +29,12 @@ static struct server {
     raft_io_tick_cb tick;
     raft_io_close_cb closed;
     raft_id stored_vote;
-    unsigned erased_votes; /* how often storing a term has erased a vote */
+    unsigned erased_votes;                /* how often storing a term has erased a vote */
     struct raft_io_append *appends[MOST]; /* these requests wait for the disk */
     unsigned append_count;
+    bool is_disk_stalled;
     struct raft_io_snapshot_put *put;
+    raft_term put_term;
     struct raft_io_snapshot_get *get;
     struct raft_message sent[MOST]; /* the last message to each server; its pointers are not valid */
 } s;
@@ -80,7 +82,7 @@ static inline void io_close(struct raft_io *io, raft_io_close_cb cb)
 }
 
 static inline int io_load(struct raft_io *io, raft_term *term, raft_id *vote, struct raft_snapshot **snapshot,
-                   raft_index *start_index, struct raft_entry **entries, size_t *count)
+                          raft_index *start_index, struct raft_entry **entries, size_t *count)
 {
     *term = *start_index = *count = 1;
     *vote = s.stored_vote;
@@ -115,7 +117,7 @@ static inline int io_truncate(struct raft_io *io, raft_index index)
 }
 
 static inline int io_append(struct raft_io *io, struct raft_io_append *req, const struct raft_entry entries[],
-                     unsigned n, raft_io_append_cb cb)
+                            unsigned n, raft_io_append_cb cb)
 {
     req->cb = cb;
     s.appends[s.append_count++] = req;
@@ -123,14 +125,16 @@ static inline int io_append(struct raft_io *io, struct raft_io_append *req, cons
 }
 
 static inline int io_snapshot_put(struct raft_io *io, unsigned trailing, struct raft_io_snapshot_put *req,
-                           const struct raft_snapshot *snapshot, raft_io_snapshot_put_cb cb)
+                                  const struct raft_snapshot *snapshot, raft_io_snapshot_put_cb cb)
 {
     req->cb = cb;
     s.put = req;
+    s.put_term = snapshot->term;
     return 0;
 }
 
-static inline int io_snapshot_get(struct raft_io *io, struct raft_io_snapshot_get *req, raft_io_snapshot_get_cb cb)
+static inline int io_snapshot_get(struct raft_io *io, struct raft_io_snapshot_get *req,
+                                  raft_io_snapshot_get_cb cb)
 {
     req->cb = cb;
     s.get = req;
@@ -160,6 +164,12 @@ static inline int fsm_snapshot(struct raft_fsm *fsm, struct raft_buffer *bufs[],
     return 0;
 }
 
+static inline int fsm_restore(struct raft_fsm *fsm, struct raft_buffer *buf)
+{
+    raft_free(buf->base);
+    return 0;
+}
+
 static inline int on_send(void *arg, const struct raft_message *m)
 {
     s.sent[m->server_id] = *m;
@@ -176,20 +186,23 @@ static inline void on_fatal(void *arg, const char *what)
 /* The disk has term 1, with a vote for `stored_vote` unless that is 0. */
 static inline void start_with_vote(unsigned disabled_rules, raft_id stored_vote)
 {
-    s = (struct server){ .io = { .version = 2,
-                                 .init = io_init,
-                                 .close = io_close,
-                                 .load = io_load,
-                                 .start = io_start,
-                                 .set_term = io_set_term,
-                                 .set_vote = io_set_vote,
-                                 .truncate = io_truncate,
-                                 .append = io_append,
-                                 .snapshot_put = io_snapshot_put,
-                                 .snapshot_get = io_snapshot_get,
-                                 .time = io_time,
-                                 .random = io_random },
-                         .fsm = { .version = 1, .apply = fsm_apply, .snapshot = fsm_snapshot }, .stored_vote = stored_vote };
+    s = (struct server){
+        .io = { .version = 2,
+                .init = io_init,
+                .close = io_close,
+                .load = io_load,
+                .start = io_start,
+                .set_term = io_set_term,
+                .set_vote = io_set_vote,
+                .truncate = io_truncate,
+                .append = io_append,
+                .snapshot_put = io_snapshot_put,
+                .snapshot_get = io_snapshot_get,
+                .time = io_time,
+                .random = io_random },
+        .fsm = { .version = 1, .apply = fsm_apply, .snapshot = fsm_snapshot, .restore = fsm_restore },
+        .stored_vote = stored_vote
+    };
 #if !GUARD_FOR_0_15
     s.io.capacity = UINT16_MAX;
 #endif
@@ -209,6 +222,8 @@ static inline void start(unsigned disabled_rules)
 
 static inline void finish_appends(void)
 {
+    if (s.is_disk_stalled)
+        return;
     for (unsigned i = 0; i < s.append_count; i++)
         s.appends[i]->cb(s.appends[i], 0);
     s.append_count = 0;
@@ -240,14 +255,15 @@ static inline void receive(raft_id from, struct raft_message m)
     finish_appends();
 }
 
-/* Server 2 leads in `term`, and sends one entry for each character of `kinds` (see `entry`). */
-static inline void offer(raft_term term, raft_index after, const char *kinds, raft_index commit)
+/* Server 2 leads in `term`, and sends an entry of `entry_term` for each of the `kinds` (see `entry`). */
+static inline void offer_of_term(raft_term term, raft_term entry_term, raft_index after, const char *kinds,
+                                 raft_index commit)
 {
     struct raft_entry entries[MOST];
     unsigned count = (unsigned)strlen(kinds);
 
     for (unsigned i = 0; i < count; i++)
-        entries[i] = entry(term, kinds[i]);
+        entries[i] = entry(entry_term, kinds[i]);
     receive(2, (struct raft_message){ .type = RAFT_IO_APPEND_ENTRIES,
                                       .append_entries = { .term = term,
                                                           .prev_log_index = after,
@@ -257,6 +273,11 @@ static inline void offer(raft_term term, raft_index after, const char *kinds, ra
                                                           .n_entries = count } });
     for (unsigned i = 0; i < count; i++)
         raft_free(entries[i].buf.base);
+}
+
+static inline void offer(raft_term term, raft_index after, const char *kinds, raft_index commit)
+{
+    offer_of_term(term, term, after, kinds, commit);
 }
 
 static inline void answer(raft_id from, raft_index rejected, raft_index last)
@@ -275,13 +296,14 @@ static inline void vote(raft_id from, bool pre_vote)
 #else
     result.pre_vote = pre_vote;
 #endif
-    receive(from, (struct raft_message){ .type = RAFT_IO_REQUEST_VOTE_RESULT, .request_vote_result = result });
+    receive(from,
+            (struct raft_message){ .type = RAFT_IO_REQUEST_VOTE_RESULT, .request_vote_result = result });
 }
 
 /* Server 1 becomes the leader of term 2, and appends one entry. */
 static inline void elect(void)
 {
-    tick_after(3 * ELECTION_MS);
+    tick_after(SILENCE_MS);
     vote(2, true);
     vote(2, false);
     assert_int_equal(raft_state(&s.raft), RAFT_LEADER);
@@ -299,6 +321,7 @@ static inline void begin_snapshot(void)
 
 static inline void finish_snapshot(void)
 {
+    check(s.put != NULL);
     s.put->cb(s.put, 0);
 }
 
