@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "cluster/internal.h"
+#include "cluster/status.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/endpoint.h"
 #include "pantera/base/log.h"
@@ -363,6 +364,7 @@ void members_step(struct cluster *c)
     members_note_peers(c);
     roster_step(c);
     remote_step(c);
+    status_step(c);
     admission_step(c);
     removal_step(c);
     keys_step(c);
@@ -415,12 +417,12 @@ json_t *members_status(struct cluster *c)
             lower += conf->servers[j].id < conf->servers[i].id;
         json_array_insert_new(members, lower, m);
     }
-    return json_pack("{s:s, s:i, s:i, s:I, s:I, s:i, s:b, s:o, s:s*, s:o, s:s*}", "cluster_id", c->cluster_id,
-                     "node", c->options->id, "leader", node_leader(c), "term",
-                     (json_int_t)(c->running ? c->raft.current_term : 0), "applied",
-                     (json_int_t)c->replica.applied, "schema", c->replica.schema, "current",
-                     cluster_current(c), "members", members, "version", release_for_schema(c->replica.schema),
-                     "upgrade", upgrade_status(c), "dispute", health_dispute(c));
+    return json_pack(
+        "{s:s, s:i, s:i, s:I, s:I, s:i, s:b, s:o, s:s*, s:o, s:s*, s:s}", "cluster_id", c->cluster_id, "node",
+        c->options->id, "leader", node_leader(c), "term", (json_int_t)(c->running ? c->raft.current_term : 0),
+        "applied", (json_int_t)c->replica.applied, "schema", c->replica.schema, "current", cluster_current(c),
+        "members", members, "version", release_for_schema(c->replica.schema), "upgrade", upgrade_status(c),
+        "dispute", health_dispute(c), "view", c->leader ? "leader" : "local");
 }
 
 void members_command(struct cluster *c, struct proposal *p)
@@ -432,7 +434,7 @@ void members_command(struct cluster *c, struct proposal *p)
     const char *address = json_string_value(json_object_get(p->args, "address"));
     bool is_transfer = strcmp(command, "transfer") == 0;
     if (strcmp(command, "status") == 0) {
-        proposal_finish(c, p, OK, NULL, members_status(c), 0);
+        status_command(c, p);
     } else if (strcmp(command, "recover") == 0) {
         recover_running(c, p);
     } else if (strcmp(command, "compare") == 0) {

@@ -15,13 +15,16 @@ struct peer;
 
 /* --- remote.c --- */
 
-/* What the leader remembers about the link to a remote member. */
 struct link_record {
+    /* What the leader remembers about the link to a remote member. */
     unsigned lapses;          /* recent leases that ran out while a write was waiting */
     uint64_t lapsed_us;       /* when the last of them ended */
     uint64_t timely_pong_us;  /* when the last PONG arrived in time */
     uint64_t steady_since_us; /* since when all of them have */
     bool is_unstable;
+    /* What a member without a lease has asked its leader, and has logged (status.c). */
+    uint64_t ask_at_us;
+    char logged_reason[80];
 };
 
 /* Also true while the node joins, and has no role in raft's configuration yet. */

@@ -80,8 +80,21 @@ static void print_problems(const json_t *status)
     cli_print_line(json_string_value(json_object_get(status, "dispute")));
 }
 
+static void print_source(const json_t *status)
+{
+    const json_t *members = json_object_get(status, "members"), *member;
+    size_t i, reached = 0;
+
+    json_array_foreach (members, i, member)
+        reached += json_is_true(json_object_get(member, "reachable"));
+    cli_say("showing the status as seen by node %lld, which can reach %zu of %zu members, including itself",
+            json_integer_value(json_object_get(status, "node")), reached, json_array_size(members));
+}
+
 static void print_status(const struct cli *cli, json_t *status)
 {
+    if (strcmp(json_get_text(status, "view"), "local") == 0)
+        print_source(status);
     if (cli->json) {
         cli_print_json(status);
         return;
@@ -128,19 +141,13 @@ static int show_status(struct cli *cli)
 /* Without a majority nobody can sign in, so the request carries the password, or a token that exists. */
 static void show_view_of_node(struct cli *cli)
 {
-    const json_t *member;
-    size_t i, reached = 0;
     int http_status;
 
     cli->direct = true;
     json_t *status = cli_call(cli, "GET", "/cluster/view", NULL, &http_status);
-    const json_t *members = json_object_get(status, "members");
-    json_array_foreach (members, i, member)
-        reached += json_is_true(json_object_get(member, "reachable"));
-    if (members) {
-        cli_say(
-            "showing the status as seen by node %lld, which can reach %zu of %zu members, including itself",
-            json_integer_value(json_object_get(status, "node")), reached, json_array_size(members));
+    if (json_object_get(status, "members")) {
+        if (!json_object_get(status, "view")) /* Servers up to 0.7.0 always report their own view. */
+            print_source(status);
         print_status(cli, status);
     } else if (http_status == 401 || http_status == 403) {
         cli_say("to see which members this node can reach, provide an administrator's password or API token");

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A remote member that a release has added serves during a rolling upgrade, and never gets a vote."""
-from pantera import Patient
+from pantera import Patient, wait_until
+from regions import keep_out_for_unstable_link
 from upgrades import TODAY, make_leader, replace, run_previous, wait_state
 
 
@@ -29,3 +30,18 @@ def test_a_remote_member_stays_remote(make_cluster):
     far.wipe()  # It can join again only with the role that the release has stored.
     far.start(wait=False).wait_ready(60)
     check("/files/rejoined")
+
+
+def test_the_previous_release_tells_new_members_its_status(make_cluster):
+    regions = make_cluster(remotes=1, prepare=run_previous)
+    (far,), (leader, follower, _) = regions.remote, regions.home
+    admin = Patient(leader).login()
+    replace(follower, TODAY)
+    replace(far, TODAY)
+    make_leader(admin, leader)
+    keep_out_for_unstable_link(regions, far, admin)
+
+    status = admin.at(follower).must("GET", "/cluster")
+    assert (status["view"], status["node"]) == ("leader", follower.id)
+    assert status["members"][-1]["problem"] == "link is unstable"
+    wait_until("the reason in the log", lambda: b"reports: link is unstable" in far.log())

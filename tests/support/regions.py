@@ -7,6 +7,7 @@ import threading
 import time
 
 from pantera import Cluster, wait_until
+from people import new_token
 from relay import Relay
 
 
@@ -91,3 +92,18 @@ class Regions(Cluster):
         """What the leader says about the node."""
         status = wait_until("the leader's status", lambda: self.status(self.leader()))
         return next((member for member in status["members"] if member["id"] == node.id), {})
+
+
+def keep_out_for_unstable_link(regions, far, admin):
+    """Breaks the link during writes until the leader gives the remote member no more leases."""
+    def is_unstable():
+        return regions.member(far).get("problem") == "link is unstable"
+
+    def break_link_once():
+        wait_until("a lease", lambda: far.is_ready() or is_unstable())
+        regions.cut(far)
+        new_token(admin)
+        regions.heal()
+        return is_unstable()
+
+    wait_until("the verdict", break_link_once, 90)

@@ -14,8 +14,8 @@ import {upgradeCard} from './upgrade.js';
 /** @typedef {import('./metrics.js').Metrics} Metrics */
 
 /** Only the leader's answer tells of leases and lag. @type {(member: Json, status: Json) => boolean} */
-const isReady = (member, status) =>
-    status.current && member.reachable && member.lease !== false && !member.lost_storage;
+const isReady = (member, status) => (status.current || status.view === 'leader') && member.reachable &&
+    member.lease !== false && !member.lost_storage;
 
 /** @type {(label: string, free: number, total: number) => HTMLElement} */
 function diskMeter(label, free, total) {
@@ -105,6 +105,7 @@ async function readStatus() {
 
 /** @param {Json} status */
 function viewNotice(status) {
+  if (status.view === 'leader') return notice('bad', t('view of leader', {n: status.node}));
   const reached = status.members.filter((/** @type {Json} */ member) => member.reachable).length;
   return notice('bad', t('view of node', {n: status.node, reached, all: status.members.length}));
 }

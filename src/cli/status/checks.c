@@ -49,6 +49,9 @@ static void cluster_evaluate(struct status_run *run)
         else if (!json_flag_at(member, "reachable"))
             status_note(run, STATUS_UNKNOWN, "Node %lld has not reported its state", id);
     }
+    if (field_is(cluster, "view", "local"))
+        status_note(run, STATUS_UNKNOWN, "The leader's status is not available; this is node %lld's own view",
+                    json_integer_value(json_object_get(cluster, "node")));
     if (json_string_at(cluster, "dispute"))
         status_note(run, STATUS_FAILING, "%s", json_get_text(cluster, "dispute"));
     json_array_foreach (json_get_nested(cluster, "upgrade.waits_for"), i, obstacle)

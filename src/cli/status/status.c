@@ -113,7 +113,7 @@ int cli_status(struct cli *cli, int argc, char **argv)
     if (code == CLI_OK) /* Signing in does not verify a token. */
         code = cli_do(cli, "GET", "/auth/me", NULL);
     if (code == CLI_UNAVAILABLE && cli->was_answered)
-        cli_say("to see which members this node can reach, run `pantera cluster status`");
+        cli_say("to see why this node is not serving requests, run `pantera cluster status`");
     if (code != CLI_OK)
         return code;
     for (const struct status_check *row = status_checks; row->name; row++) {

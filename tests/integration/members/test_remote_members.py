@@ -9,7 +9,7 @@ from command_line import Cli
 from membership import recover
 from pantera import PASSWORD, USER, Client, Patient, figure_of, wait_until
 from people import new_token
-from regions import Regions
+from regions import Regions, keep_out_for_unstable_link
 from relay import Relay
 from replicas import change_replica, was_replaced
 from slow_bucket import SlowBucket
@@ -147,18 +147,7 @@ def test_a_remote_member_without_the_bucket_is_not_ready(request, make_regions):
 @pytest.mark.parametrize("awaits_recovery", [False, pytest.param(True, marks=pytest.mark.long)])
 def test_an_unstable_link_stops_delaying_writes(regions, awaits_recovery):
     (far,), admin = regions.remote, Patient(regions.leader()).login()
-
-    def is_unstable():
-        return regions.member(far).get("problem") == "link is unstable"
-
-    def break_link_once():
-        wait_until("a lease", lambda: far.is_ready() or is_unstable())
-        regions.cut(far)
-        new_token(admin)
-        regions.heal()
-        return is_unstable()
-
-    wait_until("the verdict", break_link_once, 90)
+    keep_out_for_unstable_link(regions, far, admin)
     applied = admin.must("GET", "/cluster")["applied"]
     wait_until("the node catches up", lambda: regions.member(far)["applied"] >= applied)
     assert not regions.member(far)["lease"]
