@@ -192,6 +192,8 @@ enum err upgrade_refuses(struct cluster *c, const char *op, const json_t *args, 
 
     if (schema >= meta_schema_known())
         return OK;
+    if (json_is_true(json_object_get(args, "is_remote"))) /* first, or the error would name the argument */
+        version_need_note(&need, V0_7, "adding a remote member");
     meta_op_needs(op, args, &need);
     if (c->options->change_needs)
         c->options->change_needs(op, args, &need);
