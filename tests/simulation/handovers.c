@@ -3,7 +3,13 @@
  * second, so two candidates of one term each have the leader's permission to campaign. */
 #include "tests/simulation/scenario.h"
 
-enum { ROUNDS = 4, ELECTED_WITHIN = 500 * MS };
+enum {
+    ROUNDS = 4,
+    GAP_LEAST = 60 * MS, /* between the handovers; libraft notices the timeout only at its next tick */
+    GAP_MOST = 200 * MS,
+    WAKES_WITHIN = 20 * MS,
+    ELECTED_WITHIN = 500 * MS,
+};
 
 static struct machine *voter_other_than(const struct machine *one, const struct machine *another)
 {
@@ -28,8 +34,8 @@ static void hand_over_to(void *arg)
 static uint64_t overlap_begin(const struct machine *leader)
 {
     struct machine *late = voter_other_than(leader, NULL), *chosen = voter_other_than(leader, late);
-    uint64_t expired_us = (uint64_t)leader->timeouts.election_ms * MS + between(60 * MS, 200 * MS);
-    uint64_t awake_us = expired_us + (chance(4) ? chance(MS / 2) : chance(20 * MS));
+    uint64_t expired_us = (uint64_t)leader->timeouts.election_ms * MS + between(GAP_LEAST, GAP_MOST);
+    uint64_t awake_us = expired_us + (chance(4) ? chance(MS / 2) : chance(WAKES_WITHIN));
 
     trace("handovers to nodes %d and %d overlap", late->id, chosen->id);
     if (late->paused_until_us < world.now_us + awake_us)
