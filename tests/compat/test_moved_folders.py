@@ -6,7 +6,7 @@ import shutil
 import pytest
 
 from backups import put_storage
-from moves import assert_served, contents, copy, folder, objects_in, path_of, upload
+from moves import assert_served, change_address, contents, copy, folder, objects_in, path_of, upload
 from upgrades import TODAY, replace, run_release, wait_state
 
 
@@ -82,5 +82,5 @@ def test_a_new_address_waits_for_the_upgrade(make_cluster, tmp_path):
     for node in cluster.nodes[1:]:
         replace(node, TODAY)
     wait_state(admin, "done")
-    put_storage(admin, "default", new)
+    change_address(admin, new)
     assert_served(admin, "a")

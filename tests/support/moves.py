@@ -4,7 +4,7 @@ import pathlib
 import re
 import subprocess
 
-from pantera import ROOT
+from pantera import ROOT, wait_until
 
 
 def folder(path, **more):
@@ -38,6 +38,17 @@ def assert_served(admin, *names, repository="files"):
 
 def path_of(admin, storage="default"):
     return admin.must("GET", f"/storages/{storage}")["path"]
+
+
+def change_address(admin, config):
+    """Nodes reserve keys in the background after a start or an upload, which can interrupt the check."""
+    def attempt():
+        response = admin.api("PUT", "/storages/default", config)
+        return b"was written to" not in response.body and response
+
+    response = wait_until("an undisturbed check", attempt)
+    assert response.status == 200, response
+    return response.json()
 
 
 def manual_scripts(heading, paths):

@@ -9,6 +9,7 @@ from command_line import FAILED, Cli
 from deletions import delete_for_good
 from moves import (
     assert_served,
+    change_address,
     contents,
     copy,
     folder,
@@ -171,7 +172,7 @@ def test_a_location_that_has_left_the_folder_does_not_come_back(make_node, tmp_p
     admin = node.admin()
     upload(admin, "a")
     copy(f"{node.data}/blobs", tmp_path / "blobs")
-    put_storage(admin, "default", folder(tmp_path / "blobs"))
+    change_address(admin, folder(tmp_path / "blobs"))
     node.stop()
     os.rename(node.data, tmp_path / "moved")
     assert path_of(start_in(node, tmp_path / "moved")) == str(tmp_path / "blobs")

@@ -7,7 +7,17 @@ import shutil
 from backups import Load, put_storage
 from command_line import FAILED, OK, Cli
 from deletions import Deletions
-from moves import assert_served, copy, folder, manual_scripts, objects_in, path_of, run_script, upload
+from moves import (
+    assert_served,
+    change_address,
+    copy,
+    folder,
+    manual_scripts,
+    objects_in,
+    path_of,
+    run_script,
+    upload,
+)
 from ownership import EAGER, wait_claim
 from pantera import Patient, wait_until
 from paused_upload import PausedUpload
@@ -56,7 +66,7 @@ def test_each_missing_object_is_counted(make_node, tmp_path):
     assert path_of(admin) == f"{node.data}/blobs"
 
     shutil.copytree(f"{node.data}/blobs", new, dirs_exist_ok=True)
-    put_storage(admin, "default", folder(new))
+    change_address(admin, folder(new))
     assert_served(admin, *names)
 
 
@@ -70,7 +80,7 @@ def test_files_that_only_the_default_keeps_allow_an_empty_address(make_node, tmp
     assert "2 of its 2 objects are missing" in rejection(admin, folder(tmp_path / "new"))
     wanted.purge(wanted.of_repository())
     deletion = trial.of_repository()
-    assert "had only deleted files" in str(admin.must("PUT", "/storages/default", folder(tmp_path / "new")))
+    assert "had only deleted files" in str(change_address(admin, folder(tmp_path / "new")))
     assert trial.get(deletion)["state"] == "expired"
 
 
@@ -97,7 +107,7 @@ def test_the_old_address_can_be_gone(make_node, tmp_path):
     admin = node.admin()
     upload(admin, "a")
     os.rename(tmp_path / "old", tmp_path / "new")
-    put_storage(admin, "default", folder(tmp_path / "new"))
+    change_address(admin, folder(tmp_path / "new"))
     assert_served(admin, "a")
     markers = set(tmp_path.glob("new/owners/*"))
     wait_until("a marker at the new address", lambda: set(tmp_path.glob("new/owners/*")) - markers)
@@ -111,7 +121,7 @@ def test_an_upload_that_began_at_the_old_address_is_not_acknowledged(make_node, 
     paused = PausedUpload(admin, "/files/slow", data, 1 << 20)
     wait_until("its object", lambda: len(objects_in(f"{node.data}/blobs")) == 2)
     copy(f"{node.data}/blobs", tmp_path / "new")
-    put_storage(admin, "default", folder(tmp_path / "new"))
+    change_address(admin, folder(tmp_path / "new"))
     assert paused.finish() >= 400
     admin.put("/files/slow", data)
     assert data in objects_in(tmp_path / "new")
@@ -127,7 +137,7 @@ def test_a_folder_becomes_a_bucket(make_node, tmp_path):
         assert "2 of its 2 objects" in rejection(admin, bucket)
         for content, file in objects_in(f"{node.data}/blobs").items():
             store.server.replace(f"moved/{file.relative_to(f'{node.data}/blobs')}", content)
-        put_storage(admin, "default", bucket)
+        change_address(admin, bucket)
         shutil.rmtree(f"{node.data}/blobs")
         assert_served(admin, "a", "b")
 
@@ -149,7 +159,7 @@ def test_a_busy_cluster_loses_no_upload(cluster, tmp_path):
     finally:
         acknowledged = load.stop()
     copy(cluster.blobs, tmp_path / "new")
-    wait_until("the change", lambda: admin.api("PUT", "/storages/default", new).status == 200)
+    change_address(admin, new)
     shutil.rmtree(f"{cluster.blobs}/blobs")
     for node in cluster.nodes:
         upload(admin.at(node), f"node-{node.id}")
