@@ -20,7 +20,9 @@ from writes import direct_cluster
 
 FILES = int(option("artifacts", 100_000))
 VERSIONS = 100  # of each package
-MAVEN_PACKAGES, NPM_PACKAGES = FILES // (2 * VERSIONS), max(1, FILES // (20 * VERSIONS))
+ATTACHED = (".jar", "-sources.jar", "-javadoc.jar", "-tests.jar")  # beside each POM
+MAVEN_PACKAGES = FILES // ((len(ATTACHED) + 1) * VERSIONS)
+NPM_PACKAGES = max(1, FILES // (20 * VERSIONS))
 REPOSITORIES = ("maven", "npm")
 PATIENCE_SECONDS = 3600
 
@@ -36,7 +38,8 @@ def fill(admin):
     def deploy(package):
         for version in (f"1.{minor}.0" for minor in range(VERSIONS)):
             stem = f"/maven/com/acme/lib{package}/{version}/lib{package}-{version}"
-            admin.put(f"{stem}.jar", stem.encode())
+            for path in (stem + ending for ending in ATTACHED):
+                admin.put(path, path.encode())
             admin.put(f"{stem}.pom", POM.format("", f"lib{package}", version).encode())
 
     def release(package):
@@ -69,8 +72,10 @@ def install_oldest(admin):
 
 
 def file_counts(admin):
-    rows = admin.must("GET", "/dashboard/repositories")["items"]
-    return {row["name"]: row["artifact_count"] for row in rows if row["name"] in REPOSITORIES}
+    """Asks for each repository's own page, because a page ends after 10,000 packages."""
+    pages = {name: admin.must("GET", f"/dashboard/repositories?after={name[:-1]}") for name in REPOSITORIES}
+    return {name: row["artifact_count"] for name, page in pages.items() for row in page["items"]
+            if row["name"] == name}
 
 
 def set_rules(admin, rules):
@@ -102,10 +107,9 @@ def undo_retention(admin):
 
 
 def measure(cluster, action, file_numbers):
-    say(action.__name__)
     admin = cluster.nodes[0].admin()
     before = sum(file_counts(admin).values())
-    traffic = Traffic(admin, cluster.nodes, clients=4, pause_seconds=0.02)
+    traffic = Traffic(admin, cluster.nodes, clients=4)
     traffic.files = file_numbers
     with traffic:
         traffic.wait_for_writes()
@@ -132,6 +136,7 @@ def undo():
         for mistake, remedy in (run_retention, undo_retention), (delete_repositories, undo_repositories):
             for action in (mistake, remedy) if can_undo else (mistake,):
                 rows[action.__name__] = measure(cluster, action, file_numbers)
+                say(f"{action.__name__}: {rows[action.__name__]}")
             if can_undo:
                 admin = cluster.nodes[1].admin()
                 assert file_counts(admin) == counts
