@@ -164,7 +164,6 @@ struct peer {
     bool is_rejoining;           /* a member that has lost its data, and is removed only to be added again */
     uint64_t was_member_us;      /* when it was last seen in the configuration; 0: never */
     uint64_t remove_at_us;       /* it is excluded but still a member (removal.c); 0: it is not */
-    uint64_t warned_us;          /* do not log again before then that it wants to join */
     char key_ids[KEY_IDS];       /* the keys that it has confirmed (keys.c) */
     char refusal[REFUSAL_BYTES]; /* why this node last kept it out (refusal.c); "": it gave no reason */
 };

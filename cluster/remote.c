@@ -17,7 +17,6 @@ enum {
     LAPSES_UNTIL_UNSTABLE = 3,
     LAPSE_MEMORY_US = 120000000,
     STEADY_US = 30000000,
-    WARN_EVERY_US = 60000000,
     CUT_OFF_AFTER_US = 3000000,
 };
 
@@ -57,13 +56,13 @@ bool remote_role_matches(struct cluster *c, struct peer *p)
 {
     const char *mismatch = role_mismatch(c, p);
 
-    if (mismatch && clock_mono_us() >= p->warned_us) {
-        log_warn("cluster",
-                 "node %d cannot join: it %s. Correct the setting, or remove the node and add it again",
-                 p->id, mismatch);
-        p->warned_us = clock_mono_us() + WARN_EVERY_US;
-    }
-    return !mismatch;
+    if (!mismatch)
+        return true;
+    refuse_peer(c, p, LOG_WARN,
+                "node %d cannot join: it %s. Correct the setting, or remove the node and add it again", p->id,
+                mismatch);
+    refusal_send(c, p);
+    return false;
 }
 
 /* After a recovery from a remote member, that member is a voter, and must stay one if it loses its volume. */

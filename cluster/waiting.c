@@ -32,11 +32,9 @@ static const char *waiting_advice(struct cluster *c)
     if (c->running && election_keeps_failing(c))
         return "Check the members' disks and network. If they are just slow, raise meta.cluster.election_ms";
     if (c->running && !members_peer_leads(c))
-        return "Check the network, and start the other members. They may still be serving clients. Only if "
-               "you "
-               "have confirmed that they are stopped and their data is lost, run `panterad --recover` on "
-               "this "
-               "node";
+        return "Check the network, and start the other members. They may still be serving clients. "
+               "Only if you have confirmed that they are stopped and their data is lost, run "
+               "`panterad --recover` on this node";
     if (c->suspect.has_failed_again)
         return "Repair the volume, or start a member with a healthy replica. If there is none, restore a "
                "backup";

@@ -43,6 +43,7 @@ def test_an_operator_adds_and_removes_a_remote_member(make_regions, tmp_path):
     far.start(wait=False)
     cli("cluster", "add", "4", regions.address(far))
     wait_until("the hint", lambda: "was not added with --remote" in cli("cluster", "status"))
+    wait_until("the node is told", lambda: b"rejects this one: node 4 cannot join" in far.log())
     assert not far.is_ready()
     cli("cluster", "remove", "4")
     cli("cluster", "add", "4", regions.address(far), "--remote")
