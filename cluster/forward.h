@@ -11,7 +11,7 @@
 #include "pantera/cluster.h"
 
 /*   SENT ──the leader answers──→ ANSWERED ──this replica has applied `index`──→ finished
- *     └──the answer is lost──→ IN_DOUBT ──a barrier passes──→ SETTLED ──the same──→ finished, or sent again */
+ *     └──the answer is lost──→ IN_DOUBT ──a barrier passes──→ SETTLED ──the same──→ finished or repeated */
 enum forward_state { FORWARD_SENT, FORWARD_ANSWERED, FORWARD_IN_DOUBT, FORWARD_SETTLED };
 
 enum receipt_state {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Finds out whether an operation was applied when the leader's answer is lost (ADR 0037).
  *
- * A log entry carries a receipt for each operation that succeeded in it: the ID of the attempt, and the
- * result. The node that made the attempt applies the same log, so it sees the receipt even if the leader dies.
+ * A log entry carries a receipt for each operation that succeeded in it: the attempt's ID and the result.
+ * The node that made the attempt applies the same log, so it sees the receipt even if the leader dies.
  *
  * To be sure that no receipt will come, that node sends a barrier, an operation that changes nothing, to
  * whoever leads now. An attempt can never run after its barrier:

@@ -180,8 +180,8 @@ static void waiting_end(struct exchange *ex)
         ex->req.record.client_gave_up = true;
 }
 
-/* False: the client is gone, this was a rehearsal or a restart, or the handler has replied already, which is a bug.
- * `body`: the whole reply, if it is in memory. */
+/* False: the client is gone, this was a rehearsal or a restart, or the handler has replied already, which
+ * is a bug. `body`: the whole reply, if it is in memory. */
 static bool begin(struct exchange *ex, int status, const void *body, int64_t length)
 {
     struct http_request *req = &ex->req;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Handles a request a second time, without its client noticing.
  * What:    to the first handler, a restart looks like a client that has left: its hooks run (http_on_end),
- *          and its replies do nothing. The request's fields and the reply's headers go back to the checkpoint.
+ *          and its replies do nothing. The request and the reply's headers go back to the checkpoint.
  * Not:     whether it is safe to repeat the request, and when (api/gate.c).
  * Threads: the loop of the request. */
 #ifndef PANTERA_HTTP_RESTART_H

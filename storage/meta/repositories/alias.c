@@ -184,8 +184,8 @@ static enum err stamp_check(struct txn *t, const char *store, const char *stamp,
                     "objects to it. Try again when the job has ended");
     if (strcmp(stamp, store_objects_stamp(txn_reader(t), txn_arena(t), store)) != 0)
         return fail(why, ERR_CONFLICT,
-                    "the storage was not changed, because it was written to, or a node started, while the new "
-                    "address was being checked. Pause uploads, copy the new objects, and try again");
+                    "the storage was not changed, because it was written to, or a node started, while the "
+                    "new address was being checked. Pause uploads, copy the new objects, and try again");
     return OK;
 }
 

@@ -44,7 +44,7 @@ def pool():
 
 
 def writes_begin(pool, client):
-    """One write with a result that only its own run knows, one that cannot run twice, and one with an event."""
+    """One write that is audited, one that cannot succeed twice, and one that is announced."""
     return [pool.submit(client.api, "POST", "/auth/token/generate", {"label": "once"}),
             pool.submit(client.repo, "PUT", "/files/once", b"once", ONLY_NEW),
             pool.submit(publish, client, "lib", "1.0.0")]
