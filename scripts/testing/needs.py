@@ -44,6 +44,7 @@ GROUPS = {
     "auth": "images node",
     "chaos": "balancers maven node",
     "cli": f"{CLIENTS} ldap shells",
+    "cluster": "gradle images maven node",
     "compat": "images ldap maven node",
     "conformance": "browser deb node",
     "console": "browser maven node",
