@@ -73,6 +73,7 @@ struct publication {
     json_t *yanks;  /* for commit_yanks; or NULL */
     json_t *edits;  /* for commit_edits; or NULL */
     bool is_compare_paused;
+    uint64_t lease_wait_ends_ms; /* monotonic; 0: it has not waited */
     unsigned name_count, link_count, deleted_count, expected_count, tries;
     unsigned stored_count;  /* of the names that STORE has dealt with */
     unsigned checked_count; /* the same for lost_files_repair */
@@ -122,6 +123,9 @@ bool batches_undo(struct publication *p, enum err e, const struct why *why);
 
 /* lost_files.c. True: it checks or repairs one file, and then calls publication_end again. */
 bool lost_files_repair(struct publication *p);
+
+/* lease_wait.c. True: it calls compare_enter again later. False: the time is over. */
+bool lease_wait_begin(struct publication *p);
 
 /* store.c */
 void named_add(struct publication *p, struct commit *c, const struct named *n);

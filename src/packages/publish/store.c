@@ -313,8 +313,11 @@ void compare_enter(struct publication *p)
     for (unsigned i = 0; !e && !u->already && i < p->name_count; i++)
         e = named_compare(p, repo, &p->names[i], &needs_commit);
     u->already = u->already || (!e && !needs_commit);
-    if (!e && u->already && !cluster_current(p->worker->cluster))
+    if (!e && u->already && !cluster_current(p->worker->cluster)) {
+        if (lease_wait_begin(p))
+            return;
         e = ERR_NOT_CURRENT;
+    }
     p->err = e;
     if (e)
         refuse(p, repo);

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A node finishes its clients' requests when it loses the leader, and applies each write once."""
+import hashlib
 import json
 import threading
 from concurrent.futures import ThreadPoolExecutor, wait
@@ -9,6 +10,7 @@ import pytest
 from event_stream import announced
 from npm_kit import document, publish, put_npm
 from pantera import Client, Patient, figure_of, wait_until
+from paused_upload import PausedUpload
 from upstream import Upstream
 
 ONLY_NEW = {"If-None-Match": "*"}  # a second run of the write would get 412
@@ -174,3 +176,16 @@ def test_a_read_that_starts_over_is_authenticated_again(site, held, pool):
     site.admin.must("DELETE", f"/auth/tokens/{generated['id']}")
     site.cluster.heal()
     assert read.result().status == 401, read.result()
+
+
+def test_an_upload_that_changes_nothing_waits_for_the_next_lease(site, pool):
+    site.admin.must("PUT", "/repositories/maven", {"repo": {"type": "maven", "storage": "default"}})
+    path, client = "/maven/org/example/lib/1.0/lib-1.0.jar", site.client(site.follower)
+    client.put(path, b"jar")
+    upload = PausedUpload(client, f"{path}.sha1", hashlib.sha1(b"jar").hexdigest().encode(), 1)
+    site.cluster.cut(site.follower)
+    wait_until("the end of the lease", lambda: figure_of(client, "pantera_cluster_current") == 0)
+    status = pool.submit(upload.finish)
+    assert is_waiting(status), status.result()
+    site.cluster.heal()
+    assert status.result() in (200, 201)
