@@ -410,7 +410,8 @@ bool refuse_peer(struct cluster *c, struct peer *p, enum log_level level, const 
 void refusal_write(const struct peer *p, struct buf *b);
 void refusal_send(struct cluster *c, const struct peer *p);
 bool refusal_received(struct cluster *c, const void *data, size_t size);
-const char *refusal_current(const struct cluster *c); /* NULL unless this node is being kept out now */
+const char *refusal_current(const struct cluster *c);   /* NULL unless this node is being kept out now */
+const char *refusal_between_members(struct cluster *c); /* Also if this node keeps a member out; or NULL. */
 
 /* frame.c */
 /* `payload` may be NULL. Returns false and appends nothing if the payload is incomplete or does not fit. */

@@ -422,7 +422,8 @@ json_t *members_status(struct cluster *c)
         c->options->id, "leader", node_leader(c), "term", (json_int_t)(c->running ? c->raft.current_term : 0),
         "applied", (json_int_t)c->replica.applied, "schema", c->replica.schema, "current", cluster_current(c),
         "members", members, "version", release_for_schema(c->replica.schema), "upgrade", upgrade_status(c),
-        "dispute", health_dispute(c), "view", c->leader ? "leader" : "local");
+        "dispute", health_dispute(c) ? health_dispute(c) : refusal_between_members(c), "view",
+        c->leader ? "leader" : "local");
 }
 
 void members_command(struct cluster *c, struct proposal *p)

@@ -79,3 +79,11 @@ const char *refusal_current(const struct cluster *c)
 {
     return clock_mono_us() < c->refused.until_us ? c->refused.text : NULL;
 }
+
+const char *refusal_between_members(struct cluster *c)
+{
+    for (const struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++)
+        if (*p->refusal && p->up && !p->greeted && c->running && node_is_member(c, p->id, NULL))
+            return p->refusal;
+    return refusal_current(c);
+}

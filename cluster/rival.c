@@ -104,11 +104,11 @@ static void rejection_store(struct cluster *c, int id, bool rejects)
 static bool rival_refuse(struct cluster *c, struct peer *p)
 {
     return refuse_peer(c, p, LOG_ERROR,
-                       "node %d was recovered, but a majority of the members kept working without it, so "
-                       "there are now two clusters with different data. Stop sending clients to node %d, and "
-                       "start it with an empty data folder. To keep its data instead, see \"Two clusters "
-                       "after a recovery\" in docs/operate/recovery.md",
-                       p->id, p->id);
+                       "node %d was recovered, but a majority of the members is running without it, so there "
+                       "are now two clusters with different data. Revocations and blocks on one side do not "
+                       "apply on the other. Decide which side to keep: see \"Two clusters after a recovery\" "
+                       "in docs/operate/recovery.md",
+                       p->id);
 }
 
 /* The other members may have elected a leader while the restoring one restarted. They have nothing to lose,

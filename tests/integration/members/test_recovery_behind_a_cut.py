@@ -10,7 +10,7 @@ from pantera import PASSWORD, USER, Client, Patient, wait_until
 from people import new_token
 from slow_bucket import SlowBucket
 
-SPLIT = b"was recovered, but a majority of the members kept working without it"
+SPLIT = b"was recovered, but a majority of the members is running without it"
 
 
 def has_given_way(node):
@@ -97,6 +97,9 @@ def test_a_working_majority_keeps_its_data(make_cluster):
     regions.heal()
     restarting.start()
     wait_until("the reports", lambda: all(SPLIT in node.log() for node in regions.nodes), 60)
+    for node in regions.nodes:
+        client = Patient(node).login()
+        wait_until("the status", lambda c=client: SPLIT in c.api("GET", "/cluster").body)
     wait_until("the decision is stored", lambda: all(map(rejections, regions.home)))
     assert_nothing_is_lost()
 
