@@ -19,6 +19,8 @@ from pantera import PASSWORD, USER, Patient, figure_of, wait_until
 from relay import Listener
 
 ROUNDS = (("publish", "kill"), ("fetch", "pause"), ("publish", "pause"), ("fetch", "kill"))
+# The nodes must not close a connection while the relay holds its request back.
+CONFIG = {"http_server": dict.fromkeys(("idle_timeout", "request_timeout"), f"{PATIENCE_SECONDS}s")}
 
 
 class StartingLine(Listener):

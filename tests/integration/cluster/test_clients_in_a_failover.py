@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """The short form of `scripts/bench failover`."""
-from failovers import ROUNDS, Failovers
+from failovers import CONFIG, ROUNDS, Failovers
 
 
 def test_real_clients_do_not_notice_the_loss_of_the_leader(make_cluster, make_node, tmp_path):
     """On a busy machine, an election can take longer than the default wait. And with the default timeout,
     the leader could change by itself, so that a fault would hit a client's own node."""
-    cluster = make_cluster(config={"cluster": {"wait_ms": 20000, "election_ms": 1500}})
+    cluster = make_cluster(config={**CONFIG, "cluster": {"wait_ms": 20000, "election_ms": 1500}})
     failovers = Failovers(cluster, make_node(), tmp_path)
     for _ in ROUNDS:
         failovers.round()
