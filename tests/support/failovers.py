@@ -6,6 +6,7 @@ requests. When all have come that far, they continue together, and the fault fol
 import collections
 import json
 import random
+import re
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -128,8 +129,8 @@ class Failovers:
     def misannounced(self):
         """The repositories in which the events are not exactly one for each published version."""
         events = {client.kind: announced(self.admin, client.kind) for client in self.clients}
-        return {kind: found for kind, found in events.items() if len(found) != len(self.published)
-                or not all(name in event["package"] for name, event in zip(self.published, found, strict=True))}
+        return {kind: found for kind, found in events.items()
+                if [re.search(r"lib\d+$", event["package"])[0] for event in found] != self.published}
 
     def report(self):
         """The lists must be empty."""
