@@ -127,14 +127,15 @@ static int example_run(const struct example *example, struct replica *replica)
     int64_t changes = sqlite3_total_changes64(db);
     sqlite3_progress_handler(db, 1, on_step, &steps);
     enum err e = meta_batch_run(fx->meta, example->op, args, fx->now_ms, &fx->key, &result, &fx->why);
-    bool has_worked = e == OK && sqlite3_total_changes64(db) > changes;
+    bool is_barrier = strcmp(example->op, "node.barrier") == 0; /* It is meant to change nothing. */
+    bool has_worked = e == OK && (is_barrier || sqlite3_total_changes64(db) > changes);
     search_add_group(&fx->meta->connection);
     sqlite3_progress_handler(db, 0, NULL, NULL);
     meta_batch_rollback(fx->meta);
     json_decref(result);
     if (!has_worked)
         print_error("%s: %s\n", example->op, e == OK ? "its example changes nothing" : fx->why.text);
-    return has_worked ? steps : 0;
+    return has_worked ? steps + is_barrier : 0;
 }
 
 /* The first run also reads the schema. */
