@@ -20,11 +20,13 @@ pytestmark = pytest.mark.upgraded
 # An index says when it was last written, npm's revision counts the changes, and pakx signs its URLs.
 CHANGING = re.compile(rb'("(?:modified|_rev|generated|tarballUrl)": ?")[^"]*'
                       rb'|(<lastUpdated>)\d+|(generated: ).*')
+NODE_ADDRESS = re.compile(rb"127\.0\.0\.1:\d+")  # Links lead to the node that has responded.
 
 
 def comparable(index):
     """The order of a JSON object's members has no meaning."""
     text = CHANGING.sub(rb"\1\2\3", gzip.decompress(index) if index.startswith(b"\x1f\x8b") else index)
+    text = NODE_ADDRESS.sub(b"node", text)
     try:
         return json.loads(text)
     except ValueError:
