@@ -5,13 +5,16 @@
 
 static void offer_snapshot(raft_term term, raft_index last_index, raft_term last_term)
 {
-    receive(2, (struct raft_message){ .type = RAFT_IO_INSTALL_SNAPSHOT,
-                                      .install_snapshot = { .term = term,
-                                                            .last_index = last_index,
-                                                            .last_term = last_term,
-                                                            .conf = members(5),
-                                                            .conf_index = 1,
-                                                            .data = zeros() } });
+    struct raft_message m = { .type = RAFT_IO_INSTALL_SNAPSHOT,
+                              .install_snapshot = { .term = term,
+                                                    .last_index = last_index,
+                                                    .last_term = last_term,
+                                                    .conf = members(5),
+                                                    .conf_index = 1,
+                                                    .data = zeros() } };
+
+    receive(2, m);
+    wire_message_release(&m);
 }
 
 static void require(bool condition)
