@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Whoever keeps a node out tells it why, and both write the reason to their logs. A reason names the rejected
- * node but not its sender, so it is logged once even if all members give it. */
+/* A node that rejects a peer sends it the reason, and both nodes log it. The reason does not name its sender,
+ * so the rejected node logs it only once, even if all members send it. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
