@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 """The steps of "If the home nodes are lost" in docs/operate/cluster.md."""
-import pytest
-
 from membership import members, recover
 from pantera import Patient, wait_until
 from upgrades import make_leader
@@ -11,7 +9,6 @@ def roles(admin):
     return [member["role"] for member in members(admin).values()]
 
 
-@pytest.mark.long
 def test_a_recovered_member_becomes_remote_again(make_cluster):
     regions = make_cluster(remotes=1)
     (far,), first = regions.remote, regions.home[0]
