@@ -191,9 +191,9 @@ static void on_recorded(struct proposal *done)
     struct cluster *c = e->cluster;
     json_decref(done->result);
     c->change_busy = false;
-    if (done->err)
+    if (done->err && done->err != ERR_NOT_LEADER)
         proposal_finish(c, e->command, done->err, &done->why, NULL, 0);
-    else if (!c->leader || c->stopping || handover_is_under_way(c))
+    else if (done->err || !c->leader || c->stopping || handover_is_under_way(c))
         forward_to_next_leader(c, e->command);
     else if (e->add)
         members_change(c, true, e->id, e->address, e->command);

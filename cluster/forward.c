@@ -11,6 +11,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
+#include "pantera/meta/batch.h"
 
 struct remote { /* a peer's operation, which we run */
     struct proposal proposal;
@@ -93,6 +94,8 @@ void forward_queue(struct cluster *c)
         enum err e = upgrade_refuses(c, proposal->op, proposal->args, &why); /* an older leader would not */
         if (e)
             proposal_finish(c, proposal, e, &why, NULL, 0);
+        else if (proposal->flags & OP_LEADER_ONLY)
+            proposal_finish(c, proposal, ERR_NOT_LEADER, NULL, NULL, 0);
         else
             send_one(c, proposal, leader);
     }

@@ -52,7 +52,9 @@ static void on_readmitted(struct proposal *done)
     json_decref(done->result);
     c->change_busy = false;
     c->removal.look_at_us = 0;
-    if (r->command && done->err)
+    if (r->command && done->err == ERR_NOT_LEADER)
+        forward_to_next_leader(c, r->command);
+    else if (r->command && done->err)
         proposal_finish(c, r->command, done->err, &done->why, NULL, 0);
     else if (r->command)
         proposal_finish(c, r->command, ERR_CONFLICT, &r->refusal, NULL, 0);

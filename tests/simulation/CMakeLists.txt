@@ -6,6 +6,7 @@ set_target_properties(simulate PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINAR
 target_include_directories(simulate PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(simulate PRIVATE cluster storage base)
 foreach(name clock_gettime getrandom execv fdatasync meta_checkpointer_start meta_checkpointer_stop guard_install
-    meta_schema_known op_setting_put wal_begin raft_set_snapshot_threshold raft_set_snapshot_trailing)
+    forward_answer meta_schema_known op_setting_put wal_begin raft_set_snapshot_threshold
+    raft_set_snapshot_trailing)
   target_link_options(simulate PRIVATE -Wl,--wrap=${name})
 endforeach()

@@ -230,3 +230,14 @@ struct machine *replicas_odd_one(void)
             return m;
     return NULL;
 }
+
+/* A former leader's admission could race with its successor's removal, and leave the node neither a member
+ * nor excluded. */
+void __real_forward_answer(struct cluster *c, struct proposal *p);
+void __wrap_forward_answer(struct cluster *c, struct proposal *p);
+void __wrap_forward_answer(struct cluster *c, struct proposal *p)
+{
+    if (p->op && strncmp(p->op, "member.", strlen("member.")) == 0)
+        violated("node %d runs %s for a former leader", c->options->id, p->op);
+    __real_forward_answer(c, p);
+}

@@ -18,6 +18,9 @@ enum op_flag {
     OP_MAY_GATHER = 1 << 2, /* It may wait a moment for other uploads (ADR 0018). */
     /* It only divides work among the nodes, so its result need not wait for remote members. */
     OP_AMONG_NODES = 1 << 3,
+    /* A leader proposes it while it holds back other membership changes. The next leader would not hold them
+     * back, so the operation is never forwarded, and ends with NOT_LEADER instead. */
+    OP_LEADER_ONLY = 1 << 4,
 };
 unsigned meta_op_flags(const char *op, const json_t *args);
 
