@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The state of the decision about one package, and the steps that verdict.c takes to reach it. */
+#ifndef JOBS_RETENTION_TRIAL_H
+#define JOBS_RETENTION_TRIAL_H
+
+#include "src/jobs/retention/verdict.h"
+
+struct trial {
+    struct judge *judge;
+    struct arena *arena;
+    const char *package;
+    int64_t serial;
+    bool alone; /* other packages are not asked */
+    struct verdicts all;
+    struct releases releases; /* read only if a rule fits a version */
+    enum err err;
+    struct why why;
+};
+
+/* --- verdict.c --- */
+/* Keeps a version that a rule would delete. Does nothing if `reason` is NULL. */
+void trial_spare(struct trial *t, struct verdict *v, const char *reason);
+void trial_spare_in_doubt(struct trial *t, struct verdict *v); /* because a file cannot be read */
+
+/* --- grouping.c: these append to t->all --- */
+void trial_collect_versions(struct trial *t);
+void trial_collect_builds(struct trial *t, struct verdict version);
+
+/* --- ranks.c: these sort the list, newest first, and count the newer entries of each --- */
+void rank_versions(const struct retention *rules, struct verdicts *all);
+void rank_builds(const struct retention *rules, struct verdicts *all);
+
+/* --- latest.c --- */
+void trial_spare_named(struct trial *t);  /* also reads t->releases */
+void trial_spare_latest(struct trial *t); /* call it after trial_spare_named */
+bool trial_is_blocked(const struct trial *t, const struct verdict *v);
+
+#endif
