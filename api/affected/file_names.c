@@ -75,13 +75,12 @@ static bool stored_note(struct name_search *s, int64_t repo_id, const char *path
 static void namesakes_note(struct name_search *s, const struct package_stored *stored)
 {
     struct affected *f = s->affected;
-    const char *name = stored->name, *version = "";
+    const char *name = stored->name;
     struct arena a;
 
     arena_init(&a);
     struct package_file_row *files = arena_alloc(&a, NAMESAKES_MAX * sizeof *files);
-    unsigned count = package_named_files(f->reader, &a, stored->repo_id, stored->type, &name, &version,
-                                         NAMESAKES_MAX, files);
+    unsigned count = package_namesakes(f->reader, &a, stored->repo_id, name, NAMESAKES_MAX, files);
     bool is_readable = false;
     for (unsigned i = 0; i < count; i++)
         is_readable |= stored_note(s, stored->repo_id, files[i].path, (struct written){ name, "" });

@@ -210,7 +210,8 @@ json_t *holder_tags_json(struct meta_reader *r, const struct contents_holder *h)
 static json_t *holder_item_new(const struct holder_visit *v)
 {
     const struct contents_holder *h = v->holder;
-    const char *title = h->is_image ? h->name : package_title(h->arena, h->family, h->name, h->path);
+    const char *name = package_listed_name(h->family, h->path, h->name, h->version);
+    const char *title = h->is_image ? name : package_title(h->arena, h->family, name, h->path);
     json_t *item = item_new(v->repo, title, h->version), *tags = holder_tags_json(v->affected->reader, h);
 
     json_object_set_new(item, "tags", tags);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* GET /repositories/NAME/packages, on the thread pool. A group merges a page of each member. Only the
- * names have an index, so any other order walks through all packages first. */
+/* GET /repositories/NAME/packages, on the thread pool. A group merges a page of each member. Names
+ * have an index, and so do the sizes within one repository. Other orders rank all packages first. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,6 +12,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/manifest.h"
+#include "pantera/meta/artifacts/package_usage.h"
 #include "pantera/meta/policy/advisory_rule.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/search/summary.h"
@@ -124,14 +125,26 @@ static bool is_first_spelling(const struct package_listing *l, const struct memb
     return true;
 }
 
+/* Maven's "com.acme:lib" can be stored as "com.acme.lib". */
+static const char *member_prefix(const struct package_listing *l, int64_t member_id)
+{
+    struct package_row row;
+
+    if (!type_rules(l->type)->has_namesakes ||
+        package_list(l->reader, l->arena, member_id, l->prefix, NULL, 1, &row))
+        return l->prefix;
+    return package_key(l->arena, l->type, l->prefix);
+}
+
 /* One row more than the page has tells whether there is another page. */
 static void member_read(struct package_listing *l, int64_t member_id)
 {
     struct member_row m = { member_id, { .name = l->after } };
     unsigned end = l->count + l->limit + 1;
+    const char *prefix = member_prefix(l, member_id);
 
     for (unsigned read = 0; read < READ_MAX && l->count < end; read++) {
-        if (!package_list(l->reader, l->arena, member_id, l->prefix, m.row.name, 1, &m.row))
+        if (!package_list(l->reader, l->arena, member_id, prefix, m.row.name, 1, &m.row))
             return;
         if (row_is_shown(l, &m) && is_first_spelling(l, &m))
             row_add(l, &m);
@@ -153,31 +166,80 @@ static void page_by_name_read(struct package_listing *l)
 
 /* --- the other orders --- */
 
+/* Finding out whether a package is shown costs more than ranking it, so that waits until it matters. */
 struct ranking {
+    struct package_listing *listing;
+    int64_t member_id; /* the one that is being read */
     struct ranked {
         struct package_totals totals;
-        const char *name; /* its first spelling */
+        const char *name;  /* its first spelling */
+        int64_t member_id; /* that has this spelling */
     } * list;
     size_t count;
     json_t *positions; /* in `list`, by the key of the package */
+    unsigned shown_count;
 };
 
-static void ranking_add(struct package_listing *l, struct ranking *all, const struct member_row *m)
+static bool name_is_shown(const struct package_listing *l, int64_t member_id, const char *name)
 {
-    const char *key = l->member_count > 1 ? package_key(l->arena, l->type, m->row.name) : m->row.name;
-    const json_t *known = json_object_get(all->positions, key);
-    size_t position = known ? (size_t)json_integer_value(known) : all->count;
+    struct member_row m = { .member_id = member_id };
 
-    if (!known) {
-        all->list = arena_grow(l->arena, all->list, all->count, sizeof *all->list);
-        all->list[all->count++] = (struct ranked){ .totals.key = key, .name = m->row.name };
-        json_object_set_new_nocheck(all->positions, key, json_integer((json_int_t)position));
+    return package_get(l->reader, l->arena, member_id, name, &m.row) && row_is_shown(l, &m);
+}
+
+/* Takes the packages in their final order. Returns false once the page has one row more than it needs. */
+static bool page_offer(const char *name, int64_t value, void *ranking)
+{
+    struct ranking *all = ranking;
+    struct package_listing *l = all->listing;
+
+    if (!name_is_shown(l, all->member_id, name) || all->shown_count++ < l->offset)
+        return true;
+    for (unsigned i = 0; i < l->member_count; i++) {
+        struct member_row m = { .member_id = l->members[i] };
+        if (name_is_shown(l, m.member_id, name) &&
+            package_list(l->reader, l->arena, m.member_id, name, NULL, 1, &m.row) &&
+            strcmp(m.row.name, name) == 0)
+            row_add(l, &m);
     }
-    check(all->list != NULL);
-    struct ranked *package = &all->list[position];
-    if (strcmp(m->row.name, package->name) < 0)
-        package->name = m->row.name;
-    package_totals_add(&package->totals, &l->order, l->reader, m->member_id, &m->row);
+    return all->shown_count <= l->offset + l->limit;
+}
+
+static void ranked_merge(const struct package_listing *l, struct ranked *known, const struct ranked *other)
+{
+    if (!name_is_shown(l, other->member_id, other->name))
+        return;
+    if (!name_is_shown(l, known->member_id, known->name)) {
+        *known = *other;
+        return;
+    }
+    package_totals_add(&known->totals, &l->order, other->totals.value);
+    if (strcmp(other->name, known->name) < 0) {
+        known->name = other->name;
+        known->member_id = other->member_id;
+    }
+}
+
+static bool ranking_add(const char *name, int64_t value, void *ranking)
+{
+    struct ranking *all = ranking;
+    const struct package_listing *l = all->listing;
+    struct ranked package = { .name = arena_strdup(l->arena, name), .member_id = all->member_id };
+
+    package_totals_add(&package.totals, &l->order, value);
+    package.totals.key = package.name;
+    if (l->member_count > 1) {
+        package.totals.key = package_key(l->arena, l->type, package.name);
+        const json_t *position = json_object_get(all->positions, package.totals.key);
+        if (position) {
+            ranked_merge(l, &all->list[json_integer_value(position)], &package);
+            return true;
+        }
+        json_object_set_new_nocheck(all->positions, package.totals.key, json_integer((json_int_t)all->count));
+    }
+    all->list = arena_grow(l->arena, all->list, all->count, sizeof *all->list);
+    all->list[all->count++] = package;
+    return all->count <= SORTED_MAX;
 }
 
 static int ranked_compare(const void *a, const void *b, void *order)
@@ -188,30 +250,32 @@ static int ranked_compare(const void *a, const void *b, void *order)
 
 static enum err page_in_order_read(struct package_listing *l, struct why *why)
 {
-    struct ranking all = { .positions = json_in(l->arena, json_object()) };
-    unsigned read = 0;
+    struct ranking all = { .listing = l, .positions = json_in(l->arena, json_object()) };
+    enum package_walk walk = l->order.by == PACKAGES_BY_UPDATED ? WALK_DATES : WALK_SIZES;
 
     for (unsigned i = 0; i < l->member_count; i++) {
-        struct member_row m = { .member_id = l->members[i] };
-        while (package_next(l->reader, l->arena, m.member_id, l->prefix, &m.row)) {
-            if (++read > SORTED_MAX)
-                return fail_input(why, "sort", "Cannot sort more than %d packages. Filter them by a prefix.",
-                                  SORTED_MAX);
-            if (row_is_shown(l, &m))
-                ranking_add(l, &all, &m);
-        }
+        all.member_id = l->members[i];
+        packages_walk(l->reader, all.member_id, member_prefix(l, all.member_id), walk, ranking_add, &all);
     }
+    if (all.count > SORTED_MAX)
+        return fail_input(why, "sort", "Cannot sort more than %d packages. Filter them by a prefix.",
+                          SORTED_MAX);
     if (all.count)
         qsort_r(all.list, all.count, sizeof *all.list, ranked_compare, &l->order);
-    for (size_t at = l->offset; at < all.count && at <= (size_t)l->offset + l->limit; at++) {
-        for (unsigned i = 0; i < l->member_count; i++) {
-            struct member_row m = { .member_id = l->members[i] };
-            if (package_list(l->reader, l->arena, m.member_id, all.list[at].name, NULL, 1, &m.row) &&
-                strcmp(m.row.name, all.list[at].name) == 0 && row_is_shown(l, &m))
-                row_add(l, &m);
-        }
+    for (size_t i = 0; i < all.count; i++) {
+        all.member_id = all.list[i].member_id;
+        if (!page_offer(all.list[i].name, all.list[i].totals.value, &all))
+            break;
     }
     return OK;
+}
+
+static void page_by_size_read(struct package_listing *l, int64_t member_id)
+{
+    struct ranking all = { .listing = l, .member_id = member_id };
+    enum package_walk walk = l->order.descending ? WALK_LARGEST_FIRST : WALK_SMALLEST_FIRST;
+
+    packages_walk(l->reader, member_id, member_prefix(l, member_id), walk, page_offer, &all);
 }
 
 /* --- the page --- */
@@ -267,6 +331,8 @@ static void listing_run(struct search_job *j, struct meta_reader *r)
     l->findings = findings_cache_new(r, l->arena);
     if (l->order.by == PACKAGES_BY_NAME && !l->order.descending && !l->offset)
         page_by_name_read(l);
+    else if (l->order.by == PACKAGES_BY_SIZE && l->member_count == 1)
+        page_by_size_read(l, l->members[0]);
     else
         j->err = page_in_order_read(l, &j->why);
     while (at < l->count && json_array_size(l->items) < l->limit) {

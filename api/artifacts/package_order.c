@@ -26,13 +26,12 @@ struct package_order package_order_read(struct http_request *req, enum package_s
     return order;
 }
 
-void package_totals_add(struct package_totals *totals, const struct package_order *order,
-                        struct meta_reader *r, int64_t repo_id, const struct package_row *row)
+void package_totals_add(struct package_totals *totals, const struct package_order *order, int64_t value)
 {
     if (order->by == PACKAGES_BY_SIZE)
-        totals->value += package_size(r, repo_id, row->name);
-    else if (order->by == PACKAGES_BY_UPDATED && row->updated_ms > totals->value)
-        totals->value = row->updated_ms;
+        totals->value += value;
+    else if (order->by == PACKAGES_BY_UPDATED && value > totals->value)
+        totals->value = value;
 }
 
 int package_order_compare(const struct package_order *order, const struct package_totals *a,

@@ -19,9 +19,8 @@ struct package_totals {
     const char *key;
     int64_t value; /* its size or its last update, as the order needs */
 };
-/* Adds the package's row in one repository. Use a pool thread. */
-void package_totals_add(struct package_totals *totals, const struct package_order *order,
-                        struct meta_reader *r, int64_t repo_id, const struct package_row *row);
+/* Adds the package's value in one repository. */
+void package_totals_add(struct package_totals *totals, const struct package_order *order, int64_t value);
 int package_order_compare(const struct package_order *order, const struct package_totals *a,
                           const struct package_totals *b);
 

@@ -12,6 +12,7 @@
 #include "pantera/format/view.h"
 #include "pantera/meta/artifacts/manifest.h"
 #include "pantera/meta/artifacts/package.h"
+#include "pantera/meta/artifacts/package_usage.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/search/summary.h"
 #include "pantera/registry/offer.h"
@@ -22,6 +23,7 @@ enum { FILES_GROUPED = 5000 };
 struct place { /* a repository that has the package */
     const struct search_repo *repo;
     const struct search_hit *hit; /* its best match */
+    const char *name;             /* in the repository's package list */
     bool repeats;                 /* an earlier place is a member that is shown as the same group */
 };
 
@@ -58,7 +60,6 @@ static struct found found_new(struct search_job *j, const struct search_repo *re
     const char *wanted = package_key(a, repo->type, asked.name);
 
     return (struct found){
-        .totals.key = key,
         .position = g->count,
         .closeness = strncmp(key, wanted, strlen(wanted)) != 0 ? 0
                      : key[strlen(wanted)]                     ? 1
@@ -77,11 +78,13 @@ static void hit_add(struct search_job *j, struct meta_reader *r, json_t *positio
 
     if (!repo || !hit->name || !format_rules(repo->type))
         return;
-    const char *key = package_key(a, repo->type, hit->name);
+    const char *name = package_listed_name(repo->type, hit->path, hit->name, hit->version);
+    const char *key = package_key(a, repo->type, name);
     const char *id = arena_printf(a, "%s %s", type_family(a, repo->type), key);
     if (!json_object_get(positions, id)) {
         json_object_set_new(positions, id, json_integer((json_int_t)g->count));
-        g->list[g->count] = found_new(j, repo, key);
+        g->list[g->count] = found_new(j, repo, package_key(a, repo->type, hit->name));
+        g->list[g->count].totals.key = key;
         count_add(g->type_counts, g->list[g->count++].format);
     }
     struct found *f = &g->list[json_integer_value(json_object_get(positions, id))];
@@ -92,7 +95,7 @@ static void hit_add(struct search_job *j, struct meta_reader *r, json_t *positio
         repeats = repeats || strcmp(f->places[i].repo->name, repo->name) == 0;
     }
     f->places = arena_grow(a, f->places, f->place_count, sizeof *f->places);
-    f->places[f->place_count++] = (struct place){ repo, hit, repeats };
+    f->places[f->place_count++] = (struct place){ repo, hit, name, repeats };
     if (!repeats)
         count_add(g->repo_counts, repo->name);
 }
@@ -125,8 +128,10 @@ static void found_sort(struct search_job *j, struct meta_reader *r)
     for (struct found *f = g->list; f < g->list + g->count; f++) {
         for (const struct place *p = f->places; p < f->places + f->place_count; p++) {
             struct package_row row = { 0 };
-            if (package_next(r, &j->arena, p->repo->id, p->hit->name, &row))
-                package_totals_add(&f->totals, &g->order, r, p->repo->id, &row);
+            if (g->order.by == PACKAGES_BY_SIZE)
+                package_totals_add(&f->totals, &g->order, package_size(r, p->repo->id, p->name));
+            else if (package_get(r, &j->arena, p->repo->id, p->name, &row))
+                package_totals_add(&f->totals, &g->order, row.updated_ms);
         }
     }
     qsort_r(g->list, g->count, sizeof *g->list, in_order, &g->order);
@@ -146,9 +151,8 @@ static json_t *found_describe(struct search_job *j, struct meta_reader *r, const
 
     for (const struct place *p = f->places; p < f->places + f->place_count; p++) {
         const struct meta_format *rules = format_rules(p->repo->type);
-        if (!package_list(r, a, p->repo->id, p->hit->name, NULL, 1, &row) ||
-            strcmp(row.name, p->hit->name) != 0)
-            row = (struct package_row){ p->hit->name, "", p->hit->created_ms, p->hit->path };
+        if (!package_list(r, a, p->repo->id, p->name, NULL, 1, &row) || strcmp(row.name, p->name) != 0)
+            row = (struct package_row){ p->name, "", p->hit->created_ms, p->hit->path };
         struct offers **of_repo = &g->offers[p->repo - j->repos];
         if (!*of_repo)
             *of_repo = offers_new(a, p->repo->name);

@@ -86,7 +86,9 @@ static void on_removed(struct http_request *req, enum err e, const struct why *w
     if (!repo || batch_remove(req, repo, on_removed))
         return;
     struct removal next = removal_next(req, repo);
-    if (next.path)
+    if (next.path && strcmp(next.path, req->rest) == 0) /* a generic file, whose namesakes must stay */
+        format_remove(req, repo, next.path, false, reply_changed);
+    else if (next.path)
         format_remove(req, repo, next.path, next.tree, on_removed);
     else
         reply_changed(req, OK, NULL);

@@ -121,17 +121,20 @@ static bool any_has_kind(const json_t *rows)
 int cli_package_list(struct cli *cli, int argc, char **argv)
 {
     int code = CLI_OK;
-    const json_t *rows =
-        json_in(&cli->arena, cli_packages_fetch(cli, argv[0], argc > 1 ? argv[1] : "", &code));
+    json_t *rows = json_in(&cli->arena, cli_packages_fetch(cli, argv[0], argc > 1 ? argv[1] : "", &code));
 
     if (!rows)
         return code;
-    if (cli->json)
+    if (cli->json) {
         cli_print_json(rows);
-    else if (any_has_kind(rows))
+        return CLI_OK;
+    }
+    cli_rows_prefer(rows, "title", "name");
+    if (any_has_kind(rows))
         versions_print(cli, rows,
                        (const char *const[]){ "NAME:name", "LATEST:latest", "UPDATED:updated", "KIND:kind",
-                                              "SEVERITY:severity", "FIXED:fixed", "FINDINGS:found", NULL });
+                                              "SEVERITY:severity", "FIXED:fixed", "FINDINGS:found",
+                                              "SIZE:size", NULL });
     else
         versions_print(cli, rows,
                        (const char *const[]){ "NAME:name", "LATEST:latest", "UPDATED:updated",

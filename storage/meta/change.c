@@ -101,6 +101,7 @@ static const struct watched {
     UNCACHED("package_summary"),
     UNCACHED("webhook"), UNCACHED("webhook_delivery"), UNCACHED("rewrite"), UNCACHED("periodic_work"),
     UNCACHED("repository_blob"), UNCACHED("part_claim"), UNCACHED("collected_part"),
+    UNCACHED("package_usage"),
     UNCACHED("store_usage"), UNCACHED("parked_piece"),
     UNCACHED("agent"), UNCACHED("agent_event"), UNCACHED("agent_policy"), UNCACHED("content_blob"),
     UNCACHED("workload"), UNCACHED("workload_image"), UNCACHED("workload_threat"), UNCACHED("former_use"),

@@ -7,6 +7,7 @@
 
 #include "pantera/meta/artifacts/completion.h"
 #include "pantera/meta/artifacts/manifest.h"
+#include "pantera/meta/artifacts/package_usage.h"
 #include "pantera/meta/policy/file_name.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/repositories/identity.h"
@@ -105,6 +106,49 @@ const char *package_latest(struct meta_reader *r, struct arena *a, int64_t repo_
     return latest;
 }
 
+const char *package_listed_name(const char *type, const char *path, const char *name, const char *version)
+{
+    return type_names_paths(type) && (!version || !*version) ? path : name;
+}
+
+#define UNVERSIONED_FILE "a.repo_id = ?1 AND a.path = ?2 AND a.version = '' AND a.doc IS NOT NULL"
+
+static bool generic_file_get(const struct package_source *source, const char *path, struct package_row *ret)
+{
+    if (!type_names_paths(source->type))
+        return false;
+    struct sql *q = sql_query(source->reader, "SELECT created_ms FROM artifact a WHERE " UNVERSIONED_FILE,
+                              source->repo_id, path);
+    bool found = sql_row(q);
+    if (found)
+        *ret = (struct package_row){ path, "", sql_int(q, 0), path };
+    sql_end(q);
+    return found;
+}
+
+/* Reads the first package whose name is `from` or later. */
+static bool package_seek(const struct package_source *source, struct arena *a, const char *from,
+                         struct package_row *ret)
+{
+    if (type_names_paths(source->type) && packages_are_counted(source->reader)) {
+        from =
+            sql_text(source->reader, a, "SELECT min(name) FROM package_usage WHERE repo_id = ? AND name >= ?",
+                     source->repo_id, from);
+        if (!from)
+            return false;
+        if (generic_file_get(source, from, ret))
+            return true;
+    }
+    struct sql *q = newest_files(source->reader, source->repo_id, from);
+    bool found = sql_row(q);
+    if (found) {
+        *ret = (struct package_row){ sql_str(q, 0, a), "", sql_int(q, 2), sql_str(q, 3, a) };
+        ret->latest = latest_find(q, a, source, ret->name, NULL, NULL);
+    }
+    sql_end(q);
+    return found;
+}
+
 unsigned package_list(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *prefix,
                       const char *after, unsigned limit, struct package_row *ret)
 {
@@ -113,43 +157,58 @@ unsigned package_list(struct meta_reader *r, struct arena *a, int64_t repo_id, c
 
     sql_snapshot_begin(r);
     const struct package_source source = source_of(r, a, repo_id);
-    while (n < limit) {
-        struct sql *q = newest_files(r, repo_id, from);
-        bool found = sql_row(q);
-        if (found) {
-            ret[n] = (struct package_row){ sql_str(q, 0, a), "", sql_int(q, 2), sql_str(q, 3, a) };
-            ret[n].latest = latest_find(q, a, &source, ret[n].name, NULL, NULL);
-        }
-        sql_end(q);
-        if (!found || strncmp(ret[n].name, prefix, strlen(prefix)) != 0)
-            break;
+    while (n < limit && package_seek(&source, a, from, &ret[n]) &&
+           strncmp(ret[n].name, prefix, strlen(prefix)) == 0)
         from = arena_printf(a, "%s\x01", ret[n++].name);
-    }
     sql_snapshot_end(r);
     return n;
 }
 
-int64_t package_size(struct meta_reader *r, int64_t repo_id, const char *name)
+bool package_get(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *name,
+                 struct package_row *ret)
 {
-    struct sql *q =
-        sql_read(r, "SELECT sum(size)" NAMED "WHERE repo_id = ? AND name = ? AND doc IS NOT NULL");
+    const struct package_source source = source_of(r, a, repo_id);
 
-    sql_bind(q, "is", repo_id, name);
-    int64_t size = sql_row(q) ? sql_int(q, 0) : 0;
-    sql_end(q);
-    return size;
-}
-
-bool package_next(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *prefix,
-                  struct package_row *row)
-{
-    struct sql *q = newest_files(r, repo_id, row->name ? arena_printf(a, "%s\x01", row->name) : prefix);
-    bool found = sql_row(q) && strncmp(sql_str(q, 0, NULL), prefix, strlen(prefix)) == 0;
-
+    if (generic_file_get(&source, name, ret))
+        return true;
+    struct sql *q = newest_files(r, repo_id, name);
+    bool found = sql_row(q) && strcmp(sql_str(q, 0, NULL), name) == 0;
     if (found)
-        *row = (struct package_row){ sql_str(q, 0, a), "", sql_int(q, 2), sql_str(q, 3, a) };
+        *ret = (struct package_row){ name, "", sql_int(q, 2), sql_str(q, 3, a) };
     sql_end(q);
     return found;
+}
+
+#define FILES(from, which)                                                                                   \
+    "SELECT a.path, a.version, a.owner, a.size, a.created_ms, b.sha256, b.sha1, b.md5, b.sha512, "           \
+    "d.count" from "JOIN blob b ON b.id = a.blob_id "                                                        \
+    "LEFT JOIN download d ON d.repo_id = a.repo_id AND d.path = a.path WHERE " which
+#define NAMED_FILES(which)                                                                                   \
+    FILES(NAMED, "a.repo_id = ?1 AND a.name = ?2 AND a.doc IS NOT NULL "                                     \
+                 "AND (?3 IS NULL OR a.version = ?3) " which " ORDER BY a.created_ms DESC LIMIT ?4")
+
+static struct package_file_row file_read(struct sql *q, struct arena *a)
+{
+    struct package_file_row file = { .path = sql_str(q, 0, a),
+                                     .version = sql_str(q, 1, a),
+                                     .owner = sql_str(q, 2, a),
+                                     .size = sql_int(q, 3),
+                                     .created_ms = sql_int(q, 4),
+                                     .downloads = sql_int(q, 9) };
+
+    sql_digests(q, 5, &file.digests);
+    return file;
+}
+
+/* Ends the query. */
+static unsigned files_read(struct sql *q, struct arena *a, unsigned limit, struct package_file_row *ret)
+{
+    unsigned n = 0;
+
+    while (n < limit && sql_row(q))
+        ret[n++] = file_read(q, a);
+    sql_end(q);
+    return n;
 }
 
 /* `name` and `version` are spelled as they are stored, and `asked` is the name as the caller has it. */
@@ -159,28 +218,44 @@ static unsigned files_list(struct meta_reader *r, struct arena *a, int64_t repo_
 {
     bool is_title =
         package_rules(a, type, asked)->has_namesakes && strcmp(asked, package_key(a, type, asked)) != 0;
-    struct sql *q = sql_read(r, "SELECT a.path, a.version, a.owner, a.size, a.created_ms, b.sha256, b.sha1, "
-                                "b.md5, b.sha512, d.count" NAMED "JOIN blob b ON b.id = a.blob_id "
-                                "LEFT JOIN download d ON d.repo_id = a.repo_id AND d.path = a.path "
-                                "WHERE a.repo_id = ?1 AND a.name = ?2 AND a.doc IS NOT NULL "
-                                "AND (?3 IS NULL OR a.version = ?3) ORDER BY a.created_ms DESC LIMIT ?4");
+    struct sql *q = sql_read(r, NAMED_FILES(""));
     unsigned n = 0;
 
     sql_bind(q, "issi", repo_id, name, version, (int64_t)limit + (is_title ? NAMESAKE_ROWS : 0));
-    while (n < limit && sql_row(q)) {
-        if (is_title && strcmp(package_title(a, type, asked, sql_str(q, 0, NULL)), asked) != 0)
-            continue;
-        struct package_file_row *f = &ret[n++];
-        *f = (struct package_file_row){ .path = sql_str(q, 0, a),
-                                        .version = sql_str(q, 1, a),
-                                        .owner = sql_str(q, 2, a),
-                                        .size = sql_int(q, 3),
-                                        .created_ms = sql_int(q, 4),
-                                        .downloads = sql_int(q, 9) };
-        sql_digests(q, 5, &f->digests);
-    }
+    while (n < limit && sql_row(q))
+        if (!is_title || strcmp(package_title(a, type, asked, sql_str(q, 0, NULL)), asked) == 0)
+            ret[n++] = file_read(q, a);
     sql_end(q);
     return n;
+}
+
+unsigned package_namesakes(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *name,
+                           unsigned limit, struct package_file_row *ret)
+{
+    return files_read(sql_query(r, NAMED_FILES(""), repo_id, name, "", (int64_t)limit), a, limit, ret);
+}
+
+/* A deleted file counts, so that repeating its deletion does not reach its namesakes in other folders. */
+static bool is_generic_path(struct meta_reader *r, int64_t repo_id, const char *type, const char *name)
+{
+    return type_names_paths(type) &&
+           sql_exists(r,
+                      "SELECT 1 FROM artifact a WHERE " UNVERSIONED_FILE " UNION ALL "
+                      "SELECT 1 FROM deleted_artifact WHERE repo_id = ?1 AND path = ?2",
+                      repo_id, name);
+}
+
+/* The file "tool" shares its name with the package of "dist/tool/1.0/tool-1.0.zip". */
+static unsigned path_files_list(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
+                                const char *version, unsigned limit, struct package_file_row *ret)
+{
+    unsigned n = 0;
+
+    if (!version || !*version)
+        n = files_read(sql_query(r, FILES(" FROM artifact a ", UNVERSIONED_FILE), repo_id, path), a, limit,
+                       ret);
+    struct sql *q = sql_query(r, NAMED_FILES("AND a.version <> ''"), repo_id, path, version, (int64_t)limit);
+    return n + files_read(q, a, limit - n, ret + n);
 }
 
 unsigned package_files(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *type,
@@ -188,6 +263,8 @@ unsigned package_files(struct meta_reader *r, struct arena *a, int64_t repo_id, 
 {
     const char *asked = *name;
 
+    if (is_generic_path(r, repo_id, type, asked))
+        return path_files_list(r, a, repo_id, asked, *version, limit, ret);
     package_respell(r, a, repo_id, type, name, version);
     return files_list(r, a, repo_id, type, asked, *name, *version, limit, ret);
 }
@@ -425,8 +502,10 @@ unsigned package_named_files(struct meta_reader *r, struct arena *a, int64_t rep
                              struct package_file_row *ret)
 {
     struct respelling found = { a, repo_id, *name, *version, *name, *version };
-    unsigned count = files_list(r, a, repo_id, type, *name, *name, *version, limit, ret);
 
+    if (is_generic_path(r, repo_id, type, *name))
+        return path_files_list(r, a, repo_id, *name, *version, limit, ret);
+    unsigned count = files_list(r, a, repo_id, type, *name, *name, *version, limit, ret);
     if (count > 0)
         return count;
     package_find(r, a, type, *name, on_named, &found);

@@ -241,6 +241,17 @@ enum err op_artifact_cache(struct txn *t, const json_t *args, json_t **ret_resul
     return row_put(t, args, why);
 }
 
+static void file_relabel(struct txn *t, const json_t *args)
+{
+    int64_t repo_id = arg_int(args, "repo_id", 0);
+    const char *path = arg_text(args, "path");
+
+    store_count_file(t, repo_id, path, -1);
+    check(!sql_do(t, "UPDATE artifact SET name = ?, version = ? WHERE repo_id = ? AND path = ?", "ssis",
+                  arg_text(args, "name"), arg_text(args, "version"), repo_id, path));
+    store_count_file(t, repo_id, path, 1);
+}
+
 enum err op_upstream_seen(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     (void)ret_result;
@@ -249,9 +260,7 @@ enum err op_upstream_seen(struct txn *t, const json_t *args, json_t **ret_result
                     arena_printf(txn_arena(t), "%lld", (long long)arg_int(args, "repo_id", 0))))
         return fail(why, ERR_NOT_FOUND, "the repository no longer exists");
     if (arg_text(args, "name") && arg_text(args, "version"))
-        check(!sql_do(t, "UPDATE artifact SET name = ?, version = ? WHERE repo_id = ? AND path = ?", "ssis",
-                      arg_text(args, "name"), arg_text(args, "version"), arg_int(args, "repo_id", 0),
-                      arg_text(args, "path")));
+        file_relabel(t, args);
     return row_put(t, args, why);
 }
 

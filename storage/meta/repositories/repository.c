@@ -470,7 +470,8 @@ static void repository_sweep(struct txn *t, int64_t repo_id, int64_t *swept)
     if (index_queue_forget(t, repo_id) || files_forget(t, repo_id, swept) || cooldown_forget(t, repo_id) ||
         upstream_forget(t, repo_id) || retired_forget(t, repo_id) || deleted_forget(t, repo_id) ||
         import_labels_forget(t, repo_id) || incomplete_releases_forget(t, repo_id) ||
-        pins_forget(t, repo_id) || tag_history_forget(t, repo_id) || summaries_forget(t, repo_id))
+        pins_forget(t, repo_id) || tag_history_forget(t, repo_id) || summaries_forget(t, repo_id) ||
+        package_usage_forget(t, repo_id))
         return;
     stats_drop(t, repo_id);
     alias_hide_all(t, repo_id);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Counts the files of each repository in each store, so that neither a list of storages nor the deletion of
  * one reads all files. Also counts the files with equal bytes in each hosted docker repository, whose size
- * includes a shared layer only once.
+ * includes a shared layer only once, and the files of each package (pantera/meta/artifacts/package_usage.h).
  *
  * After an upgrade, rewrites count the existing rows in the order of their keys. Meanwhile an operation
  * counts only the rows that the rewrite has passed, because the rewrite will find the others. */
@@ -113,10 +113,15 @@ bool repository_has_files(struct meta_reader *r, int64_t repo_id)
 
 /* --- for operations --- */
 
-#define FILE_COUNT(view, rewrite)                                                                            \
-    "INSERT INTO " view " SELECT repo_id, blob_id, ?3 FROM artifact WHERE repo_id = ?1 AND path = ?2 "       \
+#define COUNTED_FILE(rewrite)                                                                                \
+    " WHERE repo_id = ?1 AND path = ?2 "                                                                     \
     "AND NOT EXISTS (SELECT 1 FROM rewrite WHERE name = '" rewrite "' "                                      \
     "AND (after IS NULL OR (?1, ?2) > (" AFTER_NUMBER ", " AFTER_PATH ")))"
+#define FILE_COUNT(view, rewrite)                                                                            \
+    "INSERT INTO " view " SELECT repo_id, blob_id, ?3 FROM artifact" COUNTED_FILE(rewrite)
+#define PACKAGE_COUNT                                                                                        \
+    "INSERT INTO package_usage_change SELECT repo_id, package, bytes, ?3 "                                   \
+    "FROM package_file" COUNTED_FILE("sizes of packages")
 
 void store_count_file(struct txn *t, int64_t repo_id, const char *path, int64_t change)
 {
@@ -126,6 +131,16 @@ void store_count_file(struct txn *t, int64_t repo_id, const char *path, int64_t 
     if (txn_has(t, "repository_blob"))
         check(sql_do(t, FILE_COUNT("repository_blob_change", "count of shared layers"), "isi", repo_id, path,
                      change) == OK);
+    if (txn_has(t, "package_usage"))
+        check(sql_do(t, PACKAGE_COUNT, "isi", repo_id, path, change) == OK);
+}
+
+bool package_usage_forget(struct txn *t, int64_t repo_id)
+{
+    return sql_repeat(t,
+                      "DELETE FROM package_usage WHERE repo_id = ?1 "
+                      "AND name = (SELECT min(name) FROM package_usage WHERE repo_id = ?1)",
+                      "i", repo_id);
 }
 
 static void deletion_usage_count(struct txn *t, int64_t id, int64_t change)

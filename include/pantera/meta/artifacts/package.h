@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The packages of a repository, as the names and versions of its artifacts tell them.
- * Every format names its artifacts, so this works for all of them; generic files are called by their file
- * names. Hidden artifacts (stage.h) do not count. While a cluster is being upgraded, there are no packages
- * until the schema has the index.
+ * Every format names its artifacts, so this works for all of them. A generic file without a version is a
+ * package of its own, named by its path. Its row has only the file name, by which lookups also find it, and
+ * which lists show until packages_are_counted. Hidden artifacts (stage.h) do not count. While a cluster is
+ * being upgraded, there are no packages until the schema has the index.
  * Threads: the reader's. Strings are the arena's. */
 #ifndef PANTERA_META_PACKAGE_H
 #define PANTERA_META_PACKAGE_H
@@ -22,12 +23,11 @@ struct package_row {
  * or else the one stored last. */
 unsigned package_list(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *prefix,
                       const char *after, unsigned limit, struct package_row *ret);
-/* A faster walk through the same list, which leaves `latest` empty. It replaces *row by the next package,
- * or by the first if row->name is NULL. False: there is none. */
-bool package_next(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *prefix,
-                  struct package_row *row);
-/* The bytes of all stored versions. It reads all rows of the package, so use a pool thread. */
-int64_t package_size(struct meta_reader *r, int64_t repo_id, const char *name);
+/* The row of one package, but faster, because `latest` stays empty. False: there is no such package. */
+bool package_get(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *name,
+                 struct package_row *ret);
+/* The name in package_list of the package that has this file. `name` and `version` are those of its row. */
+const char *package_listed_name(const char *type, const char *path, const char *name, const char *version);
 /* package_row.latest among the versions that `accepts` accepts. `path`: a file of the version. */
 typedef bool package_version_filter(const char *version, const char *path, void *arg);
 const char *package_latest(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *name,
@@ -47,6 +47,9 @@ unsigned package_files(struct meta_reader *r, struct arena *a, int64_t repo_id, 
 unsigned package_named_files(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *type,
                              const char **name, const char **version, unsigned limit,
                              struct package_file_row *ret);
+/* The generic files without a version that have this file name, in any folder. */
+unsigned package_namesakes(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *name,
+                           unsigned limit, struct package_file_row *ret);
 /* What the policy needs of the newest 10,000 files that are stored under `name` or its `key`; name "": of any
  * package. As many evicted files follow. GEN_PACKAGE tells caches about changes. Strings are valid until
  * `each` returns. */

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The sizes of packages, under the names of package_list. An image's size includes each of its manifests and
+ * layers once. Bytes that two packages share count for both.
+ *
+ * Every write keeps the table package_usage current. Until an upgrade has filled it, these functions add up
+ * the files, so use a pool thread. */
+#ifndef PANTERA_META_PACKAGE_USAGE_H
+#define PANTERA_META_PACKAGE_USAGE_H
+
+#include "pantera/meta.h"
+
+bool packages_are_counted(struct meta_reader *r);
+int64_t package_size(struct meta_reader *r, int64_t repo_id, const char *name);
+
+/* Returns false to end the walk. `name` is valid until it returns. */
+typedef bool package_visit_fn(const char *name, int64_t value, void *arg);
+enum package_walk {
+    WALK_SIZES, /* in the order of the names */
+    WALK_DATES, /* the same order; the value is package_row.updated_ms */
+    WALK_LARGEST_FIRST,
+    WALK_SMALLEST_FIRST,
+};
+/* Visits the packages whose names begin with `prefix`. Unlike package_list, it also finds an image of which
+ * only layers are stored. */
+void packages_walk(struct meta_reader *r, int64_t repo_id, const char *prefix, enum package_walk walk,
+                   package_visit_fn *visit, void *arg);
+
+#endif
