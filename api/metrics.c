@@ -7,6 +7,7 @@
 
 #include "api/fleet/fleet.h"
 #include "api/internal.h"
+#include "api/operate/space.h"
 #include "api/operate/takeover.h"
 #include "api/settings.h"
 #include "pantera/auth/directory.h"
@@ -400,6 +401,7 @@ static void metrics_render(struct http_request *req, bool names)
     if (names)
         upstream_metrics(&b);
     registry_metrics(&b, names);
+    space_metrics(&b, worker_of(req)->reader, names);
     sandbox_metrics(&b, names);
     directory_metrics(&b);
     resources_metrics(&b);

@@ -4,13 +4,13 @@
 #include <string.h>
 
 #include "api/internal.h"
+#include "api/operate/space.h"
 #include "api/repositories/repositories.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
 #include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/repositories/dashboard.h"
-#include "pantera/meta/repositories/store_usage.h"
 #include "pantera/meta/repositories/usage.h"
 #include "pantera/worker/address.h"
 
@@ -110,14 +110,13 @@ static json_t *item_json(struct http_request *req, const struct repository_figur
                                    percent_encode(&req->arena, f->name, false));
 
     members_show(req->principal, repo);
-    json_t *item = json_pack("{s:s, s:s, s:s, s:O*, s:O*, s:I, s:I, s:I, s:b}", "name", f->name, "type",
-                             f->type, "url", url, "description", json_object_get(repo, "description"),
-                             "members", json_object_get(repo, "members"), "size", (json_int_t)f->bytes,
-                             "artifact_count", (json_int_t)f->artifact_count, "package_count",
-                             (json_int_t)(packages > PACKAGES_MAX ? PACKAGES_MAX : packages), "more_packages",
-                             packages > PACKAGES_MAX);
-    json_object_set_new(item, "deleted_size",
-                        json_integer(repository_usage_get(worker_of(req)->reader, f->id).deleted_bytes));
+    json_t *item =
+        json_pack("{s:s, s:s, s:s, s:O*, s:O*, s:I, s:I, s:b}", "name", f->name, "type", f->type, "url", url,
+                  "description", json_object_get(repo, "description"), "members",
+                  json_object_get(repo, "members"), "artifact_count", (json_int_t)f->artifact_count,
+                  "package_count", (json_int_t)(packages > PACKAGES_MAX ? PACKAGES_MAX : packages),
+                  "more_packages", packages > PACKAGES_MAX);
+    space_figures_add(worker_of(req)->reader, f->id, f->type, item);
     if (json_object_get(repo, "order"))
         json_object_set(item, "order", json_object_get(repo, "order"));
     if (json_object_get(repo, "remotes"))

@@ -11,8 +11,23 @@
 #include "pantera/base/text.h"
 #include "pantera/jobs.h"
 #include "pantera/jobs/retention_preview.h"
+#include "pantera/meta/artifacts/deleted.h"
 #include "pantera/meta/artifacts/retention.h"
+#include "pantera/meta/repositories/format.h"
+#include "pantera/meta/repositories/repository.h"
 #include "pantera/registry/repo_field.h"
+
+static int64_t undo_period_ms(struct http_request *req)
+{
+    struct meta_reader *reader = worker_of(req)->reader;
+    struct repository_row row;
+
+    if (repository_get(reader, &req->arena, req->params[0], &row) != OK || type_is_proxy(row.type))
+        return 0;
+    const json_t *config = json_in(&req->arena, json_loads(row.config, 0, NULL));
+    const char *period = json_string_value(json_get_nested(config, "repo.keep_deleted"));
+    return period || meta_reader_schema(reader) >= V0_8 ? keeping_period_ms(period) : 0;
+}
 
 static void on_preview(struct http_request *req, enum err e, const struct why *why,
                        const struct retention_page *page)
@@ -33,8 +48,10 @@ static void on_preview(struct http_request *req, enum err e, const struct why *w
     int64_t next_ms =
         retention_next_run(worker_of(req)->reader, &req->arena, req->params[0], clock_wall_ms());
     const char *rest =
-        json_text(&req->arena, json_pack("{s:O, s:s?, s:b, s:o}", "warnings", page->warnings, "marker",
-                                         marker, "hasMore", marker != NULL, "next_run", api_time(next_ms)));
+        json_text(&req->arena, json_pack("{s:O, s:s?, s:b, s:o, s:I, s:I}", "warnings", page->warnings,
+                                         "marker", marker, "hasMore", marker != NULL, "next_run",
+                                         api_time(next_ms), "freed_bytes", (json_int_t)page->freed_bytes,
+                                         "freed_after_seconds", (json_int_t)(undo_period_ms(req) / 1000)));
     const char *body = arena_printf(&req->arena, "{\"items\":[%s],\"kept\":[%s],%s", page->going, page->kept,
                                     rest + strlen("{"));
     if (request_current(req))

@@ -6,6 +6,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
 #include "src/cli/cli.h"
+#include "src/cli/space.h"
 
 static const char *path_of(struct cli *cli, const char *name)
 {
@@ -161,7 +162,7 @@ int cli_read_only_off(struct cli *cli, int argc, char **argv)
 }
 
 /* The items of all pages of a list whose answers have a marker. `rest`, unless it is NULL, collects their
- * members "kept" and "next_run". */
+ * members "kept" and "next_run", and what they free. */
 static json_t *marked_pages(struct cli *cli, const char *path, json_t *rest, int *ret_code)
 {
     json_t *all = json_array(), *answer;
@@ -174,6 +175,7 @@ static json_t *marked_pages(struct cli *cli, const char *path, json_t *rest, int
         json_array_extend(all, json_object_get(answer, "items"));
         json_array_extend(json_object_get(rest, "kept"), json_object_get(answer, "kept"));
         json_object_set(rest, "next_run", json_object_get(answer, "next_run"));
+        cli_freed_add(rest, answer);
         const char *marker = json_string_value(json_object_get(answer, "marker"));
         more = marker && json_is_true(json_object_get(answer, "hasMore"));
         if (more)
@@ -203,6 +205,8 @@ int cli_retention_show(struct cli *cli, int argc, char **argv)
     if (!cli->json) { /* an image's digest says more than the path of its tag */
         cli_rows_prefer(going, "digest", "path");
         cli_rows_prefer(kept, "digest", "path");
+        cli_rows_prefer(going, "title", "package");
+        cli_rows_prefer(kept, "title", "package");
     }
     if (going)
         code = cli_show(cli, json_incref(only_kept ? kept : going), columns);
@@ -210,6 +214,8 @@ int cli_retention_show(struct cli *cli, int argc, char **argv)
         printf("\nThese are kept even though a rule matches them:\n");
         cli_table(kept, columns);
     }
+    if (json_array_size(going) && !only_kept)
+        cli_freed_say(cli, argv[0], rest);
     if (going && !rules && !cli->json && json_object_get(rest, "next_run"))
         printf("\nNext run: %s\n",
                *json_get_text(rest, "next_run") ? json_get_text(rest, "next_run") : "none");

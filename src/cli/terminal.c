@@ -24,8 +24,9 @@ const char *cli_size_text(struct arena *a, double bytes)
 
 const char *cli_readable_size(struct arena *a, const char *key, const json_t *value)
 {
-    bool counts_bytes =
-        strcmp(key, "size") == 0 || strcmp(key, "bytes") == 0 || strcmp(key, "transferred") == 0;
+    bool counts_bytes = strcmp(key, "size") == 0 || strcmp(key, "bytes") == 0 ||
+                        strcmp(key, "transferred") == 0 || strcmp(key, "deleted_size") == 0 ||
+                        strcmp(key, "freed_bytes") == 0 || strcmp(key, "quota") == 0;
 
     if (!counts_bytes || !json_is_integer(value) || !isatty(STDOUT_FILENO))
         return NULL;

@@ -8,6 +8,7 @@ import {duration, size, t, when} from '../../texts.js';
 import {icon} from '../../ui/icons.js';
 import {card, emptyState} from '../../ui/parts.js';
 import {recentMatches} from '../affected/matches.js';
+import {quotaText, spaceUrl} from '../space/figures.js';
 import {continuousTone} from '../system/continuous.js';
 import {nodeFailures} from '../system/failures.js';
 import {liveStorages} from '../system/live.js';
@@ -58,6 +59,15 @@ function suspendedRules(all, reader) {
                                                     href: `${repositoryUrl(r.name)}/settings`,
                                                   }));
 }
+
+/** @type {(r: Json) => Problem} */
+const fullQuota = (r) => ({
+  tone: 'warn',
+  icon: 'disk',
+  title: t('space.attention', {name: r.name}),
+  text: quotaText(r),
+  href: spaceUrl(r.name),
+});
 
 /** @type {(status: Json) => Problem[]} */
 function ownership({copy, claims}) {
@@ -249,6 +259,7 @@ export async function attention(all, stats, continuous, reader) {
   const problems = [
     ...(continuous ? [...ownership(continuous), ...continuousBackup(continuous)] : []), ...matches,
     ...directory, ...upstreams(all), ...offlineProxies(all), ...suspendedRules(all, reader), ...paused,
+    ...all.filter((r) => r.nearly_full).map(fullQuota),
     ...(status ? [...members(status), ...storages(status), ...waitingUpgrade(status)] : []),
     ...(metrics ? checks.flatMap((check) => check(metrics)) : []), ...unsafeBackups
   ];

@@ -40,7 +40,7 @@ function yank(subject) {
 }
 
 /**
- * Files without a version share a page if they have the same name, but each has a path of its own.
+ * A page that was opened by a file name, instead of a path, has all files with that name.
  * @type {(paths: string[], more?: Json) => Json}
  */
 const pathField = (paths, more) => ({

@@ -8,17 +8,19 @@ import {t} from '../../texts.js';
 import {copyField} from '../../ui/copy.js';
 import {formatBadge, kindOf, kindTag} from '../../ui/formats.js';
 import {emptyState} from '../../ui/parts.js';
+import {quotaTag} from '../space/figures.js';
 
 /** @param {string} name */
 export const repositoryApi = (name) => `/repositories/${encodeURIComponent(name)}`;
 
 /**
- * The repository's URL, and a mark if it is read-only. The screen does not wait for them, and works without
- * them.
+ * The repository's URL, the use of its quota, and a mark if it is read-only. The screen does not wait for
+ * them, and works without them.
  * @param {string} name
+ * @param {Json} repo
  * @param {Reader} reader
  */
-function address(name, reader) {
+function address(name, repo, reader) {
   const slot = h('div', {class: 'address-slot'});
   Promise.all([get(`${repositoryApi(name)}/setup`), reader.me.anonymous ? {items: []} : get('/read-only')])
       .then(([{url}, {items}]) => {
@@ -28,6 +30,7 @@ function address(name, reader) {
             ...(order ? [tag(t('read-only'), 'warn', order.reason)] : []),
             copyField(url, t('url of', {name})));
       }, () => slot.remove());
+  if (repo.quota && !reader.me.anonymous) quotaTag(name).then((mark) => slot.prepend(mark), () => null);
   return slot;
 }
 
@@ -47,7 +50,7 @@ export function repositoryScreen(name, repo, reader, ...content) {
     badge: formatBadge(repo.type, 'large'),
     beside: kindTag(repo.type),
     lead: repo.description,
-    actions: address(name, reader),
+    actions: address(name, repo, reader),
   };
   return screen(
       heading, tabs(name, ...links.map(({text, href, current}) => [t(text), href, current])), content);

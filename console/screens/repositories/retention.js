@@ -8,6 +8,7 @@ import {dateTime, number, size, t} from '../../texts.js';
 import {icon} from '../../ui/icons.js';
 import {notice} from '../../ui/parts.js';
 import {sortableTable} from '../../ui/table.js';
+import {freedText} from '../space/figures.js';
 
 import {repositoryApi} from './frame.js';
 
@@ -30,7 +31,7 @@ const RULE_FIELDS = [
 
 /** @type {import('../../ui/table.js').Column[]} */
 const COLUMNS = [
-  {title: t('field.package'), cell: (v) => v.package},
+  {title: t('field.package'), cell: (v) => v.title ?? v.package},
   {title: t('field.version'), cell: (v) => v.build ?? v.version},
   {title: t('changed'), minor: true, cell: (v) => time(v.changed)},
   {title: t('size'), numeric: true, cell: (v) => size(v.size)},
@@ -42,14 +43,15 @@ const KEPT_COLUMNS =
 /** @type {(repository: string, rules: Json[]) => Promise<Content[]>} */
 async function preview(repository, rules) {
   const query = new URLSearchParams({rules: JSON.stringify(rules)});
-  const {items, kept, hasMore, warnings = []} = await get(`${repositoryApi(repository)}/retention?${query}`);
+  const page = await get(`${repositoryApi(repository)}/retention?${query}`);
+  const {items, kept, hasMore, warnings = []} = page;
   const bytes = items.reduce((/** @type {number} */ sum, /** @type {Json} */ v) => sum + v.size, 0);
   return [
     warnings.map((/** @type {string} */ text) => notice('warn', text)),
     notice(
         items.length ? 'warn' : 'good',
         t('preview.result', {n: number(items.length), size: size(bytes), kept: number(kept.length)}),
-        hasMore && ` ${t('preview.partial')}`),
+        items.length > 0 && ` ${freedText(page)}`, hasMore && ` ${t('preview.partial')}`),
     items.length > 0 && sortableTable({label: t('preview'), columns: COLUMNS, items: items.slice(0, SHOWN)}),
     items.length > SHOWN && h('p', {class: 'quiet'}, t('preview.more', {n: number(items.length - SHOWN)})),
     kept.length > 0 &&

@@ -134,6 +134,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the volume '{{ $labels.volume }}' has {{ $value | humanize1024 }}B left"
           description: "Uploads will fail with 507 once only the reserved space is left."
+      - alert: PanteraQuotaNearlyFull
+        expr: max by (job) (pantera_quotas_nearly_full) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Hosted repositories that use at least 90% of their quota: {{ $value }}"
+          description: "Uploads fail once a quota is full. Run `pantera storage usage` to see which one."
       - alert: PanteraStoreFails
         expr: sum without (reason) (pantera_store_failing) > 0
         for: 5m

@@ -12,8 +12,9 @@
 
 struct retention_page {       /* borrowed until the callback returns */
     const char *going, *kept; /* JSON objects of the schema RetentionVerdict, with commas between them */
-    json_t *warnings; /* an array with a text for each suspended rule, and for parts that cannot be read */
-    const char *last; /* `after` for the next page; NULL: this is the last page */
+    json_t *warnings;    /* an array with a text for each suspended rule, and for parts that cannot be read */
+    const char *last;    /* `after` for the next page; NULL: this is the last page */
+    int64_t freed_bytes; /* this page's share of the bytes that would leave the storage */
 };
 typedef void retention_page_cb(struct http_request *req, enum err e, const struct why *why,
                                const struct retention_page *page);

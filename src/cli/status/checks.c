@@ -99,6 +99,16 @@ static void certificates_evaluate(struct status_run *run)
 
 /* --- repositories --- */
 
+static void quota_note(struct status_run *run, const json_t *repo)
+{
+    struct arena *a = &run->cli->arena;
+    const char *name = json_get_text(repo, "name");
+
+    status_note(run, STATUS_WARNING, "'%s' uses %s of its %s quota; see `pantera storage usage %s`", name,
+                cli_size_text(a, json_number_value(json_object_get(repo, "size"))),
+                cli_size_text(a, json_number_value(json_object_get(repo, "quota"))), name);
+}
+
 static void repositories_evaluate(struct status_run *run)
 {
     const json_t *page, *repo;
@@ -117,6 +127,8 @@ static void repositories_evaluate(struct status_run *run)
                 status_note(run, STATUS_FAILING, "The upstream of '%s' is failing", name);
             if (json_integer_value(json_object_get(repo, "suspended_rules")) > 0)
                 status_note(run, STATUS_WARNING, "'%s' has suspended retention rules", name);
+            if (json_flag_at(repo, "nearly_full"))
+                quota_note(run, repo);
         }
     } while (json_flag_at(page, "hasMore") && i > 0);
 }

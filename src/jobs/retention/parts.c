@@ -6,6 +6,7 @@
  * it needs, none of which has had its turn yet, and the sweep goes on with the rest. */
 #include "pantera/base/json.h"
 #include "pantera/base/log.h"
+#include "src/jobs/retention/freed.h"
 #include "src/jobs/retention/parts_plan.h"
 #include "src/jobs/retention/run.h"
 
@@ -197,6 +198,8 @@ unsigned parts_sweep(struct run *r, const char *package)
         struct arena a;
         arena_init(&a);
         enum err e = parts_plan_make(&plan, &r->judge, &a, package, NULL, &why);
+        struct freed freed = freed_begin(&r->judge, &a);
+        freed_note_parts(&freed, &plan);
         if (e == OK)
             e = doomed_delete(r, &plan, &why);
         is_done = e != OK || !r->judge.order || !has_spared_any(&plan) || plans == PLANS_MAX;
@@ -204,6 +207,7 @@ unsigned parts_sweep(struct run *r, const char *package)
             e = marks_delete(r, &plan, &why);
         if (e != OK)
             run_fail(r, package, e, &why);
+        freed_report(&freed);
         seen = plans == 1 ? plan.listed_count : seen;
         arena_release(&a);
     }

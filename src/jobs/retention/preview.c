@@ -12,9 +12,11 @@
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/manifest.h"
+#include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/fleet/need.h"
 #include "pantera/meta/time.h"
 #include "pantera/worker/task.h"
+#include "src/jobs/retention/freed.h"
 #include "src/jobs/retention/parts_plan.h"
 
 enum { PREVIEWS_MAX = 8 };                                         /* of the process, at a time */
@@ -37,6 +39,7 @@ struct preview {
     bool all_kept, names_workloads;
     struct item_list going, kept;
     struct retention_page page;
+    struct freed freed;
     enum err err;
     struct why why;
     retention_page_cb *done;
@@ -74,6 +77,8 @@ static json_t *verdict_json(const struct judge *j, struct arena *a, const struct
         v->facts.downloaded_ms ? clock_rfc3339(v->facts.downloaded_ms, downloaded) : NULL, "reason",
         v->reason);
 
+    const char *name = package_listed_name(j->rules->type, v->facts.path, v->package, v->version);
+    json_object_set_new(item, "title", json_string(package_title(a, j->rules->type, name, v->facts.path)));
     if (judge_has_parts(j))
         image_facts_add(j, a, v, item);
     return item;
@@ -165,6 +170,7 @@ static void package_add(struct preview *p, struct judge *judge, const char *pack
             list_add(&p->kept, &a, verdict_json(judge, &a, v));
     }
     leftovers_add(p, &a, &plan);
+    freed_note_package(&p->freed, &all, &plan);
     arena_release(&a);
 }
 
@@ -187,6 +193,7 @@ static void page_fill(struct preview *p)
     judge_init(&judge, &p->job, rules, time_settled(reader));
     judge.abandoned = &p->abandoned;
     judge.names_workloads = p->names_workloads;
+    p->freed = freed_begin(&judge, a);
     struct image_need pause = image_retention_pause(reader, a);
     if (pause.summary && *type_versions(rules->type))
         json_array_append_new(p->page.warnings,
@@ -200,6 +207,7 @@ static void page_fill(struct preview *p)
     while (done < count && p->going.count < PAGE_GOING && p->kept.count < PAGE_KEPT &&
            !atomic_load(&p->abandoned))
         package_add(p, &judge, names[done++]);
+    p->page.freed_bytes = freed_forecast(&p->freed);
     judge_release(&judge);
     if (done && (done < count || count == PAGE_PACKAGES))
         p->page.last = names[done - 1];

@@ -4,6 +4,7 @@
  *   confirm the verdicts → one commit for each document, with the files of its versions (unlist.c)
  *                        → the files that no document lists (deletions.c) */
 #include "pantera/base/json.h"
+#include "src/jobs/retention/freed.h"
 #include "src/jobs/retention/run.h"
 
 enum { DELETION_FILES_MAX = 20 }; /* a larger version goes in several deletions */
@@ -133,9 +134,13 @@ void versions_delete(struct run *r)
 
     if (batch->count > 0 && run_goes_on(r)) {
         versions_confirm(r);
+        struct freed freed = freed_begin(&r->judge, &batch->arena);
+        for (unsigned i = 0; i < batch->count; i++)
+            freed_note_version(&freed, &batch->list[i].verdict);
         if (model_has_document(r->judge.model))
             listed_versions_delete(r);
         files_delete(r);
+        freed_report(&freed);
     }
     for (unsigned i = 0; i < batch->count; i++)
         r->waiting = r->waiting || batch->list[i].stays;

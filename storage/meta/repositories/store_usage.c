@@ -103,6 +103,20 @@ struct store_usage repository_usage_get(struct meta_reader *r, int64_t repo_id)
     return usage;
 }
 
+int64_t repository_quota(struct meta_reader *r, int64_t repo_id)
+{
+    return sql_number(r, "SELECT config ->> '$.repo.quota' FROM repository WHERE id = ?", repo_id);
+}
+
+int64_t deleted_repositories_size(struct meta_reader *r)
+{
+    if (!reader_has(r, DELETION_SCHEMA))
+        return 0;
+    return sql_number(r, "SELECT sum(d.bytes + (SELECT ifnull(sum(bytes), 0) FROM deletion_usage "
+                         "WHERE repo_id = k.repo_id)) FROM deleted_repository k "
+                         "CROSS JOIN deletion d ON d.id = k.deletion_id");
+}
+
 bool repository_has_files(struct meta_reader *r, int64_t repo_id)
 {
     return sql_exists(r,

@@ -476,6 +476,7 @@ def test_configuration(cli):
 
     cli("storage", "put", "spare", "type=fs", f"path={cli.home}/spare")
     assert f"{cli.home}/spare" in cli("storage", "list")
+    assert "repositories" in cli.json("storage", "usage")
     cli("storage", "allow-deletions", "spare")
     cli("storage", "delete", "spare")
     assert "spare" not in cli("storage", "list")

@@ -20,5 +20,7 @@ bool store_is_spare(struct meta_reader *r, const char *store); /* it has such fi
 bool repository_has_files(struct meta_reader *r, int64_t repo_id);
 /* As the dashboard counts them: without indexes and restorable files. */
 struct store_usage repository_usage_get(struct meta_reader *r, int64_t repo_id);
+int64_t repository_quota(struct meta_reader *r, int64_t repo_id); /* in bytes; 0: it has none */
+int64_t deleted_repositories_size(struct meta_reader *r);         /* of those that can be restored */
 
 #endif
